@@ -177,6 +177,7 @@ func trusting(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		s = cluster.Status{}
 		ts.Check(json.Unmarshal([]byte(ts.ReadFile("stdout")), &s))
+		s.Nodes = slices.DeleteFunc(s.Nodes, func(n cluster.NodeStatus) bool { return n.Suffrage == "none" }) // removed
 		return !slices.ContainsFunc(s.Nodes, func(n cluster.NodeStatus) bool {
 			return strconv.Itoa(len(n.Authorities)) != args[0] || !slices.Equal(n.Authorities, s.Nodes[0].Authorities)
 		})
