@@ -1,6 +1,6 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package release demo cluster test race check format vet generate generated lint fuzz fuzzed bench versus figures explore worlds jepsen reopen screens clean
+.PHONY: help build package release demo cluster test race check format vet generate generated lint fuzz fuzzed bench versus figures explore worlds jepsen reopen playwright screens clean
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
@@ -93,9 +93,12 @@ jepsen: ## the long profile of the fault tests
 reopen: ## time and memory of reopening a node with 10 million transfers
 	go test -run '^TestReopen$$' -timeout 60m -v ./jepsen -args -reopen 1000000,10000000
 
-screens: ## draw the pages, with Debian's chromium-driver, into dist/screens and docs/screens
+playwright: ## install what drives the browser in tests; needs Node.js 20
+	npm ci --engine-strict --no-audit --no-fund --prefix cmd/acquired/testdata/browser
+
+screens: playwright ## draw the pages, with Debian's chromium, into dist/screens and docs/screens
 	mkdir -p dist/screens docs/screens
-	ACQUIRED_SCREENS=$(CURDIR)/dist/screens go test -count 1 -run '^TestBrowser$$' ./cmd/acquired
+	go test -count 1 -run '^TestScreens$$' ./cmd/acquired -screens $(CURDIR)/dist/screens
 	for page in overview account project; do cp dist/screens/$$page-light-wide.webp docs/screens/$$page.webp; done
 	cp dist/screens/why-dark-wide.webp docs/screens/why.webp
 
