@@ -101,3 +101,6 @@ func WatchCertificate(ctx context.Context, credentials *pki.Credentials, log *sl
 	n := &Node{config: Config{Credentials: credentials}, log: log, life: ctx}
 	n.watchCertificate()
 }
+
+// Index gives the index of the state.
+func (n *Node) Index() uint64 { return n.machine.Index() }

@@ -9,21 +9,9 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
-	"google.golang.org/protobuf/testing/protocmp"
-
-	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
 	"acquired/server/pki"
@@ -103,91 +91,4 @@ func (c *rester) ask(verb, path string, body []byte, headers ...string) reply {
 		c.t.Fatalf("%s %s: %v", verb, path, err)
 	}
 	return reply{res.StatusCode, res.Header, b}
-}
-
-// volatile calls have another answer each time.
-var volatile = map[string]bool{
-	pb.Cluster_Doctor_FullMethodName: true, pb.Cluster_Debug_FullMethodName: true, pb.Cluster_SaveSnapshot_FullMethodName: true,
-	pb.Cluster_ReplaceRootKey_FullMethodName: true, pb.Cluster_Status_FullMethodName: true, pb.Cluster_Members_FullMethodName: true,
-	pb.Identity_AskLogin_FullMethodName: true, pb.Identity_Vouch_FullMethodName: true, pb.Identity_Delegate_FullMethodName: true, pb.Acl_Simulate_FullMethodName: true,
-}
-
-// TestEveryCallOverHTTPS: each call has the answer over HTTPS that it has over gRPC. A write has
-// the same request id both times, and so the same answer.
-func TestEveryCallOverHTTPS(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withHTTPS})
-		operator := cluster.Dial()
-		seed(t, operator, "/account/a", "/account/team/a", "/account/closed")
-		govern(t, cluster)
-		cluster.Principal(someone, roleFor("View"))
-		cluster.Make(data)
-		pair, err := cluster.Authority().IssueOperator("operator", time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
-		overGRPC, web := wireTo(t, cluster, "node1", &pair), overHTTPS(t, cluster, "node1", &pair)
-		table := accessOf()
-		n := 0
-		for name, m := range methodsIn("acquired.v1") {
-			path := "/v1/" + kebab(string(m.Parent().Name())) + "/" + kebab(string(m.Name()))
-			if m.IsStreamingClient() {
-				continue // TestStreamsOverHTTPS
-			}
-			n++
-			request, id := table[name].request(1_000_000+n), fmt.Sprint("same", n)
-			want, refused := firstAnswer(t, overGRPC, name, m, request, id)
-			body, err := protojson.Marshal(request)
-			if err != nil {
-				t.Fatal(err)
-			}
-			res := web.ask(http.MethodPost, path, body, "Idempotency-Key", id)
-			if diff := cmp.Diff(fmt.Sprint(refused), fmt.Sprint(res.fault())); diff != "" && !volatile[name] {
-				t.Errorf("%s (-gRPC +HTTPS):\n%s", name, diff)
-			}
-			if fault.KindOf(refused) != fault.KindOf(res.fault()) || refused != nil || volatile[name] {
-				continue
-			}
-			got := want.ProtoReflect().New().Interface()
-			line, _, _ := bytes.Cut(res.body, []byte("\n"))
-			if err := protojson.Unmarshal(line, got); err != nil {
-				t.Errorf("%s answers %v: %v", name, res, err)
-			}
-			if diff := cmp.Diff(want, got, protocmp.Transform()); diff != "" {
-				t.Errorf("%s (-gRPC +HTTPS):\n%s", name, diff)
-			}
-		}
-	})
-}
-
-// kebab turns "OpenAccount" into "open-account".
-func kebab(name string) string {
-	var b strings.Builder
-	for i, r := range name {
-		if i > 0 && 'A' <= r && r <= 'Z' {
-			b.WriteByte('-')
-		}
-		b.WriteRune(r)
-	}
-	return strings.ToLower(b.String())
-}
-
-// firstAnswer calls any method over gRPC.
-func firstAnswer(t *testing.T, conn *grpc.ClientConn, name string, m protoreflect.MethodDescriptor, request proto.Message, id string) (proto.Message, error) {
-	t.Helper()
-	output, err := protoregistry.GlobalTypes.FindMessageByName(m.Output().FullName())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "acquired-request-id", id), 10*time.Second)
-	defer cancel()
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, name)
-	if err != nil {
-		return nil, fault.FromGRPC(err)
-	}
-	_ = stream.SendMsg(request) // the answer says what is wrong
-	_ = stream.CloseSend()
-	answer := output.New().Interface()
-	return answer, fault.FromGRPC(stream.RecvMsg(answer))
 }

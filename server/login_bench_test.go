@@ -2,7 +2,6 @@ package server_test
 
 import (
 	"bufio"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -120,21 +119,10 @@ func flood(b *testing.B, address string, authority []byte) (stop func() map[stri
 // BenchmarkCheckBesideLogins makes 500 checks a second, first alone and then while 1000 logins a
 // second arrive from many places. Passwords must not take the processor away from the others.
 func BenchmarkCheckBesideLogins(b *testing.B) {
-	at := ""
+	listener := onLoopback(b)
 	cluster := servertest.Start(b, servertest.Options{Nodes: 1, Configure: func(c *server.Config) {
-		withHTTPS(c)
+		withHTTPSAt(&fromAfar{Listener: listener})(c)
 		c.Hasher = password.NewHasher()
-		listen := c.ListenFunc
-		c.ListenFunc = func(ctx context.Context, address string) (net.Listener, error) {
-			if address != c.HTTPS.Listen {
-				return listen(ctx, address)
-			}
-			l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-			if err == nil {
-				at = l.Addr().String()
-			}
-			return &fromAfar{Listener: l}, err
-		}
 	}})
 	pair, err := cluster.Authority().IssueOperator("operator", time.Now())
 	if err != nil {
@@ -149,7 +137,7 @@ func BenchmarkCheckBesideLogins(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			stop := func() map[string]int { return nil }
 			if name == "beside" {
-				stop = flood(b, at, cluster.Authority().CertificatePEM())
+				stop = flood(b, listener.Addr().String(), cluster.Authority().CertificatePEM())
 			}
 			times := make([]time.Duration, b.N)
 			var checks sync.WaitGroup
