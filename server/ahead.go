@@ -20,6 +20,10 @@ type ahead struct {
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]*follower
+	// newest is the index of the last entry that raft began to write. The next write closes grows,
+	// which is nil while no request rests.
+	newest uint64
+	grows  chan struct{}
 }
 
 // follower is another node, as raft left it with its last request.
@@ -52,6 +56,7 @@ func (a *ahead) StoreLogs(logs []*raft.Log) error {
 	if r := a.node.raft.Load(); r != nil && r.State() == raft.Leader && areCommands(logs) {
 		a.send(logs, r.CommitIndex())
 	}
+	a.wake(logs[len(logs)-1].Index)
 	return a.Store.StoreLogs(logs)
 }
 
@@ -111,8 +116,12 @@ func (a *ahead) end(id raft.ServerID, request *raft.AppendEntriesRequest) {
 
 // is says whether the request has the same entries, in the same place.
 func (e *early) is(request *raft.AppendEntriesRequest) bool {
-	return e != nil && e.request.Term == request.Term && e.request.PrevLogEntry == request.PrevLogEntry &&
-		e.request.PrevLogTerm == request.PrevLogTerm && len(e.request.Entries) == len(request.Entries)
+	return e != nil && samePlace(&e.request, request) && len(e.request.Entries) == len(request.Entries)
+}
+
+// samePlace says whether two requests are of one leader, and begin after the same entry.
+func samePlace(a, b *raft.AppendEntriesRequest) bool {
+	return a.Term == b.Term && a.PrevLogEntry == b.PrevLogEntry && a.PrevLogTerm == b.PrevLogTerm
 }
 
 // AppendEntries implements raft.Transport.
@@ -120,12 +129,16 @@ func (s sender) AppendEntries(id raft.ServerID, address raft.ServerAddress, requ
 	if request.PrevLogEntry == 0 { // a heartbeat, or the first entries
 		return s.NetworkTransport.AppendEntries(id, address, request, answer)
 	}
+	if e := s.ahead.rest(id, request); e != nil {
+		*answer = e.answer
+		return nil
+	}
 	e := s.ahead.begin(id, address)
 	if e != nil {
 		<-e.done
 	}
 	if e.is(request) {
-		*answer, err = e.answer, e.err
+		request, *answer, err = &e.request, e.answer, e.err
 	} else {
 		err = s.NetworkTransport.AppendEntries(id, address, request, answer)
 	}
