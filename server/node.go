@@ -151,7 +151,7 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 	n.secondLooks = make(chan struct{}, maxSecondLooks)
 	n.applied.index = func() uint64 { return n.machine.Index() }
 	n.peers = &peers{node: n, conns: make(map[string]*grpc.ClientConn)}
-	n.reads = &readIndexer{node: n}
+	n.reads = newReadIndexer(n)
 	n.snapshots = &snapshots{node: n}
 	n.replacing = make(chan struct{}, 1)
 	n.hungUp = make(chan struct{}, 1)

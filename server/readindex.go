@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,7 +38,16 @@ type readIndexer struct {
 	node *Node
 	mu   sync.Mutex
 	next *readRound // not begun yet
-	busy bool
+	// wanted has a token when there is a next round.
+	wanted chan struct{}
+	// quickest are the voters that confirmed the term of this node the last time.
+	quickest atomic.Pointer[[]string]
+}
+
+func newReadIndexer(n *Node) *readIndexer {
+	r := &readIndexer{node: n, wanted: make(chan struct{}, 1)}
+	n.running.Go(r.run)
+	return r
 }
 
 type readRound struct {
@@ -51,32 +62,32 @@ func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	r.mu.Lock()
 	if r.next == nil {
 		r.next = &readRound{done: make(chan struct{})}
+		r.wanted <- struct{}{}
 	}
 	round := r.next
-	if !r.busy {
-		r.busy = true
-		r.node.running.Go(r.run)
-	}
 	r.mu.Unlock()
 	select {
 	case <-round.done:
 		return round.index, round.err
+	case <-r.node.life.Done():
+		return 0, errStopping()
 	case <-ctx.Done():
 		return 0, fault.Unserved(fault.Definite, "no quorum confirmed the leader in time")
 	}
 }
 
-// run does rounds for as long as somebody waits for one.
+// run does the rounds. A new goroutine for each would first have to grow its stack.
 func (r *readIndexer) run() {
 	for {
+		select {
+		case <-r.wanted:
+		case <-r.node.life.Done():
+			return
+		}
 		r.mu.Lock()
 		round := r.next
 		r.next = nil
-		r.busy = round != nil
 		r.mu.Unlock()
-		if round == nil {
-			return
-		}
 		ctx, cancel := context.WithTimeout(r.node.life, readIndexTimeout)
 		round.index, round.err = r.node.readIndex(ctx)
 		cancel()
@@ -152,6 +163,20 @@ func (n *Node) newestCommand(applied, committed uint64) (uint64, error) {
 	return applied, nil
 }
 
+// askOthersAfter is how long the leader waits for just enough voters, before it asks all.
+const askOthersAfter = 2 * time.Millisecond
+
+// quickestFirst moves the voters that confirmed the last time to the front.
+func (r *readIndexer) quickestFirst(voters []string) {
+	quickest, front := r.quickest.Load(), 0
+	for i, voter := range voters {
+		if quickest != nil && slices.Contains(*quickest, voter) {
+			voters[front], voters[i] = voter, voters[front]
+			front++
+		}
+	}
+}
+
 // confirmTerm returns nil once more than half of the voters are in the term.
 func (n *Node) confirmTerm(ctx context.Context, voters []string, term uint64, asker string, askerTerm uint64) error {
 	need := len(voters)/2 + 1
@@ -169,21 +194,36 @@ func (n *Node) confirmTerm(ctx context.Context, voters []string, term uint64, as
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers := make(chan bool, len(ask))
-	for _, voter := range ask {
-		go func() { answers <- n.termOf(ctx, voter) == term }()
+	n.reads.quickestFirst(ask)
+	confirmed := make(chan string, len(ask)) // the voter, or "" if it is not in the term
+	asked := 0
+	askUpTo := func(count int) {
+		for ; asked < min(count, len(ask)); asked++ {
+			go func(voter string) {
+				if n.termOf(ctx, voter) != term {
+					voter = ""
+				}
+				confirmed <- voter
+			}(ask[asked])
+		}
 	}
-	for range ask {
+	askUpTo(need)
+	late := time.After(askOthersAfter)
+	var quorum []string
+	for answers := 0; answers < len(ask); {
 		select {
-		case confirmed := <-answers:
-			if confirmed {
-				need--
+		case voter := <-confirmed:
+			answers++
+			if voter == "" {
+				askUpTo(len(ask))
+			} else if quorum = append(quorum, voter); len(quorum) == need {
+				n.reads.quickest.Store(&quorum)
+				return nil
 			}
+		case <-late:
+			askUpTo(len(ask))
 		case <-ctx.Done():
 			return fault.Unserved(fault.Definite, "no quorum confirmed the leader in time")
-		}
-		if need <= 0 {
-			return nil
 		}
 	}
 	return fault.Unserved(fault.Definite, "no quorum confirmed the leader: it may have been replaced")
