@@ -71,8 +71,16 @@ func (q *queue) do(ctx context.Context, message *pb.BatchCall, size int) ([]byte
 	}
 	deadline, _ := ctx.Deadline()
 	c := &call{message: message, size: size, deadline: deadline, forward: isForwarding(ctx), done: make(chan struct{})}
-	if err := q.add(c); err != nil {
+	alone, err := q.add(c)
+	if err != nil {
 		return nil, err
+	}
+	if alone != nil {
+		stop := context.AfterFunc(ctx, func() { q.withdraw(c, reasonOf(ctx.Err())) })
+		q.send(alone)
+		stop()
+		q.leave()
+		q.senders.Done()
 	}
 	select {
 	case <-c.done:
@@ -91,14 +99,17 @@ func (q *queue) first() (end func(), ok bool) {
 		return nil, false
 	}
 	q.sending++
-	return func() {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		q.sending--
-		if q.waiting.Len() > 0 {
-			q.start()
-		}
-	}, true
+	return q.leave, true
+}
+
+// leave frees the way after a caller has made its call by itself.
+func (q *queue) leave() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.sending--
+	if q.waiting.Len() > 0 {
+		q.start()
+	}
 }
 
 // start sends those that wait. mu is held.
@@ -108,23 +119,30 @@ func (q *queue) start() {
 	q.senders.Go(func() { q.run(first) })
 }
 
-func (q *queue) add(c *call) error {
+// add queues the call. If nothing else is under way, it gives a batch of this call alone, which
+// the caller sends itself: another goroutine would first have to wake and to grow its stack.
+func (q *queue) add(c *call) (alone *batch, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
 	case q.closed:
-		return errClosed()
+		return nil, errClosed()
 	case q.waiting.Len() >= maxWaitingCalls:
-		return fault.Exhausted.New("%d calls wait to be sent: that is the limit", maxWaitingCalls)
+		return nil, fault.Exhausted.New("%d calls wait to be sent: that is the limit", maxWaitingCalls)
 	case q.bytes+c.size > maxWaitingBytes:
-		return fault.Exhausted.New("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", q.bytes, c.size, maxWaitingBytes)
+		return nil, fault.Exhausted.New("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", q.bytes, c.size, maxWaitingBytes)
 	}
 	c.place = q.waiting.PushBack(c)
 	q.bytes += c.size
-	if q.sending < maxSending {
+	switch {
+	case q.sending == 0:
+		q.sending++
+		q.senders.Add(1)
+		alone = q.take()
+	case q.sending < maxSending:
 		q.start()
 	}
-	return nil
+	return alone, nil
 }
 
 // run sends the batch, and then what has come to wait meanwhile, until there is
