@@ -42,6 +42,7 @@ func TestFilter(t *testing.T) {
 			}
 		})
 	}
+	absent := number(1 << 30) // others each time, as a store remembers what it looked for
 	// look gives how many look-ups of records that are not there ask the engine.
 	look := func() int {
 		t.Helper()
@@ -52,7 +53,8 @@ func TestFilter(t *testing.T) {
 			}
 		}
 		gets = 0
-		for id := have; id < have+count; id++ {
+		absent += count
+		for id := absent; id < absent+count; id++ {
 			if _, ok := stored.records.Get(tx, id); ok {
 				t.Fatalf("record %d is found", id)
 			}
@@ -114,8 +116,8 @@ func TestFilterOfNewest(t *testing.T) {
 		}
 		gets = 0
 		for id := range each {
-			if _, ok := storedNotes.byName.Find(tx, kv.StringKey(fmt.Sprint("none", id))); ok {
-				t.Fatalf("none%d is found", id)
+			if _, ok := storedNotes.byName.Find(tx, kv.StringKey(fmt.Sprint("none", int(from)+id))); ok {
+				t.Fatalf("none%d is found", int(from)+id)
 			}
 		}
 		if gets > each/20 {

@@ -64,7 +64,9 @@ func (r *run) transaction(t *rapid.T) {
 	r.tx = r.store.Begin()
 	for range rapid.IntRange(0, 4).Draw(t, "steps") {
 		r.step(t, 2)
-		compare(t, "the transaction", r.tx, &r.model)
+		if rapid.Bool().Draw(t, "read") { // what is not read is committed in another way
+			compare(t, "the transaction", r.tx, &r.model)
+		}
 	}
 	r.tx.Commit()
 }
@@ -82,7 +84,9 @@ func (r *run) step(t *rapid.T, depth int) {
 			}
 		}
 		if rapid.Bool().Draw(t, "refused") {
-			compare(t, "the transaction before a refusal", r.tx, &r.model)
+			if rapid.Bool().Draw(t, "read") {
+				compare(t, "the transaction before a refusal", r.tx, &r.model)
+			}
 			return errRefused
 		}
 		return nil
