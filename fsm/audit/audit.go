@@ -136,11 +136,9 @@ func DecodeLine(b []byte) (Line, error) {
 func (l *Line) Chained(before string) string {
 	bare := *l
 	bare.Hash = ""
-	h := sha256.New()
-	h.Write([]byte("acquired audit line 1\n"))
-	h.Write([]byte(before))
-	h.Write(AppendLine(nil, bare))
-	return string(h.Sum(nil))
+	b := append(make([]byte, 0, 512), "acquired audit line 1\n"...) // most lines fit, on the stack
+	sum := sha256.Sum256(AppendLine(append(b, before...), bare))
+	return string(sum[:])
 }
 
 // End adds the line of a command that ended, if the command said anything of itself. The
@@ -223,6 +221,9 @@ func list(tx *command.Tx, refusal *fault.Fault, l *Line) bool {
 // Clip makes a text one that can be shown, and keeps it short, at a whole
 // character.
 func Clip(s string, most int) string {
+	if len(s) <= most && isPrintableASCII(s) {
+		return s
+	}
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r >= 0x7f && r < 0xa0 || r == utf8.RuneError {
 			return '?'
@@ -237,4 +238,13 @@ func Clip(s string, most int) string {
 		at--
 	}
 	return s[:at] + "..."
+}
+
+func isPrintableASCII(s string) bool {
+	for i := range len(s) {
+		if s[i] < ' ' || s[i] > '~' {
+			return false
+		}
+	}
+	return true
 }

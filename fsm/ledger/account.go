@@ -150,7 +150,7 @@ func findAccount(r kv.Reader, p path.Path) (account, asset, error) {
 	if !ok {
 		return account{}, asset{}, command.NotFound(p)
 	}
-	return a, mustAsset(r, a.asset), nil
+	return a, *mustAsset(r, a.asset), nil
 }
 
 // AccountAt gives the id and the asset of the open account at a path. Another account that is
@@ -163,9 +163,9 @@ func AccountAt(r kv.Reader, p path.Path) (id command.ID, asset string, scale uin
 	return a.id, of.code, of.scale, err
 }
 
-func mustAsset(r kv.Reader, code string) asset {
-	of, ok := assets.Get(r, kv.StringKey(code))
-	if !ok {
+func mustAsset(r kv.Reader, code string) *asset {
+	of := assets.Ref(r, kv.StringKey(code))
+	if of == nil {
 		panic("ledger: an account of the unknown asset " + code)
 	}
 	return of

@@ -42,7 +42,7 @@ func describeTransfers(all []*pb.Transfer) string {
 
 // detailsOfTransfers says what the transfers say, as far as there is room.
 func detailsOfTransfers(all []*pb.Transfer) string {
-	var b []byte
+	b := make([]byte, 0, audit.MaxDetails)
 	for _, t := range all {
 		if len(b) > audit.MaxDetails {
 			break
@@ -106,7 +106,7 @@ func describeSteps(all []*pb.Step) string {
 
 // detailsOfSteps is detailsOfTransfers for steps.
 func detailsOfSteps(all []*pb.Step) string {
-	var b []byte
+	b := make([]byte, 0, audit.MaxDetails)
 	for _, s := range all {
 		if len(b) > audit.MaxDetails {
 			break

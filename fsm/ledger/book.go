@@ -59,28 +59,37 @@ type page struct {
 // section is an asset of the book.
 type section struct {
 	asset
+	before *asset // which is never changed
 	// sums are what the totals will be.
 	sums counters
 }
 
-func openBook(tx *command.Tx) *book {
-	return &book{tx: tx, byPath: make(map[string]*page)}
+// entryBytes is enough for the record of most entries.
+const entryBytes = 112
+
+// openBook gives an empty book with room for about so many entries.
+func openBook(tx *command.Tx, entries int) *book {
+	return &book{
+		tx: tx, byPath: make(map[string]*page, entries), accounts: make([]*page, 0, entries+1),
+		written: make([]byte, 0, entries*entryBytes),
+	}
 }
 
 // page gives the account that s names, which the caller must be able to View.
 func (b *book) page(s string) (*page, error) {
-	if p, ok := b.byPath[s]; ok && p.viewed {
+	p := b.byPath[s]
+	if p != nil && p.viewed {
 		return p, nil
 	}
 	parsed, err := accountPath(s)
 	if err != nil {
 		return nil, err
 	}
-	p := b.byPath[string(parsed)]
-	if p == nil || !p.viewed {
-		if err := b.ask(command.Need{Operation: command.View, Path: parsed}); err != nil {
-			return nil, err
-		}
+	if string(parsed) != s {
+		return b.page(string(parsed))
+	}
+	if err := b.ask(command.Need{Operation: command.View, Path: parsed}); err != nil {
+		return nil, err
 	}
 	if p == nil {
 		if p, err = b.load(parsed); err != nil {
@@ -88,7 +97,6 @@ func (b *book) page(s string) (*page, error) {
 		}
 	}
 	p.viewed = true
-	b.byPath[s] = p
 	return p, nil
 }
 
@@ -132,7 +140,7 @@ func (b *book) section(code string) *section {
 		}
 	}
 	of := mustAsset(b.tx, code)
-	s := &section{asset: of, sums: of.totals}
+	s := &section{asset: *of, before: of, sums: of.totals}
 	b.assets = append(b.assets, s)
 	return s
 }
@@ -299,7 +307,7 @@ func (b *book) close() error {
 		}
 	}
 	for _, s := range b.assets {
-		if was, _ := assets.Get(b.tx, kv.StringKey(s.code)); s.asset != was {
+		if s.asset != *s.before {
 			s.mustBalance()
 			assets.Put(b.tx.Tx, s.asset)
 		}

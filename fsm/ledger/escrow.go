@@ -102,7 +102,7 @@ func partOfEscrow(tx *command.Tx, name string) string {
 // escrow makes a step in the name of a domain. It asks for no rights.
 func escrow(tx *command.Tx, body identified) error {
 	s := stepWith(body)
-	o := &operation{book: openBook(tx), steps: []*pb.Step{s}, bodies: []string{canonical(body.ProtoReflect())}}
+	o := &operation{book: openBook(tx, 1), steps: []*pb.Step{s}, bodies: []string{canonical(body.ProtoReflect())}}
 	o.trusted = true
 	err := tx.Step(func() error {
 		if _, err := o.make(0, s); err != nil {

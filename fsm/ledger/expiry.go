@@ -39,7 +39,7 @@ func Expire(tx *command.Tx) (all bool) {
 		return all
 	}
 	tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "ledger.expire", ""
-	b := openBook(tx)
+	b := openBook(tx, 1)
 	for _, l := range due {
 		b.expire(l.hold)
 	}

@@ -40,7 +40,7 @@ func op(tx *command.Tx, req *pb.OpRequest) (*pb.OpResponse, error) {
 // makeSteps makes steps that checkSteps let through, all or none.
 func makeSteps(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) error) (*pb.OpResponse, error) {
 	o := &operation{
-		book: openBook(tx), steps: all, about: about, bodies: make([]string, len(all)),
+		book: openBook(tx, len(all)), steps: all, about: about, bodies: make([]string, len(all)),
 		res: &pb.OpResponse{Index: tx.Index, Results: make([]*pb.StepResult, 0, len(all))},
 	}
 	stand, err := o.claim()
@@ -294,7 +294,7 @@ func stepToBlame(tx *command.Tx, all []*pb.Step, refusal *fault.Fault) *pb.Step 
 		if kind, _ := kindOf(s); kind == nil {
 			continue
 		}
-		if (&operation{book: openBook(tx)}).concerned(s) {
+		if (&operation{book: openBook(tx, 0)}).concerned(s) {
 			return s
 		}
 		break

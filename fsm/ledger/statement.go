@@ -105,7 +105,7 @@ func (s *statementPage) findAccounts() error {
 	if s.req.Asset != "" && s.req.Asset != a.asset {
 		return fault.Invalid.New("account %s holds %s, not %s", a.path, a.asset, fault.Quote(s.req.Asset))
 	}
-	s.accounts, s.of = []account{a}, mustAsset(s.v, a.asset)
+	s.accounts, s.of = []account{a}, *mustAsset(s.v, a.asset)
 	return nil
 }
 
@@ -147,7 +147,7 @@ func (s *statementPage) findBelow() error {
 	if err != nil {
 		return err
 	}
-	s.of = mustAsset(s.v, asset)
+	s.of = *mustAsset(s.v, asset)
 	return nil
 }
 

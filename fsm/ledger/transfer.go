@@ -29,7 +29,7 @@ type transfers struct {
 }
 
 func transfer(tx *command.Tx, req *pb.TransferRequest) (*pb.TransferResponse, error) {
-	l := &transfers{book: openBook(tx), list: req.Transfers, res: &pb.TransferResponse{Index: tx.Index}}
+	l := &transfers{book: openBook(tx, len(req.Transfers)), list: req.Transfers, res: &pb.TransferResponse{Index: tx.Index}}
 	if err := l.makeAll(req.Chains); err != nil {
 		return nil, err
 	}
@@ -293,15 +293,15 @@ func bodyOf(t *pb.Transfer) string { return canonical(t.ProtoReflect(), "linked"
 // claimTransfer gives the step that stands under the id of the transfer, or nil. It
 // refuses an id that was used for something else, or whose transfer failed before.
 func (b *book) claimTransfer(t *pb.Transfer) (*step, error) {
-	was, ok := steps.Get(b.tx, kv.StringKey(t.Id))
-	if !ok {
+	was := steps.Ref(b.tx, kv.StringKey(t.Id))
+	if was == nil {
 		return nil, failedBefore(b.tx, transferKind, t, func() string { return bodyOf(t) })
 	}
 	body := was.body
 	if was.kind == transferKind && body == "" {
-		body = b.plainBody(&was, t)
+		body = b.plainBody(was, t)
 	}
-	return &was, mustBeSame(t, was.kind, transferKind, body, bodyOf(t))
+	return was, mustBeSame(t, was.kind, transferKind, body, bodyOf(t))
 }
 
 // plainBody gives the body of a plain transfer as its entry has it, in the words of

@@ -85,20 +85,20 @@ func checkSegments(input, segments string) error {
 
 func wellFormed(segment string) bool {
 	for i := range len(segment) {
-		if !allowed(segment[i]) {
+		if !allowed[segment[i]] {
 			return false
 		}
 	}
 	return len(segment) >= 1 && len(segment) <= MaxSegment
 }
 
-func allowed(c byte) bool {
-	switch {
-	case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		return true
+// allowed are the bytes of segments.
+var allowed = func() (set [256]bool) {
+	for _, c := range "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~@+" {
+		set[c] = true
 	}
-	return strings.IndexByte("-._~@+", c) >= 0
-}
+	return set
+}()
 
 // IsZero says whether p is the zero value, which is no path.
 func (p Path) IsZero() bool { return p == "" }

@@ -11,7 +11,7 @@ type format struct {
 
 const theFormat = kv.StringKey("format")
 
-var formats = kv.NewTable(&Schema, "system/format", kv.Codec[format]{
+var formats = kv.NewHashed(&Schema, "system/format", kv.Codec[format]{
 	Append: func(b []byte, f format) []byte { return kv.AppendUint(b, uint64(f.number)) },
 	Decode: func(b []byte) (format, error) {
 		d := kv.NewDecoder(b)
