@@ -41,8 +41,9 @@ race: export RAPID_CHECKS = 25
 # By default, each test binary sleeps for a second at its end.
 race: export GORACE = atexit_sleep_ms=10
 race: ## run the tests with the race detector, in random order
-	@# The packages that take longest begin first.
-	go test $(RACE) $(TESTFLAGS) ./server ./fsm/ledger ./cmd/acquired $$(go list ./... | grep -v /jepsen)
+	@# The packages that take longest begin first. Each gets one thread: the race detector crashes
+	@# when two threads run timers of one synctest bubble at once (golang/go#78156).
+	go test $(RACE) $(TESTFLAGS) -cpu 1 -parallel 4 ./server ./fsm/ledger ./cmd/acquired $$(go list ./... | grep -v /jepsen)
 	go test $(RACE) $(TESTFLAGS) ./jepsen/...
 
 # Everything is built as the tests build releases, or it would be compiled twice. Without what
