@@ -29,7 +29,7 @@ const (
 
 // TestClaimsUnderKills places and releases ports from 16 callers while the leader is killed and
 // started again, and again. Callers want more than the limit allows: it must never be passed, no
-// port may be in two claims, and none may be lost. ACQUIRED_LONG=1 makes it 100,000 claims.
+// port may be in two claims, and none may be lost. ACQUIRED_LONG=1 makes it 100,000 claims or more.
 func TestClaimsUnderKills(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{})
@@ -67,7 +67,7 @@ func TestClaimsUnderKills(t *testing.T) {
 			leader.Kill()
 			leader.Start()
 			kills++
-			if h.over.Store(kills >= 2); kills < rounds(2, 1000) {
+			if h.over.Store(kills >= rounds(2, 10)); kills < rounds(2, 1000) {
 				if err := untilAnswered(func() error { // the next leader may have much to apply first
 					_, err := operator.Claim.Resources(latest(t), &pb.ResourcesRequest{})
 					return err
