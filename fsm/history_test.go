@@ -284,7 +284,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"claims", "3a4dac74e3610ba14917a3291865530cfad511bff08070e33630079f5ef77c78", command.Caller{Principal: command.System}, claimLog},
 		{"usage", "fe0cc19f46f3f4b2e18d5d88d3cda523133474333faf6bbbe26aa060d6f7fe47", command.Caller{Principal: command.System}, usageLog},
 		{"intervals", "6f7c2e90029bfcca14c16e3bd9ea1c1c533bb9a3455786b81089df80fabff948", command.Caller{Principal: command.System}, intervalLog},
-		{"jobs", "6f3112ecdc4bc8144aa6f41428127341320ddf72960c6418215ba40d2e67d199", command.Caller{Principal: command.System}, jobLog},
+		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
 	} {
 		machine := fsm.New(kv.NewMemory())
 		for i, step := range test.log {

@@ -891,4 +891,7 @@ func TestReceipt(t *testing.T) {
 	if err != nil || !strings.Contains(document.Text, "\ncaptured: 2.00\nreleased: 2.00\n") {
 		t.Errorf("the receipt is %v, %v", document, err)
 	}
+	if want := `description: "job ` + id + ` used 1800000 ms and cost 2.00 USD"`; !strings.Contains(document.GetText(), want) {
+		t.Errorf("the receipt is %v, want %s in it", document, want)
+	}
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"fmt"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"
@@ -161,6 +162,7 @@ func receipt(tx *command.Tx, req *pb.JobReceiptRequest) (*pb.JobReceiptResponse,
 	case t.open > 0:
 		return nil, fault.Conflict.New("job %s is paid when all jobs that were submitted with it have ended, and %d have not", req.Id, t.open).With("job", req.Id)
 	}
-	document, err := ledger.Receipt(tx, t.name())
+	description := fmt.Sprintf("job %s used %d ms and cost %s %s", j.id, j.used, exactly(j.cost, t.scale), t.asset)
+	document, err := ledger.Receipt(tx, t.name(), j.id.String(), description)
 	return &pb.JobReceiptResponse{Document: document, Index: tx.Index}, err
 }

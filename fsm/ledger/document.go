@@ -21,7 +21,8 @@ import (
 //	invoice     receivable, revenue, asset, [payer], total, [due], [description],
 //	            for each line: line
 //	receipt     hold, debit, credit, asset, [delegate], held, captured, released, expired,
-//	            remaining, for each account that was paid: paid, for each entry: entry
+//	            remaining, [description], for each account that was paid: paid,
+//	            for each entry: entry
 //	refund      of, debit, credit, asset, amount, [description]
 //	exchange    debit, broker_credit, given_asset, given, broker_debit, credit, got_asset,
 //	            got, rate, remainder, [description]

@@ -84,13 +84,13 @@ func Pay(tx *command.Tx, name string, debits []path.Path, credit path.Path, amou
 }
 
 // Receipt issues a receipt for what was paid of what was set aside under a name, and gives the id
-// of that document. There is one for each name.
-func Receipt(tx *command.Tx, name string) (document string, err error) {
-	document = name + "/receipt"
+// of that document. There is one for each thing that the money paid for, with its description.
+func Receipt(tx *command.Tx, name, thing, description string) (document string, err error) {
+	document = name + "/receipt/" + thing
 	if _, ok := findDocument(tx, document); ok {
 		return document, nil
 	}
-	return document, escrow(tx, &pb.IssueReceipt{Id: document, Hold: name})
+	return document, escrowFor(tx, &pb.IssueReceipt{Id: document, Hold: name}, description)
 }
 
 // partOfEscrow gives an id for a step that follows the first.
@@ -100,10 +100,12 @@ func partOfEscrow(tx *command.Tx, name string) string {
 }
 
 // escrow makes a step in the name of a domain. It asks for no rights.
-func escrow(tx *command.Tx, body identified) error {
+func escrow(tx *command.Tx, body identified) error { return escrowFor(tx, body, "") }
+
+func escrowFor(tx *command.Tx, body identified, paidFor string) error {
 	s := stepWith(body)
 	o := &operation{book: openBook(tx, 1), steps: []*pb.Step{s}, bodies: []string{canonical(body.ProtoReflect())}}
-	o.trusted = true
+	o.trusted, o.paidFor = true, paidFor
 	err := tx.Step(func() error {
 		if _, err := o.make(0, s); err != nil {
 			return err

@@ -28,6 +28,8 @@ type operation struct {
 	moved     map[string]*moved
 	// receipted counts the payments that receipts of the op list.
 	receipted int
+	// paidFor is the description in a receipt that a domain issues.
+	paidFor string
 }
 
 // result is what a step gives beside its entries.

@@ -25,6 +25,7 @@ func (o *operation) receiptTerms(h *hold, paid []entry) *terms {
 	t.line("released", h.released.Format(scale))
 	t.line("expired", h.expired.Format(scale))
 	t.line("remaining", h.remaining().Format(scale))
+	t.description(o.paidFor)
 	for _, p := range sumsByPayee(paid) {
 		payee := accountOf(o.tx, p.account)
 		t.line("paid", fmt.Sprintf("%s %s", payee.path, p.amount.Format(scale)))
