@@ -112,6 +112,8 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 	if err != nil {
 		return clusterDoctor{}, err
 	}
+	// Gossip remembers nodes that were removed.
+	status.Nodes = slices.DeleteFunc(status.Nodes, func(n *pb.NodeStatus) bool { return status.Leader != "" && n.Suffrage == "none" && n.Version == "" })
 	d := clusterDoctor{Cluster: status.ClusterId, Leader: status.Leader, Nodes: make([]examinedNode, len(status.Nodes))}
 	var asked sync.WaitGroup
 	for i, node := range describeNodes(status.Nodes) {
