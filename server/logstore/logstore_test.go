@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
@@ -100,7 +99,7 @@ func wantLog(t testing.TB, s *Store, want *raft.Log) {
 	if err := s.GetLog(want.Index, &got); err != nil {
 		t.Fatalf("GetLog(%d): %v", want.Index, err)
 	}
-	if diff := cmp.Diff(*want, got, cmpopts.EquateEmpty()); diff != "" {
+	if diff := cmp.Diff(*want, got, cmp.Comparer(bytes.Equal)); diff != "" {
 		t.Fatalf("GetLog(%d) (-want +got):\n%s", want.Index, diff)
 	}
 }

@@ -13,7 +13,10 @@ func TestWorkloadsKeepTheBooks(t *testing.T) {
 	c := cluster.Operator()
 	for _, workload := range workloadNames() {
 		t.Run(workload, func(t *testing.T) {
-			f := flags{workload: workload, list: 10, stored: 20, workers: 3, load: load{callers: 4, duration: 300 * time.Millisecond}}
+			f := flags{workload: workload, list: 10, workers: 3, load: load{callers: 4, duration: 300 * time.Millisecond}}
+			if workload == "transfer" {
+				f.stored = 20
+			}
 			b := f.newBooks(c)
 			b.crew.authority, b.crew.config = cluster.Authority(), cluster.Config()
 			r, err := f.measure(t.Context(), b)
