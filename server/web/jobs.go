@@ -1,7 +1,8 @@
 package web
 
 import (
-	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -48,7 +49,7 @@ func job(v *visit) error {
 	if err != nil {
 		return err
 	}
-	page := jobPage{JobDescription: one, Command: strings.Join(one.GetSpec().GetCommand(), " ")}
+	page := jobPage{JobDescription: one, Command: shellescape.QuoteCommand(one.GetSpec().GetCommand())}
 	if one.State != "ended" {
 		if why, err := v.job.Why(v.Context(), &pb.WhyJobRequest{Id: one.Id}); err == nil {
 			page.Why = why.Text

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
@@ -214,7 +215,7 @@ func printJob(w io.Writer, answer proto.Message) {
 		row("held", j.Held+" "+j.Asset)
 	}
 	if len(j.GetSpec().GetCommand()) > 0 {
-		row("command", strings.Join(j.Spec.Command, " "))
+		row("command", shellescape.QuoteCommand(j.Spec.Command))
 	}
 	if utf8.Valid(j.Result) {
 		row("result", string(j.Result))

@@ -93,7 +93,11 @@ get them at once when the worker starts again.`,
 			}
 			return cli.HintVisible(work.Run(cmd.Context(), c, w, func(ctx context.Context, t *work.Task) error {
 				err := r.run(ctx, t)
-				log.InfoContext(ctx, "a job ended", "job", t.Id, "error", err)
+				if err != nil {
+					log.InfoContext(ctx, "a run failed", "job", t.Id, "error", err)
+				} else {
+					log.InfoContext(ctx, "a run succeeded", "job", t.Id)
+				}
 				return err
 			}))
 		},
