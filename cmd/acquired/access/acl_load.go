@@ -123,7 +123,7 @@ func confirmLoad(cmd *cobra.Command, at cli.ContextFile, principals int, plan un
 		fmt.Fprintf(notes, "This makes its tree what the file says. Nodes that go: %d.\n", removed)
 	}
 	if demo {
-		fmt.Fprintln(notes, "From now on, who has no key, and nobody to vouch, may call by name alone.")
+		fmt.Fprintln(notes, "With this tree, anybody can call as a principal that has no key and nobody to vouch for it.")
 	}
 	if yes {
 		return nil

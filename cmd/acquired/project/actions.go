@@ -135,7 +135,7 @@ func mayCommand(g *cli.Globals) *cobra.Command {
 		Use:   "may PROJECT [ACTION...]",
 		Short: "Say whether a principal gets into a project, and may do actions there",
 		Long: `may says whether a principal gets into a project, and which actions it may do there. A
-service lets it do an action when both is so.`,
+service lets it do an action only if both answers are yes.`,
 		Example: `  acquired project may /project/physics ec2/RunInstances
   acquired project may /project/physics ec2/DeleteVolume --principal /user/bo --owner /user/ada`,
 		Args: cli.Arguments(1, math.MaxInt, "PROJECT and actions"),
