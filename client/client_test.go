@@ -1090,3 +1090,30 @@ func TestBadCallsAreNotSent(t *testing.T) {
 		asked.want(t)
 	})
 }
+
+// A frozen process lets clients connect and then says nothing. No attempt waits long for it.
+func TestNodesThatHangWhileConnecting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		n.serve(t, "n3:1", &service{execute: func(_ context.Context, r *pb.BatchRequest) (*pb.BatchResponse, error) {
+			return accept(r, 1)
+		}})
+		config := n.config("n1:1", "n2:1", "n3:1")
+		config.Dialer = func(ctx context.Context, address string) (net.Conn, error) {
+			if address != "n3:1" {
+				silent, _ := net.Pipe()
+				return silent, nil
+			}
+			return n.dial(ctx, address)
+		}
+		c, err := newClient(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		began := time.Now()
+		if _, err := c.Ledger.Transfer(t.Context(), &pb.TransferRequest{}); err != nil || time.Since(began) > 5*time.Second {
+			t.Errorf("after %s the answer is %v, want one after two seconds for each node that hangs", time.Since(began), err)
+		}
+	})
+}
