@@ -129,6 +129,11 @@ type sender struct {
 
 // InstallSnapshot implements raft.Transport.
 func (s sender) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	// Raft goes on trying for a while after it lost the leadership. The other node would read the
+	// whole state only to drop it, and would not vote meanwhile.
+	if r := s.node.raft.Load(); r != nil && r.CurrentTerm() != args.Term {
+		return raft.ErrLeadershipLost
+	}
 	log := func(message string, attrs ...slog.Attr) {
 		s.node.log.LogAttrs(s.node.life, slog.LevelInfo, message, append([]slog.Attr{slog.String("node", string(id))}, attrs...)...)
 	}

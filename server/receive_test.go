@@ -2,10 +2,13 @@ package server_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
@@ -95,7 +98,7 @@ func TestOwnSnapshotOfAReplacedState(t *testing.T) {
 }
 
 // TestLateState: a state that comes after the entries that follow it takes nothing
-// back, and the node goes on.
+// back, and the node goes on. A node that no longer leads sends none.
 func TestLateState(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -124,10 +127,19 @@ func TestLateState(t *testing.T) {
 		if got := credits(t, cluster.Dial(follower), client.Latest, "/account/a"); got != "3.00" {
 			t.Errorf("credits after a late state are %s, want 3.00", got)
 		}
+		if send, err = leader.HoldSnapshot(); err != nil {
+			t.Fatal(err)
+		}
+		if err := leader.Transfer(t.Context(), follower); err != nil {
+			t.Fatal(err)
+		}
 		if _, err := pay(t.Context(), c, "after", "/account/a", "1.00"); err != nil {
 			t.Fatal(err)
 		}
 		wantEqualHashes(t, c, 3)
+		if err := send(follower); !errors.Is(err, raft.ErrLeadershipLost) {
+			t.Errorf("a former leader sends its state: %v, want %v", err, raft.ErrLeadershipLost)
+		}
 	})
 }
 
