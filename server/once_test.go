@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -263,4 +264,35 @@ func mustPay(ctx context.Context, t *testing.T, c *client.Client, id string) *pb
 		t.Error(err)
 	}
 	return res
+}
+
+// TestForwardedToALeaderThatHangs: a follower gives a write back to its caller once another node
+// leads, and does not wait for the old one.
+func TestForwardedToALeaderThatHangs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var w ways
+		cluster := servertest.Start(t, servertest.Options{Configure: w.configure(nil)})
+		c := cluster.Dial()
+		seed(t, c, "/account/a")
+		leader, follower := leaderOf(t, c), followerOf(t, cluster, c)
+		batches := pb.NewBatchClient(cluster.Dial(follower).Node(servertest.Address(follower)))
+		body, err := proto.Marshal(onePayment("t1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		request := &pb.BatchRequest{Calls: []*pb.BatchCall{{Command: "ledger.transfer", RequestId: "r1", Body: body}}}
+		thaw := w.freeze(cluster, leader)
+		defer thaw()
+		_, err = batches.Execute(t.Context(), request)
+		if fault.OutcomeOf(err) != fault.Unknown || !strings.Contains(fmt.Sprint(err), "another node leads now") {
+			t.Errorf("got %v (%s), want that another node leads and the outcome is unknown", err, fault.OutcomeOf(err))
+		}
+		if _, err := cluster.Dial(follower).Ledger.Transfer(client.WithRequestID(t.Context(), "r1"), onePayment("t1")); err != nil {
+			t.Errorf("the same write again: %v", err)
+		}
+		if got := credits(t, cluster.Dial(follower), client.Latest, "/account/a"); got != "1.00" {
+			t.Errorf("credits are %s, want 1.00", got)
+		}
+	})
 }

@@ -1,7 +1,6 @@
 package web
 
 import (
-
 	"al.essio.dev/pkg/shellescape"
 
 	pb "acquired/proto/acquired/v1"
