@@ -132,6 +132,7 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	ballast()
 	n := &Node{config: config, version: version()}
 	n.log = n.recent.keep(config.Log).With(slog.String("self", config.Node))
 	n.life, n.end = context.WithCancel(context.Background())
