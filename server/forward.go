@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"acquired/fsm"
-	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -30,7 +29,7 @@ func (n *Node) forward(ctx context.Context, c *call, name string, req proto.Mess
 		return nil, err
 	}
 	out := metadata.NewOutgoingContext(ctx, metadata.Pairs(headerCaller, string(caller), headerRequestID, c.requestID))
-	if name == pb.Batch_Execute_FullMethodName { // other calls may change the leader themselves
+	if !n.methods[name].unhurried {
 		var end func()
 		out, end = n.whileLeads(out, leader)
 		defer end()
@@ -60,7 +59,7 @@ func (n *Node) whileLeads(ctx context.Context, leader string) (_ context.Context
 	heartbeat := n.config.Timing.Heartbeat
 	late := time.AfterFunc(heartbeat, func() {
 		defer cancel()
-		for now := n.leaderID(); now == leader || now == ""; now = n.leaderID() {
+		for current := n.leaderID(); current == leader || current == ""; current = n.leaderID() {
 			select {
 			case <-time.After(heartbeat / 10):
 			case <-ctx.Done():
@@ -71,8 +70,7 @@ func (n *Node) whileLeads(ctx context.Context, leader string) (_ context.Context
 	return ctx, func() { late.Stop(); cancel() }
 }
 
-// notLeader is the answer to what only the leader can do. It names the leader
-// as far as the node knows it.
+// notLeader refuses a call that needs the leader. It names the leader if the node knows it.
 func (n *Node) notLeader() error {
 	leader := n.leaderID()
 	if leader == "" || leader == n.config.Node {

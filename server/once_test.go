@@ -276,19 +276,15 @@ func TestForwardedToALeaderThatHangs(t *testing.T) {
 		c := cluster.Dial()
 		seed(t, c, "/account/a")
 		leader, follower := leaderOf(t, c), followerOf(t, cluster, c)
-		batches := pb.NewBatchClient(cluster.Dial(follower).Node(servertest.Address(follower)))
-		body, err := proto.Marshal(onePayment("t1"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		request := &pb.BatchRequest{Calls: []*pb.BatchCall{{Command: "ledger.transfer", RequestId: "r1", Body: body}}}
+		once := pb.NewLedgerClient(cluster.Dial(follower).Node(servertest.Address(follower)))
+		ctx := client.WithRequestID(t.Context(), "r1")
 		thaw := w.freeze(cluster, leader)
 		defer thaw()
-		_, err = batches.Execute(t.Context(), request)
+		_, err := once.Transfer(ctx, onePayment("t1"))
 		if fault.OutcomeOf(err) != fault.Unknown || !strings.Contains(fmt.Sprint(err), "another node leads now") {
 			t.Errorf("got %v (%s), want that another node leads and the outcome is unknown", err, fault.OutcomeOf(err))
 		}
-		if _, err := cluster.Dial(follower).Ledger.Transfer(client.WithRequestID(t.Context(), "r1"), onePayment("t1")); err != nil {
+		if _, err := cluster.Dial(follower).Ledger.Transfer(ctx, onePayment("t1")); err != nil {
 			t.Errorf("the same write again: %v", err)
 		}
 		if got := credits(t, cluster.Dial(follower), client.Latest, "/account/a"); got != "1.00" {
