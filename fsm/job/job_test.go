@@ -255,6 +255,9 @@ func TestAJobWithoutFundsIsRefused(t *testing.T) {
 	_, err := submit(c.paul, three)
 	expectRefusal(t, err, fault.Insufficient, "has 10.00 USD available, 12.00 is asked for")
 	c.expectMoney(physics, "10.00 available, 0.00 held")
+	three.Command, three.Payload = nil, nil // a quote needs neither
+	_, err = submit(c.paul, three)
+	expectRefusal(t, err, fault.Invalid, "neither a command nor a payload")
 	quote, err := fsmtest.Ask(c.paul, job.Quote, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{three}})
 	if err != nil || len(quote.Held) != 1 || quote.Held[0].Amount != "12.00" || quote.Held[0].Payee != income {
 		t.Errorf("the quote is %v, %v", quote, err)

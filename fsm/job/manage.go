@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"

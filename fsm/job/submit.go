@@ -20,14 +20,27 @@ import (
 
 // Submit hands in jobs; Quote says what it would set aside.
 var (
-	Submit = command.Since(2, command.Define(&Commands, "job.submit",
-		func(_ kv.Reader, req *pb.SubmitJobsRequest) ([]command.Need, error) { return maySubmit(req.Jobs) }, submit))
-	Quote = command.DefineQuery(&Commands, "job.quote",
-		func(_ kv.Reader, req *pb.QuoteJobsRequest) ([]command.Need, error) { return maySubmit(req.Jobs) }, quote)
+	Submit = command.Since(2, command.Define(&Commands, "job.submit", maySubmit, submit))
+	Quote  = command.DefineQuery(&Commands, "job.quote",
+		func(_ kv.Reader, req *pb.QuoteJobsRequest) ([]command.Need, error) { return needsOfJobs(req.Jobs) }, quote)
 )
 
-// maySubmit gives what submitting takes. Whether the caller is a member of a project, the body asks.
-func maySubmit(specs []*pb.JobSpec) (needs []command.Need, err error) {
+// maySubmit refuses a job with nothing to run. A quote takes such a job: its price is the same.
+func maySubmit(_ kv.Reader, req *pb.SubmitJobsRequest) ([]command.Need, error) {
+	needs, err := needsOfJobs(req.Jobs)
+	if err != nil {
+		return nil, err
+	}
+	for i, spec := range req.Jobs {
+		if len(spec.Command) == 0 && len(spec.Payload) == 0 {
+			return nil, inJob(i, len(req.Jobs), fault.Invalid.New("the job has neither a command nor a payload"))
+		}
+	}
+	return needs, nil
+}
+
+// needsOfJobs gives what submitting takes. Whether the caller is a member of a project, the body asks.
+func needsOfJobs(specs []*pb.JobSpec) (needs []command.Need, err error) {
 	if err := between("the number of jobs", uint64(len(specs)), 1, MaxSubmitted); err != nil {
 		return nil, err
 	}
@@ -144,8 +157,6 @@ func (o *order) check(spec *pb.JobSpec) error {
 		return err
 	case o.startAfter < 0 || o.startBy < 0 || o.startBy != 0 && o.startBy <= o.startAfter:
 		return fault.Invalid.New("the job is to start after one time and not after an earlier one")
-	case len(o.command) == 0 && len(o.payload) == 0:
-		return fault.Invalid.New("the job has neither a command nor a payload")
 	}
 	return nil
 }

@@ -144,9 +144,6 @@ With --wait, submit waits until the job has ended, and ends with its exit status
 
 func quoteCommand(g *cli.Globals) *cobra.Command {
 	cmd := specCommand("quote", func(cmd *cobra.Command, spec *pb.JobSpec) error {
-		if len(spec.Command) == 0 {
-			spec.Command = []string{"true"} // a job needs one, but its price does not depend on it
-		}
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 			res, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{spec}})
 			return cli.Answer{Message: res.ProtoReflect()}, cli.HintRead(cli.HintVisible(err))
