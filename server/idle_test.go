@@ -17,7 +17,7 @@ func TestRequestsRest(t *testing.T) {
 		name string
 		// The follower heard in this term that so much is committed. The log ends at newest.
 		term, committed, newest uint64
-		// write is sent ahead soon; nil is none.
+		// write brings the follower a new entry during the rest. Without one the log does not grow.
 		write    *early
 		rests    time.Duration
 		answered bool
