@@ -268,7 +268,7 @@ func TestAnErrorThatIsNoFaultStopsTheNode(t *testing.T) {
 func TestPositionsComeBack(t *testing.T) {
 	t.Parallel()
 	for _, p := range []position{{}, {index: 1, term: 2, time: -3, answers: 4, answerBytes: 5, oldestAnswer: command.ID{Index: 6, Counter: 7}}} {
-		if got, err := decodePosition(appendPosition(nil, p)); err != nil || got != p {
+		if got, err := kv.Decode(kv.Append(nil, p.fields), (*position).fields); err != nil || got != p {
 			t.Errorf("%+v comes back as %+v, %v", p, got, err)
 		}
 	}
@@ -282,7 +282,7 @@ func TestAnswersComeBack(t *testing.T) {
 		{refusal: &fault.Fault{Kind: fault.Denied, Message: "no"}},
 		{refusal: fault.Denied.New("no").With("b", "2").With("a", "1").With("", "")},
 	} {
-		got, err := decodeAnswer(appendAnswer(nil, a))
+		got, err := kv.Decode(kv.Append(nil, a.fields), (*answer).fields)
 		if err != nil || fmt.Sprintf("%+v", flat(got)) != fmt.Sprintf("%+v", flat(a)) {
 			t.Errorf("%+v comes back as %+v, %v", flat(a), flat(got), err)
 		}
@@ -300,14 +300,14 @@ func flat(a answer) [2]any {
 }
 
 func FuzzDecodeAnswer(f *testing.F) {
-	f.Add(appendAnswer(nil, answer{id: command.ID{Index: 1, Counter: 1}, response: []byte("x")}))
-	f.Add(appendAnswer(nil, answer{refusal: fault.Denied.New("no").With("a", "1")}))
+	f.Add(kv.Append(nil, (&answer{id: command.ID{Index: 1, Counter: 1}, response: []byte("x")}).fields))
+	f.Add(kv.Append(nil, (&answer{refusal: fault.Denied.New("no").With("a", "1")}).fields))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		a, err := decodeAnswer(data)
+		a, err := kv.Decode(data, (*answer).fields)
 		if err != nil {
 			return
 		}
-		again, err := decodeAnswer(appendAnswer(nil, a))
+		again, err := kv.Decode(kv.Append(nil, a.fields), (*answer).fields)
 		if err != nil || fmt.Sprintf("%+v", flat(again)) != fmt.Sprintf("%+v", flat(a)) {
 			t.Errorf("%+v comes back as %+v, %v", flat(a), flat(again), err)
 		}
@@ -332,14 +332,14 @@ func TestRepliesComeBack(t *testing.T) {
 
 func FuzzDecodePage(f *testing.F) {
 	for _, a := range []answer{{digest: "0123456789abcdef"}, {digest: "0123456789abcdef", refusal: fault.Denied.New("no")}} {
-		f.Add(appendPage(nil, page{id: command.ID{Index: 1}, time: 2, answers: []reply{appendReply(nil, asker{}, &a)}}))
+		f.Add(kv.Append(nil, (&page{id: command.ID{Index: 1}, time: 2, answers: []reply{appendReply(nil, asker{}, &a)}}).fields))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		p, err := decodePage(data)
+		p, err := kv.Decode(data, (*page).fields)
 		if err != nil {
 			return
 		}
-		again, err := decodePage(appendPage(nil, p))
+		again, err := kv.Decode(kv.Append(nil, p.fields), (*page).fields)
 		if err != nil || fmt.Sprintf("%+v", again) != fmt.Sprintf("%+v", p) {
 			t.Errorf("%+v comes back as %+v, %v", p, again, err)
 		}

@@ -24,7 +24,7 @@ var (
 	addOne    = command.Define(&countCommands, "count.add", mayAdd, add)
 	readCount = command.DefineQuery(&countCommands, "count.read", mayReadCount, getCount)
 
-	counts = kv.NewTable(&countSchema, "count/value", kv.Codec[count]{Append: appendCount, Decode: decodeCount},
+	counts = kv.NewTable(&countSchema, "count/value", (*count).fields,
 		func(c count) path.Path { return c.path }, kv.Resident)
 )
 
@@ -35,15 +35,7 @@ type count struct {
 	since int64
 }
 
-func appendCount(b []byte, c count) []byte {
-	return kv.AppendInt(kv.AppendUint(kv.AppendString(b, c.path), c.value), c.since)
-}
-
-func decodeCount(b []byte) (count, error) {
-	d := kv.NewDecoder(b)
-	c := count{path: path.Path(d.String()), value: d.Uint(), since: d.Int()}
-	return c, d.Err()
-}
+func (c *count) fields(f kv.Fields) kv.Fields { return f.Path(&c.path).Uint(&c.value).Int(&c.since) }
 
 func mayAdd(_ kv.Reader, req *wrapperspb.StringValue) ([]command.Need, error) {
 	p, err := path.Parse(req.Value)

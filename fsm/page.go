@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -20,32 +19,25 @@ type page struct {
 	answers []reply
 }
 
-var pages = kv.NewTable(&schema, "machine/answer_page", kv.Codec[page]{
-	Append: appendPage,
-	Decode: decodePage,
-}, func(p page) command.ID { return p.id }, kv.Bookkeeping)
+func (p *page) fields(f kv.Fields) kv.Fields {
+	f = f.With(p.id.Fields).Int(&p.time)
+	return kv.List(f, &p.answers, maxReplies, (*reply).fields)
+}
+
+var pages = kv.NewTable(&schema, "machine/answer_page", (*page).fields, func(p page) command.ID { return p.id }, kv.Bookkeeping)
 
 // maxReplies bounds what a damaged page can make a node do. An entry has at most 512 commands.
 const maxReplies = 1 << 16
 
-func appendPage(b []byte, p page) []byte {
-	b = command.AppendID(b, p.id)
-	b = kv.AppendInt(b, p.time)
-	return kv.AppendList(b, p.answers, kv.AppendString[reply])
-}
-
-func decodePage(b []byte) (page, error) {
-	d := kv.NewDecoder(b)
-	p := page{id: command.DecodeID(&d), time: d.Int()}
-	p.answers = kv.DecodeList(&d, maxReplies, func(d *kv.Decoder) reply { return d.Bytes() })
-	if slices.ContainsFunc(p.answers, func(r reply) bool { return len(r) <= replyHeader }) {
-		return p, errors.New("an answer is too short")
-	}
-	return p, d.Err()
-}
-
 // reply is an answer in a page: who asked, the digest of the command, and the response or refusal.
 type reply []byte
+
+func (r *reply) fields(f kv.Fields) kv.Fields {
+	if f = f.Bytes((*[]byte)(r)); f.Reading() && len(*r) <= replyHeader {
+		return f.Damaged()
+	}
+	return f
+}
 
 // asker is a hash of a principal and its request id.
 type asker [16]byte
@@ -62,7 +54,7 @@ func appendReply(b []byte, by asker, a *answer) []byte {
 	b = append(append(b, by[:]...), a.digest...)
 	b = kv.AppendBool(b, a.refusal != nil)
 	if a.refusal != nil {
-		return command.AppendFault(b, a.refusal)
+		return kv.Append(b, func(f kv.Fields) kv.Fields { return command.FaultFields(&a.refusal, f) })
 	}
 	return append(b, a.response...)
 }
@@ -80,9 +72,9 @@ func (r reply) answer(id command.ID) (answer, error) {
 		a.response = slices.Clone(what)
 		return a, nil
 	}
-	d := kv.NewDecoder(what)
-	a.refusal = command.DecodeFault(&d)
-	return a, d.Err()
+	var err error
+	a.refusal, err = kv.Decode(what, command.FaultFields)
+	return a, err
 }
 
 // paged finds the answers in pages. It follows from the pages, and is made anew when a state is

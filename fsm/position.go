@@ -22,30 +22,14 @@ type position struct {
 	oldestAnswer         command.ID
 }
 
+func (p *position) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&p.index, &p.term).Int(&p.time).Uint(&p.answers, &p.answerBytes).With(p.oldestAnswer.Fields)
+}
+
 const thePosition = kv.StringKey("position")
 
-var positions = kv.NewTable(&schema, "machine/position", kv.Codec[position]{
-	Append: appendPosition,
-	Decode: decodePosition,
-}, func(position) kv.StringKey { return thePosition }, kv.Resident|kv.Bookkeeping)
-
-func appendPosition(b []byte, p position) []byte {
-	b = kv.AppendUint(b, p.index)
-	b = kv.AppendUint(b, p.term)
-	b = kv.AppendInt(b, p.time)
-	b = kv.AppendUint(b, p.answers)
-	b = kv.AppendUint(b, p.answerBytes)
-	return command.AppendID(b, p.oldestAnswer)
-}
-
-func decodePosition(b []byte) (position, error) {
-	d := kv.NewDecoder(b)
-	p := position{
-		index: d.Uint(), term: d.Uint(), time: d.Int(),
-		answers: d.Uint(), answerBytes: d.Uint(), oldestAnswer: command.DecodeID(&d),
-	}
-	return p, d.Err()
-}
+var positions = kv.NewTable(&schema, "machine/position", (*position).fields,
+	func(position) kv.StringKey { return thePosition }, kv.Resident|kv.Bookkeeping)
 
 func positionOf(r kv.Reader) position {
 	p, _ := positions.Get(r, thePosition)

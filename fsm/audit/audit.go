@@ -41,6 +41,13 @@ type Line struct {
 	Hash   string
 }
 
+// Fields is its [kv.Layout].
+func (l *Line) Fields(f kv.Fields) kv.Fields {
+	f = l.ID.Fields(f).Int(&l.Time).Path(&l.Principal).Paths(&l.Actors, MaxAccounts)
+	f = f.Text(&l.Request, &l.Command, &l.What, &l.Kind, &l.Message).Paths(&l.Accounts, MaxAccounts)
+	return f.Uint32(&l.Entries).Text(&l.Digest, &l.Hash, &l.Details).Uint(&l.Born)
+}
+
 // Limits of a line.
 const (
 	MaxText    = 256 // of What, and of a message
@@ -61,7 +68,7 @@ var Schema kv.Schema
 
 var (
 	// Lines are all lines, in the order of their ids.
-	Lines = kv.NewTable(&Schema, "ledger/audit", kv.Codec[Line]{Append: AppendLine, Decode: DecodeLine},
+	Lines = kv.NewTable(&Schema, "ledger/audit", (*Line).Fields,
 		func(l Line) command.ID { return l.ID }, kv.Bookkeeping)
 
 	// ByPrincipal leads to the lines of a principal.
@@ -83,61 +90,22 @@ type Head struct {
 	Lines uint64
 }
 
+func (h *Head) fields(f kv.Fields) kv.Fields { return f.Text(&h.Hash).Uint(&h.Lines) }
+
 // TheHead is the key of the only one.
 const TheHead = kv.StringKey("head")
 
 // Heads has the end of the chain.
-var Heads = kv.NewTable(&Schema, "ledger/audit_head", kv.Codec[Head]{
-	Append: func(b []byte, h Head) []byte { return kv.AppendUint(kv.AppendString(b, h.Hash), h.Lines) },
-	Decode: func(b []byte) (Head, error) {
-		d := kv.NewDecoder(b)
-		h := Head{d.String(), d.Uint()}
-		return h, d.Err()
-	},
-}, func(Head) kv.StringKey { return TheHead }, kv.Resident|kv.Bookkeeping)
-
-// AppendLine appends the record of a line.
-func AppendLine(b []byte, l Line) []byte {
-	b = kv.AppendInt(command.AppendID(b, l.ID), l.Time)
-	b = appendPaths(kv.AppendString(b, l.Principal), l.Actors)
-	b = kv.AppendString(kv.AppendString(kv.AppendString(b, l.Request), l.Command), l.What)
-	b = kv.AppendString(kv.AppendString(b, l.Kind), l.Message)
-	b = kv.AppendUint(appendPaths(b, l.Accounts), uint64(l.Entries))
-	b = kv.AppendString(kv.AppendString(kv.AppendString(b, l.Digest), l.Hash), l.Details)
-	return kv.AppendUint(b, l.Born)
-}
-
-func appendPaths(b []byte, all []path.Path) []byte {
-	b = kv.AppendUint(b, uint64(len(all)))
-	for _, p := range all {
-		b = kv.AppendString(b, p)
-	}
-	return b
-}
-
-func decodePaths(d *kv.Decoder) (all []path.Path) {
-	for range min(d.Uint(), MaxAccounts) {
-		all = append(all, path.Path(d.String()))
-	}
-	return all
-}
-
-// DecodeLine is the inverse of AppendLine.
-func DecodeLine(b []byte) (Line, error) {
-	d := kv.NewDecoder(b)
-	l := Line{ID: command.DecodeID(&d), Time: d.Int(), Principal: path.Path(d.String()), Actors: decodePaths(&d)}
-	l.Request, l.Command, l.What, l.Kind, l.Message = d.String(), d.String(), d.String(), d.String(), d.String()
-	l.Accounts, l.Entries, l.Digest, l.Hash, l.Details = decodePaths(&d), uint32(d.Uint()), d.String(), d.String(), d.String()
-	l.Born = d.Uint()
-	return l, d.Err()
-}
+var Heads = kv.NewTable(&Schema, "ledger/audit_head", (*Head).fields,
+	func(Head) kv.StringKey { return TheHead }, kv.Resident|kv.Bookkeeping)
 
 // Chained gives the hash of the line, after the line with the hash before.
 func (l *Line) Chained(before string) string {
 	bare := *l
 	bare.Hash = ""
 	b := append(make([]byte, 0, 512), "acquired audit line 1\n"...) // most lines fit, on the stack
-	sum := sha256.Sum256(AppendLine(append(b, before...), bare))
+	// Through the method value bare.Fields, b would move to the heap.
+	sum := sha256.Sum256(kv.Append(append(b, before...), func(f kv.Fields) kv.Fields { return bare.Fields(f) }))
 	return string(sum[:])
 }
 
@@ -188,16 +156,12 @@ type refusals struct {
 	lines     uint64
 }
 
-var refusalCounts = kv.NewTable(&Schema, "ledger/audit_refusals", kv.Codec[refusals]{
-	Append: func(b []byte, r refusals) []byte {
-		return kv.AppendUint(kv.AppendInt(kv.AppendString(b, r.principal), r.hour), r.lines)
-	},
-	Decode: func(b []byte) (refusals, error) {
-		d := kv.NewDecoder(b)
-		r := refusals{path.Path(d.String()), d.Int(), d.Uint()}
-		return r, d.Err()
-	},
-}, func(r refusals) path.Path { return r.principal }, kv.Bookkeeping)
+func (r *refusals) fields(f kv.Fields) kv.Fields {
+	return f.Path(&r.principal).Int(&r.hour).Uint(&r.lines)
+}
+
+var refusalCounts = kv.NewTable(&Schema, "ledger/audit_refusals", (*refusals).fields,
+	func(r refusals) path.Path { return r.principal }, kv.Bookkeeping)
 
 // list says whether a refusal has a line of its own, and writes into it what it was.
 func list(tx *command.Tx, refusal *fault.Fault, l *Line) bool {

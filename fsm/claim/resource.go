@@ -237,19 +237,15 @@ type kept struct {
 	n    uint64
 }
 
+func (k *kept) fields(f kv.Fields) kv.Fields { return f.Text(&k.what).Uint(&k.n) }
+
 const (
 	ofResources = "resources"
 	ofLimits    = "limits"
 )
 
-var keptCounts = kv.NewTable(&Schema, "claim/count", kv.Codec[kept]{
-	Append: func(b []byte, k kept) []byte { return kv.AppendUint(kv.AppendString(b, k.what), k.n) },
-	Decode: func(b []byte) (kept, error) {
-		d := kv.NewDecoder(b)
-		k := kept{d.String(), d.Uint()}
-		return k, d.Err()
-	},
-}, func(k kept) kv.StringKey { return kv.StringKey(k.what) }, kv.Resident)
+var keptCounts = kv.NewTable(&Schema, "claim/count", (*kept).fields,
+	func(k kept) kv.StringKey { return kv.StringKey(k.what) }, kv.Resident)
 
 // grow counts one more, of which there are at most so many.
 func grow(tx *command.Tx, what string, most uint64) error {

@@ -28,6 +28,12 @@ type claim struct {
 	levels project.Levels
 }
 
+func (c *claim) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&c.id).Path(&c.project).Uint(&c.born, &c.principal).Path(&c.name)
+	f = kv.List(f, &c.items, MaxItems, (*item).fields)
+	return f.Text(&c.within).Uint(&c.inside).Int(&c.placed, &c.ends).With(c.levels.Fields)
+}
+
 // item is a resource that a claim names.
 type item struct {
 	amount
@@ -37,8 +43,15 @@ type item struct {
 	parts []amount
 }
 
+func (i *item) fields(f kv.Fields) kv.Fields {
+	f = kv.List(f.With(i.amount.fields), &i.units, MaxRanges, (*span).fields)
+	return kv.List(f, &i.parts, MaxItems, (*amount).fields)
+}
+
 // amount is so much of a resource.
 type amount struct{ resource, n uint64 }
+
+func (a *amount) fields(f kv.Fields) kv.Fields { return f.Uint(&a.resource, &a.n) }
 
 // ended is a claim that was. Its id is not used again for a while.
 type ended struct {
@@ -46,11 +59,15 @@ type ended struct {
 	when int64
 }
 
+func (e *ended) fields(f kv.Fields) kv.Fields { return f.Text(&e.id).Int(&e.when) }
+
 // lapse is when a claim ends by itself.
 type lapse struct {
 	nanos int64
 	id    string
 }
+
+func (l *lapse) fields(f kv.Fields) kv.Fields { return f.Int(&l.nanos).Text(&l.id) }
 
 // resource is what can be had.
 type resource struct {
@@ -67,11 +84,22 @@ type resource struct {
 	selfService bool
 }
 
+func (r *resource) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&r.born).Path(&r.path).Uint(&r.above)
+	f = kv.List(f, &r.parts, MaxItems, (*amount).fields)
+	f = kv.List(f.Uint8((*uint8)(&r.sort)), &r.ranges, MaxRanges, (*span).fields)
+	return f.Int(&r.rest).Bool(&r.selfService)
+}
+
 // counter is how much of a resource the claims of a project and those in it have, or those of
 // them that are for the principal. There is none for 0.
 type counter struct {
 	at place
 	n  uint64
+}
+
+func (c *counter) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&c.at.project, &c.at.resource, &c.at.principal, &c.n)
 }
 
 // place is where something is counted. Principal 0 is everybody.
@@ -86,11 +114,21 @@ type limits struct {
 	of                                         []ofPrincipal // in the order of their numbers
 }
 
+func (l *limits) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&l.project, &l.resource).Path(&l.name)
+	f = f.Uint((*uint64)(&l.total), (*uint64)(&l.eachProject), (*uint64)(&l.eachPrincipal), (*uint64)(&l.largest))
+	return kv.List(f, &l.of, MaxOfPrincipals, (*ofPrincipal).fields)
+}
+
 // ofPrincipal is a limit of one principal.
 type ofPrincipal struct {
 	principal uint64
 	name      path.Path
 	total     bound
+}
+
+func (o *ofPrincipal) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&o.principal).Path(&o.name).Uint((*uint64)(&o.total))
 }
 
 // free is a range of units of a pool that nobody has, found by its last.
@@ -99,11 +137,15 @@ type free struct {
 	span
 }
 
+func (r *free) fields(f kv.Fields) kv.Fields { return f.Uint(&r.pool).With(r.span.fields) }
+
 // resting is a range of units that came back and is not free before the log time.
 type resting struct {
 	until int64
 	free
 }
+
+func (r *resting) fields(f kv.Fields) kv.Fields { return f.Int(&r.until).With(r.free.fields) }
 
 type lapseKey lapse
 
@@ -149,7 +191,7 @@ func (k restingKey) AppendKey(b []byte) []byte {
 }
 
 var (
-	claims = kv.NewTable(&Schema, "claim/claim", kv.Codec[claim]{Append: appendClaim, Decode: decodeClaim},
+	claims = kv.NewTable(&Schema, "claim/claim", (*claim).fields,
 		func(c claim) kv.StringKey { return kv.StringKey(c.id) }, 0)
 
 	claimsByProject = kv.NewIndex(&Schema, claims, "claim/claim_by_project",
@@ -173,42 +215,21 @@ var (
 		}
 	})
 
-	lapses = kv.NewTable(&Schema, "claim/lapse", kv.Codec[lapse]{
-		Append: func(b []byte, l lapse) []byte { return kv.AppendString(kv.AppendInt(b, l.nanos), l.id) },
-		Decode: func(b []byte) (lapse, error) {
-			d := kv.NewDecoder(b)
-			l := lapse{d.Int(), d.String()}
-			return l, d.Err()
-		},
-	}, func(l lapse) lapseKey { return lapseKey(l) }, kv.Resident)
+	lapses = kv.NewTable(&Schema, "claim/lapse", (*lapse).fields, func(l lapse) lapseKey { return lapseKey(l) }, kv.Resident)
 
 	// endings are in the order in which the claims ended.
-	endings = kv.NewTable(&Schema, "claim/ended", kv.Codec[ended]{
-		Append: func(b []byte, e ended) []byte { return kv.AppendInt(kv.AppendString(b, e.id), e.when) },
-		Decode: func(b []byte) (ended, error) {
-			d := kv.NewDecoder(b)
-			e := ended{d.String(), d.Int()}
-			return e, d.Err()
-		},
-	}, func(e ended) lapseKey { return lapseKey{e.when, e.id} }, 0)
+	endings = kv.NewTable(&Schema, "claim/ended", (*ended).fields, func(e ended) lapseKey { return lapseKey{e.when, e.id} }, 0)
 
 	endingsByID = kv.NewUnique(&Schema, endings, "claim/ended_by_id", func(e ended) kv.StringKey { return kv.StringKey(e.id) })
 
-	resources = kv.NewTable(&Schema, "claim/resource", kv.Codec[resource]{Append: appendResource, Decode: decodeResource},
+	resources = kv.NewTable(&Schema, "claim/resource", (*resource).fields,
 		func(r resource) number { return number(r.born) }, kv.Resident)
 
 	resourcesByPath = kv.NewUnique(&Schema, resources, "claim/resource_by_path", func(r resource) path.Path { return r.path })
 
-	counters = kv.NewTable(&Schema, "claim/used", kv.Codec[counter]{
-		Append: func(b []byte, c counter) []byte { return kv.AppendUint(appendPlace(b, c.at), c.n) },
-		Decode: func(b []byte) (counter, error) {
-			d := kv.NewDecoder(b)
-			c := counter{decodePlace(&d), d.Uint()}
-			return c, d.Err()
-		},
-	}, func(c counter) place { return c.at }, kv.Resident)
+	counters = kv.NewTable(&Schema, "claim/used", (*counter).fields, func(c counter) place { return c.at }, kv.Resident)
 
-	limitTable = kv.NewTable(&Schema, "claim/limit", kv.Codec[limits]{Append: appendLimits, Decode: decodeLimits},
+	limitTable = kv.NewTable(&Schema, "claim/limit", (*limits).fields,
 		func(l limits) pair { return pair{l.project, l.resource} }, kv.Resident)
 
 	limitsByResource = kv.NewIndex(&Schema, limitTable, "claim/limit_by_resource",
@@ -220,108 +241,8 @@ var (
 		}
 	})
 
-	freeUnits = kv.NewTable(&Schema, "claim/free", kv.Codec[free]{
-		Append: appendFree,
-		Decode: func(b []byte) (free, error) {
-			d := kv.NewDecoder(b)
-			f := decodeFree(&d)
-			return f, d.Err()
-		},
-	}, func(f free) freeKey { return freeKey{f.pool, f.last} }, 0)
+	freeUnits = kv.NewTable(&Schema, "claim/free", (*free).fields, func(f free) freeKey { return freeKey{f.pool, f.last} }, 0)
 
-	restingUnits = kv.NewTable(&Schema, "claim/resting", kv.Codec[resting]{
-		Append: func(b []byte, r resting) []byte { return appendFree(kv.AppendInt(b, r.until), r.free) },
-		Decode: func(b []byte) (resting, error) {
-			d := kv.NewDecoder(b)
-			r := resting{d.Int(), decodeFree(&d)}
-			return r, d.Err()
-		},
-	}, func(r resting) restingKey { return restingKey{r.until, freeKey{r.pool, r.last}} }, kv.Resident)
+	restingUnits = kv.NewTable(&Schema, "claim/resting", (*resting).fields,
+		func(r resting) restingKey { return restingKey{r.until, freeKey{r.pool, r.last}} }, kv.Resident)
 )
-
-func appendPlace(b []byte, p place) []byte {
-	return kv.AppendUint(kv.AppendUint(kv.AppendUint(b, p.project), p.resource), p.principal)
-}
-
-func decodePlace(d *kv.Decoder) place { return place{d.Uint(), d.Uint(), d.Uint()} }
-
-func appendSpan(b []byte, s span) []byte {
-	b = kv.AppendUint(kv.AppendUint(b, s.first.hi), s.first.lo)
-	return kv.AppendUint(kv.AppendUint(b, s.last.hi), s.last.lo)
-}
-
-func decodeSpan(d *kv.Decoder) span {
-	return span{unit{d.Uint(), d.Uint()}, unit{d.Uint(), d.Uint()}}
-}
-
-func appendFree(b []byte, f free) []byte { return appendSpan(kv.AppendUint(b, f.pool), f.span) }
-
-func decodeFree(d *kv.Decoder) free { return free{d.Uint(), decodeSpan(d)} }
-
-func appendOne(b []byte, a amount) []byte { return kv.AppendUint(kv.AppendUint(b, a.resource), a.n) }
-
-func decodeOne(d *kv.Decoder) amount { return amount{d.Uint(), d.Uint()} }
-
-func appendItem(b []byte, i item) []byte {
-	return kv.AppendList(kv.AppendList(appendOne(b, i.amount), i.units, appendSpan), i.parts, appendOne)
-}
-
-func decodeItem(d *kv.Decoder) item {
-	return item{decodeOne(d), kv.DecodeList(d, MaxRanges, decodeSpan), kv.DecodeList(d, MaxItems, decodeOne)}
-}
-
-func appendClaim(b []byte, c claim) []byte {
-	b = kv.AppendUint(kv.AppendString(kv.AppendString(b, c.id), c.project), c.born)
-	b = kv.AppendString(kv.AppendUint(b, c.principal), c.name)
-	b = kv.AppendList(b, c.items, appendItem)
-	b = kv.AppendUint(kv.AppendString(b, c.within), c.inside)
-	return project.AppendLevels(kv.AppendInt(kv.AppendInt(b, c.placed), c.ends), c.levels)
-}
-
-func decodeClaim(b []byte) (claim, error) {
-	d := kv.NewDecoder(b)
-	c := claim{
-		id: d.String(), project: path.Path(d.String()), born: d.Uint(), principal: d.Uint(), name: path.Path(d.String()),
-		items:  kv.DecodeList(&d, MaxItems, decodeItem),
-		within: d.String(), inside: d.Uint(), placed: d.Int(), ends: d.Int(), levels: project.DecodeLevels(&d),
-	}
-	return c, d.Err()
-}
-
-func appendResource(b []byte, r resource) []byte {
-	b = kv.AppendUint(kv.AppendString(kv.AppendUint(b, r.born), r.path), r.above)
-	b = kv.AppendList(b, r.parts, appendOne)
-	b = kv.AppendList(kv.AppendUint(b, uint64(r.sort)), r.ranges, appendSpan)
-	return kv.AppendBool(kv.AppendInt(b, r.rest), r.selfService)
-}
-
-func decodeResource(b []byte) (resource, error) {
-	d := kv.NewDecoder(b)
-	r := resource{
-		born: d.Uint(), path: path.Path(d.String()), above: d.Uint(), parts: kv.DecodeList(&d, MaxItems, decodeOne),
-		sort: unitSort(d.Uint()), ranges: kv.DecodeList(&d, MaxRanges, decodeSpan), rest: d.Int(), selfService: d.Bool(),
-	}
-	return r, d.Err()
-}
-
-func appendLimits(b []byte, l limits) []byte {
-	b = kv.AppendString(kv.AppendUint(kv.AppendUint(b, l.project), l.resource), l.name)
-	for _, one := range [...]bound{l.total, l.eachProject, l.eachPrincipal, l.largest} {
-		b = kv.AppendUint(b, uint64(one))
-	}
-	return kv.AppendList(b, l.of, func(b []byte, o ofPrincipal) []byte {
-		return kv.AppendUint(kv.AppendString(kv.AppendUint(b, o.principal), o.name), uint64(o.total))
-	})
-}
-
-func decodeLimits(b []byte) (limits, error) {
-	d := kv.NewDecoder(b)
-	l := limits{
-		project: d.Uint(), resource: d.Uint(), name: path.Path(d.String()),
-		total: bound(d.Uint()), eachProject: bound(d.Uint()), eachPrincipal: bound(d.Uint()), largest: bound(d.Uint()),
-	}
-	l.of = kv.DecodeList(&d, MaxOfPrincipals, func(d *kv.Decoder) ofPrincipal {
-		return ofPrincipal{d.Uint(), path.Path(d.String()), bound(d.Uint())}
-	})
-	return l, d.Err()
-}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/project"
 )
 
@@ -13,27 +14,27 @@ import (
 func TestRecordsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
 	v6 := span{unit{1, 2}, unit{1, 300}}
-	check(t, "claim", kv.Codec[claim]{Append: appendClaim, Decode: decodeClaim}, claim{
+	check(t, "claim", (*claim).fields, claim{
 		id: "a", project: "/project/p", born: 1 << 20, principal: 3, name: "/user/u",
 		items:  []item{{amount{4, 5}, []span{v6}, []amount{{6, 7}}}, {amount: amount{8, 1}}},
 		within: "b", inside: 9, placed: 10, ends: 11, levels: project.Levels{3, 2, 1},
 	}, "01610a2f70726f6a6563742f70808040"+"03072f757365722f75"+"02"+"0405"+"01010201ac02"+"010607"+"08010000"+"0162091416"+"39")
-	check(t, "resource", kv.Codec[resource]{Append: appendResource, Decode: decodeResource}, resource{
+	check(t, "resource", (*resource).fields, resource{
 		born: 2, path: "/resource/r", above: 1, parts: []amount{{3, 4}}, sort: addresses6, ranges: []span{v6}, rest: 5, selfService: true,
 	}, "020b2f7265736f757263652f72"+"01"+"010304"+"0301010201ac02"+"0a01")
-	check(t, "limits", kv.Codec[limits]{Append: appendLimits, Decode: decodeLimits}, limits{
+	check(t, "limits", (*limits).fields, limits{
 		project: 1, resource: 2, name: "/project/p", total: numbered + 8, eachProject: unlimited, largest: numbered,
 		of: []ofPrincipal{{3, "/user/u", numbered + 1}},
 	}, "01020a2f70726f6a6563742f70"+"0a010002"+"0103072f757365722f7503")
 }
 
-func check[V any](t *testing.T, name string, codec kv.Codec[V], v V, want string) {
+func check[V any](t *testing.T, name string, layout kv.Layout[V], v V, want string) {
 	t.Helper()
-	b := codec.Append(nil, v)
+	b := kvtest.Encode(v, layout)
 	if got := hex.EncodeToString(b); got != want {
 		t.Errorf("a record of %s is %s, it was %s", name, got, want)
 	}
-	if got, err := codec.Decode(b); err != nil || !reflect.DeepEqual(got, v) {
+	if got, err := kv.Decode(b, layout); err != nil || !reflect.DeepEqual(got, v) {
 		t.Errorf("a record of %s comes back as %+v, %v; want %+v", name, got, err, v)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/kv"
 	"acquired/proto/fault"
 )
 
@@ -55,6 +56,10 @@ func (u unit) before(v unit) bool { return u.compare(v) < 0 }
 
 // span is a range of units, both ends included.
 type span struct{ first, last unit }
+
+func (s *span) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&s.first.hi, &s.first.lo, &s.last.hi, &s.last.lo)
+}
 
 // length is how many units there are; math.MaxUint64 also stands for more.
 func (s span) length() uint64 {

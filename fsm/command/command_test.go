@@ -124,9 +124,8 @@ func TestIDs(t *testing.T) {
 		if rapid.Bool().Draw(t, "one entry") {
 			b.Index = a.Index
 		}
-		d := kv.NewDecoder(command.AppendID(nil, a))
-		if got := command.DecodeID(&d); got != a || d.Err() != nil {
-			t.Errorf("%v comes back as %v, %v", a, got, d.Err())
+		if got, err := kv.Decode(command.AppendID(nil, a), (*command.ID).Fields); got != a || err != nil {
+			t.Errorf("%v comes back as %v, %v", a, got, err)
 		}
 		order := cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Counter, b.Counter))
 		if got := bytes.Compare(a.AppendKey(nil), b.AppendKey(nil)); got != order {

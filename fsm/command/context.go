@@ -79,6 +79,9 @@ type ID struct {
 	Counter uint32
 }
 
+// Fields is its [kv.Layout].
+func (id *ID) Fields(f kv.Fields) kv.Fields { return f.Uint(&id.Index).Uint32(&id.Counter) }
+
 // String gives "INDEX.COUNTER".
 func (id ID) String() string { return fmt.Sprintf("%d.%d", id.Index, id.Counter) }
 
@@ -101,13 +104,8 @@ func (id ID) AppendKey(b []byte) []byte {
 	return kv.AppendUint32Key(kv.AppendUint64Key(b, id.Index), id.Counter)
 }
 
-// AppendID appends a field of a record.
-func AppendID(b []byte, id ID) []byte {
-	return kv.AppendUint(kv.AppendUint(b, id.Index), uint64(id.Counter))
-}
-
-// DecodeID reads a field appended by AppendID.
-func DecodeID(d *kv.Decoder) ID { return ID{Index: d.Uint(), Counter: uint32(d.Uint())} }
+// AppendID appends an id as a record has it, for what is hashed or compared.
+func AppendID(b []byte, id ID) []byte { return kv.Append(b, id.Fields) }
 
 // Tx is all that the body of a command may see and change.
 type Tx struct {

@@ -37,17 +37,12 @@ type AccessKey struct {
 	Project path.Path
 }
 
-var accessKeys = kv.NewTable(&Schema, "identity/access_key", kv.Codec[AccessKey]{
-	Append: func(b []byte, k AccessKey) []byte {
-		b = kv.AppendUint(kv.AppendString(kv.AppendString(b, k.ID), k.Principal), k.Seed)
-		return kv.AppendString(kv.AppendInt(kv.AppendInt(b, k.Created), k.Expires), k.Project)
-	},
-	Decode: func(b []byte) (AccessKey, error) {
-		d := kv.NewDecoder(b)
-		k := AccessKey{ID: d.String(), Principal: path.Path(d.String()), Seed: d.Uint(), Created: d.Int(), Expires: d.Int(), Project: path.Path(d.String())}
-		return k, d.Err()
-	},
-}, func(k AccessKey) kv.StringKey { return kv.StringKey(k.ID) }, kv.Resident)
+func (k *AccessKey) fields(f kv.Fields) kv.Fields {
+	return f.Text(&k.ID).Path(&k.Principal).Uint(&k.Seed).Int(&k.Created, &k.Expires).Path(&k.Project)
+}
+
+var accessKeys = kv.NewTable(&Schema, "identity/access_key", (*AccessKey).fields,
+	func(k AccessKey) kv.StringKey { return kv.StringKey(k.ID) }, kv.Resident)
 
 var accessKeysOf = kv.NewIndex(&Schema, accessKeys, "identity/access_key_of", func(k AccessKey, add func(path.Path)) { add(k.Principal) })
 

@@ -38,6 +38,11 @@ type AskedLogin struct {
 	Denied      bool
 }
 
+func (a *AskedLogin) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&a.Code).Bytes(&a.Secret).Text(&a.Label, &a.Source).Int(&a.Asked).Path(&a.By).Uint(&a.Born, &a.Epoch)
+	return f.Bool(&a.Denied)
+}
+
 // Limits of logins that are asked for.
 const (
 	// AskedNanos is how long a login can be answered and taken: 10 minutes.
@@ -49,18 +54,8 @@ const (
 	MaxLoginLabel = 80
 )
 
-var askedLogins = kv.NewTable(&Schema, "identity/asked_login", kv.Codec[AskedLogin]{
-	Append: func(b []byte, a AskedLogin) []byte {
-		b = kv.AppendString(kv.AppendString(kv.AppendString(kv.AppendString(b, a.Code), a.Secret), a.Label), a.Source)
-		b = kv.AppendUint(kv.AppendUint(kv.AppendString(kv.AppendInt(b, a.Asked), a.By), a.Born), a.Epoch)
-		return kv.AppendBool(b, a.Denied)
-	},
-	Decode: func(b []byte) (AskedLogin, error) {
-		d := kv.NewDecoder(b)
-		a := AskedLogin{d.String(), d.Bytes(), d.String(), d.String(), d.Int(), path.Path(d.String()), d.Uint(), d.Uint(), d.Bool()}
-		return a, d.Err()
-	},
-}, func(a AskedLogin) kv.StringKey { return kv.StringKey(a.Code) }, kv.Resident)
+var askedLogins = kv.NewTable(&Schema, "identity/asked_login", (*AskedLogin).fields,
+	func(a AskedLogin) kv.StringKey { return kv.StringKey(a.Code) }, kv.Resident)
 
 func (a *AskedLogin) over(now int64) bool { return now >= a.Asked+AskedNanos }
 

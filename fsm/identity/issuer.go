@@ -40,11 +40,18 @@ type Issuer struct {
 	Index uint64
 }
 
+func (i *Issuer) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&i.Name, &i.Audience, &i.Algorithm, &i.Subject, &i.RootKey).Bytes(&i.Keys).Uint(&i.Index)
+	return kv.List(f, &i.Scopes, MaxScopes, (*Scope).fields)
+}
+
 // Scope is what a scope of a token gives.
 type Scope struct {
 	Name  string
 	Roles []path.Path
 }
+
+func (s *Scope) fields(f kv.Fields) kv.Fields { return f.Text(&s.Name).Paths(&s.Roles, MaxScopeRoles) }
 
 // Limits of issuers.
 const (
@@ -57,37 +64,8 @@ const (
 	subjectMark = "{sub}"
 )
 
-var issuers = kv.NewTable(&Schema, "identity/issuer", kv.Codec[Issuer]{Append: appendIssuer, Decode: decodeIssuer},
+var issuers = kv.NewTable(&Schema, "identity/issuer", (*Issuer).fields,
 	func(i Issuer) kv.StringKey { return kv.StringKey(i.Name) }, kv.Resident)
-
-func appendIssuer(b []byte, i Issuer) []byte {
-	for _, s := range [...]string{i.Name, i.Audience, i.Algorithm, i.Subject, i.RootKey} {
-		b = kv.AppendString(b, s)
-	}
-	b = kv.AppendUint(kv.AppendString(b, i.Keys), i.Index)
-	b = kv.AppendUint(b, uint64(len(i.Scopes)))
-	for _, scope := range i.Scopes {
-		b = kv.AppendUint(kv.AppendString(b, scope.Name), uint64(len(scope.Roles)))
-		for _, role := range scope.Roles {
-			b = kv.AppendString(b, role)
-		}
-	}
-	return b
-}
-
-func decodeIssuer(b []byte) (Issuer, error) {
-	d := kv.NewDecoder(b)
-	i := Issuer{Name: d.String(), Audience: d.String(), Algorithm: d.String(), Subject: d.String(), RootKey: d.String()}
-	i.Keys, i.Index = d.Bytes(), d.Uint()
-	for range min(d.Uint(), MaxScopes) {
-		scope := Scope{Name: d.String()}
-		for range min(d.Uint(), MaxScopeRoles) {
-			scope.Roles = append(scope.Roles, path.Path(d.String()))
-		}
-		i.Scopes = append(i.Scopes, scope)
-	}
-	return i, d.Err()
-}
 
 // mayRecordIssuer: who administers everything, and may vouch for those whom the
 // issuer will vouch for, and may give the roles that it will give.

@@ -29,16 +29,12 @@ type RootKey struct {
 	Wrapped          []byte
 }
 
-var rootKeys = kv.NewTable(&Schema, "identity/root_key", kv.Codec[RootKey]{
-	Append: func(b []byte, k RootKey) []byte {
-		return kv.AppendString(kv.AppendString(kv.AppendString(b, k.ID), k.KeyEncryptionKey), k.Wrapped)
-	},
-	Decode: func(b []byte) (RootKey, error) {
-		d := kv.NewDecoder(b)
-		k := RootKey{d.String(), d.String(), d.Bytes()}
-		return k, d.Err()
-	},
-}, func(k RootKey) kv.StringKey { return kv.StringKey(k.ID) }, kv.Resident)
+func (k *RootKey) fields(f kv.Fields) kv.Fields {
+	return f.Text(&k.ID, &k.KeyEncryptionKey).Bytes(&k.Wrapped)
+}
+
+var rootKeys = kv.NewTable(&Schema, "identity/root_key", (*RootKey).fields,
+	func(k RootKey) kv.StringKey { return kv.StringKey(k.ID) }, kv.Resident)
 
 // SigningKey signs credentials from Active on, until a newer one is active. What
 // it signed is accepted until Expires. Times are log times in nanoseconds since
@@ -53,21 +49,13 @@ type SigningKey struct {
 	Revoked                  bool
 }
 
-var signingKeys = kv.NewTable(&Schema, "identity/signing_key", kv.Codec[SigningKey]{
-	Append: func(b []byte, k SigningKey) []byte {
-		b = kv.AppendString(kv.AppendString(kv.AppendString(kv.AppendString(b, k.ID), k.Public), k.Sealed), k.RootKey)
-		b = kv.AppendInt(kv.AppendInt(kv.AppendInt(b, k.Created), k.Active), k.Expires)
-		return kv.AppendBool(b, k.Revoked)
-	},
-	Decode: func(b []byte) (SigningKey, error) {
-		d := kv.NewDecoder(b)
-		k := SigningKey{
-			ID: d.String(), Public: d.Bytes(), Sealed: d.Bytes(), RootKey: d.String(),
-			Created: d.Int(), Active: d.Int(), Expires: d.Int(), Revoked: d.Bool(),
-		}
-		return k, d.Err()
-	},
-}, func(k SigningKey) kv.StringKey { return kv.StringKey(k.ID) }, kv.Resident)
+func (k *SigningKey) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&k.ID).Bytes(&k.Public).Bytes(&k.Sealed).Text(&k.RootKey).Int(&k.Created, &k.Active, &k.Expires)
+	return f.Bool(&k.Revoked)
+}
+
+var signingKeys = kv.NewTable(&Schema, "identity/signing_key", (*SigningKey).fields,
+	func(k SigningKey) kv.StringKey { return kv.StringKey(k.ID) }, kv.Resident)
 
 // MaxSigningKeys is how many keys there may be; those that have expired are
 // dropped when one is added.

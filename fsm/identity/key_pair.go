@@ -42,6 +42,10 @@ type keyPair struct {
 	created int64
 }
 
+func (k *keyPair) fields(f kv.Fields) kv.Fields {
+	return f.Path(&k.principal).Text(&k.name, &k.line).Int(&k.created)
+}
+
 type keyPairKey struct {
 	principal path.Path
 	name      string
@@ -52,17 +56,7 @@ func (k keyPairKey) AppendKey(b []byte) []byte {
 	return kv.StringKey(k.name).AppendKey(k.principal.AppendKey(b))
 }
 
-var keyPairs = kv.NewTable(&Schema, "identity/key_pair", kv.Codec[keyPair]{
-	Append: func(b []byte, k keyPair) []byte {
-		b = kv.AppendString(kv.AppendString(kv.AppendString(b, k.principal), k.name), k.line)
-		return kv.AppendInt(b, k.created)
-	},
-	Decode: func(b []byte) (keyPair, error) {
-		d := kv.NewDecoder(b)
-		k := keyPair{keyPairKey{path.Path(d.String()), d.String()}, d.String(), d.Int()}
-		return k, d.Err()
-	},
-}, func(k keyPair) keyPairKey { return k.keyPairKey }, 0)
+var keyPairs = kv.NewTable(&Schema, "identity/key_pair", (*keyPair).fields, func(k keyPair) keyPairKey { return k.keyPairKey }, 0)
 
 func mayAddKeyPair(_ kv.Reader, req *pb.AddKeyPairRequest) ([]command.Need, error) {
 	if _, err := path.Parse("/" + req.Name); err != nil || req.Name == "" || strings.Contains(req.Name, "/") {

@@ -47,27 +47,22 @@ type Password struct {
 	Devices []Device
 }
 
+func (p *Password) fields(f kv.Fields) kv.Fields {
+	f = f.Path(&p.Principal).Uint(&p.Seed).Bytes(&p.Hash).Int(&p.Changed).Text(&p.Codes).Uint(&p.Step, &p.Recovered)
+	for i := 0; !f.End(i == len(p.Devices)); i++ {
+		if f.Reading() {
+			p.Devices = append(p.Devices, Device{})
+		}
+		f = f.Text(&p.Devices[i].ID, &p.Devices[i].Label).Int(&p.Devices[i].Since)
+	}
+	return f
+}
+
 // RecoveryCodes is how many there are.
 const RecoveryCodes = 10
 
-var passwords = kv.NewTable(&Schema, "identity/password", kv.Codec[Password]{
-	Append: func(b []byte, p Password) []byte {
-		b = kv.AppendString(kv.AppendUint(kv.AppendString(b, p.Principal), p.Seed), p.Hash)
-		b = kv.AppendUint(kv.AppendUint(kv.AppendString(kv.AppendInt(b, p.Changed), p.Codes), p.Step), p.Recovered)
-		for _, one := range p.Devices {
-			b = kv.AppendInt(kv.AppendString(kv.AppendString(b, one.ID), one.Label), one.Since)
-		}
-		return b
-	},
-	Decode: func(b []byte) (Password, error) {
-		d := kv.NewDecoder(b)
-		p := Password{path.Path(d.String()), d.Uint(), d.Bytes(), d.Int(), d.String(), d.Uint(), d.Uint(), nil}
-		for id := d.String(); id != ""; id = d.String() {
-			p.Devices = append(p.Devices, Device{id, d.String(), d.Int()})
-		}
-		return p, d.Err()
-	},
-}, func(p Password) path.Path { return p.Principal }, kv.Resident)
+var passwords = kv.NewTable(&Schema, "identity/password", (*Password).fields,
+	func(p Password) path.Path { return p.Principal }, kv.Resident)
 
 // PasswordOf gives the password of a principal, if it counts.
 func PasswordOf(r kv.Reader, p path.Path) (Password, bool) {

@@ -11,16 +11,12 @@ import (
 // their name alone.
 type demonstration struct{ on bool }
 
+func (d *demonstration) fields(f kv.Fields) kv.Fields { return f.Bool(&d.on) }
+
 const theDemonstration = kv.StringKey("demo")
 
-var demonstrations = kv.NewTable(&Schema, "identity/demo", kv.Codec[demonstration]{
-	Append: func(b []byte, d demonstration) []byte { return kv.AppendBool(b, d.on) },
-	Decode: func(b []byte) (demonstration, error) {
-		d := kv.NewDecoder(b)
-		x := demonstration{d.Bool()}
-		return x, d.Err()
-	},
-}, func(demonstration) kv.StringKey { return theDemonstration }, kv.Resident)
+var demonstrations = kv.NewTable(&Schema, "identity/demo", (*demonstration).fields,
+	func(demonstration) kv.StringKey { return theDemonstration }, kv.Resident)
 
 // SetDemo lets principals without a proof of their own call by their name alone,
 // or ends that.

@@ -22,16 +22,12 @@ type principal struct {
 	revokedAt int64
 }
 
-var principals = kv.NewHashed(&Schema, "identity/principal", kv.Codec[principal]{
-	Append: func(b []byte, p principal) []byte {
-		return kv.AppendInt(kv.AppendUint(kv.AppendString(b, p.path), p.epoch), p.revokedAt)
-	},
-	Decode: func(b []byte) (principal, error) {
-		d := kv.NewDecoder(b)
-		p := principal{path.Path(d.String()), d.Uint(), d.Int()}
-		return p, d.Err()
-	},
-}, func(p principal) path.Path { return p.path }, 0)
+func (p *principal) fields(f kv.Fields) kv.Fields {
+	return f.Path(&p.path).Uint(&p.epoch).Int(&p.revokedAt)
+}
+
+var principals = kv.NewHashed(&Schema, "identity/principal", (*principal).fields,
+	func(p principal) path.Path { return p.path }, 0)
 
 // session is one that was revoked by itself.
 type session struct {
@@ -40,6 +36,8 @@ type session struct {
 	// valid anyway, so that it need not be remembered.
 	until int64
 }
+
+func (s *session) fields(f kv.Fields) kv.Fields { return f.Path(&s.path).Text(&s.id).Int(&s.until) }
 
 type sessionKey struct {
 	path path.Path
@@ -51,16 +49,8 @@ func (k sessionKey) AppendKey(b []byte) []byte {
 	return kv.StringKey(k.id).AppendKey(k.path.AppendKey(b))
 }
 
-var sessions = kv.NewTable(&Schema, "identity/revoked_session", kv.Codec[session]{
-	Append: func(b []byte, s session) []byte {
-		return kv.AppendInt(kv.AppendString(kv.AppendString(b, s.path), s.id), s.until)
-	},
-	Decode: func(b []byte) (session, error) {
-		d := kv.NewDecoder(b)
-		s := session{sessionKey{path.Path(d.String()), d.String()}, d.Int()}
-		return s, d.Err()
-	},
-}, func(s session) sessionKey { return s.sessionKey }, kv.Resident)
+var sessions = kv.NewTable(&Schema, "identity/revoked_session", (*session).fields,
+	func(s session) sessionKey { return s.sessionKey }, kv.Resident)
 
 // Limits of sessions.
 const (

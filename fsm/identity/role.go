@@ -18,13 +18,19 @@ type AppliedRole struct {
 	Role path.Path
 }
 
+func (a *AppliedRole) fields(f kv.Fields) kv.Fields { return f.With(a.Header.Fields).Path(&a.Role) }
+
 // applied is the roles of a node.
 type applied struct {
 	path path.Path
 	all  []AppliedRole
 }
 
-var roles = kv.NewHashed(&Schema, "identity/role", kv.Codec[applied]{Append: appendApplied, Decode: decodeApplied},
+func (a *applied) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Path(&a.path), &a.all, tree.MaxAnnotations, (*AppliedRole).fields)
+}
+
+var roles = kv.NewHashed(&Schema, "identity/role", (*applied).fields,
 	func(a applied) path.Path { return a.path }, 0)
 
 var byRole = kv.NewIndex(&Schema, roles, "identity/role_by_name", func(a applied, add func(path.Path)) {
@@ -32,25 +38,6 @@ var byRole = kv.NewIndex(&Schema, roles, "identity/role_by_name", func(a applied
 		add(one.Role) // each role is on a node once
 	}
 })
-
-func appendApplied(b []byte, a applied) []byte {
-	b = kv.AppendString(b, a.path)
-	b = kv.AppendUint(b, uint64(len(a.all)))
-	for _, one := range a.all {
-		b = tree.AppendHeader(b, one.Header)
-		b = kv.AppendString(b, one.Role)
-	}
-	return b
-}
-
-func decodeApplied(b []byte) (applied, error) {
-	d := kv.NewDecoder(b)
-	a := applied{path: path.Path(d.String())}
-	for range min(d.Uint(), tree.MaxAnnotations) {
-		a.all = append(a.all, AppliedRole{Header: tree.DecodeHeader(&d), Role: path.Path(d.String())})
-	}
-	return a, d.Err()
-}
 
 // Applied gives the roles applied to a node, also those that have ended or are to
 // begin, ordered by unique. Nobody may change the slice.

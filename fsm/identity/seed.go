@@ -19,18 +19,11 @@ type Seed struct {
 	RootKey string
 }
 
+func (s *Seed) fields(f kv.Fields) kv.Fields { return f.Uint(&s.ID).Bytes(&s.Sealed).Text(&s.RootKey) }
+
 const theSeed = kv.StringKey("seed")
 
-var seeds = kv.NewTable(&Schema, "identity/seed", kv.Codec[Seed]{
-	Append: func(b []byte, s Seed) []byte {
-		return kv.AppendString(kv.AppendString(kv.AppendUint(b, s.ID), s.Sealed), s.RootKey)
-	},
-	Decode: func(b []byte) (Seed, error) {
-		d := kv.NewDecoder(b)
-		s := Seed{d.Uint(), d.Bytes(), d.String()}
-		return s, d.Err()
-	},
-}, func(Seed) kv.StringKey { return theSeed }, kv.Resident)
+var seeds = kv.NewTable(&Schema, "identity/seed", (*Seed).fields, func(Seed) kv.StringKey { return theSeed }, kv.Resident)
 
 func putSeed(tx *command.Tx, req *statev1.PutSeedRequest) (*statev1.PutSeedResponse, error) {
 	if _, ok := CurrentSeed(tx); ok {

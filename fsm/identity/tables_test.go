@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
@@ -16,11 +17,11 @@ import (
 func TestRecordsComeBack(t *testing.T) {
 	t.Parallel()
 	header := tree.Header{Unique: 1, Version: 2, Start: 3, End: 4}
-	comesBack(t, applied{"/user/x", []AppliedRole{{Header: header, Role: "/role/a"}, {Header: header, Role: "/role/b"}}}, appendApplied, decodeApplied)
+	comesBack(t, applied{"/user/x", []AppliedRole{{Header: header, Role: "/role/a"}, {Header: header, Role: "/role/b"}}}, (*applied).fields)
 	comesBack(t, Issuer{
 		Name: "https://ci", Audience: "acquired", Algorithm: "HS256", Subject: "/user/{sub}", Keys: []byte{0, 1}, RootKey: "root", Index: 7,
 		Scopes: []Scope{{Name: "deploy", Roles: []path.Path{"/role/a", "/role/b"}}, {Name: "none"}},
-	}, appendIssuer, decodeIssuer)
+	}, (*Issuer).fields)
 }
 
 // TestRecordsComeBackFromTheEngine: those whose codec is in their table.
@@ -60,11 +61,11 @@ func TestRecordsComeBackFromTheEngine(t *testing.T) {
 	}
 }
 
-func comesBack[V any](t *testing.T, record V, appendTo func([]byte, V) []byte, decode func([]byte) (V, error)) {
+func comesBack[V any](t *testing.T, record V, layout kv.Layout[V]) {
 	t.Helper()
 	wantFilled(t, reflect.ValueOf(record))
 	for _, want := range []V{record, *new(V)} {
-		got, err := decode(appendTo(nil, want))
+		got, err := kv.Decode(kvtest.Encode(want, layout), layout)
 		if diff := cmp.Diff(want, got, cmp.AllowUnexported(applied{})); diff != "" || err != nil {
 			t.Errorf("%T comes back changed, %v (-want +got):\n%s", want, err, diff)
 		}

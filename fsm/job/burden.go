@@ -17,6 +17,8 @@ type burden struct {
 	mantissa uint64
 }
 
+func (b *burden) fields(f kv.Fields) kv.Fields { return f.Uint32(&b.exponent).Uint(&b.mantissa) }
+
 const (
 	halfLife = 7 * day
 	// steps are between a number and twice that. In between it grows in a line.
@@ -82,9 +84,3 @@ func (b burden) over(weight uint32) burden {
 	lo, _ := bits.Div64(rest, 0, uint64(weight))
 	return normal(hi, lo, b.exponent-64)
 }
-
-func appendBurden(b []byte, of burden) []byte {
-	return kv.AppendUint(kv.AppendUint(b, uint64(of.exponent)), of.mantissa)
-}
-
-func decodeBurden(d *kv.Decoder) burden { return burden{uint32(d.Uint()), d.Uint()} }

@@ -6,7 +6,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -94,7 +93,8 @@ func (u *uncalled) take(w *worker, free size) bool {
 		if u.jobs[p] == 0 {
 			continue
 		}
-		kind := string(kv.AppendString(project.AppendLevels(appendSize(nil, free), w.certified(u.v, u.v.Time)), p))
+		offer := shape{size: free, levels: w.certified(u.v, u.v.Time)}
+		kind := string(kv.AppendString(kv.Append(nil, offer.fields), p))
 		if _, known := u.fitting[kind]; !known {
 			u.fitting[kind] = u.count(w, free, p)
 		}

@@ -29,6 +29,10 @@ type share struct {
 	benches uint64
 }
 
+func (s *share) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&s.queue).Path(&s.name).Uint32(&s.weight).With(s.used.fields).Uint(&s.benches)
+}
+
 // shareKey orders the shares of a queue: those that wait come first, that with the least use
 // before the others.
 type shareKey struct {
@@ -71,6 +75,11 @@ type bench struct {
 	lanes uint64
 }
 
+func (b *bench) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&b.number, &b.queue).Path(&b.share).Uint8(&b.priority).Uint(&b.turn).With(b.who.fields)
+	return f.Uint(&b.lanes)
+}
+
 type benchKey struct {
 	queue  uint64
 	share  path.Path
@@ -90,7 +99,7 @@ func (k benchKey) AppendKey(b []byte) []byte {
 // name finds the bench.
 func (b *bench) name() bytesKey {
 	name := kv.AppendString(kv.AppendUint(nil, b.queue), b.share)
-	return appendPerson(kv.AppendUint(name, uint64(b.priority)), b.who)
+	return kv.Append(kv.AppendUint(name, uint64(b.priority)), b.who.fields)
 }
 
 // lane has the jobs of a bench that are equal for who chooses.
@@ -100,6 +109,10 @@ type lane struct {
 	// first is the job that is next, jobs how many there are.
 	first command.ID
 	jobs  uint64
+}
+
+func (l *lane) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&l.number, &l.bench).With(l.shape.fields, l.first.Fields).Uint(&l.jobs)
 }
 
 // laneKey orders the lanes of a bench by the age of their first jobs.
@@ -114,7 +127,7 @@ func (l *lane) key() laneKey { return laneKey{l.bench, l.first} }
 func (k laneKey) AppendKey(b []byte) []byte { return k.first.AppendKey(kv.AppendUint64Key(b, k.bench)) }
 
 // name finds the lane.
-func (l *lane) name() bytesKey { return appendShape(kv.AppendUint(nil, l.bench), l.shape) }
+func (l *lane) name() bytesKey { return kv.Append(kv.AppendUint(nil, l.bench), l.shape.fields) }
 
 // place is a ready job in its lane.
 type place struct {
@@ -122,64 +135,29 @@ type place struct {
 	job  command.ID
 }
 
+func (p *place) fields(f kv.Fields) kv.Fields { return f.Uint(&p.lane).With(p.job.Fields) }
+
 // AppendKey implements kv.Key.
 func (p place) AppendKey(b []byte) []byte { return p.job.AppendKey(kv.AppendUint64Key(b, p.lane)) }
 
 var (
-	shares = kv.NewTable(&Schema, "job/share", kv.Codec[share]{
-		Append: func(b []byte, s share) []byte {
-			b = kv.AppendUint(kv.AppendString(kv.AppendUint(b, s.queue), s.name), uint64(s.weight))
-			return kv.AppendUint(appendBurden(b, s.used), s.benches)
-		},
-		Decode: func(b []byte) (share, error) {
-			d := kv.NewDecoder(b)
-			s := share{d.Uint(), decodePath(&d), uint32(d.Uint()), decodeBurden(&d), d.Uint()}
-			return s, d.Err()
-		},
-	}, func(s share) shareKey { return s.key() }, kv.Resident)
+	shares = kv.NewTable(&Schema, "job/share", (*share).fields, func(s share) shareKey { return s.key() }, kv.Resident)
 
 	sharesByName = kv.NewUnique(&Schema, shares, "job/share_by_name", func(s share) shareName { return shareName{s.queue, s.name} })
 
-	benches = kv.NewTable(&Schema, "job/bench", kv.Codec[bench]{
-		Append: func(b []byte, of bench) []byte {
-			b = kv.AppendString(kv.AppendUint(kv.AppendUint(b, of.number), of.queue), of.share)
-			return kv.AppendUint(appendPerson(kv.AppendUint(kv.AppendUint(b, uint64(of.priority)), of.turn), of.who), of.lanes)
-		},
-		Decode: func(b []byte) (bench, error) {
-			d := kv.NewDecoder(b)
-			of := bench{d.Uint(), d.Uint(), decodePath(&d), uint8(d.Uint()), d.Uint(), decodePerson(&d), d.Uint()}
-			return of, d.Err()
-		},
-	}, func(b bench) benchKey { return b.key() }, kv.Resident)
+	benches = kv.NewTable(&Schema, "job/bench", (*bench).fields, func(b bench) benchKey { return b.key() }, kv.Resident)
 
 	benchesByNumber = kv.NewUnique(&Schema, benches, "job/bench_by_number", func(b bench) number { return number(b.number) })
 
 	benchesByName = kv.NewUnique(&Schema, benches, "job/bench_by_name", func(b bench) bytesKey { return b.name() })
 
-	lanes = kv.NewTable(&Schema, "job/lane", kv.Codec[lane]{
-		Append: func(b []byte, l lane) []byte {
-			b = appendShape(kv.AppendUint(kv.AppendUint(b, l.number), l.bench), l.shape)
-			return kv.AppendUint(command.AppendID(b, l.first), l.jobs)
-		},
-		Decode: func(b []byte) (lane, error) {
-			d := kv.NewDecoder(b)
-			l := lane{d.Uint(), d.Uint(), decodeShape(&d), command.DecodeID(&d), d.Uint()}
-			return l, d.Err()
-		},
-	}, func(l lane) laneKey { return l.key() }, kv.Resident)
+	lanes = kv.NewTable(&Schema, "job/lane", (*lane).fields, func(l lane) laneKey { return l.key() }, kv.Resident)
 
 	lanesByNumber = kv.NewUnique(&Schema, lanes, "job/lane_by_number", func(l lane) number { return number(l.number) })
 
 	lanesByName = kv.NewUnique(&Schema, lanes, "job/lane_by_name", func(l lane) bytesKey { return l.name() })
 
-	places = kv.NewTable(&Schema, "job/place", kv.Codec[place]{
-		Append: func(b []byte, p place) []byte { return command.AppendID(kv.AppendUint(b, p.lane), p.job) },
-		Decode: func(b []byte) (place, error) {
-			d := kv.NewDecoder(b)
-			p := place{d.Uint(), command.DecodeID(&d)}
-			return p, d.Err()
-		},
-	}, func(p place) place { return p }, 0)
+	places = kv.NewTable(&Schema, "job/place", (*place).fields, func(p place) place { return p }, 0)
 )
 
 // shareOf gives whose share pays for an order with its place in line: the nearest project at or

@@ -18,6 +18,11 @@ type person struct {
 	scopes    []string
 }
 
+func (p *person) fields(f kv.Fields) kv.Fields {
+	f = f.Path(&p.principal).Uint(&p.subject.Born, &p.subject.Epoch).Bool(&p.operator).Text(&p.issuer)
+	return f.Texts(&p.scopes, maxScopes)
+}
+
 func personOf(r kv.Reader, caller *command.Caller) person {
 	p := person{principal: caller.Principal, operator: caller.Operator, issuer: caller.Issuer, scopes: caller.Scopes}
 	p.subject, _ = identity.SubjectOf(r, caller.Principal)
@@ -50,15 +55,3 @@ func (p *person) may(r kv.Reader, now int64, o command.Operation, at path.Path) 
 
 // maxScopes bounds what a damaged record can make a node do.
 const maxScopes = 1024
-
-func appendPerson(b []byte, p person) []byte {
-	b = kv.AppendUint(kv.AppendUint(kv.AppendString(b, p.principal), p.subject.Born), p.subject.Epoch)
-	return kv.AppendList(kv.AppendString(kv.AppendBool(b, p.operator), p.issuer), p.scopes, kv.AppendString[string])
-}
-
-func decodePerson(d *kv.Decoder) person {
-	return person{
-		principal: path.Path(d.String()), subject: identity.Subject{Born: d.Uint(), Epoch: d.Uint()},
-		operator: d.Bool(), issuer: d.String(), scopes: kv.DecodeList(d, maxScopes, (*kv.Decoder).String),
-	}
-}

@@ -18,13 +18,11 @@ type price struct {
 	asset    string
 }
 
-func (p price) isFree() bool { return p.asset == "" }
-
-func appendPrice(b []byte, p price) []byte {
-	return kv.AppendString(kv.AppendString(usage.AppendPlanID(b, p.plan), p.resource), p.asset)
+func (p *price) fields(f kv.Fields) kv.Fields {
+	return f.With(p.plan.Fields).Path(&p.resource).Text(&p.asset)
 }
 
-func decodePrice(d *kv.Decoder) price { return price{usage.DecodePlanID(d), decodePath(d), d.String()} }
+func (p price) isFree() bool { return p.asset == "" }
 
 // cost gives what a run costs, in parts of the asset.
 func (p price) cost(r kv.Reader, s size, milliseconds uint64, to usage.Rounding) (money.Amount, error) {

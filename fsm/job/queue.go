@@ -48,33 +48,17 @@ type queue struct {
 	jobs [states]uint64
 }
 
+func (q *queue) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&q.number).Path(&q.path, &q.resource).Text(&q.plan).Int(&q.maxTime).Bool(&q.freeFailures)
+	return f.Int(&q.keep).Bool(&q.paused).Uint(&q.jobs[waiting], &q.jobs[ready], &q.jobs[running], &q.jobs[ended])
+}
+
 var (
-	queues = kv.NewTable(&Schema, "job/queue", kv.Codec[queue]{Append: appendQueue, Decode: decodeQueue},
+	queues = kv.NewTable(&Schema, "job/queue", (*queue).fields,
 		func(q queue) number { return number(q.number) }, kv.Resident)
 
 	queuesByPath = kv.NewUnique(&Schema, queues, "job/queue_by_path", func(q queue) path.Path { return q.path })
 )
-
-func appendQueue(b []byte, q queue) []byte {
-	b = kv.AppendString(kv.AppendString(kv.AppendString(kv.AppendUint(b, q.number), q.path), q.resource), q.plan)
-	b = kv.AppendBool(kv.AppendInt(kv.AppendBool(kv.AppendInt(b, q.maxTime), q.freeFailures), q.keep), q.paused)
-	for _, n := range q.jobs {
-		b = kv.AppendUint(b, n)
-	}
-	return b
-}
-
-func decodeQueue(b []byte) (queue, error) {
-	d := kv.NewDecoder(b)
-	q := queue{
-		number: d.Uint(), path: decodePath(&d), resource: decodePath(&d), plan: d.String(),
-		maxTime: d.Int(), freeFailures: d.Bool(), keep: d.Int(), paused: d.Bool(),
-	}
-	for i := range q.jobs {
-		q.jobs[i] = d.Uint()
-	}
-	return q, d.Err()
-}
 
 // terms are what a request says of a queue; nil leaves it as it is.
 type terms struct {

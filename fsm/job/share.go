@@ -19,17 +19,12 @@ type weight struct {
 	weight  uint32
 }
 
+func (w *weight) fields(f kv.Fields) kv.Fields { return f.Path(&w.project).Uint32(&w.weight) }
+
 // maxWeight is that of a share.
 const maxWeight = 1000
 
-var weights = kv.NewHashed(&Schema, "job/weight", kv.Codec[weight]{
-	Append: func(b []byte, w weight) []byte { return kv.AppendUint(kv.AppendString(b, w.project), uint64(w.weight)) },
-	Decode: func(b []byte) (weight, error) {
-		d := kv.NewDecoder(b)
-		w := weight{decodePath(&d), uint32(d.Uint())}
-		return w, d.Err()
-	},
-}, func(w weight) path.Path { return w.project }, 0)
+var weights = kv.NewHashed(&Schema, "job/weight", (*weight).fields, func(w weight) path.Path { return w.project }, 0)
 
 // The next project of the name begins without a share.
 func init() {

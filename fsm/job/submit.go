@@ -191,7 +191,7 @@ func (d *draft) prepare(r kv.Reader, now int64, bills []*bill) ([]*bill, error) 
 		return nil, err
 	}
 	if was, ok := named(r, o); ok {
-		if !bytes.Equal(appendContents(nil, &was), appendContents(nil, o)) {
+		if !bytes.Equal(kv.Append(nil, was.contents), kv.Append(nil, o.contents)) {
 			return nil, fault.Conflict.New("your job %s has the name %q, and is another", was.id.String(), o.name).With("job", was.id.String())
 		}
 		o.id = was.id

@@ -36,26 +36,13 @@ type tab struct {
 	limit   money.Amount
 }
 
-var tabs = kv.NewTable(&Schema, "job/tab", kv.Codec[tab]{
-	Append: func(b []byte, t tab) []byte {
-		b = kv.AppendString(kv.AppendString(command.AppendID(b, t.id), t.payer), t.payee)
-		b = kv.AppendUint(kv.AppendUint(kv.AppendString(b, t.asset), uint64(t.scale)), t.open)
-		for _, a := range [...]money.Amount{t.used, t.most, t.held, t.paid} {
-			b = ledger.AppendAmount(b, a)
-		}
-		b = kv.AppendString(kv.AppendInt(kv.AppendBool(b, t.owing), t.due), t.project)
-		return ledger.AppendAmount(kv.AppendInt(b, t.opened), t.limit)
-	},
-	Decode: func(b []byte) (tab, error) {
-		d := kv.NewDecoder(b)
-		t := tab{
-			id: command.DecodeID(&d), payer: decodePath(&d), payee: decodePath(&d), asset: d.String(), scale: uint8(d.Uint()), open: d.Uint(),
-			used: ledger.DecodeAmount(&d), most: ledger.DecodeAmount(&d), held: ledger.DecodeAmount(&d), paid: ledger.DecodeAmount(&d),
-			owing: d.Bool(), due: d.Int(), project: decodePath(&d), opened: d.Int(), limit: ledger.DecodeAmount(&d),
-		}
-		return t, d.Err()
-	},
-}, func(t tab) command.ID { return t.id }, 0)
+func (t *tab) fields(f kv.Fields) kv.Fields {
+	f = f.With(t.id.Fields).Path(&t.payer, &t.payee).Text(&t.asset).Uint8(&t.scale).Uint(&t.open)
+	f = f.Amount(&t.used, &t.most, &t.held, &t.paid).Bool(&t.owing).Int(&t.due).Path(&t.project).Int(&t.opened)
+	return f.Amount(&t.limit)
+}
+
+var tabs = kv.NewTable(&Schema, "job/tab", (*tab).fields, func(t tab) command.ID { return t.id }, 0)
 
 // name is that of the money in the ledger.
 func (t *tab) name() string { return "tab#" + t.id.String() }

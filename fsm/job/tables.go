@@ -3,7 +3,6 @@ package job
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
@@ -42,10 +41,26 @@ type order struct {
 	payload             []byte
 }
 
+func (o *order) fields(f kv.Fields) kv.Fields { return f.With(o.id.Fields, o.who.fields, o.contents) }
+
+// contents lists what the submitter said. Orders with the same bytes ask for the same.
+func (o *order) contents(f kv.Fields) kv.Fields {
+	f = f.Path(&o.queue).With(o.shape.fields).Text(&o.name).Uint(&o.limit).Uint8(&o.priority, &o.tries)
+	f = f.Bool(&o.failWhenLost).Path(&o.payer).Int(&o.startAfter, &o.startBy)
+	f = kv.List(f, &o.tags, maxTags, (*tag).fields)
+	f = f.Texts(&o.command, maxWords)
+	f = kv.List(f, &o.environment, maxWords, (*tag).fields)
+	return f.Bytes(&o.payload)
+}
+
 type tag struct{ key, value string }
+
+func (t *tag) fields(f kv.Fields) kv.Fields { return f.Text(&t.key, &t.value) }
 
 // size is what a job needs, or a worker has.
 type size struct{ cores, memory, gpus uint64 }
+
+func (s *size) fields(f kv.Fields) kv.Fields { return f.Uint(&s.cores, &s.memory, &s.gpus) }
 
 // shape is what a worker must be to run a job.
 type shape struct {
@@ -54,6 +69,10 @@ type shape struct {
 	// project it is for; empty is none. Uses are the data that it reads.
 	project path.Path
 	uses    []path.Path
+}
+
+func (s *shape) fields(f kv.Fields) kv.Fields {
+	return f.With(s.size.fields, s.levels.Fields).Path(&s.project).Paths(&s.uses, maxUses)
 }
 
 // state is how far a job is. The numbers are stored.
@@ -120,11 +139,21 @@ type record struct {
 	log, tail string
 }
 
+func (j *record) fields(f kv.Fields) kv.Fields {
+	f = f.With(j.id.Fields).Uint(&j.queue).Path(&j.share).Uint(&j.lane).Uint8((*uint8)(&j.state)).Int(&j.due)
+	f = f.Uint8((*uint8)(&j.outcome)).Text(&j.reason).With(j.price.fields, j.tab.Fields).Path(&j.payer)
+	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
+	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
+	return f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
+}
+
 // due is when something happens to a job or a tab.
 type due struct {
 	nanos int64
 	id    command.ID
 }
+
+func (d *due) fields(f kv.Fields) kv.Fields { return f.Int(&d.nanos).With(d.id.Fields) }
 
 // AppendKey implements kv.Key. Times are not negative.
 func (d due) AppendKey(b []byte) []byte {
@@ -145,27 +174,17 @@ type clock struct {
 	queues, lanes, shares, workers, runs uint64
 }
 
+func (c *clock) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&c.lease, &c.token, &c.line, &c.turn, &c.index, &c.started, &c.queues, &c.lanes, &c.shares, &c.workers, &c.runs)
+	return f.Int(&c.next)
+}
+
 const theClock = kv.StringKey("clock")
 
 var (
-	clocks = kv.NewTable(&Schema, "job/clock", kv.Codec[clock]{
-		Append: func(b []byte, c clock) []byte {
-			for _, n := range c.numbers() {
-				b = kv.AppendUint(b, *n)
-			}
-			return kv.AppendInt(b, c.next)
-		},
-		Decode: func(b []byte) (c clock, err error) {
-			d := kv.NewDecoder(b)
-			for _, n := range c.numbers() {
-				*n = d.Uint()
-			}
-			c.next = d.Int()
-			return c, d.Err()
-		},
-	}, func(clock) kv.StringKey { return theClock }, kv.Resident)
+	clocks = kv.NewTable(&Schema, "job/clock", (*clock).fields, func(clock) kv.StringKey { return theClock }, kv.Resident)
 
-	orders = kv.NewTable(&Schema, "job/order", kv.Codec[order]{Append: appendOrder, Decode: decodeOrder},
+	orders = kv.NewTable(&Schema, "job/order", (*order).fields,
 		func(o order) command.ID { return o.id }, 0)
 
 	ordersByPerson = kv.NewIndex(&Schema, orders, "job/order_by_person",
@@ -191,7 +210,7 @@ var (
 		}
 	})
 
-	jobs = kv.NewTable(&Schema, "job/job", kv.Codec[record]{Append: appendJob, Decode: decodeJob},
+	jobs = kv.NewTable(&Schema, "job/job", (*record).fields,
 		func(j record) command.ID { return j.id }, 0)
 
 	jobsByState = kv.NewIndex(&Schema, jobs, "job/job_by_state",
@@ -209,21 +228,8 @@ var (
 		}
 	})
 
-	dues = kv.NewTable(&Schema, "job/due", kv.Codec[due]{
-		Append: func(b []byte, d due) []byte { return command.AppendID(kv.AppendInt(b, d.nanos), d.id) },
-		Decode: func(b []byte) (due, error) {
-			d := kv.NewDecoder(b)
-			at := due{d.Int(), command.DecodeID(&d)}
-			return at, d.Err()
-		},
-	}, func(d due) due { return d }, 0)
+	dues = kv.NewTable(&Schema, "job/due", (*due).fields, func(d due) due { return d }, 0)
 )
-
-func (c *clock) numbers() []*uint64 {
-	return []*uint64{
-		&c.lease, &c.token, &c.line, &c.turn, &c.index, &c.started, &c.queues, &c.lanes, &c.shares, &c.workers, &c.runs,
-	}
-}
 
 func (c clock) put(tx *command.Tx) { clocks.Put(tx.Tx, c) }
 
@@ -249,77 +255,4 @@ func nameKey(who *person, name string) bytesKey {
 
 func tagKey(who *person, t tag) bytesKey {
 	return kv.AppendString(nameKey(who, t.key), t.value)
-}
-
-func appendTag(b []byte, t tag) []byte { return kv.AppendString(kv.AppendString(b, t.key), t.value) }
-
-func decodeTag(d *kv.Decoder) tag { return tag{d.String(), d.String()} }
-
-func decodePath(d *kv.Decoder) path.Path { return path.Path(d.String()) }
-
-func appendSize(b []byte, s size) []byte {
-	return kv.AppendUint(kv.AppendUint(kv.AppendUint(b, s.cores), s.memory), s.gpus)
-}
-
-func decodeSize(d *kv.Decoder) size { return size{d.Uint(), d.Uint(), d.Uint()} }
-
-func appendShape(b []byte, s shape) []byte {
-	b = kv.AppendString(project.AppendLevels(appendSize(b, s.size), s.levels), s.project)
-	return kv.AppendList(b, s.uses, kv.AppendString[path.Path])
-}
-
-func decodeShape(d *kv.Decoder) shape {
-	return shape{decodeSize(d), project.DecodeLevels(d), decodePath(d), kv.DecodeList(d, maxUses, decodePath)}
-}
-
-func appendOrder(b []byte, o order) []byte {
-	return appendContents(appendPerson(command.AppendID(b, o.id), o.who), &o)
-}
-
-// appendContents appends what the submitter said. Orders with the same bytes ask for the same.
-func appendContents(b []byte, o *order) []byte {
-	b = kv.AppendUint(kv.AppendString(appendShape(kv.AppendString(b, o.queue), o.shape), o.name), o.limit)
-	b = kv.AppendBool(kv.AppendUint(kv.AppendUint(b, uint64(o.priority)), uint64(o.tries)), o.failWhenLost)
-	b = kv.AppendInt(kv.AppendInt(kv.AppendString(b, o.payer), o.startAfter), o.startBy)
-	b = kv.AppendList(kv.AppendList(b, o.tags, appendTag), o.command, kv.AppendString[string])
-	return kv.AppendString(kv.AppendList(b, o.environment, appendTag), o.payload)
-}
-
-func decodeOrder(b []byte) (order, error) {
-	d := kv.NewDecoder(b)
-	o := order{
-		id: command.DecodeID(&d), who: decodePerson(&d), queue: decodePath(&d), shape: decodeShape(&d), name: d.String(), limit: d.Uint(),
-		priority: uint8(d.Uint()), tries: uint8(d.Uint()), failWhenLost: d.Bool(), payer: decodePath(&d),
-		startAfter: d.Int(), startBy: d.Int(), tags: kv.DecodeList(&d, maxTags, decodeTag),
-		command: kv.DecodeList(&d, maxWords, (*kv.Decoder).String), environment: kv.DecodeList(&d, maxWords, decodeTag), payload: d.Bytes(),
-	}
-	return o, d.Err()
-}
-
-func appendJob(b []byte, j record) []byte {
-	b = kv.AppendUint(kv.AppendString(kv.AppendUint(command.AppendID(b, j.id), j.queue), j.share), j.lane)
-	b = kv.AppendUint(kv.AppendInt(kv.AppendUint(b, uint64(j.state)), j.due), uint64(j.outcome))
-	b = appendPrice(kv.AppendString(b, j.reason), j.price)
-	b = kv.AppendString(command.AppendID(b, j.tab), j.payer)
-	b = kv.AppendBool(ledger.AppendAmount(ledger.AppendAmount(b, j.most), j.cost), j.unfunded)
-	for _, n := range [...]uint32{j.failures, j.again, j.losses, j.runs} {
-		b = kv.AppendUint(b, uint64(n))
-	}
-	b = appendPerson(kv.AppendString(kv.AppendUint(b, j.token), j.completed), j.worker)
-	b = kv.AppendBool(kv.AppendUint(kv.AppendInt(b, int64(j.exit)), j.used), j.capped)
-	b = kv.AppendInt(kv.AppendInt(kv.AppendInt(kv.AppendInt(b, j.submitted), j.started), j.ended), j.startBy)
-	return kv.AppendString(kv.AppendString(kv.AppendString(b, j.result), j.log), j.tail)
-}
-
-func decodeJob(b []byte) (record, error) {
-	d := kv.NewDecoder(b)
-	j := record{
-		id: command.DecodeID(&d), queue: d.Uint(), share: decodePath(&d), lane: d.Uint(),
-		state: state(d.Uint()), due: d.Int(), outcome: outcome(d.Uint()),
-		reason: d.String(), price: decodePrice(&d), tab: command.DecodeID(&d), payer: decodePath(&d), most: ledger.DecodeAmount(&d), cost: ledger.DecodeAmount(&d), unfunded: d.Bool(),
-		failures: uint32(d.Uint()), again: uint32(d.Uint()), losses: uint32(d.Uint()), runs: uint32(d.Uint()),
-		token: d.Uint(), completed: d.Bytes(), worker: decodePerson(&d), exit: int32(d.Int()), used: d.Uint(), capped: d.Bool(),
-		submitted: d.Int(), started: d.Int(), ended: d.Int(), startBy: d.Int(), result: d.Bytes(), log: d.String(), tail: d.String(),
-	}
-	return j, d.Err()
 }

@@ -26,6 +26,11 @@ type worker struct {
 	lease, ends uint64
 }
 
+func (w *worker) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&w.number).With(w.who.fields).Paths(&w.queues, MaxWorkerQueues).With(w.size.fields)
+	return f.Uint(&w.lease, &w.ends)
+}
+
 // run is a job that runs.
 type run struct {
 	job                  command.ID
@@ -38,18 +43,12 @@ type run struct {
 	stopping bool
 }
 
+func (r *run) fields(f kv.Fields) kv.Fields {
+	return f.With(r.job.Fields).Uint(&r.queue, &r.token, &r.worker, &r.ends, &r.over).Int(&r.seen).Bool(&r.stopping)
+}
+
 var (
-	workers = kv.NewTable(&Schema, "job/worker", kv.Codec[worker]{
-		Append: func(b []byte, w worker) []byte {
-			b = kv.AppendList(appendPerson(kv.AppendUint(b, w.number), w.who), w.queues, kv.AppendString[path.Path])
-			return kv.AppendUint(kv.AppendUint(appendSize(b, w.size), w.lease), w.ends)
-		},
-		Decode: func(b []byte) (worker, error) {
-			d := kv.NewDecoder(b)
-			w := worker{d.Uint(), decodePerson(&d), kv.DecodeList(&d, MaxWorkerQueues, decodePath), decodeSize(&d), d.Uint(), d.Uint()}
-			return w, d.Err()
-		},
-	}, func(w worker) number { return number(w.number) }, kv.Resident)
+	workers = kv.NewTable(&Schema, "job/worker", (*worker).fields, func(w worker) number { return number(w.number) }, kv.Resident)
 
 	workersByQueue = kv.NewIndex(&Schema, workers, "job/worker_by_queue", func(w worker, add func(path.Path)) {
 		for _, p := range w.queues {
@@ -57,17 +56,7 @@ var (
 		}
 	})
 
-	runs = kv.NewTable(&Schema, "job/run", kv.Codec[run]{
-		Append: func(b []byte, r run) []byte {
-			b = kv.AppendUint(kv.AppendUint(kv.AppendUint(command.AppendID(b, r.job), r.queue), r.token), r.worker)
-			return kv.AppendBool(kv.AppendInt(kv.AppendUint(kv.AppendUint(b, r.ends), r.over), r.seen), r.stopping)
-		},
-		Decode: func(b []byte) (run, error) {
-			d := kv.NewDecoder(b)
-			r := run{command.DecodeID(&d), d.Uint(), d.Uint(), d.Uint(), d.Uint(), d.Uint(), d.Int(), d.Bool()}
-			return r, d.Err()
-		},
-	}, func(r run) command.ID { return r.job }, kv.Resident)
+	runs = kv.NewTable(&Schema, "job/run", (*run).fields, func(r run) command.ID { return r.job }, kv.Resident)
 
 	runsByToken = kv.NewUnique(&Schema, runs, "job/run_by_token", func(r run) number { return number(r.token) })
 

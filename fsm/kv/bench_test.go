@@ -105,14 +105,7 @@ type place struct {
 	value uint64
 }
 
-var places = kv.Codec[place]{
-	Append: func(b []byte, p place) []byte { return kv.AppendUint(kv.AppendString(b, p.path), p.value) },
-	Decode: func(b []byte) (place, error) {
-		d := kv.NewDecoder(b)
-		p := place{path: kv.StringKey(d.String()), value: d.Uint()}
-		return p, d.Err()
-	},
-}
+func places(p *place, f kv.Fields) kv.Fields { return f.Text((*string)(&p.path)).Uint(&p.value) }
 
 // deaf is an engine that takes no time to commit: it forgets what it is told.
 type deaf struct{ kv.Engine }

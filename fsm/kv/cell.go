@@ -103,7 +103,7 @@ func (x *Index[I, V]) Place(r Reader, term I) (Place[V], *V) {
 func (t *Table[K, V]) PutAt(tx *Tx, at Place[V], v V) {
 	tx.mustBeOpen(t.t)
 	tx.root(t.t).stamp = newStamp()
-	held := t.hold(v)
+	held := t.hold(&v)
 	tx.note(t.t, at.cell.key, tx.rewrite(at.cell, held), held)
 }
 

@@ -11,14 +11,8 @@ import (
 // earlier declares a table as a release does whose records have one field.
 func earlier(kind kv.Kind) (*kv.Schema, *kv.Table[kv.StringKey, uint64]) {
 	schema := new(kv.Schema)
-	return schema, kv.NewTable(schema, "grown", kv.Codec[uint64]{
-		Append: kv.AppendUint,
-		Decode: func(b []byte) (uint64, error) {
-			d := kv.NewDecoder(b)
-			id := d.Uint()
-			return id, d.Err()
-		},
-	}, func(id uint64) kv.StringKey { return kv.StringKey(fmt.Sprint(id)) }, kind)
+	return schema, kv.NewTable(schema, "grown", func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) },
+		func(id uint64) kv.StringKey { return kv.StringKey(fmt.Sprint(id)) }, kind)
 }
 
 type grown struct {
@@ -29,19 +23,11 @@ type grown struct {
 // it does not write while it is zero.
 func later(kind kv.Kind) (*kv.Schema, *kv.Table[kv.StringKey, grown]) {
 	schema := new(kv.Schema)
-	return schema, kv.NewTable(schema, "grown", kv.Codec[grown]{
-		Append: func(b []byte, g grown) []byte {
-			b = kv.AppendUint(b, g.id)
-			if g.extra == 0 {
-				return b
-			}
-			return kv.AppendUint(b, g.extra)
-		},
-		Decode: func(b []byte) (grown, error) {
-			d := kv.NewDecoder(b)
-			g := grown{id: d.Uint(), extra: d.Uint()}
-			return g, d.Err()
-		},
+	return schema, kv.NewTable(schema, "grown", func(g *grown, f kv.Fields) kv.Fields {
+		if f = f.Uint(&g.id); f.End(g.extra == 0) {
+			return f
+		}
+		return f.Uint(&g.extra)
 	}, func(g grown) kv.StringKey { return kv.StringKey(fmt.Sprint(g.id)) }, kind)
 }
 

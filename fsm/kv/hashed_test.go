@@ -18,14 +18,7 @@ type sign struct {
 	value uint64
 }
 
-var signs = Codec[sign]{
-	Append: func(b []byte, s sign) []byte { return AppendUint(AppendString(b, s.name), s.value) },
-	Decode: func(b []byte) (sign, error) {
-		d := NewDecoder(b)
-		s := sign{name: StringKey(d.String()), value: d.Uint()}
-		return s, d.Err()
-	},
-}
+func signs(s *sign, f Fields) Fields { return f.Text((*string)(&s.name)).Uint(&s.value) }
 
 func signName(s sign) StringKey { return s.name }
 
@@ -369,7 +362,7 @@ func TestHashedTablesRefuseOtherKeys(t *testing.T) {
 			t.Errorf("NewHashed panicked with %q", got)
 		}
 	}()
-	NewHashed(new(Schema), "x", Codec[bare]{}, func(k bare) bare { return k }, 0)
+	NewHashed(new(Schema), "x", nil, func(k bare) bare { return k }, 0)
 }
 
 // TestHashedViewsWhileCommitting reads views on several goroutines while

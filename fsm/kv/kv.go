@@ -6,7 +6,7 @@
 // next version; Tx.Step undoes the changes of a refused command.
 //
 //	var tables kv.Schema
-//	var accounts = kv.NewTable(&tables, "ledger/account", accountCodec, accountKey, kv.Resident)
+//	var accounts = kv.NewTable(&tables, "ledger/account", (*account).fields, accountKey, kv.Resident)
 //
 //	account, ok := accounts.Get(view, id)
 //	accounts.Put(tx, account)
@@ -37,16 +37,6 @@ type Reader interface {
 // keys do and of which none is the beginning of another's.
 type Key interface {
 	AppendKey(b []byte) []byte
-}
-
-// A Codec turns records into bytes and back. Append must give the same bytes
-// for equal records for ever, in every release: the state hash is made of them.
-// Decode is handed exactly what Append gave, by this release or an earlier one,
-// and must not keep the slice. A release that appends a field leaves it out
-// while it is zero, so that the records of before keep their bytes.
-type Codec[V any] struct {
-	Append func(b []byte, v V) []byte
-	Decode func(b []byte) (V, error)
 }
 
 // Kind of a table. The zero value is a stored table that the state hash covers.

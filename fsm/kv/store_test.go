@@ -44,7 +44,7 @@ func TestOpenRefusesTwoTablesOfOneName(t *testing.T) {
 	t.Parallel()
 	var twice kv.Schema
 	for range 2 {
-		kv.NewTable(&twice, "x", kv.Codec[record]{Append: appendRecord, Decode: decodeRecord},
+		kv.NewTable(&twice, "x", (*record).fields,
 			func(r record) number { return r.id }, 0)
 	}
 	mustPanic(t, "two tables are named x", func() { kv.Open(kv.NewMemory(), &twice) })

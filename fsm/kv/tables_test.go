@@ -54,7 +54,7 @@ const tags = 8
 const newestRecords = 4000
 
 func newShelf(name string, kind kv.Kind) *shelf {
-	records := kv.NewTable(&schema, name, kv.Codec[record]{Append: appendRecord, Decode: decodeRecord},
+	records := kv.NewTable(&schema, name, (*record).fields,
 		func(r record) number { return r.id }, kind)
 	if kind == 0 {
 		records.Filtered()
@@ -84,18 +84,11 @@ func newShelf(name string, kind kv.Kind) *shelf {
 	}
 }
 
-func appendRecord(b []byte, r record) []byte {
-	b = kv.AppendUint(b, uint64(r.id))
-	b = kv.AppendString(b, r.name)
-	b = kv.AppendUint(b, uint64(r.tags))
-	return kv.AppendInt(b, r.value)
+func (r *record) fields(f kv.Fields) kv.Fields {
+	return f.Uint32((*uint32)(&r.id)).Text(&r.name).Uint8(&r.tags).Int(&r.value)
 }
 
-func decodeRecord(b []byte) (record, error) {
-	d := kv.NewDecoder(b)
-	r := record{id: number(d.Uint()), name: d.String(), tags: uint8(d.Uint()), value: d.Int()}
-	return r, d.Err()
-}
+func appendRecord(b []byte, r record) []byte { return kv.Append(b, r.fields) }
 
 func open(engine kv.Engine) *kv.Store { return kv.Open(engine, &schema) }
 

@@ -281,7 +281,7 @@ func (b *book) enter(kind entryKind, debit, credit *page, amount money.Amount) e
 	}
 	b.now.entries++
 	b.made++
-	b.written = appendEntry(b.written, e)
+	b.written = kv.Append(b.written, e.fields)
 	entries.Insert(b.tx.Tx, e)
 	if e.effective != 0 {
 		noteBackdated(b.tx, &e)

@@ -38,27 +38,14 @@ type cheque struct {
 	version uint64
 }
 
-var cheques = kv.NewTable(&Schema, "ledger/cheque", kv.Codec[cheque]{Append: appendCheque, Decode: decodeCheque},
+func (c *cheque) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&c.name).With(c.account.Fields).Text(&c.asset).With(c.writer.fields, c.recipient.fields)
+	f = f.Text(&c.resource).Amount(&c.ceiling).Uint32(&c.uses).Int(&c.expires).Uint32(&c.used).Amount(&c.cashed)
+	return f.Bool(&c.cancelled).Uint(&c.version)
+}
+
+var cheques = kv.NewTable(&Schema, "ledger/cheque", (*cheque).fields,
 	func(c cheque) kv.StringKey { return kv.StringKey(c.name) }, 0)
-
-func appendCheque(b []byte, c cheque) []byte {
-	b = kv.AppendString(command.AppendID(kv.AppendString(b, c.name), c.account), c.asset)
-	b = kv.AppendString(appendParty(appendParty(b, c.writer), c.recipient), c.resource)
-	b = kv.AppendInt(kv.AppendUint(AppendAmount(b, c.ceiling), uint64(c.uses)), c.expires)
-	b = AppendAmount(kv.AppendUint(b, uint64(c.used)), c.cashed)
-	return kv.AppendUint(kv.AppendBool(b, c.cancelled), c.version)
-}
-
-func decodeCheque(b []byte) (cheque, error) {
-	d := kv.NewDecoder(b)
-	c := cheque{
-		name: d.String(), account: command.DecodeID(&d), asset: d.String(), writer: decodeParty(&d), recipient: decodeParty(&d),
-		resource: d.String(),
-		ceiling:  DecodeAmount(&d), uses: uint32(d.Uint()), expires: d.Int(),
-		used: uint32(d.Uint()), cashed: DecodeAmount(&d), cancelled: d.Bool(), version: d.Uint(),
-	}
-	return c, d.Err()
-}
 
 func mustCheque(r kv.Reader, name string) cheque {
 	c, ok := cheques.Get(r, kv.StringKey(name))

@@ -13,6 +13,8 @@ type deadline struct {
 	document string
 }
 
+func (d *deadline) fields(f kv.Fields) kv.Fields { return f.Int(&d.nanos).Text(&d.document) }
+
 // AppendKey implements kv.Key. Times are not negative.
 func (d deadline) AppendKey(b []byte) []byte {
 	return kv.StringKey(d.document).AppendKey(kv.AppendUint64Key(b, uint64(d.nanos)))
@@ -20,14 +22,8 @@ func (d deadline) AppendKey(b []byte) []byte {
 
 // deadlines follow from the documents, as an index does. Those that have passed stay
 // until the document is settled.
-var deadlines = kv.NewTable(&Schema, "ledger/deadline", kv.Codec[deadline]{
-	Append: func(b []byte, d deadline) []byte { return kv.AppendString(kv.AppendInt(b, d.nanos), d.document) },
-	Decode: func(b []byte) (deadline, error) {
-		r := kv.NewDecoder(b)
-		d := deadline{r.Int(), r.String()}
-		return d, r.Err()
-	},
-}, func(d deadline) deadline { return d }, kv.Bookkeeping)
+var deadlines = kv.NewTable(&Schema, "ledger/deadline", (*deadline).fields,
+	func(d deadline) deadline { return d }, kv.Bookkeeping)
 
 // deadline gives that of the cheque; ok is false when it is settled.
 func (c *cheque) deadline() (d deadline, ok bool) {

@@ -78,8 +78,14 @@ type document struct {
 	parties  []party
 }
 
+func (d *document) fields(f kv.Fields) kv.Fields {
+	f = f.With(d.id.Fields).Text(&d.name).Uint8((*uint8)(&d.kind)).Int(&d.time).Text(&d.text, &d.hash)
+	f = kv.List(f, &d.accounts, maxNamed, (*command.ID).Fields)
+	return kv.List(f, &d.parties, maxParties, (*party).fields)
+}
+
 var (
-	documents = kv.NewTable(&Schema, "ledger/document", kv.Codec[document]{Append: appendDocument, Decode: decodeDocument},
+	documents = kv.NewTable(&Schema, "ledger/document", (*document).fields,
 		func(d document) command.ID { return d.id }, 0)
 
 	documentsByName = kv.NewUnique(&Schema, documents, "ledger/document_by_name",
@@ -98,36 +104,6 @@ const (
 	maxNamed   = MaxReceiptEntries + 4
 	maxParties = 4
 )
-
-func appendDocument(b []byte, d document) []byte {
-	b = kv.AppendString(command.AppendID(b, d.id), d.name)
-	b = kv.AppendInt(kv.AppendUint(b, uint64(d.kind)), d.time)
-	b = kv.AppendString(kv.AppendString(b, d.text), d.hash)
-	b = kv.AppendUint(b, uint64(len(d.accounts)))
-	for _, id := range d.accounts {
-		b = command.AppendID(b, id)
-	}
-	b = kv.AppendUint(b, uint64(len(d.parties)))
-	for _, p := range d.parties {
-		b = appendParty(b, p)
-	}
-	return b
-}
-
-func decodeDocument(b []byte) (document, error) {
-	r := kv.NewDecoder(b)
-	d := document{
-		id: command.DecodeID(&r), name: r.String(), kind: documentKind(r.Uint()), time: r.Int(),
-		text: r.String(), hash: r.String(),
-	}
-	for range min(r.Uint(), maxNamed) {
-		d.accounts = append(d.accounts, command.DecodeID(&r))
-	}
-	for range min(r.Uint(), maxParties) {
-		d.parties = append(d.parties, decodeParty(&r))
-	}
-	return d, r.Err()
-}
 
 func findDocument(r kv.Reader, name string) (document, bool) {
 	return documentsByName.Find(r, kv.StringKey(name))

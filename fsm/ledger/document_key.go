@@ -40,28 +40,17 @@ type DocumentKey struct {
 	Created int64
 }
 
+func (k *DocumentKey) fields(f kv.Fields) kv.Fields {
+	return f.With(k.ID.Fields).Text(&k.Verifier).Bytes(&k.Sealed).Text(&k.RootKey).Int(&k.Created)
+}
+
 // documentKeys are in the order in which they were made.
-var documentKeys = kv.NewTable(&Schema, "ledger/document_key", kv.Codec[DocumentKey]{
-	Append: func(b []byte, k DocumentKey) []byte {
-		b = kv.AppendString(command.AppendID(b, k.ID), k.Verifier)
-		return kv.AppendInt(kv.AppendString(kv.AppendString(b, k.Sealed), k.RootKey), k.Created)
-	},
-	Decode: func(b []byte) (DocumentKey, error) {
-		d := kv.NewDecoder(b)
-		k := DocumentKey{ID: command.DecodeID(&d), Verifier: d.String(), Sealed: d.Bytes(), RootKey: d.String(), Created: d.Int()}
-		return k, d.Err()
-	},
-}, func(k DocumentKey) command.ID { return k.ID }, kv.Resident)
+var documentKeys = kv.NewTable(&Schema, "ledger/document_key", (*DocumentKey).fields,
+	func(k DocumentKey) command.ID { return k.ID }, kv.Resident)
 
 // rotations has what asked for a key last.
-var rotations = kv.NewTable(&Schema, "ledger/document_key_rotation", kv.Codec[command.ID]{
-	Append: command.AppendID,
-	Decode: func(b []byte) (command.ID, error) {
-		d := kv.NewDecoder(b)
-		id := command.DecodeID(&d)
-		return id, d.Err()
-	},
-}, func(command.ID) kv.StringKey { return theRotation }, kv.Resident)
+var rotations = kv.NewTable(&Schema, "ledger/document_key_rotation", (*command.ID).Fields,
+	func(command.ID) kv.StringKey { return theRotation }, kv.Resident)
 
 const theRotation = kv.StringKey("last")
 

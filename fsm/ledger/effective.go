@@ -17,6 +17,8 @@ import (
 // posted is the sum of what entries posted.
 type posted struct{ debits, credits money.Amount }
 
+func (p *posted) fields(f kv.Fields) kv.Fields { return f.Amount(&p.debits, &p.credits) }
+
 // add cannot overflow: the sums are parts of an account's counters.
 func (p *posted) add(more posted) {
 	p.debits, _ = p.debits.Add(more.debits)
@@ -56,22 +58,9 @@ type backdatedSum struct {
 	posted
 }
 
-func appendSum(b []byte, s backdatedSum) []byte {
-	b = kv.AppendUint(kv.AppendUint(command.AppendID(b, s.key.account), uint64(s.key.level)), s.key.prefix)
-	return appendPosted(b, s.posted)
+func (s *backdatedSum) fields(f kv.Fields) kv.Fields {
+	return f.With(s.key.account.Fields).Uint8(&s.key.level).Uint(&s.key.prefix).With(s.posted.fields)
 }
-
-func decodeSum(b []byte) (backdatedSum, error) {
-	d := kv.NewDecoder(b)
-	s := backdatedSum{key: sumKey{command.DecodeID(&d), uint8(d.Uint()), d.Uint()}, posted: decodePosted(&d)}
-	return s, d.Err()
-}
-
-func appendPosted(b []byte, p posted) []byte {
-	return AppendAmount(AppendAmount(b, p.debits), p.credits)
-}
-
-func decodePosted(d *kv.Decoder) posted { return posted{DecodeAmount(d), DecodeAmount(d)} }
 
 // backdated is an entry with an effective time of its own, in the order of
 // effective time.
@@ -82,6 +71,11 @@ type backdated struct {
 	debitSum, creditSum posted
 }
 
+func (e *backdated) fields(f kv.Fields) kv.Fields {
+	f = f.Int(&e.key.effective).With(e.key.id.Fields, e.debit.Fields, e.credit.Fields)
+	return f.With(e.debitSum.fields, e.creditSum.fields)
+}
+
 type backdatedKey struct {
 	effective int64
 	id        command.ID
@@ -90,21 +84,6 @@ type backdatedKey struct {
 // AppendKey implements kv.Key. Times are not negative.
 func (k backdatedKey) AppendKey(b []byte) []byte {
 	return k.id.AppendKey(kv.AppendUint64Key(b, uint64(k.effective)))
-}
-
-func appendBackdated(b []byte, e backdated) []byte {
-	b = command.AppendID(kv.AppendInt(b, e.key.effective), e.key.id)
-	b = command.AppendID(command.AppendID(b, e.debit), e.credit)
-	return appendPosted(appendPosted(b, e.debitSum), e.creditSum)
-}
-
-func decodeBackdated(b []byte) (backdated, error) {
-	d := kv.NewDecoder(b)
-	e := backdated{
-		key: backdatedKey{d.Int(), command.DecodeID(&d)}, debit: command.DecodeID(&d), credit: command.DecodeID(&d),
-		debitSum: decodePosted(&d), creditSum: decodePosted(&d),
-	}
-	return e, d.Err()
 }
 
 // runKey leads to the back-dated entries of an account, the newest first.
@@ -122,28 +101,22 @@ type backdatedRun struct {
 	posted
 }
 
-func appendRun(b []byte, r backdatedRun) []byte {
-	return appendPosted(command.AppendID(command.AppendID(b, r.key.account), r.key.id), r.posted)
-}
-
-func decodeRun(b []byte) (backdatedRun, error) {
-	d := kv.NewDecoder(b)
-	r := backdatedRun{key: runKey{command.DecodeID(&d), command.DecodeID(&d)}, posted: decodePosted(&d)}
-	return r, d.Err()
+func (r *backdatedRun) fields(f kv.Fields) kv.Fields {
+	return f.With(r.key.account.Fields, r.key.id.Fields, r.posted.fields)
 }
 
 var (
-	backdatedSums = kv.NewTable(&Schema, "ledger/backdated_sum", kv.Codec[backdatedSum]{Append: appendSum, Decode: decodeSum},
+	backdatedSums = kv.NewTable(&Schema, "ledger/backdated_sum", (*backdatedSum).fields,
 		func(s backdatedSum) sumKey { return s.key }, 0)
 
-	backdatedEntries = kv.NewTable(&Schema, "ledger/backdated", kv.Codec[backdated]{Append: appendBackdated, Decode: decodeBackdated},
+	backdatedEntries = kv.NewTable(&Schema, "ledger/backdated", (*backdated).fields,
 		func(e backdated) backdatedKey { return e.key }, 0)
 
 	// backdatedByAccount gives those of an account in the order of effective time.
 	backdatedByAccount = kv.NewIndex(&Schema, backdatedEntries, "ledger/backdated_by_account",
 		func(e backdated, add func(command.ID)) { add(e.debit); add(e.credit) })
 
-	backdatedRuns = kv.NewTable(&Schema, "ledger/backdated_run", kv.Codec[backdatedRun]{Append: appendRun, Decode: decodeRun},
+	backdatedRuns = kv.NewTable(&Schema, "ledger/backdated_run", (*backdatedRun).fields,
 		func(r backdatedRun) runKey { return r.key }, 0)
 )
 

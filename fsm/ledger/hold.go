@@ -30,6 +30,12 @@ type hold struct {
 	description string
 }
 
+func (h *hold) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&h.name).With(h.id.Fields, h.debit.Fields, h.credit.Fields).Text(&h.asset)
+	f = f.Amount(&h.held, &h.captured, &h.released, &h.expired).Int(&h.placed, &h.expires).Bool(&h.overdraft)
+	return f.Uint8((*uint8)(&h.state)).With(h.delegate.fields).Text(&h.document, &h.description)
+}
+
 // holdState: a hold is open while something remains. The numbers are stored.
 type holdState uint8
 
@@ -89,13 +95,15 @@ type lapse struct {
 	hold  string
 }
 
+func (l *lapse) fields(f kv.Fields) kv.Fields { return f.Int(&l.nanos).Text(&l.hold) }
+
 // AppendKey implements kv.Key. Times are not negative.
 func (l lapse) AppendKey(b []byte) []byte {
 	return kv.StringKey(l.hold).AppendKey(kv.AppendUint64Key(b, uint64(l.nanos)))
 }
 
 var (
-	holds = kv.NewTable(&Schema, "ledger/hold", kv.Codec[hold]{Append: appendHold, Decode: decodeHold},
+	holds = kv.NewTable(&Schema, "ledger/hold", (*hold).fields,
 		func(h hold) kv.StringKey { return kv.StringKey(h.name) }, 0)
 
 	holdsByAccount = kv.NewIndex(&Schema, holds, "ledger/hold_by_account", func(h hold, add func(holdsOf)) {
@@ -103,37 +111,8 @@ var (
 		add(holdsOf{h.credit, h.state == holdOpen})
 	})
 
-	lapses = kv.NewTable(&Schema, "ledger/lapse", kv.Codec[lapse]{
-		Append: func(b []byte, l lapse) []byte { return kv.AppendString(kv.AppendInt(b, l.nanos), l.hold) },
-		Decode: func(b []byte) (lapse, error) {
-			d := kv.NewDecoder(b)
-			l := lapse{d.Int(), d.String()}
-			return l, d.Err()
-		},
-	}, func(l lapse) lapse { return l }, kv.Resident)
+	lapses = kv.NewTable(&Schema, "ledger/lapse", (*lapse).fields, func(l lapse) lapse { return l }, kv.Resident)
 )
-
-func appendHold(b []byte, h hold) []byte {
-	b = command.AppendID(kv.AppendString(b, h.name), h.id)
-	b = kv.AppendString(command.AppendID(command.AppendID(b, h.debit), h.credit), h.asset)
-	for _, amount := range [...]money.Amount{h.held, h.captured, h.released, h.expired} {
-		b = AppendAmount(b, amount)
-	}
-	b = kv.AppendInt(kv.AppendInt(b, h.placed), h.expires)
-	b = kv.AppendUint(kv.AppendBool(b, h.overdraft), uint64(h.state))
-	return kv.AppendString(kv.AppendString(appendParty(b, h.delegate), h.document), h.description)
-}
-
-func decodeHold(b []byte) (hold, error) {
-	d := kv.NewDecoder(b)
-	h := hold{
-		name: d.String(), id: command.DecodeID(&d), debit: command.DecodeID(&d), credit: command.DecodeID(&d), asset: d.String(),
-		held: DecodeAmount(&d), captured: DecodeAmount(&d), released: DecodeAmount(&d), expired: DecodeAmount(&d),
-		placed: d.Int(), expires: d.Int(), overdraft: d.Bool(), state: holdState(d.Uint()),
-		delegate: decodeParty(&d), document: d.String(), description: d.String(),
-	}
-	return h, d.Err()
-}
 
 func findHold(r kv.Reader, name string) (hold, bool) { return holds.Get(r, kv.StringKey(name)) }
 

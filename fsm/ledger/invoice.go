@@ -34,29 +34,17 @@ type invoice struct {
 	version uint64
 }
 
-var invoices = kv.NewTable(&Schema, "ledger/invoice", kv.Codec[invoice]{Append: appendInvoice, Decode: decodeInvoice},
+func (i *invoice) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&i.name).With(i.receivable.Fields, i.revenue.Fields).Text(&i.asset)
+	f = f.Amount(&i.total, &i.paid, &i.credited).Int(&i.due).Bool(&i.void).Uint(&i.version)
+	if f.End(i.refunded.IsZero()) { // as in format 1
+		return f
+	}
+	return f.Amount(&i.refunded)
+}
+
+var invoices = kv.NewTable(&Schema, "ledger/invoice", (*invoice).fields,
 	func(i invoice) kv.StringKey { return kv.StringKey(i.name) }, 0)
-
-func appendInvoice(b []byte, i invoice) []byte {
-	b = command.AppendID(command.AppendID(kv.AppendString(b, i.name), i.receivable), i.revenue)
-	b = kv.AppendString(b, i.asset)
-	b = AppendAmount(AppendAmount(AppendAmount(b, i.total), i.paid), i.credited)
-	b = kv.AppendUint(kv.AppendBool(kv.AppendInt(b, i.due), i.void), i.version)
-	if i.refunded.IsZero() { // as in format 1
-		return b
-	}
-	return AppendAmount(b, i.refunded)
-}
-
-func decodeInvoice(b []byte) (invoice, error) {
-	d := kv.NewDecoder(b)
-	i := invoice{
-		name: d.String(), receivable: command.DecodeID(&d), revenue: command.DecodeID(&d), asset: d.String(),
-		total: DecodeAmount(&d), paid: DecodeAmount(&d), credited: DecodeAmount(&d),
-		due: d.Int(), void: d.Bool(), version: d.Uint(), refunded: DecodeAmount(&d),
-	}
-	return i, d.Err()
-}
 
 func mustInvoice(r kv.Reader, name string) invoice {
 	i, ok := invoices.Get(r, kv.StringKey(name))

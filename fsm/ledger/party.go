@@ -19,6 +19,8 @@ type party struct {
 	born uint64
 }
 
+func (p *party) fields(f kv.Fields) kv.Fields { return f.Path(&p.path).Uint(&p.born) }
+
 // partyOf gives who has the name now. It may be nobody.
 func partyOf(r kv.Reader, p path.Path) party {
 	named := party{path: p}
@@ -33,10 +35,6 @@ func partyOf(r kv.Reader, p path.Path) party {
 func (p party) is(r kv.Reader, caller *command.Caller) bool {
 	return p.born != 0 && p.born == partyOf(r, caller.Principal).born
 }
-
-func appendParty(b []byte, p party) []byte { return kv.AppendUint(kv.AppendString(b, p.path), p.born) }
-
-func decodeParty(d *kv.Decoder) party { return party{path.Path(d.String()), d.Uint()} }
 
 // checkPrincipal refuses what names no principal; nothing is allowed.
 func checkPrincipal(what, s string) error {

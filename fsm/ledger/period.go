@@ -19,23 +19,18 @@ type period struct {
 	principal path.Path
 }
 
+func (p *period) fields(f kv.Fields) kv.Fields {
+	return f.Int(&p.until).Text(&p.name).Uint(&p.index).Int(&p.time).Path(&p.principal)
+}
+
 type periodKey int64
 
 // AppendKey implements kv.Key. Times are not negative.
 func (k periodKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, ^uint64(k)) }
 
 // periods are in the order of time backward: the first is the newest.
-var periods = kv.NewTable(&Schema, "ledger/period", kv.Codec[period]{
-	Append: func(b []byte, p period) []byte {
-		b = kv.AppendUint(kv.AppendString(kv.AppendInt(b, p.until), p.name), p.index)
-		return kv.AppendString(kv.AppendInt(b, p.time), p.principal)
-	},
-	Decode: func(b []byte) (period, error) {
-		d := kv.NewDecoder(b)
-		p := period{until: d.Int(), name: d.String(), index: d.Uint(), time: d.Int(), principal: path.Path(d.String())}
-		return p, d.Err()
-	},
-}, func(p period) periodKey { return periodKey(p.until) }, kv.Resident)
+var periods = kv.NewTable(&Schema, "ledger/period", (*period).fields,
+	func(p period) periodKey { return periodKey(p.until) }, kv.Resident)
 
 // closedUntil is the instant after the newest closed period, or 0.
 func closedUntil(r kv.Reader) int64 {

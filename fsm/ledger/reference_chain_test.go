@@ -25,10 +25,10 @@ func CheckChain(r kv.Reader, end ChainEnd) (ChainEnd, string) {
 		if l.Chained(end.hash) != l.Hash {
 			return end, fmt.Sprintf("audit line %s does not chain", l.ID.String())
 		}
-		record := audit.AppendLine(nil, l)
+		record := kv.Append(nil, l.Fields)
 		at := (int(l.Hash[0])<<8 + int(l.Hash[1])) % len(record)
 		record[at] ^= 1 << (l.Hash[2] % 8)
-		if altered, err := audit.DecodeLine(record); err == nil && altered.Chained(end.hash) == altered.Hash {
+		if altered, err := kv.Decode(record, (*audit.Line).Fields); err == nil && altered.Chained(end.hash) == altered.Hash {
 			return end, fmt.Sprintf("audit line %s chains as well with byte %d altered", l.ID.String(), at)
 		}
 		end = ChainEnd{l.ID, l.Hash, end.lines + 1}
@@ -43,6 +43,6 @@ func CheckChain(r kv.Reader, end ChainEnd) (ChainEnd, string) {
 // other is. With a bit altered it may be: 0 can be written in two bytes, and what is
 // missing at the end is 0. The state hash, which is of the bytes, tells them apart.
 func ReadsAsEntry(altered, record []byte) bool {
-	e, err := decodeEntry(altered)
-	return err == nil && bytes.Equal(appendEntry(nil, e), record)
+	e, err := kv.Decode(altered, (*entry).fields)
+	return err == nil && bytes.Equal(kv.Append(nil, e.fields), record)
 }

@@ -16,18 +16,10 @@ type givenBack struct {
 	amount money.Amount
 }
 
-var refunds = kv.NewTable(&Schema, "ledger/refund", kv.Codec[givenBack]{Append: appendGivenBack, Decode: decodeGivenBack},
+func (g *givenBack) fields(f kv.Fields) kv.Fields { return f.With(g.entry.Fields).Amount(&g.amount) }
+
+var refunds = kv.NewTable(&Schema, "ledger/refund", (*givenBack).fields,
 	func(g givenBack) command.ID { return g.entry }, 0)
-
-func appendGivenBack(b []byte, g givenBack) []byte {
-	return AppendAmount(command.AppendID(b, g.entry), g.amount)
-}
-
-func decodeGivenBack(b []byte) (givenBack, error) {
-	d := kv.NewDecoder(b)
-	g := givenBack{entry: command.DecodeID(&d), amount: DecodeAmount(&d)}
-	return g, d.Err()
-}
 
 func checkRefund(s *pb.Refund) error {
 	if err := CheckID(s.Of); err != nil {

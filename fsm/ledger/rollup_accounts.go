@@ -19,6 +19,10 @@ type departure struct {
 	path path.Path
 }
 
+func (d *departure) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&d.key.index).With(d.key.account.Fields).Path(&d.path)
+}
+
 type departureKey struct {
 	index   uint64
 	account command.ID
@@ -29,18 +33,8 @@ func (k departureKey) AppendKey(b []byte) []byte {
 	return k.account.AppendKey(kv.AppendUint64Key(b, k.index))
 }
 
-func appendDeparture(b []byte, d departure) []byte {
-	return kv.AppendString(command.AppendID(kv.AppendUint(b, d.key.index), d.key.account), d.path)
-}
-
-func decodeDeparture(b []byte) (departure, error) {
-	d := kv.NewDecoder(b)
-	x := departure{key: departureKey{d.Uint(), command.DecodeID(&d)}, path: path.Path(d.String())}
-	return x, d.Err()
-}
-
 var (
-	departures = kv.NewTable(&Schema, "ledger/departure", kv.Codec[departure]{Append: appendDeparture, Decode: decodeDeparture},
+	departures = kv.NewTable(&Schema, "ledger/departure", (*departure).fields,
 		func(d departure) departureKey { return d.key }, 0)
 
 	// departuresBelow leads from a path to what went at and below it.

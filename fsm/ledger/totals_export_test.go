@@ -1,12 +1,15 @@
 package ledger
 
-import "acquired/fsm/money"
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+)
 
 // CreditMore gives the record of an asset with more credits posted than there were.
 func CreditMore(record []byte) []byte {
-	a, _ := decodeAsset(record)
+	a, _ := kv.Decode(record, (*asset).fields)
 	a.totals.creditsPosted, _ = a.totals.creditsPosted.Add(money.Amount{Lo: 1})
-	return appendAsset(nil, a)
+	return kv.Append(nil, a.fields)
 }
 
 // SetMaxTotal makes the totals of assets full at another amount, and gives what sets

@@ -174,7 +174,7 @@ func (c *verifier) readJournal() error {
 		}
 		c.res.Entries++
 		c.made++
-		c.bytes = appendEntry(c.bytes[:0], e)
+		c.bytes = kv.Append(c.bytes[:0], e.fields)
 		c.sum.Write(c.bytes)
 		c.readEntry(&e)
 		if err := c.proceed(); err != nil {

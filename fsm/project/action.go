@@ -21,38 +21,20 @@ type action struct {
 	guards []guard
 }
 
+func (a *action) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Text(&a.name), &a.guards, MaxGuards, (*guard).fields)
+}
+
 // guard lets pass those of whom one of the names is true, or with deny all others.
 type guard struct {
 	deny  bool
 	names []string
 }
 
-var actions = kv.NewTable(&Schema, "project/action", kv.Codec[action]{Append: appendAction, Decode: decodeAction},
+func (g *guard) fields(f kv.Fields) kv.Fields { return f.Bool(&g.deny).Texts(&g.names, MaxGuards) }
+
+var actions = kv.NewTable(&Schema, "project/action", (*action).fields,
 	func(a action) kv.StringKey { return kv.StringKey(a.name) }, kv.Resident)
-
-func appendAction(b []byte, a action) []byte {
-	b = kv.AppendUint(kv.AppendString(b, a.name), uint64(len(a.guards)))
-	for _, g := range a.guards {
-		b = kv.AppendUint(kv.AppendBool(b, g.deny), uint64(len(g.names)))
-		for _, name := range g.names {
-			b = kv.AppendString(b, name)
-		}
-	}
-	return b
-}
-
-func decodeAction(b []byte) (action, error) {
-	d := kv.NewDecoder(b)
-	a := action{name: d.String()}
-	for range min(d.Uint(), MaxGuards) {
-		g := guard{deny: d.Bool()}
-		for range min(d.Uint(), MaxGuards) {
-			g.names = append(g.names, d.String())
-		}
-		a.guards = append(a.guards, g)
-	}
-	return a, d.Err()
-}
 
 // Names of guards that are no roles.
 const (

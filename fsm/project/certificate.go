@@ -41,20 +41,12 @@ type Certificate struct {
 	Revoked int64
 }
 
-var certificates = kv.NewTable(&Schema, "project/certificate", kv.Codec[Certificate]{
-	Append: func(b []byte, c Certificate) []byte {
-		b = kv.AppendUint(kv.AppendUint(kv.AppendString(b, c.Serial), c.Project), c.Holder)
-		return kv.AppendInt(kv.AppendInt(kv.AppendInt(kv.AppendString(b, c.Principal), c.Created), c.Expires), c.Revoked)
-	},
-	Decode: func(b []byte) (Certificate, error) {
-		d := kv.NewDecoder(b)
-		c := Certificate{
-			Serial: d.String(), Project: d.Uint(), Holder: d.Uint(), Principal: path.Path(d.String()),
-			Created: d.Int(), Expires: d.Int(), Revoked: d.Int(),
-		}
-		return c, d.Err()
-	},
-}, func(c Certificate) kv.StringKey { return kv.StringKey(c.Serial) }, 0)
+func (c *Certificate) fields(f kv.Fields) kv.Fields {
+	return f.Text(&c.Serial).Uint(&c.Project, &c.Holder).Path(&c.Principal).Int(&c.Created, &c.Expires, &c.Revoked)
+}
+
+var certificates = kv.NewTable(&Schema, "project/certificate", (*Certificate).fields,
+	func(c Certificate) kv.StringKey { return kv.StringKey(c.Serial) }, 0)
 
 var (
 	certificatesIn = kv.NewIndex(&Schema, certificates, "project/certificate_in", func(c Certificate, add func(birth)) { add(birth(c.Project)) })
@@ -162,14 +154,10 @@ type revocation struct {
 	at      int64
 }
 
-var revocations = kv.NewTable(&Schema, "project/certificates_revoked", kv.Codec[revocation]{
-	Append: func(b []byte, r revocation) []byte { return kv.AppendInt(kv.AppendUint(b, uint64(r.project)), r.at) },
-	Decode: func(b []byte) (revocation, error) {
-		d := kv.NewDecoder(b)
-		r := revocation{birth(d.Uint()), d.Int()}
-		return r, d.Err()
-	},
-}, func(r revocation) birth { return r.project }, 0)
+func (r *revocation) fields(f kv.Fields) kv.Fields { return f.Uint((*uint64)(&r.project)).Int(&r.at) }
+
+var revocations = kv.NewTable(&Schema, "project/certificates_revoked", (*revocation).fields,
+	func(r revocation) birth { return r.project }, 0)
 
 // RevokedAt says when the certificate was revoked: by itself, or with its holder or its project.
 func (c *Certificate) RevokedAt(r kv.Reader) (at int64, revoked bool) {

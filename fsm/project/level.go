@@ -16,6 +16,15 @@ import (
 // availability. What keeps or runs something is certified for levels; the rest requires them.
 type Levels [3]uint8
 
+// Fields is its [kv.Layout].
+func (l *Levels) Fields(f kv.Fields) kv.Fields {
+	packed := l[0]<<4 | l[1]<<2 | l[2]
+	if f = f.Uint8(&packed); f.Reading() {
+		*l = Levels{packed >> 4 & 3, packed >> 2 & 3, packed & 3}
+	}
+	return f
+}
+
 var levelNames = []string{"none", "low", "moderate", "high"}
 
 // ParseLevels reads "high/moderate/low". Empty is none of all.
@@ -53,17 +62,6 @@ func (l Levels) lowest(other Levels) Levels {
 	return Levels{min(l[0], other[0]), min(l[1], other[1]), min(l[2], other[2])}
 }
 
-// AppendLevels appends a field of a record.
-func AppendLevels(b []byte, l Levels) []byte {
-	return kv.AppendUint(b, uint64(l[0])<<4|uint64(l[1])<<2|uint64(l[2]))
-}
-
-// DecodeLevels reads what AppendLevels appended.
-func DecodeLevels(d *kv.Decoder) Levels {
-	n := d.Uint()
-	return Levels{uint8(n >> 4 & 3), uint8(n >> 2 & 3), uint8(n & 3)}
-}
-
 // leveled is a node that has levels.
 type leveled struct {
 	born   uint64
@@ -73,21 +71,17 @@ type leveled struct {
 	evidence string
 }
 
+func (l *leveled) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&l.born).With(l.levels.Fields).Int(&l.ends).Text(&l.evidence)
+}
+
 type birth uint64
 
 // AppendKey implements kv.Key.
 func (b birth) AppendKey(key []byte) []byte { return kv.AppendUint64Key(key, uint64(b)) }
 
-var levelTable = kv.NewTable(&Schema, "project/level", kv.Codec[leveled]{
-	Append: func(b []byte, l leveled) []byte {
-		return kv.AppendString(kv.AppendInt(AppendLevels(kv.AppendUint(b, l.born), l.levels), l.ends), l.evidence)
-	},
-	Decode: func(b []byte) (leveled, error) {
-		d := kv.NewDecoder(b)
-		l := leveled{d.Uint(), DecodeLevels(&d), d.Int(), d.String()}
-		return l, d.Err()
-	},
-}, func(l leveled) birth { return birth(l.born) }, kv.Resident)
+var levelTable = kv.NewTable(&Schema, "project/level", (*leveled).fields,
+	func(l leveled) birth { return birth(l.born) }, kv.Resident)
 
 func init() {
 	tree.BeforeDelete = append(tree.BeforeDelete, func(tx *command.Tx, n *tree.Node) { levelTable.Delete(tx.Tx, birth(n.Born)) })

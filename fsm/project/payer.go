@@ -30,12 +30,21 @@ type Payer struct {
 	Resources []path.Path
 }
 
+// Fields is its [kv.Layout].
+func (p *Payer) Fields(f kv.Fields) kv.Fields {
+	f = kv.List(f.Int(&p.From, &p.Until), &p.Accounts, MaxPaying, (*Paying).Fields)
+	return f.Text(&p.Asset).Uint(&p.Most.Hi, &p.Most.Lo).Uint8(&p.Scale).Paths(&p.Resources, MaxPaidFor)
+}
+
 // Paying is an account as it was when it became a payer: another one that is opened at its path
 // has another ID, and does not pay.
 type Paying struct {
 	ID   command.ID
 	Path path.Path
 }
+
+// Fields is its [kv.Layout].
+func (p *Paying) Fields(f kv.Fields) kv.Fields { return f.With(p.ID.Fields).Path(&p.Path) }
 
 // payersOf is the payers of a project, by when they begin. Those of before the last month are
 // forgotten.
@@ -44,56 +53,16 @@ type payersOf struct {
 	all     []Payer
 }
 
-var payers = kv.NewHashed(&Schema, "project/payer", kv.Codec[payersOf]{Append: appendPayers, Decode: decodePayers},
+func (p *payersOf) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Path(&p.project), &p.all, maxPayers, (*Payer).Fields)
+}
+
+var payers = kv.NewHashed(&Schema, "project/payer", (*payersOf).fields,
 	func(p payersOf) path.Path { return p.project }, 0)
 
 // maxPayers is how many payers of a project are remembered: of the last month, this one and the
 // next.
 const maxPayers = 3
-
-func appendPayers(b []byte, p payersOf) []byte {
-	b = kv.AppendUint(kv.AppendString(b, p.project), uint64(len(p.all)))
-	for _, one := range p.all {
-		b = AppendPayer(b, one)
-	}
-	return b
-}
-
-func decodePayers(b []byte) (payersOf, error) {
-	d := kv.NewDecoder(b)
-	p := payersOf{project: path.Path(d.String())}
-	for range min(d.Uint(), maxPayers) {
-		p.all = append(p.all, DecodePayer(&d))
-	}
-	return p, d.Err()
-}
-
-// AppendPayer appends fields of a record.
-func AppendPayer(b []byte, p Payer) []byte {
-	b = kv.AppendUint(kv.AppendInt(kv.AppendInt(b, p.From), p.Until), uint64(len(p.Accounts)))
-	for _, a := range p.Accounts {
-		b = kv.AppendString(command.AppendID(b, a.ID), a.Path)
-	}
-	b = kv.AppendUint(kv.AppendUint(kv.AppendString(b, p.Asset), p.Most.Hi), p.Most.Lo)
-	b = kv.AppendUint(kv.AppendUint(b, uint64(p.Scale)), uint64(len(p.Resources)))
-	for _, r := range p.Resources {
-		b = kv.AppendString(b, r)
-	}
-	return b
-}
-
-// DecodePayer reads fields appended by AppendPayer.
-func DecodePayer(d *kv.Decoder) Payer {
-	p := Payer{From: d.Int(), Until: d.Int()}
-	for range min(d.Uint(), MaxPaying) {
-		p.Accounts = append(p.Accounts, Paying{command.DecodeID(d), path.Path(d.String())})
-	}
-	p.Asset, p.Most, p.Scale = d.String(), money.Amount{Hi: d.Uint(), Lo: d.Uint()}, uint8(d.Uint())
-	for range min(d.Uint(), MaxPaidFor) {
-		p.Resources = append(p.Resources, path.Path(d.String()))
-	}
-	return p
-}
 
 // PayerOf gives who pays for what a project uses of a resource at a time: the nearest payer at or
 // above the project that pays for the resource. It is remembered for this month and the last.

@@ -71,17 +71,11 @@ type project struct {
 	members uint64
 }
 
-var projects = kv.NewHashed(&Schema, "project/project", kv.Codec[project]{
-	Append: func(b []byte, p project) []byte {
-		b = kv.AppendString(kv.AppendString(kv.AppendString(b, p.path), p.title), p.description)
-		return kv.AppendUint(kv.AppendInt(b, p.created), p.members)
-	},
-	Decode: func(b []byte) (project, error) {
-		d := kv.NewDecoder(b)
-		p := project{path: path.Path(d.String()), title: d.String(), description: d.String(), created: d.Int(), members: d.Uint()}
-		return p, d.Err()
-	},
-}, func(p project) path.Path { return p.path }, 0)
+func (p *project) fields(f kv.Fields) kv.Fields {
+	return f.Path(&p.path).Text(&p.title, &p.description).Int(&p.created).Uint(&p.members)
+}
+
+var projects = kv.NewHashed(&Schema, "project/project", (*project).fields, func(p project) path.Path { return p.path }, 0)
 
 // parse reads the path of what may be a project.
 func parse(s string) (path.Path, error) { return path.ParseBelow(tree.Projects, "project", s) }

@@ -77,23 +77,12 @@ type request struct {
 	answer  string
 }
 
-var requests = kv.NewTable(&Schema, "request/request", kv.Codec[request]{
-	Append: func(b []byte, r request) []byte {
-		b = kv.AppendUint(kv.AppendUint(b, r.number), uint64(r.state))
-		b = kv.AppendUint(kv.AppendString(b, r.asker), r.born)
-		b = kv.AppendString(kv.AppendString(kv.AppendString(b, r.kind), r.message), r.reason)
-		return kv.AppendString(kv.AppendString(kv.AppendInt(kv.AppendInt(b, r.asked), r.until), r.decider), r.answer)
-	},
-	Decode: func(b []byte) (request, error) {
-		d := kv.NewDecoder(b)
-		r := request{
-			number: d.Uint(), state: state(d.Uint()), asker: path.Path(d.String()), born: d.Uint(),
-			kind: d.String(), message: d.Bytes(), reason: d.String(),
-			asked: d.Int(), until: d.Int(), decider: path.Path(d.String()), answer: d.String(),
-		}
-		return r, d.Err()
-	},
-}, func(r request) number { return number(r.number) }, 0)
+func (r *request) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&r.number, (*uint64)(&r.state)).Path(&r.asker).Uint(&r.born).Text(&r.kind).Bytes(&r.message)
+	return f.Text(&r.reason).Int(&r.asked, &r.until).Path(&r.decider).Text(&r.answer)
+}
+
+var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)
 
 // number is the key of a request.
 type number uint64
@@ -118,6 +107,8 @@ type lapse struct {
 	number uint64
 }
 
+func (l *lapse) fields(f kv.Fields) kv.Fields { return f.Int(&l.nanos).Uint(&l.number) }
+
 type lapseKey lapse
 
 // AppendKey implements kv.Key.
@@ -125,28 +116,16 @@ func (k lapseKey) AppendKey(b []byte) []byte {
 	return kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.nanos)), k.number)
 }
 
-var lapses = kv.NewTable(&Schema, "request/lapse", kv.Codec[lapse]{
-	Append: func(b []byte, l lapse) []byte { return kv.AppendUint(kv.AppendInt(b, l.nanos), l.number) },
-	Decode: func(b []byte) (lapse, error) {
-		d := kv.NewDecoder(b)
-		l := lapse{d.Int(), d.Uint()}
-		return l, d.Err()
-	},
-}, func(l lapse) lapseKey { return lapseKey(l) }, kv.Resident)
+var lapses = kv.NewTable(&Schema, "request/lapse", (*lapse).fields, func(l lapse) lapseKey { return lapseKey(l) }, kv.Resident)
 
 // count is how many requests there were, and how many there are.
 type count struct{ last, kept uint64 }
 
+func (c *count) fields(f kv.Fields) kv.Fields { return f.Uint(&c.last, &c.kept) }
+
 const theCount = kv.StringKey("count")
 
-var counts = kv.NewTable(&Schema, "request/count", kv.Codec[count]{
-	Append: func(b []byte, c count) []byte { return kv.AppendUint(kv.AppendUint(b, c.last), c.kept) },
-	Decode: func(b []byte) (count, error) {
-		d := kv.NewDecoder(b)
-		c := count{d.Uint(), d.Uint()}
-		return c, d.Err()
-	},
-}, func(count) kv.StringKey { return theCount }, kv.Resident)
+var counts = kv.NewTable(&Schema, "request/count", (*count).fields, func(count) kv.StringKey { return theCount }, kv.Resident)
 
 func (r *request) id() string { return strconv.FormatUint(r.number, 10) }
 

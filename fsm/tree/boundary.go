@@ -10,19 +10,15 @@ import (
 // it is passed wants an entry in the log, even if nobody proposes anything.
 type boundary struct{ nanos int64 }
 
+func (b *boundary) fields(f kv.Fields) kv.Fields { return f.Int(&b.nanos) }
+
 type boundaryKey int64
 
 // AppendKey implements kv.Key. Times are not negative.
 func (k boundaryKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, uint64(k)) }
 
-var boundaries = kv.NewTable(&Schema, "tree/boundary", kv.Codec[boundary]{
-	Append: func(b []byte, x boundary) []byte { return kv.AppendInt(b, x.nanos) },
-	Decode: func(b []byte) (boundary, error) {
-		d := kv.NewDecoder(b)
-		x := boundary{d.Int()}
-		return x, d.Err()
-	},
-}, func(x boundary) boundaryKey { return boundaryKey(x.nanos) }, kv.Resident)
+var boundaries = kv.NewTable(&Schema, "tree/boundary", (*boundary).fields,
+	func(x boundary) boundaryKey { return boundaryKey(x.nanos) }, kv.Resident)
 
 // MaxBoundaries is how many times to come are remembered.
 const MaxBoundaries = 1 << 20

@@ -23,6 +23,19 @@ type Clause struct {
 	Sets      [][]path.Path
 }
 
+func (c *Clause) fields(f kv.Fields) kv.Fields {
+	f = f.With(c.Header.Fields).Uint8((*uint8)(&c.Operation)).Bool(&c.Local).Bool(&c.EndWidens)
+	return kv.List(f, &c.Sets, MaxSets, setFields)
+}
+
+// setFields lists a set of roles. An empty one is not nil.
+func setFields(set *[]path.Path, f kv.Fields) kv.Fields {
+	if f.Reading() {
+		*set = []path.Path{}
+	}
+	return f.Paths(set, MaxSetRoles)
+}
+
 // Limits of a clause.
 const (
 	MaxSets     = 32
@@ -35,7 +48,11 @@ type clauses struct {
 	all  []Clause
 }
 
-var clauseTable = kv.NewHashed(&Schema, "tree/clause", kv.Codec[clauses]{Append: appendClauses, Decode: decodeClauses},
+func (c *clauses) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Path(&c.path), &c.all, MaxAnnotations, (*Clause).fields)
+}
+
+var clauseTable = kv.NewHashed(&Schema, "tree/clause", (*clauses).fields,
 	func(c clauses) path.Path { return c.path }, 0)
 
 var clausesByRole = kv.NewIndex(&Schema, clauseTable, "tree/clause_by_role", func(c clauses, add func(path.Path)) {
@@ -53,42 +70,6 @@ func rolesOf(all []Clause) (roles []path.Path) {
 	}
 	slices.Sort(roles)
 	return slices.Compact(roles)
-}
-
-func appendClauses(b []byte, c clauses) []byte {
-	b = kv.AppendString(b, c.path)
-	b = kv.AppendUint(b, uint64(len(c.all)))
-	for _, one := range c.all {
-		b = AppendHeader(b, one.Header)
-		b = kv.AppendUint(b, uint64(one.Operation))
-		b = kv.AppendBool(b, one.Local)
-		b = kv.AppendBool(b, one.EndWidens)
-		b = kv.AppendUint(b, uint64(len(one.Sets)))
-		for _, set := range one.Sets {
-			b = kv.AppendUint(b, uint64(len(set)))
-			for _, role := range set {
-				b = kv.AppendString(b, role)
-			}
-		}
-	}
-	return b
-}
-
-func decodeClauses(b []byte) (clauses, error) {
-	d := kv.NewDecoder(b)
-	c := clauses{path: path.Path(d.String())}
-	for range min(d.Uint(), MaxAnnotations) {
-		one := Clause{Header: DecodeHeader(&d), Operation: command.Operation(d.Uint()), Local: d.Bool(), EndWidens: d.Bool()}
-		for range min(d.Uint(), MaxSets) {
-			set := []path.Path{}
-			for range min(d.Uint(), MaxSetRoles) {
-				set = append(set, path.Path(d.String()))
-			}
-			one.Sets = append(one.Sets, set)
-		}
-		c.all = append(c.all, one)
-	}
-	return c, d.Err()
 }
 
 // HasClausesOf gives the path whose clauses a node has. That is its own, but the roles of a

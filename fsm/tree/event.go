@@ -28,6 +28,12 @@ type Event struct {
 	Hidden bool
 }
 
+func (e *Event) fields(f kv.Fields) kv.Fields {
+	f = f.With(e.ID.Fields).Int(&e.Nanos).Uint8((*uint8)(&e.What)).Path(&e.Path, &e.From).Text(&e.Tag)
+	f = f.Uint(&e.Unique).Bool(&e.Hidden)
+	return kv.List(f, &e.Sets, (1+path.MaxDepth)*MaxAnnotations*MaxSets, setFields)
+}
+
 // What says what happened.
 type What uint8
 
@@ -54,37 +60,8 @@ const (
 	eventLot = 1024
 )
 
-var events = kv.NewTable(&Schema, "tree/event", kv.Codec[Event]{Append: appendEvent, Decode: decodeEvent},
+var events = kv.NewTable(&Schema, "tree/event", (*Event).fields,
 	func(e Event) command.ID { return e.ID }, 0)
-
-func appendEvent(b []byte, e Event) []byte {
-	b = command.AppendID(b, e.ID)
-	b = kv.AppendUint(kv.AppendInt(b, e.Nanos), uint64(e.What))
-	b = kv.AppendString(kv.AppendString(b, e.Path), e.From)
-	b = kv.AppendUint(kv.AppendString(b, e.Tag), e.Unique)
-	b = kv.AppendUint(kv.AppendBool(b, e.Hidden), uint64(len(e.Sets)))
-	for _, set := range e.Sets {
-		b = kv.AppendUint(b, uint64(len(set)))
-		for _, role := range set {
-			b = kv.AppendString(b, role)
-		}
-	}
-	return b
-}
-
-func decodeEvent(b []byte) (Event, error) {
-	d := kv.NewDecoder(b)
-	e := Event{ID: command.DecodeID(&d), Nanos: d.Int(), What: What(d.Uint()), Path: path.Path(d.String()), From: path.Path(d.String())}
-	e.Tag, e.Unique, e.Hidden = d.String(), d.Uint(), d.Bool()
-	for range min(d.Uint(), (1+path.MaxDepth)*MaxAnnotations*MaxSets) {
-		set := []path.Path{}
-		for range min(d.Uint(), MaxSetRoles) {
-			set = append(set, path.Path(d.String()))
-		}
-		e.Sets = append(e.Sets, set)
-	}
-	return e, d.Err()
-}
 
 // MaxEventRoles is how many roles of View clauses are kept with an event.
 const MaxEventRoles = 1024
@@ -97,18 +74,13 @@ type kept struct {
 	dropped uint64
 }
 
+func (k *kept) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&k.count).With(k.oldest.Fields).Uint(&k.dropped)
+}
+
 const theKept = kv.StringKey("events")
 
-var keptEvents = kv.NewTable(&Schema, "tree/events_kept", kv.Codec[kept]{
-	Append: func(b []byte, k kept) []byte {
-		return kv.AppendUint(command.AppendID(kv.AppendUint(b, k.count), k.oldest), k.dropped)
-	},
-	Decode: func(b []byte) (kept, error) {
-		d := kv.NewDecoder(b)
-		k := kept{d.Uint(), command.DecodeID(&d), d.Uint()}
-		return k, d.Err()
-	},
-}, func(kept) kv.StringKey { return theKept }, kv.Resident)
+var keptEvents = kv.NewTable(&Schema, "tree/events_kept", (*kept).fields, func(kept) kv.StringKey { return theKept }, kv.Resident)
 
 // note keeps the event of a change at the path, which must exist now.
 func note(tx *command.Tx, e Event) {

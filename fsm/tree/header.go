@@ -15,6 +15,11 @@ type Header struct {
 	Start, End int64
 }
 
+// Fields is its [kv.Layout].
+func (h *Header) Fields(f kv.Fields) kv.Fields {
+	return f.Uint(&h.Unique, &h.Version).Int(&h.Start, &h.End)
+}
+
 // InForce says whether the annotation holds at the log time.
 func (h Header) InForce(now int64) bool { return h.Start <= now && !h.Ended(now) }
 
@@ -81,15 +86,4 @@ func CheckTimes(start, end int64) error {
 		return fault.Invalid.New("end %d is not after start %d", end, start)
 	}
 	return nil
-}
-
-// AppendHeader appends the fields of a header to a record.
-func AppendHeader(b []byte, h Header) []byte {
-	b = kv.AppendUint(kv.AppendUint(b, h.Unique), h.Version)
-	return kv.AppendInt(kv.AppendInt(b, h.Start), h.End)
-}
-
-// DecodeHeader reads what AppendHeader appended.
-func DecodeHeader(d *kv.Decoder) Header {
-	return Header{Unique: d.Uint(), Version: d.Uint(), Start: d.Int(), End: d.Int()}
 }

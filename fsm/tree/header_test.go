@@ -13,6 +13,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/path"
 	"acquired/proto/fault"
 )
@@ -390,30 +391,30 @@ func TestRecordsComeBack(t *testing.T) {
 	t.Parallel()
 	header := Header{Unique: 1, Version: 2, Start: 3, End: 4}
 	sets := [][]path.Path{{"/role/a", "/role/b"}, {}, {"/role/c"}}
-	comesBack(t, clauses{}, appendClauses, decodeClauses)
+	comesBack(t, clauses{}, (*clauses).fields)
 	comesBack(t, clauses{"/data", []Clause{
 		{Header: header, Operation: command.Meter, Local: true, EndWidens: true, Sets: sets},
 		{Operation: command.View},
 		{Operation: command.Read, Sets: [][]path.Path{{}}},
-	}}, appendClauses, decodeClauses)
-	comesBack(t, hung{}, appendTexts, decodeTexts)
-	comesBack(t, hung{"/data", []Text{{Header: header, Tag: "note", Text: "x\x00y"}, {}}}, appendTexts, decodeTexts)
-	comesBack(t, Event{}, appendEvent, decodeEvent)
+	}}, (*clauses).fields)
+	comesBack(t, hung{}, (*hung).fields)
+	comesBack(t, hung{"/data", []Text{{Header: header, Tag: "note", Text: "x\x00y"}, {}}}, (*hung).fields)
+	comesBack(t, Event{}, (*Event).fields)
 	comesBack(t, Event{
 		ID: command.ID{Index: 1, Counter: 2}, Nanos: 3, What: Moved, Path: "/data/b", From: "/data/a",
 		Tag: "note", Unique: 4, Sets: sets, Hidden: true,
-	}, appendEvent, decodeEvent)
+	}, (*Event).fields)
 	node := Node{Path: "/data/x", Kind: Account, Created: 7, Born: 8}
-	got, err := decodeNode(appendNode(nil, node))
+	got, err := kv.Decode(kv.Append(nil, node.fields), (*Node).fields)
 	if diff := cmp.Diff(node, got); diff != "" || err != nil {
 		t.Errorf("a node comes back changed, with the error %v (-want +got):\n%s", err, diff)
 	}
 }
 
 // comesBack tells an empty set, which nobody meets, from no set.
-func comesBack[V any](t *testing.T, record V, appendTo func([]byte, V) []byte, decode func([]byte) (V, error)) {
+func comesBack[V any](t *testing.T, record V, layout kv.Layout[V]) {
 	t.Helper()
-	got, err := decode(appendTo(nil, record))
+	got, err := kv.Decode(kvtest.Encode(record, layout), layout)
 	unexported := cmp.AllowUnexported(clauses{}, hung{})
 	if diff := cmp.Diff(record, got, unexported); diff != "" || err != nil {
 		t.Errorf("%T comes back changed, %v (-want +got):\n%s", record, err, diff)

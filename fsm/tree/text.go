@@ -18,6 +18,8 @@ type Text struct {
 	Text string
 }
 
+func (t *Text) fields(f kv.Fields) kv.Fields { return f.With(t.Header.Fields).Text(&t.Tag, &t.Text) }
+
 // Tags of texts that mean something to acquired.
 const (
 	// TagSSHKey is a line of an authorized_keys file.
@@ -43,7 +45,11 @@ type hung struct {
 	all  []Text
 }
 
-var texts = kv.NewHashed(&Schema, "tree/text", kv.Codec[hung]{Append: appendTexts, Decode: decodeTexts},
+func (h *hung) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Path(&h.path), &h.all, MaxAnnotations, (*Text).fields)
+}
+
+var texts = kv.NewHashed(&Schema, "tree/text", (*hung).fields,
 	func(t hung) path.Path { return t.path }, 0)
 
 var twoPeople = kv.NewIndex(&Schema, texts, "tree/two_people", func(t hung, add func(path.Path)) {
@@ -77,26 +83,6 @@ func demandsTwo(r kv.Reader, p path.Path, now int64) bool {
 		}
 	}
 	return false
-}
-
-func appendTexts(b []byte, t hung) []byte {
-	b = kv.AppendString(b, t.path)
-	b = kv.AppendUint(b, uint64(len(t.all)))
-	for _, one := range t.all {
-		b = AppendHeader(b, one.Header)
-		b = kv.AppendString(b, one.Tag)
-		b = kv.AppendString(b, one.Text)
-	}
-	return b
-}
-
-func decodeTexts(b []byte) (hung, error) {
-	d := kv.NewDecoder(b)
-	t := hung{path: path.Path(d.String())}
-	for range min(d.Uint(), MaxAnnotations) {
-		t.all = append(t.all, Text{Header: DecodeHeader(&d), Tag: d.String(), Text: d.String()})
-	}
-	return t, d.Err()
 }
 
 // Texts gives the texts on a node, also those that have ended or are to begin,

@@ -60,6 +60,10 @@ type Node struct {
 	Memo *Memo
 }
 
+func (n *Node) fields(f kv.Fields) kv.Fields {
+	return f.Path(&n.Path).Uint8((*uint8)(&n.Kind)).Uint(&n.Created, &n.Born)
+}
+
 // Memo is shared by all versions of the state that have the same node: what is in
 // it says for which it holds.
 type Memo struct {
@@ -132,7 +136,7 @@ const MaxNodes = 1 << 24
 // Schema lists the tables of the package.
 var Schema kv.Schema
 
-var nodes = kv.NewHashed(&Schema, "tree/node", kv.Codec[Node]{Append: appendNode, Decode: decodeNode},
+var nodes = kv.NewHashed(&Schema, "tree/node", (*Node).fields,
 	func(n Node) path.Path { return n.Path }, 0).HeldBy(withMemo)
 
 // withMemo gives the node a memo, which lies beside it in memory.
@@ -145,36 +149,17 @@ func withMemo(n Node) *Node {
 	return &held.Node
 }
 
-func appendNode(b []byte, n Node) []byte {
-	b = kv.AppendString(b, n.Path)
-	b = kv.AppendUint(b, uint64(n.Kind))
-	b = kv.AppendUint(b, n.Created)
-	return kv.AppendUint(b, n.Born)
-}
-
-func decodeNode(b []byte) (Node, error) {
-	d := kv.NewDecoder(b)
-	n := Node{Path: path.Path(d.String()), Kind: Kind(d.Uint()), Created: d.Uint(), Born: d.Uint()}
-	return n, d.Err()
-}
-
 // count is how many there are of what has a limit. Made of the nodes were made at
 // the index.
 type count struct{ nodes, boundaries, index, made uint64 }
 
+func (c *count) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&c.nodes, &c.boundaries, &c.index, &c.made)
+}
+
 const theCount = kv.StringKey("nodes")
 
-var counts = kv.NewTable(&Schema, "tree/count", kv.Codec[count]{
-	Append: func(b []byte, c count) []byte {
-		b = kv.AppendUint(kv.AppendUint(b, c.nodes), c.boundaries)
-		return kv.AppendUint(kv.AppendUint(b, c.index), c.made)
-	},
-	Decode: func(b []byte) (count, error) {
-		d := kv.NewDecoder(b)
-		c := count{nodes: d.Uint(), boundaries: d.Uint(), index: d.Uint(), made: d.Uint()}
-		return c, d.Err()
-	},
-}, func(count) kv.StringKey { return theCount }, kv.Resident)
+var counts = kv.NewTable(&Schema, "tree/count", (*count).fields, func(count) kv.StringKey { return theCount }, kv.Resident)
 
 // root stands for the root until something hangs on it.
 var root = &Node{Path: path.Root, Memo: new(Memo)}

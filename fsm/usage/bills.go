@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"encoding/base64"
 	"iter"
 
 	"acquired/fsm/acl"
@@ -23,7 +22,7 @@ func maySeeBills(_ kv.Reader, req *pb.UsageBillsRequest) ([]command.Need, error)
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := billAfter(req.Cursor); err != nil {
+	if _, err := keyAt(req.Cursor, (*billCursor).fields); err != nil {
 		return nil, err
 	}
 	if req.MonthUnixNanos < 0 {
@@ -38,22 +37,7 @@ type billCursor struct {
 	bill    billKey
 }
 
-func (c billCursor) String() string {
-	return base64.RawURLEncoding.EncodeToString(appendBillKey(kv.AppendString(nil, c.project), c.bill))
-}
-
-func billAfter(cursor string) (after billCursor, err error) {
-	if cursor == "" {
-		return after, nil
-	}
-	b, err := base64.RawURLEncoding.DecodeString(cursor)
-	d := kv.NewDecoder(b)
-	after.project, after.bill = path.Path(d.String()), decodeBillKey(&d)
-	if err != nil || d.Err() != nil {
-		return after, command.BadCursor(cursor)
-	}
-	return after, nil
-}
+func (c *billCursor) fields(f kv.Fields) kv.Fields { return f.Path(&c.project).With(c.bill.fields) }
 
 func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsResponse, error) {
 	most, _ := command.Lines(req.Limit)
@@ -61,7 +45,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 	if err := in.find(v); err != nil {
 		return nil, err
 	}
-	after, _ := billAfter(req.Cursor)
+	after, _ := keyAt(req.Cursor, (*billCursor).fields)
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	res, told, reads := &pb.UsageBillsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.MayOne(v, &v.Caller, v.Time, command.Read)
 	last := after
@@ -74,7 +58,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 				continue
 			}
 			if len(res.Bills) == most {
-				res.Cursor = last.String()
+				res.Cursor = cursorAt(last.fields)
 				return res, nil
 			}
 			last = billCursor{n.Path, b.key}

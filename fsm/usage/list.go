@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"encoding/base64"
 	"iter"
 
 	"acquired/fsm/acl"
@@ -27,7 +26,7 @@ func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, er
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := recordAfter(req.Cursor); err != nil {
+	if _, err := keyAt(req.Cursor, (*recordKey).fields); err != nil {
 		return nil, err
 	}
 	switch {
@@ -41,27 +40,13 @@ func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, er
 	return mayReadSome(req.Project, req.Resource)
 }
 
-func recordAfter(cursor string) (after recordKey, err error) {
-	b, err := base64.RawURLEncoding.DecodeString(cursor)
-	d := kv.NewDecoder(b)
-	after = recordKey{d.Int(), command.DecodeID(&d)}
-	if err != nil || d.Err() != nil {
-		return after, command.BadCursor(cursor)
-	}
-	return after, nil
-}
-
-func (k recordKey) String() string {
-	return base64.RawURLEncoding.EncodeToString(command.AppendID(kv.AppendInt(nil, k.end), k.id))
-}
-
 func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageRecordsResponse, error) {
 	most, _ := command.Lines(req.Limit)
 	in, _ := scopeOf(req.Project, req.Resource)
 	if err := in.find(v); err != nil {
 		return nil, err
 	}
-	after, _ := recordAfter(req.Cursor)
+	after, _ := keyAt(req.Cursor, (*recordKey).fields)
 	if after.end == 0 {
 		after.end = cmp.Or(req.UntilUnixNanos, maxTime)
 	}
@@ -69,7 +54,7 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 	looked := 0
 	for r := range in.records(v, req, after) {
 		if len(res.Records) == most || looked == maxLooked {
-			res.Cursor = after.String()
+			res.Cursor = cursorAt(after.fields)
 			break
 		}
 		looked, after = looked+1, r.key
@@ -124,25 +109,11 @@ func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, erro
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := failedAfter(req.Cursor); err != nil {
+	if _, err := keyAt(req.Cursor, (*command.ID).Fields); err != nil {
 		return nil, err
 	}
 	p, err := parseResource(req.Resource)
 	return []command.Need{{Operation: command.Read, Path: p}}, err
-}
-
-func failedAfter(cursor string) (after command.ID, err error) {
-	b, err := base64.RawURLEncoding.DecodeString(cursor)
-	d := kv.NewDecoder(b)
-	after = command.DecodeID(&d)
-	if err != nil || d.Err() != nil {
-		return after, command.BadCursor(cursor)
-	}
-	return after, nil
-}
-
-func failedCursor(id command.ID) string {
-	return base64.RawURLEncoding.EncodeToString(command.AppendID(nil, id))
 }
 
 func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsageResponse, error) {
@@ -152,11 +123,11 @@ func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsage
 	if n == nil {
 		return nil, command.NotFound(resource)
 	}
-	after, _ := failedAfter(req.Cursor)
+	after, _ := keyAt(req.Cursor, (*command.ID).Fields)
 	res, told := &pb.FailedUsageResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
 	for f := range failuresByResource.Scan(v, number(n.Born), after, false) {
 		if len(res.Failed) == most {
-			res.Cursor = failedCursor(after)
+			res.Cursor = cursorAt(after.Fields)
 			break
 		}
 		after = f.id

@@ -22,19 +22,14 @@ type PlanID struct {
 	Version  uint32
 }
 
+// Fields is its [kv.Layout].
+func (id *PlanID) Fields(f kv.Fields) kv.Fields {
+	return f.Uint(&id.Resource).Text(&id.Name).Uint32(&id.Version)
+}
+
 // AppendKey implements kv.Key.
 func (id PlanID) AppendKey(b []byte) []byte {
 	return kv.AppendUint32Key(kv.StringKey(id.Name).AppendKey(kv.AppendUint64Key(b, id.Resource)), id.Version)
-}
-
-// AppendPlanID appends a field of a record.
-func AppendPlanID(b []byte, id PlanID) []byte {
-	return kv.AppendUint(kv.AppendString(kv.AppendUint(b, id.Resource), id.Name), uint64(id.Version))
-}
-
-// DecodePlanID reads a field appended by AppendPlanID.
-func DecodePlanID(d *kv.Decoder) PlanID {
-	return PlanID{Resource: d.Uint(), Name: d.String(), Version: uint32(d.Uint())}
 }
 
 // Plan is a version of a plan: what is counted of the usage of a resource, and what that costs.
@@ -47,6 +42,12 @@ type Plan struct {
 	digits           uint8
 	metrics          []metric
 	revenue          []revenue
+}
+
+func (p *Plan) fields(f kv.Fields) kv.Fields {
+	f = f.With(p.ID.Fields).Int(&p.From).Bool(&p.FailWithoutPrice).Uint8(&p.digits)
+	f = kv.List(f, &p.metrics, MaxMetrics, (*metric).fields)
+	return kv.List(f, &p.revenue, MaxPrices, (*revenue).fields)
 }
 
 // metric is one thing that a plan counts.
@@ -62,6 +63,15 @@ type metric struct {
 	// is when that began.
 	revision uint32
 	since    int64
+}
+
+func (m *metric) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&m.name, &m.unit).Uint8((*uint8)(&m.function))
+	f = kv.List(f, &m.terms, MaxTerms, (*term).fields)
+	if m.function == interval {
+		f = kv.List(f, &m.before, MaxTerms, (*term).fields)
+	}
+	return kv.List(f.Uint(&m.per), &m.prices, MaxPrices, (*price).fields).Uint32(&m.revision).Int(&m.since)
 }
 
 // function says how the quantities of records make one. The numbers are stored.
@@ -82,10 +92,16 @@ type term struct {
 	measures []string
 }
 
+func (t *term) fields(f kv.Fields) kv.Fields { return f.Int(&t.factor).Texts(&t.measures, MaxFactors) }
+
 // price is what one unit costs, in 10^-priceScale.
 type price struct {
 	asset  string
 	amount money.Amount
+}
+
+func (p *price) fields(f kv.Fields) kv.Fields {
+	return f.Text(&p.asset).Uint(&p.amount.Hi, &p.amount.Lo)
 }
 
 // priceScale is how many digits after the point a price has.
@@ -98,62 +114,12 @@ type revenue struct {
 	to    project.Paying
 }
 
-var plans = kv.NewTable(&Schema, "usage/plan", kv.Codec[Plan]{Append: appendPlan, Decode: decodePlan},
+func (r *revenue) fields(f kv.Fields) kv.Fields {
+	return f.Text(&r.asset).Uint8(&r.scale).With(r.to.Fields)
+}
+
+var plans = kv.NewTable(&Schema, "usage/plan", (*Plan).fields,
 	func(p Plan) PlanID { return p.ID }, 0)
-
-func appendPlan(b []byte, p Plan) []byte {
-	b = kv.AppendBool(kv.AppendInt(AppendPlanID(b, p.ID), p.From), p.FailWithoutPrice)
-	b = kv.AppendUint(b, uint64(p.digits))
-	b = kv.AppendList(b, p.metrics, appendMetric)
-	return kv.AppendList(b, p.revenue, func(b []byte, r revenue) []byte {
-		b = kv.AppendUint(kv.AppendString(b, r.asset), uint64(r.scale))
-		return kv.AppendString(command.AppendID(b, r.to.ID), r.to.Path)
-	})
-}
-
-func decodePlan(b []byte) (Plan, error) {
-	d := kv.NewDecoder(b)
-	p := Plan{ID: DecodePlanID(&d), From: d.Int(), FailWithoutPrice: d.Bool(), digits: uint8(d.Uint())}
-	p.metrics = kv.DecodeList(&d, MaxMetrics, decodeMetric)
-	p.revenue = kv.DecodeList(&d, MaxPrices, func(d *kv.Decoder) revenue {
-		return revenue{d.String(), uint8(d.Uint()), project.Paying{ID: command.DecodeID(d), Path: path.Path(d.String())}}
-	})
-	return p, d.Err()
-}
-
-func appendMetric(b []byte, m metric) []byte {
-	b = kv.AppendUint(kv.AppendString(kv.AppendString(b, m.name), m.unit), uint64(m.function))
-	b = kv.AppendList(b, m.terms, appendTerm)
-	if m.function == interval {
-		b = kv.AppendList(b, m.before, appendTerm)
-	}
-	b = kv.AppendList(kv.AppendUint(b, m.per), m.prices, func(b []byte, p price) []byte {
-		return kv.AppendUint(kv.AppendUint(kv.AppendString(b, p.asset), p.amount.Hi), p.amount.Lo)
-	})
-	return kv.AppendInt(kv.AppendUint(b, uint64(m.revision)), m.since)
-}
-
-func appendTerm(b []byte, t term) []byte {
-	return kv.AppendList(kv.AppendInt(b, t.factor), t.measures, kv.AppendString[string])
-}
-
-func decodeTerm(d *kv.Decoder) term {
-	return term{d.Int(), kv.DecodeList(d, MaxFactors, (*kv.Decoder).String)}
-}
-
-func decodeMetric(d *kv.Decoder) metric {
-	m := metric{name: d.String(), unit: d.String(), function: function(d.Uint())}
-	m.terms = kv.DecodeList(d, MaxTerms, decodeTerm)
-	if m.function == interval {
-		m.before = kv.DecodeList(d, MaxTerms, decodeTerm)
-	}
-	m.per = d.Uint()
-	m.prices = kv.DecodeList(d, MaxPrices, func(d *kv.Decoder) price {
-		return price{d.String(), money.Amount{Hi: d.Uint(), Lo: d.Uint()}}
-	})
-	m.revision, m.since = uint32(d.Uint()), d.Int()
-	return m
-}
 
 // Find gives the version, which must have been there.
 func (id PlanID) Find(r kv.Reader) *Plan {

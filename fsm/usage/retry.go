@@ -19,7 +19,7 @@ var (
 )
 
 func mayRetry(_ kv.Reader, req *pb.RetryUsageRequest) ([]command.Need, error) {
-	if _, err := failedAfter(req.After); err != nil {
+	if _, err := keyAt(req.After, (*command.ID).Fields); err != nil {
 		return nil, err
 	}
 	if len(req.Ids) > 0 && req.After != "" {
@@ -70,10 +70,10 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 		res.Results = append(res.Results, &pb.RetriedUsage{Source: source, Id: id, State: duplicate})
 	}
 	if len(req.Ids) == 0 {
-		after, _ := failedAfter(req.After)
+		after, _ := keyAt(req.After, (*command.ID).Fields)
 		for f := range failuresByResource.Scan(tx, number(n.Born), after, false) {
 			if len(all) == MaxRecords {
-				res.Next = failedCursor(after)
+				res.Next = cursorAt(after.Fields)
 				break
 			}
 			after, all = f.id, append(all, f)

@@ -23,7 +23,15 @@ type sent struct {
 	measures                                []sentMeasure
 }
 
+func (s *sent) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&s.source, &s.id).Path(&s.project, &s.resource)
+	f = f.Text(&s.plan, &s.instance, &s.space, &s.consumer, &s.region).Int(&s.start, &s.end)
+	return kv.List(f, &s.measures, MaxMeasures, (*sentMeasure).fields)
+}
+
 type sentMeasure struct{ name, quantity string }
+
+func (m *sentMeasure) fields(f kv.Fields) kv.Fields { return f.Text(&m.name, &m.quantity) }
 
 const millisecond = 1_000_000
 
@@ -84,7 +92,7 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 			return s, fault.Invalid.New("measure %s is there twice", s.measures[i].name)
 		}
 	}
-	if size := len(appendSent(nil, &s)); size > maxRecord {
+	if size := len(kv.Append(nil, s.fields)); size > maxRecord {
 		return s, fault.Invalid.New("the record has %d bytes, at most %d are allowed", size, maxRecord)
 	}
 	return s, nil
@@ -135,28 +143,8 @@ func seen(resource uint64, source, id string) (k seenKey) {
 
 // said gives a short hash of what the record says.
 func (s *sent) said() uint64 {
-	h := sha256.Sum256(appendSent(nil, s))
+	h := sha256.Sum256(kv.Append(nil, s.fields))
 	return binary.BigEndian.Uint64(h[:])
-}
-
-func appendSent(b []byte, s *sent) []byte {
-	for _, text := range [...]string{
-		s.source, s.id, string(s.project), string(s.resource), s.plan, s.instance, s.space, s.consumer, s.region,
-	} {
-		b = kv.AppendString(b, text)
-	}
-	return kv.AppendList(kv.AppendInt(kv.AppendInt(b, s.start), s.end), s.measures, func(b []byte, m sentMeasure) []byte {
-		return kv.AppendString(kv.AppendString(b, m.name), m.quantity)
-	})
-}
-
-func decodeSent(d *kv.Decoder) sent {
-	return sent{
-		source: d.String(), id: d.String(), project: path.Path(d.String()), resource: path.Path(d.String()),
-		plan: d.String(), instance: d.String(), space: d.String(), consumer: d.String(), region: d.String(),
-		start: d.Int(), end: d.Int(),
-		measures: kv.DecodeList(d, MaxMeasures, func(d *kv.Decoder) sentMeasure { return sentMeasure{d.String(), d.String()} }),
-	}
 }
 
 // describe gives the record as the API has it.

@@ -122,14 +122,10 @@ type failedCount struct {
 	n        int64
 }
 
-var failedCounts = kv.NewTable(&Schema, "usage/failed_count", kv.Codec[failedCount]{
-	Append: func(b []byte, c failedCount) []byte { return kv.AppendInt(kv.AppendUint(b, c.resource), c.n) },
-	Decode: func(b []byte) (failedCount, error) {
-		d := kv.NewDecoder(b)
-		c := failedCount{d.Uint(), d.Int()}
-		return c, d.Err()
-	},
-}, func(c failedCount) number { return number(c.resource) }, 0)
+func (c *failedCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.resource).Int(&c.n) }
+
+var failedCounts = kv.NewTable(&Schema, "usage/failed_count", (*failedCount).fields,
+	func(c failedCount) number { return number(c.resource) }, 0)
 
 // countFailed counts more or fewer failed records, and refuses more than are kept.
 func countFailed(tx *command.Tx, resource uint64, more int64) error {

@@ -6,7 +6,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
@@ -38,11 +37,23 @@ type record struct {
 	paid bool
 }
 
+func (r *record) fields(f kv.Fields) kv.Fields {
+	f = f.With(r.key.fields, r.seen.fields).Uint(&r.said).Text(&r.source, &r.id).Uint(&r.project).Array(r.series[:])
+	length := r.key.end - r.start
+	if f = f.Int(&length); f.Reading() {
+		r.start = r.key.end - length
+	}
+	f = f.Int(&r.counted, &r.month).Uint32(&r.version)
+	return kv.List(f, &r.quantities, 2*MaxMetrics, bigField).Text(&r.region).Bool(&r.paid)
+}
+
 // recordKey orders records by when the usage ended, and then as they came.
 type recordKey struct {
 	end int64
 	id  command.ID
 }
+
+func (k *recordKey) fields(f kv.Fields) kv.Fields { return f.Int(&k.end).With(k.id.Fields) }
 
 // AppendKey implements kv.Key.
 func (k recordKey) AppendKey(b []byte) []byte {
@@ -54,6 +65,8 @@ type seenKey struct {
 	resource uint64
 	hash     [16]byte
 }
+
+func (k *seenKey) fields(f kv.Fields) kv.Fields { return f.Uint(&k.resource).Array(k.hash[:]) }
 
 // AppendKey implements kv.Key.
 func (k seenKey) AppendKey(b []byte) []byte {
@@ -75,11 +88,20 @@ type failed struct {
 	sent   sent
 }
 
+func (r *failed) fields(f kv.Fields) kv.Fields {
+	return f.With(r.id.Fields, r.seen.fields).Int(&r.when).Text(&r.reason).With(r.sent.fields)
+}
+
 // series are all records of one thing.
 type series struct {
 	id seriesID
 	seriesNames
 	where
+}
+
+func (s *series) fields(f kv.Fields) kv.Fields {
+	f = f.Array(s.id[:]).Uint(&s.project, &s.resource).Text(&s.plan, &s.instance, &s.space, &s.consumer)
+	return f.Path(&s.projectPath, &s.resourcePath)
 }
 
 // seriesID is the hash of the names.
@@ -116,6 +138,14 @@ type total struct {
 	since int64
 }
 
+func (t *total) fields(f kv.Fields) kv.Fields {
+	f = f.Array(t.key.series[:]).Int(&t.key.month).Text(&t.key.metric).Uint32(&t.key.revision).Int(&t.key.late)
+	if f = bigField(&t.n, f); f.End(t.since == 0) {
+		return f
+	}
+	return bigField(&t.level, f).Int(&t.since)
+}
+
 // totalKey names a window of a metric: a month, as far as the revision of the metric counted.
 type totalKey struct {
 	series   seriesID
@@ -136,6 +166,11 @@ func (k totalKey) AppendKey(b []byte) []byte {
 type point struct {
 	key   pointKey
 	level *big.Int
+}
+
+func (p *point) fields(f kv.Fields) kv.Fields {
+	f = f.Array(p.key.series[:]).Text(&p.key.metric).Int(&p.key.from)
+	return bigField(&p.level, f)
 }
 
 type pointKey struct {
@@ -159,6 +194,13 @@ type line struct {
 	until int64
 }
 
+func (l *line) fields(f kv.Fields) kv.Fields {
+	f = f.With(l.key.planOf.fields).Text(&l.key.metric).Int(&l.key.month).Uint32(&l.key.revision).Int(&l.key.late)
+	f = f.Bool(&l.key.paid).Path(&l.projectPath, &l.resourcePath)
+	f = bigField(&l.n, f)
+	return bigField(&l.rate, f).Int(&l.until)
+}
+
 type lineKey struct {
 	planOf
 	metric   string
@@ -174,6 +216,8 @@ type planOf struct {
 	project, resource uint64
 	plan              string
 }
+
+func (k *planOf) fields(f kv.Fields) kv.Fields { return f.Uint(&k.project, &k.resource).Text(&k.plan) }
 
 // AppendKey implements kv.Key.
 func (k planOf) AppendKey(b []byte) []byte {
@@ -200,10 +244,18 @@ type bill struct {
 	steps uint64
 }
 
+func (b *bill) fields(f kv.Fields) kv.Fields {
+	f = f.With(b.key.fields).Path(&b.projectPath, &b.resourcePath).Int(&b.next).With(b.payer.Fields).Path(&b.of)
+	f = kv.List(f, &b.moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
+	return f.Uint(&b.steps)
+}
+
 type billKey struct {
 	month int64
 	planOf
 }
+
+func (k *billKey) fields(f kv.Fields) kv.Fields { return f.Int(&k.month).With(k.planOf.fields) }
 
 // AppendKey implements kv.Key.
 func (k billKey) AppendKey(b []byte) []byte {
@@ -217,6 +269,8 @@ type due struct {
 	bill billKey
 }
 
+func (d *due) fields(f kv.Fields) kv.Fields { return f.Int(&d.when).With(d.bill.fields) }
+
 // AppendKey implements kv.Key.
 func (d due) AppendKey(b []byte) []byte {
 	return d.bill.AppendKey(kv.AppendUint64Key(b, uint64(d.when)))
@@ -226,6 +280,10 @@ func (d due) AppendKey(b []byte) []byte {
 type spent struct {
 	key    spentKey
 	amount money.Amount
+}
+
+func (s *spent) fields(f kv.Fields) kv.Fields {
+	return f.Int(&s.key.month).Path(&s.key.payer).Amount(&s.amount)
 }
 
 type spentKey struct {
@@ -239,7 +297,7 @@ func (k spentKey) AppendKey(b []byte) []byte {
 }
 
 var (
-	records = kv.NewTable(&Schema, "usage/record", kv.Codec[record]{Append: appendRecord, Decode: decodeRecord},
+	records = kv.NewTable(&Schema, "usage/record", (*record).fields,
 		func(r record) recordKey { return r.key }, 0)
 
 	recordsSeen = kv.NewUnique(&Schema, records, "usage/record_seen", func(r record) seenKey { return r.seen }).Filtered()
@@ -250,7 +308,7 @@ var (
 	recordsByResource = kv.NewIndex(&Schema, records, "usage/record_by_resource",
 		func(r record, add func(number)) { add(number(r.seen.resource)) })
 
-	failures = kv.NewTable(&Schema, "usage/failed", kv.Codec[failed]{Append: appendFailed, Decode: decodeFailed},
+	failures = kv.NewTable(&Schema, "usage/failed", (*failed).fields,
 		func(f failed) command.ID { return f.id }, 0)
 
 	failuresSeen = kv.NewUnique(&Schema, failures, "usage/failed_seen", func(f failed) seenKey { return f.seen })
@@ -258,7 +316,7 @@ var (
 	failuresByResource = kv.NewIndex(&Schema, failures, "usage/failed_by_resource",
 		func(f failed, add func(number)) { add(number(f.seen.resource)) })
 
-	allSeries = kv.NewTable(&Schema, "usage/series", kv.Codec[series]{Append: appendSeries, Decode: decodeSeries},
+	allSeries = kv.NewTable(&Schema, "usage/series", (*series).fields,
 		func(s series) seriesID { return s.id }, 0)
 
 	seriesByProject = kv.NewIndex(&Schema, allSeries, "usage/series_by_project",
@@ -267,190 +325,43 @@ var (
 	seriesByResource = kv.NewIndex(&Schema, allSeries, "usage/series_by_resource",
 		func(s series, add func(number)) { add(number(s.resource)) })
 
-	totals = kv.NewTable(&Schema, "usage/total", kv.Codec[total]{Append: appendTotal, Decode: decodeTotal},
+	totals = kv.NewTable(&Schema, "usage/total", (*total).fields,
 		func(t total) totalKey { return t.key }, 0)
 
-	points = kv.NewTable(&Schema, "usage/point", kv.Codec[point]{Append: appendPoint, Decode: decodePoint},
+	points = kv.NewTable(&Schema, "usage/point", (*point).fields,
 		func(p point) pointKey { return p.key }, 0)
 
-	lines = kv.NewTable(&Schema, "usage/line", kv.Codec[line]{Append: appendLine, Decode: decodeLine},
+	lines = kv.NewTable(&Schema, "usage/line", (*line).fields,
 		func(l line) lineKey { return l.key }, 0)
 
 	linesByResource = kv.NewIndex(&Schema, lines, "usage/line_by_resource",
 		func(l line, add func(number)) { add(number(l.key.resource)) })
 
-	bills = kv.NewTable(&Schema, "usage/bill", kv.Codec[bill]{Append: appendBill, Decode: decodeBill},
+	bills = kv.NewTable(&Schema, "usage/bill", (*bill).fields,
 		func(b bill) billKey { return b.key }, 0)
 
-	dues = kv.NewTable(&Schema, "usage/due", kv.Codec[due]{
-		Append: func(b []byte, d due) []byte { return appendBillKey(kv.AppendInt(b, d.when), d.bill) },
-		Decode: func(b []byte) (due, error) {
-			d := kv.NewDecoder(b)
-			one := due{d.Int(), decodeBillKey(&d)}
-			return one, d.Err()
-		},
-	}, func(d due) due { return d }, 0)
+	dues = kv.NewTable(&Schema, "usage/due", (*due).fields, func(d due) due { return d }, 0)
 
-	allSpent = kv.NewTable(&Schema, "usage/spent", kv.Codec[spent]{
-		Append: func(b []byte, s spent) []byte {
-			return ledger.AppendAmount(kv.AppendString(kv.AppendInt(b, s.key.month), s.key.payer), s.amount)
-		},
-		Decode: func(b []byte) (spent, error) {
-			d := kv.NewDecoder(b)
-			s := spent{spentKey{d.Int(), path.Path(d.String())}, ledger.DecodeAmount(&d)}
-			return s, d.Err()
-		},
-	}, func(s spent) spentKey { return s.key }, 0)
+	allSpent = kv.NewTable(&Schema, "usage/spent", (*spent).fields, func(s spent) spentKey { return s.key }, 0)
 )
 
-// appendBig appends a whole number: its sign, and its bytes.
-func appendBig(b []byte, n *big.Int) []byte {
-	if n.Sign() == 0 {
-		return kv.AppendString(b, "")
+// bigField lists a whole number: a byte for its sign, and its bytes. Zero has neither.
+func bigField(n **big.Int, f kv.Fields) kv.Fields {
+	var b []byte
+	if !f.Reading() {
+		switch (*n).Sign() {
+		case 1:
+			b = append([]byte{0}, (*n).Bytes()...)
+		case -1:
+			b = append([]byte{1}, (*n).Bytes()...)
+		}
+		return f.Bytes(&b)
 	}
-	sign := byte(0)
-	if n.Sign() < 0 {
-		sign = 1
+	*n = new(big.Int)
+	if f = f.Bytes(&b); len(b) > 0 {
+		if (*n).SetBytes(b[1:]); b[0] == 1 {
+			(*n).Neg(*n)
+		}
 	}
-	return kv.AppendString(b, append([]byte{sign}, n.Bytes()...))
-}
-
-func decodeBig(d *kv.Decoder) *big.Int {
-	n, b := new(big.Int), d.Bytes()
-	if len(b) == 0 {
-		return n
-	}
-	if n.SetBytes(b[1:]); b[0] == 1 {
-		n.Neg(n)
-	}
-	return n
-}
-
-func appendSeen(b []byte, k seenKey) []byte {
-	return kv.AppendString(kv.AppendUint(b, k.resource), k.hash[:])
-}
-
-func decodeSeen(d *kv.Decoder) (k seenKey) {
-	k.resource = d.Uint()
-	copy(k.hash[:], d.String())
-	return k
-}
-
-func appendRecord(b []byte, r record) []byte {
-	b = appendSeen(command.AppendID(kv.AppendInt(b, r.key.end), r.key.id), r.seen)
-	b = kv.AppendString(kv.AppendString(kv.AppendUint(b, r.said), r.source), r.id)
-	b = kv.AppendInt(kv.AppendString(kv.AppendUint(b, r.project), r.series[:]), r.key.end-r.start)
-	b = kv.AppendUint(kv.AppendInt(kv.AppendInt(b, r.counted), r.month), uint64(r.version))
-	return kv.AppendBool(kv.AppendString(kv.AppendList(b, r.quantities, appendBig), r.region), r.paid)
-}
-
-func decodeRecord(b []byte) (record, error) {
-	d := kv.NewDecoder(b)
-	r := record{
-		key: recordKey{d.Int(), command.DecodeID(&d)}, seen: decodeSeen(&d), said: d.Uint(), source: d.String(), id: d.String(),
-		project: d.Uint(), series: decodeSeriesID(&d),
-	}
-	r.start = r.key.end - d.Int()
-	r.counted, r.month, r.version = d.Int(), d.Int(), uint32(d.Uint())
-	r.quantities, r.region, r.paid = kv.DecodeList(&d, 2*MaxMetrics, decodeBig), d.String(), d.Bool()
-	return r, d.Err()
-}
-
-func appendFailed(b []byte, f failed) []byte {
-	b = kv.AppendString(kv.AppendInt(appendSeen(command.AppendID(b, f.id), f.seen), f.when), f.reason)
-	return appendSent(b, &f.sent)
-}
-
-func decodeFailed(b []byte) (failed, error) {
-	d := kv.NewDecoder(b)
-	f := failed{id: command.DecodeID(&d), seen: decodeSeen(&d), when: d.Int(), reason: d.String(), sent: decodeSent(&d)}
-	return f, d.Err()
-}
-
-func decodeSeriesID(d *kv.Decoder) (id seriesID) {
-	copy(id[:], d.String())
-	return id
-}
-
-func appendSeries(b []byte, s series) []byte {
-	b = kv.AppendUint(kv.AppendUint(kv.AppendString(b, s.id[:]), s.project), s.resource)
-	for _, text := range [...]string{s.plan, s.instance, s.space, s.consumer, string(s.projectPath), string(s.resourcePath)} {
-		b = kv.AppendString(b, text)
-	}
-	return b
-}
-
-func decodeSeries(b []byte) (series, error) {
-	d := kv.NewDecoder(b)
-	s := series{id: decodeSeriesID(&d), seriesNames: seriesNames{d.Uint(), d.Uint(), d.String(), d.String(), d.String(), d.String()}}
-	s.projectPath, s.resourcePath = path.Path(d.String()), path.Path(d.String())
-	return s, d.Err()
-}
-
-func appendTotal(b []byte, t total) []byte {
-	b = kv.AppendString(kv.AppendInt(kv.AppendString(b, t.key.series[:]), t.key.month), t.key.metric)
-	b = appendBig(kv.AppendInt(kv.AppendUint(b, uint64(t.key.revision)), t.key.late), t.n)
-	if t.since != 0 {
-		b = kv.AppendInt(appendBig(b, t.level), t.since)
-	}
-	return b
-}
-
-func decodeTotal(b []byte) (total, error) {
-	d := kv.NewDecoder(b)
-	t := total{key: totalKey{decodeSeriesID(&d), d.Int(), d.String(), uint32(d.Uint()), d.Int()}, n: decodeBig(&d)}
-	if level, since := decodeBig(&d), d.Int(); since != 0 {
-		t.level, t.since = level, since
-	}
-	return t, d.Err()
-}
-
-func appendPoint(b []byte, p point) []byte {
-	return appendBig(kv.AppendInt(kv.AppendString(kv.AppendString(b, p.key.series[:]), p.key.metric), p.key.from), p.level)
-}
-
-func decodePoint(b []byte) (point, error) {
-	d := kv.NewDecoder(b)
-	p := point{pointKey{decodeSeriesID(&d), d.String(), d.Int()}, decodeBig(&d)}
-	return p, d.Err()
-}
-
-func appendPlanOf(b []byte, k planOf) []byte {
-	return kv.AppendString(kv.AppendUint(kv.AppendUint(b, k.project), k.resource), k.plan)
-}
-
-func decodePlanOf(d *kv.Decoder) planOf { return planOf{d.Uint(), d.Uint(), d.String()} }
-
-func appendLine(b []byte, l line) []byte {
-	b = kv.AppendInt(kv.AppendString(appendPlanOf(b, l.key.planOf), l.key.metric), l.key.month)
-	b = kv.AppendBool(kv.AppendInt(kv.AppendUint(b, uint64(l.key.revision)), l.key.late), l.key.paid)
-	b = kv.AppendString(kv.AppendString(b, l.projectPath), l.resourcePath)
-	return kv.AppendInt(appendBig(appendBig(b, l.n), l.rate), l.until)
-}
-
-func decodeLine(b []byte) (line, error) {
-	d := kv.NewDecoder(b)
-	l := line{key: lineKey{decodePlanOf(&d), d.String(), d.Int(), uint32(d.Uint()), d.Int(), d.Bool()}}
-	l.projectPath, l.resourcePath = path.Path(d.String()), path.Path(d.String())
-	l.n, l.rate, l.until = decodeBig(&d), decodeBig(&d), d.Int()
-	return l, d.Err()
-}
-
-func appendBillKey(b []byte, k billKey) []byte {
-	return appendPlanOf(kv.AppendInt(b, k.month), k.planOf)
-}
-
-func decodeBillKey(d *kv.Decoder) billKey { return billKey{d.Int(), decodePlanOf(d)} }
-
-func appendBill(b []byte, of bill) []byte {
-	b = kv.AppendString(kv.AppendString(appendBillKey(b, of.key), of.projectPath), of.resourcePath)
-	b = project.AppendPayer(kv.AppendInt(b, of.next), of.payer)
-	return kv.AppendUint(kv.AppendList(kv.AppendString(b, of.of), of.moved, ledger.AppendAmount), of.steps)
-}
-
-func decodeBill(b []byte) (bill, error) {
-	d := kv.NewDecoder(b)
-	of := bill{key: decodeBillKey(&d), where: where{path.Path(d.String()), path.Path(d.String())}, next: d.Int(), payer: project.DecodePayer(&d)}
-	of.of, of.moved, of.steps = path.Path(d.String()), kv.DecodeList(&d, project.MaxPaying, ledger.DecodeAmount), d.Uint()
-	return of, d.Err()
+	return f
 }

@@ -8,6 +8,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 )
@@ -17,37 +18,37 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
 	id, of := command.ID{Index: 1, Counter: 2}, planOf{project: 3, resource: 4, plan: "p"}
 	key, one, at := seenKey{5, [16]byte{1, 15: 2}}, seriesID{3, 15: 4}, where{"/project/p", "/resource/r"}
-	check(t, "plan", kv.Codec[Plan]{Append: appendPlan, Decode: decodePlan}, Plan{
+	check(t, "plan", (*Plan).fields, Plan{
 		ID: PlanID{1, "a", 2}, From: 3, FailWithoutPrice: true, digits: 4,
 		metrics: []metric{{"m", "u", gauge, []term{{-5, []string{"x", "y"}}, {factor: 1}}, nil, 6, []price{{"USD", money.Amount{Hi: 7, Lo: 8}}}, 9, 10}},
 		revenue: []revenue{{"USD", 2, project.Paying{ID: id, Path: "/account/a"}}},
 	}, "0101610206010401016d0175020209020178017902000601035553440708091401035553440201020a2f6163636f756e742f61")
-	check(t, "record", kv.Codec[record]{Append: appendRecord, Decode: decodeRecord}, record{
+	check(t, "record", (*record).fields, record{
 		key: recordKey{100, id}, seen: key, said: 6, source: "s", id: "i", project: 7, series: one, start: 90, counted: 110, month: 8, version: 9,
 		quantities: []*big.Int{big.NewInt(-300), big.NewInt(5)}, region: "r", paid: true,
 	}, "c8010102051001000000000000000000000000000002060173016907100300000000000000000000000000000414dc011009020301012c020005017201")
-	check(t, "failed record", kv.Codec[failed]{Append: appendFailed, Decode: decodeFailed}, failed{
+	check(t, "failed record", (*failed).fields, failed{
 		id, key, 3, "late", sent{"s", "i", "/project/p", "/resource/r", "a", "b", "c", "d", "e", 1, 2, []sentMeasure{{"m", "1.5"}}},
 	}, "010205100100000000000000000000000000000206046c617465017301690a2f70726f6a6563742f700b2f7265736f757263652f7201610162016301640165020401016d03312e35")
-	check(t, "series", kv.Codec[series]{Append: appendSeries, Decode: decodeSeries}, series{one, seriesNames{1, 2, "a", "b", "c", "d"}, at}, "1003000000000000000000000000000004010201610162016301640a2f70726f6a6563742f700b2f7265736f757263652f72")
-	check(t, "total", kv.Codec[total]{Append: appendTotal, Decode: decodeTotal}, total{key: totalKey{one, 3, "m", 4, 5}, n: big.NewInt(6)}, "100300000000000000000000000000000406016d040a020006")
-	check(t, "total of an interval", kv.Codec[total]{Append: appendTotal, Decode: decodeTotal}, total{totalKey{one, 3, "m", 4, 0}, big.NewInt(6), big.NewInt(7), 8}, "100300000000000000000000000000000406016d0400020006020007"+"10")
-	check(t, "point", kv.Codec[point]{Append: appendPoint, Decode: decodePoint}, point{pointKey{one, "m", 3}, big.NewInt(4)}, "1003000000000000000000000000000004016d06020004")
-	check(t, "line", kv.Codec[line]{Append: appendLine, Decode: decodeLine}, line{lineKey{of, "m", 5, 6, 7, true}, at, big.NewInt(8), big.NewInt(-9), 10}, "03040170016d0a060e010a2f70726f6a6563742f700b2f7265736f757263652f7202000802010914")
-	check(t, "bill", kv.Codec[bill]{Append: appendBill, Decode: decodeBill}, bill{
+	check(t, "series", (*series).fields, series{one, seriesNames{1, 2, "a", "b", "c", "d"}, at}, "1003000000000000000000000000000004010201610162016301640a2f70726f6a6563742f700b2f7265736f757263652f72")
+	check(t, "total", (*total).fields, total{key: totalKey{one, 3, "m", 4, 5}, n: big.NewInt(6)}, "100300000000000000000000000000000406016d040a020006")
+	check(t, "total of an interval", (*total).fields, total{totalKey{one, 3, "m", 4, 0}, big.NewInt(6), big.NewInt(7), 8}, "100300000000000000000000000000000406016d0400020006020007"+"10")
+	check(t, "point", (*point).fields, point{pointKey{one, "m", 3}, big.NewInt(4)}, "1003000000000000000000000000000004016d06020004")
+	check(t, "line", (*line).fields, line{lineKey{of, "m", 5, 6, 7, true}, at, big.NewInt(8), big.NewInt(-9), 10}, "03040170016d0a060e010a2f70726f6a6563742f700b2f7265736f757263652f7202000802010914")
+	check(t, "bill", (*bill).fields, bill{
 		key: billKey{5, of}, where: at, next: 6, of: "/project",
 		payer: project.Payer{From: 7, Accounts: []project.Paying{{ID: id, Path: "/account/a"}}, Asset: "USD", Most: money.Amount{Lo: 8}, Scale: 2},
 		moved: []money.Amount{{Lo: 9}}, steps: 10,
 	}, "0a030401700a2f70726f6a6563742f700b2f7265736f757263652f720c0e000101020a2f6163636f756e742f610355534400080200082f70726f6a6563740109000a")
 }
 
-func check[V any](t *testing.T, name string, codec kv.Codec[V], v V, want string) {
+func check[V any](t *testing.T, name string, layout kv.Layout[V], v V, want string) {
 	t.Helper()
-	b := codec.Append(nil, v)
+	b := kvtest.Encode(v, layout)
 	if got := hex.EncodeToString(b); got != want {
 		t.Errorf("a %s is %s, it was %s", name, got, want)
 	}
-	if got, err := codec.Decode(b); err != nil || !reflect.DeepEqual(got, v) {
+	if got, err := kv.Decode(b, layout); err != nil || !reflect.DeepEqual(got, v) {
 		t.Errorf("a %s comes back as %+v, %v; want %+v", name, got, err, v)
 	}
 }

@@ -36,21 +36,15 @@ type terms struct {
 	slack, keep int64
 }
 
+func (t *terms) fields(f kv.Fields) kv.Fields { return f.Int(&t.from, &t.slack, &t.keep) }
+
 // termsKey orders terms by their month, the last first.
 type termsKey int64
 
 func (k termsKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, ^uint64(k)) }
 
-var allTerms = kv.NewTable(&Schema, "usage/terms", kv.Codec[terms]{
-	Append: func(b []byte, t terms) []byte {
-		return kv.AppendInt(kv.AppendInt(kv.AppendInt(b, t.from), t.slack), t.keep)
-	},
-	Decode: func(b []byte) (terms, error) {
-		d := kv.NewDecoder(b)
-		t := terms{d.Int(), d.Int(), d.Int()}
-		return t, d.Err()
-	},
-}, func(t terms) termsKey { return termsKey(t.from) }, kv.Resident)
+var allTerms = kv.NewTable(&Schema, "usage/terms", (*terms).fields,
+	func(t terms) termsKey { return termsKey(t.from) }, kv.Resident)
 
 // termsOf gives those of a month: two days and a hundred, if nobody set them.
 func termsOf(r kv.Reader, month int64) terms {

@@ -37,16 +37,9 @@ type visit struct {
 	until   int64
 }
 
-var visits = kv.NewTable(&schema, "visit/visits", kv.Codec[visit]{
-	Append: func(b []byte, v visit) []byte {
-		return kv.AppendInt(kv.AppendString(kv.AppendString(b, v.account), v.id), v.until)
-	},
-	Decode: func(b []byte) (visit, error) {
-		d := kv.NewDecoder(b)
-		v := visit{path.Path(d.String()), d.String(), d.Int()}
-		return v, d.Err()
-	},
-}, func(v visit) path.Path { return v.account }, kv.Resident)
+func (v *visit) fields(f kv.Fields) kv.Fields { return f.Path(&v.account).Text(&v.id).Int(&v.until) }
+
+var visits = kv.NewTable(&schema, "visit/visits", (*visit).fields, func(v visit) path.Path { return v.account }, kv.Resident)
 
 // mayRead is the rule of both calls. Who enters also needs Spend: the ledger asks for it.
 func mayRead[Req interface {
