@@ -1,6 +1,6 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package release demo cluster test race check format vet generate generated lint fuzz fuzzed bench versus figures explore worlds jepsen reopen playwright screens clean
+.PHONY: help build package release demo cluster test race check format compiled vet generate generated lint fuzz fuzzed bench versus figures explore worlds jepsen reopen playwright screens clean
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
@@ -10,7 +10,11 @@ SEED ?= 1
 # These packages only compute: the race detector finds nothing in them, and makes them ten times slower.
 PURE = crypto/ecdh crypto/internal/fips140/edwards25519 crypto/internal/fips140/edwards25519/field \
 	crypto/internal/fips140/mlkem crypto/internal/fips140/sha3 golang.org/x/crypto/argon2
-RACE = -race $(PURE:%=-gcflags=%=-race=false)
+# Compiling is a large part of a first check. So tests get nothing that only debuggers read, and only
+# the standard library is inlined: with the race detector, the rest runs as fast without.
+RACE = -race '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false $(PURE:%=-gcflags=%=-race=false)
+# Go's tools are faster when they collect less garbage. Tests and the program keep the default.
+TOOL = GOGC=400
 # The vet target vets more than go test would.
 TESTFLAGS = -vet=off -shuffle=on -timeout 20m
 
@@ -46,18 +50,23 @@ race: ## run the tests with the race detector, in random order
 	go test $(RACE) $(TESTFLAGS) -cpu 1 -parallel 4 ./server ./fsm/ledger ./cmd/acquired $$(go list ./... | grep -v /jepsen)
 	go test $(RACE) $(TESTFLAGS) ./jepsen/...
 
-# Everything is built as the tests build releases, or it would be compiled twice. Without what
-# debuggers read, linking the program takes half the time.
-check: export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w
-check: format vet generated race fuzzed ## everything that CI checks
+# The programs that tests build get these flags too, so that they share their compiled packages.
+check: export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w -gcflags=all=-dwarf=false
+check: format compiled vet generated race fuzzed ## everything that CI checks
 
 format: ## fail if a file is not formatted
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these"; exit 1; }
 
+# Several tests build the program. If two began at once, each would compile all of it.
+compiled:
+	$(TOOL) go build -o /dev/null ./cmd/acquired
+
+# With the flags of the race target, which then finds its packages compiled. Unlike go tool, go run
+# shares packages with other builds.
 vet: ## vet and staticcheck
-	go vet ./...
-	go tool staticcheck ./...
-	cd versus && go vet ./...
+	$(TOOL) go vet $(RACE) ./...
+	$(TOOL) go run -exec "env \"GOFLAGS=$$GOFLAGS $(RACE)\"" honnef.co/go/tools/cmd/staticcheck ./...
+	cd versus && $(TOOL) go vet $(RACE) ./...
 
 generate: ## make the Go code of the protobuf sources
 	cd proto && go run ./generate

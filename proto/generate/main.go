@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/types/pluginpb"
 )
 
-var plugins = []string{"protoc-gen-go", "protoc-gen-go-grpc"}
+var plugins = []string{"google.golang.org/protobuf/cmd/protoc-gen-go", "google.golang.org/grpc/cmd/protoc-gen-go-grpc"}
 
 func main() {
 	if err := run(context.Background()); err != nil {
@@ -87,7 +87,7 @@ func generate(ctx context.Context, plugin string, request *pluginpb.CodeGenerato
 	if err != nil {
 		return err
 	}
-	command := exec.CommandContext(ctx, "go", "tool", plugin)
+	command := exec.CommandContext(ctx, "go", "run", plugin)
 	command.Stdin = bytes.NewReader(input)
 	command.Stderr = os.Stderr
 	output, err := command.Output()

@@ -64,7 +64,7 @@ func TestRelease(t *testing.T) {
 	cache := run(checkout, "go", "env", "GOMODCACHE")
 	environment = append(environment,
 		"GOPROXY=file://"+filepath.Join(cache, "cache", "download"), "GOSUMDB=off", "GONOPROXY=example.org",
-		"GOMODCACHE="+at("modules"), "GOBIN="+at("bin"), "GOFLAGS=-modcacherw -trimpath -ldflags=-w", "GOWORK=off")
+		"GOMODCACHE="+at("modules"), "GOBIN="+at("bin"), "GOFLAGS=-modcacherw -trimpath "+os.Getenv("GOFLAGS"), "GOWORK=off")
 	run(folder, "go", "install", module+"/cmd/acquired@v0.2.0")
 	if got, want := run(folder, at("bin/acquired"), "--version"), "acquired v0.2.0"; got != want {
 		t.Errorf("the installed program says %q, want %q", got, want)
