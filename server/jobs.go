@@ -51,7 +51,7 @@ func (s *jobService) Wait(ctx context.Context, req *pb.WaitForJobsRequest) (*pb.
 		return answer, nil
 	}
 	if s.node.serving.Err() != nil {
-		return nil, stopping()
+		return nil, errStopping()
 	}
 	return &pb.WaitForJobsResponse{}, nil
 }
@@ -208,14 +208,30 @@ func (s *jobService) Beat(ctx context.Context, req *pb.BeatRequest) (*pb.BeatRes
 	if err != nil {
 		return nil, err
 	}
+	held := heldTokens(req.Tokens, res.Lost)
 	l := &s.node.leases
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.beats == nil {
 		l.beats = make(map[uint64][]uint64)
 	}
-	l.beats[req.Worker] = req.Tokens
+	l.beats[req.Worker] = held
 	return res, nil
+}
+
+// heldTokens gives each token that is not lost, once. So job.MaxRuns bounds a renewal, whatever
+// workers send.
+func heldTokens(sent, lost []uint64) (held []uint64) {
+	skip := make(map[uint64]bool, len(sent))
+	for _, token := range lost {
+		skip[token] = true
+	}
+	for _, token := range sent {
+		if !skip[token] {
+			held, skip[token] = append(held, token), true
+		}
+	}
+	return held
 }
 
 // begin forgets what was told in another term.

@@ -301,6 +301,45 @@ func TestRunsThatCostTooMuchAreCounted(t *testing.T) {
 	})
 }
 
+// TestBeatsDoNotFillTheLog: a worker keeps its run, and the log gets none of the other tokens that it sends.
+func TestBeatsDoNotFillTheLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const queue = "/queue/free"
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withHTTP})
+		operator, ctx, size := cluster.Operator(), t.Context(), &pb.JobSize{CoreThousandths: 1000}
+		if _, err := operator.Job.CreateQueue(ctx, &pb.CreateQueueRequest{Path: queue}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := operator.Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{{Queue: queue, Payload: []byte("one")}}}); err != nil {
+			t.Fatal(err)
+		}
+		joined, err := operator.Job.Join(ctx, &pb.JoinWorkersRequest{Queues: []string{queue}, Size: size, LeaseSeconds: 15})
+		if err != nil {
+			t.Fatal(err)
+		}
+		taken, err := operator.Job.Take(ctx, &pb.TakeJobsRequest{Worker: joined.Worker, Free: size, Max: 1})
+		if err != nil || len(taken.Jobs) != 1 {
+			t.Fatalf("the worker takes %v, %v", taken, err)
+		}
+		held, beat := taken.Jobs[0].Token, &pb.BeatRequest{Worker: joined.Worker}
+		for i := range uint64(1000) {
+			beat.Tokens = append(beat.Tokens, held, held+1+i)
+		}
+		logged := func() float64 { return metric(t, cluster, cluster.IDs()[0], "acquired_entry_bytes_sum") }
+		before := logged()
+		for range 5 {
+			wait(t, 5*time.Second)
+			if res, err := operator.Job.Beat(ctx, beat); err != nil || len(res.Lost) != 1000 {
+				t.Fatalf("the worker has lost %d tokens, want the 1000 that it never held: %v", len(res.GetLost()), err)
+			}
+		}
+		if grown := logged() - before; grown == 0 || grown > 4000 {
+			t.Errorf("the renewals of one run added %v bytes to the log, want 1 to 4000", grown)
+		}
+	})
+}
+
 // TestWaitingWorkersStay: a worker that waits keeps its lease without a word, at any node, until
 // its connection ends. Then it has a lease left.
 func TestWaitingWorkersStay(t *testing.T) {

@@ -196,9 +196,6 @@ func (w *worker) remove(tx *command.Tx) {
 	c.put(tx)
 }
 
-// MaxBeats is how many workers and runs a renewal has.
-const MaxBeats = 100_000
-
 // renew moves lease time, keeps the workers that are there and their runs, and ends what was
 // silent for too long.
 func renew(tx *command.Tx, req *statev1.RenewLeasesRequest) (*statev1.RenewLeasesResponse, error) {
