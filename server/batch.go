@@ -101,8 +101,6 @@ func busy(format string, args ...any) error {
 	return fault.Unserved(fault.Definite, "the node is busy: "+format, args...)
 }
 
-func stopping() error { return fault.Unserved(fault.Definite, "the node is stopping") }
-
 func (b *batcher) run() {
 	var first *proposal // taken from the queue and found too large for an entry
 	for {
@@ -155,7 +153,7 @@ func (b *batcher) fill(next *proposal) (batch []*proposal, left *proposal) {
 func (b *batcher) refuseAll(first *proposal) {
 	for p := first; ; {
 		if p != nil && p.state.CompareAndSwap(waiting, taken) {
-			p.done <- outcome{err: stopping()}
+			p.done <- outcome{err: errStopping()}
 		}
 		select {
 		case p = <-b.queue:

@@ -17,7 +17,7 @@ var SetLimit = command.Since(2, command.Audited(
 	command.Define(&Commands, "claim.set_limit", maySetLimit, setLimit), noteLimit))
 
 func noteLimit(req *pb.SetLimitRequest) *command.Note {
-	n := noteOn("set limit at", req.Project)
+	n := command.NoteOn("set limit at", req.Project)
 	n.What += " of " + req.Resource
 	for _, one := range [...]struct{ name, value string }{
 		{"principal", req.Principal}, {limitTotal, req.Total}, {limitEachProject, req.EachProject},

@@ -17,21 +17,12 @@ import (
 // PutResource makes a resource or changes it.
 var PutResource = command.Since(2, command.Audited(
 	command.Define(&Commands, "claim.put_resource", mayPutResource, putResource),
-	func(req *pb.PutResourceRequest) *command.Note { return noteOn("put resource", req.Path) }))
+	func(req *pb.PutResourceRequest) *command.Note { return command.NoteOn("put resource", req.Path) }))
 
 // RemoveResource removes a resource that nobody has.
 var RemoveResource = command.Since(2, command.Audited(
 	command.Define(&Commands, "claim.remove_resource", mayRemoveResource, removeResource),
-	func(req *pb.RemoveResourceRequest) *command.Note { return noteOn("remove resource", req.Path) }))
-
-// noteOn is a line of the audit log about something with a path.
-func noteOn(what, at string) *command.Note {
-	n := &command.Note{What: what + " " + at}
-	if p, err := path.Parse(at); err == nil {
-		n.Accounts = []path.Path{p}
-	}
-	return n
-}
+	func(req *pb.RemoveResourceRequest) *command.Note { return command.NoteOn("remove resource", req.Path) }))
 
 func mayPutResource(r kv.Reader, req *pb.PutResourceRequest) ([]command.Need, error) {
 	p, err := path.ParseBelow(tree.Resources, "resource", req.Path)

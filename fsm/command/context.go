@@ -144,6 +144,15 @@ type Note struct {
 	Refusal *fault.Fault
 }
 
+// NoteOn makes a note about a path. Whoever may Read the path sees it.
+func NoteOn(what, at string) *Note {
+	n := &Note{What: what + " " + at}
+	if p, err := path.Parse(at); err == nil {
+		n.Accounts = []path.Path{p}
+	}
+	return n
+}
+
 // Note adds to what the command says of itself. The machine writes it down when the command
 // has ended.
 func (tx *Tx) Note(n *Note) {

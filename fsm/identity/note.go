@@ -11,34 +11,34 @@ import (
 // none of it.
 
 func noteRevoke(req *pb.RevokeRequest) *command.Note {
-	what := "revoke "
+	what := "revoke"
 	if req.Session != "" {
-		what = "revoke a session of "
+		what = "revoke a session of"
 	}
-	return aboutPrincipal(what, req.Principal)
+	return command.NoteOn(what, req.Principal)
 }
 
 func noteCreateAccessKey(req *pb.CreateAccessKeyRequest) *command.Note {
-	return aboutPrincipal("create an access key of ", req.Principal)
+	return command.NoteOn("create an access key of", req.Principal)
 }
 
 func noteRemoveAccessKey(req *pb.RemoveAccessKeyRequest) *command.Note {
-	return aboutPrincipal("remove an access key of ", req.Principal)
+	return command.NoteOn("remove an access key of", req.Principal)
 }
 
 func noteRecordPassword(req *statev1.RecordPasswordRequest) *command.Note {
-	return aboutPrincipal("set the password of ", req.Principal)
+	return command.NoteOn("set the password of", req.Principal)
 }
 
 func noteRemovePassword(req *pb.RemovePasswordRequest) *command.Note {
 	if req.Device != "" {
-		return aboutPrincipal("forget a device of ", req.Principal)
+		return command.NoteOn("forget a device of", req.Principal)
 	}
-	return aboutPrincipal("remove the password of ", req.Principal)
+	return command.NoteOn("remove the password of", req.Principal)
 }
 
 func noteRecordCodes(req *statev1.RecordCodesRequest) *command.Note {
-	return aboutPrincipal("set up one-time codes of ", req.Principal)
+	return command.NoteOn("set up one-time codes of", req.Principal)
 }
 
 func noteAnswerLogin(req *pb.AnswerLoginRequest) *command.Note {
@@ -49,20 +49,11 @@ func noteAnswerLogin(req *pb.AnswerLoginRequest) *command.Note {
 }
 
 func noteAddKeyPair(req *pb.AddKeyPairRequest) *command.Note {
-	return aboutPrincipal("add a key pair of ", req.Principal)
+	return command.NoteOn("add a key pair of", req.Principal)
 }
 
 func noteRemoveKeyPair(req *pb.RemoveKeyPairRequest) *command.Note {
-	return aboutPrincipal("remove a key pair of ", req.Principal)
-}
-
-// aboutPrincipal is for what whoever may Read the principal sees.
-func aboutPrincipal(what, principal string) *command.Note {
-	n := &command.Note{What: what + principal}
-	if p, err := path.Parse(principal); err == nil {
-		n.Accounts = []path.Path{p}
-	}
-	return n
+	return command.NoteOn("remove a key pair of", req.Principal)
 }
 
 func noteIssuer(req *statev1.RecordIssuerRequest) *command.Note {

@@ -16,21 +16,12 @@ import (
 // The commands that make queues and say what they are.
 var (
 	CreateQueue = command.Since(2, command.Audited(command.Define(&Commands, "job.create_queue", mayCreateQueue, createQueue),
-		func(req *pb.CreateQueueRequest) *command.Note { return noteOn("create queue", req.Path) }))
+		func(req *pb.CreateQueueRequest) *command.Note { return command.NoteOn("create queue", req.Path) }))
 	ChangeQueue = command.Since(2, command.Audited(command.Define(&Commands, "job.change_queue", mayChangeQueue, changeQueue),
-		func(req *pb.ChangeQueueRequest) *command.Note { return noteOn("change queue", req.Path) }))
+		func(req *pb.ChangeQueueRequest) *command.Note { return command.NoteOn("change queue", req.Path) }))
 	RemoveQueue = command.Since(2, command.Audited(command.Define(&Commands, "job.remove_queue", mayRemoveQueue, removeQueue),
-		func(req *pb.RemoveQueueRequest) *command.Note { return noteOn("remove queue", req.Path) }))
+		func(req *pb.RemoveQueueRequest) *command.Note { return command.NoteOn("remove queue", req.Path) }))
 )
-
-// noteOn is a line of the audit log about something with a path.
-func noteOn(what, at string) *command.Note {
-	n := &command.Note{What: what + " " + at}
-	if p, err := path.Parse(at); err == nil {
-		n.Accounts = []path.Path{p}
-	}
-	return n
-}
 
 // queue is a node below /queue to which jobs are submitted.
 type queue struct {

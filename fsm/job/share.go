@@ -11,7 +11,7 @@ import (
 
 // SetShare gives a project a share of its own.
 var SetShare = command.Since(2, command.Audited(command.Define(&Commands, "job.set_share", maySetShare, setShare),
-	func(req *pb.SetShareRequest) *command.Note { return noteOn("set the share of", req.Project) }))
+	func(req *pb.SetShareRequest) *command.Note { return command.NoteOn("set the share of", req.Project) }))
 
 // weight is that of a project with a share of its own.
 type weight struct {

@@ -127,7 +127,7 @@ func setOverdraft(a *account, s string, scale uint8) (err error) {
 		a.unlimited = true
 	default:
 		if a.overdraft, err = money.Parse(s, scale); err != nil {
-			return in("overdraft", err)
+			return fault.In("overdraft", err)
 		}
 	}
 	return nil
@@ -139,7 +139,7 @@ func setCeiling(a *account, s string, scale uint8) (err error) {
 		return nil
 	}
 	if a.ceiling, err = money.Parse(s, scale); err != nil {
-		return in("ceiling", err)
+		return fault.In("ceiling", err)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ var maxTotal = money.Amount{Hi: 1<<63 - 1, Lo: 1<<64 - 1}
 
 // checkAmount refuses what is an amount at no scale.
 func checkAmount(what, s string) error {
-	return in(what, money.Check(s))
+	return fault.In(what, money.Check(s))
 }
 
 // checkPositive is checkAmount for amounts of more than nothing.

@@ -43,11 +43,11 @@ func checkAudit(req *pb.AuditRequest) error {
 		return err
 	}
 	if _, err := path.Parse(req.Account); req.All && req.Account != "" && err != nil {
-		return in("account", err)
+		return fault.In("account", err)
 	}
 	if !req.All && req.Account != "" {
 		if _, err := accountPath(req.Account); err != nil {
-			return in("account", err)
+			return fault.In("account", err)
 		}
 	}
 	if req.Principal != string(command.System) {

@@ -10,7 +10,7 @@ import (
 
 func checkCapture(s *pb.CaptureHold) error {
 	if err := CheckID(s.Hold); err != nil {
-		return in("hold", err)
+		return fault.In("hold", err)
 	}
 	if err := checkSome("amount", s.Amount); err != nil {
 		return err
@@ -28,14 +28,14 @@ func checkCapture(s *pb.CaptureHold) error {
 
 func checkRelease(s *pb.ReleaseHold) error {
 	if err := CheckID(s.Hold); err != nil {
-		return in("hold", err)
+		return fault.In("hold", err)
 	}
 	return checkSome("amount", s.Amount)
 }
 
 func checkExtend(s *pb.ExtendHold) error {
 	if err := CheckID(s.Hold); err != nil {
-		return in("hold", err)
+		return fault.In("hold", err)
 	}
 	if s.Amount == "" && s.ExpiresUnixNanos == 0 {
 		return fault.Invalid.New("an amount or an expiry is missing")

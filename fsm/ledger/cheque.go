@@ -90,7 +90,7 @@ func checkWriteCheque(s *pb.WriteCheque) error {
 		return err
 	}
 	if _, err := identity.ParsePrincipal(s.Recipient); err != nil {
-		return in("recipient", err)
+		return fault.In("recipient", err)
 	}
 	if err := checkText("resource", s.Resource, 1, MaxResource); err != nil {
 		return err
@@ -118,11 +118,11 @@ func (o *operation) writeCheque(s *pb.WriteCheque) (result, error) {
 	}
 	p, err := o.page(s.Account)
 	if err != nil {
-		return result{}, in("account", err)
+		return result{}, fault.In("account", err)
 	}
 	recipient, err := o.entrust(s.Recipient)
 	if err != nil {
-		return result{}, in("recipient", err)
+		return result{}, fault.In("recipient", err)
 	}
 	ceiling, err := parseFor(p, "ceiling", s.Ceiling)
 	if err != nil {
@@ -150,7 +150,7 @@ func (o *operation) writeCheque(s *pb.WriteCheque) (result, error) {
 // gives who writes it, with born 0 for an operator.
 func (o *operation) mayPromise(account string) (party, error) {
 	if err := o.maySpend(account); err != nil {
-		return party{}, in("account", err)
+		return party{}, fault.In("account", err)
 	}
 	who := &o.tx.Caller
 	if who.Operator || who.Principal == command.System {
@@ -158,7 +158,7 @@ func (o *operation) mayPromise(account string) (party, error) {
 	}
 	at, err := accountPath(account)
 	if err != nil {
-		return party{}, in("account", err)
+		return party{}, fault.In("account", err)
 	}
 	if !acl.Permits(o.tx, o.tx.Time, who.Principal, command.Spend, at) {
 		return party{}, fault.Denied.New("%s may Spend from %s by what its token gives alone: a cheque is good while who wrote it may do so itself",

@@ -13,7 +13,7 @@ import (
 
 func checkCashCheque(s *pb.CashCheque) error {
 	if err := CheckID(s.Cheque); err != nil {
-		return in("cheque", err)
+		return fault.In("cheque", err)
 	}
 	if err := checkHash(s.Hash); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (o *operation) cashCheque(s *pb.CashCheque) (result, error) {
 	}
 	credit, err := o.page(s.Credit)
 	if err != nil {
-		return result{}, in("credit", err)
+		return result{}, fault.In("credit", err)
 	}
 	debit := o.pageOf(c.account)
 	if err := sameAsset("", []*page{debit}, []*page{credit}); err != nil {
@@ -136,7 +136,7 @@ func (o *operation) cash(c *cheque, s *pb.CashCheque, debit, credit *page, amoun
 
 func checkCancelCheque(s *pb.CancelCheque) error {
 	if err := CheckID(s.Cheque); err != nil {
-		return in("cheque", err)
+		return fault.In("cheque", err)
 	}
 	return nil
 }

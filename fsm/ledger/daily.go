@@ -3,6 +3,7 @@ package ledger
 import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/money"
+	"acquired/proto/fault"
 )
 
 // A daily limit bounds what an account spends in a day by log time. Days are those
@@ -60,7 +61,7 @@ func setDailyLimit(a *account, s string, scale uint8) (err error) {
 		return nil
 	}
 	a.dailyLimit, err = money.Parse(s, scale)
-	return in("daily_limit", err)
+	return fault.In("daily_limit", err)
 }
 
 // spendable is what may still be spent: what is available, as far as the day's

@@ -255,5 +255,5 @@ func (d *document) mustBe(is string, wanted ...string) error {
 // namedAccount checks the path of an account that a field names.
 func namedAccount(field, s string) error {
 	_, err := accountPath(s)
-	return in(field, err)
+	return fault.In(field, err)
 }

@@ -28,10 +28,10 @@ func checkExchange(s *pb.Exchange) error {
 // exchange gives an amount for its equivalent in another asset.
 func (o *operation) exchange(s *pb.Exchange) (result, error) {
 	if err := o.maySpend(s.Debit); err != nil {
-		return result{}, in("debit", err)
+		return result{}, fault.In("debit", err)
 	}
 	if err := o.maySpend(s.BrokerDebit); err != nil {
-		return result{}, in("broker_debit", err)
+		return result{}, fault.In("broker_debit", err)
 	}
 	d, err := o.dealOf(s)
 	if err != nil {
@@ -69,7 +69,7 @@ func (o *operation) dealOf(s *pb.Exchange) (d deal, err error) {
 		{"broker_debit", s.BrokerDebit, &d.brokerDebit}, {"credit", s.Credit, &d.credit},
 	} {
 		if *account.page, err = o.page(account.path); err != nil {
-			return d, in(account.field, err)
+			return d, fault.In(account.field, err)
 		}
 	}
 	if err := sameAsset("", []*page{d.debit}, []*page{d.brokerCredit}); err != nil {

@@ -18,19 +18,19 @@ func checkGuard(g *pb.Guard) error {
 	switch g := g.Guard.(type) {
 	case *pb.Guard_Document:
 		if err := CheckID(g.Document.GetDocument()); err != nil {
-			return in("document", err)
+			return fault.In("document", err)
 		}
 		return checkState(g.Document.GetState())
 	case *pb.Guard_Version:
 		if err := checkAccounts(g.Version.GetAccount()); err != nil {
-			return in("account", err)
+			return fault.In("account", err)
 		}
 		if g.Version.GetVersion() == 0 {
 			return fault.Invalid.New("version 0: those of accounts begin at 1")
 		}
 	case *pb.Guard_Balance:
 		if err := checkAccounts(g.Balance.GetAccount()); err != nil {
-			return in("account", err)
+			return fault.In("account", err)
 		}
 		return checkAmount("at_least", strings.TrimPrefix(g.Balance.GetAtLeast(), "-"))
 	}

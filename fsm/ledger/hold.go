@@ -182,7 +182,7 @@ func expiry(now, expires int64, seconds uint64) (int64, error) {
 // placeHold reserves an amount.
 func (o *operation) placeHold(s *pb.PlaceHold) (result, error) {
 	if err := o.maySpend(s.Debit); err != nil {
-		return result{}, in("debit", err)
+		return result{}, fault.In("debit", err)
 	}
 	h := &placing{
 		name: s.Id, amount: s.Amount, expires: s.ExpiresUnixNanos, lifetime: s.LifetimeSeconds, description: s.Description,
@@ -190,7 +190,7 @@ func (o *operation) placeHold(s *pb.PlaceHold) (result, error) {
 	var err error
 	if s.Delegate != "" {
 		if h.delegate, err = o.entrust(s.Delegate); err != nil {
-			return result{}, in("delegate", err)
+			return result{}, fault.In("delegate", err)
 		}
 	}
 	if h.debit, h.credit, err = o.pair(s.Debit, s.Credit, ""); err != nil {
@@ -244,10 +244,10 @@ func (b *book) place(s *placing) (result, error) {
 // pair gives two accounts of one asset; if asset is not empty, of that.
 func (b *book) pair(debitPath, creditPath, asset string) (debit, credit *page, err error) {
 	if debit, err = b.page(debitPath); err != nil {
-		return nil, nil, in("debit", err)
+		return nil, nil, fault.In("debit", err)
 	}
 	if credit, err = b.page(creditPath); err != nil {
-		return nil, nil, in("credit", err)
+		return nil, nil, fault.In("credit", err)
 	}
 	return debit, credit, sameAsset(asset, []*page{debit}, []*page{credit})
 }

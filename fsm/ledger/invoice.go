@@ -126,7 +126,7 @@ func checkIssueInvoice(s *pb.IssueInvoice) error {
 	}
 	for at, line := range s.Lines {
 		if err := checkText("description", line.Description, 1, MaxLineDescription); err != nil {
-			return in(inLine(at), err)
+			return fault.In(inLine(at), err)
 		}
 		if err := checkAmount(inLine(at), line.Amount); err != nil {
 			return err
@@ -147,7 +147,7 @@ func checkPayer(s string) error {
 	if err == nil && !identity.IsPrincipalPath(p) && (!Accounts.Covers(p) || p == Accounts) {
 		err = fault.Invalid.New("%s is neither a principal nor an account", p)
 	}
-	return in("payer", err)
+	return fault.In("payer", err)
 }
 
 func inLine(at int) string { return "line " + strconv.Itoa(at) }
@@ -155,15 +155,15 @@ func inLine(at int) string { return "line " + strconv.Itoa(at) }
 // issueInvoice demands payment.
 func (o *operation) issueInvoice(s *pb.IssueInvoice) (result, error) {
 	if err := o.maySpend(s.Receivable); err != nil {
-		return result{}, in("receivable", err)
+		return result{}, fault.In("receivable", err)
 	}
 	receivable, err := o.page(s.Receivable)
 	if err != nil {
-		return result{}, in("receivable", err)
+		return result{}, fault.In("receivable", err)
 	}
 	revenue, err := o.page(s.Revenue)
 	if err != nil {
-		return result{}, in("revenue", err)
+		return result{}, fault.In("revenue", err)
 	}
 	if err := sameAsset("", []*page{receivable}, []*page{revenue}); err != nil {
 		return result{}, err
@@ -199,7 +199,7 @@ func sumOf(p *page, all []*pb.InvoiceLine) (parts []money.Amount, total money.Am
 	for at, line := range all {
 		amount, err := parseFor(p, "amount", line.Amount)
 		if err != nil {
-			return nil, total, in(inLine(at), err)
+			return nil, total, fault.In(inLine(at), err)
 		}
 		if !grow(&total, amount) {
 			return nil, total, fault.Invalid.New("the lines overflow: together they are at most %s %s", money.Max.Format(p.section.scale), p.asset)

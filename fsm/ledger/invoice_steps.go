@@ -10,7 +10,7 @@ import (
 
 func checkPayInvoice(s *pb.PayInvoice) error {
 	if err := CheckID(s.Invoice); err != nil {
-		return in("invoice", err)
+		return fault.In("invoice", err)
 	}
 	if err := checkHash(s.Hash); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (o *operation) payInvoice(s *pb.PayInvoice) (result, error) {
 		return result{}, noDocument(s.Invoice)
 	}
 	if err := o.maySpend(s.Debit); err != nil {
-		return result{}, in("debit", err)
+		return result{}, fault.In("debit", err)
 	}
 	if err := d.ofKind(invoiceDocument); err != nil {
 		return result{}, err
@@ -40,7 +40,7 @@ func (o *operation) payInvoice(s *pb.PayInvoice) (result, error) {
 	i := mustInvoice(o.tx, d.name)
 	debit, err := o.page(s.Debit)
 	if err != nil {
-		return result{}, in("debit", err)
+		return result{}, fault.In("debit", err)
 	}
 	m := invoiceMove{
 		document: &d, debit: debit, credit: o.pageOf(i.receivable), asked: s.Amount, most: i.open(), effective: s.EffectiveUnixNanos, hash: s.Hash,
@@ -55,7 +55,7 @@ func (o *operation) payInvoice(s *pb.PayInvoice) (result, error) {
 
 func checkCreditInvoice(s *pb.CreditInvoice) error {
 	if err := CheckID(s.Invoice); err != nil {
-		return in("invoice", err)
+		return fault.In("invoice", err)
 	}
 	if s.Amount == "" {
 		return fault.Invalid.New("amount: how much is taken back is missing")
@@ -92,7 +92,7 @@ func (o *operation) creditInvoice(s *pb.CreditInvoice) (result, error) {
 
 func checkVoidInvoice(s *pb.VoidInvoice) error {
 	if err := CheckID(s.Invoice); err != nil {
-		return in("invoice", err)
+		return fault.In("invoice", err)
 	}
 	return checkEntry(s.EffectiveUnixNanos, s.Description)
 }

@@ -24,7 +24,7 @@ func lookup(v *command.Reading, req *pb.LookupRequest) (*pb.LookupResponse, erro
 	res, shown, told, size, looks := &pb.LookupResponse{}, seenBy(v, under), namesFor(v), 0, 0
 	for i, id := range req.Ids {
 		if err := CheckID(id); err != nil {
-			return nil, in("id "+strconv.Itoa(i), err)
+			return nil, fault.In("id "+strconv.Itoa(i), err)
 		}
 		all := entriesOf(v, id)
 		if looks += len(all); looks > maxLookupEntries {

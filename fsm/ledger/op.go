@@ -310,5 +310,5 @@ func inStep(position int, s *pb.Step, err error) error {
 	if _, body := kindOf(s); body != nil {
 		what += " " + fault.Quote(body.GetId())
 	}
-	return inPosition(position, in(what+")", err))
+	return inPosition(position, fault.In(what+")", err))
 }

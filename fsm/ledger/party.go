@@ -42,7 +42,7 @@ func checkPrincipal(what, s string) error {
 		return nil
 	}
 	if _, err := identity.ParsePrincipal(s); err != nil {
-		return in(what, err)
+		return fault.In(what, err)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ var paymentsByHold = kv.NewIndex(&Schema, entries, "ledger/payment_by_hold", fun
 
 func checkIssueReceipt(s *pb.IssueReceipt) error {
 	if err := CheckID(s.Hold); err != nil {
-		return in("hold", err)
+		return fault.In("hold", err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ var refunds = kv.NewTable(&Schema, "ledger/refund", (*givenBack).fields,
 
 func checkRefund(s *pb.Refund) error {
 	if err := CheckID(s.Of); err != nil {
-		return in("of", err)
+		return fault.In("of", err)
 	}
 	for _, account := range [...]struct{ field, path string }{{"debit", s.Debit}, {"credit", s.Credit}} {
 		if account.path == "" {
@@ -100,7 +100,7 @@ func refundedBefore(p *page, name string, left, amount money.Amount) error {
 func (o *operation) refundable(s *pb.Refund) (entry, error) {
 	if s.Debit != "" {
 		if err := o.maySpend(s.Debit); err != nil {
-			return entry{}, in("debit", err)
+			return entry{}, fault.In("debit", err)
 		}
 	}
 	if s.Credit != "" && o.tx.Format >= 2 { // else who paid could be found out by guessing
@@ -109,7 +109,7 @@ func (o *operation) refundable(s *pb.Refund) (entry, error) {
 			err = o.may(command.View, at)
 		}
 		if err != nil {
-			return entry{}, in("credit", err)
+			return entry{}, fault.In("credit", err)
 		}
 	}
 	was, _ := steps.Get(o.tx, kv.StringKey(s.Of))

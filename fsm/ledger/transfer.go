@@ -183,7 +183,7 @@ func (n accountNames) check(what, s string) error {
 	}
 	p, err := accountPath(s)
 	if err != nil {
-		return in(what, err)
+		return fault.In(what, err)
 	}
 	if n != nil {
 		n[s] = p
@@ -418,7 +418,7 @@ func (b *book) effectiveAt(nanos int64) error {
 
 // inTransfer says which transfer of the list an error is about.
 func inTransfer(position int, t *pb.Transfer, err error) error {
-	return inPosition(position, in("transfer "+strconv.Itoa(position)+" ("+fault.Quote(t.Id)+")", err))
+	return inPosition(position, fault.In("transfer "+strconv.Itoa(position)+" ("+fault.Quote(t.Id)+")", err))
 }
 
 func inPosition(position int, err error) error {
@@ -426,15 +426,6 @@ func inPosition(position int, err error) error {
 		return f.With("position", strconv.Itoa(position))
 	}
 	return err
-}
-
-// in says what an error is about.
-func in(what string, err error) error {
-	f, ok := errors.AsType[*fault.Fault](err)
-	if !ok {
-		return err
-	}
-	return &fault.Fault{Kind: f.Kind, Message: what + ": " + f.Message, Details: f.Details}
 }
 
 // checkText refuses texts that are too short or too long, or that no terminal

@@ -41,7 +41,7 @@ func (b *book) parties(t *pb.Transfer) (money.Amount, []*page, payees, error) {
 func parseFor(p *page, what, s string) (money.Amount, error) {
 	amount, err := money.Parse(s, p.section.scale)
 	if err != nil {
-		return money.Amount{}, in(what+" in "+p.asset, err)
+		return money.Amount{}, fault.In(what+" in "+p.asset, err)
 	}
 	return amount, nil
 }
@@ -49,13 +49,13 @@ func parseFor(p *page, what, s string) (money.Amount, error) {
 func (b *book) payers(t *pb.Transfer) ([]*page, error) {
 	debit, err := b.page(t.Debit)
 	if err != nil {
-		return nil, in("debit", err)
+		return nil, fault.In("debit", err)
 	}
 	all := []*page{debit}
 	for _, s := range t.ThenDebit {
 		p, err := b.page(s)
 		if err != nil {
-			return nil, in("then_debit", err)
+			return nil, fault.In("then_debit", err)
 		}
 		all = append(all, p)
 	}
@@ -66,7 +66,7 @@ func (b *book) payees(credit string, shares []*pb.Share) (payees, error) {
 	if len(shares) == 0 {
 		p, err := b.page(credit)
 		if err != nil {
-			return payees{}, in("credit", err)
+			return payees{}, fault.In("credit", err)
 		}
 		return payees{pages: []*page{p}}, nil
 	}
@@ -74,7 +74,7 @@ func (b *book) payees(credit string, shares []*pb.Share) (payees, error) {
 	for _, s := range shares {
 		p, err := b.page(s.Credit)
 		if err != nil {
-			return payees{}, in("shares", err)
+			return payees{}, fault.In("shares", err)
 		}
 		all.pages = append(all.pages, p)
 	}
@@ -121,7 +121,7 @@ func checkShares(shares []*pb.Share) error {
 			return fault.Invalid.New("share %d: it has an amount or a weight, one of them", i)
 		}
 		what := "share " + strconv.Itoa(i)
-		if err := in(what, checkAccounts(s.Credit)); err != nil {
+		if err := fault.In(what, checkAccounts(s.Credit)); err != nil {
 			return err
 		}
 		if err := checkSome(what, s.Amount); err != nil {

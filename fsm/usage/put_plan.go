@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -88,22 +87,13 @@ func parsePlan(req *pb.UsagePlan) (p Plan, err error) {
 		m, err := parseMetric(one)
 		switch {
 		case err != nil:
-			return p, in("metric "+fault.Quote(one.GetName()), err)
+			return p, fault.In("metric "+fault.Quote(one.GetName()), err)
 		case p.metric(m.name) != nil:
 			return p, fault.Invalid.New("metric %s is there twice", m.name)
 		}
 		p.metrics = append(p.metrics, m)
 	}
 	return p, nil
-}
-
-// in says what an error is about.
-func in(what string, err error) error {
-	f, ok := errors.AsType[*fault.Fault](err)
-	if !ok {
-		return err
-	}
-	return &fault.Fault{Kind: f.Kind, Message: what + ": " + f.Message, Details: f.Details}
 }
 
 // metric gives that of a name; nil is none.
@@ -148,7 +138,7 @@ func parseMetric(req *pb.UsageMetric) (m metric, err error) {
 		amount, err := money.Parse(one.GetAmount(), priceScale)
 		switch {
 		case err != nil:
-			return m, in("price in "+fault.Quote(one.GetAsset()), err)
+			return m, fault.In("price in "+fault.Quote(one.GetAsset()), err)
 		case m.priceIn(one.Asset) >= 0:
 			return m, fault.Invalid.New("there are two prices in %s", one.Asset)
 		}

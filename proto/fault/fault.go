@@ -76,6 +76,15 @@ func (f *Fault) With(key, value string) *Fault {
 	return &Fault{Kind: f.Kind, Message: f.Message, Details: details}
 }
 
+// In starts the message of a fault with what it is about. Any other error, and nil, stays as it is.
+func In(what string, err error) error {
+	f, ok := errors.AsType[*Fault](err)
+	if !ok {
+		return err
+	}
+	return &Fault{Kind: f.Kind, Message: what + ": " + f.Message, Details: f.Details}
+}
+
 // DetailKeys gives the keys of the details in order.
 func (f *Fault) DetailKeys() []string { return slices.Sorted(maps.Keys(f.Details)) }
 

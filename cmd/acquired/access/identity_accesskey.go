@@ -43,7 +43,7 @@ makes another key. A principal has at most 8. identity revoke ends them all.`,
 		Use:     "rm PRINCIPAL ID",
 		Short:   "End an access key at once",
 		Example: "  acquired identity access-key rm /user/alice 4F4PGYNV6HLERRNCCF7I",
-		Hint:    hintList("acquired identity access-key list PRINCIPAL"),
+		Hint:    cli.HintList("acquired identity access-key list PRINCIPAL"),
 	},
 }
 

@@ -29,7 +29,7 @@ var keyPairVerbs = []cli.Verb{
 		Use:     "rm PRINCIPAL NAME",
 		Short:   "Forget a key pair",
 		Example: "  acquired identity key-pair rm /user/alice laptop",
-		Hint:    hintList("acquired identity key-pair list PRINCIPAL"),
+		Hint:    cli.HintList("acquired identity key-pair list PRINCIPAL"),
 	},
 }
 

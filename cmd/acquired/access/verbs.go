@@ -1,11 +1,8 @@
 package access
 
 import (
-	"errors"
-
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 var (
@@ -32,7 +29,7 @@ expire.`,
 		Use:     "revoke ID",
 		Short:   "End a signing key and all credentials that it signed",
 		Example: "  acquired identity keys revoke QVFaHpDbQh6-RMreERRa7wnGNGNJ45We7OaU-1De4Tg",
-		Hint:    hintList("acquired identity keys"),
+		Hint:    cli.HintList("acquired identity keys"),
 	}
 	listIssuers = cli.Verb{
 		Method:  pb.Identity_Issuers_FullMethodName,
@@ -46,7 +43,7 @@ expire.`,
 		Use:     "rm ISSUER",
 		Short:   "Stop trusting an outside issuer: its tokens are refused at once",
 		Example: "  acquired identity issuer rm https://sso.example.org",
-		Hint:    hintList("acquired identity issuer list"),
+		Hint:    cli.HintList("acquired identity issuer list"),
 	}
 	revokeCredentials = cli.Verb{
 		Method: pb.Identity_Revoke_FullMethodName,
@@ -59,13 +56,3 @@ that session, as whoami and inspect show it. The principal may log in again.`,
 		Hint:    cli.HintVisible,
 	}
 )
-
-// hintList names the command that lists what there is.
-func hintList(command string) func(error) error {
-	return func(err error) error {
-		if errors.Is(err, fault.NotFound) {
-			return cli.WithHint(err, "%s", command)
-		}
-		return err
-	}
-}

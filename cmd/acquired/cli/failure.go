@@ -52,6 +52,16 @@ func WithHint(err error, format string, args ...any) error {
 	return &hintedError{err, fmt.Sprintf(format, args...)}
 }
 
+// HintList adds a hint to "not found" errors: the command that lists what exists.
+func HintList(command string) func(error) error {
+	return func(err error) error {
+		if errors.Is(err, fault.NotFound) {
+			return WithHint(err, "%s", command)
+		}
+		return err
+	}
+}
+
 // statusError is an error with which a command ends with a status of its own.
 type statusError struct {
 	err    error

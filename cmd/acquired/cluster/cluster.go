@@ -80,19 +80,11 @@ func describeNodes(nodes []*pb.NodeStatus) []NodeStatus {
 		described[i] = NodeStatus{
 			ID: n.Id, Address: n.Address, Suffrage: n.Suffrage, Healthy: n.Healthy, Applied: n.Applied, Lag: n.Lag, Version: n.Version,
 			AgeMilliseconds:    n.AgeMilliseconds,
-			CertificateExpires: certificateEnd(n.CertificateExpiresUnix), Authorities: n.Authorities, GossipKeys: n.GossipKeys,
+			CertificateExpires: cli.FormatUnix(n.CertificateExpiresUnix), Authorities: n.Authorities, GossipKeys: n.GossipKeys,
 			clockStatus: clockOf(n),
 		}
 	}
 	return described
-}
-
-// certificateEnd gives when a certificate expires; 0 is not known.
-func certificateEnd(unix int64) string {
-	if unix == 0 {
-		return ""
-	}
-	return time.Unix(unix, 0).UTC().Format(time.RFC3339)
 }
 
 func nodeTable(w io.Writer, leader string, nodes []NodeStatus) {
@@ -251,10 +243,4 @@ func transferLeaderCommand(g *cli.Globals) *cobra.Command {
 	}
 }
 
-// hintMembers says where the ids of nodes are from.
-func hintMembers(err error) error {
-	if fault.KindOf(err) == fault.NotFound {
-		return cli.WithHint(err, "acquired cluster members")
-	}
-	return err
-}
+var hintMembers = cli.HintList("acquired cluster members")
