@@ -23,7 +23,9 @@ func TestLeaderThatEndedIsFollowed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) { c.Timing.Heartbeat = heartbeat }})
+				// On one simulated clock, equal timers fire in the same nanosecond, and may split the vote.
+				drift := map[string]time.Duration{"node2": time.Millisecond, "node3": 2 * time.Millisecond}
+				cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) { c.Timing.Heartbeat = heartbeat + drift[c.Node] }})
 				c := cluster.Operator()
 				seed(t, c, "/account/a")
 				leader := leaderOf(t, c)
