@@ -10,9 +10,9 @@ SEED ?= 1
 # These packages only compute: the race detector finds nothing in them, and makes them ten times slower.
 PURE = crypto/ecdh crypto/internal/fips140/edwards25519 crypto/internal/fips140/edwards25519/field \
 	crypto/internal/fips140/mlkem crypto/internal/fips140/sha3 golang.org/x/crypto/argon2
-# Compiling is a large part of a first check. So tests get nothing that only debuggers read, and only
-# the standard library is inlined: with the race detector, the rest runs as fast without.
-RACE = -race '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false $(PURE:%=-gcflags=%=-race=false)
+# Tests get nothing that only debuggers read. -race would also check unsafe pointers, which is slow:
+# in the program, only libraries and generated code have those.
+RACE = -race '-gcflags=all=-dwarf=false -d=checkptr=0' $(PURE:%=-gcflags=%=-race=false)
 # Go's tools are faster when they collect less garbage. Tests and the program keep the default.
 TOOL = GOGC=400
 # The vet target vets more than go test would.
