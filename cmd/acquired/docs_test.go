@@ -446,7 +446,7 @@ func TestArchitectureNamesWhatIsThere(t *testing.T) {
 	}
 	for _, found := range functions {
 		source := clitest.ReadFile(t, filepath.Join(repository, found[2]))
-		if !regexp.MustCompile(`(?m)^(func (\([^)]*\) )?|\t)` + found[1] + `\b`).MatchString(source) {
+		if !regexp.MustCompile(`(?m)^(func (\([^)]*\) )?|const |var |\t)` + found[1] + `\b`).MatchString(source) {
 			t.Errorf("docs/architecture.md names %s in %s, where it is not declared", found[1], found[2])
 		}
 	}
