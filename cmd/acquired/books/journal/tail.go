@@ -34,6 +34,8 @@ type Tail struct {
 	last, reached place
 	// begun is the entry of the transaction that is being read.
 	begun place
+	// record is the buffer of each line in "csv". Without it, a csv.Reader allocates 4 KiB a line.
+	record bufio.Reader
 }
 
 // Format gives the format in which the file goes on: that of an early release has fewer columns.
@@ -154,7 +156,8 @@ func (t *Tail) followLine(text []byte) bool {
 
 // followRecord reads a line by itself: no field of an entry has a line break.
 func (t *Tail) followRecord(line []byte) bool {
-	record, err := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(line, []byte(cli.ByteOrderMark)))).Read()
+	t.record.Reset(bytes.NewReader(bytes.TrimPrefix(line, []byte(cli.ByteOrderMark))))
+	record, err := csv.NewReader(&t.record).Read()
 	if err != nil || len(record) != len(columns) && len(record) != oldColumns {
 		return false
 	}
