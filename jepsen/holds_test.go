@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"strconv"
 	"strings"
@@ -42,7 +43,7 @@ func TestHoldsUnderKills(t *testing.T) {
 		name, first := fmt.Sprintf("nasa-%d", len(names)+1), ids[len(names)%len(ids)]
 		names = append(names, name)
 		i := startImport(t, c, first, importArgs(e, name, "--batch", strconv.Itoa(rounds(1000, 60)), "--timeout", "2m")...)
-		during := killLeaders(t, c, i)
+		during := killLeaders(t, c, i, rounds(wanted-kills, math.MaxInt))
 		wantSummary(t, i.wait(t), e, e.charged)
 		t.Logf("import %s, first through %s: %d leaders killed", name, first, during)
 		kills += during
@@ -58,13 +59,13 @@ func TestHoldsUnderKills(t *testing.T) {
 	wantVerified(t, c)
 }
 
-// killLeaders kills the leader and starts it again, for as long as the import runs,
-// and says how often. It begins at once, as an import can be short. A leader that has
-// just started has to apply the log before it can serve, which takes a busy machine
-// some time.
-func killLeaders(t *testing.T, c *cluster.Cluster, i *importing) (kills int) {
+// killLeaders kills the leader and starts it again, until the import ends or the most
+// kills are reached, and says how often. It begins at once, as an import can be short.
+// A leader that has just started has to apply the log before it can serve, which takes
+// a busy machine some time.
+func killLeaders(t *testing.T, c *cluster.Cluster, i *importing, most int) (kills int) {
 	t.Helper()
-	for serves := time.Duration(0); ; serves = betweenKills {
+	for serves := time.Duration(0); kills < most; serves = betweenKills {
 		c.ActingLeader().WaitReady(time.Minute)
 		select {
 		case <-time.After(serves):
@@ -79,6 +80,7 @@ func killLeaders(t *testing.T, c *cluster.Cluster, i *importing) (kills int) {
 		leader.Start()
 		kills++
 	}
+	return kills
 }
 
 // wantHolds goes through the holds of every account, of another node for each
