@@ -1,6 +1,6 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package release demo cluster test race check format compiled vet generate generated lint fuzz fuzzed bench versus figures explore worlds jepsen reopen playwright screens clean
+.PHONY: help build package release demo cluster test race race-fsm race-rest check format compiled vet generate generated lint fuzz fuzzed bench versus figures explore worlds jepsen reopen playwright screens clean
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
@@ -16,7 +16,7 @@ RACE = -race '-gcflags=all=-dwarf=false -d=checkptr=0' $(PURE:%=-gcflags=%=-race
 # Go's tools are faster when they collect less garbage. Tests and the program keep the default.
 TOOL = GOGC=400
 # The vet target vets more than go test would.
-TESTFLAGS = -vet=off -shuffle=on -timeout 20m
+TESTFLAGS = -vet=off -shuffle=on -timeout 30m
 
 help: ## list the targets
 	@grep -E '^[a-z]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*##/\t/' | expand -t 12
@@ -39,19 +39,28 @@ cluster: build ## three agents on loopback, to play with; ends with ctrl-C
 test: ## run the tests
 	go test ./...
 
-race: export RAPID_SEED = $(SEED)
-race: export ACQUIRED_SEED = $(SEED)
-race: export RAPID_CHECKS = 25
+race-%: export RAPID_SEED = $(SEED)
+race-%: export ACQUIRED_SEED = $(SEED)
+race-%: export RAPID_CHECKS = 25
 # By default, each test binary sleeps for a second at its end.
-race: export GORACE = atexit_sleep_ms=10
+race-%: export GORACE = atexit_sleep_ms=10
 race: ## run the tests with the race detector, in random order
-	@# The packages that take longest begin first. Each gets one thread: the race detector crashes
-	@# when two threads run timers of one synctest bubble at once (golang/go#78156).
-	go test $(RACE) $(TESTFLAGS) -cpu 1 -parallel 4 ./server ./fsm/ledger ./cmd/acquired $$(go list ./... | grep -v /jepsen)
+	@$(MAKE) --no-print-directory --jobs 2 race-rest race-fsm
+
+# The tests of fsm read no clock. So they run at low priority, whenever the others wait.
+race-fsm:
+	nice -n 19 go test $(RACE) $(TESTFLAGS) -cpu 1 -parallel 4 ./fsm/ledger ./fsm/...
+
+# The packages that take longest begin first. Each gets one thread: the race detector crashes
+# when two threads run timers of one synctest bubble at once (golang/go#78156).
+race-rest:
+	go test $(RACE) $(TESTFLAGS) -cpu 1 -parallel 4 ./server ./cmd/acquired $$(go list ./... | grep -Ev '/(fsm|jepsen)(/|$$)')
 	go test $(RACE) $(TESTFLAGS) ./jepsen/...
 
 # The programs that tests build get these flags too, so that they share their compiled packages.
 check: export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w -gcflags=all=-dwarf=false
+# With this flag, the C code of zstd compiles in a quarter of the time.
+check: export CGO_CFLAGS = -Og
 check: format compiled vet generated race fuzzed ## everything that CI checks
 
 format: ## fail if a file is not formatted
