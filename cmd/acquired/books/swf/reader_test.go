@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -425,6 +426,7 @@ func FuzzReader(f *testing.F) {
 	for _, seed := range []string{
 		"", "; MaxJobs: 3\n", line(1, "1"), line(6, "12.00") + "\r\n" + line(6, "-1.5"), line(4, "1.0"), "1 2 3\n",
 		";" + strings.Repeat("x", MaxLine), "\x1f\x8b", line(1, "99999999999999999999"),
+		"#\x1b", "```", "%PDF", "\u00a0", "; Jos\xe9\n" + line(1, "1"),
 	} {
 		f.Add(seed)
 	}
@@ -438,7 +440,19 @@ func FuzzReader(f *testing.F) {
 		if textfile.Marked([]byte(log)) || strings.Contains(log, "\x00") {
 			return // package textfile has its own test
 		}
-		want, mistake := readPlain(strings.ReplaceAll(strings.ReplaceAll(log, "\r\n", "\n"), "\r", "\n"))
+		ascii := []byte(log)
+		for i, b := range ascii {
+			if b >= utf8.RuneSelf {
+				ascii[i] = '?' // no blank, whatever the encoding
+			}
+		}
+		if _, noText := textfile.Decode(ascii); noText != nil {
+			if _, err := readAll(NewReader(strings.NewReader(log))); !errors.Is(err, fault.Invalid) {
+				t.Fatalf("Read: %v; want fault.Invalid, as %v", err, noText)
+			}
+			return
+		}
+		want, mistake := readPlain(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(ascii)))
 		for _, source := range []string{log, zip(t, log)} {
 			got, err := readAll(NewReader(strings.NewReader(source)))
 			if diff := cmp.Diff(want, got); diff != "" {
