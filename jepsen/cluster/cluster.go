@@ -51,7 +51,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	if o.Nodes == 0 {
 		o.Nodes = 3
 	}
-	c := &Cluster{Dir: filepath.Join(t.TempDir(), "cluster"), BasePort: freePorts(t, 10*o.Nodes), t: t, nodes: make(map[string]*Node)}
+	c := &Cluster{Dir: filepath.Join(t.TempDir(), "cluster"), BasePort: FreePorts(t, 10*o.Nodes), t: t, nodes: make(map[string]*Node)}
 	if o.Program == "" {
 		o.Program = Binary(t)
 	}
@@ -84,8 +84,8 @@ var given struct {
 	next int
 }
 
-// freePorts finds a range of ports of which none is in use.
-func freePorts(t testing.TB, count int) int {
+// FreePorts returns the first of count consecutive loopback ports that are not in use.
+func FreePorts(t testing.TB, count int) int {
 	t.Helper()
 	given.Lock()
 	defer given.Unlock()
