@@ -123,7 +123,7 @@ func TestRemovingAUserCancelsItsJobs(t *testing.T) {
 	l.Remove("/user/bo")
 	l.wantWhy(running, "stopping")
 	fsmtest.Must(l.Operator, job.Complete, &pb.CompleteJobRequest{Id: running, Token: token})
-	l.wantWhy(running, "cancelled")
+	l.wantWhy(running, "submitter")
 	l.wantWhy(ready, "submitter")
 	_, err := fsmtest.Do(l.Operator, job.Retry, &pb.RetryJobsRequest{Ids: []string{ready}})
 	l.want(err, fault.Conflict, "its submitter was removed")

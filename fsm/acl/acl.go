@@ -53,7 +53,9 @@ func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need)
 		err := who.need(need.Operation, need.Path)
 		switch {
 		case err == nil:
-			continue
+			if err = who.checkSecondOfChanged(need); err == nil {
+				continue
+			}
 		case need.For != "":
 			return command.NotFound(need.For)
 		case need.Above:

@@ -8,6 +8,9 @@ import (
 	"acquired/proto/fault"
 )
 
+// DetailTwoPeople is the detail of a refusal that names the node with the two-person rule.
+const DetailTwoPeople = "two_people"
+
 // Hooks apply the two-person rule to removing and renaming the node that carries it. These require
 // permissions only on the parent, where the rule does not hold.
 var Hooks = command.Hooks{
@@ -36,14 +39,30 @@ func (s *subject) checkSecond(o command.Operation, p path.Path) error {
 	return s.checkSecondFor(guarded, o, p)
 }
 
+// checkSecondOfChanged applies the two-person rule of the node that a need says it changes.
+func (s *subject) checkSecondOfChanged(need command.Need) error {
+	if need.Changes == "" || system.CurrentFormat(s.r) < 3 {
+		return nil
+	}
+	guarded := tree.TwoPeople(s.r, need.Changes, s.now)
+	if guarded == "" {
+		return nil
+	}
+	return s.checkSecondFor(guarded, need.Operation, need.Path)
+}
+
 // checkSecondFor is checkSecond once the node that carries the rule is known.
 func (s *subject) checkSecondFor(guarded path.Path, o command.Operation, p path.Path) error {
 	if s.operator {
 		return nil
 	}
 	if s.second == "" {
-		return fault.Denied.New("%s takes two people who may %s: ask for it with a request", guarded, o).
+		refusal := fault.Denied.New("%s takes two people who may %s: ask for it with a request", guarded, o).
 			With("operation", o.String()).With("path", string(p))
+		if system.CurrentFormat(s.r) >= 3 {
+			refusal = refusal.With(DetailTwoPeople, string(guarded))
+		}
+		return refusal
 	}
 	other := subjectOf(s.r, s.now, &command.Caller{Principal: s.second})
 	if allowed, _ := other.check(o, p); !allowed {

@@ -62,7 +62,7 @@ func maySetLimit(r kv.Reader, req *pb.SetLimitRequest) ([]command.Need, error) {
 	case req.Total == "" && req.Largest == "" && req.EachProject == "" && req.EachPrincipal == "":
 		return nil, fault.Invalid.New("no limit is named: total, each project, each principal or largest")
 	case req.Total != "" || req.Largest != "":
-		needs = append(needs, command.Need{Operation: command.View, Path: project}, command.Need{Operation: command.Admin, Path: project.Parent()})
+		needs = append(needs, command.Need{Operation: command.View, Path: project}, command.Need{Operation: command.Admin, Path: project.Parent(), Changes: project})
 	default:
 		needs = append(needs, command.Need{Operation: command.Admin, Path: project})
 	}

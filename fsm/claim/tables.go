@@ -165,10 +165,7 @@ func (p pair) AppendKey(b []byte) []byte {
 	return kv.AppendUint64Key(kv.AppendUint64Key(b, p.project), p.resource)
 }
 
-type number uint64
-
-// AppendKey implements kv.Key.
-func (n number) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, uint64(n)) }
+type number = kv.Uint64Key
 
 type freeKey struct {
 	pool uint64

@@ -38,6 +38,9 @@ type Need struct {
 	// Above is set for the nearest directory that there is above a thing which is to be
 	// made. Who may not View it is refused as if it were not there.
 	Above bool
+	// Changes is the node that the command changes, if the permission is required on another one,
+	// such as its parent. A two-person rule on it applies too.
+	Changes path.Path
 }
 
 // NotFound is the answer for a path that does not exist, and for one that the

@@ -12,6 +12,7 @@ func onRename(tx *command.Tx, from, to path.Path) error {
 	Rename(tx, from, to)
 	if tx.Format >= 3 && IsPrincipalPath(from) {
 		moveRevocation(tx, from, to)
+		countRename(tx, from)
 	}
 	return nil
 }

@@ -96,6 +96,7 @@ func DropAll(tx *command.Tx, p path.Path) {
 		moveKeyPairs(tx, p, "")
 		movePassword(tx, p, "")
 		moveDisabled(tx, p, "")
+		forgetRenames(tx, p)
 	}
 }
 

@@ -59,6 +59,8 @@ func proofStands(r kv.Reader, caller *command.Caller, now int64) error {
 		return principalStands(r, caller.Principal)
 	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval:
 		switch {
+		case caller.Method == command.ByPassword && !IsPrincipal(tree.Find(r, caller.Principal)):
+			return ended("%s was renamed or removed: log in again", caller.Principal)
 		case caller.Method == command.ByPassword && !loggedInSince(r, caller):
 			return ended("the password was changed: log in again")
 		case !keyStands(r, caller.Key, now):
@@ -105,7 +107,7 @@ func actorStands(r kv.Reader, a *command.Actor, now int64) error {
 		return ended("the credential names nobody")
 	case a.Key != "" && !keyStands(r, a.Key, now):
 		return ended("the key that signed the credential is not in use any more")
-	case recordOf(r, a.Principal).epoch != a.Epoch, a.Session != "" && revoked(r, a.Principal, a.Session):
+	case CredentialEpoch(r, a.Principal, a.Born) != a.Epoch, a.Session != "" && revoked(r, a.Principal, a.Session):
 		return ended("the credential was revoked")
 	}
 	return nil

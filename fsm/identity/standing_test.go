@@ -55,7 +55,7 @@ func credential(m *fsmtest.Machine, p path.Path) command.Caller {
 	caller := command.Caller{Principal: p, Method: command.BySSH, Issued: m.Position().Time, Session: sessionA, Key: "key"}
 	m.View(func(v *command.Reading) {
 		subject, _ := identity.SubjectOf(v, p)
-		caller.Born, caller.Epoch = subject.Born, subject.Epoch
+		caller.Born, caller.Epoch = subject.Born, identity.CredentialEpoch(v, p, subject.Born)
 	})
 	return caller
 }
@@ -361,4 +361,25 @@ func TestWhoVouchesBecomesAnActor(t *testing.T) {
 			t.Errorf("the actor that an operator becomes is %s, want %s", got, want)
 		}
 	})
+}
+
+func TestRenamingBackRevivesNoCredential(t *testing.T) {
+	t.Parallel()
+	m := newPrincipals(t)
+	m.Upgrade()
+	putKey(m, "key")
+	const alice = "/user/team/alice"
+	old := credential(m, alice)
+	subject := func() (s identity.Subject) {
+		m.View(func(v *command.Reading) { s, _ = identity.SubjectOf(v, alice) })
+		return s
+	}
+	before := subject()
+	rename(m, "/user/team", "crew")
+	rename(m, "/user/crew", "team")
+	wantStanding(t, m, "a credential from before the renames", old, false)
+	wantStanding(t, m, "a new one", credential(m, alice), true)
+	if after := subject(); after != before {
+		t.Errorf("the subject that jobs store went from %v to %v", before, after)
+	}
 }

@@ -61,13 +61,12 @@ func checkVouch(r kv.Reader, caller *command.Caller, req *pb.VouchRequest) (*pb.
 	return &pb.Credential{Subject: string(p)}, nil
 }
 
-// Subject is what a new credential says of a principal.
+// Subject identifies a principal, and counts how often it was revoked.
 type Subject struct {
 	Born, Epoch uint64
 }
 
-// SubjectOf gives what a new credential of the principal is to say; ok is false
-// when there is no such principal.
+// SubjectOf returns the Subject of a principal; ok is false if there is none at the path.
 func SubjectOf(r kv.Reader, p path.Path) (s Subject, ok bool) {
 	n := tree.Find(r, p)
 	if !IsPrincipal(n) {
@@ -79,12 +78,13 @@ func SubjectOf(r kv.Reader, p path.Path) (s Subject, ok bool) {
 // ActorsOf gives the actors of a credential that the caller obtains for another
 // principal.
 func ActorsOf(r kv.Reader, caller *command.Caller) []command.Actor {
-	self := command.Actor{Principal: caller.Principal, Epoch: recordOf(r, caller.Principal).epoch, Session: caller.Session, Key: caller.Key}
+	self := command.Actor{Principal: caller.Principal, Session: caller.Session, Key: caller.Key}
 	if caller.Method == command.ByAccessKey {
 		self.Key = "" // it signs no credentials
 	}
 	if n := tree.Find(r, caller.Principal); !caller.Operator && n != nil {
 		self.Born = n.Born
 	}
+	self.Epoch = CredentialEpoch(r, self.Principal, self.Born)
 	return append([]command.Actor{self}, caller.Actors...)
 }

@@ -68,13 +68,20 @@ func findRun(tx *command.Tx, id string, token uint64) (j record, q queue, err er
 	switch {
 	case err != nil && !isWorker:
 		return j, q, noJob(parsed)
-	case err != nil:
+	case err != nil && !j.isStopping(tx):
 		return j, q, err
 	case !isWorker || j.token != token || token == 0:
 		return j, q, fault.Conflict.New("the run of job %s with token %d is over: it was taken back, or another began", id, token).
 			With("job", id).With("field", "token")
 	}
 	return j, q, nil
+}
+
+// isStopping reports whether the job was cancelled while it runs. Its worker may then report the end
+// even without the Work permission, so that the reservation is released at once.
+func (j *record) isStopping(tx *command.Tx) bool {
+	r, _ := runs.Get(tx, j.id)
+	return tx.Format >= 3 && r.stopping
 }
 
 // said is what a worker said of a run, as far as it must be the same if it is said again.
@@ -120,7 +127,7 @@ func (j *record) complete(tx *command.Tx, q *queue, o *order, req *pb.CompleteJo
 	}
 	switch {
 	case r.stopping:
-		j.end(tx, q, cancelled, reasonCancelled)
+		j.end(tx, q, cancelled, o.stopReason(tx))
 	case req.Again && j.again < MaxAgain:
 		j.again++
 		j.tryAgain(tx, q, cmp.Or(int64(req.AfterSeconds)*second, j.pause(j.again)))

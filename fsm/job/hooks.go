@@ -103,6 +103,14 @@ func abandonJobsOf(tx *command.Tx, born uint64) {
 	}
 }
 
+// stopReason returns why a running job was stopped.
+func (o *order) stopReason(tx *command.Tx) string {
+	if tx.Format >= 3 && o.who.isGone(tx) {
+		return reasonSubmitterRemoved
+	}
+	return reasonCancelled
+}
+
 // endUnstarted ends a job whose time to start has passed.
 func (j *record) endUnstarted(tx *command.Tx, q *queue) {
 	if o := mustOrder(tx, j.id); tx.Format >= 3 && o.who.isGone(tx) {

@@ -283,3 +283,31 @@ func TestJobsOfFormat2RunAfterTheUpgrade(t *testing.T) {
 	}
 	c.check()
 }
+
+func TestAWorkerWithoutWorkEndsOnlyCancelledRuns(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	id := c.submit(c.paul, spec(short))
+	run := c.one.run(id)
+	c.Unannotate("/workload/one", "applied-role", 1)
+	if _, err := fsmtest.Do(c.one.Client, job.Complete, &pb.CompleteJobRequest{Id: id, Token: run.Token}); err == nil {
+		t.Fatal("a worker without Work completed a job")
+	}
+	fsmtest.Must(c.paul, job.Cancel, &pb.CancelJobsRequest{Ids: []string{id}})
+	c.one.mustComplete(run, 0, 143)
+	c.expectMoney(physics, "10.00 available, 0.00 held")
+	c.check()
+}
+
+func TestARunOfARemovedSubmitterSaysWhyItEnded(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	id := c.submit(c.paul, spec(free))
+	run := c.one.run(id)
+	c.Remove("/user/physics/paul")
+	c.one.mustComplete(run, 0, 143)
+	got, err := fsmtest.Ask(c.Operator, job.List, &pb.JobsRequest{Queue: free})
+	if err != nil || len(got.Jobs) != 1 || got.Jobs[0].Reason != "submitter" {
+		t.Errorf("got %v, %v, want one job with the reason submitter", got, err)
+	}
+}

@@ -31,7 +31,7 @@ func maySetShare(_ kv.Reader, req *pb.SetShareRequest) ([]command.Need, error) {
 	if err == nil {
 		err = between("the weight", uint64(req.Weight), 0, maxWeight)
 	}
-	return []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: p.Parent()}}, err
+	return []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: p.Parent(), Changes: p}}, err
 }
 
 func setShare(tx *command.Tx, req *pb.SetShareRequest) (*pb.SetShareResponse, error) {

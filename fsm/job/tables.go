@@ -9,10 +9,7 @@ import (
 )
 
 // number is a key.
-type number uint64
-
-// AppendKey implements kv.Key.
-func (n number) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, uint64(n)) }
+type number = kv.Uint64Key
 
 // bytesKey is a key of any bytes.
 type bytesKey []byte

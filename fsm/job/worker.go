@@ -274,7 +274,7 @@ func (r *run) lose(tx *command.Tx) {
 	defer func() { queues.Put(tx.Tx, q) }()
 	if r.stopping {
 		j.account(tx, &o, min(uint64(max(r.seen-j.started, 0))/1e6, o.limit))
-		j.end(tx, &q, cancelled, reasonCancelled)
+		j.end(tx, &q, cancelled, o.stopReason(tx))
 		return
 	}
 	j.losses++
@@ -294,7 +294,7 @@ func (r *run) giveBack(tx *command.Tx, started bool) {
 	j.lighten(tx, &o, j.weight(&o, noMoney, 0))
 	switch {
 	case r.stopping:
-		j.end(tx, &q, cancelled, reasonCancelled)
+		j.end(tx, &q, cancelled, o.stopReason(tx))
 	case !started:
 		j.queueUp(tx, &q, &o)
 	case o.failWhenLost && tx.Format >= 3:

@@ -8,6 +8,12 @@ func AppendUint64Key(b []byte, x uint64) []byte { return binary.BigEndian.Append
 // AppendUint32Key appends x so that keys sort as numbers.
 func AppendUint32Key(b []byte, x uint32) []byte { return binary.BigEndian.AppendUint32(b, x) }
 
+// Uint64Key is a key that sorts as a number.
+type Uint64Key uint64
+
+// AppendKey implements Key.
+func (k Uint64Key) AppendKey(b []byte) []byte { return AppendUint64Key(b, uint64(k)) }
+
 // StringKey is a key made of a string without zero bytes.
 type StringKey string
 

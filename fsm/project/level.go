@@ -151,7 +151,7 @@ func maySetLevels(r kv.Reader, req *pb.SetLevelsRequest) ([]command.Need, error)
 	if req.ExpiresUnixNanos < 0 || len(req.Evidence) > MaxEvidence {
 		return nil, fault.Invalid.New("a certificate ends after 1970, and its evidence has at most %d bytes", MaxEvidence)
 	}
-	needs := []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: p.Parent()}}
+	needs := []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: p.Parent(), Changes: p}}
 	if n := tree.Find(r, p); n != nil && !isCertified(p) {
 		if was, _ := levelTable.Get(r, birth(n.Born)); next.Reaches(was.levels) {
 			needs[1].Path = p

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
+	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/request"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -23,7 +26,7 @@ func (w *world) as(p path.Path, vouchers ...path.Path) *fsmtest.Client {
 	w.View(func(v *command.Reading) {
 		for _, voucher := range vouchers {
 			s, _ := identity.SubjectOf(v, voucher)
-			caller.Actors = append(caller.Actors, command.Actor{Principal: voucher, Born: s.Born, Epoch: s.Epoch})
+			caller.Actors = append(caller.Actors, command.Actor{Principal: voucher, Born: s.Born, Epoch: identity.CredentialEpoch(v, voucher, s.Born)})
 		}
 	})
 	return w.As(caller)
@@ -223,4 +226,22 @@ func TestOldestEndedRequestIsDisplaced(t *testing.T) {
 	if got := w.list(w.clerk, true); len(got) != request.MaxKept || got[0].Id != "1" || got[1].Id != "3" {
 		t.Errorf("got %d requests, first %s and %s; want %d without request 2", len(got), got[0].Id, got[1].Id, request.MaxKept)
 	}
+}
+
+// These commands require Admin on the parent, where the project's rule does not hold.
+func TestGuardedProjectTakesTwoToChangeItsQuota(t *testing.T) {
+	t.Parallel()
+	w := newGuardedWorld(t)
+	const lab = "/project/lab"
+	w.Clause("/project", command.Admin, "/role/boss")
+	admin := w.Principal("/user/admin", "/role/boss", "/role/cloudadmin")
+	fsmtest.Must(w.Operator, project.Create, &pb.CreateProjectRequest{Path: lab, Manager: ada})
+	fsmtest.Must(w.Operator, claim.PutResource, &pb.PutResourceRequest{Path: "/resource/cores"})
+	w.Annotate(lab, twoPeople())
+	limit := &pb.SetLimitRequest{Project: lab, Resource: "/resource/cores", Total: "5"}
+	_, err := fsmtest.Do(admin, claim.SetLimit, limit)
+	w.want("set the quota alone", err, fault.Denied, lab+" takes two people")
+	_, err = fsmtest.Do(admin, job.SetShare, &pb.SetShareRequest{Project: lab, Weight: 5})
+	w.want("set the share alone", err, fault.Denied, lab+" takes two people")
+	w.want("with two", approve(admin, w.ask(w.as(ada), limit)), "", "")
 }

@@ -98,10 +98,7 @@ func (r *request) fields(f kv.Fields) kv.Fields {
 var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)
 
 // number is the key of a request.
-type number uint64
-
-// AppendKey implements kv.Key.
-func (n number) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, uint64(n)) }
+type number = kv.Uint64Key
 
 var (
 	byAsker = kv.NewIndex(&Schema, requests, "request/by_asker", func(r request, add func(path.Path)) { add(r.asker.Path) })

@@ -95,10 +95,7 @@ func (x *renamed) fields(f kv.Fields) kv.Fields {
 	return f.Uint(&x.born).Path(&x.path).Paths(&x.former, MaxFormerPaths).Uint(&x.index)
 }
 
-type bornKey uint64
-
-// AppendKey implements kv.Key.
-func (k bornKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, uint64(k)) }
+type bornKey = kv.Uint64Key
 
 var renames = kv.NewTable(&Schema, "tree/renamed", (*renamed).fields, func(x renamed) bornKey { return bornKey(x.born) }, 0)
 

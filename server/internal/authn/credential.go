@@ -34,7 +34,7 @@ func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims to
 	if err != nil {
 		return nil, err
 	}
-	claims.KeyID, claims.Born, claims.Epoch = key.ID, subject.Born, subject.Epoch
+	claims.KeyID, claims.Born, claims.Epoch = key.ID, subject.Born, identity.CredentialEpoch(v, path.Path(claims.Subject), subject.Born)
 	claims.IssuedAt = now.Truncate(time.Second)
 	claims.ExpiresAt = claims.IssuedAt.Add(lifetime)
 	for _, bound := range [...]int64{until, stored.Expires} {

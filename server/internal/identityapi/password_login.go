@@ -8,9 +8,11 @@ import (
 	"crypto/subtle"
 	"encoding/base32"
 	"encoding/base64"
+	"errors"
 	"net/url"
 	"time"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
@@ -303,7 +305,12 @@ func (a *API) SetPassword(ctx context.Context, req *pb.SetPasswordRequest) (*pb.
 			return nil, err
 		}
 	}
-	return rpc.Propose(ctx, a.server, identity.RecordPassword, record)
+	res, err := rpc.Propose(ctx, a.server, identity.RecordPassword, record)
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details[acl.DetailTwoPeople] != "" {
+		return nil, fault.Denied.New("%s has a two-person rule, and a request cannot contain a password: ask an operator to set it, or request a login key for %s instead",
+			f.Details[acl.DetailTwoPeople], p).With("path", string(p))
+	}
+	return res, err
 }
 
 // verifyCurrentPassword checks the caller's own password. A wrong one counts as a failed login.
