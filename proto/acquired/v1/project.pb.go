@@ -1842,7 +1842,7 @@ type SetPayerRequest struct {
 	Accounts []string `protobuf:"bytes,2,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	// The resources for which they pay, with all below them: 1 to 64.
 	Resources []string `protobuf:"bytes,3,rep,name=resources,proto3" json:"resources,omitempty"`
-	// The most that they pay in a month.
+	// The monthly budget; empty is no limit.
 	Most          string `protobuf:"bytes,4,opt,name=most,proto3" json:"most,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2059,12 +2059,13 @@ func (x *PayersResponse) GetPayers() []*Payer {
 type Payer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whose payer it is: the project of the request, or one above.
-	Project       string   `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	Accounts      []string `protobuf:"bytes,2,rep,name=accounts,proto3" json:"accounts,omitempty"`
-	Resources     []string `protobuf:"bytes,3,rep,name=resources,proto3" json:"resources,omitempty"`
-	Most          string   `protobuf:"bytes,4,opt,name=most,proto3" json:"most,omitempty"`
-	Asset         string   `protobuf:"bytes,5,opt,name=asset,proto3" json:"asset,omitempty"`
-	FromUnixNanos int64    `protobuf:"varint,6,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	Project   string   `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	Accounts  []string `protobuf:"bytes,2,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	Resources []string `protobuf:"bytes,3,rep,name=resources,proto3" json:"resources,omitempty"`
+	// The monthly budget; empty is no limit.
+	Most          string `protobuf:"bytes,4,opt,name=most,proto3" json:"most,omitempty"`
+	Asset         string `protobuf:"bytes,5,opt,name=asset,proto3" json:"asset,omitempty"`
+	FromUnixNanos int64  `protobuf:"varint,6,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	// 0 is open.
 	UntilUnixNanos int64 `protobuf:"varint,7,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	unknownFields  protoimpl.UnknownFields

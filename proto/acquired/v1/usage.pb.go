@@ -25,6 +25,7 @@ const (
 type UsageRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Who names the record, 1 to 255 bytes; empty is the caller. Of a source, each id is used once.
+	// Identical records that different callers send without a source are counted once.
 	Source   string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Id       string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	Project  string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
@@ -267,6 +268,61 @@ func (x *SubmitUsageRequest) GetOnlyIfFunded() bool {
 	return false
 }
 
+type ImportUsageRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1000, of at most 100 resources. Records that cannot be counted are refused, not kept.
+	Records []*UsageRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	// Adds the usage to the bills of its months. Otherwise it appears in reports only, under the name
+	// of its plan followed by "#uncharged".
+	Charge        bool `protobuf:"varint,2,opt,name=charge,proto3" json:"charge,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportUsageRequest) Reset() {
+	*x = ImportUsageRequest{}
+	mi := &file_acquired_v1_usage_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportUsageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportUsageRequest) ProtoMessage() {}
+
+func (x *ImportUsageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportUsageRequest.ProtoReflect.Descriptor instead.
+func (*ImportUsageRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ImportUsageRequest) GetRecords() []*UsageRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *ImportUsageRequest) GetCharge() bool {
+	if x != nil {
+		return x.Charge
+	}
+	return false
+}
+
 type SubmitUsageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each record, in order.
@@ -278,7 +334,7 @@ type SubmitUsageResponse struct {
 
 func (x *SubmitUsageResponse) Reset() {
 	*x = SubmitUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[3]
+	mi := &file_acquired_v1_usage_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -290,7 +346,7 @@ func (x *SubmitUsageResponse) String() string {
 func (*SubmitUsageResponse) ProtoMessage() {}
 
 func (x *SubmitUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[3]
+	mi := &file_acquired_v1_usage_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -303,7 +359,7 @@ func (x *SubmitUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitUsageResponse.ProtoReflect.Descriptor instead.
 func (*SubmitUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{3}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SubmitUsageResponse) GetResults() []*UsageResult {
@@ -325,8 +381,9 @@ type UsageResult struct {
 	// "counted"; "duplicate", of a record that was counted before; "failed", and kept to be tried
 	// again; or "refused", and not kept.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// Why it failed: "no-project", "no-plan", "no-price", "digits" or "too-large"; "late" for a
-	// closed month; "future" for an end after today. Or which rule it breaks.
+	// Why it failed: "no-project", "no-plan", "no-price", "no-metric", "negative", "labels", "digits"
+	// or "too-large"; "late" for a closed month; "future" for an end after today. For a refused
+	// record, the rule that it breaks. For a counted or duplicate one, a warning to show its sender.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The first record said something else, which stands.
 	Differs bool `protobuf:"varint,3,opt,name=differs,proto3" json:"differs,omitempty"`
@@ -338,7 +395,7 @@ type UsageResult struct {
 
 func (x *UsageResult) Reset() {
 	*x = UsageResult{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[4]
+	mi := &file_acquired_v1_usage_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -350,7 +407,7 @@ func (x *UsageResult) String() string {
 func (*UsageResult) ProtoMessage() {}
 
 func (x *UsageResult) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[4]
+	mi := &file_acquired_v1_usage_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -363,7 +420,7 @@ func (x *UsageResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageResult.ProtoReflect.Descriptor instead.
 func (*UsageResult) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{4}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *UsageResult) GetState() string {
@@ -410,7 +467,7 @@ type RetryUsageRequest struct {
 
 func (x *RetryUsageRequest) Reset() {
 	*x = RetryUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[5]
+	mi := &file_acquired_v1_usage_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -422,7 +479,7 @@ func (x *RetryUsageRequest) String() string {
 func (*RetryUsageRequest) ProtoMessage() {}
 
 func (x *RetryUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[5]
+	mi := &file_acquired_v1_usage_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -435,7 +492,7 @@ func (x *RetryUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryUsageRequest.ProtoReflect.Descriptor instead.
 func (*RetryUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RetryUsageRequest) GetResource() string {
@@ -485,7 +542,7 @@ type RetryUsageResponse struct {
 
 func (x *RetryUsageResponse) Reset() {
 	*x = RetryUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +554,7 @@ func (x *RetryUsageResponse) String() string {
 func (*RetryUsageResponse) ProtoMessage() {}
 
 func (x *RetryUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +567,7 @@ func (x *RetryUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryUsageResponse.ProtoReflect.Descriptor instead.
 func (*RetryUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RetryUsageResponse) GetResults() []*RetriedUsage {
@@ -547,7 +604,7 @@ type RetriedUsage struct {
 
 func (x *RetriedUsage) Reset() {
 	*x = RetriedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -559,7 +616,7 @@ func (x *RetriedUsage) String() string {
 func (*RetriedUsage) ProtoMessage() {}
 
 func (x *RetriedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -572,7 +629,7 @@ func (x *RetriedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedUsage.ProtoReflect.Descriptor instead.
 func (*RetriedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RetriedUsage) GetSource() string {
@@ -617,7 +674,7 @@ type DiscardUsageRequest struct {
 
 func (x *DiscardUsageRequest) Reset() {
 	*x = DiscardUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[8]
+	mi := &file_acquired_v1_usage_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -629,7 +686,7 @@ func (x *DiscardUsageRequest) String() string {
 func (*DiscardUsageRequest) ProtoMessage() {}
 
 func (x *DiscardUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[8]
+	mi := &file_acquired_v1_usage_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -642,7 +699,7 @@ func (x *DiscardUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardUsageRequest.ProtoReflect.Descriptor instead.
 func (*DiscardUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DiscardUsageRequest) GetResource() string {
@@ -683,7 +740,7 @@ type DiscardUsageResponse struct {
 
 func (x *DiscardUsageResponse) Reset() {
 	*x = DiscardUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[9]
+	mi := &file_acquired_v1_usage_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +752,7 @@ func (x *DiscardUsageResponse) String() string {
 func (*DiscardUsageResponse) ProtoMessage() {}
 
 func (x *DiscardUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[9]
+	mi := &file_acquired_v1_usage_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +765,7 @@ func (x *DiscardUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardUsageResponse.ProtoReflect.Descriptor instead.
 func (*DiscardUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DiscardUsageResponse) GetIndex() uint64 {
@@ -734,7 +791,7 @@ type SettleUsageRequest struct {
 
 func (x *SettleUsageRequest) Reset() {
 	*x = SettleUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[10]
+	mi := &file_acquired_v1_usage_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -746,7 +803,7 @@ func (x *SettleUsageRequest) String() string {
 func (*SettleUsageRequest) ProtoMessage() {}
 
 func (x *SettleUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[10]
+	mi := &file_acquired_v1_usage_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -759,7 +816,7 @@ func (x *SettleUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleUsageRequest.ProtoReflect.Descriptor instead.
 func (*SettleUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SettleUsageRequest) GetProject() string {
@@ -781,7 +838,7 @@ type SettleUsageResponse struct {
 
 func (x *SettleUsageResponse) Reset() {
 	*x = SettleUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[11]
+	mi := &file_acquired_v1_usage_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +850,7 @@ func (x *SettleUsageResponse) String() string {
 func (*SettleUsageResponse) ProtoMessage() {}
 
 func (x *SettleUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[11]
+	mi := &file_acquired_v1_usage_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +863,7 @@ func (x *SettleUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleUsageResponse.ProtoReflect.Descriptor instead.
 func (*SettleUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SettleUsageResponse) GetIndex() uint64 {
@@ -844,7 +901,7 @@ type SetUsageTermsRequest struct {
 
 func (x *SetUsageTermsRequest) Reset() {
 	*x = SetUsageTermsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[12]
+	mi := &file_acquired_v1_usage_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +913,7 @@ func (x *SetUsageTermsRequest) String() string {
 func (*SetUsageTermsRequest) ProtoMessage() {}
 
 func (x *SetUsageTermsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[12]
+	mi := &file_acquired_v1_usage_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +926,7 @@ func (x *SetUsageTermsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUsageTermsRequest.ProtoReflect.Descriptor instead.
 func (*SetUsageTermsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetUsageTermsRequest) GetSlackDays() uint32 {
@@ -895,7 +952,7 @@ type SetUsageTermsResponse struct {
 
 func (x *SetUsageTermsResponse) Reset() {
 	*x = SetUsageTermsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[13]
+	mi := &file_acquired_v1_usage_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -907,7 +964,7 @@ func (x *SetUsageTermsResponse) String() string {
 func (*SetUsageTermsResponse) ProtoMessage() {}
 
 func (x *SetUsageTermsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[13]
+	mi := &file_acquired_v1_usage_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -920,7 +977,7 @@ func (x *SetUsageTermsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUsageTermsResponse.ProtoReflect.Descriptor instead.
 func (*SetUsageTermsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetUsageTermsResponse) GetIndex() uint64 {
@@ -938,7 +995,7 @@ type UsageTermsRequest struct {
 
 func (x *UsageTermsRequest) Reset() {
 	*x = UsageTermsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[14]
+	mi := &file_acquired_v1_usage_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -950,7 +1007,7 @@ func (x *UsageTermsRequest) String() string {
 func (*UsageTermsRequest) ProtoMessage() {}
 
 func (x *UsageTermsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[14]
+	mi := &file_acquired_v1_usage_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -963,20 +1020,23 @@ func (x *UsageTermsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageTermsRequest.ProtoReflect.Descriptor instead.
 func (*UsageTermsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{15}
 }
 
 type UsageTermsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	SlackDays     uint32                 `protobuf:"varint,1,opt,name=slack_days,json=slackDays,proto3" json:"slack_days,omitempty"`
-	KeepDays      uint32                 `protobuf:"varint,2,opt,name=keep_days,json=keepDays,proto3" json:"keep_days,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	SlackDays uint32                 `protobuf:"varint,1,opt,name=slack_days,json=slackDays,proto3" json:"slack_days,omitempty"`
+	KeepDays  uint32                 `protobuf:"varint,2,opt,name=keep_days,json=keepDays,proto3" json:"keep_days,omitempty"`
+	// The oldest month that is still open, such as "2027-01", and when it closes.
+	OpenMonth       string `protobuf:"bytes,3,opt,name=open_month,json=openMonth,proto3" json:"open_month,omitempty"`
+	ClosesUnixNanos int64  `protobuf:"varint,4,opt,name=closes_unix_nanos,json=closesUnixNanos,proto3" json:"closes_unix_nanos,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UsageTermsResponse) Reset() {
 	*x = UsageTermsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[15]
+	mi := &file_acquired_v1_usage_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -988,7 +1048,7 @@ func (x *UsageTermsResponse) String() string {
 func (*UsageTermsResponse) ProtoMessage() {}
 
 func (x *UsageTermsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[15]
+	mi := &file_acquired_v1_usage_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1001,7 +1061,7 @@ func (x *UsageTermsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageTermsResponse.ProtoReflect.Descriptor instead.
 func (*UsageTermsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UsageTermsResponse) GetSlackDays() uint32 {
@@ -1014,6 +1074,20 @@ func (x *UsageTermsResponse) GetSlackDays() uint32 {
 func (x *UsageTermsResponse) GetKeepDays() uint32 {
 	if x != nil {
 		return x.KeepDays
+	}
+	return 0
+}
+
+func (x *UsageTermsResponse) GetOpenMonth() string {
+	if x != nil {
+		return x.OpenMonth
+	}
+	return ""
+}
+
+func (x *UsageTermsResponse) GetClosesUnixNanos() int64 {
+	if x != nil {
+		return x.ClosesUnixNanos
 	}
 	return 0
 }
@@ -1046,7 +1120,7 @@ type UsageReportRequest struct {
 
 func (x *UsageReportRequest) Reset() {
 	*x = UsageReportRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[16]
+	mi := &file_acquired_v1_usage_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1058,7 +1132,7 @@ func (x *UsageReportRequest) String() string {
 func (*UsageReportRequest) ProtoMessage() {}
 
 func (x *UsageReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[16]
+	mi := &file_acquired_v1_usage_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1071,7 +1145,7 @@ func (x *UsageReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReportRequest.ProtoReflect.Descriptor instead.
 func (*UsageReportRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UsageReportRequest) GetProject() string {
@@ -1141,7 +1215,7 @@ type UsageReportResponse struct {
 
 func (x *UsageReportResponse) Reset() {
 	*x = UsageReportResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[17]
+	mi := &file_acquired_v1_usage_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1153,7 +1227,7 @@ func (x *UsageReportResponse) String() string {
 func (*UsageReportResponse) ProtoMessage() {}
 
 func (x *UsageReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[17]
+	mi := &file_acquired_v1_usage_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1166,7 +1240,7 @@ func (x *UsageReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReportResponse.ProtoReflect.Descriptor instead.
 func (*UsageReportResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UsageReportResponse) GetRows() []*UsageRow {
@@ -1209,7 +1283,7 @@ type UsageRow struct {
 
 func (x *UsageRow) Reset() {
 	*x = UsageRow{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[18]
+	mi := &file_acquired_v1_usage_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1221,7 +1295,7 @@ func (x *UsageRow) String() string {
 func (*UsageRow) ProtoMessage() {}
 
 func (x *UsageRow) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[18]
+	mi := &file_acquired_v1_usage_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1234,7 +1308,7 @@ func (x *UsageRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRow.ProtoReflect.Descriptor instead.
 func (*UsageRow) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UsageRow) GetMonth() string {
@@ -1358,7 +1432,7 @@ type UsageBillsRequest struct {
 
 func (x *UsageBillsRequest) Reset() {
 	*x = UsageBillsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[19]
+	mi := &file_acquired_v1_usage_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1370,7 +1444,7 @@ func (x *UsageBillsRequest) String() string {
 func (*UsageBillsRequest) ProtoMessage() {}
 
 func (x *UsageBillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[19]
+	mi := &file_acquired_v1_usage_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1383,7 +1457,7 @@ func (x *UsageBillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBillsRequest.ProtoReflect.Descriptor instead.
 func (*UsageBillsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UsageBillsRequest) GetProject() string {
@@ -1425,7 +1499,7 @@ type UsageBillsResponse struct {
 
 func (x *UsageBillsResponse) Reset() {
 	*x = UsageBillsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[20]
+	mi := &file_acquired_v1_usage_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1437,7 +1511,7 @@ func (x *UsageBillsResponse) String() string {
 func (*UsageBillsResponse) ProtoMessage() {}
 
 func (x *UsageBillsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[20]
+	mi := &file_acquired_v1_usage_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1450,7 +1524,7 @@ func (x *UsageBillsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBillsResponse.ProtoReflect.Descriptor instead.
 func (*UsageBillsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UsageBillsResponse) GetBills() []*UsageBill {
@@ -1474,21 +1548,29 @@ type UsageBill struct {
 	Resource string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
 	Plan     string                 `protobuf:"bytes,3,opt,name=plan,proto3" json:"plan,omitempty"`
 	Month    string                 `protobuf:"bytes,4,opt,name=month,proto3" json:"month,omitempty"`
-	// What the lines add up to, what was paid, and what is still due.
+	// What the lines add up to, what was paid, and what is still due. Amount and paid are negative
+	// for a credit. amount = paid + written_off + due - refund_due, if the bill has ever had a payer.
 	Amount string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	Paid   string `protobuf:"bytes,6,opt,name=paid,proto3" json:"paid,omitempty"`
 	Due    string `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`
 	Asset  string `protobuf:"bytes,8,opt,name=asset,proto3" json:"asset,omitempty"`
 	// The project whose payer pays; empty if nobody does.
-	Payer         string       `protobuf:"bytes,9,opt,name=payer,proto3" json:"payer,omitempty"`
-	Lines         []*UsageLine `protobuf:"bytes,10,rep,name=lines,proto3" json:"lines,omitempty"`
+	Payer string       `protobuf:"bytes,9,opt,name=payer,proto3" json:"payer,omitempty"`
+	Lines []*UsageLine `protobuf:"bytes,10,rep,name=lines,proto3" json:"lines,omitempty"`
+	// What was written off, and why.
+	WrittenOff     string `protobuf:"bytes,11,opt,name=written_off,json=writtenOff,proto3" json:"written_off,omitempty"`
+	WriteOffReason string `protobuf:"bytes,12,opt,name=write_off_reason,json=writeOffReason,proto3" json:"write_off_reason,omitempty"`
+	// The part of paid that is a credit from another month's bill; negative on the bill that gave it.
+	Credit string `protobuf:"bytes,13,opt,name=credit,proto3" json:"credit,omitempty"`
+	// What the project is owed and has not got back yet.
+	RefundDue     string `protobuf:"bytes,14,opt,name=refund_due,json=refundDue,proto3" json:"refund_due,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UsageBill) Reset() {
 	*x = UsageBill{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[21]
+	mi := &file_acquired_v1_usage_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1582,7 @@ func (x *UsageBill) String() string {
 func (*UsageBill) ProtoMessage() {}
 
 func (x *UsageBill) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[21]
+	mi := &file_acquired_v1_usage_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1595,7 @@ func (x *UsageBill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBill.ProtoReflect.Descriptor instead.
 func (*UsageBill) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UsageBill) GetProject() string {
@@ -1586,22 +1668,52 @@ func (x *UsageBill) GetLines() []*UsageLine {
 	return nil
 }
 
+func (x *UsageBill) GetWrittenOff() string {
+	if x != nil {
+		return x.WrittenOff
+	}
+	return ""
+}
+
+func (x *UsageBill) GetWriteOffReason() string {
+	if x != nil {
+		return x.WriteOffReason
+	}
+	return ""
+}
+
+func (x *UsageBill) GetCredit() string {
+	if x != nil {
+		return x.Credit
+	}
+	return ""
+}
+
+func (x *UsageBill) GetRefundDue() string {
+	if x != nil {
+		return x.RefundDue
+	}
+	return ""
+}
+
 type UsageLine struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Metric   string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
 	Quantity string                 `protobuf:"bytes,2,opt,name=quantity,proto3" json:"quantity,omitempty"`
 	Unit     string                 `protobuf:"bytes,3,opt,name=unit,proto3" json:"unit,omitempty"`
 	// Of one unit.
-	Price         string `protobuf:"bytes,4,opt,name=price,proto3" json:"price,omitempty"`
-	Amount        string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	Correction    bool   `protobuf:"varint,6,opt,name=correction,proto3" json:"correction,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Price  string `protobuf:"bytes,4,opt,name=price,proto3" json:"price,omitempty"`
+	Amount string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
+	// The line corrects a closed month, such as "2027-01". Quantity and amount are then differences.
+	Correction     bool   `protobuf:"varint,6,opt,name=correction,proto3" json:"correction,omitempty"`
+	CorrectedMonth string `protobuf:"bytes,7,opt,name=corrected_month,json=correctedMonth,proto3" json:"corrected_month,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UsageLine) Reset() {
 	*x = UsageLine{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	mi := &file_acquired_v1_usage_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1613,7 +1725,7 @@ func (x *UsageLine) String() string {
 func (*UsageLine) ProtoMessage() {}
 
 func (x *UsageLine) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	mi := &file_acquired_v1_usage_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1626,7 +1738,7 @@ func (x *UsageLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageLine.ProtoReflect.Descriptor instead.
 func (*UsageLine) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UsageLine) GetMetric() string {
@@ -1671,6 +1783,13 @@ func (x *UsageLine) GetCorrection() bool {
 	return false
 }
 
+func (x *UsageLine) GetCorrectedMonth() string {
+	if x != nil {
+		return x.CorrectedMonth
+	}
+	return ""
+}
+
 // UsageRecordsRequest names a project or a resource, or a resource and the record of a source.
 type UsageRecordsRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -1684,14 +1803,16 @@ type UsageRecordsRequest struct {
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Where to go on: the cursor of an earlier answer.
-	Cursor        string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Lists voided records instead.
+	Voided        bool `protobuf:"varint,8,opt,name=voided,proto3" json:"voided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UsageRecordsRequest) Reset() {
 	*x = UsageRecordsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[23]
+	mi := &file_acquired_v1_usage_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1824,7 @@ func (x *UsageRecordsRequest) String() string {
 func (*UsageRecordsRequest) ProtoMessage() {}
 
 func (x *UsageRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[23]
+	mi := &file_acquired_v1_usage_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1837,7 @@ func (x *UsageRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRecordsRequest.ProtoReflect.Descriptor instead.
 func (*UsageRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UsageRecordsRequest) GetProject() string {
@@ -1768,6 +1889,13 @@ func (x *UsageRecordsRequest) GetCursor() string {
 	return ""
 }
 
+func (x *UsageRecordsRequest) GetVoided() bool {
+	if x != nil {
+		return x.Voided
+	}
+	return false
+}
+
 type UsageRecordsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Records []*CountedUsage        `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
@@ -1779,7 +1907,7 @@ type UsageRecordsResponse struct {
 
 func (x *UsageRecordsResponse) Reset() {
 	*x = UsageRecordsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[24]
+	mi := &file_acquired_v1_usage_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1791,7 +1919,7 @@ func (x *UsageRecordsResponse) String() string {
 func (*UsageRecordsResponse) ProtoMessage() {}
 
 func (x *UsageRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[24]
+	mi := &file_acquired_v1_usage_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1804,7 +1932,7 @@ func (x *UsageRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRecordsResponse.ProtoReflect.Descriptor instead.
 func (*UsageRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UsageRecordsResponse) GetRecords() []*CountedUsage {
@@ -1841,14 +1969,18 @@ type CountedUsage struct {
 	CountedUnixNanos int64           `protobuf:"varint,14,opt,name=counted_unix_nanos,json=countedUnixNanos,proto3" json:"counted_unix_nanos,omitempty"`
 	Index            uint64          `protobuf:"varint,15,opt,name=index,proto3" json:"index,omitempty"`
 	// Somebody else charges for it, such as the queue of a job.
-	Paid          bool `protobuf:"varint,16,opt,name=paid,proto3" json:"paid,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Paid bool `protobuf:"varint,16,opt,name=paid,proto3" json:"paid,omitempty"`
+	// For a voided record: when, by whom and why.
+	VoidedUnixNanos int64  `protobuf:"varint,17,opt,name=voided_unix_nanos,json=voidedUnixNanos,proto3" json:"voided_unix_nanos,omitempty"`
+	VoidedBy        string `protobuf:"bytes,18,opt,name=voided_by,json=voidedBy,proto3" json:"voided_by,omitempty"`
+	VoidReason      string `protobuf:"bytes,19,opt,name=void_reason,json=voidReason,proto3" json:"void_reason,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *CountedUsage) Reset() {
 	*x = CountedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[25]
+	mi := &file_acquired_v1_usage_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1860,7 +1992,7 @@ func (x *CountedUsage) String() string {
 func (*CountedUsage) ProtoMessage() {}
 
 func (x *CountedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[25]
+	mi := &file_acquired_v1_usage_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1873,7 +2005,7 @@ func (x *CountedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountedUsage.ProtoReflect.Descriptor instead.
 func (*CountedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CountedUsage) GetSource() string {
@@ -1988,6 +2120,27 @@ func (x *CountedUsage) GetPaid() bool {
 	return false
 }
 
+func (x *CountedUsage) GetVoidedUnixNanos() int64 {
+	if x != nil {
+		return x.VoidedUnixNanos
+	}
+	return 0
+}
+
+func (x *CountedUsage) GetVoidedBy() string {
+	if x != nil {
+		return x.VoidedBy
+	}
+	return ""
+}
+
+func (x *CountedUsage) GetVoidReason() string {
+	if x != nil {
+		return x.VoidReason
+	}
+	return ""
+}
+
 type FailedUsageRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
@@ -2001,7 +2154,7 @@ type FailedUsageRequest struct {
 
 func (x *FailedUsageRequest) Reset() {
 	*x = FailedUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[26]
+	mi := &file_acquired_v1_usage_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2166,7 @@ func (x *FailedUsageRequest) String() string {
 func (*FailedUsageRequest) ProtoMessage() {}
 
 func (x *FailedUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[26]
+	mi := &file_acquired_v1_usage_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2179,7 @@ func (x *FailedUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsageRequest.ProtoReflect.Descriptor instead.
 func (*FailedUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FailedUsageRequest) GetResource() string {
@@ -2061,7 +2214,7 @@ type FailedUsageResponse struct {
 
 func (x *FailedUsageResponse) Reset() {
 	*x = FailedUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[27]
+	mi := &file_acquired_v1_usage_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2073,7 +2226,7 @@ func (x *FailedUsageResponse) String() string {
 func (*FailedUsageResponse) ProtoMessage() {}
 
 func (x *FailedUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[27]
+	mi := &file_acquired_v1_usage_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2086,7 +2239,7 @@ func (x *FailedUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsageResponse.ProtoReflect.Descriptor instead.
 func (*FailedUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FailedUsageResponse) GetFailed() []*FailedUsage {
@@ -2115,7 +2268,7 @@ type FailedUsage struct {
 
 func (x *FailedUsage) Reset() {
 	*x = FailedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[28]
+	mi := &file_acquired_v1_usage_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2280,7 @@ func (x *FailedUsage) String() string {
 func (*FailedUsage) ProtoMessage() {}
 
 func (x *FailedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[28]
+	mi := &file_acquired_v1_usage_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2293,7 @@ func (x *FailedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsage.ProtoReflect.Descriptor instead.
 func (*FailedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FailedUsage) GetRecord() *UsageRecord {
@@ -2172,7 +2325,7 @@ type VerifyUsageRequest struct {
 
 func (x *VerifyUsageRequest) Reset() {
 	*x = VerifyUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[29]
+	mi := &file_acquired_v1_usage_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2337,7 @@ func (x *VerifyUsageRequest) String() string {
 func (*VerifyUsageRequest) ProtoMessage() {}
 
 func (x *VerifyUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[29]
+	mi := &file_acquired_v1_usage_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2350,7 @@ func (x *VerifyUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyUsageRequest.ProtoReflect.Descriptor instead.
 func (*VerifyUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{30}
 }
 
 type VerifyUsageResponse struct {
@@ -2213,7 +2366,7 @@ type VerifyUsageResponse struct {
 
 func (x *VerifyUsageResponse) Reset() {
 	*x = VerifyUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[30]
+	mi := &file_acquired_v1_usage_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2378,7 @@ func (x *VerifyUsageResponse) String() string {
 func (*VerifyUsageResponse) ProtoMessage() {}
 
 func (x *VerifyUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[30]
+	mi := &file_acquired_v1_usage_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2391,7 @@ func (x *VerifyUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyUsageResponse.ProtoReflect.Descriptor instead.
 func (*VerifyUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *VerifyUsageResponse) GetIndex() uint64 {
@@ -2293,7 +2446,10 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\bquantity\x18\x02 \x01(\tR\bquantity\"n\n" +
 	"\x12SubmitUsageRequest\x122\n" +
 	"\arecords\x18\x01 \x03(\v2\x18.acquired.v1.UsageRecordR\arecords\x12$\n" +
-	"\x0eonly_if_funded\x18\x02 \x01(\bR\fonlyIfFunded\"_\n" +
+	"\x0eonly_if_funded\x18\x02 \x01(\bR\fonlyIfFunded\"`\n" +
+	"\x12ImportUsageRequest\x122\n" +
+	"\arecords\x18\x01 \x03(\v2\x18.acquired.v1.UsageRecordR\arecords\x12\x16\n" +
+	"\x06charge\x18\x02 \x01(\bR\x06charge\"_\n" +
 	"\x13SubmitUsageResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.acquired.v1.UsageResultR\aresults\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"\x88\x01\n" +
@@ -2338,11 +2494,14 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\tkeep_days\x18\x02 \x01(\rR\bkeepDays\"-\n" +
 	"\x15SetUsageTermsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"\x13\n" +
-	"\x11UsageTermsRequest\"P\n" +
+	"\x11UsageTermsRequest\"\x9b\x01\n" +
 	"\x12UsageTermsResponse\x12\x1d\n" +
 	"\n" +
 	"slack_days\x18\x01 \x01(\rR\tslackDays\x12\x1b\n" +
-	"\tkeep_days\x18\x02 \x01(\rR\bkeepDays\"\xfe\x01\n" +
+	"\tkeep_days\x18\x02 \x01(\rR\bkeepDays\x12\x1d\n" +
+	"\n" +
+	"open_month\x18\x03 \x01(\tR\topenMonth\x12*\n" +
+	"\x11closes_unix_nanos\x18\x04 \x01(\x03R\x0fclosesUnixNanos\"\xfe\x01\n" +
 	"\x12UsageReportRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12&\n" +
@@ -2381,7 +2540,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"Z\n" +
 	"\x12UsageBillsResponse\x12,\n" +
 	"\x05bills\x18\x01 \x03(\v2\x16.acquired.v1.UsageBillR\x05bills\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x83\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x9d\x03\n" +
 	"\tUsageBill\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -2393,7 +2552,13 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05asset\x18\b \x01(\tR\x05asset\x12\x14\n" +
 	"\x05payer\x18\t \x01(\tR\x05payer\x12,\n" +
 	"\x05lines\x18\n" +
-	" \x03(\v2\x16.acquired.v1.UsageLineR\x05lines\"\xa7\x01\n" +
+	" \x03(\v2\x16.acquired.v1.UsageLineR\x05lines\x12%\n" +
+	"\vwritten_off\x18\v \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"writtenOff\x12.\n" +
+	"\x10write_off_reason\x18\f \x01(\tB\x04\x80\xa6&\x01R\x0ewriteOffReason\x12\x1c\n" +
+	"\x06credit\x18\r \x01(\tB\x04\x80\xa6&\x01R\x06credit\x12#\n" +
+	"\n" +
+	"refund_due\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\trefundDue\"\xd6\x01\n" +
 	"\tUsageLine\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12\x1a\n" +
 	"\bquantity\x18\x02 \x01(\tR\bquantity\x12\x12\n" +
@@ -2402,7 +2567,8 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06amount\x18\x05 \x01(\tR\x06amount\x12$\n" +
 	"\n" +
 	"correction\x18\x06 \x01(\bB\x04\x80\xa6&\x01R\n" +
-	"correction\"\xcb\x01\n" +
+	"correction\x12-\n" +
+	"\x0fcorrected_month\x18\a \x01(\tB\x04\x80\xa6&\x01R\x0ecorrectedMonth\"\xe3\x01\n" +
 	"\x13UsageRecordsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x16\n" +
@@ -2410,10 +2576,11 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x02id\x18\x04 \x01(\tR\x02id\x12(\n" +
 	"\x10until_unix_nanos\x18\x05 \x01(\x03R\x0euntilUnixNanos\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\a \x01(\tR\x06cursor\"c\n" +
+	"\x06cursor\x18\a \x01(\tR\x06cursor\x12\x16\n" +
+	"\x06voided\x18\b \x01(\bR\x06voided\"c\n" +
 	"\x14UsageRecordsResponse\x123\n" +
 	"\arecords\x18\x01 \x03(\v2\x19.acquired.v1.CountedUsageR\arecords\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xe3\x03\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xdf\x04\n" +
 	"\fCountedUsage\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -2433,7 +2600,11 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"quantities\x12,\n" +
 	"\x12counted_unix_nanos\x18\x0e \x01(\x03R\x10countedUnixNanos\x12\x14\n" +
 	"\x05index\x18\x0f \x01(\x04R\x05index\x12\x12\n" +
-	"\x04paid\x18\x10 \x01(\bR\x04paid\"^\n" +
+	"\x04paid\x18\x10 \x01(\bR\x04paid\x120\n" +
+	"\x11voided_unix_nanos\x18\x11 \x01(\x03B\x04\x80\xa6&\x01R\x0fvoidedUnixNanos\x12!\n" +
+	"\tvoided_by\x18\x12 \x01(\tB\x04\x80\xa6&\x01R\bvoidedBy\x12%\n" +
+	"\vvoid_reason\x18\x13 \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"voidReason\"^\n" +
 	"\x12FailedUsageRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
@@ -2479,87 +2650,89 @@ func file_acquired_v1_usage_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_proto_rawDescData
 }
 
-var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_acquired_v1_usage_proto_goTypes = []any{
 	(*UsageRecord)(nil),           // 0: acquired.v1.UsageRecord
 	(*UsageMeasure)(nil),          // 1: acquired.v1.UsageMeasure
 	(*SubmitUsageRequest)(nil),    // 2: acquired.v1.SubmitUsageRequest
-	(*SubmitUsageResponse)(nil),   // 3: acquired.v1.SubmitUsageResponse
-	(*UsageResult)(nil),           // 4: acquired.v1.UsageResult
-	(*RetryUsageRequest)(nil),     // 5: acquired.v1.RetryUsageRequest
-	(*RetryUsageResponse)(nil),    // 6: acquired.v1.RetryUsageResponse
-	(*RetriedUsage)(nil),          // 7: acquired.v1.RetriedUsage
-	(*DiscardUsageRequest)(nil),   // 8: acquired.v1.DiscardUsageRequest
-	(*DiscardUsageResponse)(nil),  // 9: acquired.v1.DiscardUsageResponse
-	(*SettleUsageRequest)(nil),    // 10: acquired.v1.SettleUsageRequest
-	(*SettleUsageResponse)(nil),   // 11: acquired.v1.SettleUsageResponse
-	(*SetUsageTermsRequest)(nil),  // 12: acquired.v1.SetUsageTermsRequest
-	(*SetUsageTermsResponse)(nil), // 13: acquired.v1.SetUsageTermsResponse
-	(*UsageTermsRequest)(nil),     // 14: acquired.v1.UsageTermsRequest
-	(*UsageTermsResponse)(nil),    // 15: acquired.v1.UsageTermsResponse
-	(*UsageReportRequest)(nil),    // 16: acquired.v1.UsageReportRequest
-	(*UsageReportResponse)(nil),   // 17: acquired.v1.UsageReportResponse
-	(*UsageRow)(nil),              // 18: acquired.v1.UsageRow
-	(*UsageBillsRequest)(nil),     // 19: acquired.v1.UsageBillsRequest
-	(*UsageBillsResponse)(nil),    // 20: acquired.v1.UsageBillsResponse
-	(*UsageBill)(nil),             // 21: acquired.v1.UsageBill
-	(*UsageLine)(nil),             // 22: acquired.v1.UsageLine
-	(*UsageRecordsRequest)(nil),   // 23: acquired.v1.UsageRecordsRequest
-	(*UsageRecordsResponse)(nil),  // 24: acquired.v1.UsageRecordsResponse
-	(*CountedUsage)(nil),          // 25: acquired.v1.CountedUsage
-	(*FailedUsageRequest)(nil),    // 26: acquired.v1.FailedUsageRequest
-	(*FailedUsageResponse)(nil),   // 27: acquired.v1.FailedUsageResponse
-	(*FailedUsage)(nil),           // 28: acquired.v1.FailedUsage
-	(*VerifyUsageRequest)(nil),    // 29: acquired.v1.VerifyUsageRequest
-	(*VerifyUsageResponse)(nil),   // 30: acquired.v1.VerifyUsageResponse
-	(*PutPlanRequest)(nil),        // 31: acquired.v1.PutPlanRequest
-	(*PlansRequest)(nil),          // 32: acquired.v1.PlansRequest
-	(*PutPlanResponse)(nil),       // 33: acquired.v1.PutPlanResponse
-	(*PlansResponse)(nil),         // 34: acquired.v1.PlansResponse
+	(*ImportUsageRequest)(nil),    // 3: acquired.v1.ImportUsageRequest
+	(*SubmitUsageResponse)(nil),   // 4: acquired.v1.SubmitUsageResponse
+	(*UsageResult)(nil),           // 5: acquired.v1.UsageResult
+	(*RetryUsageRequest)(nil),     // 6: acquired.v1.RetryUsageRequest
+	(*RetryUsageResponse)(nil),    // 7: acquired.v1.RetryUsageResponse
+	(*RetriedUsage)(nil),          // 8: acquired.v1.RetriedUsage
+	(*DiscardUsageRequest)(nil),   // 9: acquired.v1.DiscardUsageRequest
+	(*DiscardUsageResponse)(nil),  // 10: acquired.v1.DiscardUsageResponse
+	(*SettleUsageRequest)(nil),    // 11: acquired.v1.SettleUsageRequest
+	(*SettleUsageResponse)(nil),   // 12: acquired.v1.SettleUsageResponse
+	(*SetUsageTermsRequest)(nil),  // 13: acquired.v1.SetUsageTermsRequest
+	(*SetUsageTermsResponse)(nil), // 14: acquired.v1.SetUsageTermsResponse
+	(*UsageTermsRequest)(nil),     // 15: acquired.v1.UsageTermsRequest
+	(*UsageTermsResponse)(nil),    // 16: acquired.v1.UsageTermsResponse
+	(*UsageReportRequest)(nil),    // 17: acquired.v1.UsageReportRequest
+	(*UsageReportResponse)(nil),   // 18: acquired.v1.UsageReportResponse
+	(*UsageRow)(nil),              // 19: acquired.v1.UsageRow
+	(*UsageBillsRequest)(nil),     // 20: acquired.v1.UsageBillsRequest
+	(*UsageBillsResponse)(nil),    // 21: acquired.v1.UsageBillsResponse
+	(*UsageBill)(nil),             // 22: acquired.v1.UsageBill
+	(*UsageLine)(nil),             // 23: acquired.v1.UsageLine
+	(*UsageRecordsRequest)(nil),   // 24: acquired.v1.UsageRecordsRequest
+	(*UsageRecordsResponse)(nil),  // 25: acquired.v1.UsageRecordsResponse
+	(*CountedUsage)(nil),          // 26: acquired.v1.CountedUsage
+	(*FailedUsageRequest)(nil),    // 27: acquired.v1.FailedUsageRequest
+	(*FailedUsageResponse)(nil),   // 28: acquired.v1.FailedUsageResponse
+	(*FailedUsage)(nil),           // 29: acquired.v1.FailedUsage
+	(*VerifyUsageRequest)(nil),    // 30: acquired.v1.VerifyUsageRequest
+	(*VerifyUsageResponse)(nil),   // 31: acquired.v1.VerifyUsageResponse
+	(*PutPlanRequest)(nil),        // 32: acquired.v1.PutPlanRequest
+	(*PlansRequest)(nil),          // 33: acquired.v1.PlansRequest
+	(*PutPlanResponse)(nil),       // 34: acquired.v1.PutPlanResponse
+	(*PlansResponse)(nil),         // 35: acquired.v1.PlansResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,  // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
 	0,  // 1: acquired.v1.SubmitUsageRequest.records:type_name -> acquired.v1.UsageRecord
-	4,  // 2: acquired.v1.SubmitUsageResponse.results:type_name -> acquired.v1.UsageResult
-	7,  // 3: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
-	18, // 4: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
-	21, // 5: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
-	22, // 6: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
-	25, // 7: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
-	1,  // 8: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
-	28, // 9: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
-	0,  // 10: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
-	31, // 11: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
-	2,  // 12: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
-	5,  // 13: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
-	8,  // 14: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
-	10, // 15: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
-	12, // 16: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	32, // 17: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
-	16, // 18: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	19, // 19: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	23, // 20: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	26, // 21: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	14, // 22: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	29, // 23: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	33, // 24: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	3,  // 25: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	6,  // 26: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	9,  // 27: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	11, // 28: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	13, // 29: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	34, // 30: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	17, // 31: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	20, // 32: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	24, // 33: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	27, // 34: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	15, // 35: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	30, // 36: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	24, // [24:37] is the sub-list for method output_type
-	11, // [11:24] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	0,  // 2: acquired.v1.ImportUsageRequest.records:type_name -> acquired.v1.UsageRecord
+	5,  // 3: acquired.v1.SubmitUsageResponse.results:type_name -> acquired.v1.UsageResult
+	8,  // 4: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
+	19, // 5: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
+	22, // 6: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
+	23, // 7: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
+	26, // 8: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
+	1,  // 9: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
+	29, // 10: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
+	0,  // 11: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
+	32, // 12: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
+	2,  // 13: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
+	6,  // 14: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
+	9,  // 15: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
+	11, // 16: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
+	13, // 17: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
+	33, // 18: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	17, // 19: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
+	20, // 20: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	24, // 21: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	27, // 22: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	15, // 23: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	30, // 24: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	34, // 25: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,  // 26: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	7,  // 27: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	10, // 28: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	12, // 29: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	14, // 30: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	35, // 31: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	18, // 32: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	21, // 33: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	25, // 34: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	28, // 35: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	16, // 36: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	31, // 37: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	25, // [25:38] is the sub-list for method output_type
+	12, // [12:25] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_proto_init() }
@@ -2575,7 +2748,7 @@ func file_acquired_v1_usage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_proto_rawDesc), len(file_acquired_v1_usage_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

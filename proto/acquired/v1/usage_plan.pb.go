@@ -21,15 +21,15 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// UsagePlan says what is counted of the usage of a resource, and what that costs. A version of a
-// plan never changes.
+// UsagePlan says what is counted of the usage of a resource, and what that costs. A version that has
+// started never changes.
 type UsagePlan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The resource, below /resource.
 	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// 1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Chosen by the cluster: 1, 2 and so on.
+	// Chosen by the cluster: 1, 2 and so on, in the order in which the versions start.
 	Version uint32 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	// The version counts for usage that ends at this time or later. The first begins whenever it
 	// says, 0 is always. Each other begins on the next day (UTC) or later, and 0 is then.
@@ -151,9 +151,11 @@ type UsageMetric struct {
 	Per    uint64        `protobuf:"varint,5,opt,name=per,proto3" json:"per,omitempty"`
 	Prices []*UsagePrice `protobuf:"bytes,6,rep,name=prices,proto3" json:"prices,omitempty"`
 	// For an interval: the quantity until the start of the record, as terms.
-	Before        []*UsageTerm `protobuf:"bytes,7,rep,name=before,proto3" json:"before,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Before []*UsageTerm `protobuf:"bytes,7,rep,name=before,proto3" json:"before,omitempty"`
+	// Prices that Usage.CorrectPrice has replaced. Only in answers.
+	CorrectedPrices []*CorrectedPrice `protobuf:"bytes,8,rep,name=corrected_prices,json=correctedPrices,proto3" json:"corrected_prices,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UsageMetric) Reset() {
@@ -235,6 +237,74 @@ func (x *UsageMetric) GetBefore() []*UsageTerm {
 	return nil
 }
 
+func (x *UsageMetric) GetCorrectedPrices() []*CorrectedPrice {
+	if x != nil {
+		return x.CorrectedPrices
+	}
+	return nil
+}
+
+// CorrectedPrice is the price of one unit for the usage of one month, such as "2027-01".
+type CorrectedPrice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Month         string                 `protobuf:"bytes,1,opt,name=month,proto3" json:"month,omitempty"`
+	Asset         string                 `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
+	Amount        string                 `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectedPrice) Reset() {
+	*x = CorrectedPrice{}
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectedPrice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectedPrice) ProtoMessage() {}
+
+func (x *CorrectedPrice) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectedPrice.ProtoReflect.Descriptor instead.
+func (*CorrectedPrice) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *CorrectedPrice) GetMonth() string {
+	if x != nil {
+		return x.Month
+	}
+	return ""
+}
+
+func (x *CorrectedPrice) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
+}
+
+func (x *CorrectedPrice) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
 // UsageTerm is a product.
 type UsageTerm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -248,7 +318,7 @@ type UsageTerm struct {
 
 func (x *UsageTerm) Reset() {
 	*x = UsageTerm{}
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[2]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -260,7 +330,7 @@ func (x *UsageTerm) String() string {
 func (*UsageTerm) ProtoMessage() {}
 
 func (x *UsageTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[2]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -273,7 +343,7 @@ func (x *UsageTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageTerm.ProtoReflect.Descriptor instead.
 func (*UsageTerm) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{2}
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *UsageTerm) GetFactor() int64 {
@@ -302,7 +372,7 @@ type UsagePrice struct {
 
 func (x *UsagePrice) Reset() {
 	*x = UsagePrice{}
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[3]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +384,7 @@ func (x *UsagePrice) String() string {
 func (*UsagePrice) ProtoMessage() {}
 
 func (x *UsagePrice) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[3]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +397,7 @@ func (x *UsagePrice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsagePrice.ProtoReflect.Descriptor instead.
 func (*UsagePrice) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{3}
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *UsagePrice) GetAsset() string {
@@ -353,7 +423,7 @@ type PutPlanRequest struct {
 
 func (x *PutPlanRequest) Reset() {
 	*x = PutPlanRequest{}
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[4]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -365,7 +435,7 @@ func (x *PutPlanRequest) String() string {
 func (*PutPlanRequest) ProtoMessage() {}
 
 func (x *PutPlanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[4]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -378,7 +448,7 @@ func (x *PutPlanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlanRequest.ProtoReflect.Descriptor instead.
 func (*PutPlanRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{4}
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutPlanRequest) GetPlan() *UsagePlan {
@@ -400,7 +470,7 @@ type PutPlanResponse struct {
 
 func (x *PutPlanResponse) Reset() {
 	*x = PutPlanResponse{}
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[5]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -412,7 +482,7 @@ func (x *PutPlanResponse) String() string {
 func (*PutPlanResponse) ProtoMessage() {}
 
 func (x *PutPlanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[5]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -425,7 +495,7 @@ func (x *PutPlanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlanResponse.ProtoReflect.Descriptor instead.
 func (*PutPlanResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutPlanResponse) GetIndex() uint64 {
@@ -464,7 +534,7 @@ type PlansRequest struct {
 
 func (x *PlansRequest) Reset() {
 	*x = PlansRequest{}
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +546,7 @@ func (x *PlansRequest) String() string {
 func (*PlansRequest) ProtoMessage() {}
 
 func (x *PlansRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +559,7 @@ func (x *PlansRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlansRequest.ProtoReflect.Descriptor instead.
 func (*PlansRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PlansRequest) GetResource() string {
@@ -532,7 +602,7 @@ type PlansResponse struct {
 
 func (x *PlansResponse) Reset() {
 	*x = PlansResponse{}
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -544,7 +614,7 @@ func (x *PlansResponse) String() string {
 func (*PlansResponse) ProtoMessage() {}
 
 func (x *PlansResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_plan_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_plan_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -557,7 +627,7 @@ func (x *PlansResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlansResponse.ProtoReflect.Descriptor instead.
 func (*PlansResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_usage_plan_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PlansResponse) GetPlans() []*UsagePlan {
@@ -578,7 +648,7 @@ var File_acquired_v1_usage_plan_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\n" +
-	"\x1cacquired/v1/usage_plan.proto\x12\vacquired.v1\"\x88\x02\n" +
+	"\x1cacquired/v1/usage_plan.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x88\x02\n" +
 	"\tUsagePlan\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -587,7 +657,7 @@ const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\ametrics\x18\x05 \x03(\v2\x18.acquired.v1.UsageMetricR\ametrics\x12\x18\n" +
 	"\arevenue\x18\x06 \x03(\tR\arevenue\x12#\n" +
 	"\rwithout_price\x18\a \x01(\tR\fwithoutPrice\x12\x16\n" +
-	"\x06digits\x18\b \x01(\rR\x06digits\"\xf2\x01\n" +
+	"\x06digits\x18\b \x01(\rR\x06digits\"\xc0\x02\n" +
 	"\vUsageMetric\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x1a\n" +
@@ -595,7 +665,12 @@ const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\x05terms\x18\x04 \x03(\v2\x16.acquired.v1.UsageTermR\x05terms\x12\x10\n" +
 	"\x03per\x18\x05 \x01(\x04R\x03per\x12/\n" +
 	"\x06prices\x18\x06 \x03(\v2\x17.acquired.v1.UsagePriceR\x06prices\x12.\n" +
-	"\x06before\x18\a \x03(\v2\x16.acquired.v1.UsageTermR\x06before\"?\n" +
+	"\x06before\x18\a \x03(\v2\x16.acquired.v1.UsageTermR\x06before\x12L\n" +
+	"\x10corrected_prices\x18\b \x03(\v2\x1b.acquired.v1.CorrectedPriceB\x04\x80\xa6&\x01R\x0fcorrectedPrices\"T\n" +
+	"\x0eCorrectedPrice\x12\x14\n" +
+	"\x05month\x18\x01 \x01(\tR\x05month\x12\x14\n" +
+	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x16\n" +
+	"\x06amount\x18\x03 \x01(\tR\x06amount\"?\n" +
 	"\tUsageTerm\x12\x16\n" +
 	"\x06factor\x18\x01 \x01(\x03R\x06factor\x12\x1a\n" +
 	"\bmeasures\x18\x02 \x03(\tR\bmeasures\":\n" +
@@ -630,29 +705,31 @@ func file_acquired_v1_usage_plan_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_plan_proto_rawDescData
 }
 
-var file_acquired_v1_usage_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_acquired_v1_usage_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_acquired_v1_usage_plan_proto_goTypes = []any{
 	(*UsagePlan)(nil),       // 0: acquired.v1.UsagePlan
 	(*UsageMetric)(nil),     // 1: acquired.v1.UsageMetric
-	(*UsageTerm)(nil),       // 2: acquired.v1.UsageTerm
-	(*UsagePrice)(nil),      // 3: acquired.v1.UsagePrice
-	(*PutPlanRequest)(nil),  // 4: acquired.v1.PutPlanRequest
-	(*PutPlanResponse)(nil), // 5: acquired.v1.PutPlanResponse
-	(*PlansRequest)(nil),    // 6: acquired.v1.PlansRequest
-	(*PlansResponse)(nil),   // 7: acquired.v1.PlansResponse
+	(*CorrectedPrice)(nil),  // 2: acquired.v1.CorrectedPrice
+	(*UsageTerm)(nil),       // 3: acquired.v1.UsageTerm
+	(*UsagePrice)(nil),      // 4: acquired.v1.UsagePrice
+	(*PutPlanRequest)(nil),  // 5: acquired.v1.PutPlanRequest
+	(*PutPlanResponse)(nil), // 6: acquired.v1.PutPlanResponse
+	(*PlansRequest)(nil),    // 7: acquired.v1.PlansRequest
+	(*PlansResponse)(nil),   // 8: acquired.v1.PlansResponse
 }
 var file_acquired_v1_usage_plan_proto_depIdxs = []int32{
 	1, // 0: acquired.v1.UsagePlan.metrics:type_name -> acquired.v1.UsageMetric
-	2, // 1: acquired.v1.UsageMetric.terms:type_name -> acquired.v1.UsageTerm
-	3, // 2: acquired.v1.UsageMetric.prices:type_name -> acquired.v1.UsagePrice
-	2, // 3: acquired.v1.UsageMetric.before:type_name -> acquired.v1.UsageTerm
-	0, // 4: acquired.v1.PutPlanRequest.plan:type_name -> acquired.v1.UsagePlan
-	0, // 5: acquired.v1.PlansResponse.plans:type_name -> acquired.v1.UsagePlan
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	3, // 1: acquired.v1.UsageMetric.terms:type_name -> acquired.v1.UsageTerm
+	4, // 2: acquired.v1.UsageMetric.prices:type_name -> acquired.v1.UsagePrice
+	3, // 3: acquired.v1.UsageMetric.before:type_name -> acquired.v1.UsageTerm
+	2, // 4: acquired.v1.UsageMetric.corrected_prices:type_name -> acquired.v1.CorrectedPrice
+	0, // 5: acquired.v1.PutPlanRequest.plan:type_name -> acquired.v1.UsagePlan
+	0, // 6: acquired.v1.PlansResponse.plans:type_name -> acquired.v1.UsagePlan
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_plan_proto_init() }
@@ -660,13 +737,14 @@ func file_acquired_v1_usage_plan_proto_init() {
 	if File_acquired_v1_usage_plan_proto != nil {
 		return
 	}
+	file_acquired_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_plan_proto_rawDesc), len(file_acquired_v1_usage_plan_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
