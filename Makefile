@@ -81,11 +81,13 @@ python: ## lint and type-check the Python client, with flake8 and mypy
 apidiff: tools ## fail if an exported Go name of the last release was changed or removed
 	sh .ci/apidiff $(RELEASED)
 
-generate: ## make the Go code of the protobuf sources
+generate: ## generate the protobuf code, and the API and command references
 	cd proto && go run ./generate
+	go test -count 1 -vet=off ./cmd/acquired -run '^TestHelp$$' -update
 
-generated: generate ## fail if the committed generated code is not up to date
-	git diff --exit-code -- proto
+generated: generate ## fail if the committed generated files are not up to date
+	git diff --exit-code -- proto docs/reference
+	@! git ls-files --others --exclude-standard -- proto docs/reference | grep .
 
 lint: vet ## the same as vet
 

@@ -18,10 +18,6 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
-
-	pb "acquired/proto/acquired/v1"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
@@ -479,26 +475,4 @@ func configurationKeys(of reflect.Type) (keys []string) {
 		}
 	}
 	return keys
-}
-
-func TestCallsAreDocumented(t *testing.T) {
-	t.Parallel()
-	document := clitest.ReadFile(t, filepath.Join(repository, "docs/api.md"))
-	calls := 0
-	protoregistry.GlobalFiles.RangeFilesByPackage(pb.File_acquired_v1_ledger_proto.Package(), func(file protoreflect.FileDescriptor) bool {
-		for i := range file.Services().Len() {
-			service := file.Services().Get(i)
-			for j := range service.Methods().Len() {
-				calls++
-				call := fmt.Sprintf("%s.%s", service.Name(), service.Methods().Get(j).Name())
-				if !strings.Contains(document, "| `"+call+"` |") {
-					t.Errorf("docs/api.md does not say what %s needs", call)
-				}
-			}
-		}
-		return true
-	})
-	if calls == 0 {
-		t.Error("found no calls")
-	}
 }

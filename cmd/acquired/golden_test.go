@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
@@ -30,31 +28,6 @@ func wantGolden(t *testing.T, file, got string) {
 	}
 	if diff := cmp.Diff(clitest.ReadFile(t, file), got); diff != "" {
 		t.Errorf("%s (-file +got; go test -run %s ./cmd/acquired -update rewrites it):\n%s", file, t.Name(), diff)
-	}
-}
-
-// TestHelp holds what --help says of every command, a file a noun.
-func TestHelp(t *testing.T) {
-	g := cli.DefaultGlobals()
-	root := cli.Root(g, nouns(g)...)
-	for _, noun := range root.Commands() {
-		if noun.Name() == "completion" {
-			continue // it is cobra's
-		}
-		var b bytes.Buffer
-		writeHelp(&b, noun)
-		wantGolden(t, filepath.Join("testdata/help", noun.Name()+".txt"), b.String())
-	}
-}
-
-// writeHelp writes what a command and those below it say of themselves.
-func writeHelp(b *bytes.Buffer, cmd *cobra.Command) {
-	fmt.Fprintf(b, "$ %s --help\n", cmd.CommandPath())
-	cmd.SetOut(b)
-	_ = cmd.Help()
-	b.WriteString("\n")
-	for _, verb := range cmd.Commands() {
-		writeHelp(b, verb)
 	}
 }
 

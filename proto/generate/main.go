@@ -1,6 +1,6 @@
 // Command generate compiles the protobuf sources below the folder it runs in
-// and writes the Go code beside them. It needs Go alone: the compiler is a
-// library, the plugins are tools of the module.
+// and writes the Go code beside them, and the API reference in docs. It needs only Go: the
+// compiler is a library, and the plugins are tools of the module.
 package main
 
 import (
@@ -56,7 +56,7 @@ func run(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", plugin, err)
 		}
 	}
-	return nil
+	return writeReference(files)
 }
 
 func find(root string) (sources []string, err error) {

@@ -28,6 +28,9 @@ type Shape interface {
 
 // Show prints s in the form.
 func (f Format) Show(w io.Writer, s Shape) error {
+	if said, ok := s.(sentence); ok && f != FormatTable {
+		s = said.data
+	}
 	switch f {
 	case FormatJSON:
 		return WriteJSON(w, s)
@@ -131,10 +134,10 @@ func Described[T, S any](all []T, describe func(T) S) []S {
 	return printed
 }
 
-// Written is the answer to a write that makes one thing.
+// Written is the result of a write that returns only its index. Wrap it in Say.
 type Written struct {
-	// Index is where it took effect.
+	// Index is the log position at which the write took effect.
 	Index uint64 `json:"index"`
 }
 
-func (a Written) Table(w io.Writer) { Row(w, "index", Number(a.Index)) }
+func (a Written) Table(w io.Writer) { Row(w, "Done") }

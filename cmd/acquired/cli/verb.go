@@ -35,6 +35,11 @@ type Verb struct {
 	Flags map[string]string
 	// Request holds the fields that are the same in every call; nil is none.
 	Request proto.Message
+	// Says is the sentence that a write prints instead of a table: "Created project {path}".
+	// {path} is that field of the response, or else of the request. A part in [brackets] is left
+	// out if one of its fields is empty. Without Says, a response that has only an index prints
+	// "Done: " and the command, and any other response prints a table.
+	Says string
 	// Shows and Print say what the table is, and JSON what JSON has: see Answer.
 	Shows, JSON string
 	Print       func(w io.Writer, answer proto.Message)
@@ -72,6 +77,7 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 	writes := !call.Read && !call.Unhurried
 	once := RequestFlag{Alone: call.Alone}
 	var list ListFlags
+	Expand(v.Says, answer, request) // panics now, not after the write, if a field does not exist
 	cmd := v.Fill(request, func(cmd *cobra.Command) error {
 		err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (Shape, error) {
 			if writes {
@@ -89,7 +95,7 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 			if writes {
 				err = once.Explain(err)
 			}
-			return Answer{Message: answer, Shows: v.Shows, JSON: v.JSON, Print: v.Print}, err
+			return v.result(cmd, request, answer), err
 		})
 		if err == nil && v.Verify != nil {
 			err = v.Verify(answer.Interface())

@@ -41,6 +41,7 @@ var create = cli.Verb{
 	Method: pb.Project_Create_FullMethodName,
 	Use:    "create PATH --manager PRINCIPAL",
 	Short:  "Create a project",
+	Says:   "Created project {path}",
 	Long: `create makes a project and its roles, and makes the manager and the members its members.
 It needs Write on the path above. The names in PATH never change.`,
 	Example: `  acquired project create /project/physics --manager /user/ada

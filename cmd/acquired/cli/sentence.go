@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// Say returns a result that prints as a sentence, such as "Created project /project/physics".
+// JSON, YAML and CSV print the data instead.
+func Say(data Shape, format string, args ...any) Shape {
+	return sentence{data, fmt.Sprintf(format, args...)}
+}
+
+type sentence struct {
+	data Shape
+	text string
+}
+
+func (s sentence) Table(w io.Writer) { fmt.Fprintln(w, s.text) }
+
+// Count returns a number with its noun: "1 claim", "2 claims".
+func Count[N int | uint32 | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+var (
+	placeholder  = regexp.MustCompile(`\{\w+\}`)
+	optionalPart = regexp.MustCompile(`\[[^\]]*\]|\{\w+\}`)
+)
+
+// Expand fills in a template in the syntax of Verb.Says. Each placeholder gets the first value
+// that is not empty among the messages' fields of that name. Expand panics if there is no such field.
+func Expand(template string, messages ...protoreflect.Message) string {
+	return optionalPart.ReplaceAllStringFunc(template, func(part string) string {
+		complete := true
+		text := placeholder.ReplaceAllStringFunc(strings.Trim(part, "[]"), func(name string) string {
+			value := firstValue(strings.Trim(name, "{}"), messages)
+			complete = complete && value != ""
+			return value
+		})
+		if !complete {
+			return ""
+		}
+		return text
+	})
+}
+
+func firstValue(name string, messages []protoreflect.Message) string {
+	known := false
+	for _, message := range messages {
+		for _, suffix := range []string{"", nanosSuffix, secondsSuffix} {
+			field := message.Descriptor().Fields().ByName(protoreflect.Name(name + suffix))
+			known = known || field != nil
+			switch {
+			case field == nil || !message.Has(field):
+			case field.IsList():
+				return strings.Join(Described(Answer{Message: message}.list(field), cell), ", ")
+			default:
+				return cell(printedValue(field, message.Get(field)))
+			}
+		}
+	}
+	if !known {
+		panic(fmt.Sprintf("{%s} is not a field of the request or the response", name))
+	}
+	return ""
+}
+
+// result returns what the verb prints.
+func (v Verb) result(cmd *cobra.Command, request, response protoreflect.Message) Shape {
+	answer := Answer{Message: response, Shows: v.Shows, JSON: v.JSON, Print: v.Print}
+	fields := response.Descriptor().Fields()
+	switch {
+	case v.Says != "":
+		return Say(answer, "%s", Expand(v.Says, response, request))
+	case v.Print == nil && fields.Len() == 1 && fields.Get(0).Name() == "index":
+		words := append(strings.Fields(cmd.CommandPath())[1:], Described(cmd.Flags().Args(), Printable)...)
+		return Say(answer, "Done: %s", strings.Join(words, " "))
+	}
+	return answer
+}
