@@ -24,11 +24,11 @@ const (
 type ChangeRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Changes []*Change              `protobuf:"bytes,1,rep,name=changes,proto3" json:"changes,omitempty"`
-	// Lets an operator leave a subtree that nobody can administer, and remove
-	// roles that are in use.
+	// For operators only. Allows removing roles that are in use, naming roles that do not exist, and
+	// leaving nodes without an administrator.
 	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
-	// Set: from here on principals without any proof of their own may call by their
-	// name alone, or may not any more. For demonstrations. Needs Admin on "/".
+	// Turns demo mode on or off, in which principals without credentials can call by name alone.
+	// Requires Admin on "/".
 	Demo          *bool `protobuf:"varint,3,opt,name=demo,proto3,oneof" json:"demo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -140,7 +140,7 @@ func (x *ChangeResponse) GetChanged() []*Changed {
 
 type Changed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the annotation that was written; 0 for other changes.
+	// The number and version of the annotation that was written; 0 for other changes.
 	Unique        uint64 `protobuf:"varint,1,opt,name=unique,proto3" json:"unique,omitempty"`
 	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -321,12 +321,15 @@ func (*Change_Annotate) isChange_Change() {}
 
 func (*Change_Unannotate) isChange_Change() {}
 
-// CreateNode needs Write on the parent.
+// CreateNode creates a directory or a leaf. Requires Write on the parent. It is refused if the node
+// exists or the parent is a leaf, for new top-level names, and for nodes that other services
+// manage: accounts, and everything below /project, /resource and /role/in.
 type CreateNode struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Path      string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Directory bool                   `protobuf:"varint,2,opt,name=directory,proto3" json:"directory,omitempty"`
-	// Makes the missing directories above it too.
+	// Also create missing parent directories. Requires Write on the nearest one that the caller may
+	// View.
 	Parents       bool `protobuf:"varint,3,opt,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -383,11 +386,13 @@ func (x *CreateNode) GetParents() bool {
 	return false
 }
 
-// RemoveNode needs View on the node and Write on its parent.
+// RemoveNode requires View on the node and Write on its parent. It is refused for non-empty
+// directories, accounts, nodes of the kind "kept", project managers and roles in use.
 type RemoveNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// Also what is below; this needs View on all of it, and Write on each directory.
+	// Also remove the descendants, at most 100,000 nodes. Requires View on all of them, and Write on
+	// each directory.
 	Recursive     bool `protobuf:"varint,2,opt,name=recursive,proto3" json:"recursive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -437,9 +442,8 @@ func (x *RemoveNode) GetRecursive() bool {
 	return false
 }
 
-// MoveNode gives a node, and so all below it, another name in the same parent.
-// It needs View on all that moves, Write on each directory of it, and Write on
-// the parent.
+// MoveNode renames a node within its parent. It has the same permissions and restrictions as a
+// recursive RemoveNode. Top-level directories cannot be renamed.
 type MoveNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -492,13 +496,14 @@ func (x *MoveNode) GetName() string {
 	return ""
 }
 
-// Annotate writes an annotation. It needs Admin on the node; for a role,
-// ApplyRole on it; for a clause, UseRole on every role of it, before and after.
+// Annotate writes an annotation. Requires Admin on the node. Applying a role also requires
+// ApplyRole on it, and project roles cannot be applied this way. A clause requires UseRole on every
+// role in it and in the clause that it replaces; for a project role, Admin on the project instead.
 type Annotate struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Annotation *Annotation            `protobuf:"bytes,2,opt,name=annotation,proto3" json:"annotation,omitempty"`
-	// What must be there: 0 nothing, n > 0 that version, -1 anything or nothing.
+	// The expected version: 0 if the annotation must not exist, -1 for no check.
 	IfVersion     int64 `protobuf:"varint,3,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -555,13 +560,13 @@ func (x *Annotate) GetIfVersion() int64 {
 	return 0
 }
 
-// Unannotate removes an annotation and needs what writing it needs.
+// Unannotate removes an annotation. Permissions are as for Annotate.
 type Unannotate struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Path   string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Tag    string                 `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"`
 	Unique uint64                 `protobuf:"varint,3,opt,name=unique,proto3" json:"unique,omitempty"`
-	// n > 0: only if it has that version; 0 or -1: whatever it has.
+	// The expected version; 0 or -1 for no check.
 	IfVersion     int64 `protobuf:"varint,4,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -625,19 +630,19 @@ func (x *Unannotate) GetIfVersion() int64 {
 	return 0
 }
 
-// Annotation is what hangs on a node. Tag, and unique among those of one tag,
-// name it on its node.
+// Annotation is a value attached to a node, identified by its tag and its unique number. Expired
+// annotations are not returned.
 type Annotation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "clause", "applied-role", "ssh-pubkey", or another of a-z, 0-9 and -.
 	Tag string `protobuf:"bytes,1,opt,name=tag,proto3" json:"tag,omitempty"`
-	// 0 when written makes the next free one.
+	// When writing, 0 selects the next free number.
 	Unique uint64 `protobuf:"varint,2,opt,name=unique,proto3" json:"unique,omitempty"`
-	// 1 when new, 1 more with each change. Not read when written.
+	// Starts at 1 and increases with each change. Ignored when writing.
 	Version uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	// Log time, in nanoseconds since 1970, from which it holds; 0 is always.
+	// The log time at which it takes effect; 0 means it always applied.
 	StartUnixNanos int64 `protobuf:"varint,4,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
-	// Log time at which it ceases to hold; 0 is never.
+	// The log time at which it expires; 0 means never.
 	EndUnixNanos int64 `protobuf:"varint,5,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// Types that are valid to be assigned to Content:
 	//
@@ -773,15 +778,15 @@ func (*Annotation_Role) isAnnotation_Content() {}
 
 func (*Annotation_Text) isAnnotation_Content() {}
 
-// Clause restricts an operation to those who hold a role of each set. No sets:
-// everybody; a set without roles: nobody.
+// Clause is an access rule. It restricts an operation to principals that hold a role from each set.
+// No sets allows everyone, and an empty set allows nobody.
 type Clause struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Operation string                 `protobuf:"bytes,1,opt,name=operation,proto3" json:"operation,omitempty"`
-	// Binds its own node only; otherwise also all below.
+	// Applies only to its own node, not to descendants.
 	Local bool       `protobuf:"varint,2,opt,name=local,proto3" json:"local,omitempty"`
 	Sets  []*RoleSet `protobuf:"bytes,3,rep,name=sets,proto3" json:"sets,omitempty"`
-	// Must be set for a clause that ends: when it does, more may be allowed.
+	// Must be set for a clause that expires, to acknowledge that its expiry may widen access.
 	EndWidens     bool `protobuf:"varint,4,opt,name=end_widens,json=endWidens,proto3" json:"end_widens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -891,8 +896,8 @@ func (x *RoleSet) GetRoles() []*RoleName {
 
 type CheckRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who is asked about; empty is the caller. For another, the caller needs Read
-	// on the principal; of what the caller may not View itself, it learns nothing.
+	// A principal or a directory of principals; empty means the caller. Paths that the caller may not
+	// View are reported as neither visible nor allowed.
 	Principal     string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	Operation     string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
 	Path          string `protobuf:"bytes,3,opt,name=path,proto3" json:"path,omitempty"`
@@ -953,7 +958,7 @@ func (x *CheckRequest) GetPath() string {
 
 type CheckResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The principal may View the path and do the operation.
+	// The principal may View the path and perform the operation.
 	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	// The path exists and the principal may View it.
 	Visible       bool `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
@@ -1010,7 +1015,7 @@ type CheckManyRequest struct {
 	// As in CheckRequest.
 	Principal string   `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	Paths     []string `protobuf:"bytes,2,rep,name=paths,proto3" json:"paths,omitempty"`
-	// All paths times all operations are at most 10,000.
+	// The number of paths times the number of operations is at most 10,000.
 	Operations    []string `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1184,12 +1189,12 @@ type ExplainResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Allowed bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	Visible bool                   `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
-	// "allowed"; "not-found"; "no-clause": no clause for the operation is on the
-	// way; "clause": one at least is not met; "operator": operators may do all.
+	// "allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is
+	// not met); or "operator" (operators may do everything).
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// From the root down. Those for View first when View is what is refused.
+	// From the root down. If View is denied, its clauses come first.
 	Clauses []*ExplainedClause `protobuf:"bytes,4,rep,name=clauses,proto3" json:"clauses,omitempty"`
-	// The operation that is refused: View, when the path is not visible.
+	// The operation that is denied: View if the path is not visible.
 	Operation     string `protobuf:"bytes,5,opt,name=operation,proto3" json:"operation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1262,7 +1267,7 @@ func (x *ExplainResponse) GetOperation() string {
 
 type ExplainedClause struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where it hangs.
+	// The path that the clause is attached to.
 	At        string `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
 	Unique    uint64 `protobuf:"varint,2,opt,name=unique,proto3" json:"unique,omitempty"`
 	Operation string `protobuf:"bytes,3,opt,name=operation,proto3" json:"operation,omitempty"`
@@ -1349,9 +1354,9 @@ func (x *ExplainedClause) GetSets() []*ExplainedSet {
 type ExplainedSet struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Met   bool                   `protobuf:"varint,1,opt,name=met,proto3" json:"met,omitempty"`
-	// The roles of which one is needed.
+	// One of these roles is required.
 	Roles []*RoleName `protobuf:"bytes,2,rep,name=roles,proto3" json:"roles,omitempty"`
-	// Those of them that the principal holds.
+	// The ones that the principal holds.
 	Held          []*RoleName `protobuf:"bytes,3,rep,name=held,proto3" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1508,10 +1513,10 @@ type WhoCanRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Operation string                 `protobuf:"bytes,1,opt,name=operation,proto3" json:"operation,omitempty"`
 	Path      string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	// Only principals here and below; empty is all.
+	// Only principals here and below; empty means all.
 	Under  string `protobuf:"bytes,3,opt,name=under,proto3" json:"under,omitempty"`
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 10,000; 0 is 1,000.
+	// At most 10,000; 0 means 1,000.
 	Limit         uint32 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1641,7 +1646,7 @@ type WhatCanRequest struct {
 	Operation string                 `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
 	Under     string                 `protobuf:"bytes,3,opt,name=under,proto3" json:"under,omitempty"`
 	Cursor    string                 `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 10,000; 0 is 1,000.
+	// At most 10,000; 0 means 1,000.
 	Limit         uint32 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1768,13 +1773,13 @@ type SimulateRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The caller must be allowed to make them.
 	Change *ChangeRequest `protobuf:"bytes,1,opt,name=change,proto3" json:"change,omitempty"`
-	// Only these principals and paths, and what is below; empty is all.
+	// Only these principals and paths, and what is below; empty means all.
 	PrincipalsUnder string `protobuf:"bytes,2,opt,name=principals_under,json=principalsUnder,proto3" json:"principals_under,omitempty"`
 	PathsUnder      string `protobuf:"bytes,3,opt,name=paths_under,json=pathsUnder,proto3" json:"paths_under,omitempty"`
-	// Only these operations; none is all.
+	// Only these operations; empty means all.
 	Operations []string `protobuf:"bytes,4,rep,name=operations,proto3" json:"operations,omitempty"`
 	Cursor     string   `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 10,000; 0 is 1,000.
+	// At most 10,000; 0 means 1,000.
 	Limit         uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1854,8 +1859,7 @@ func (x *SimulateRequest) GetLimit() uint32 {
 
 type SimulateResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Ordered by principal, path, operation. Of what the caller may not View
-	// nothing is said.
+	// Sorted by principal, path and operation.
 	Differences   []*Difference `protobuf:"bytes,1,rep,name=differences,proto3" json:"differences,omitempty"`
 	Cursor        string        `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1911,8 +1915,7 @@ type Difference struct {
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	Operation string                 `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
 	Path      string                 `protobuf:"bytes,3,opt,name=path,proto3" json:"path,omitempty"`
-	// The principal may do it after the change and not before; otherwise the
-	// other way round.
+	// True if the change grants the access, false if it removes it.
 	Gained        bool `protobuf:"varint,4,opt,name=gained,proto3" json:"gained,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1979,10 +1982,10 @@ func (x *Difference) GetGained() bool {
 type ListRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// All below, not only the children.
+	// List all descendants, not only the children.
 	Recursive bool   `protobuf:"varint,2,opt,name=recursive,proto3" json:"recursive,omitempty"`
 	Cursor    string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 10,000; 0 is 1,000.
+	// At most 10,000; 0 means 1,000.
 	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2101,7 +2104,8 @@ func (x *ListResponse) GetCursor() string {
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// "directory", "leaf", "account", or "kept": a project, a resource, a role of a project.
+	// "directory", "leaf", "account", or "kept" (managed by another service, such as a project, a
+	// resource or a project role).
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Index at which it was created.
 	Created       uint64 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
@@ -2207,10 +2211,10 @@ func (x *DescribeRequest) GetPath() string {
 type DescribeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// Annotations in force and those that are to come, ordered by tag and unique.
+	// Current and future annotations, sorted by tag and unique.
 	Annotations []*Annotation `protobuf:"bytes,2,rep,name=annotations,proto3" json:"annotations,omitempty"`
-	// Applied roles and clauses in force of the directories above. Roles on "/" are
-	// shown, and held by nobody.
+	// The applied roles and clauses in force on its ancestors. Roles applied to "/" are shown, but
+	// nobody holds them.
 	Inherited     []*InheritedAnnotation `protobuf:"bytes,3,rep,name=inherited,proto3" json:"inherited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2269,7 +2273,7 @@ func (x *DescribeResponse) GetInherited() []*InheritedAnnotation {
 
 type InheritedAnnotation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where it hangs.
+	// The path that the annotation is attached to.
 	At            string      `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
 	Annotation    *Annotation `protobuf:"bytes,2,opt,name=annotation,proto3" json:"annotation,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2324,7 +2328,7 @@ type ExportRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Path   string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Cursor string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 10,000; 0 is 1,000.
+	// At most 10,000; 0 means 1,000.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2489,7 +2493,7 @@ type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Changes after this index are sent.
 	After uint64 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
-	// Only what is here and below; empty is all.
+	// Only changes at or below this path; empty means all.
 	Under         string `protobuf:"bytes,2,opt,name=under,proto3" json:"under,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2541,8 +2545,7 @@ func (x *WatchRequest) GetUnder() string {
 
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// All changes up to this index have been sent. To go on elsewhere, ask for
-	// those after it.
+	// All changes up to this index have been sent. To resume, pass it as "after".
 	Index         uint64   `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Events        []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2600,9 +2603,9 @@ type Event struct {
 	// "created", "removed", "moved", "annotated" or "unannotated".
 	What string `protobuf:"bytes,3,opt,name=what,proto3" json:"what,omitempty"`
 	Path string `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"`
-	// Of "moved": what it was called before.
+	// For "moved": the previous path.
 	From string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
-	// Of "annotated" and "unannotated".
+	// For "annotated" and "unannotated".
 	Tag           string `protobuf:"bytes,6,opt,name=tag,proto3" json:"tag,omitempty"`
 	Unique        uint64 `protobuf:"varint,7,opt,name=unique,proto3" json:"unique,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -38,40 +38,56 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Acl is the access tree: what names there are, and who may do what to them.
-// Paths are those of docs/api.md; "am://a/b" is taken for "/a/b". Operations are
-// View, Read, Write, Admin, UseRole, ApplyRole, VouchFor, Spend, Submit, Work
-// and Meter. What a caller may not View is answered as if it did not exist.
+// Acl manages the access tree: the names that exist, and the permissions on them.
+//
+// Paths follow docs/api.md; "am://a/b" is accepted for "/a/b". The operations are View, Read,
+// Write, Admin, UseRole, ApplyRole, VouchFor, Spend, Submit, Work and Meter. A path that the caller
+// may not View is treated as if it did not exist.
 type AclClient interface {
-	// Change makes changes of the tree in their order, all or none. Each is
-	// allowed or refused on what those before it made.
+	// Change applies 1 to 50,000 changes in order, atomically. Each is checked against the result of
+	// the earlier ones, which may include changes to the caller's own roles. Each kind of change
+	// documents the permissions that it requires.
 	Change(ctx context.Context, in *ChangeRequest, opts ...grpc.CallOption) (*ChangeResponse, error)
-	// Check says whether a principal may do something. It is not an error if not.
+	// Check reports whether a principal may perform an operation. "No" is a result, not an error.
+	// Asking about another principal requires Read on it.
 	Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (*CheckResponse, error)
-	// CheckMany asks of one principal, for many paths, several operations each.
+	// CheckMany checks several operations on many paths, for one principal. Permissions are as for
+	// Check.
 	CheckMany(ctx context.Context, in *CheckManyRequest, opts ...grpc.CallOption) (*CheckManyResponse, error)
-	// CheckStream answers each request in turn, each from a state as new as the call
-	// asks for: it saves the cost of a call.
+	// CheckStream answers a stream of CheckMany requests in order, which avoids the cost of a call
+	// for each. The credential, the permissions and the freshness of the state are checked for each
+	// request.
 	CheckStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[CheckManyRequest, CheckManyResponse], error)
-	// Explain says why: every clause on the way, met or not.
+	// Explain shows why access is allowed or denied: every clause from "/" to the path, with the
+	// roles that it requires and those that the principal holds. Permissions are as for Check.
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
-	// Capabilities gives all operations that a principal may do on a path.
+	// Capabilities returns all operations that a principal may perform on a path. Permissions are as
+	// for Check.
 	Capabilities(ctx context.Context, in *CapabilitiesRequest, opts ...grpc.CallOption) (*CapabilitiesResponse, error)
-	// WhoCan gives the principals that may do an operation on a path, in order.
+	// WhoCan lists the principals that may perform an operation on a path, sorted. Requires View on
+	// the path. Principals that the caller could not Check are omitted.
 	WhoCan(ctx context.Context, in *WhoCanRequest, opts ...grpc.CallOption) (*WhoCanResponse, error)
-	// WhatCan gives the paths on which a principal may do an operation, in order.
+	// WhatCan lists the paths on which a principal may perform an operation, sorted. Permissions are
+	// as for Check.
 	WhatCan(ctx context.Context, in *WhatCanRequest, opts ...grpc.CallOption) (*WhatCanResponse, error)
-	// Simulate says what changes would give and take, and makes none of them.
+	// Simulate reports who would gain or lose access through a Change, without applying it. It is
+	// refused if the change would be. Principals and paths that the caller could not Check are
+	// omitted.
 	Simulate(ctx context.Context, in *SimulateRequest, opts ...grpc.CallOption) (*SimulateResponse, error)
-	// List gives what is below a path, in order.
+	// List returns the nodes below a path, sorted. Requires View on the path.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
-	// Describe gives what hangs on a path and what it inherits.
+	// Describe returns a node's own and inherited annotations. Requires View on the path.
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
-	// Export gives the nodes below a path, itself included, with all that hangs on
-	// them, in order.
+	// Export returns a node and its descendants with their annotations, sorted. Requires View on the
+	// path.
 	Export(ctx context.Context, in *ExportRequest, opts ...grpc.CallOption) (*ExportResponse, error)
-	// Watch sends the changes after an index as they are made, without a gap. It
-	// may be taken up again on any node.
+	// Watch streams the changes after an index, in order, with a message at least about every 5
+	// seconds. A watch can resume on any node without missing or repeating a change. At least the
+	// newest 1,048,576 changes are kept. Asking for older ones is a conflict whose detail "after" is
+	// the first index that works: read the tree again and continue from there.
+	//
+	// Requires no permission. Whether the caller sees a change depends on the path's View clauses at
+	// the time of the change, and on the caller's current roles.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 }
 
@@ -229,40 +245,56 @@ type Acl_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 // All implementations must embed UnimplementedAclServer
 // for forward compatibility.
 //
-// Acl is the access tree: what names there are, and who may do what to them.
-// Paths are those of docs/api.md; "am://a/b" is taken for "/a/b". Operations are
-// View, Read, Write, Admin, UseRole, ApplyRole, VouchFor, Spend, Submit, Work
-// and Meter. What a caller may not View is answered as if it did not exist.
+// Acl manages the access tree: the names that exist, and the permissions on them.
+//
+// Paths follow docs/api.md; "am://a/b" is accepted for "/a/b". The operations are View, Read,
+// Write, Admin, UseRole, ApplyRole, VouchFor, Spend, Submit, Work and Meter. A path that the caller
+// may not View is treated as if it did not exist.
 type AclServer interface {
-	// Change makes changes of the tree in their order, all or none. Each is
-	// allowed or refused on what those before it made.
+	// Change applies 1 to 50,000 changes in order, atomically. Each is checked against the result of
+	// the earlier ones, which may include changes to the caller's own roles. Each kind of change
+	// documents the permissions that it requires.
 	Change(context.Context, *ChangeRequest) (*ChangeResponse, error)
-	// Check says whether a principal may do something. It is not an error if not.
+	// Check reports whether a principal may perform an operation. "No" is a result, not an error.
+	// Asking about another principal requires Read on it.
 	Check(context.Context, *CheckRequest) (*CheckResponse, error)
-	// CheckMany asks of one principal, for many paths, several operations each.
+	// CheckMany checks several operations on many paths, for one principal. Permissions are as for
+	// Check.
 	CheckMany(context.Context, *CheckManyRequest) (*CheckManyResponse, error)
-	// CheckStream answers each request in turn, each from a state as new as the call
-	// asks for: it saves the cost of a call.
+	// CheckStream answers a stream of CheckMany requests in order, which avoids the cost of a call
+	// for each. The credential, the permissions and the freshness of the state are checked for each
+	// request.
 	CheckStream(grpc.BidiStreamingServer[CheckManyRequest, CheckManyResponse]) error
-	// Explain says why: every clause on the way, met or not.
+	// Explain shows why access is allowed or denied: every clause from "/" to the path, with the
+	// roles that it requires and those that the principal holds. Permissions are as for Check.
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
-	// Capabilities gives all operations that a principal may do on a path.
+	// Capabilities returns all operations that a principal may perform on a path. Permissions are as
+	// for Check.
 	Capabilities(context.Context, *CapabilitiesRequest) (*CapabilitiesResponse, error)
-	// WhoCan gives the principals that may do an operation on a path, in order.
+	// WhoCan lists the principals that may perform an operation on a path, sorted. Requires View on
+	// the path. Principals that the caller could not Check are omitted.
 	WhoCan(context.Context, *WhoCanRequest) (*WhoCanResponse, error)
-	// WhatCan gives the paths on which a principal may do an operation, in order.
+	// WhatCan lists the paths on which a principal may perform an operation, sorted. Permissions are
+	// as for Check.
 	WhatCan(context.Context, *WhatCanRequest) (*WhatCanResponse, error)
-	// Simulate says what changes would give and take, and makes none of them.
+	// Simulate reports who would gain or lose access through a Change, without applying it. It is
+	// refused if the change would be. Principals and paths that the caller could not Check are
+	// omitted.
 	Simulate(context.Context, *SimulateRequest) (*SimulateResponse, error)
-	// List gives what is below a path, in order.
+	// List returns the nodes below a path, sorted. Requires View on the path.
 	List(context.Context, *ListRequest) (*ListResponse, error)
-	// Describe gives what hangs on a path and what it inherits.
+	// Describe returns a node's own and inherited annotations. Requires View on the path.
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
-	// Export gives the nodes below a path, itself included, with all that hangs on
-	// them, in order.
+	// Export returns a node and its descendants with their annotations, sorted. Requires View on the
+	// path.
 	Export(context.Context, *ExportRequest) (*ExportResponse, error)
-	// Watch sends the changes after an index as they are made, without a gap. It
-	// may be taken up again on any node.
+	// Watch streams the changes after an index, in order, with a message at least about every 5
+	// seconds. A watch can resume on any node without missing or repeating a change. At least the
+	// newest 1,048,576 changes are kept. Asking for older ones is a conflict whose detail "after" is
+	// the first index that works: read the tree again and continue from there.
+	//
+	// Requires no permission. Whether the caller sees a change depends on the path's View clauses at
+	// the time of the change, and on the caller's current roles.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	mustEmbedUnimplementedAclServer()
 }

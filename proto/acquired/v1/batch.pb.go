@@ -70,7 +70,7 @@ type BatchCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the command or the query: "ledger.transfer".
 	Command string `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
-	// As the header acquired-request-id. A command must have one.
+	// Like the header acquired-request-id. Required for commands.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The encoded request message of that command or query.
 	Body          []byte `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
@@ -176,8 +176,8 @@ func (x *BatchResponse) GetAnswers() []*BatchAnswer {
 
 type BatchAnswer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the command took effect, or was refused; for a query that of the state that
-	// was read.
+	// The index at which the command took effect or was refused. For a query, the index of the state
+	// that was read.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The encoded response message, unless there is a fault.
 	Body          []byte `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
@@ -237,14 +237,14 @@ func (x *BatchAnswer) GetFault() *Fault {
 	return nil
 }
 
-// Fault is an error that is an answer.
+// Fault is the error of one call.
 type Fault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "invalid", "not_found", "exists", "denied", "unauthenticated", "conflict",
 	// "insufficient", "exhausted", "unavailable", "internal".
 	Kind    string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// Facts for programs; the keys are part of the API.
+	// Machine-readable details. The keys are part of the API.
 	Details       map[string]string `protobuf:"bytes,3,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -27,13 +27,14 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Batch carries many independent calls in one. Each has its own answer; one may be
-// refused while others stand.
+// Batch carries many independent calls in one. Each succeeds or fails on its own, and requires its
+// usual permissions.
 type BatchClient interface {
-	// Execute makes commands. Each is all or none by itself.
+	// Execute runs commands, each atomically, in no guaranteed order. Calls marked "alone" cannot be
+	// batched.
 	Execute(ctx context.Context, in *BatchRequest, opts ...grpc.CallOption) (*BatchResponse, error)
-	// Read answers queries whose calls are brief. The headers say for all of them how fresh the
-	// state must be.
+	// Read answers queries that are marked "brief". The headers set the required freshness for all of
+	// them.
 	Read(ctx context.Context, in *BatchRequest, opts ...grpc.CallOption) (*BatchResponse, error)
 }
 
@@ -69,13 +70,14 @@ func (c *batchClient) Read(ctx context.Context, in *BatchRequest, opts ...grpc.C
 // All implementations must embed UnimplementedBatchServer
 // for forward compatibility.
 //
-// Batch carries many independent calls in one. Each has its own answer; one may be
-// refused while others stand.
+// Batch carries many independent calls in one. Each succeeds or fails on its own, and requires its
+// usual permissions.
 type BatchServer interface {
-	// Execute makes commands. Each is all or none by itself.
+	// Execute runs commands, each atomically, in no guaranteed order. Calls marked "alone" cannot be
+	// batched.
 	Execute(context.Context, *BatchRequest) (*BatchResponse, error)
-	// Read answers queries whose calls are brief. The headers say for all of them how fresh the
-	// state must be.
+	// Read answers queries that are marked "brief". The headers set the required freshness for all of
+	// them.
 	Read(context.Context, *BatchRequest) (*BatchResponse, error)
 	mustEmbedUnimplementedBatchServer()
 }

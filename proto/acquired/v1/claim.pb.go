@@ -24,15 +24,15 @@ const (
 type PutResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// What one of it also is: an m1.large is also 5 cores. At most 16.
+	// Resources that one unit also consumes: an m1.large includes 5 cores. At most 16.
 	Parts []*ClaimItem `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
-	// Takes the parts away.
+	// Removes the parts.
 	NoParts bool `protobuf:"varint,3,opt,name=no_parts,json=noParts,proto3" json:"no_parts,omitempty"`
-	// The units of a pool, all of one sort: numbers, IPv4 or IPv6 addresses. At most 1024 ranges.
+	// The units of a pool, all of one type: numbers, IPv4 or IPv6 addresses. At most 1024 ranges.
 	Ranges []string `protobuf:"bytes,4,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	// For how long a unit that came back is given to nobody.
+	// How long a released unit waits before it is reused.
 	RestSeconds *uint64 `protobuf:"varint,5,opt,name=rest_seconds,json=restSeconds,proto3,oneof" json:"rest_seconds,omitempty"`
-	// Who has Admin on a project places and releases its claims of the resource too.
+	// Lets project admins place and release their project's claims on this resource.
 	SelfService   *bool `protobuf:"varint,6,opt,name=self_service,json=selfService,proto3,oneof" json:"self_service,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -242,22 +242,21 @@ func (x *RemoveResourceResponse) GetIndex() uint64 {
 	return 0
 }
 
-// SetLimitRequest sets what is given. Each limit is a number, "unlimited" or "none".
+// SetLimitRequest sets the quotas that are not empty. Each is a number, "unlimited" or "none".
 type SetLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The project; /project is the whole estate.
+	// The project; /project means all projects together.
 	Project  string `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// The most that there may be here at one time. "unlimited" overrides each_project of a
-	// project above.
+	// The maximum held at one time. "unlimited" overrides each_project of an ancestor.
 	Total string `protobuf:"bytes,3,opt,name=total,proto3" json:"total,omitempty"`
-	// The total of each project below that has none of its own. The nearest counts.
+	// The default total for subprojects. The nearest ancestor's applies.
 	EachProject string `protobuf:"bytes,4,opt,name=each_project,json=eachProject,proto3" json:"each_project,omitempty"`
-	// The most that each principal may have here.
+	// The maximum for each principal.
 	EachPrincipal string `protobuf:"bytes,5,opt,name=each_principal,json=eachPrincipal,proto3" json:"each_principal,omitempty"`
-	// The most that one claim may have.
+	// The maximum size of one claim.
 	Largest string `protobuf:"bytes,6,opt,name=largest,proto3" json:"largest,omitempty"`
-	// With a principal, total is the most that it may have here, in place of each_principal.
+	// If set, total is this principal's quota, and overrides each_principal.
 	Principal     string `protobuf:"bytes,7,opt,name=principal,proto3" json:"principal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -389,23 +388,23 @@ func (x *SetLimitResponse) GetIndex() uint64 {
 type PlaceClaimsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// For whom the claims are; empty is the project itself.
+	// The principal that the claims are for; empty means the project itself.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	// One claim for each id, in order. An id is 1 to 128 bytes of A-Z, a-z, 0-9 and ._~:/@+-
 	Ids []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
-	// How many must fit; 0 is all.
+	// How many must fit; 0 means all.
 	AtLeast uint32 `protobuf:"varint,4,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
-	// What each claim has. At most 16.
+	// The resources of each claim. At most 16.
 	Items []*ClaimItem `protobuf:"bytes,5,rep,name=items,proto3" json:"items,omitempty"`
-	// The id of a claim with which these end.
+	// The id of a parent claim. These claims are released with it.
 	Within string `protobuf:"bytes,6,opt,name=within,proto3" json:"within,omitempty"`
-	// When the claims end by themselves, unless they are kept.
+	// When the claims expire, unless Keep is called.
 	ExpiresUnixNanos int64 `protobuf:"varint,7,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// The same, counted from now.
+	// The expiry, relative to now.
 	LifetimeSeconds uint64 `protobuf:"varint,8,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
-	// Steps of the ledger that are made if all claims are placed, with the rights of the caller.
+	// Ledger steps to run, with the caller's permissions, if all claims are placed.
 	Pay []*Step `protobuf:"bytes,9,rep,name=pay,proto3" json:"pay,omitempty"`
-	// The levels that the claims need at least, such as "high/moderate/low": see SetLevelsRequest.
+	// The minimum security levels, such as "high/moderate/low". See SetLevelsRequest.
 	Levels string `protobuf:"bytes,10,opt,name=levels,proto3" json:"levels,omitempty"`
 	// An action that the principal must be allowed in the project, such as "ec2/RunInstances".
 	Action        string `protobuf:"bytes,11,opt,name=action,proto3" json:"action,omitempty"`
@@ -523,9 +522,9 @@ func (x *PlaceClaimsRequest) GetAction() string {
 type PlaceClaimsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// Those that were placed, or were there already.
+	// The claims that were placed or already existed.
 	Claims []*PlacedClaim `protobuf:"bytes,2,rep,name=claims,proto3" json:"claims,omitempty"`
-	// What kept more from fitting.
+	// The quota that prevented more claims.
 	Bound         *ClaimBound `protobuf:"bytes,3,opt,name=bound,proto3,oneof" json:"bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -587,15 +586,14 @@ type PlacedClaim struct {
 	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Project   string                 `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
 	Principal string                 `protobuf:"bytes,3,opt,name=principal,proto3" json:"principal,omitempty"`
-	// The number of the principal's node: it stays when the principal is renamed, and stands for
-	// who is hidden.
+	// The id of the principal's node. It survives renames, and identifies a hidden principal.
 	PrincipalBirth   uint64       `protobuf:"varint,4,opt,name=principal_birth,json=principalBirth,proto3" json:"principal_birth,omitempty"`
 	Items            []*ClaimItem `protobuf:"bytes,5,rep,name=items,proto3" json:"items,omitempty"`
 	Within           string       `protobuf:"bytes,6,opt,name=within,proto3" json:"within,omitempty"`
 	PlacedUnixNanos  int64        `protobuf:"varint,7,opt,name=placed_unix_nanos,json=placedUnixNanos,proto3" json:"placed_unix_nanos,omitempty"`
 	ExpiresUnixNanos int64        `protobuf:"varint,8,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// The levels that it needs: those asked for, and those that its project and the claim around
-	// it required when it was placed.
+	// The security levels that it requires: those requested, and those of its project and parent
+	// claim when it was placed.
 	Levels        string `protobuf:"bytes,9,opt,name=levels,proto3" json:"levels,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -694,7 +692,7 @@ func (x *PlacedClaim) GetLevels() string {
 	return ""
 }
 
-// ClaimBound is the limit that leaves least room.
+// ClaimBound is the tightest quota.
 type ClaimBound struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Project  string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
@@ -702,9 +700,9 @@ type ClaimBound struct {
 	// "total", "each_project", "each_principal", "principal", "largest" or "units".
 	Limit string `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	Max   uint64 `protobuf:"varint,4,opt,name=max,proto3" json:"max,omitempty"`
-	// What is used of it.
+	// Current use.
 	Used uint64 `protobuf:"varint,5,opt,name=used,proto3" json:"used,omitempty"`
-	// How many claims fit. It is negative where more is used than the limit is now.
+	// How many more claims fit. Negative if use exceeds the quota.
 	Room          int64 `protobuf:"varint,6,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -785,7 +783,7 @@ func (x *ClaimBound) GetRoom() int64 {
 type ChangeClaimRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// What the claim is to have from now on.
+	// The claim's new amounts.
 	Items         []*ClaimItem `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1024,7 +1022,7 @@ func (x *ReleaseClaimsRequest) GetIds() []string {
 type ReleaseClaimsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// How many ended, those within them included.
+	// The number of claims released, including nested ones.
 	Released      uint64 `protobuf:"varint,2,opt,name=released,proto3" json:"released,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1076,11 +1074,11 @@ func (x *ReleaseClaimsResponse) GetReleased() uint64 {
 
 type ResourcesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is /resource.
+	// Empty means /resource.
 	Under string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1140,7 +1138,7 @@ func (x *ResourcesRequest) GetCursor() string {
 type ResourcesResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Resources []*ClaimResource       `protobuf:"bytes,1,rep,name=resources,proto3" json:"resources,omitempty"`
-	// Where the next page begins; empty when there is none.
+	// The cursor for the next page; empty on the last page.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1271,9 +1269,9 @@ type LimitsRequest struct {
 	// One of the two, or both.
 	Project  string `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor        string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1340,7 +1338,7 @@ func (x *LimitsRequest) GetCursor() string {
 type LimitsResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Limits []*ClaimLimit          `protobuf:"bytes,1,rep,name=limits,proto3" json:"limits,omitempty"`
-	// Where the next page begins; empty when there is none.
+	// The cursor for the next page; empty on the last page.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1390,7 +1388,7 @@ func (x *LimitsResponse) GetCursor() string {
 	return ""
 }
 
-// ClaimLimit is what is set at a project and a resource. Empty is no limit.
+// ClaimLimit holds the quotas for a project and a resource. Empty means no quota.
 type ClaimLimit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
@@ -1399,9 +1397,9 @@ type ClaimLimit struct {
 	EachProject   string                 `protobuf:"bytes,4,opt,name=each_project,json=eachProject,proto3" json:"each_project,omitempty"`
 	EachPrincipal string                 `protobuf:"bytes,5,opt,name=each_principal,json=eachPrincipal,proto3" json:"each_principal,omitempty"`
 	Largest       string                 `protobuf:"bytes,6,opt,name=largest,proto3" json:"largest,omitempty"`
-	// What is used here now.
+	// Current use.
 	Used uint64 `protobuf:"varint,7,opt,name=used,proto3" json:"used,omitempty"`
-	// Principals who have a limit of their own.
+	// Principals with their own quota.
 	Principals    []*PrincipalLimit `protobuf:"bytes,8,rep,name=principals,proto3" json:"principals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1553,25 +1551,24 @@ func (x *PrincipalLimit) GetUsed() uint64 {
 	return 0
 }
 
-// ClaimsRequest asks for the claims that all it names have in common. Without any name it is the
-// caller's own. An answer has those that the caller may see: its own, and those of which it may
-// Read the project or a resource.
+// ClaimsRequest selects the claims that match all filters, or the caller's own if there is no
+// filter. Callers see their own claims, and those whose project or resource they may Read.
 type ClaimsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One claim.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// A project, with those in it.
+	// A project, including its subprojects.
 	Project string `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
-	// A resource that the claims name, or one above it.
+	// A claimed resource, or an ancestor of one.
 	Resource  string `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"`
 	Principal string `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"`
-	// The claim that they are within.
+	// The id of the parent claim.
 	Within string `protobuf:"bytes,5,opt,name=within,proto3" json:"within,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Only claims of resources that are no longer certified for what they need.
+	// Only claims whose resources no longer have the required security levels.
 	Unfit         bool `protobuf:"varint,8,opt,name=unfit,proto3" json:"unfit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1666,7 +1663,7 @@ func (x *ClaimsRequest) GetUnfit() bool {
 type ClaimsResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Claims []*PlacedClaim         `protobuf:"bytes,1,rep,name=claims,proto3" json:"claims,omitempty"`
-	// Where the next page begins; empty when there is none. A page may be short.
+	// The cursor for the next page; empty on the last page. A page may be short.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1720,7 +1717,7 @@ type RoomRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Project   string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	Principal string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	// What each claim would have.
+	// The resources of each claim.
 	Items         []*ClaimItem `protobuf:"bytes,3,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1779,11 +1776,11 @@ func (x *RoomRequest) GetItems() []*ClaimItem {
 
 type RoomResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many claims fit. It is negative where more is used than a limit is now.
+	// How many more claims fit. Negative if use exceeds a quota.
 	Room int64 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
-	// How many times as large one claim may be.
+	// The largest multiple of the items that one claim may hold.
 	Largest int64 `protobuf:"varint,2,opt,name=largest,proto3" json:"largest,omitempty"`
-	// The limit that leaves least room.
+	// The tightest quota.
 	Bound         *ClaimBound `protobuf:"bytes,3,opt,name=bound,proto3" json:"bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1842,15 +1839,15 @@ func (x *RoomResponse) GetBound() *ClaimBound {
 
 type FittingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is /resource.
+	// Empty means /resource.
 	Under     string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
 	Project   string `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
 	Principal string `protobuf:"bytes,3,opt,name=principal,proto3" json:"principal,omitempty"`
-	// What the claim needs, besides what its project requires.
+	// Security levels required in addition to the project's.
 	Levels string `protobuf:"bytes,4,opt,name=levels,proto3" json:"levels,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor        string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1931,7 +1928,7 @@ func (x *FittingRequest) GetCursor() string {
 type FittingResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Resources []*FittingResource     `protobuf:"bytes,1,rep,name=resources,proto3" json:"resources,omitempty"`
-	// Where the next page begins; empty when there is none. A page may be short.
+	// The cursor for the next page; empty on the last page. A page may be short.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1984,9 +1981,9 @@ func (x *FittingResponse) GetCursor() string {
 type FittingResource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// What it is certified for.
+	// The levels that it is certified for.
 	Levels string `protobuf:"bytes,2,opt,name=levels,proto3" json:"levels,omitempty"`
-	// How many of it one could claim.
+	// How much of it can be claimed.
 	Room          int64 `protobuf:"varint,3,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

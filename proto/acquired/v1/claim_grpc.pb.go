@@ -38,38 +38,54 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Claim counts what projects have of resources, and keeps them within their limits.
+// Claim tracks the resources that projects hold, and enforces quotas.
 //
-// A claim of a project counts for the project and all above it, up to /project. What it has of
-// a resource counts for the resource and all above it. A limit is at a pair of a project and a
-// resource, and holds for all that counts there.
+// A claim counts towards its project and all its ancestors up to /project, and towards its resource
+// and all its ancestors. A quota (limit) is set on a pair of a project and a resource, and covers
+// everything that counts towards that pair.
 //
-// Amounts are whole numbers. Times are nanoseconds since 1970; 0 is none.
+// Amounts are whole numbers. Times are nanoseconds since 1970; 0 means unset.
 type ClaimClient interface {
-	// PutResource makes a resource, or changes what is given of it.
+	// PutResource creates a resource, or updates the given fields. Creating requires Write on the
+	// nearest existing parent directory, and updating requires Admin on the resource. Both require
+	// View on its parts.
 	PutResource(ctx context.Context, in *PutResourceRequest, opts ...grpc.CallOption) (*PutResourceResponse, error)
-	// RemoveResource removes a resource that no claim has, and its limits.
+	// RemoveResource removes an unclaimed resource and its quotas. Requires Admin on the resource and
+	// Write on its parent.
 	RemoveResource(ctx context.Context, in *RemoveResourceRequest, opts ...grpc.CallOption) (*RemoveResourceResponse, error)
-	// SetLimit sets limits at a project and a resource. A resource that is not there is made.
+	// SetLimit sets quotas for a project and a resource. Setting total or largest requires Admin on
+	// the project's parent; the other quotas, and a principal's total, require Admin on the project.
+	// It also requires View on the resource. A missing resource is created, which requires the
+	// permissions of PutResource.
 	SetLimit(ctx context.Context, in *SetLimitRequest, opts ...grpc.CallOption) (*SetLimitResponse, error)
-	// Place makes claims, as many as there is room for, but at least those asked for or none.
+	// Place creates as many of the claims as fit, or none if fewer than at_least fit. Requires Meter
+	// on each resource or, for self_service resources, Admin on the project. Ledger steps in the
+	// request require their own permissions.
 	Place(ctx context.Context, in *PlaceClaimsRequest, opts ...grpc.CallOption) (*PlaceClaimsResponse, error)
-	// Change makes a claim larger or smaller. Only what grows needs room.
+	// Change resizes a claim. Only increases are checked against quotas. Permissions are as for
+	// Place.
 	Change(ctx context.Context, in *ChangeClaimRequest, opts ...grpc.CallOption) (*ChangeClaimResponse, error)
-	// Keep takes away the end of claims: they stay until they are released.
+	// Keep removes the expiry of claims, so that they last until released. Permissions are as for
+	// Place.
 	Keep(ctx context.Context, in *KeepClaimsRequest, opts ...grpc.CallOption) (*KeepClaimsResponse, error)
-	// Release ends claims, and those within them.
+	// Release releases claims, and the claims nested within them. Permissions are as for Place.
 	Release(ctx context.Context, in *ReleaseClaimsRequest, opts ...grpc.CallOption) (*ReleaseClaimsResponse, error)
-	// Resources lists the resources at and below a path.
+	// Resources lists the resources at and below a path that the caller may View. Requires View on
+	// the path.
 	Resources(ctx context.Context, in *ResourcesRequest, opts ...grpc.CallOption) (*ResourcesResponse, error)
-	// Limits lists the limits at a project or at a resource, with what is used there.
+	// Limits lists the quotas of a project or a resource, with current use. Requires Read on the
+	// project or the resource.
 	Limits(ctx context.Context, in *LimitsRequest, opts ...grpc.CallOption) (*LimitsResponse, error)
+	// Claims lists claims. Requires View on the paths in the request.
 	Claims(ctx context.Context, in *ClaimsRequest, opts ...grpc.CallOption) (*ClaimsResponse, error)
-	// Room says how many claims would fit, and how large one may be.
+	// Room reports how many more claims would fit, and how large one may be. Requires Read on the
+	// project or on one of the resources.
 	Room(ctx context.Context, in *RoomRequest, opts ...grpc.CallOption) (*RoomResponse, error)
-	// Fitting lists the resources that are certified for what a claim needs, and have room for one.
+	// Fitting lists the resources that have the required security levels and room for a claim.
+	// Requires Read on the project.
 	Fitting(ctx context.Context, in *FittingRequest, opts ...grpc.CallOption) (*FittingResponse, error)
-	// Verify works out all counters again from the claims, and says what differs.
+	// Verify recomputes all counters from the claims, and reports differences. Requires Read on
+	// /project.
 	Verify(ctx context.Context, in *VerifyClaimsRequest, opts ...grpc.CallOption) (*VerifyClaimsResponse, error)
 }
 
@@ -215,38 +231,54 @@ func (c *claimClient) Verify(ctx context.Context, in *VerifyClaimsRequest, opts 
 // All implementations must embed UnimplementedClaimServer
 // for forward compatibility.
 //
-// Claim counts what projects have of resources, and keeps them within their limits.
+// Claim tracks the resources that projects hold, and enforces quotas.
 //
-// A claim of a project counts for the project and all above it, up to /project. What it has of
-// a resource counts for the resource and all above it. A limit is at a pair of a project and a
-// resource, and holds for all that counts there.
+// A claim counts towards its project and all its ancestors up to /project, and towards its resource
+// and all its ancestors. A quota (limit) is set on a pair of a project and a resource, and covers
+// everything that counts towards that pair.
 //
-// Amounts are whole numbers. Times are nanoseconds since 1970; 0 is none.
+// Amounts are whole numbers. Times are nanoseconds since 1970; 0 means unset.
 type ClaimServer interface {
-	// PutResource makes a resource, or changes what is given of it.
+	// PutResource creates a resource, or updates the given fields. Creating requires Write on the
+	// nearest existing parent directory, and updating requires Admin on the resource. Both require
+	// View on its parts.
 	PutResource(context.Context, *PutResourceRequest) (*PutResourceResponse, error)
-	// RemoveResource removes a resource that no claim has, and its limits.
+	// RemoveResource removes an unclaimed resource and its quotas. Requires Admin on the resource and
+	// Write on its parent.
 	RemoveResource(context.Context, *RemoveResourceRequest) (*RemoveResourceResponse, error)
-	// SetLimit sets limits at a project and a resource. A resource that is not there is made.
+	// SetLimit sets quotas for a project and a resource. Setting total or largest requires Admin on
+	// the project's parent; the other quotas, and a principal's total, require Admin on the project.
+	// It also requires View on the resource. A missing resource is created, which requires the
+	// permissions of PutResource.
 	SetLimit(context.Context, *SetLimitRequest) (*SetLimitResponse, error)
-	// Place makes claims, as many as there is room for, but at least those asked for or none.
+	// Place creates as many of the claims as fit, or none if fewer than at_least fit. Requires Meter
+	// on each resource or, for self_service resources, Admin on the project. Ledger steps in the
+	// request require their own permissions.
 	Place(context.Context, *PlaceClaimsRequest) (*PlaceClaimsResponse, error)
-	// Change makes a claim larger or smaller. Only what grows needs room.
+	// Change resizes a claim. Only increases are checked against quotas. Permissions are as for
+	// Place.
 	Change(context.Context, *ChangeClaimRequest) (*ChangeClaimResponse, error)
-	// Keep takes away the end of claims: they stay until they are released.
+	// Keep removes the expiry of claims, so that they last until released. Permissions are as for
+	// Place.
 	Keep(context.Context, *KeepClaimsRequest) (*KeepClaimsResponse, error)
-	// Release ends claims, and those within them.
+	// Release releases claims, and the claims nested within them. Permissions are as for Place.
 	Release(context.Context, *ReleaseClaimsRequest) (*ReleaseClaimsResponse, error)
-	// Resources lists the resources at and below a path.
+	// Resources lists the resources at and below a path that the caller may View. Requires View on
+	// the path.
 	Resources(context.Context, *ResourcesRequest) (*ResourcesResponse, error)
-	// Limits lists the limits at a project or at a resource, with what is used there.
+	// Limits lists the quotas of a project or a resource, with current use. Requires Read on the
+	// project or the resource.
 	Limits(context.Context, *LimitsRequest) (*LimitsResponse, error)
+	// Claims lists claims. Requires View on the paths in the request.
 	Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error)
-	// Room says how many claims would fit, and how large one may be.
+	// Room reports how many more claims would fit, and how large one may be. Requires Read on the
+	// project or on one of the resources.
 	Room(context.Context, *RoomRequest) (*RoomResponse, error)
-	// Fitting lists the resources that are certified for what a claim needs, and have room for one.
+	// Fitting lists the resources that have the required security levels and room for a claim.
+	// Requires Read on the project.
 	Fitting(context.Context, *FittingRequest) (*FittingResponse, error)
-	// Verify works out all counters again from the claims, and says what differs.
+	// Verify recomputes all counters from the claims, and reports differences. Requires Read on
+	// /project.
 	Verify(context.Context, *VerifyClaimsRequest) (*VerifyClaimsResponse, error)
 	mustEmbedUnimplementedClaimServer()
 }

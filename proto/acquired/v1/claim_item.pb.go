@@ -21,15 +21,15 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ClaimItem is so much of a resource.
+// ClaimItem is an amount of a resource.
 type ClaimItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A path below /resource.
 	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// 1 to 2^62.
 	Amount uint64 `protobuf:"varint,2,opt,name=amount,proto3" json:"amount,omitempty"`
-	// The units of a pool, such as "5000", "5000-5003", "192.0.2.7" or "192.0.2.0/28". In a
-	// request it is those that the claim is to have; empty is the lowest that are free.
+	// The units of a pool, such as "5000", "5000-5003", "192.0.2.7" or "192.0.2.0/28". In a request,
+	// empty selects the lowest free units.
 	Units         []string `protobuf:"bytes,3,rep,name=units,proto3" json:"units,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

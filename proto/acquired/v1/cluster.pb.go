@@ -159,8 +159,8 @@ type NodeStatus struct {
 	// "voter", "nonvoter", or "none" for a node that gossip knows and the
 	// configuration does not.
 	Suffrage string `protobuf:"bytes,3,opt,name=suffrage,proto3" json:"suffrage,omitempty"`
-	// It answered just now, its storage is sound, and its state is that of the cluster:
-	// at most 10 seconds old as long as there is a leader.
+	// The node just responded, its storage is sound, and its state matches the cluster's. While there
+	// is a leader, the state must be at most 10 seconds old.
 	Healthy bool `protobuf:"varint,4,opt,name=healthy,proto3" json:"healthy,omitempty"`
 	// The newest index it has applied; 0 when it did not answer.
 	Applied uint64 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`
@@ -168,22 +168,20 @@ type NodeStatus struct {
 	// there is no leader.
 	Lag     uint64 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"`
 	Version string `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	// When its certificate expires; 0 when it did not answer, or is of a release that
-	// does not say.
+	// When its certificate expires; 0 if it did not respond, or its release does not report this.
 	CertificateExpiresUnix int64 `protobuf:"varint,11,opt,name=certificate_expires_unix,json=certificateExpiresUnix,proto3" json:"certificate_expires_unix,omitempty"`
-	// The keys of gossip that it accepts, by the beginning of their SHA-256. It
-	// encrypts with the first.
+	// The gossip keys that it accepts, as SHA-256 prefixes. It encrypts with the first.
 	GossipKeys []string `protobuf:"bytes,12,rep,name=gossip_keys,json=gossipKeys,proto3" json:"gossip_keys,omitempty"`
-	// The certificate authorities that it trusts, by the beginning of the SHA-256 of
-	// their certificates. The first signed its own.
+	// The certificate authorities that it trusts, as SHA-256 prefixes of their certificates. The
+	// first one signed the node's certificate.
 	Authorities []string `protobuf:"bytes,16,rep,name=authorities,proto3" json:"authorities,omitempty"`
-	// How old its state may be: it holds every write that was answered before. Absent
-	// when it did not answer, has no state to serve, or is of a release that does not say.
+	// The maximum age of its state, which includes every write acknowledged before then. Absent if it
+	// did not respond, has no state to serve, or its release does not report this.
 	AgeMilliseconds *uint64 `protobuf:"varint,13,opt,name=age_milliseconds,json=ageMilliseconds,proto3,oneof" json:"age_milliseconds,omitempty"`
-	// How far its clock is ahead of the time on which a majority agrees; absent when
-	// the node that answers has not heard its clock lately.
+	// How far its clock is ahead of the majority's. Absent if the answering node has no recent
+	// reading.
 	ClockOffsetMilliseconds *int64 `protobuf:"varint,14,opt,name=clock_offset_milliseconds,json=clockOffsetMilliseconds,proto3,oneof" json:"clock_offset_milliseconds,omitempty"`
-	// Its clock is so far off that it is not to lead.
+	// Its clock is too far off for it to lead.
 	ClockWrong    bool `protobuf:"varint,15,opt,name=clock_wrong,json=clockWrong,proto3" json:"clock_wrong,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -816,7 +814,7 @@ func (x *RemoveResponse) GetIndex() uint64 {
 
 type TransferLeaderRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is the voter that is furthest.
+	// Empty selects the most up-to-date voter.
 	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -941,7 +939,7 @@ func (*UpgradeRequest) Descriptor() ([]byte, []int) {
 
 type UpgradeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The format number that holds now.
+	// The format now in force.
 	Format        uint32 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1024,11 +1022,13 @@ type SnapshotChunk struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most 256 KiB.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	// The rest is for the first chunk of RestoreSnapshot. The content of the
-	// sealing.key with which the secrets of the snapshot open; empty if the nodes
-	// have that key.
+	// This and the following fields are for the first chunk of RestoreSnapshot.
+	//
+	// The contents of the sealing.key that decrypts the snapshot's secrets; empty if the nodes
+	// already have that key.
 	SealingKey []byte `protobuf:"bytes,2,opt,name=sealing_key,json=sealingKey,proto3" json:"sealing_key,omitempty"`
-	// Remove the outside issuers whose secrets do not open, and all access keys if theirs do not.
+	// Remove external issuers whose secrets cannot be decrypted, and all access keys if theirs
+	// cannot.
 	ForgetSecrets bool `protobuf:"varint,3,opt,name=forget_secrets,json=forgetSecrets,proto3" json:"forget_secrets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1089,7 +1089,7 @@ type RestoreSnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Hash  string                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
-	// The outside issuers that were removed.
+	// The external issuers that were removed.
 	RemovedIssuers []string `protobuf:"bytes,3,rep,name=removed_issuers,json=removedIssuers,proto3" json:"removed_issuers,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1148,11 +1148,11 @@ func (x *RestoreSnapshotResponse) GetRemovedIssuers() []string {
 
 type ReplaceRootKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Give up the secrets that do not open: credentials end, and outside issuers with
-	// a shared secret are removed.
+	// Discard secrets that cannot be decrypted. This revokes credentials, and removes external
+	// issuers that use a shared secret.
 	ForgetSecrets bool `protobuf:"varint,1,opt,name=forget_secrets,json=forgetSecrets,proto3" json:"forget_secrets,omitempty"`
-	// End all access keys and all certificates of projects: whoever knew a root key can
-	// work out their secrets. New ones follow from another seed.
+	// Revoke all access keys and project certificates, whose secrets can be derived from a leaked
+	// root key. New ones use a new seed.
 	EndAccessKeys bool `protobuf:"varint,2,opt,name=end_access_keys,json=endAccessKeys,proto3" json:"end_access_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1205,7 +1205,7 @@ func (x *ReplaceRootKeyRequest) GetEndAccessKeys() bool {
 type ReplaceRootKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The ids of the new root key and of the sealing key that opens it.
+	// The ids of the new root key and of the sealing key that decrypts it.
 	RootKey    string `protobuf:"bytes,2,opt,name=root_key,json=rootKey,proto3" json:"root_key,omitempty"`
 	SealingKey string `protobuf:"bytes,3,opt,name=sealing_key,json=sealingKey,proto3" json:"sealing_key,omitempty"`
 	// The issuers that were removed.
@@ -1314,21 +1314,21 @@ type DoctorResponse struct {
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// The clock of the node when it answered.
 	UnixNanos int64 `protobuf:"varint,3,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
-	// Why it is not ready, as readyz says; empty when it is.
+	// Why the node is not ready, as reported by readyz; empty if it is ready.
 	NotReady string `protobuf:"bytes,4,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
 	// The other members that have not answered it for 3 seconds.
 	Silent []string `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`
-	// Of the data directory, in bytes: room on its disk, size of the disk, the state and
-	// the log.
+	// For the data directory, in bytes: free disk space, and the sizes of the disk, the state and the
+	// log.
 	DiskFree   uint64 `protobuf:"varint,6,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`
 	DiskSize   uint64 `protobuf:"varint,7,opt,name=disk_size,json=diskSize,proto3" json:"disk_size,omitempty"`
 	StateBytes uint64 `protobuf:"varint,8,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	LogBytes   uint64 `protobuf:"varint,9,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
 	// The median of the last 64 writes to the log; 0 before the first.
 	LogWriteMicroseconds uint64 `protobuf:"varint,10,opt,name=log_write_microseconds,json=logWriteMicroseconds,proto3" json:"log_write_microseconds,omitempty"`
-	// When the certificate of the node ends, in seconds since 1970.
+	// When the node's certificate expires, in seconds since 1970.
 	CertificateExpires int64 `protobuf:"varint,11,opt,name=certificate_expires,json=certificateExpires,proto3" json:"certificate_expires,omitempty"`
-	// Why it cannot open the secrets of the cluster; empty when it can.
+	// Why the node cannot decrypt the cluster's secrets; empty if it can.
 	Keys string `protobuf:"bytes,12,opt,name=keys,proto3" json:"keys,omitempty"`
 	// When the HTTPS certificate expires, in seconds since 1970; 0 if there is none.
 	HttpsCertificateExpires int64 `protobuf:"varint,13,opt,name=https_certificate_expires,json=httpsCertificateExpires,proto3" json:"https_certificate_expires,omitempty"`
@@ -1459,7 +1459,7 @@ func (x *DoctorResponse) GetHttpsCertificateExpires() int64 {
 
 type DebugRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long to profile the processor; 0 is not at all, 60 the most.
+	// The duration of the CPU profile, at most 60; 0 skips it.
 	ProfileSeconds uint32 `protobuf:"varint,1,opt,name=profile_seconds,json=profileSeconds,proto3" json:"profile_seconds,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1504,7 +1504,7 @@ func (x *DebugRequest) GetProfileSeconds() uint32 {
 
 type DebugPart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The file that the data goes on with. The parts of a file follow each other.
+	// The file to append the data to. The parts of a file are consecutive.
 	File string `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
 	// At most 256 KiB.
 	Data          []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`

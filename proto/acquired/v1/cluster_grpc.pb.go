@@ -38,34 +38,37 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Cluster is what operators do to nodes. Status, Members and Hash answer on any
-// node, and say what they can without a leader.
+// Cluster administers nodes. Any node answers Status, Members and Hash, even without a leader; they
+// require Read on "/". All other calls require Admin on "/".
 type ClusterClient interface {
+	// Status returns the leader, and the health of each node.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
+	// Members lists the cluster's current and removed nodes.
 	Members(ctx context.Context, in *MembersRequest, opts ...grpc.CallOption) (*MembersResponse, error)
 	// Hash compares the state of all nodes at one index.
 	Hash(ctx context.Context, in *HashRequest, opts ...grpc.CallOption) (*HashResponse, error)
-	// Admit lets a node that was removed, or left, come back.
+	// Admit allows a node that left or was removed to rejoin.
 	Admit(ctx context.Context, in *AdmitRequest, opts ...grpc.CallOption) (*AdmitResponse, error)
-	// Leave hands over what the node does, takes it out of the cluster and ends it.
+	// Leave hands over the node's leadership, removes it from the cluster and stops it.
 	Leave(ctx context.Context, in *LeaveRequest, opts ...grpc.CallOption) (*LeaveResponse, error)
-	// Remove takes a node, usually a dead one, out of the cluster.
+	// Remove removes a node, usually a dead one, from the cluster.
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*RemoveResponse, error)
+	// TransferLeader makes another voter the leader.
 	TransferLeader(ctx context.Context, in *TransferLeaderRequest, opts ...grpc.CallOption) (*TransferLeaderResponse, error)
-	// Upgrade raises the format number to the newest that all nodes can apply.
+	// Upgrade raises the cluster's format to the newest that all nodes support.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
 	// SaveSnapshot streams the state of the answering node as a tar file.
 	SaveSnapshot(ctx context.Context, in *SaveSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SnapshotChunk], error)
-	// RestoreSnapshot replaces the state of the whole cluster. Only the leader
-	// takes it; others answer unavailable and name the leader.
+	// RestoreSnapshot replaces the state of the whole cluster. Only the leader accepts it; other
+	// nodes return unavailable and name the leader.
 	RestoreSnapshot(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[SnapshotChunk, RestoreSnapshotResponse], error)
-	// Doctor says of the answering node what an operator looks at first.
+	// Doctor returns the results of the answering node's health checks.
 	Doctor(ctx context.Context, in *DoctorRequest, opts ...grpc.CallOption) (*DoctorResponse, error)
-	// Debug streams files with what the answering node did lately: lines of its log,
-	// metrics, profiles. They hold no secrets.
+	// Debug streams the answering node's recent log lines, metrics and profiles. They contain no
+	// secrets.
 	Debug(ctx context.Context, in *DebugRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DebugPart], error)
-	// ReplaceRootKey seals all secrets of the cluster under a new root key, and that
-	// under the first key in sealing.key.
+	// ReplaceRootKey re-encrypts the cluster's secrets with a new root key, which is encrypted with
+	// the first key in sealing.key.
 	ReplaceRootKey(ctx context.Context, in *ReplaceRootKeyRequest, opts ...grpc.CallOption) (*ReplaceRootKeyResponse, error)
 }
 
@@ -232,34 +235,37 @@ func (c *clusterClient) ReplaceRootKey(ctx context.Context, in *ReplaceRootKeyRe
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
 //
-// Cluster is what operators do to nodes. Status, Members and Hash answer on any
-// node, and say what they can without a leader.
+// Cluster administers nodes. Any node answers Status, Members and Hash, even without a leader; they
+// require Read on "/". All other calls require Admin on "/".
 type ClusterServer interface {
+	// Status returns the leader, and the health of each node.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
+	// Members lists the cluster's current and removed nodes.
 	Members(context.Context, *MembersRequest) (*MembersResponse, error)
 	// Hash compares the state of all nodes at one index.
 	Hash(context.Context, *HashRequest) (*HashResponse, error)
-	// Admit lets a node that was removed, or left, come back.
+	// Admit allows a node that left or was removed to rejoin.
 	Admit(context.Context, *AdmitRequest) (*AdmitResponse, error)
-	// Leave hands over what the node does, takes it out of the cluster and ends it.
+	// Leave hands over the node's leadership, removes it from the cluster and stops it.
 	Leave(context.Context, *LeaveRequest) (*LeaveResponse, error)
-	// Remove takes a node, usually a dead one, out of the cluster.
+	// Remove removes a node, usually a dead one, from the cluster.
 	Remove(context.Context, *RemoveRequest) (*RemoveResponse, error)
+	// TransferLeader makes another voter the leader.
 	TransferLeader(context.Context, *TransferLeaderRequest) (*TransferLeaderResponse, error)
-	// Upgrade raises the format number to the newest that all nodes can apply.
+	// Upgrade raises the cluster's format to the newest that all nodes support.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
 	// SaveSnapshot streams the state of the answering node as a tar file.
 	SaveSnapshot(*SaveSnapshotRequest, grpc.ServerStreamingServer[SnapshotChunk]) error
-	// RestoreSnapshot replaces the state of the whole cluster. Only the leader
-	// takes it; others answer unavailable and name the leader.
+	// RestoreSnapshot replaces the state of the whole cluster. Only the leader accepts it; other
+	// nodes return unavailable and name the leader.
 	RestoreSnapshot(grpc.ClientStreamingServer[SnapshotChunk, RestoreSnapshotResponse]) error
-	// Doctor says of the answering node what an operator looks at first.
+	// Doctor returns the results of the answering node's health checks.
 	Doctor(context.Context, *DoctorRequest) (*DoctorResponse, error)
-	// Debug streams files with what the answering node did lately: lines of its log,
-	// metrics, profiles. They hold no secrets.
+	// Debug streams the answering node's recent log lines, metrics and profiles. They contain no
+	// secrets.
 	Debug(*DebugRequest, grpc.ServerStreamingServer[DebugPart]) error
-	// ReplaceRootKey seals all secrets of the cluster under a new root key, and that
-	// under the first key in sealing.key.
+	// ReplaceRootKey re-encrypts the cluster's secrets with a new root key, which is encrypted with
+	// the first key in sealing.key.
 	ReplaceRootKey(context.Context, *ReplaceRootKeyRequest) (*ReplaceRootKeyResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }

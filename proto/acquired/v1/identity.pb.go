@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Credential is a bearer token. Who has it is its subject.
+// Credential is a bearer token: anyone who holds it acts as its subject.
 type Credential struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Token   string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
@@ -29,7 +29,7 @@ type Credential struct {
 	// Names the session, for Revoke.
 	Session     string `protobuf:"bytes,3,opt,name=session,proto3" json:"session,omitempty"`
 	ExpiresUnix int64  `protobuf:"varint,4,opt,name=expires_unix,json=expiresUnix,proto3" json:"expires_unix,omitempty"`
-	// What the next LoginPassword from a remembered device shows instead of a code.
+	// The token of a remembered device. Send it to the next LoginPassword instead of a code.
 	Device        string `protobuf:"bytes,5,opt,name=device,proto3" json:"device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -100,14 +100,14 @@ func (x *Credential) GetDevice() string {
 	return ""
 }
 
-// RoleName is a role as it is shown.
+// RoleName is a role as shown to the caller.
 type RoleName struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty when redacted.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	// The caller may not View the role. Never set when written.
 	Redacted bool `protobuf:"varint,2,opt,name=redacted,proto3" json:"redacted,omitempty"`
-	// There is no such role. Never set when written.
+	// The role does not exist, or was removed. Never set when written.
 	Dangling      bool `protobuf:"varint,3,opt,name=dangling,proto3" json:"dangling,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -210,7 +210,7 @@ type WhoamiResponse struct {
 	ExpiresUnix int64  `protobuf:"varint,5,opt,name=expires_unix,json=expiresUnix,proto3" json:"expires_unix,omitempty"`
 	// The roles held, its own and inherited ones.
 	Roles []*RoleName `protobuf:"bytes,6,rep,name=roles,proto3" json:"roles,omitempty"`
-	// Who acts in the principal's name, newest first.
+	// The principals acting on its behalf, newest first.
 	Actors        []string `protobuf:"bytes,7,rep,name=actors,proto3" json:"actors,omitempty"`
 	Issuer        string   `protobuf:"bytes,8,opt,name=issuer,proto3" json:"issuer,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -308,13 +308,13 @@ type LoginRequest struct {
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	// The caller's clock, in seconds since 1970: at most 60 s from the node's.
 	Unix int64 `protobuf:"varint,2,opt,name=unix,proto3" json:"unix,omitempty"`
-	// 16 random bytes. A node takes the same only once.
+	// 16 random bytes. A node accepts each nonce once.
 	Nonce []byte `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"`
 	// The public key in the wire form of RFC 4253.
 	PublicKey []byte `protobuf:"bytes,4,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
 	// Over client.LoginStatement, in the wire form of RFC 4253.
 	Signature []byte `protobuf:"bytes,5,opt,name=signature,proto3" json:"signature,omitempty"`
-	// How long the credential is valid: 1 to 43200; 0 is 3600.
+	// How long the credential is valid: 1 to 43200; 0 means 3600.
 	LifetimeSeconds int64 `protobuf:"varint,6,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -395,7 +395,7 @@ func (x *LoginRequest) GetLifetimeSeconds() int64 {
 type VouchRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// 1 to 1800; 0 is 1800. It never outlives the credential of the caller.
+	// 1 to 1800; 0 means 1800. It never outlives the credential of the caller.
 	LifetimeSeconds int64 `protobuf:"varint,2,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -448,10 +448,10 @@ func (x *VouchRequest) GetLifetimeSeconds() int64 {
 type LoginSignedRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Request *SignedRequest         `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
-	// 1 to 1800; 0 is 1800. It never outlives the credential of the caller.
+	// 1 to 1800; 0 means 1800. It never outlives the credential of the caller.
 	LifetimeSeconds int64 `protobuf:"varint,2,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
-	// What the caller is called in signatures, such as "ec2": who signed for another service
-	// is refused. Empty takes all.
+	// The caller's service name in signatures, such as "ec2". Requests signed for another service are
+	// refused. Empty accepts any.
 	Service       string `protobuf:"bytes,3,opt,name=service,proto3" json:"service,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -511,10 +511,10 @@ func (x *LoginSignedRequest) GetService() string {
 type LoginSignedResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// For what the principal signed: the project after the colon of "KEY:PROJECT", else that of
-	// the key. The principal is in it.
+	// The project that the request was signed for: the one in "KEY:PROJECT", or else the key's. The
+	// principal has access to it.
 	Project string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
-	// Missing when the signature is in the address of the request: addresses are passed on.
+	// Absent for presigned URLs, because they are shared with others.
 	Credential    *Credential `protobuf:"bytes,2,opt,name=credential,proto3" json:"credential,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -574,9 +574,9 @@ func (x *LoginSignedResponse) GetCredential() *Credential {
 type DelegateRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// What the data service is to do; the caller needs each.
+	// The operations that the data service will perform. The caller needs each of them.
 	Operations []string `protobuf:"bytes,2,rep,name=operations,proto3" json:"operations,omitempty"`
-	// 1 to 1800; 0 is 1800. It never outlives the credential of the caller.
+	// 1 to 1800; 0 means 1800. It never outlives the credential of the caller.
 	LifetimeSeconds int64 `protobuf:"varint,3,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -759,7 +759,7 @@ type InspectResponse struct {
 	ExpiresUnix int64    `protobuf:"varint,7,opt,name=expires_unix,json=expiresUnix,proto3" json:"expires_unix,omitempty"`
 	Method      string   `protobuf:"bytes,8,opt,name=method,proto3" json:"method,omitempty"`
 	Actors      []string `protobuf:"bytes,9,rep,name=actors,proto3" json:"actors,omitempty"`
-	// It is no identity: it shows roles, at a path, to a data service.
+	// The token is a delegation: it proves roles at a path to a data service, and is not an identity.
 	Delegated     bool     `protobuf:"varint,10,opt,name=delegated,proto3" json:"delegated,omitempty"`
 	Path          string   `protobuf:"bytes,11,opt,name=path,proto3" json:"path,omitempty"`
 	Roles         []string `protobuf:"bytes,12,rep,name=roles,proto3" json:"roles,omitempty"`
@@ -884,7 +884,7 @@ func (x *InspectResponse) GetRoles() []string {
 type RevokeRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Empty is everything that was issued to the principal so far.
+	// Empty revokes everything issued to the principal so far.
 	Session       string `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -981,8 +981,8 @@ func (x *RevokeResponse) GetIndex() uint64 {
 type PutIssuerRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Issuer *Issuer                `protobuf:"bytes,1,opt,name=issuer,proto3" json:"issuer,omitempty"`
-	// JWK Set, JWK or PEM; for HS256 the secret itself, which is sealed before it
-	// is kept and never given out.
+	// A JWK Set, JWK or PEM with up to 32 keys; RSA keys have 2048 to 8192 bits. For HS256, the
+	// secret itself, of at least 32 bytes, which is stored encrypted and never returned.
 	Keys          []byte `protobuf:"bytes,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1040,13 +1040,13 @@ type Issuer struct {
 	Audience string `protobuf:"bytes,2,opt,name=audience,proto3" json:"audience,omitempty"`
 	// RS256, ES256, EdDSA or HS256.
 	Algorithm string `protobuf:"bytes,3,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
-	// The path of the principal. "{sub}" in it stands for the subject of the token, and
-	// so for each claim. With match, the names in braces are those of its patterns.
+	// The path of the principal. "{sub}" is replaced by the token's subject, and likewise for other
+	// claims. With match, the names in braces come from its patterns.
 	Subject string `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`
-	// Roles that a scope of the token gives, beside those the principal holds.
+	// The roles that each scope grants, in addition to the principal's own.
 	Scopes []*ScopeRoles `protobuf:"bytes,5,rep,name=scopes,proto3" json:"scopes,omitempty"`
-	// Each is "CLAIM=PATTERN": "sub=system:serviceaccount:{namespace}:{name}". All must
-	// match, or the token is nobody's.
+	// Each is "CLAIM=PATTERN", such as "sub=system:serviceaccount:{namespace}:{name}". The token is
+	// refused unless all match.
 	Match         []string `protobuf:"bytes,6,rep,name=match,proto3" json:"match,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1474,7 +1474,7 @@ type SigningKey struct {
 	// "published", "active", "retiring" or "revoked".
 	State       string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	CreatedUnix int64  `protobuf:"varint,3,opt,name=created_unix,json=createdUnix,proto3" json:"created_unix,omitempty"`
-	// From when on it signs, and from when on what it signed is refused.
+	// When it starts signing, and when its signatures stop being accepted.
 	ActiveUnix    int64 `protobuf:"varint,4,opt,name=active_unix,json=activeUnix,proto3" json:"active_unix,omitempty"`
 	ExpiresUnix   int64 `protobuf:"varint,5,opt,name=expires_unix,json=expiresUnix,proto3" json:"expires_unix,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -56,74 +56,94 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Identity is how principals prove who they are. A principal is a leaf below
-// /user or /workload.
+// Identity authenticates principals. A principal is a leaf below /user or /workload.
 type IdentityClient interface {
-	// Whoami says who the caller is to the cluster, and what it holds.
+	// Whoami returns the caller's identity and roles. Requires no permission.
 	Whoami(ctx context.Context, in *WhoamiRequest, opts ...grpc.CallOption) (*WhoamiResponse, error)
-	// Login gives a credential to who signs with an ssh key of the principal. It
-	// needs no other proof.
+	// Login issues a credential in exchange for a signature made with one of the principal's SSH keys
+	// (its ssh-pubkey annotations). It needs no other authentication. RSA keys must sign with SHA-2.
+	// Every refusal is the same unauthenticated error, whether or not the principal exists.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*Credential, error)
-	// Vouch gives a credential for another principal, as in RFC 8693. It needs
-	// VouchFor on the principal.
+	// Vouch issues a credential for another principal (RFC 8693). Requires VouchFor on that
+	// principal. At most four principals may vouch in a chain, and a token from an external issuer
+	// cannot vouch.
 	Vouch(ctx context.Context, in *VouchRequest, opts ...grpc.CallOption) (*Credential, error)
-	// LoginSigned gives a service a credential for the principal who signed an HTTP request
-	// with an access key. It needs VouchFor on the principal.
+	// LoginSigned issues a service a credential for the principal that signed an HTTP request with an
+	// access key. Requires VouchFor on that principal.
 	LoginSigned(ctx context.Context, in *LoginSignedRequest, opts ...grpc.CallOption) (*LoginSignedResponse, error)
-	// Delegate gives what a data service needs to serve the caller at a path: the
-	// roles that the caller holds of those that the path names, or the text of the
-	// path's credential provider. It is no identity.
+	// Delegate returns what a data service needs to serve the caller at a path below /data. The
+	// path's first data-info annotation is JSON whose list delegatedAttributes names up to 64 roles,
+	// and the returned token shows which of them the caller holds. If the list is empty, the result
+	// is the path's credential provider. The token does not identify its bearer. Requires View and
+	// the requested operations on the path.
 	Delegate(ctx context.Context, in *DelegateRequest, opts ...grpc.CallOption) (*DelegateResponse, error)
-	// Inspect says what a credential is to the cluster now.
+	// Inspect reports whether a credential is currently valid, and its contents. Requires no
+	// permission.
 	Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error)
-	// Revoke ends one session of a principal, or all its credentials of before.
+	// Revoke revokes one session of a principal, or all its existing credentials. Requires Admin on
+	// the principal, unless it is the caller.
 	Revoke(ctx context.Context, in *RevokeRequest, opts ...grpc.CallOption) (*RevokeResponse, error)
-	// Disable refuses every credential of a principal until Enable. The principal keeps its
-	// name, roles and history.
+	// Disable refuses every credential of a principal until Enable. The principal keeps its name,
+	// roles and history. Requires Admin on the principal.
 	Disable(ctx context.Context, in *DisableRequest, opts ...grpc.CallOption) (*DisableResponse, error)
-	// Enable undoes Disable, and clears the principal's failed logins.
+	// Enable undoes Disable, and clears the principal's failed logins. Requires Admin on the
+	// principal.
 	Enable(ctx context.Context, in *EnableRequest, opts ...grpc.CallOption) (*EnableResponse, error)
 	// Principals lists the users and workloads that the caller may View.
 	Principals(ctx context.Context, in *PrincipalsRequest, opts ...grpc.CallOption) (*PrincipalsResponse, error)
-	// CreateAccessKey gives a principal an access key. The answer alone has its secret.
+	// CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin
+	// on the principal, unless it is the caller.
 	CreateAccessKey(ctx context.Context, in *CreateAccessKeyRequest, opts ...grpc.CallOption) (*CreateAccessKeyResponse, error)
+	// AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey.
 	AccessKeys(ctx context.Context, in *AccessKeysRequest, opts ...grpc.CallOption) (*AccessKeysResponse, error)
-	// RemoveAccessKey ends a key at once.
+	// RemoveAccessKey revokes a key immediately. Permissions are as for CreateAccessKey.
 	RemoveAccessKey(ctx context.Context, in *RemoveAccessKeyRequest, opts ...grpc.CallOption) (*RemoveAccessKeyResponse, error)
-	// AddKeyPair keeps the public key with which other services let a user into machines.
+	// AddKeyPair stores a public key that other services use to let a user log in to machines.
+	// Requires Admin on the principal, unless it is the caller.
 	AddKeyPair(ctx context.Context, in *AddKeyPairRequest, opts ...grpc.CallOption) (*AddKeyPairResponse, error)
+	// KeyPairs lists a principal's key pairs. Requires Read on the principal, unless it is the
+	// caller.
 	KeyPairs(ctx context.Context, in *KeyPairsRequest, opts ...grpc.CallOption) (*KeyPairsResponse, error)
+	// RemoveKeyPair removes a key pair. Permissions are as for AddKeyPair.
 	RemoveKeyPair(ctx context.Context, in *RemoveKeyPairRequest, opts ...grpc.CallOption) (*RemoveKeyPairResponse, error)
-	// PutIssuer trusts an outside issuer of JWTs, or changes how.
+	// PutIssuer adds or updates a trusted external issuer of JWTs. Requires Admin on "/", VouchFor on
+	// the directory of its subjects, and ApplyRole on every role of its scopes.
 	PutIssuer(ctx context.Context, in *PutIssuerRequest, opts ...grpc.CallOption) (*PutIssuerResponse, error)
-	// RemoveIssuer ends the trust, and so what its tokens are good for.
+	// RemoveIssuer stops trusting an issuer, which invalidates its tokens. Requires Admin on "/".
 	RemoveIssuer(ctx context.Context, in *RemoveIssuerRequest, opts ...grpc.CallOption) (*RemoveIssuerResponse, error)
+	// Issuers lists the trusted external issuers. Requires Read on "/".
 	Issuers(ctx context.Context, in *IssuersRequest, opts ...grpc.CallOption) (*IssuersResponse, error)
-	// SigningKeys lists the keys that sign credentials.
+	// SigningKeys lists the keys that sign credentials. Requires Read on "/".
 	SigningKeys(ctx context.Context, in *SigningKeysRequest, opts ...grpc.CallOption) (*SigningKeysResponse, error)
-	// RevokeSigningKey ends a key, and so all credentials that it signed.
+	// RevokeSigningKey revokes a key and all credentials that it signed. Requires Admin on "/".
 	RevokeSigningKey(ctx context.Context, in *RevokeSigningKeyRequest, opts ...grpc.CallOption) (*RevokeSigningKeyResponse, error)
-	// SetPassword gives a principal a password, with which it logs in.
+	// SetPassword sets a principal's password. Requires Admin on the principal; to change your own,
+	// send the current password instead.
 	SetPassword(ctx context.Context, in *SetPasswordRequest, opts ...grpc.CallOption) (*SetPasswordResponse, error)
-	// RemovePassword ends the password, its one-time codes, and what was logged in with them; or it
-	// forgets one device.
+	// RemovePassword removes the password and two-factor codes and revokes their sessions, or forgets
+	// one remembered device. Requires Admin on the principal, or a recent password login as that
+	// principal (see docs/logins.md).
 	RemovePassword(ctx context.Context, in *RemovePasswordRequest, opts ...grpc.CallOption) (*RemovePasswordResponse, error)
-	// Password says whether a principal has one.
+	// Password returns the status of a principal's password and two-factor login. Requires Admin on
+	// the principal, unless it is the caller.
 	Password(ctx context.Context, in *PasswordRequest, opts ...grpc.CallOption) (*PasswordResponse, error)
-	// NewCodes gives a secret for one-time codes. They count from SetCodes on.
+	// NewCodes returns a TOTP secret for the caller, which takes effect with SetCodes. Requires no
+	// permission.
 	NewCodes(ctx context.Context, in *NewCodesRequest, opts ...grpc.CallOption) (*NewCodesResponse, error)
-	// SetCodes makes the logins of the caller by password need a one-time code too.
+	// SetCodes turns on two-factor login for the caller. Requires a current TOTP code.
 	SetCodes(ctx context.Context, in *SetCodesRequest, opts ...grpc.CallOption) (*SetCodesResponse, error)
-	// LoginPassword gives a credential to who knows the password. It needs no other proof.
+	// LoginPassword issues a credential in exchange for the password and, with two-factor login, a
+	// code or a remembered device. It needs no other authentication.
 	LoginPassword(ctx context.Context, in *LoginPasswordRequest, opts ...grpc.CallOption) (*Credential, error)
-	// AskLogin asks for a login that somebody approves elsewhere, in a browser.
+	// AskLogin starts a device login, which a user approves in a browser. It needs no authentication.
 	AskLogin(ctx context.Context, in *AskLoginRequest, opts ...grpc.CallOption) (*AskLoginResponse, error)
-	// AskedLogin says who asks for a login.
+	// AskedLogin describes a pending device login. Requires its code.
 	AskedLogin(ctx context.Context, in *AskedLoginRequest, opts ...grpc.CallOption) (*AskedLoginResponse, error)
-	// AnswerLogin approves or denies a login: who asked for it then acts as the caller.
+	// AnswerLogin approves or denies a device login. An approved device acts as the caller. Requires
+	// the login's code; to approve, the caller must have logged in within the last 10 minutes.
 	AnswerLogin(ctx context.Context, in *AnswerLoginRequest, opts ...grpc.CallOption) (*AnswerLoginResponse, error)
-	// TakeLogin gives who asked for a login its credential, or an empty one while nobody has
-	// answered.
+	// TakeLogin returns the credential of an approved device login, or an empty one while it is
+	// pending. It needs only the secret from AskLogin.
 	TakeLogin(ctx context.Context, in *TakeLoginRequest, opts ...grpc.CallOption) (*Credential, error)
 }
 
@@ -449,74 +469,94 @@ func (c *identityClient) TakeLogin(ctx context.Context, in *TakeLoginRequest, op
 // All implementations must embed UnimplementedIdentityServer
 // for forward compatibility.
 //
-// Identity is how principals prove who they are. A principal is a leaf below
-// /user or /workload.
+// Identity authenticates principals. A principal is a leaf below /user or /workload.
 type IdentityServer interface {
-	// Whoami says who the caller is to the cluster, and what it holds.
+	// Whoami returns the caller's identity and roles. Requires no permission.
 	Whoami(context.Context, *WhoamiRequest) (*WhoamiResponse, error)
-	// Login gives a credential to who signs with an ssh key of the principal. It
-	// needs no other proof.
+	// Login issues a credential in exchange for a signature made with one of the principal's SSH keys
+	// (its ssh-pubkey annotations). It needs no other authentication. RSA keys must sign with SHA-2.
+	// Every refusal is the same unauthenticated error, whether or not the principal exists.
 	Login(context.Context, *LoginRequest) (*Credential, error)
-	// Vouch gives a credential for another principal, as in RFC 8693. It needs
-	// VouchFor on the principal.
+	// Vouch issues a credential for another principal (RFC 8693). Requires VouchFor on that
+	// principal. At most four principals may vouch in a chain, and a token from an external issuer
+	// cannot vouch.
 	Vouch(context.Context, *VouchRequest) (*Credential, error)
-	// LoginSigned gives a service a credential for the principal who signed an HTTP request
-	// with an access key. It needs VouchFor on the principal.
+	// LoginSigned issues a service a credential for the principal that signed an HTTP request with an
+	// access key. Requires VouchFor on that principal.
 	LoginSigned(context.Context, *LoginSignedRequest) (*LoginSignedResponse, error)
-	// Delegate gives what a data service needs to serve the caller at a path: the
-	// roles that the caller holds of those that the path names, or the text of the
-	// path's credential provider. It is no identity.
+	// Delegate returns what a data service needs to serve the caller at a path below /data. The
+	// path's first data-info annotation is JSON whose list delegatedAttributes names up to 64 roles,
+	// and the returned token shows which of them the caller holds. If the list is empty, the result
+	// is the path's credential provider. The token does not identify its bearer. Requires View and
+	// the requested operations on the path.
 	Delegate(context.Context, *DelegateRequest) (*DelegateResponse, error)
-	// Inspect says what a credential is to the cluster now.
+	// Inspect reports whether a credential is currently valid, and its contents. Requires no
+	// permission.
 	Inspect(context.Context, *InspectRequest) (*InspectResponse, error)
-	// Revoke ends one session of a principal, or all its credentials of before.
+	// Revoke revokes one session of a principal, or all its existing credentials. Requires Admin on
+	// the principal, unless it is the caller.
 	Revoke(context.Context, *RevokeRequest) (*RevokeResponse, error)
-	// Disable refuses every credential of a principal until Enable. The principal keeps its
-	// name, roles and history.
+	// Disable refuses every credential of a principal until Enable. The principal keeps its name,
+	// roles and history. Requires Admin on the principal.
 	Disable(context.Context, *DisableRequest) (*DisableResponse, error)
-	// Enable undoes Disable, and clears the principal's failed logins.
+	// Enable undoes Disable, and clears the principal's failed logins. Requires Admin on the
+	// principal.
 	Enable(context.Context, *EnableRequest) (*EnableResponse, error)
 	// Principals lists the users and workloads that the caller may View.
 	Principals(context.Context, *PrincipalsRequest) (*PrincipalsResponse, error)
-	// CreateAccessKey gives a principal an access key. The answer alone has its secret.
+	// CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin
+	// on the principal, unless it is the caller.
 	CreateAccessKey(context.Context, *CreateAccessKeyRequest) (*CreateAccessKeyResponse, error)
+	// AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey.
 	AccessKeys(context.Context, *AccessKeysRequest) (*AccessKeysResponse, error)
-	// RemoveAccessKey ends a key at once.
+	// RemoveAccessKey revokes a key immediately. Permissions are as for CreateAccessKey.
 	RemoveAccessKey(context.Context, *RemoveAccessKeyRequest) (*RemoveAccessKeyResponse, error)
-	// AddKeyPair keeps the public key with which other services let a user into machines.
+	// AddKeyPair stores a public key that other services use to let a user log in to machines.
+	// Requires Admin on the principal, unless it is the caller.
 	AddKeyPair(context.Context, *AddKeyPairRequest) (*AddKeyPairResponse, error)
+	// KeyPairs lists a principal's key pairs. Requires Read on the principal, unless it is the
+	// caller.
 	KeyPairs(context.Context, *KeyPairsRequest) (*KeyPairsResponse, error)
+	// RemoveKeyPair removes a key pair. Permissions are as for AddKeyPair.
 	RemoveKeyPair(context.Context, *RemoveKeyPairRequest) (*RemoveKeyPairResponse, error)
-	// PutIssuer trusts an outside issuer of JWTs, or changes how.
+	// PutIssuer adds or updates a trusted external issuer of JWTs. Requires Admin on "/", VouchFor on
+	// the directory of its subjects, and ApplyRole on every role of its scopes.
 	PutIssuer(context.Context, *PutIssuerRequest) (*PutIssuerResponse, error)
-	// RemoveIssuer ends the trust, and so what its tokens are good for.
+	// RemoveIssuer stops trusting an issuer, which invalidates its tokens. Requires Admin on "/".
 	RemoveIssuer(context.Context, *RemoveIssuerRequest) (*RemoveIssuerResponse, error)
+	// Issuers lists the trusted external issuers. Requires Read on "/".
 	Issuers(context.Context, *IssuersRequest) (*IssuersResponse, error)
-	// SigningKeys lists the keys that sign credentials.
+	// SigningKeys lists the keys that sign credentials. Requires Read on "/".
 	SigningKeys(context.Context, *SigningKeysRequest) (*SigningKeysResponse, error)
-	// RevokeSigningKey ends a key, and so all credentials that it signed.
+	// RevokeSigningKey revokes a key and all credentials that it signed. Requires Admin on "/".
 	RevokeSigningKey(context.Context, *RevokeSigningKeyRequest) (*RevokeSigningKeyResponse, error)
-	// SetPassword gives a principal a password, with which it logs in.
+	// SetPassword sets a principal's password. Requires Admin on the principal; to change your own,
+	// send the current password instead.
 	SetPassword(context.Context, *SetPasswordRequest) (*SetPasswordResponse, error)
-	// RemovePassword ends the password, its one-time codes, and what was logged in with them; or it
-	// forgets one device.
+	// RemovePassword removes the password and two-factor codes and revokes their sessions, or forgets
+	// one remembered device. Requires Admin on the principal, or a recent password login as that
+	// principal (see docs/logins.md).
 	RemovePassword(context.Context, *RemovePasswordRequest) (*RemovePasswordResponse, error)
-	// Password says whether a principal has one.
+	// Password returns the status of a principal's password and two-factor login. Requires Admin on
+	// the principal, unless it is the caller.
 	Password(context.Context, *PasswordRequest) (*PasswordResponse, error)
-	// NewCodes gives a secret for one-time codes. They count from SetCodes on.
+	// NewCodes returns a TOTP secret for the caller, which takes effect with SetCodes. Requires no
+	// permission.
 	NewCodes(context.Context, *NewCodesRequest) (*NewCodesResponse, error)
-	// SetCodes makes the logins of the caller by password need a one-time code too.
+	// SetCodes turns on two-factor login for the caller. Requires a current TOTP code.
 	SetCodes(context.Context, *SetCodesRequest) (*SetCodesResponse, error)
-	// LoginPassword gives a credential to who knows the password. It needs no other proof.
+	// LoginPassword issues a credential in exchange for the password and, with two-factor login, a
+	// code or a remembered device. It needs no other authentication.
 	LoginPassword(context.Context, *LoginPasswordRequest) (*Credential, error)
-	// AskLogin asks for a login that somebody approves elsewhere, in a browser.
+	// AskLogin starts a device login, which a user approves in a browser. It needs no authentication.
 	AskLogin(context.Context, *AskLoginRequest) (*AskLoginResponse, error)
-	// AskedLogin says who asks for a login.
+	// AskedLogin describes a pending device login. Requires its code.
 	AskedLogin(context.Context, *AskedLoginRequest) (*AskedLoginResponse, error)
-	// AnswerLogin approves or denies a login: who asked for it then acts as the caller.
+	// AnswerLogin approves or denies a device login. An approved device acts as the caller. Requires
+	// the login's code; to approve, the caller must have logged in within the last 10 minutes.
 	AnswerLogin(context.Context, *AnswerLoginRequest) (*AnswerLoginResponse, error)
-	// TakeLogin gives who asked for a login its credential, or an empty one while nobody has
-	// answered.
+	// TakeLogin returns the credential of an approved device login, or an empty one while it is
+	// pending. It needs only the secret from AskLogin.
 	TakeLogin(context.Context, *TakeLoginRequest) (*Credential, error)
 	mustEmbedUnimplementedIdentityServer()
 }

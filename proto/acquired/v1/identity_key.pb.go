@@ -21,15 +21,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// AccessKey lets a principal sign requests to other services, as AWS Signature Version 4
-// says.
+// AccessKey lets a principal sign requests to other services with AWS Signature Version 4.
 type AccessKey struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	CreatedUnixNanos int64                  `protobuf:"varint,2,opt,name=created_unix_nanos,json=createdUnixNanos,proto3" json:"created_unix_nanos,omitempty"`
 	// 0 is never.
 	ExpiresUnixNanos int64 `protobuf:"varint,3,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// What the principal works for with it, unless a request names another project.
+	// The default project of requests signed with the key.
 	Project       string `protobuf:"bytes,4,opt,name=project,proto3" json:"project,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -96,9 +95,9 @@ func (x *AccessKey) GetProject() string {
 type CreateAccessKeyRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// When it ends by itself; 0 is never.
+	// When it expires; 0 means never.
 	ExpiresUnixNanos int64 `protobuf:"varint,2,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// Empty is none.
+	// Empty means none.
 	Project       string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -159,7 +158,7 @@ type CreateAccessKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Id    string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// It is shown this once.
+	// Returned only once.
 	Secret        string `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -400,8 +399,7 @@ func (x *RemoveAccessKeyResponse) GetIndex() uint64 {
 	return 0
 }
 
-// KeyPair is the public half of a pair with which a user enters machines. It is no login to
-// the cluster.
+// KeyPair is a public key with which a user logs in to machines. It cannot log in to the cluster.
 type KeyPair struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -776,11 +774,11 @@ type SignedRequest struct {
 	Method string                 `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
 	// Empty when the headers have it.
 	Host string `protobuf:"bytes,2,opt,name=host,proto3" json:"host,omitempty"`
-	// As they are in the first line of the request, still encoded.
+	// The path and query as in the request line, still encoded.
 	Path    string        `protobuf:"bytes,3,opt,name=path,proto3" json:"path,omitempty"`
 	Query   string        `protobuf:"bytes,4,opt,name=query,proto3" json:"query,omitempty"`
 	Headers []*HttpHeader `protobuf:"bytes,5,rep,name=headers,proto3" json:"headers,omitempty"`
-	// Of the body, also when it is empty. A request to "s3" with UNSIGNED-PAYLOAD needs none.
+	// The hash of the body, even an empty one. Not needed for "s3" requests with UNSIGNED-PAYLOAD.
 	BodySha256    []byte `protobuf:"bytes,6,opt,name=body_sha256,json=bodySha256,proto3" json:"body_sha256,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

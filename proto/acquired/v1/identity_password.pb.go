@@ -26,7 +26,7 @@ type SetPasswordRequest struct {
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	// At least 15 characters and at most 1024 bytes. Predictable passwords are refused.
 	Password string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// The password that the principal has, if it sets another one itself.
+	// The current password, when changing your own.
 	Current       string `protobuf:"bytes,3,opt,name=current,proto3" json:"current,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -130,7 +130,7 @@ func (x *SetPasswordResponse) GetIndex() uint64 {
 type RemovePasswordRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Ends only what this remembered device is good for. The password stays.
+	// Forget only this remembered device, and keep the password.
 	Device        string `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -270,14 +270,14 @@ func (x *PasswordRequest) GetPrincipal() string {
 
 type PasswordResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// There is one.
+	// The principal has a password.
 	Set              bool  `protobuf:"varint,1,opt,name=set,proto3" json:"set,omitempty"`
 	ChangedUnixNanos int64 `protobuf:"varint,2,opt,name=changed_unix_nanos,json=changedUnixNanos,proto3" json:"changed_unix_nanos,omitempty"`
-	// A login needs a one-time code too.
+	// Two-factor login is on.
 	Codes bool `protobuf:"varint,3,opt,name=codes,proto3" json:"codes,omitempty"`
 	// How many recovery codes are left.
 	RecoveryCodes uint32 `protobuf:"varint,4,opt,name=recovery_codes,json=recoveryCodes,proto3" json:"recovery_codes,omitempty"`
-	// The browsers that need no code, the oldest first.
+	// The remembered browsers, oldest first.
 	Devices []*RememberedDevice `protobuf:"bytes,5,rep,name=devices,proto3" json:"devices,omitempty"`
 	// Consecutive failed logins, and the end of the lockout that they caused last.
 	FailedLogins         uint32 `protobuf:"varint,6,opt,name=failed_logins,json=failedLogins,proto3" json:"failed_logins,omitempty"`
@@ -464,9 +464,9 @@ func (*NewCodesRequest) Descriptor() ([]byte, []int) {
 type NewCodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// For an app that makes one-time codes (RFC 6238: SHA-1, 6 digits, 30 seconds), in base32.
+	// The TOTP secret for an authenticator app (RFC 6238: SHA-1, 6 digits, 30 seconds), in base32.
 	Secret string `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	// The same as an otpauth:// address, for a QR code.
+	// The secret as an otpauth:// URL, for a QR code.
 	Address       string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -525,9 +525,9 @@ func (x *NewCodesResponse) GetAddress() string {
 
 type SetCodesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of NewCodes.
+	// The id that NewCodes returned.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// What the app shows now: it proves that the app has the secret.
+	// The app's current code, which proves that it has the secret.
 	Code          string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -580,7 +580,7 @@ func (x *SetCodesRequest) GetCode() string {
 type SetCodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// Each is good once in place of a code of the app.
+	// Each can be used once instead of a TOTP code.
 	RecoveryCodes []string `protobuf:"bytes,2,rep,name=recovery_codes,json=recoveryCodes,proto3" json:"recovery_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -634,13 +634,14 @@ type LoginPasswordRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	Password  string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// A one-time code or a recovery code, if the principal has set up codes.
+	// A TOTP code or a recovery code, if two-factor login is on.
 	Code string `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
-	// How long the credential is valid: 1 to 43200; 0 is 43200.
+	// How long the credential is valid: 1 to 43200; 0 means 43200.
 	LifetimeSeconds int64 `protobuf:"varint,4,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
-	// Of an earlier login: it takes the place of the code. Failed logins of others do not make it wait.
+	// The device token of an earlier login. It replaces the code, and bypasses lockouts caused by
+	// others.
 	Device string `protobuf:"bytes,5,opt,name=device,proto3" json:"device,omitempty"`
-	// Remembers the device for 30 days under this label of 1 to 80 bytes; empty does not.
+	// If set, the device is remembered for 30 days under this label of 1 to 80 bytes.
 	Remember      string `protobuf:"bytes,6,opt,name=remember,proto3" json:"remember,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -720,8 +721,7 @@ func (x *LoginPasswordRequest) GetRemember() string {
 
 type AskLoginRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the login is for, in words that who approves it knows, such as "rosa@laptop": 1 to
-	// 80 bytes.
+	// A name for the device that the approver will recognize, such as "rosa@laptop": 1 to 80 bytes.
 	Label         string `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -766,11 +766,11 @@ func (x *AskLoginRequest) GetLabel() string {
 
 type AskLoginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What TakeLogin wants. Who asked keeps it to itself.
+	// The secret for TakeLogin. Do not share it.
 	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
-	// What who approves the login compares, such as BCDF-GHJK.
+	// The code that the approver compares, such as BCDF-GHJK.
 	Code string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
-	// The page where it is approved; empty if the node has no pages.
+	// The URL of the approval page; empty if the node has no console.
 	Address          string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,4,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	unknownFields    protoimpl.UnknownFields
@@ -881,9 +881,9 @@ func (x *AskedLoginRequest) GetCode() string {
 
 type AskedLoginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What the program that asks says of itself.
+	// The device's own, unverified label.
 	Label string `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"`
-	// The network address from which it asks.
+	// The device's network address.
 	Source           string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	AskedUnixNanos   int64  `protobuf:"varint,3,opt,name=asked_unix_nanos,json=askedUnixNanos,proto3" json:"asked_unix_nanos,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,4,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
@@ -952,7 +952,7 @@ func (x *AskedLoginResponse) GetExpiresUnixNanos() int64 {
 type AnswerLoginRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Code  string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	// Refuses the login. Otherwise who asked becomes the caller.
+	// Deny the login instead of approving it.
 	Deny          bool `protobuf:"varint,2,opt,name=deny,proto3" json:"deny,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

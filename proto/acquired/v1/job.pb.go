@@ -21,30 +21,31 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// JobSpec is what is to run.
+// JobSpec describes a job to run.
 type JobSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Queue string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// A name that no other job of the submitter has while this one is kept. Submitted again with the
-	// same contents, it is the same job.
+	// Unique among the submitter's stored jobs. Submitting the same name and contents again returns
+	// the same job.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// What a worker runs. It stands in the log, as do environment and payload: put no secrets in it.
+	// The command to run. Like environment and payload, it is stored in the log, so do not put
+	// secrets in it.
 	Command     []string     `protobuf:"bytes,3,rep,name=command,proto3" json:"command,omitempty"`
 	Environment []*Metadatum `protobuf:"bytes,4,rep,name=environment,proto3" json:"environment,omitempty"`
 	// Standard input of the command.
 	Payload []byte `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
-	// What it needs. Without cores it needs one.
+	// The resources that it needs. The default is one core.
 	Size *JobSize `protobuf:"bytes,6,opt,name=size,proto3" json:"size,omitempty"`
-	// How long a run may last; 0 is an hour, or the queue's maximum if that is shorter.
+	// How long a run may last; 0 means an hour, or the queue's maximum if that is shorter.
 	TimeLimitSeconds uint64 `protobuf:"varint,7,opt,name=time_limit_seconds,json=timeLimitSeconds,proto3" json:"time_limit_seconds,omitempty"`
 	// 0 to 9; the default is 5. It orders only the submitter's own jobs.
 	Priority *uint32 `protobuf:"varint,8,opt,name=priority,proto3,oneof" json:"priority,omitempty"`
-	// How often it is tried if it fails, 1 to 25; 0 is 3, or 1 with fail_when_lost.
+	// The maximum number of attempts, 1 to 25; 0 means 3, or 1 with fail_when_lost.
 	Tries uint32 `protobuf:"varint,9,opt,name=tries,proto3" json:"tries,omitempty"`
 	// Fails the job, instead of running it again, when its worker is lost or stops it.
 	FailWhenLost bool `protobuf:"varint,10,opt,name=fail_when_lost,json=failWhenLost,proto3" json:"fail_when_lost,omitempty"`
-	// Levels that a worker must be certified for, besides what the queue, the project and the data
-	// require, such as "high/moderate/low".
+	// Security levels that a worker must have, in addition to those of the queue, project and data,
+	// such as "high/moderate/low".
 	Levels string `protobuf:"bytes,11,opt,name=levels,proto3" json:"levels,omitempty"`
 	// Data that it reads.
 	Uses []string `protobuf:"bytes,12,rep,name=uses,proto3" json:"uses,omitempty"`
@@ -52,10 +53,11 @@ type JobSpec struct {
 	Project string `protobuf:"bytes,13,opt,name=project,proto3" json:"project,omitempty"`
 	// The account that pays, instead of the payer of the project.
 	Payer string `protobuf:"bytes,14,opt,name=payer,proto3" json:"payer,omitempty"`
-	// It does not start before, nor after. Without the second it ends if it has not started in 30 days.
+	// The earliest and latest start. Without a latest start, the job expires if it has not started in
+	// 30 days.
 	StartAfterUnixNanos int64 `protobuf:"varint,15,opt,name=start_after_unix_nanos,json=startAfterUnixNanos,proto3" json:"start_after_unix_nanos,omitempty"`
 	StartByUnixNanos    int64 `protobuf:"varint,16,opt,name=start_by_unix_nanos,json=startByUnixNanos,proto3" json:"start_by_unix_nanos,omitempty"`
-	// To find it again; at most 8.
+	// Labels for searching; at most 8.
 	Tags          []*Metadatum `protobuf:"bytes,17,rep,name=tags,proto3" json:"tags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -216,11 +218,11 @@ type CreateQueueRequest struct {
 	// The resource and the plan that have the prices. Without them jobs are free.
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
 	Plan     string `protobuf:"bytes,3,opt,name=plan,proto3" json:"plan,omitempty"`
-	// The longest time limit of a job; 0 is a day.
+	// The longest time limit of a job; 0 means a day.
 	MaxTimeSeconds uint64 `protobuf:"varint,4,opt,name=max_time_seconds,json=maxTimeSeconds,proto3" json:"max_time_seconds,omitempty"`
-	// Runs that fail by themselves cost nothing.
+	// Do not charge for runs in which the job itself fails.
 	FreeFailures bool `protobuf:"varint,5,opt,name=free_failures,json=freeFailures,proto3" json:"free_failures,omitempty"`
-	// For how long jobs that ended are kept; 0 is 30 days.
+	// How long ended jobs are kept; 0 means 30 days.
 	KeepSeconds   uint64 `protobuf:"varint,6,opt,name=keep_seconds,json=keepSeconds,proto3" json:"keep_seconds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -345,7 +347,7 @@ func (x *CreateQueueResponse) GetIndex() uint64 {
 type ChangeQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// They count for jobs that are submitted later. Empty texts make them free.
+	// The resource and plan for jobs submitted from now on. Empty strings make jobs free.
 	Resource       *string `protobuf:"bytes,2,opt,name=resource,proto3,oneof" json:"resource,omitempty"`
 	Plan           *string `protobuf:"bytes,3,opt,name=plan,proto3,oneof" json:"plan,omitempty"`
 	MaxTimeSeconds *uint64 `protobuf:"varint,4,opt,name=max_time_seconds,json=maxTimeSeconds,proto3,oneof" json:"max_time_seconds,omitempty"`
@@ -571,7 +573,7 @@ func (x *RemoveQueueResponse) GetIndex() uint64 {
 type SetShareRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// 1 to 1000; 0 takes the share away.
+	// 1 to 1000; 0 removes the share.
 	Weight        uint32 `protobuf:"varint,2,opt,name=weight,proto3" json:"weight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -711,7 +713,7 @@ func (x *SubmitJobsRequest) GetJobs() []*JobSpec {
 
 type SubmitJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each, in their order.
+	// One for each job, in order.
 	Jobs          []*SubmittedJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	Held          []*HeldForJobs  `protobuf:"bytes,2,rep,name=held,proto3" json:"held,omitempty"`
 	Index         uint64          `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
@@ -773,7 +775,7 @@ func (x *SubmitJobsResponse) GetIndex() uint64 {
 type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// It was submitted before under its name.
+	// A job with this name was already submitted.
 	Existing      bool `protobuf:"varint,2,opt,name=existing,proto3" json:"existing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -823,7 +825,7 @@ func (x *SubmittedJob) GetExisting() bool {
 	return false
 }
 
-// HeldForJobs is the most that jobs of a submission can cost together.
+// HeldForJobs is the maximum total cost of a submission.
 type HeldForJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Amount        string                 `protobuf:"bytes,1,opt,name=amount,proto3" json:"amount,omitempty"`
@@ -1386,7 +1388,7 @@ func (x *ShowJobRequest) GetId() string {
 	return ""
 }
 
-// JobDescription has only what the caller may see of the job.
+// JobDescription contains only the fields that the caller may see.
 type JobDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1404,26 +1406,26 @@ type JobDescription struct {
 	Payer              string `protobuf:"bytes,10,opt,name=payer,proto3" json:"payer,omitempty"`
 	Worker             string `protobuf:"bytes,11,opt,name=worker,proto3" json:"worker,omitempty"`
 	SubmittedUnixNanos int64  `protobuf:"varint,12,opt,name=submitted_unix_nanos,json=submittedUnixNanos,proto3" json:"submitted_unix_nanos,omitempty"`
-	// Of the newest run.
+	// For the latest run.
 	StartedUnixNanos int64 `protobuf:"varint,13,opt,name=started_unix_nanos,json=startedUnixNanos,proto3" json:"started_unix_nanos,omitempty"`
 	EndedUnixNanos   int64 `protobuf:"varint,14,opt,name=ended_unix_nanos,json=endedUnixNanos,proto3" json:"ended_unix_nanos,omitempty"`
-	// What it cost, if asset is set, and the most that is set aside for it still.
+	// If asset is set: the cost so far, and the amount still reserved.
 	Cost  string `protobuf:"bytes,15,opt,name=cost,proto3" json:"cost,omitempty"`
 	Held  string `protobuf:"bytes,16,opt,name=held,proto3" json:"held,omitempty"`
 	Asset string `protobuf:"bytes,17,opt,name=asset,proto3" json:"asset,omitempty"`
-	// For how long its runs were paid.
+	// The run time that was charged.
 	Milliseconds uint64 `protobuf:"varint,18,opt,name=milliseconds,proto3" json:"milliseconds,omitempty"`
 	Failures     uint32 `protobuf:"varint,19,opt,name=failures,proto3" json:"failures,omitempty"`
 	Losses       uint32 `protobuf:"varint,20,opt,name=losses,proto3" json:"losses,omitempty"`
-	// Set if the worker asked for more than the limit or the clock allow.
+	// The worker reported more time than the limit or the clock allows.
 	Capped bool `protobuf:"varint,21,opt,name=capped,proto3" json:"capped,omitempty"`
-	// What was submitted.
+	// The job as submitted.
 	Spec   *JobSpec `protobuf:"bytes,22,opt,name=spec,proto3" json:"spec,omitempty"`
 	Result []byte   `protobuf:"bytes,23,opt,name=result,proto3" json:"result,omitempty"`
-	// Where the log is, and the end of standard error.
+	// The location of the log, and the tail of standard error.
 	Log  string `protobuf:"bytes,24,opt,name=log,proto3" json:"log,omitempty"`
 	Tail string `protobuf:"bytes,25,opt,name=tail,proto3" json:"tail,omitempty"`
-	// The end of standard output.
+	// The tail of standard output.
 	Output        string `protobuf:"bytes,26,opt,name=output,proto3" json:"output,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1653,7 +1655,7 @@ type JobsRequest struct {
 	Tag string `protobuf:"bytes,5,opt,name=tag,proto3" json:"tag,omitempty"`
 	// The job of the caller with this name.
 	Name string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit         uint32 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
 	Cursor        string `protobuf:"bytes,8,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1905,7 +1907,7 @@ func (x *WhyJobResponse) GetText() string {
 
 type QueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is all.
+	// Empty means all.
 	Under         string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
 	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
@@ -2028,7 +2030,7 @@ type QueueDescription struct {
 	Waiting        uint64                 `protobuf:"varint,8,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	Ready          uint64                 `protobuf:"varint,9,opt,name=ready,proto3" json:"ready,omitempty"`
 	Running        uint64                 `protobuf:"varint,10,opt,name=running,proto3" json:"running,omitempty"`
-	// Those that are kept.
+	// Ended jobs that are still stored.
 	Ended uint64 `protobuf:"varint,11,opt,name=ended,proto3" json:"ended,omitempty"`
 	// The caller may not Read the queue, so the four counts are left out.
 	CountsHidden  bool `protobuf:"varint,12,opt,name=counts_hidden,json=countsHidden,proto3" json:"counts_hidden,omitempty"`

@@ -49,58 +49,77 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Job hands jobs to queues, from which workers take them, and pays for what they used.
+// Job queues jobs for workers, and charges for their use.
 //
-// The command that submits a job sets aside the most that it can cost. The command that ends it
-// pays what it used, and gives back the rest.
+// Submitting a job reserves its maximum cost. When it ends, the actual cost is paid and the rest is
+// released.
 //
-// The id of a job is chosen by the cluster, such as "81234.2". Times are nanoseconds since 1970;
-// 0 is none.
+// The cluster chooses job ids, such as "81234.2". Times are nanoseconds since 1970; 0 means unset.
 type JobClient interface {
+	// CreateQueue creates a queue. Requires Write on the nearest existing parent directory and, with
+	// a plan, Meter on its resource.
 	CreateQueue(ctx context.Context, in *CreateQueueRequest, opts ...grpc.CallOption) (*CreateQueueResponse, error)
-	// ChangeQueue changes what is given.
+	// ChangeQueue updates the given fields. Requires Admin on the queue and, with a plan, Meter on
+	// its resource.
 	ChangeQueue(ctx context.Context, in *ChangeQueueRequest, opts ...grpc.CallOption) (*ChangeQueueResponse, error)
-	// RemoveQueue removes a queue of which no job is kept.
+	// RemoveQueue removes a queue that has no stored jobs. Requires Admin on the queue and Write on
+	// its parent.
 	RemoveQueue(ctx context.Context, in *RemoveQueueRequest, opts ...grpc.CallOption) (*RemoveQueueResponse, error)
-	// SetShare gives a project a share of its own in all queues, with a weight.
+	// SetShare sets a project's fair-share weight in all queues. Requires View on the project and
+	// Admin on its parent.
 	SetShare(ctx context.Context, in *SetShareRequest, opts ...grpc.CallOption) (*SetShareResponse, error)
-	// Submit hands in 1 to 1000 jobs, all or none.
+	// Submit submits 1 to 1000 jobs atomically. Requires Submit on the queue, Spend on the payer or
+	// membership of the project, and Read on the data that a job uses.
 	Submit(ctx context.Context, in *SubmitJobsRequest, opts ...grpc.CallOption) (*SubmitJobsResponse, error)
-	// Cancel ends jobs. One that runs is paid until its worker has stopped it.
+	// Cancel cancels jobs. A running job is charged until its worker stops it. Allowed for the
+	// submitter, and with Admin on the queue or project or Spend on the paying account.
 	Cancel(ctx context.Context, in *CancelJobsRequest, opts ...grpc.CallOption) (*CancelJobsResponse, error)
-	// Retry runs jobs again that have ended, under the same id.
+	// Retry runs ended jobs again under the same ids. Allowed for the submitter, and with Admin on
+	// the queue or project. The submitter must still have the permissions for Submit.
 	Retry(ctx context.Context, in *RetryJobsRequest, opts ...grpc.CallOption) (*RetryJobsResponse, error)
-	// Requeue takes running jobs from their workers. What they did is not paid.
+	// Requeue takes running jobs away from their workers. The interrupted runs are not charged.
+	// Requires Admin on the queue.
 	Requeue(ctx context.Context, in *RequeueJobsRequest, opts ...grpc.CallOption) (*RequeueJobsResponse, error)
-	// Receipt issues the receipt of a job that was paid. It is a document of the ledger.
+	// Receipt issues a ledger receipt for a paid job. Allowed for the submitter, and with Admin on
+	// the queue or project or Read on the paying or receiving account.
 	Receipt(ctx context.Context, in *JobReceiptRequest, opts ...grpc.CallOption) (*JobReceiptResponse, error)
-	// Join makes the caller a worker.
+	// Join registers the caller as a worker. Requires Work on each queue.
 	Join(ctx context.Context, in *JoinWorkersRequest, opts ...grpc.CallOption) (*JoinWorkersResponse, error)
-	// Take gives a worker jobs to run, if there are any for it.
+	// Take assigns jobs to one of the caller's workers, if any are ready. Requires Work on the
+	// queues.
 	Take(ctx context.Context, in *TakeJobsRequest, opts ...grpc.CallOption) (*TakeJobsResponse, error)
-	// Complete says how a run ended.
+	// Complete reports the result of a run that the caller took. Requires Work on the queue.
 	Complete(ctx context.Context, in *CompleteJobRequest, opts ...grpc.CallOption) (*CompleteJobResponse, error)
-	// GiveBack gives back a job that the worker cannot run. It costs nothing.
+	// GiveBack returns a job that the worker cannot run, at no charge. Permissions are as for
+	// Complete.
 	GiveBack(ctx context.Context, in *GiveBackJobRequest, opts ...grpc.CallOption) (*GiveBackJobResponse, error)
 	// Reclaim continues a run whose lease expired, unless the job has ended or was taken again.
+	// Permissions are as for Complete.
 	Reclaim(ctx context.Context, in *ReclaimJobRequest, opts ...grpc.CallOption) (*ReclaimJobResponse, error)
-	// ReportFault takes a worker out of service, or returns it to service.
+	// ReportFault takes one of the caller's workers out of service, or returns it to service.
 	ReportFault(ctx context.Context, in *ReportWorkerFaultRequest, opts ...grpc.CallOption) (*ReportWorkerFaultResponse, error)
-	// Leave ends a worker, and gives back all that it runs.
+	// Leave deregisters one of the caller's workers, and returns all its jobs.
 	Leave(ctx context.Context, in *LeaveWorkersRequest, opts ...grpc.CallOption) (*LeaveWorkersResponse, error)
-	// Beat says that a worker is there, and what it runs. One that runs nothing need not call it
-	// while it waits.
+	// Beat is the heartbeat of one of the caller's workers, and lists its runs. An idle worker need
+	// not call it while it is in Wait.
 	Beat(ctx context.Context, in *BeatRequest, opts ...grpc.CallOption) (*BeatResponse, error)
-	// Wait answers when there is a job for a worker, or when it is to stop one.
+	// Wait blocks until one of the caller's workers has a job to take or to stop.
 	Wait(ctx context.Context, in *WaitForJobsRequest, opts ...grpc.CallOption) (*WaitForJobsResponse, error)
-	// Quote says what Submit would set aside, and changes nothing.
+	// Quote returns the amount that Submit would reserve. Permissions are as for Submit.
 	Quote(ctx context.Context, in *QuoteJobsRequest, opts ...grpc.CallOption) (*QuoteJobsResponse, error)
+	// Show returns a job. Allowed for its submitter and its worker, and with Admin on the queue or
+	// project. Callers with Read on the queue, or on the paying or receiving account, see part of it.
 	Show(ctx context.Context, in *ShowJobRequest, opts ...grpc.CallOption) (*JobDescription, error)
-	// List gives jobs, newest first: those of the caller, or those that the request names.
+	// List returns the jobs that the caller may see, newest first: by default, the caller's own.
+	// Requires View on the paths in the request.
 	List(ctx context.Context, in *JobsRequest, opts ...grpc.CallOption) (*JobsResponse, error)
-	// Why says why a job does not run.
+	// Why explains why a job is not running. Permissions are as for Show, but Read on an account is
+	// not enough.
 	Why(ctx context.Context, in *WhyJobRequest, opts ...grpc.CallOption) (*WhyJobResponse, error)
+	// Queues lists the queues at and below a path that the caller may View. Requires View on the
+	// path; job counts require Read on the queue.
 	Queues(ctx context.Context, in *QueuesRequest, opts ...grpc.CallOption) (*QueuesResponse, error)
+	// Workers lists the workers of a queue. Requires Read on the queue.
 	Workers(ctx context.Context, in *WorkersRequest, opts ...grpc.CallOption) (*WorkersResponse, error)
 }
 
@@ -356,58 +375,77 @@ func (c *jobClient) Workers(ctx context.Context, in *WorkersRequest, opts ...grp
 // All implementations must embed UnimplementedJobServer
 // for forward compatibility.
 //
-// Job hands jobs to queues, from which workers take them, and pays for what they used.
+// Job queues jobs for workers, and charges for their use.
 //
-// The command that submits a job sets aside the most that it can cost. The command that ends it
-// pays what it used, and gives back the rest.
+// Submitting a job reserves its maximum cost. When it ends, the actual cost is paid and the rest is
+// released.
 //
-// The id of a job is chosen by the cluster, such as "81234.2". Times are nanoseconds since 1970;
-// 0 is none.
+// The cluster chooses job ids, such as "81234.2". Times are nanoseconds since 1970; 0 means unset.
 type JobServer interface {
+	// CreateQueue creates a queue. Requires Write on the nearest existing parent directory and, with
+	// a plan, Meter on its resource.
 	CreateQueue(context.Context, *CreateQueueRequest) (*CreateQueueResponse, error)
-	// ChangeQueue changes what is given.
+	// ChangeQueue updates the given fields. Requires Admin on the queue and, with a plan, Meter on
+	// its resource.
 	ChangeQueue(context.Context, *ChangeQueueRequest) (*ChangeQueueResponse, error)
-	// RemoveQueue removes a queue of which no job is kept.
+	// RemoveQueue removes a queue that has no stored jobs. Requires Admin on the queue and Write on
+	// its parent.
 	RemoveQueue(context.Context, *RemoveQueueRequest) (*RemoveQueueResponse, error)
-	// SetShare gives a project a share of its own in all queues, with a weight.
+	// SetShare sets a project's fair-share weight in all queues. Requires View on the project and
+	// Admin on its parent.
 	SetShare(context.Context, *SetShareRequest) (*SetShareResponse, error)
-	// Submit hands in 1 to 1000 jobs, all or none.
+	// Submit submits 1 to 1000 jobs atomically. Requires Submit on the queue, Spend on the payer or
+	// membership of the project, and Read on the data that a job uses.
 	Submit(context.Context, *SubmitJobsRequest) (*SubmitJobsResponse, error)
-	// Cancel ends jobs. One that runs is paid until its worker has stopped it.
+	// Cancel cancels jobs. A running job is charged until its worker stops it. Allowed for the
+	// submitter, and with Admin on the queue or project or Spend on the paying account.
 	Cancel(context.Context, *CancelJobsRequest) (*CancelJobsResponse, error)
-	// Retry runs jobs again that have ended, under the same id.
+	// Retry runs ended jobs again under the same ids. Allowed for the submitter, and with Admin on
+	// the queue or project. The submitter must still have the permissions for Submit.
 	Retry(context.Context, *RetryJobsRequest) (*RetryJobsResponse, error)
-	// Requeue takes running jobs from their workers. What they did is not paid.
+	// Requeue takes running jobs away from their workers. The interrupted runs are not charged.
+	// Requires Admin on the queue.
 	Requeue(context.Context, *RequeueJobsRequest) (*RequeueJobsResponse, error)
-	// Receipt issues the receipt of a job that was paid. It is a document of the ledger.
+	// Receipt issues a ledger receipt for a paid job. Allowed for the submitter, and with Admin on
+	// the queue or project or Read on the paying or receiving account.
 	Receipt(context.Context, *JobReceiptRequest) (*JobReceiptResponse, error)
-	// Join makes the caller a worker.
+	// Join registers the caller as a worker. Requires Work on each queue.
 	Join(context.Context, *JoinWorkersRequest) (*JoinWorkersResponse, error)
-	// Take gives a worker jobs to run, if there are any for it.
+	// Take assigns jobs to one of the caller's workers, if any are ready. Requires Work on the
+	// queues.
 	Take(context.Context, *TakeJobsRequest) (*TakeJobsResponse, error)
-	// Complete says how a run ended.
+	// Complete reports the result of a run that the caller took. Requires Work on the queue.
 	Complete(context.Context, *CompleteJobRequest) (*CompleteJobResponse, error)
-	// GiveBack gives back a job that the worker cannot run. It costs nothing.
+	// GiveBack returns a job that the worker cannot run, at no charge. Permissions are as for
+	// Complete.
 	GiveBack(context.Context, *GiveBackJobRequest) (*GiveBackJobResponse, error)
 	// Reclaim continues a run whose lease expired, unless the job has ended or was taken again.
+	// Permissions are as for Complete.
 	Reclaim(context.Context, *ReclaimJobRequest) (*ReclaimJobResponse, error)
-	// ReportFault takes a worker out of service, or returns it to service.
+	// ReportFault takes one of the caller's workers out of service, or returns it to service.
 	ReportFault(context.Context, *ReportWorkerFaultRequest) (*ReportWorkerFaultResponse, error)
-	// Leave ends a worker, and gives back all that it runs.
+	// Leave deregisters one of the caller's workers, and returns all its jobs.
 	Leave(context.Context, *LeaveWorkersRequest) (*LeaveWorkersResponse, error)
-	// Beat says that a worker is there, and what it runs. One that runs nothing need not call it
-	// while it waits.
+	// Beat is the heartbeat of one of the caller's workers, and lists its runs. An idle worker need
+	// not call it while it is in Wait.
 	Beat(context.Context, *BeatRequest) (*BeatResponse, error)
-	// Wait answers when there is a job for a worker, or when it is to stop one.
+	// Wait blocks until one of the caller's workers has a job to take or to stop.
 	Wait(context.Context, *WaitForJobsRequest) (*WaitForJobsResponse, error)
-	// Quote says what Submit would set aside, and changes nothing.
+	// Quote returns the amount that Submit would reserve. Permissions are as for Submit.
 	Quote(context.Context, *QuoteJobsRequest) (*QuoteJobsResponse, error)
+	// Show returns a job. Allowed for its submitter and its worker, and with Admin on the queue or
+	// project. Callers with Read on the queue, or on the paying or receiving account, see part of it.
 	Show(context.Context, *ShowJobRequest) (*JobDescription, error)
-	// List gives jobs, newest first: those of the caller, or those that the request names.
+	// List returns the jobs that the caller may see, newest first: by default, the caller's own.
+	// Requires View on the paths in the request.
 	List(context.Context, *JobsRequest) (*JobsResponse, error)
-	// Why says why a job does not run.
+	// Why explains why a job is not running. Permissions are as for Show, but Read on an account is
+	// not enough.
 	Why(context.Context, *WhyJobRequest) (*WhyJobResponse, error)
+	// Queues lists the queues at and below a path that the caller may View. Requires View on the
+	// path; job counts require Read on the queue.
 	Queues(context.Context, *QueuesRequest) (*QueuesResponse, error)
+	// Workers lists the workers of a queue. Requires Read on the queue.
 	Workers(context.Context, *WorkersRequest) (*WorkersResponse, error)
 	mustEmbedUnimplementedJobServer()
 }

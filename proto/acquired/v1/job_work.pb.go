@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// JobSize is what a job needs, or what a worker has.
+// JobSize is the resources that a job needs or a worker has.
 type JobSize struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1000 is a core.
@@ -85,14 +85,15 @@ func (x *JobSize) GetGpus() uint32 {
 
 type JoinWorkersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The queues that it takes jobs from, at most 16: one only if those before it have nothing.
+	// The queues to take jobs from, in order of priority; at most 16.
 	Queues []string `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
-	// All that it has.
+	// Its total capacity.
 	Size *JobSize `protobuf:"bytes,2,opt,name=size,proto3" json:"size,omitempty"`
-	// For how long it may be silent, 15 seconds to 7 days; 0 is a minute.
+	// How long it may go without a heartbeat, 15 seconds to 7 days; 0 means one minute.
 	LeaseSeconds uint64 `protobuf:"varint,3,opt,name=lease_seconds,json=leaseSeconds,proto3" json:"lease_seconds,omitempty"`
-	// The number of the worker that the caller was until its process was killed. That worker is lost
-	// at once, not when its lease ends. One that is gone already, or of somebody else, is left alone.
+	// The caller's worker number before its process was killed. That worker is marked lost
+	// immediately, instead of when its lease expires. Ignored if it no longer exists or belongs to
+	// someone else.
 	Before        uint64 `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -158,7 +159,7 @@ func (x *JoinWorkersRequest) GetBefore() uint64 {
 
 type JoinWorkersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of the worker. It is gone when it was silent for its lease.
+	// The worker's number. The worker is removed when its lease expires.
 	Worker        uint64 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
 	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -212,9 +213,9 @@ func (x *JoinWorkersResponse) GetIndex() uint64 {
 type TakeJobsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Worker uint64                 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	// What it has free.
+	// Its free capacity.
 	Free *JobSize `protobuf:"bytes,2,opt,name=free,proto3" json:"free,omitempty"`
-	// At most 64; 0 is 1.
+	// At most 64; 0 means 1.
 	Max           uint32 `protobuf:"varint,3,opt,name=max,proto3" json:"max,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -332,13 +333,14 @@ func (x *TakeJobsResponse) GetFormat() uint32 {
 	return 0
 }
 
-// TakenJob is a job that a worker is to run.
+// TakenJob is a job assigned to a worker.
 type TakenJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Greater than those of all earlier runs of all jobs: a store can refuse an older one.
+	// A fencing token: greater than those of all earlier runs of all jobs, so a store can refuse
+	// stale writers.
 	Token uint64 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
-	// Counts its runs, from 1.
+	// The number of this run, starting at 1.
 	Run              uint32       `protobuf:"varint,3,opt,name=run,proto3" json:"run,omitempty"`
 	Queue            string       `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`
 	Submitter        string       `protobuf:"bytes,5,opt,name=submitter,proto3" json:"submitter,omitempty"`
@@ -467,17 +469,17 @@ type CompleteJobRequest struct {
 	Exit int32 `protobuf:"varint,3,opt,name=exit,proto3" json:"exit,omitempty"`
 	// How long it ran.
 	Milliseconds uint64 `protobuf:"varint,4,opt,name=milliseconds,proto3" json:"milliseconds,omitempty"`
-	// It is to be tried again, which is not counted as a failure, if wanted after a while.
+	// Run the job again, optionally after a delay, without counting a failure.
 	Again        bool   `protobuf:"varint,5,opt,name=again,proto3" json:"again,omitempty"`
 	AfterSeconds uint64 `protobuf:"varint,6,opt,name=after_seconds,json=afterSeconds,proto3" json:"after_seconds,omitempty"`
-	// It is not to be tried again.
+	// Do not retry the job.
 	Final bool `protobuf:"varint,7,opt,name=final,proto3" json:"final,omitempty"`
 	// At most 4 KiB.
 	Result []byte `protobuf:"bytes,8,opt,name=result,proto3" json:"result,omitempty"`
-	// Where its log is, at most 1 KiB, and the end of its standard error, at most 2 KiB.
+	// The location of its log, at most 1 KiB, and the tail of its standard error, at most 2 KiB.
 	Log  string `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
 	Tail string `protobuf:"bytes,10,opt,name=tail,proto3" json:"tail,omitempty"`
-	// The end of its standard output, at most 2 KiB. Requires format 3.
+	// The tail of its standard output, at most 2 KiB. Requires format 3.
 	Output        string `protobuf:"bytes,11,opt,name=output,proto3" json:"output,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -593,12 +595,12 @@ func (x *CompleteJobRequest) GetOutput() string {
 type CompleteJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// What the job is now: see JobDescription.
+	// The job's new state. See JobDescription.
 	State   string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	Outcome string `protobuf:"bytes,3,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	// It was completed before, in the same way.
+	// The run was already completed with the same result.
 	Existing bool `protobuf:"varint,4,opt,name=existing,proto3" json:"existing,omitempty"`
-	// The run was paid for less time than the worker said: see JobDescription.
+	// The run was charged for less time than the worker reported. See JobDescription.
 	Capped        bool `protobuf:"varint,5,opt,name=capped,proto3" json:"capped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1077,7 +1079,7 @@ func (x *LeaveWorkersResponse) GetIndex() uint64 {
 type BeatRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Worker uint64                 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	// The tokens of all that it runs.
+	// The tokens of all its current runs.
 	Tokens        []uint64 `protobuf:"varint,2,rep,packed,name=tokens,proto3" json:"tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1129,9 +1131,9 @@ func (x *BeatRequest) GetTokens() []uint64 {
 
 type BeatResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Runs that are not its own any more: another worker may have the job.
+	// Runs that it no longer owns. Another worker may have the job.
 	Lost []uint64 `protobuf:"varint,1,rep,packed,name=lost,proto3" json:"lost,omitempty"`
-	// Runs that it is to stop.
+	// Runs that it must stop.
 	Stop          []uint64 `protobuf:"varint,2,rep,packed,name=stop,proto3" json:"stop,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1184,11 +1186,11 @@ func (x *BeatResponse) GetStop() []uint64 {
 type WaitForJobsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Worker uint64                 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	// What it has free; nothing is nothing.
+	// Its free capacity; empty means none.
 	Free *JobSize `protobuf:"bytes,2,opt,name=free,proto3" json:"free,omitempty"`
-	// Tokens of runs that it stops already.
+	// The tokens of runs that it is already stopping.
 	Stopping []uint64 `protobuf:"varint,3,rep,packed,name=stopping,proto3" json:"stopping,omitempty"`
-	// How long to wait at most, up to 240.
+	// The timeout, at most 240.
 	Seconds       uint32 `protobuf:"varint,4,opt,name=seconds,proto3" json:"seconds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1256,7 +1258,7 @@ type WaitForJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// There is a job for it.
 	Ready bool `protobuf:"varint,1,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Runs that it is to stop.
+	// Runs that it must stop.
 	Stop          []uint64 `protobuf:"varint,2,rep,packed,name=stop,proto3" json:"stop,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -4,15 +4,7 @@
 // 	protoc        (unknown)
 // source: acquired/v1/ledger.proto
 
-// The public API of acquired. Every call may carry these request headers:
-//
-//   authorization         "Bearer TOKEN", unless the caller shows a client certificate
-//   acquired-request-id   1 to 64 bytes; a write sent again with the same id gets the stored answer
-//   acquired-read         "seen" (default), "latest" or "any"
-//   acquired-seen         the newest index the caller has seen
-//
-// and every answer carries the header acquired-index: the log index a write
-// took effect at, or the index of the state a read was answered from.
+// The public API of acquired. docs/api.md describes the headers and errors that all calls share.
 
 package acquiredv1
 
@@ -134,23 +126,22 @@ type OpenAccountRequest struct {
 	// A path of at least two segments under /account.
 	Path  string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Asset string `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
-	// How far below zero the balance may go. Empty is "0"; "unlimited" is no bound.
+	// How far below zero the balance may go. Empty means "0"; "unlimited" is no limit.
 	Overdraft string `protobuf:"bytes,3,opt,name=overdraft,proto3" json:"overdraft,omitempty"`
-	// The most the balance may be, pending credits included. Empty is no bound.
+	// The maximum balance, including pending credits. Empty means no limit.
 	Ceiling string `protobuf:"bytes,4,opt,name=ceiling,proto3" json:"ceiling,omitempty"`
-	// "normal" (also when empty); "ephemeral": the account goes when a command
-	// leaves it empty; "transient": every command must leave it empty.
+	// "normal" (the default); "ephemeral": removed when a command leaves it empty; or "transient":
+	// every command must leave it empty.
 	Kind string `protobuf:"bytes,5,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Whether a hold may reserve of the overdraft. It is fixed for a hold when the
-	// hold is placed.
+	// Whether holds may use the overdraft. Each hold keeps the setting that applied when it was
+	// placed.
 	HoldOverdraft bool `protobuf:"varint,6,opt,name=hold_overdraft,json=holdOverdraft,proto3" json:"hold_overdraft,omitempty"`
-	// A principal, for information: what it may do is a matter of the tree.
+	// A principal, for information only. It grants no permissions.
 	Owner string `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
 	// At most 16, keys of 1 to 64 bytes of a-z 0-9 . _ - and values of at most 512.
 	Metadata []*Metadatum `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty"`
-	// The most that may be spent in a day, from midnight to midnight UTC by log time.
-	// Transfers and exchanges count, and holds when they are placed or extended,
-	// whatever becomes of them; refunds do not. Empty is no bound.
+	// The spending limit for each UTC day of log time. Transfers and exchanges count, and so do holds
+	// when placed or extended, even if later released. Refunds do not. Empty means no limit.
 	DailyLimit    string `protobuf:"bytes,9,opt,name=daily_limit,json=dailyLimit,proto3" json:"daily_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -345,24 +336,24 @@ func (x *OpenAccountResponse) GetIndex() uint64 {
 	return 0
 }
 
-// What is not set stays as it is.
+// ChangeAccountRequest leaves unset fields unchanged.
 type ChangeAccountRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// A limit below what is used is refused.
+	// A limit below current use is refused.
 	Overdraft *string `protobuf:"bytes,2,opt,name=overdraft,proto3,oneof" json:"overdraft,omitempty"`
-	// Empty takes the ceiling away.
+	// Empty removes the ceiling.
 	Ceiling       *string `protobuf:"bytes,3,opt,name=ceiling,proto3,oneof" json:"ceiling,omitempty"`
 	HoldOverdraft *bool   `protobuf:"varint,4,opt,name=hold_overdraft,json=holdOverdraft,proto3,oneof" json:"hold_overdraft,omitempty"`
-	// A frozen account takes part in nothing but releases and expiries.
+	// A frozen account allows only the release and expiry of holds.
 	Frozen *bool `protobuf:"varint,5,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
-	// Empty takes the owner away.
+	// Empty removes the owner.
 	Owner *string `protobuf:"bytes,6,opt,name=owner,proto3,oneof" json:"owner,omitempty"`
-	// Set, or with an empty value taken away.
+	// Keys to set. An empty value removes the key.
 	Metadata []*Metadatum `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty"`
 	// If not 0, the version that the account must have.
 	IfVersion uint64 `protobuf:"varint,8,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`
-	// Empty takes the limit away. What was spent today counts, also before the limit.
+	// Empty removes the limit. Today's spending counts, even from before the limit was set.
 	DailyLimit    *string `protobuf:"bytes,9,opt,name=daily_limit,json=dailyLimit,proto3,oneof" json:"daily_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -605,8 +596,8 @@ type TransferRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 8190 transfers.
 	Transfers []*Transfer `protobuf:"bytes,1,rep,name=transfers,proto3" json:"transfers,omitempty"`
-	// Cut the list into chains: a transfer with linked set is tied to the next. A
-	// chain is made whole or not at all, and none depends on another.
+	// Split the list into chains, in which a transfer with linked set is tied to the next one. Each
+	// chain is atomic and independent of the others.
 	Chains        bool `protobuf:"varint,2,opt,name=chains,proto3" json:"chains,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -658,16 +649,15 @@ func (x *TransferRequest) GetChains() bool {
 
 type TransferResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the transfers that this request made took effect.
+	// The index at which the new transfers took effect.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// How many transfers this request made.
+	// The number of new transfers.
 	Created uint32 `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"`
-	// Transfers of the request that stood in the ledger already, with the same
-	// body: they were not made again.
+	// Transfers that already existed with the same body, and were not repeated.
 	Existing []*ExistingTransfer `protobuf:"bytes,3,rep,name=existing,proto3" json:"existing,omitempty"`
-	// With chains: the transfer for which a chain was not made, one a chain.
+	// With chains: the refused transfer of each failed chain.
 	Failed []*FailedTransfer `protobuf:"bytes,4,rep,name=failed,proto3" json:"failed,omitempty"`
-	// How much was moved, for the transfers made or existing that set up_to.
+	// The amounts moved by new or existing transfers with up_to.
 	Moved         []*MovedAmount `protobuf:"bytes,5,rep,name=moved,proto3" json:"moved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -742,7 +732,7 @@ type ExistingTransfer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Position in the request, from 0.
 	Position uint32 `protobuf:"varint,1,opt,name=position,proto3" json:"position,omitempty"`
-	// Where it took effect at first.
+	// The index at which it originally took effect.
 	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -907,8 +897,8 @@ func (x *MovedAmount) GetAmount() string {
 
 type ClosePeriodRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What is effective before this instant can not be added to any more. It is
-	// after that of the period before and not after the log time.
+	// No entry can be made effective before this time any more. It must be after the end of the
+	// previous period, and not after the log time.
 	UntilUnixNanos int64 `protobuf:"varint,1,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	// At most 64 bytes: "2026-10".
 	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
@@ -1006,13 +996,12 @@ func (x *ClosePeriodResponse) GetIndex() uint64 {
 
 type LookupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 8190 transfer ids. It is exhausted if the steps made over 100,000 entries
-	// together.
+	// 1 to 8190 transfer ids. The call is exhausted if they have over 100,000 entries in total, or
+	// the result is over 8 MiB.
 	Ids []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
-	// Only transfers to or from accounts at or below this path count. Empty is
-	// /account.
+	// Only transfers to or from accounts at or below this path count. Empty means /account.
 	Under string `protobuf:"bytes,2,opt,name=under,proto3" json:"under,omitempty"`
-	// Also steps that moved nothing, but reserved or released: once each, with the amount 0.
+	// Also return steps that only reserved or released money: once each, with the amount 0.
 	Unposted      bool `protobuf:"varint,3,opt,name=unposted,proto3" json:"unposted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1071,8 +1060,7 @@ func (x *LookupRequest) GetUnposted() bool {
 
 type LookupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Those that exist, in the order asked for. One that moved in parts is here
-	// once a part.
+	// The transfers found, in the requested order. A split transfer appears once for each part.
 	Transfers     []*RecordedTransfer `protobuf:"bytes,1,rep,name=transfers,proto3" json:"transfers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1232,7 +1220,7 @@ type AccountResponse struct {
 	Ceiling       string `protobuf:"bytes,7,opt,name=ceiling,proto3" json:"ceiling,omitempty"`
 	HoldOverdraft bool   `protobuf:"varint,8,opt,name=hold_overdraft,json=holdOverdraft,proto3" json:"hold_overdraft,omitempty"`
 	DailyLimit    string `protobuf:"bytes,13,opt,name=daily_limit,json=dailyLimit,proto3" json:"daily_limit,omitempty"`
-	// What was spent since midnight UTC; empty without a limit.
+	// The amount spent since midnight UTC; empty without a daily limit.
 	SpentToday      string           `protobuf:"bytes,14,opt,name=spent_today,json=spentToday,proto3" json:"spent_today,omitempty"`
 	Owner           string           `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`
 	Metadata        []*Metadatum     `protobuf:"bytes,10,rep,name=metadata,proto3" json:"metadata,omitempty"`
@@ -1372,11 +1360,11 @@ func (x *AccountResponse) GetBalance() *BalanceResponse {
 
 type AccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is /account.
+	// Empty means /account.
 	Under string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1436,7 +1424,7 @@ func (x *AccountsRequest) GetLimit() uint32 {
 type AccountsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Accounts []*AccountResponse     `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
-	// Where the next page begins; empty when there is none. A page may be short.
+	// The cursor for the next page; empty on the last page. A page may be short.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1489,11 +1477,10 @@ func (x *AccountsResponse) GetCursor() string {
 type BalanceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// The posted balance as it was when everything up to this instant, it included,
-	// had been applied. 0 is now.
+	// Return the posted balance at this time, inclusive. 0 means now.
 	AtUnixNanos int64 `protobuf:"varint,2,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
-	// The instant is one of effective time: what has come to be known since counts. Which
-	// account was at the path then, log time says.
+	// Use effective time, so that entries back-dated later also count. Log time still determines
+	// which account was at the path.
 	Effective     bool `protobuf:"varint,3,opt,name=effective,proto3" json:"effective,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1556,12 +1543,12 @@ type BalanceResponse struct {
 	Asset         string                 `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
 	DebitsPosted  string                 `protobuf:"bytes,3,opt,name=debits_posted,json=debitsPosted,proto3" json:"debits_posted,omitempty"`
 	CreditsPosted string                 `protobuf:"bytes,4,opt,name=credits_posted,json=creditsPosted,proto3" json:"credits_posted,omitempty"`
-	// Empty when an effective time was asked for: what is pending has none.
+	// Empty for an effective time, which pending amounts do not have.
 	DebitsPending  string `protobuf:"bytes,5,opt,name=debits_pending,json=debitsPending,proto3" json:"debits_pending,omitempty"`
 	CreditsPending string `protobuf:"bytes,6,opt,name=credits_pending,json=creditsPending,proto3" json:"credits_pending,omitempty"`
-	// What may still be debited, or "unlimited". Empty when a time was asked for.
+	// The amount that can still be debited, or "unlimited". Empty for a past balance.
 	Available string `protobuf:"bytes,7,opt,name=available,proto3" json:"available,omitempty"`
-	// Credits less debits posted; may be negative.
+	// Posted credits minus posted debits; may be negative.
 	Balance       string `protobuf:"bytes,8,opt,name=balance,proto3" json:"balance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1655,9 +1642,9 @@ func (x *BalanceResponse) GetBalance() string {
 
 type RollUpRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is /account.
+	// Empty means /account.
 	Under string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
-	// As of BalanceRequest.
+	// As in BalanceRequest.
 	AtUnixNanos   int64 `protobuf:"varint,2,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
 	Effective     bool  `protobuf:"varint,3,opt,name=effective,proto3" json:"effective,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1762,19 +1749,18 @@ func (x *RollUpResponse) GetAssets() []*AssetTotals {
 type StatementRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// Where to go on: the cursor of an earlier answer. Empty is the beginning.
+	// The cursor of the previous page; empty for the first page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000 lines; 0 is 100.
+	// At most 1000 lines; 0 means 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Newest first.
 	NewestFirst bool `protobuf:"varint,4,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
-	// Only lines from this instant on, and before that one; 0 is no bound.
+	// The time range: from is inclusive and until is exclusive. 0 means unbounded.
 	FromUnixNanos  int64 `protobuf:"varint,5,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64 `protobuf:"varint,6,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	// Ordered and bounded by effective time, not by log time.
 	Effective bool `protobuf:"varint,7,opt,name=effective,proto3" json:"effective,omitempty"`
-	// Lines of all accounts of the asset at and below the path that were there at the
-	// time: at most 2000.
+	// Include all accounts of the asset that existed at or below the path at the time; at most 2000.
 	Subtree bool `protobuf:"varint,8,opt,name=subtree,proto3" json:"subtree,omitempty"`
 	// With subtree, which asset; it may be left out when there is only one.
 	Asset         string `protobuf:"bytes,9,opt,name=asset,proto3" json:"asset,omitempty"`
@@ -1880,11 +1866,11 @@ type StatementResponse struct {
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Asset string                 `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
 	Lines []*StatementLine       `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`
-	// The balance before the first line of the page and after the last, in the
-	// order of time: the closing balance of a page is the opening one of the next.
+	// The balances before the page's earliest line and after its latest. A page's closing balance is
+	// the next page's opening balance.
 	Opening string `protobuf:"bytes,5,opt,name=opening,proto3" json:"opening,omitempty"`
 	Closing string `protobuf:"bytes,6,opt,name=closing,proto3" json:"closing,omitempty"`
-	// Where the next page begins; empty when there is none.
+	// The cursor for the next page; empty on the last page.
 	Cursor        string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1969,7 +1955,7 @@ type StatementLine struct {
 	EffectiveUnixNanos int64                  `protobuf:"varint,9,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
 	// The id of the step that made the entry.
 	Transfer string `protobuf:"bytes,3,opt,name=transfer,proto3" json:"transfer,omitempty"`
-	// As of JournalEntry.
+	// As in JournalEntry.
 	Kind string `protobuf:"bytes,8,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The account, with subtree.
 	Account string `protobuf:"bytes,10,opt,name=account,proto3" json:"account,omitempty"`
@@ -1978,7 +1964,7 @@ type StatementLine struct {
 	// Exactly one of the two is set.
 	Debit  string `protobuf:"bytes,5,opt,name=debit,proto3" json:"debit,omitempty"`
 	Credit string `protobuf:"bytes,6,opt,name=credit,proto3" json:"credit,omitempty"`
-	// Credits less debits posted, after this line; may be negative.
+	// Posted credits minus posted debits, after this line; may be negative.
 	Balance       string `protobuf:"bytes,7,opt,name=balance,proto3" json:"balance,omitempty"`
 	Description   string `protobuf:"bytes,11,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2172,8 +2158,7 @@ func (x *TrialBalanceResponse) GetAssets() []*AssetTotals {
 	return nil
 }
 
-// AssetTotals are sums over accounts of an asset. Over all of them debits equal
-// credits.
+// AssetTotals sums the accounts of an asset. Across all accounts, debits equal credits.
 type AssetTotals struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Asset         string                 `protobuf:"bytes,1,opt,name=asset,proto3" json:"asset,omitempty"`
@@ -2186,7 +2171,7 @@ type AssetTotals struct {
 	// Entries that moved posted amounts; 0 in a roll-up.
 	Transfers uint64 `protobuf:"varint,7,opt,name=transfers,proto3" json:"transfers,omitempty"`
 	Scale     uint32 `protobuf:"varint,8,opt,name=scale,proto3" json:"scale,omitempty"`
-	// Credits less debits posted.
+	// Posted credits minus posted debits.
 	Balance       string `protobuf:"bytes,9,opt,name=balance,proto3" json:"balance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

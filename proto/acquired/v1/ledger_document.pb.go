@@ -71,14 +71,14 @@ type HoldResponse struct {
 	Debit  string                 `protobuf:"bytes,2,opt,name=debit,proto3" json:"debit,omitempty"`
 	Credit string                 `protobuf:"bytes,3,opt,name=credit,proto3" json:"credit,omitempty"`
 	Asset  string                 `protobuf:"bytes,4,opt,name=asset,proto3" json:"asset,omitempty"`
-	// All that was ever reserved by it, extensions included, and what became of it:
-	// held is captured plus released plus expired plus remaining.
+	// The total ever reserved, including extensions. It equals captured + released + expired +
+	// remaining.
 	Held      string `protobuf:"bytes,5,opt,name=held,proto3" json:"held,omitempty"`
 	Captured  string `protobuf:"bytes,6,opt,name=captured,proto3" json:"captured,omitempty"`
 	Released  string `protobuf:"bytes,7,opt,name=released,proto3" json:"released,omitempty"`
 	Expired   string `protobuf:"bytes,8,opt,name=expired,proto3" json:"expired,omitempty"`
 	Remaining string `protobuf:"bytes,9,opt,name=remaining,proto3" json:"remaining,omitempty"`
-	// "open", or what ended it: "captured", "released", "expired".
+	// "open", "captured", "released" or "expired".
 	State            string `protobuf:"bytes,10,opt,name=state,proto3" json:"state,omitempty"`
 	PlacedUnixNanos  int64  `protobuf:"varint,11,opt,name=placed_unix_nanos,json=placedUnixNanos,proto3" json:"placed_unix_nanos,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,12,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
@@ -86,7 +86,7 @@ type HoldResponse struct {
 	Overdraft   bool   `protobuf:"varint,13,opt,name=overdraft,proto3" json:"overdraft,omitempty"`
 	Delegate    string `protobuf:"bytes,14,opt,name=delegate,proto3" json:"delegate,omitempty"`
 	Description string `protobuf:"bytes,15,opt,name=description,proto3" json:"description,omitempty"`
-	// The cheque that it came of.
+	// The cheque that created it, if any.
 	Document      string `protobuf:"bytes,16,opt,name=document,proto3" json:"document,omitempty"`
 	Index         uint64 `protobuf:"varint,17,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -245,15 +245,15 @@ func (x *HoldResponse) GetIndex() uint64 {
 type HoldsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Account string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// Those that are closed as well.
+	// Include closed holds.
 	Closed bool `protobuf:"varint,2,opt,name=closed,proto3" json:"closed,omitempty"`
-	// Where to go on: the cursor of an earlier answer. A hold that is closed meanwhile
-	// is met twice, open and closed.
+	// The cursor of the previous page. A hold that closes between pages appears twice: open and
+	// closed.
 	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
-	// In place of account: the open holds that reserve of or for accounts at or below this
-	// path that the caller may Read. One that is extended meanwhile may be met twice.
+	// Instead of account: the open holds of all accounts at or below this path that the caller may
+	// Read. A hold that is extended between pages may appear twice.
 	Under         string `protobuf:"bytes,5,opt,name=under,proto3" json:"under,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -327,7 +327,7 @@ func (x *HoldsRequest) GetUnder() string {
 type HoldsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Holds []*HoldResponse        `protobuf:"bytes,1,rep,name=holds,proto3" json:"holds,omitempty"`
-	// Where the next page begins; empty when there is none. A page may be short.
+	// The cursor for the next page; empty on the last page. A page may be short.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -421,27 +421,26 @@ func (x *DocumentRequest) GetId() string {
 	return ""
 }
 
-// DocumentResponse is a document: its terms, which never change, signed; and
-// where it stands.
+// DocumentResponse is a document's signed, immutable terms and its current state.
 type DocumentResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// "cheque", "invoice", "receipt", "refund" or "exchange".
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
-	// Of a cheque: "open", "spent", "cancelled", "expired". Of an invoice: "open",
-	// "overdue", "paid", "credited", "void". Of the others: "final".
+	// For a cheque: "open", "spent", "cancelled" or "expired". For an invoice: "open", "overdue",
+	// "paid", "credited" or "void". Otherwise "final".
 	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	// Grows with every step that changes where it stands.
+	// Increases with every step that changes the document's state.
 	Version uint64 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
 	// The canonical bytes: lines of "key: value".
 	Text string `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
 	// The SHA-256 of text, 64 hexadecimal digits.
 	Hash string `protobuf:"bytes,6,opt,name=hash,proto3" json:"hash,omitempty"`
-	// The text with the signature of the cluster, a note in the format of
-	// https://c2sp.org/signed-note. Who has the key can verify it offline.
+	// The text with the cluster's signature, in the format of https://c2sp.org/signed-note. Anyone
+	// with the public key can verify it offline.
 	Note string `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
-	// Of a cheque: how often and how much it was cashed. Of an invoice: what was
-	// paid, credited, and is open.
+	// For a cheque: the number of uses and the amount cashed. For an invoice: the amounts paid,
+	// credited and open.
 	Uses      uint32 `protobuf:"varint,8,opt,name=uses,proto3" json:"uses,omitempty"`
 	Cashed    string `protobuf:"bytes,9,opt,name=cashed,proto3" json:"cashed,omitempty"`
 	Paid      string `protobuf:"bytes,10,opt,name=paid,proto3" json:"paid,omitempty"`
@@ -449,12 +448,11 @@ type DocumentResponse struct {
 	Open      string `protobuf:"bytes,12,opt,name=open,proto3" json:"open,omitempty"`
 	Index     uint64 `protobuf:"varint,13,opt,name=index,proto3" json:"index,omitempty"`
 	UnixNanos int64  `protobuf:"varint,14,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
-	// The document names what the caller may not View: text has other words for that, hash
-	// is that of this text, and there is no note. The document as it was signed is with who
-	// made it.
+	// The document names paths that the caller may not View. They are replaced in text, hash covers
+	// the redacted text, and there is no note. Ask its issuer for the signed original.
 	Redacted bool `protobuf:"varint,15,opt,name=redacted,proto3" json:"redacted,omitempty"`
-	// Of an invoice: what was refunded of its payments, and how much more is paid than it
-	// demands after credit notes. Paid has what was refunded too.
+	// For an invoice: the amount refunded, and the amount overpaid after credit notes. Paid includes
+	// refunded payments.
 	Refunded      string `protobuf:"bytes,16,opt,name=refunded,proto3" json:"refunded,omitempty"`
 	Overpaid      string `protobuf:"bytes,17,opt,name=overpaid,proto3" json:"overpaid,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -614,10 +612,10 @@ type DocumentsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Account string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	Cursor  string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// In place of account: the documents that name accounts at or below this path that are
-	// there and that the caller may Read, each once.
+	// Instead of account: the documents of all existing accounts at or below this path that the
+	// caller may Read, each once.
 	Under         string `protobuf:"bytes,4,opt,name=under,proto3" json:"under,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -683,7 +681,7 @@ func (x *DocumentsRequest) GetUnder() string {
 
 type DocumentsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without notes: ask for those one by one.
+	// Without notes. Call Document to get one.
 	Documents     []*DocumentResponse `protobuf:"bytes,1,rep,name=documents,proto3" json:"documents,omitempty"`
 	Cursor        string              `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -818,12 +816,11 @@ type DocumentKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the format of a verifier key of a signed note: "NAME+HASH+KEY".
 	Verifier string `protobuf:"bytes,1,opt,name=verifier,proto3" json:"verifier,omitempty"`
-	// The log time from which on it signed, also documents that were made before.
+	// The log time at which it started signing, which includes older documents.
 	CreatedUnixNanos int64 `protobuf:"varint,2,opt,name=created_unix_nanos,json=createdUnixNanos,proto3" json:"created_unix_nanos,omitempty"`
-	// The log time at which another took its place: documents of a later time it did
-	// not sign. 0 for the one that is current.
+	// The log time at which it was replaced; 0 for the current key. It signed no later documents.
 	UntilUnixNanos int64 `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
-	// It signs; others were replaced, what they signed stays good.
+	// This key signs now. Signatures of replaced keys stay valid.
 	Current       bool `protobuf:"varint,3,opt,name=current,proto3" json:"current,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -925,9 +922,9 @@ func (*RotateDocumentKeyRequest) Descriptor() ([]byte, []int) {
 
 type RotateDocumentKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The key that signs now, as of DocumentKey.
+	// The new key, as in DocumentKey.
 	Verifier string `protobuf:"bytes,2,opt,name=verifier,proto3" json:"verifier,omitempty"`
-	// The index from which on the key signs.
+	// The index at which the key starts signing.
 	Index         uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

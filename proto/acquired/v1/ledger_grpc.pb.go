@@ -4,15 +4,7 @@
 // - protoc             (unknown)
 // source: acquired/v1/ledger.proto
 
-// The public API of acquired. Every call may carry these request headers:
-//
-//   authorization         "Bearer TOKEN", unless the caller shows a client certificate
-//   acquired-request-id   1 to 64 bytes; a write sent again with the same id gets the stored answer
-//   acquired-read         "seen" (default), "latest" or "any"
-//   acquired-seen         the newest index the caller has seen
-//
-// and every answer carries the header acquired-index: the log index a write
-// took effect at, or the index of the state a read was answered from.
+// The public API of acquired. docs/api.md describes the headers and errors that all calls share.
 
 package acquiredv1
 
@@ -59,51 +51,74 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Ledger moves amounts between accounts. Amounts are decimal strings in the
-// unit of their asset ("12.50"); digits beyond the asset's scale are refused.
-// Times are nanoseconds since 1970; 0 is none.
+// Ledger moves amounts between accounts. Amounts are decimal strings in the unit of their asset
+// ("12.50"); digits beyond the asset's scale are refused. Times are nanoseconds since 1970; 0 means
+// none.
 type LedgerClient interface {
+	// CreateAsset creates a currency or another unit of account. Requires Admin on /account.
 	CreateAsset(ctx context.Context, in *CreateAssetRequest, opts ...grpc.CallOption) (*CreateAssetResponse, error)
+	// OpenAccount opens an account. Requires Write on the nearest existing parent directory, and also
+	// Admin for an account with an overdraft.
 	OpenAccount(ctx context.Context, in *OpenAccountRequest, opts ...grpc.CallOption) (*OpenAccountResponse, error)
-	// ChangeAccount sets what is given of an account's limits and particulars, and
-	// freezes or unfreezes it.
+	// ChangeAccount updates an account's limits and details, or freezes or unfreezes it. Requires
+	// Admin on the account.
 	ChangeAccount(ctx context.Context, in *ChangeAccountRequest, opts ...grpc.CallOption) (*ChangeAccountResponse, error)
-	// CloseAccount ends an account that is empty. Its journal stays.
+	// CloseAccount closes an empty account and keeps its journal. Requires Admin on the account.
 	CloseAccount(ctx context.Context, in *CloseAccountRequest, opts ...grpc.CallOption) (*CloseAccountResponse, error)
-	// Transfer applies a list of transfers, all or none.
+	// Transfer applies a list of transfers in order, atomically, so a transfer can spend what an
+	// earlier one brought in. Requires Spend on every paying account and View on every receiving one.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferResponse, error)
-	// Op applies a list of steps, all or none.
+	// Op applies a list of steps atomically. Each step documents the permissions that it requires; a
+	// guard requires Read on its account.
 	Op(ctx context.Context, in *OpRequest, opts ...grpc.CallOption) (*OpResponse, error)
-	// ClosePeriod ends back-dating into the time up to an instant, for ever.
+	// ClosePeriod permanently forbids back-dating to before a given time. Requires Admin on /account.
 	ClosePeriod(ctx context.Context, in *ClosePeriodRequest, opts ...grpc.CallOption) (*ClosePeriodResponse, error)
-	// RotateDocumentKey makes the cluster sign documents with another key from then
-	// on. The keys before it stay published.
+	// RotateDocumentKey replaces the key that signs documents. Earlier keys stay published. Requires
+	// Admin on "/".
 	RotateDocumentKey(ctx context.Context, in *RotateDocumentKeyRequest, opts ...grpc.CallOption) (*RotateDocumentKeyResponse, error)
+	// Lookup returns transfers by id, for accounts that the caller may Read. Requires Read on the
+	// path in "under".
 	Lookup(ctx context.Context, in *LookupRequest, opts ...grpc.CallOption) (*LookupResponse, error)
+	// Account returns an account's settings and balance. Requires Read on it.
 	Account(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (*AccountResponse, error)
-	// Accounts lists the accounts at and below a path that the caller may Read.
+	// Accounts lists the accounts at and below a path that the caller may Read. Requires View on the
+	// path.
 	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsResponse, error)
+	// Balance returns an account's current or past balance. Requires Read on the account or, if it no
+	// longer exists, on its nearest existing ancestor; for other callers it is then not found.
 	Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error)
-	// RollUp sums the balances of all accounts at and below a path.
+	// RollUp sums the balances of all accounts at and below a path. Requires Read on the path.
 	RollUp(ctx context.Context, in *RollUpRequest, opts ...grpc.CallOption) (*RollUpResponse, error)
+	// Statement lists an account's entries with a running balance. Permissions are as for Balance.
 	Statement(ctx context.Context, in *StatementRequest, opts ...grpc.CallOption) (*StatementResponse, error)
+	// TrialBalance returns the total debits and credits of each asset, across the whole ledger.
+	// Requires Read on /account.
 	TrialBalance(ctx context.Context, in *TrialBalanceRequest, opts ...grpc.CallOption) (*TrialBalanceResponse, error)
+	// Hold returns a hold. Allowed for its delegate, and with Read or Spend on one of its accounts.
+	// For other callers it is not found.
 	Hold(ctx context.Context, in *HoldRequest, opts ...grpc.CallOption) (*HoldResponse, error)
-	// Holds lists the holds that reserve of an account or for it.
+	// Holds lists the holds from or to an account. Requires Read on the account, or on the path in
+	// "under".
 	Holds(ctx context.Context, in *HoldsRequest, opts ...grpc.CallOption) (*HoldsResponse, error)
-	// Document gives a cheque, invoice, receipt, refund or exchange, signed.
+	// Document returns a signed cheque, invoice, receipt, refund or exchange. Allowed for the
+	// principals that it names (not for later ones with the same name), and with Read or Spend on an
+	// account that it names. For other callers it is not found.
 	Document(ctx context.Context, in *DocumentRequest, opts ...grpc.CallOption) (*DocumentResponse, error)
-	// Documents lists the documents that name an account.
+	// Documents lists the documents that name an account. Requires Read on the account, or on the
+	// path in "under".
 	Documents(ctx context.Context, in *DocumentsRequest, opts ...grpc.CallOption) (*DocumentsResponse, error)
-	// DocumentKeys gives the keys that documents are and were signed with.
+	// DocumentKeys returns the current and earlier keys that sign documents. Requires no permission.
 	DocumentKeys(ctx context.Context, in *DocumentKeysRequest, opts ...grpc.CallOption) (*DocumentKeysResponse, error)
+	// Periods lists the closed accounting periods. Requires Read on /account.
 	Periods(ctx context.Context, in *PeriodsRequest, opts ...grpc.CallOption) (*PeriodsResponse, error)
-	// Journal gives the entries of the books in the order of the log.
+	// Journal returns journal entries in log order, for accounts that the caller may Read. Requires
+	// Read on the path in "under".
 	Journal(ctx context.Context, in *JournalRequest, opts ...grpc.CallOption) (*JournalResponse, error)
-	// Audit gives who did what to money, and what was refused.
+	// Audit returns the audit log, including refused commands. Requires Read on the account, by
+	// default /account. Asking about your own commands, or with "all", requires no permission.
 	Audit(ctx context.Context, in *AuditRequest, opts ...grpc.CallOption) (*AuditResponse, error)
-	// Verify makes the node that is called work out everything again from its
-	// journal. It says how far it is, and in the last message what it found.
+	// Verify makes the called node recompute the ledger from its journal. It streams progress, and
+	// the last message has the findings. Requires Read on /account.
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error)
 }
 
@@ -368,51 +383,74 @@ type Ledger_VerifyClient = grpc.ServerStreamingClient[VerifyResponse]
 // All implementations must embed UnimplementedLedgerServer
 // for forward compatibility.
 //
-// Ledger moves amounts between accounts. Amounts are decimal strings in the
-// unit of their asset ("12.50"); digits beyond the asset's scale are refused.
-// Times are nanoseconds since 1970; 0 is none.
+// Ledger moves amounts between accounts. Amounts are decimal strings in the unit of their asset
+// ("12.50"); digits beyond the asset's scale are refused. Times are nanoseconds since 1970; 0 means
+// none.
 type LedgerServer interface {
+	// CreateAsset creates a currency or another unit of account. Requires Admin on /account.
 	CreateAsset(context.Context, *CreateAssetRequest) (*CreateAssetResponse, error)
+	// OpenAccount opens an account. Requires Write on the nearest existing parent directory, and also
+	// Admin for an account with an overdraft.
 	OpenAccount(context.Context, *OpenAccountRequest) (*OpenAccountResponse, error)
-	// ChangeAccount sets what is given of an account's limits and particulars, and
-	// freezes or unfreezes it.
+	// ChangeAccount updates an account's limits and details, or freezes or unfreezes it. Requires
+	// Admin on the account.
 	ChangeAccount(context.Context, *ChangeAccountRequest) (*ChangeAccountResponse, error)
-	// CloseAccount ends an account that is empty. Its journal stays.
+	// CloseAccount closes an empty account and keeps its journal. Requires Admin on the account.
 	CloseAccount(context.Context, *CloseAccountRequest) (*CloseAccountResponse, error)
-	// Transfer applies a list of transfers, all or none.
+	// Transfer applies a list of transfers in order, atomically, so a transfer can spend what an
+	// earlier one brought in. Requires Spend on every paying account and View on every receiving one.
 	Transfer(context.Context, *TransferRequest) (*TransferResponse, error)
-	// Op applies a list of steps, all or none.
+	// Op applies a list of steps atomically. Each step documents the permissions that it requires; a
+	// guard requires Read on its account.
 	Op(context.Context, *OpRequest) (*OpResponse, error)
-	// ClosePeriod ends back-dating into the time up to an instant, for ever.
+	// ClosePeriod permanently forbids back-dating to before a given time. Requires Admin on /account.
 	ClosePeriod(context.Context, *ClosePeriodRequest) (*ClosePeriodResponse, error)
-	// RotateDocumentKey makes the cluster sign documents with another key from then
-	// on. The keys before it stay published.
+	// RotateDocumentKey replaces the key that signs documents. Earlier keys stay published. Requires
+	// Admin on "/".
 	RotateDocumentKey(context.Context, *RotateDocumentKeyRequest) (*RotateDocumentKeyResponse, error)
+	// Lookup returns transfers by id, for accounts that the caller may Read. Requires Read on the
+	// path in "under".
 	Lookup(context.Context, *LookupRequest) (*LookupResponse, error)
+	// Account returns an account's settings and balance. Requires Read on it.
 	Account(context.Context, *AccountRequest) (*AccountResponse, error)
-	// Accounts lists the accounts at and below a path that the caller may Read.
+	// Accounts lists the accounts at and below a path that the caller may Read. Requires View on the
+	// path.
 	Accounts(context.Context, *AccountsRequest) (*AccountsResponse, error)
+	// Balance returns an account's current or past balance. Requires Read on the account or, if it no
+	// longer exists, on its nearest existing ancestor; for other callers it is then not found.
 	Balance(context.Context, *BalanceRequest) (*BalanceResponse, error)
-	// RollUp sums the balances of all accounts at and below a path.
+	// RollUp sums the balances of all accounts at and below a path. Requires Read on the path.
 	RollUp(context.Context, *RollUpRequest) (*RollUpResponse, error)
+	// Statement lists an account's entries with a running balance. Permissions are as for Balance.
 	Statement(context.Context, *StatementRequest) (*StatementResponse, error)
+	// TrialBalance returns the total debits and credits of each asset, across the whole ledger.
+	// Requires Read on /account.
 	TrialBalance(context.Context, *TrialBalanceRequest) (*TrialBalanceResponse, error)
+	// Hold returns a hold. Allowed for its delegate, and with Read or Spend on one of its accounts.
+	// For other callers it is not found.
 	Hold(context.Context, *HoldRequest) (*HoldResponse, error)
-	// Holds lists the holds that reserve of an account or for it.
+	// Holds lists the holds from or to an account. Requires Read on the account, or on the path in
+	// "under".
 	Holds(context.Context, *HoldsRequest) (*HoldsResponse, error)
-	// Document gives a cheque, invoice, receipt, refund or exchange, signed.
+	// Document returns a signed cheque, invoice, receipt, refund or exchange. Allowed for the
+	// principals that it names (not for later ones with the same name), and with Read or Spend on an
+	// account that it names. For other callers it is not found.
 	Document(context.Context, *DocumentRequest) (*DocumentResponse, error)
-	// Documents lists the documents that name an account.
+	// Documents lists the documents that name an account. Requires Read on the account, or on the
+	// path in "under".
 	Documents(context.Context, *DocumentsRequest) (*DocumentsResponse, error)
-	// DocumentKeys gives the keys that documents are and were signed with.
+	// DocumentKeys returns the current and earlier keys that sign documents. Requires no permission.
 	DocumentKeys(context.Context, *DocumentKeysRequest) (*DocumentKeysResponse, error)
+	// Periods lists the closed accounting periods. Requires Read on /account.
 	Periods(context.Context, *PeriodsRequest) (*PeriodsResponse, error)
-	// Journal gives the entries of the books in the order of the log.
+	// Journal returns journal entries in log order, for accounts that the caller may Read. Requires
+	// Read on the path in "under".
 	Journal(context.Context, *JournalRequest) (*JournalResponse, error)
-	// Audit gives who did what to money, and what was refused.
+	// Audit returns the audit log, including refused commands. Requires Read on the account, by
+	// default /account. Asking about your own commands, or with "all", requires no permission.
 	Audit(context.Context, *AuditRequest) (*AuditResponse, error)
-	// Verify makes the node that is called work out everything again from its
-	// journal. It says how far it is, and in the last message what it found.
+	// Verify makes the called node recompute the ledger from its journal. It streams progress, and
+	// the last message has the findings. Requires Read on /account.
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error
 	mustEmbedUnimplementedLedgerServer()
 }

@@ -180,17 +180,17 @@ func (x *Period) GetPrincipal() string {
 
 type JournalRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only entries that name an account at or below this path. Empty is /account.
+	// Only entries that name an account at or below this path. Empty means /account.
 	Under string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
-	// Where to go on: the cursor of an earlier answer, or "INDEX" for what came
-	// after that index. Empty is the beginning.
+	// The cursor of the previous page, or "INDEX" for the entries after that index. Empty starts at
+	// the beginning.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 10000; 0 is 1000.
+	// At most 10000; 0 means 1000.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Only entries up to this index, if it is not 0.
 	UntilIndex uint64 `protobuf:"varint,4,opt,name=until_index,json=untilIndex,proto3" json:"until_index,omitempty"`
-	// Answer the last page with the open holds that reserve of or for accounts at or below the
-	// path, as they are when the entries of the page are all.
+	// With the last page, also return the open holds of accounts at or below the path, as of the last
+	// entry.
 	OpenHolds     bool `protobuf:"varint,5,opt,name=open_holds,json=openHolds,proto3" json:"open_holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -264,13 +264,12 @@ func (x *JournalRequest) GetOpenHolds() bool {
 type JournalResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*JournalEntry        `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Where to go on. It is set even at the end, where done is set: there may be
-	// more later. A page may be short, or empty, before the end.
+	// The cursor for the next page. It is set even when done, because entries may be added later. A
+	// page may be short or empty before the end.
 	Cursor string          `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	Done   bool            `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`
 	Holds  []*HoldResponse `protobuf:"bytes,4,rep,name=holds,proto3" json:"holds,omitempty"`
-	// The holds are all that were asked for. Where there are too many for an answer, there
-	// are none.
+	// The list of holds is complete. If there are too many for one response, none are returned.
 	HasHolds      bool `protobuf:"varint,5,opt,name=has_holds,json=hasHolds,proto3" json:"has_holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -341,20 +340,16 @@ func (x *JournalResponse) GetHasHolds() bool {
 	return false
 }
 
-// JournalEntry is an entry of the books: it never changes.
+// JournalEntry is an immutable entry of the ledger.
 type JournalEntry struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Index              uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Counter            uint32                 `protobuf:"varint,2,opt,name=counter,proto3" json:"counter,omitempty"`
 	UnixNanos          int64                  `protobuf:"varint,3,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
 	EffectiveUnixNanos int64                  `protobuf:"varint,4,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
-	// What it does to debit and credit:
-	//
-	//	"transfer", "refund", "exchange", "payout": posts the amount
-	//	"hold":                        reserves it: pending grows
-	//	"capture":                     posts it and takes it off pending
-	//	"divert", "release", "expire": takes it off pending. What is diverted is
-	//	                               posted by payouts to others than the payee
+	// "transfer", "refund", "exchange" and "payout" post the amount. "hold" adds it to the pending
+	// counters. "capture" moves it from pending to posted. "divert", "release" and "expire" remove it
+	// from pending; a diverted amount is posted by payouts to accounts other than the payee.
 	Kind string `protobuf:"bytes,5,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The id of the step that made it, and which of the step's entries it is, from 0.
 	Id     string `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
@@ -368,8 +363,8 @@ type JournalEntry struct {
 	Document    string `protobuf:"bytes,13,opt,name=document,proto3" json:"document,omitempty"`
 	Of          string `protobuf:"bytes,14,opt,name=of,proto3" json:"of,omitempty"`
 	Description string `protobuf:"bytes,15,opt,name=description,proto3" json:"description,omitempty"`
-	// The account is there no more, whatever may be at its path now: it was ephemeral.
-	// Said of those that the caller may Read.
+	// The account was ephemeral and no longer exists, even if its path was reused. Set only for
+	// accounts that the caller may Read.
 	DebitGone     bool `protobuf:"varint,16,opt,name=debit_gone,json=debitGone,proto3" json:"debit_gone,omitempty"`
 	CreditGone    bool `protobuf:"varint,17,opt,name=credit_gone,json=creditGone,proto3" json:"credit_gone,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -527,18 +522,18 @@ func (x *JournalEntry) GetCreditGone() bool {
 
 type AuditRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only what moved or tried to move money of this account, or changed it.
+	// Only commands that changed this account, or moved or tried to move its money.
 	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// Only what this principal asked for.
+	// Only this principal's commands.
 	Principal      string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	FromUnixNanos  int64  `protobuf:"varint,3,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64  `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	Cursor         string `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Also who changed rights: clauses, roles, principals, issuers, keys. Account may then be
-	// any path that the caller may Read. Without one everybody may ask: the answer has what
-	// the caller may see.
+	// Include changes to permissions: clauses, roles, principals, issuers and keys. Account may then
+	// be any path that the caller may Read. Without an account, anyone may call, and gets the lines
+	// that they may see.
 	All           bool `protobuf:"varint,7,opt,name=all,proto3" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -675,35 +670,34 @@ func (x *AuditResponse) GetCursor() string {
 	return ""
 }
 
-// It is whole for who may Read /account and each account that it names or has entries
-// of. What is said below to be of a whole line, others are not shown.
+// AuditLine records one command. A caller sees the full line with Read on /account and on every
+// account involved. A caller that ran the command, or may Read one of its accounts, sees who ran
+// which command and when. Malformed commands never reach the log, and have no line.
 type AuditLine struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Index     uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Counter   uint32                 `protobuf:"varint,2,opt,name=counter,proto3" json:"counter,omitempty"`
 	UnixNanos int64                  `protobuf:"varint,3,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
-	// Whose rights were used, and who acted on their behalf, nearest first.
+	// The principal whose permissions were used, and those acting on its behalf, nearest first.
 	Principal string   `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"`
 	Actors    []string `protobuf:"bytes,5,rep,name=actors,proto3" json:"actors,omitempty"`
 	RequestId string   `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The command: "ledger.op".
 	Command string `protobuf:"bytes,7,opt,name=command,proto3" json:"command,omitempty"`
-	// What it was to do, in at most 256 bytes. Of several steps or transfers it is of a
-	// whole line, or for who did it.
+	// A summary of at most 256 bytes. For several steps or transfers, shown only in a full line or to
+	// the principal.
 	What string `protobuf:"bytes,8,opt,name=what,proto3" json:"what,omitempty"`
-	// What the request said, in at most 512 bytes: "ID: FIELD VALUE, FIELD VALUE", for
-	// each step or transfer while there is room, and of a list how long it is. Of a
-	// whole line.
+	// The request in at most 512 bytes: "ID: FIELD VALUE, FIELD VALUE" for each step or transfer that
+	// fits, with the length of each list. Only in a full line.
 	Details string `protobuf:"bytes,14,opt,name=details,proto3" json:"details,omitempty"`
-	// The accounts that it names, beside those of its entries. Of what was refused, those
-	// of the step that was, and of the first 16: at most 64. Of a whole line.
+	// The accounts that it names, apart from those of its entries; at most 64. For a refusal, those
+	// of the refused step and the first 16 steps. Only in a full line.
 	Accounts []string `protobuf:"bytes,15,rep,name=accounts,proto3" json:"accounts,omitempty"`
-	// The kind of the fault with which it was refused; empty when it was not. The
-	// message is of a whole line.
+	// The kind of fault, if the command was refused. The message is only in a full line.
 	Refusal string `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	Message string `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
-	// How many journal entries it made, and the SHA-256 of them. This hash and the next
-	// are of a whole line.
+	// The number of journal entries that it created, and their SHA-256. Hashes are only in a full
+	// line.
 	Entries     uint32 `protobuf:"varint,11,opt,name=entries,proto3" json:"entries,omitempty"`
 	EntriesHash string `protobuf:"bytes,12,opt,name=entries_hash,json=entriesHash,proto3" json:"entries_hash,omitempty"`
 	// The SHA-256 of this line and the hash of the line before.
@@ -883,7 +877,7 @@ func (*VerifyRequest) Descriptor() ([]byte, []int) {
 	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
 }
 
-// VerifyResponse says how far a verification is and what it found so far.
+// VerifyResponse reports progress and the findings so far.
 type VerifyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The index of the state that is verified.
@@ -894,10 +888,9 @@ type VerifyResponse struct {
 	Holds     uint64 `protobuf:"varint,5,opt,name=holds,proto3" json:"holds,omitempty"`
 	Documents uint64 `protobuf:"varint,6,opt,name=documents,proto3" json:"documents,omitempty"`
 	Assets    uint64 `protobuf:"varint,7,opt,name=assets,proto3" json:"assets,omitempty"`
-	// What is wrong, at most 100 of them. The last message without any means that
-	// everything agrees.
+	// The problems found, at most 100. If the last message has none, the ledger is consistent.
 	Findings []string `protobuf:"bytes,8,rep,name=findings,proto3" json:"findings,omitempty"`
-	// The end of the chain: nodes with the same state have the same.
+	// The last hash of the audit chain. It is equal on nodes with the same state.
 	Head          string `protobuf:"bytes,9,opt,name=head,proto3" json:"head,omitempty"`
 	Done          bool   `protobuf:"varint,10,opt,name=done,proto3" json:"done,omitempty"`
 	unknownFields protoimpl.UnknownFields

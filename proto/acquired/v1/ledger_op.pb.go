@@ -21,8 +21,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// OpRequest is a list of steps that are made in their order, all or none: each
-// meets what those before it made.
+// OpRequest is a list of steps, applied in order and atomically. Each sees the effects of the
+// earlier ones.
 type OpRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 1000 steps.
@@ -71,8 +71,8 @@ func (x *OpRequest) GetSteps() []*Step {
 type OpResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// One for each step. When the steps stand in the ledger already, with the same
-	// bodies, these are the results of then, and guards are not asked again.
+	// One for each step. If the steps already exist with the same bodies, these are the original
+	// results, and guards are not checked again.
 	Results       []*StepResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -124,13 +124,13 @@ func (x *OpResponse) GetResults() []*StepResult {
 
 type StepResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the step took effect; 0 for a guard that was not asked again.
+	// The index at which the step took effect; 0 for a guard that was not checked again.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// What it moved, reserved, released or extended by, in the unit of the asset.
+	// The amount moved, reserved, released or added, in the unit of the asset.
 	Amount string `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Of the document it made: 64 hexadecimal digits.
+	// The hash of the document that it created: 64 hexadecimal digits.
 	Hash string `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
-	// It stood in the ledger already.
+	// The step already existed.
 	Existing      bool `protobuf:"varint,4,opt,name=existing,proto3" json:"existing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -194,8 +194,8 @@ func (x *StepResult) GetExisting() bool {
 	return false
 }
 
-// Step is one thing that an op does. But for guards each has an id, which obeys
-// what Transfer.id says.
+// Step is one action of an op. Every step except a guard has an id, with the same rules as
+// Transfer.id.
 type Step struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Step:
@@ -514,16 +514,14 @@ type Transfer struct {
 	Amount string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	// When given, the accounts must hold this asset.
 	Asset string `protobuf:"bytes,5,opt,name=asset,proto3" json:"asset,omitempty"`
-	// Accounts that pay what those before them, debit first, have not available:
-	// at most 16.
+	// Fallback accounts, which pay in order if debit has too little available; at most 16.
 	ThenDebit []string `protobuf:"bytes,6,rep,name=then_debit,json=thenDebit,proto3" json:"then_debit,omitempty"`
-	// Who is paid, in place of credit: at most 64.
+	// The recipients of a split payment, instead of credit; at most 64.
 	Shares []*Share `protobuf:"bytes,7,rep,name=shares,proto3" json:"shares,omitempty"`
-	// Move what the paying accounts have available, if that is less than amount.
-	// It may be nothing.
+	// If less than amount is available, move what is available, even if that is zero.
 	UpTo bool `protobuf:"varint,8,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
-	// When it counts as having happened. 0 is the log time. It is not after the log
-	// time, and in an open period.
+	// The effective time, for back-dating; 0 means the log time. It must be in an open period, and
+	// not after the log time.
 	EffectiveUnixNanos int64 `protobuf:"varint,9,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
 	// At most 256 bytes.
 	Description string `protobuf:"bytes,10,opt,name=description,proto3" json:"description,omitempty"`
@@ -640,9 +638,8 @@ func (x *Transfer) GetLinked() bool {
 	return false
 }
 
-// Share is a part of an amount. What remains after the fixed amounts is parted
-// by weight: each gets its weight's part rounded down, and the minor units left
-// go one each to the largest remainders, of equal ones to the first.
+// Share is part of a split payment. After the fixed amounts, the rest is divided by weight and
+// rounded down. Leftover minor units go one each to the largest remainders; ties go to the first.
 type Share struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Credit string                 `protobuf:"bytes,1,opt,name=credit,proto3" json:"credit,omitempty"`
@@ -704,7 +701,7 @@ func (x *Share) GetWeight() uint64 {
 	return 0
 }
 
-// Guard refuses the op, with a conflict, unless something is so.
+// Guard refuses the op with a conflict unless a condition holds.
 type Guard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Guard:
@@ -820,8 +817,7 @@ func (*Guard_Document) isGuard_Guard() {}
 
 func (*Guard_NotAfterUnixNanos) isGuard_Guard() {}
 
-// BalanceGuard: credits less debits posted of the account are at least this. It
-// may be negative.
+// BalanceGuard requires a minimum posted balance, which may be negative.
 type BalanceGuard struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -926,7 +922,7 @@ func (x *VersionGuard) GetVersion() uint64 {
 	return 0
 }
 
-// DocumentGuard: the document, or hold, is in the state.
+// DocumentGuard requires a document or hold to be in a given state.
 type DocumentGuard struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Document      string                 `protobuf:"bytes,1,opt,name=document,proto3" json:"document,omitempty"`
@@ -979,22 +975,21 @@ func (x *DocumentGuard) GetState() string {
 	return ""
 }
 
-// PlaceHold reserves an amount of the payer's for the payee until it is captured,
-// released or expires. It needs Spend on the payer.
+// PlaceHold reserves an amount for the payee until it is captured, released or expires. Requires
+// Spend on the payer.
 type PlaceHold struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Debit  string                 `protobuf:"bytes,2,opt,name=debit,proto3" json:"debit,omitempty"`
 	Credit string                 `protobuf:"bytes,3,opt,name=credit,proto3" json:"credit,omitempty"`
-	// More than nothing.
+	// Must be positive.
 	Amount string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
-	// The log time at which what remains is released. It is after the log time and
-	// at most ten years away.
+	// When the remainder is released: after the log time, and at most ten years later.
 	ExpiresUnixNanos int64 `protobuf:"varint,5,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// In place of it: as long after the log time. With neither, 7 days.
+	// The expiry, relative to the log time. If neither is set, 7 days.
 	LifetimeSeconds uint64 `protobuf:"varint,6,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
-	// A principal who may capture and release, beside those who may Spend from the
-	// payee. It must be there, and it takes View to name another than oneself.
+	// A principal that may capture and release, in addition to those with Spend on the payee. It must
+	// exist, and naming another principal requires View on it.
 	Delegate string `protobuf:"bytes,7,opt,name=delegate,proto3" json:"delegate,omitempty"`
 	// At most 256 bytes.
 	Description   string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
@@ -1088,19 +1083,18 @@ func (x *PlaceHold) GetDescription() string {
 	return ""
 }
 
-// CaptureHold moves of what is held. It needs Spend on the payee of the hold, or
-// to be the hold's delegate.
+// CaptureHold pays out held money. Allowed for the hold's delegate, and with Spend on its payee.
 type CaptureHold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Hold  string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"`
-	// Empty is all that remains.
+	// Empty means all that remains.
 	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Who is paid, in place of the payee of the hold: at most 64.
+	// The recipients, instead of the hold's payee; at most 64.
 	Shares []*Share `protobuf:"bytes,4,rep,name=shares,proto3" json:"shares,omitempty"`
-	// Release what remains after it.
+	// Release the remainder afterwards.
 	Final bool `protobuf:"varint,5,opt,name=final,proto3" json:"final,omitempty"`
-	// As of Transfer.
+	// As in Transfer.
 	EffectiveUnixNanos int64  `protobuf:"varint,6,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
 	Description        string `protobuf:"bytes,7,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields      protoimpl.UnknownFields
@@ -1186,12 +1180,12 @@ func (x *CaptureHold) GetDescription() string {
 	return ""
 }
 
-// ReleaseHold gives back of what is held. It needs what CaptureHold needs.
+// ReleaseHold returns held money to the payer. Permissions are as for CaptureHold.
 type ReleaseHold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Hold  string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"`
-	// Empty is all that remains.
+	// Empty means all that remains.
 	Amount        string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1248,15 +1242,15 @@ func (x *ReleaseHold) GetAmount() string {
 	return ""
 }
 
-// ExtendHold holds more, or longer, or both. It needs Spend on the payer. A hold that
-// came of a cheque stays as it was cashed.
+// ExtendHold increases a hold's amount, its lifetime or both. Requires Spend on the payer. A hold
+// created from a cheque cannot be extended.
 type ExtendHold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Hold  string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"`
-	// How much more; empty is none.
+	// The amount to add, if any.
 	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
-	// The new expiry, after the one before; 0 leaves it.
+	// The new expiry, later than the current one; 0 leaves it unchanged.
 	ExpiresUnixNanos int64 `protobuf:"varint,4,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1320,19 +1314,18 @@ func (x *ExtendHold) GetExpiresUnixNanos() int64 {
 	return 0
 }
 
-// Refund moves back what a transfer or a capture moved, or a part of it: from who
-// was paid to who paid. All refunds of it are together at most what it moved. It
-// needs Spend on who was paid. Its document is of the type "refund".
+// Refund reverses all or part of a transfer or capture, and issues a document of the type "refund".
+// Refunds cannot total more than the original amount. Requires Spend on the account that was paid.
 type Refund struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The id of the step that moved it. A refund cannot be refunded.
+	// The id of the original step. A refund cannot be refunded.
 	Of string `protobuf:"bytes,2,opt,name=of,proto3" json:"of,omitempty"`
-	// Who was paid; it may be left out when the step moved one amount to one account.
+	// The account that was paid. Optional if the step moved one amount to one account.
 	Debit string `protobuf:"bytes,3,opt,name=debit,proto3" json:"debit,omitempty"`
-	// Who paid, likewise.
+	// The account that paid. Optional in the same case.
 	Credit string `protobuf:"bytes,4,opt,name=credit,proto3" json:"credit,omitempty"`
-	// Empty is all that was not refunded yet.
+	// Empty means everything not yet refunded.
 	Amount             string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	EffectiveUnixNanos int64  `protobuf:"varint,6,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
 	Description        string `protobuf:"bytes,7,opt,name=description,proto3" json:"description,omitempty"`
@@ -1419,23 +1412,22 @@ func (x *Refund) GetDescription() string {
 	return ""
 }
 
-// Exchange gives an amount of one asset for its equivalent in another, through
-// two accounts of a broker, rounded down to the minor unit: what is rounded off
-// stays with the broker and is in the document, of the type "exchange". It needs
-// Spend on both accounts that pay.
+// Exchange converts an amount of one asset to another through two broker accounts, and issues a
+// document of the type "exchange". The result is rounded down to the minor unit; the broker keeps
+// the remainder, which the document records. Requires Spend on both paying accounts.
 type Exchange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The account that gives, and the broker's of the same asset that takes.
+	// The paying account, and the broker's account that receives that asset.
 	Debit        string `protobuf:"bytes,2,opt,name=debit,proto3" json:"debit,omitempty"`
 	BrokerCredit string `protobuf:"bytes,3,opt,name=broker_credit,json=brokerCredit,proto3" json:"broker_credit,omitempty"`
-	// The broker's account of the other asset, and the one that gets.
+	// The broker's account that pays the other asset, and the account that receives it.
 	BrokerDebit string `protobuf:"bytes,4,opt,name=broker_debit,json=brokerDebit,proto3" json:"broker_debit,omitempty"`
 	Credit      string `protobuf:"bytes,5,opt,name=credit,proto3" json:"credit,omitempty"`
-	// Of the asset that is given.
+	// In the asset that is paid.
 	Amount string `protobuf:"bytes,6,opt,name=amount,proto3" json:"amount,omitempty"`
-	// For rate_denominator units of the asset given there are rate_numerator of the
-	// other. Neither is 0.
+	// The rate: rate_denominator units of the paid asset buy rate_numerator units of the other.
+	// Neither may be 0.
 	RateNumerator      uint64 `protobuf:"varint,7,opt,name=rate_numerator,json=rateNumerator,proto3" json:"rate_numerator,omitempty"`
 	RateDenominator    uint64 `protobuf:"varint,8,opt,name=rate_denominator,json=rateDenominator,proto3" json:"rate_denominator,omitempty"`
 	EffectiveUnixNanos int64  `protobuf:"varint,9,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
@@ -1544,23 +1536,23 @@ func (x *Exchange) GetDescription() string {
 	return ""
 }
 
-// WriteCheque promises to pay the recipient on demand. It needs Spend on the
-// account. Nothing is reserved: the cheque bounces when there are no funds, or
-// when who wrote it may not Spend from the account any more.
+// WriteCheque promises to pay the recipient on demand. Requires Spend on the account. Nothing is
+// reserved: the cheque bounces if funds are insufficient, or if its writer no longer has Spend on
+// the account.
 type WriteCheque struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Account string                 `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// The principal that may cash it. As the delegate of PlaceHold.
+	// The principal that may cash it. The same rules apply as for PlaceHold.delegate.
 	Recipient string `protobuf:"bytes,3,opt,name=recipient,proto3" json:"recipient,omitempty"`
-	// What it is for, 1 to 256 bytes: cashing it names the same.
+	// Its purpose, 1 to 256 bytes, which must be repeated when cashing it.
 	Resource string `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"`
-	// The most that can be cashed, all times together.
+	// The maximum total that can be cashed.
 	Ceiling string `protobuf:"bytes,5,opt,name=ceiling,proto3" json:"ceiling,omitempty"`
-	// How often it can be cashed, at most 1,000,000; 0 is once. Each time may be a hold,
-	// which is one of the 10,000 that may reserve of the account until it ends.
+	// How many times it can be cashed, at most 1,000,000; 0 means once. A use that creates a hold
+	// counts towards the account's limit of 10,000 open holds.
 	Uses uint32 `protobuf:"varint,6,opt,name=uses,proto3" json:"uses,omitempty"`
-	// From this log time on it cannot be cashed. As of PlaceHold.
+	// When it expires, as in PlaceHold.
 	ExpiresUnixNanos int64  `protobuf:"varint,7,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	LifetimeSeconds  uint64 `protobuf:"varint,8,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
 	Description      string `protobuf:"bytes,9,opt,name=description,proto3" json:"description,omitempty"`
@@ -1661,22 +1653,21 @@ func (x *WriteCheque) GetDescription() string {
 	return ""
 }
 
-// CashCheque pays of a cheque into an account, or reserves for it. Only the
-// recipient can.
+// CashCheque pays from a cheque into an account, or reserves money for it. Only the recipient may
+// cash it.
 type CashCheque struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// That of the transfer or hold that comes of it.
+	// The id of the resulting transfer or hold.
 	Id     string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Cheque string `protobuf:"bytes,2,opt,name=cheque,proto3" json:"cheque,omitempty"`
-	// The hash of the document: the caller has seen what it cashes.
+	// The cheque's hash, which proves that the caller has seen it.
 	Hash     string `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
 	Resource string `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"`
-	// More than nothing.
+	// Must be positive.
 	Amount string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	// The account that is paid.
 	Credit string `protobuf:"bytes,6,opt,name=credit,proto3" json:"credit,omitempty"`
-	// Reserve it, as PlaceHold does, in place of moving it. The hold ends when the
-	// cheque does, if not before.
+	// Place a hold instead of making a transfer. The hold expires no later than the cheque.
 	Hold            bool   `protobuf:"varint,7,opt,name=hold,proto3" json:"hold,omitempty"`
 	LifetimeSeconds uint64 `protobuf:"varint,8,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
 	Description     string `protobuf:"bytes,9,opt,name=description,proto3" json:"description,omitempty"`
@@ -1777,8 +1768,8 @@ func (x *CashCheque) GetDescription() string {
 	return ""
 }
 
-// CancelCheque ends a cheque. It needs Spend on the account, or to be who wrote
-// it. Holds that came of it stay.
+// CancelCheque cancels a cheque, but not the holds created from it. Allowed for its writer, and
+// with Spend on the account.
 type CancelCheque struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1831,21 +1822,20 @@ func (x *CancelCheque) GetCheque() string {
 	return ""
 }
 
-// IssueInvoice demands payment of the sum of its lines: it debits the receivable
-// account and credits the revenue account. It needs Spend on receivable.
+// IssueInvoice bills the sum of its lines: it debits the receivable account and credits the revenue
+// account. Requires Spend on receivable.
 type IssueInvoice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// What is owed: an account that may go below zero.
+	// The accounts-receivable account, which must allow a negative balance.
 	Receivable string `protobuf:"bytes,2,opt,name=receivable,proto3" json:"receivable,omitempty"`
-	// What is earned.
+	// The revenue account.
 	Revenue string `protobuf:"bytes,3,opt,name=revenue,proto3" json:"revenue,omitempty"`
-	// The principal or account that is to pay, for information; who pays may be
-	// another.
+	// The principal or account expected to pay, for information only.
 	Payer string `protobuf:"bytes,4,opt,name=payer,proto3" json:"payer,omitempty"`
 	// 1 to 256 lines.
 	Lines []*InvoiceLine `protobuf:"bytes,5,rep,name=lines,proto3" json:"lines,omitempty"`
-	// From this log time on it is overdue while it is open; 0 is never.
+	// When it becomes overdue if still open; 0 means never.
 	DueUnixNanos       int64  `protobuf:"varint,6,opt,name=due_unix_nanos,json=dueUnixNanos,proto3" json:"due_unix_nanos,omitempty"`
 	EffectiveUnixNanos int64  `protobuf:"varint,7,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
 	Description        string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
@@ -1992,15 +1982,15 @@ func (x *InvoiceLine) GetAmount() string {
 	return ""
 }
 
-// PayInvoice pays of an invoice, at most what is open. It needs Spend on the
-// account that pays, and to know the hash of the document.
+// PayInvoice pays at most the open amount of an invoice. Requires Spend on the paying account, and
+// the invoice's hash.
 type PayInvoice struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Invoice string                 `protobuf:"bytes,2,opt,name=invoice,proto3" json:"invoice,omitempty"`
 	Hash    string                 `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
 	Debit   string                 `protobuf:"bytes,4,opt,name=debit,proto3" json:"debit,omitempty"`
-	// Empty is all that is open.
+	// Empty means all that is open.
 	Amount             string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	EffectiveUnixNanos int64  `protobuf:"varint,6,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
 	Description        string `protobuf:"bytes,7,opt,name=description,proto3" json:"description,omitempty"`
@@ -2087,16 +2077,16 @@ func (x *PayInvoice) GetDescription() string {
 	return ""
 }
 
-// CreditInvoice, a credit note, takes back of what an invoice demands, also after it was
-// paid: then the invoice is overpaid, until a Refund of its payment. It needs Spend on revenue.
-// In format 1 it is at most what is open.
+// CreditInvoice issues a credit note, which reduces an invoice's total. If the invoice was already
+// paid, it is overpaid until the payment is refunded. In format 1, at most the open amount can be
+// credited. Requires Spend on revenue.
 type CreditInvoice struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Invoice            string                 `protobuf:"bytes,2,opt,name=invoice,proto3" json:"invoice,omitempty"`
 	Amount             string                 `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	EffectiveUnixNanos int64                  `protobuf:"varint,4,opt,name=effective_unix_nanos,json=effectiveUnixNanos,proto3" json:"effective_unix_nanos,omitempty"`
-	// Why, 1 to 256 bytes.
+	// The reason, 1 to 256 bytes.
 	Description   string `protobuf:"bytes,5,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2167,8 +2157,7 @@ func (x *CreditInvoice) GetDescription() string {
 	return ""
 }
 
-// VoidInvoice takes back an invoice of which nothing was paid or credited. It
-// needs Spend on revenue.
+// VoidInvoice cancels an invoice that has no payments or credit notes. Requires Spend on revenue.
 type VoidInvoice struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2237,8 +2226,8 @@ func (x *VoidInvoice) GetDescription() string {
 	return ""
 }
 
-// IssueReceipt states what was captured from a hold so far. It needs what
-// CaptureHold needs.
+// IssueReceipt issues a receipt for the amount captured from a hold so far. Permissions are as for
+// CaptureHold.
 type IssueReceipt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`

@@ -22,23 +22,22 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// CallOptions are what a call says about itself to clients and nodes, besides what
-// protobuf has words for: a call with idempotency_level = NO_SIDE_EFFECTS changes
-// nothing, and any node answers it; the leader answers the others. A field with
-// debug_redact = true is a secret: no log shows it, and no command of the log has it.
+// CallOptions tell clients and nodes how to handle a call. Two standard options also matter. A call
+// with idempotency_level = NO_SIDE_EFFECTS is a read, which any node answers; the leader answers
+// the others. A field with debug_redact = true is a secret, which is never logged or put in a
+// command.
 type CallOptions struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A node does more for the call than run the command or the query of its name. No
-	// batch takes it.
+	// The node does more than run one command or query. The call cannot be batched.
 	Alone bool `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"`
-	// The call waits for nodes to come and go: it may take as long as its caller lets it.
+	// The call may wait for nodes to join or leave, so it has no server-side timeout.
 	Unhurried bool `protobuf:"varint,2,opt,name=unhurried,proto3" json:"unhurried,omitempty"`
-	// The command of the log that the call makes, if it has not the name of the call.
+	// The command that the call proposes, if its name differs from the call's.
 	Command string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
-	// The call needs no proof of who calls: its request has one. Such calls have few places.
+	// The call needs no authentication, because its request carries its own proof. Few such calls are
+	// admitted at a time.
 	Open bool `protobuf:"varint,4,opt,name=open,proto3" json:"open,omitempty"`
-	// The answer is short and quick to find. Batch.Read takes the call, and the Go client sends
-	// those that are made at the same time together.
+	// The query is cheap. Batch.Read accepts it, and the Go client batches concurrent ones.
 	Brief         bool `protobuf:"varint,5,opt,name=brief,proto3" json:"brief,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -130,8 +129,8 @@ var file_acquired_v1_options_proto_extTypes = []protoimpl.ExtensionInfo{
 
 // Extension fields to descriptorpb.MethodOptions.
 var (
-	// A program may link options of others, and no two may have one number: so it is not
-	// one that comes first to mind.
+	// Extension numbers must be unique among all options linked into a program, so this one is
+	// deliberately unusual.
 	//
 	// optional acquired.v1.CallOptions call = 78431;
 	E_Call = &file_acquired_v1_options_proto_extTypes[0]

@@ -23,18 +23,18 @@ const (
 
 type CreateProjectRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most 8 names below /project. None begins with "+", and they never change.
+	// At most 8 segments below /project, none starting with "+". A project cannot be renamed.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// At most 256 bytes; empty is the last name of the path.
+	// At most 256 bytes. The default is the last segment of the path.
 	Title string `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`
-	// At most 4096 bytes; empty is the last name of the path.
+	// At most 4096 bytes. The default is the last segment of the path.
 	Description string `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
 	// The one principal who manages the project. It is a member too.
 	Manager string `protobuf:"bytes,4,opt,name=manager,proto3" json:"manager,omitempty"`
 	// At most 1000 principals.
 	Members []string `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
-	// What the project is to have from the beginning, such as a port. It gets all, or is not made,
-	// and keeps it until it is removed.
+	// Resources to claim for the lifetime of the project, such as a port. If any is unavailable, the
+	// project is not created.
 	Claims        []*ClaimItem `protobuf:"bytes,6,rep,name=claims,proto3" json:"claims,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -479,14 +479,14 @@ func (x *ProjectDescription) GetCreatedUnixNanos() int64 {
 
 type ProjectsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is /project.
+	// Empty means /project.
 	Under string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Only projects of which this principal is a member, whom the caller must be able to
-	// View. This is fast, however many projects there are.
+	// Only projects that this principal is a member of. Requires View on the principal. This is fast
+	// for any number of projects.
 	Member        string `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -553,7 +553,7 @@ func (x *ProjectsRequest) GetMember() string {
 type ProjectsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Projects []*ProjectDescription  `protobuf:"bytes,1,rep,name=projects,proto3" json:"projects,omitempty"`
-	// Where the next page begins; empty when there is none. A page may be short.
+	// The cursor for the next page; empty on the last page. A page may be short.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -606,9 +606,9 @@ func (x *ProjectsResponse) GetCursor() string {
 type ProjectMembersRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -668,7 +668,7 @@ func (x *ProjectMembersRequest) GetLimit() uint32 {
 type ProjectMembersResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*ProjectMember       `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	// Where the next page begins; empty when there is none.
+	// The cursor for the next page; empty on the last page.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -776,8 +776,8 @@ type ChangeProjectRequest struct {
 	Path        string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Title       *string                `protobuf:"bytes,2,opt,name=title,proto3,oneof" json:"title,omitempty"`
 	Description *string                `protobuf:"bytes,3,opt,name=description,proto3,oneof" json:"description,omitempty"`
-	// The new manager, who becomes a member. The old one stays a member. Empty is the one
-	// there is.
+	// The new manager, who becomes a member. The old one stays a member. Empty keeps the current
+	// manager.
 	Manager       string `protobuf:"bytes,4,opt,name=manager,proto3" json:"manager,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1185,7 +1185,7 @@ func (x *TakeRoleResponse) GetIndex() uint64 {
 type RolesOfRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// Empty is the caller.
+	// Empty means the caller.
 	Principal     string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1286,7 +1286,7 @@ type RoleInProject struct {
 	Local bool `protobuf:"varint,2,opt,name=local,proto3" json:"local,omitempty"`
 	// The principal has the role of that name below /role.
 	Global bool `protobuf:"varint,3,opt,name=global,proto3" json:"global,omitempty"`
-	// It counts in the project. Of developer, netadmin and sysadmin that takes both.
+	// The role is in effect. Developer, netadmin and sysadmin need both local and global.
 	Counts        bool `protobuf:"varint,4,opt,name=counts,proto3" json:"counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1353,7 +1353,7 @@ func (x *RoleInProject) GetCounts() bool {
 type PutActionsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Service string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
-	// At most 1000, and 4096 of all services. None is to forget the service.
+	// At most 1000, and 4096 across all services. An empty list removes the service.
 	Actions       []*Action `protobuf:"bytes,2,rep,name=actions,proto3" json:"actions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1447,13 +1447,13 @@ func (x *PutActionsResponse) GetIndex() uint64 {
 	return 0
 }
 
-// Action is what a service does for people in a project. What is no action is for
-// superusers alone: those who have /role/cloudadmin, and operators.
+// Action is an operation that a service performs in a project. Unlisted actions are allowed only
+// for superusers: operators, and holders of /role/cloudadmin.
 type Action struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// SERVICE/NAME when it is read; NAME alone, or both, when it is written.
+	// Returned as SERVICE/NAME. When writing, SERVICE/ is optional.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// At most 16. All must let the principal pass; superusers pass all.
+	// At most 16. The principal must pass all of them; superusers always do.
 	Guards        []*ActionGuard `protobuf:"bytes,2,rep,name=guards,proto3" json:"guards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1505,11 +1505,10 @@ func (x *Action) GetGuards() []*ActionGuard {
 
 type ActionGuard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// False lets pass those of whom a name is true; true lets pass all others.
+	// If false, principals that match a name pass. If true, all others pass.
 	Deny bool `protobuf:"varint,1,opt,name=deny,proto3" json:"deny,omitempty"`
-	// At most 16 of developer, netadmin, sysadmin, cloudadmin, itsec: roles that count in the
-	// project; manager: who manages it; owner: to whom the thing in question belongs; all;
-	// none.
+	// At most 16 of: the project roles developer, netadmin, sysadmin, cloudadmin and itsec; manager;
+	// owner (of the object acted on); all; none.
 	Names         []string `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1561,7 +1560,7 @@ func (x *ActionGuard) GetNames() []string {
 
 type ActionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty is all.
+	// Empty means all.
 	Service       string `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1651,14 +1650,14 @@ func (x *ActionsResponse) GetActions() []*Action {
 type MayRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// Empty is the caller, who must be able to View the project.
+	// Empty means the caller, who must be able to View the project.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	// At most 1000, such as "ec2/RunInstances".
 	Actions []string `protobuf:"bytes,3,rep,name=actions,proto3" json:"actions,omitempty"`
-	// To whom the thing belongs with which the actions are to be done; empty is nobody.
+	// The owner of the object acted on, if any.
 	Owner string `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
-	// Who asks about another principal needs Meter on this resource. Without one it takes Read
-	// on the principal and View on the project.
+	// To ask about another principal, a service names a resource on which it has Meter. Otherwise it
+	// needs Read on the principal and View on the project.
 	Resource      string `protobuf:"bytes,5,opt,name=resource,proto3" json:"resource,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1733,7 +1732,7 @@ type MayResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each action of the request, in order.
 	Actions []*ActionAnswer `protobuf:"bytes,1,rep,name=actions,proto3" json:"actions,omitempty"`
-	// The principal is a member of the project, or has a role that counts in all.
+	// The principal is a member of the project, or has a role that applies to all projects.
 	Enters        bool `protobuf:"varint,2,opt,name=enters,proto3" json:"enters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -24,12 +24,11 @@ const (
 type IssueCertificateRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// Empty is the caller. It must be a member.
+	// Empty means the caller. It must be a member.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	// A certificate request (PKCS #10) in DER, with the public key. What else it asks for does
-	// not count.
+	// A certificate request (PKCS #10) in DER. Only its public key is used.
 	Request []byte `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
-	// At most 31622400, which are 366 days; 0 is 30 days.
+	// At most 31622400 (366 days); 0 means 30 days.
 	LifetimeSeconds int64 `protobuf:"varint,4,opt,name=lifetime_seconds,json=lifetimeSeconds,proto3" json:"lifetime_seconds,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -98,7 +97,7 @@ type IssueCertificateResponse struct {
 	Index            uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Serial           string                 `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
 	ExpiresUnixNanos int64                  `protobuf:"varint,3,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// In PEM: the certificate, then its chain: the project's authority and the estate's.
+	// In PEM: the certificate, followed by the project's CA certificate and the root CA certificate.
 	Certificate string `protobuf:"bytes,4,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	// In PEM: the self-signed certificate of the project's authority, which its services trust.
 	Authorities   string `protobuf:"bytes,5,opt,name=authorities,proto3" json:"authorities,omitempty"`
@@ -174,7 +173,7 @@ func (x *IssueCertificateResponse) GetAuthorities() string {
 type CertificatesRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// Empty is the caller.
+	// Empty means the caller.
 	Principal     string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -268,14 +267,14 @@ func (x *CertificatesResponse) GetCertificates() []*Certificate {
 	return nil
 }
 
-// Certificate is one that has not expired.
+// Certificate describes an unexpired certificate.
 type Certificate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As "openssl x509 -serial" prints it.
 	Serial           string `protobuf:"bytes,1,opt,name=serial,proto3" json:"serial,omitempty"`
 	CreatedUnixNanos int64  `protobuf:"varint,2,opt,name=created_unix_nanos,json=createdUnixNanos,proto3" json:"created_unix_nanos,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,3,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// When it was revoked; 0 is not.
+	// When it was revoked; 0 if it was not.
 	RevokedUnixNanos int64 `protobuf:"varint,4,opt,name=revoked_unix_nanos,json=revokedUnixNanos,proto3" json:"revoked_unix_nanos,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -342,9 +341,9 @@ func (x *Certificate) GetRevokedUnixNanos() int64 {
 type RevokeCertificatesRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// Whose certificates; empty is those of all members.
+	// The member; empty means all members.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	// One of them; empty is all.
+	// One certificate; empty means all.
 	Serial        string `protobuf:"bytes,3,opt,name=serial,proto3" json:"serial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

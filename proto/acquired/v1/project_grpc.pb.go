@@ -46,38 +46,41 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Project says who works together. A project is a path below /project, and projects lie in
-// projects. Its people have its roles: the members of /project/a have /role/in/a/+member, and
-// clauses anywhere may name that role. Who is in no project does not see it.
+// Project manages projects and their members. A project is a path below /project, and projects can
+// be nested. Membership is a role: the members of /project/a hold /role/in/a/+member, which any
+// clause may name. Projects are hidden from non-members.
 type ProjectClient interface {
-	// Create makes a project with its manager and members. It needs Write on the path above.
+	// Create creates a project with its manager and members. Requires Write on the parent path, View
+	// on the manager and members, and the permissions of Claim.Place for any claims.
 	Create(ctx context.Context, in *CreateProjectRequest, opts ...grpc.CallOption) (*CreateProjectResponse, error)
-	// AddMember needs Admin on the project.
+	// AddMember adds a member. Requires Admin on the project and View on the principal.
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
-	// RemoveMember takes all roles in the project from a member. It needs Admin on the
-	// project; everybody but the manager may leave.
+	// RemoveMember removes a member and all their project roles. Requires Admin on the project, but
+	// any member except the manager may leave.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
-	// Change changes the title, the description or the manager. It needs Admin on the project.
+	// Change updates the title, description or manager. Requires Admin on the project, and View on a
+	// new manager.
 	Change(ctx context.Context, in *ChangeProjectRequest, opts ...grpc.CallOption) (*ChangeProjectResponse, error)
-	// Remove removes a project in which there is nothing any more, and takes its roles from
-	// all who have them. It needs Admin on the project. It is refused while a clause elsewhere
-	// names one of its roles.
+	// Remove removes an empty project, with its roles and its own claims. It is refused while claims
+	// for principals remain, or a clause elsewhere names one of its roles. Requires Admin on the
+	// project.
 	Remove(ctx context.Context, in *RemoveProjectRequest, opts ...grpc.CallOption) (*RemoveProjectResponse, error)
-	// GiveRole gives a principal the role developer, netadmin or sysadmin in a project. It
-	// counts while the principal has the role of that name below /role too, and lets nobody
-	// in who is no member. It needs Admin on the project.
+	// GiveRole grants a principal the role developer, netadmin or sysadmin in a project. The role
+	// takes effect only while the principal also holds the global role of that name below /role, and
+	// does not grant membership. Requires Admin on the project and View on the principal.
 	GiveRole(ctx context.Context, in *GiveRoleRequest, opts ...grpc.CallOption) (*GiveRoleResponse, error)
-	// TakeRole takes a role in a project, and needs what giving it needs.
+	// TakeRole revokes a project role. Permissions are as for GiveRole.
 	TakeRole(ctx context.Context, in *TakeRoleRequest, opts ...grpc.CallOption) (*TakeRoleResponse, error)
-	// RolesOf gives the roles of a principal that matter in a project.
+	// RolesOf returns the roles of a principal that are relevant to a project. Requires View on both.
 	RolesOf(ctx context.Context, in *RolesOfRequest, opts ...grpc.CallOption) (*RolesOfResponse, error)
-	// PutActions says who may do the actions of a service, such as ec2, in projects: all
-	// that was said of the service before is forgotten. It needs Admin on /project.
+	// PutActions replaces the rules for who may perform the actions of a service, such as ec2, in
+	// projects. Requires Admin on /project.
 	PutActions(ctx context.Context, in *PutActionsRequest, opts ...grpc.CallOption) (*PutActionsResponse, error)
-	// Actions gives what PutActions said, in order.
+	// Actions returns the rules set by PutActions, sorted. Requires no permission.
 	Actions(ctx context.Context, in *ActionsRequest, opts ...grpc.CallOption) (*ActionsResponse, error)
-	// May says whether a principal gets into a project, and which actions it may do there. A
-	// service that asks needs both answers to be yes.
+	// May reports whether a principal has access to a project, and which actions it may perform
+	// there. A service must check both. Requires View on the project, and Read on the principal if it
+	// is not the caller; Meter on a resource replaces both.
 	May(ctx context.Context, in *MayRequest, opts ...grpc.CallOption) (*MayResponse, error)
 	// SetPayer says which accounts pay for what a project and those in it use. Each month has
 	// one payer: the first counts for the whole month in which it is set, another from the next
@@ -87,23 +90,26 @@ type ProjectClient interface {
 	// Payers gives who pays for a project, from its own payer to those of the projects above;
 	// the nearest that pays for a resource counts. It needs Read on the project.
 	Payers(ctx context.Context, in *PayersRequest, opts ...grpc.CallOption) (*PayersResponse, error)
-	// Describe gives one project.
+	// Describe returns a project. Requires View on it.
 	Describe(ctx context.Context, in *DescribeProjectRequest, opts ...grpc.CallOption) (*ProjectDescription, error)
-	// Projects lists the projects that the caller may View, in order.
+	// Projects lists the projects that the caller may View, sorted.
 	Projects(ctx context.Context, in *ProjectsRequest, opts ...grpc.CallOption) (*ProjectsResponse, error)
-	// Members lists who has a role in a project, in order.
+	// Members lists the principals with a role in a project, sorted. Requires View on the project.
+	// Members that the caller may not View are omitted.
 	Members(ctx context.Context, in *ProjectMembersRequest, opts ...grpc.CallOption) (*ProjectMembersResponse, error)
-	// SetLevels certifies a resource or a workload for levels, or says which a project, a queue or
-	// data require. It needs Admin on the node above; to require more, Admin on the node.
+	// SetLevels sets the security levels that a resource or workload is certified for, or that a
+	// project, queue or data set requires. Requires Admin on the parent; raising a requirement needs
+	// only Admin on the node.
 	SetLevels(ctx context.Context, in *SetLevelsRequest, opts ...grpc.CallOption) (*SetLevelsResponse, error)
+	// Levels returns the security levels of a path. Requires View on it.
 	Levels(ctx context.Context, in *LevelsRequest, opts ...grpc.CallOption) (*LevelsResponse, error)
-	// IssueCertificate gives a member a certificate, which other services check. It needs Admin
-	// on the project, and nothing for oneself.
+	// IssueCertificate issues a member a certificate for other services to verify. Members may
+	// request their own; otherwise it requires Admin on the project.
 	IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error)
-	// Certificates lists those of a member. It needs the same.
+	// Certificates lists a member's certificates. Requires Admin on the project, except for your own.
 	Certificates(ctx context.Context, in *CertificatesRequest, opts ...grpc.CallOption) (*CertificatesResponse, error)
-	// RevokeCertificates needs the same; for all members it needs Admin on the project. Those of
-	// who leaves the project are revoked by themselves.
+	// RevokeCertificates revokes certificates. Requires Admin on the project, except for your own.
+	// Leaving a project revokes a member's certificates automatically.
 	RevokeCertificates(ctx context.Context, in *RevokeCertificatesRequest, opts ...grpc.CallOption) (*RevokeCertificatesResponse, error)
 }
 
@@ -329,38 +335,41 @@ func (c *projectClient) RevokeCertificates(ctx context.Context, in *RevokeCertif
 // All implementations must embed UnimplementedProjectServer
 // for forward compatibility.
 //
-// Project says who works together. A project is a path below /project, and projects lie in
-// projects. Its people have its roles: the members of /project/a have /role/in/a/+member, and
-// clauses anywhere may name that role. Who is in no project does not see it.
+// Project manages projects and their members. A project is a path below /project, and projects can
+// be nested. Membership is a role: the members of /project/a hold /role/in/a/+member, which any
+// clause may name. Projects are hidden from non-members.
 type ProjectServer interface {
-	// Create makes a project with its manager and members. It needs Write on the path above.
+	// Create creates a project with its manager and members. Requires Write on the parent path, View
+	// on the manager and members, and the permissions of Claim.Place for any claims.
 	Create(context.Context, *CreateProjectRequest) (*CreateProjectResponse, error)
-	// AddMember needs Admin on the project.
+	// AddMember adds a member. Requires Admin on the project and View on the principal.
 	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
-	// RemoveMember takes all roles in the project from a member. It needs Admin on the
-	// project; everybody but the manager may leave.
+	// RemoveMember removes a member and all their project roles. Requires Admin on the project, but
+	// any member except the manager may leave.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
-	// Change changes the title, the description or the manager. It needs Admin on the project.
+	// Change updates the title, description or manager. Requires Admin on the project, and View on a
+	// new manager.
 	Change(context.Context, *ChangeProjectRequest) (*ChangeProjectResponse, error)
-	// Remove removes a project in which there is nothing any more, and takes its roles from
-	// all who have them. It needs Admin on the project. It is refused while a clause elsewhere
-	// names one of its roles.
+	// Remove removes an empty project, with its roles and its own claims. It is refused while claims
+	// for principals remain, or a clause elsewhere names one of its roles. Requires Admin on the
+	// project.
 	Remove(context.Context, *RemoveProjectRequest) (*RemoveProjectResponse, error)
-	// GiveRole gives a principal the role developer, netadmin or sysadmin in a project. It
-	// counts while the principal has the role of that name below /role too, and lets nobody
-	// in who is no member. It needs Admin on the project.
+	// GiveRole grants a principal the role developer, netadmin or sysadmin in a project. The role
+	// takes effect only while the principal also holds the global role of that name below /role, and
+	// does not grant membership. Requires Admin on the project and View on the principal.
 	GiveRole(context.Context, *GiveRoleRequest) (*GiveRoleResponse, error)
-	// TakeRole takes a role in a project, and needs what giving it needs.
+	// TakeRole revokes a project role. Permissions are as for GiveRole.
 	TakeRole(context.Context, *TakeRoleRequest) (*TakeRoleResponse, error)
-	// RolesOf gives the roles of a principal that matter in a project.
+	// RolesOf returns the roles of a principal that are relevant to a project. Requires View on both.
 	RolesOf(context.Context, *RolesOfRequest) (*RolesOfResponse, error)
-	// PutActions says who may do the actions of a service, such as ec2, in projects: all
-	// that was said of the service before is forgotten. It needs Admin on /project.
+	// PutActions replaces the rules for who may perform the actions of a service, such as ec2, in
+	// projects. Requires Admin on /project.
 	PutActions(context.Context, *PutActionsRequest) (*PutActionsResponse, error)
-	// Actions gives what PutActions said, in order.
+	// Actions returns the rules set by PutActions, sorted. Requires no permission.
 	Actions(context.Context, *ActionsRequest) (*ActionsResponse, error)
-	// May says whether a principal gets into a project, and which actions it may do there. A
-	// service that asks needs both answers to be yes.
+	// May reports whether a principal has access to a project, and which actions it may perform
+	// there. A service must check both. Requires View on the project, and Read on the principal if it
+	// is not the caller; Meter on a resource replaces both.
 	May(context.Context, *MayRequest) (*MayResponse, error)
 	// SetPayer says which accounts pay for what a project and those in it use. Each month has
 	// one payer: the first counts for the whole month in which it is set, another from the next
@@ -370,23 +379,26 @@ type ProjectServer interface {
 	// Payers gives who pays for a project, from its own payer to those of the projects above;
 	// the nearest that pays for a resource counts. It needs Read on the project.
 	Payers(context.Context, *PayersRequest) (*PayersResponse, error)
-	// Describe gives one project.
+	// Describe returns a project. Requires View on it.
 	Describe(context.Context, *DescribeProjectRequest) (*ProjectDescription, error)
-	// Projects lists the projects that the caller may View, in order.
+	// Projects lists the projects that the caller may View, sorted.
 	Projects(context.Context, *ProjectsRequest) (*ProjectsResponse, error)
-	// Members lists who has a role in a project, in order.
+	// Members lists the principals with a role in a project, sorted. Requires View on the project.
+	// Members that the caller may not View are omitted.
 	Members(context.Context, *ProjectMembersRequest) (*ProjectMembersResponse, error)
-	// SetLevels certifies a resource or a workload for levels, or says which a project, a queue or
-	// data require. It needs Admin on the node above; to require more, Admin on the node.
+	// SetLevels sets the security levels that a resource or workload is certified for, or that a
+	// project, queue or data set requires. Requires Admin on the parent; raising a requirement needs
+	// only Admin on the node.
 	SetLevels(context.Context, *SetLevelsRequest) (*SetLevelsResponse, error)
+	// Levels returns the security levels of a path. Requires View on it.
 	Levels(context.Context, *LevelsRequest) (*LevelsResponse, error)
-	// IssueCertificate gives a member a certificate, which other services check. It needs Admin
-	// on the project, and nothing for oneself.
+	// IssueCertificate issues a member a certificate for other services to verify. Members may
+	// request their own; otherwise it requires Admin on the project.
 	IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateResponse, error)
-	// Certificates lists those of a member. It needs the same.
+	// Certificates lists a member's certificates. Requires Admin on the project, except for your own.
 	Certificates(context.Context, *CertificatesRequest) (*CertificatesResponse, error)
-	// RevokeCertificates needs the same; for all members it needs Admin on the project. Those of
-	// who leaves the project are revoked by themselves.
+	// RevokeCertificates revokes certificates. Requires Admin on the project, except for your own.
+	// Leaving a project revokes a member's certificates automatically.
 	RevokeCertificates(context.Context, *RevokeCertificatesRequest) (*RevokeCertificatesResponse, error)
 	mustEmbedUnimplementedProjectServer()
 }

@@ -26,11 +26,12 @@ type SetLevelsRequest struct {
 	// A resource or workload, which is certified for the levels; or a project, a queue or data,
 	// which requires them.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// Empty takes away what was set here.
+	// The FIPS 199 levels of confidentiality, integrity and availability, such as
+	// "high/moderate/low". Each is none, low, moderate or high. Empty clears the levels of this path.
 	Levels string `protobuf:"bytes,2,opt,name=levels,proto3" json:"levels,omitempty"`
-	// When the certificate ends; 0 is never.
+	// When the certification expires; 0 means never.
 	ExpiresUnixNanos int64 `protobuf:"varint,3,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	// What the certificate rests on, at most 1024 bytes.
+	// The basis of the certification, at most 1024 bytes.
 	Evidence      string `protobuf:"bytes,4,opt,name=evidence,proto3" json:"evidence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -185,12 +186,12 @@ func (x *LevelsRequest) GetPath() string {
 type LevelsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// What was set here; empty if nothing was.
+	// The levels set on this path, if any.
 	Levels           string `protobuf:"bytes,2,opt,name=levels,proto3" json:"levels,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,3,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	Evidence         string `protobuf:"bytes,4,opt,name=evidence,proto3" json:"evidence,omitempty"`
-	// What counts here: the highest that anything from the top to here requires, or the lowest
-	// that it is certified for.
+	// The effective levels: the highest requirement, or the lowest certification, on this path and
+	// its ancestors.
 	Counts        string `protobuf:"bytes,5,opt,name=counts,proto3" json:"counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -24,11 +24,11 @@ const (
 
 type MakeRequestRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The message of the call that is asked for, such as an AddMemberRequest. At most 64 KiB.
+	// The request message of the call, such as an AddMemberRequest. At most 64 KiB.
 	Command *anypb.Any `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
 	// At most 1024 bytes.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	// When the request ends by itself, at most 366 days from now; 0 is in 30 days.
+	// When the request expires, at most 366 days from now; 0 means in 30 days.
 	UntilUnixNanos int64 `protobuf:"varint,3,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -191,7 +191,7 @@ func (x *ApproveRequestRequest) GetId() string {
 
 type ApproveRequestResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The answer of the command.
+	// The command's response.
 	Answer        *anypb.Any `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
 	Index         uint64     `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -473,11 +473,11 @@ func (x *DescribeRequestRequest) GetId() string {
 
 type RequestsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only the requests of the caller, with those that have ended.
+	// Only the caller's requests, including closed ones.
 	Mine bool `protobuf:"varint,1,opt,name=mine,proto3" json:"mine,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// At most 1000; 0 is 100.
+	// At most 1000; 0 means 100.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -537,7 +537,7 @@ func (x *RequestsRequest) GetLimit() uint32 {
 type RequestsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Requests []*AskedCommand        `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
-	// Where the next page begins; empty when there is none. A page may be short.
+	// The cursor for the next page; empty on the last page. A page may be short.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -594,19 +594,19 @@ type AskedCommand struct {
 	// removed). A request that is "outdated" (something that it names has changed) or "suspended"
 	// (the asker is disabled) has not ended, but cannot be approved.
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	// Who asked.
+	// The principal that made the request.
 	Asker string `protobuf:"bytes,3,opt,name=asker,proto3" json:"asker,omitempty"`
 	// The name of the command, such as "project.add_member".
 	Command        string `protobuf:"bytes,4,opt,name=command,proto3" json:"command,omitempty"`
 	Reason         string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	AskedUnixNanos int64  `protobuf:"varint,6,opt,name=asked_unix_nanos,json=askedUnixNanos,proto3" json:"asked_unix_nanos,omitempty"`
-	// When an open request ends by itself; 0 for another.
+	// When an open request expires; 0 for other states.
 	UntilUnixNanos int64 `protobuf:"varint,7,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
-	// Who approved or denied the request, or tried last.
+	// The principal that approved or denied the request, or last tried to.
 	Decider string `protobuf:"bytes,8,opt,name=decider,proto3" json:"decider,omitempty"`
 	// Why the request was denied or is outdated or, for an open one, why the command was refused.
 	Answer string `protobuf:"bytes,9,opt,name=answer,proto3" json:"answer,omitempty"`
-	// The message of the call that is asked for.
+	// The request message of the call.
 	Message *anypb.Any `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	// What the command would do, in words: one line for each change, transfer or step.
 	Summary       []string `protobuf:"bytes,11,rep,name=summary,proto3" json:"summary,omitempty"`

@@ -31,21 +31,22 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Request lets people ask for a command that they may not do, or not alone. The cluster keeps
-// the command until somebody else who may do it approves it, and then runs it with the rights of
-// the approver. Only the asker, and who could approve a request, see it.
+// Request lets a user ask for approval of a command that they may not run, or not alone. The
+// cluster stores the command until someone with the required permissions approves it, and then runs
+// it as the approver. Only the asker and possible approvers can see a request.
 type RequestClient interface {
-	// Make asks for a command. It needs nothing. A call that has a secret, reads, or is about the
-	// nodes of the cluster cannot be asked for.
+	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
+	// administration cannot be requested.
 	Make(ctx context.Context, in *MakeRequestRequest, opts ...grpc.CallOption) (*MakeRequestResponse, error)
 	// Approve runs the whole command, or none of it. It requires the command's permissions, and a
 	// caller who had no part in asking. If the command is refused, the request stays open and says why.
 	Approve(ctx context.Context, in *ApproveRequestRequest, opts ...grpc.CallOption) (*ApproveRequestResponse, error)
-	// Deny ends a request. It needs what the command needs.
+	// Deny denies a request. Requires the command's permissions.
 	Deny(ctx context.Context, in *DenyRequestRequest, opts ...grpc.CallOption) (*DenyRequestResponse, error)
-	// Withdraw ends a request of the caller.
+	// Withdraw withdraws one of the caller's requests.
 	Withdraw(ctx context.Context, in *WithdrawRequestRequest, opts ...grpc.CallOption) (*WithdrawRequestResponse, error)
-	// Describe gives a request, for 90 days after its end.
+	// Describe returns a request that the caller made or could approve. Requests are kept for 90 days
+	// after they close.
 	Describe(ctx context.Context, in *DescribeRequestRequest, opts ...grpc.CallOption) (*AskedCommand, error)
 	// Requests lists the requests of the caller and the open ones that the caller could approve,
 	// the oldest first.
@@ -124,21 +125,22 @@ func (c *requestClient) Requests(ctx context.Context, in *RequestsRequest, opts 
 // All implementations must embed UnimplementedRequestServer
 // for forward compatibility.
 //
-// Request lets people ask for a command that they may not do, or not alone. The cluster keeps
-// the command until somebody else who may do it approves it, and then runs it with the rights of
-// the approver. Only the asker, and who could approve a request, see it.
+// Request lets a user ask for approval of a command that they may not run, or not alone. The
+// cluster stores the command until someone with the required permissions approves it, and then runs
+// it as the approver. Only the asker and possible approvers can see a request.
 type RequestServer interface {
-	// Make asks for a command. It needs nothing. A call that has a secret, reads, or is about the
-	// nodes of the cluster cannot be asked for.
+	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
+	// administration cannot be requested.
 	Make(context.Context, *MakeRequestRequest) (*MakeRequestResponse, error)
 	// Approve runs the whole command, or none of it. It requires the command's permissions, and a
 	// caller who had no part in asking. If the command is refused, the request stays open and says why.
 	Approve(context.Context, *ApproveRequestRequest) (*ApproveRequestResponse, error)
-	// Deny ends a request. It needs what the command needs.
+	// Deny denies a request. Requires the command's permissions.
 	Deny(context.Context, *DenyRequestRequest) (*DenyRequestResponse, error)
-	// Withdraw ends a request of the caller.
+	// Withdraw withdraws one of the caller's requests.
 	Withdraw(context.Context, *WithdrawRequestRequest) (*WithdrawRequestResponse, error)
-	// Describe gives a request, for 90 days after its end.
+	// Describe returns a request that the caller made or could approve. Requests are kept for 90 days
+	// after they close.
 	Describe(context.Context, *DescribeRequestRequest) (*AskedCommand, error)
 	// Requests lists the requests of the caller and the open ones that the caller could approve,
 	// the oldest first.
