@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"slices"
 
+	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -44,4 +45,22 @@ var intervalLog = slices.Concat(usageLog, []step{
 		},
 	}}},
 	{usage.Submit.Name, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{used("f", "old", 3e6, "memory", "7"), used("g", "old", 4e6, "was", "7")}}},
+})
+
+const day = 24 * 3600e9
+
+// correctionLog has the corrections of format 3.
+var correctionLog = slices.Concat(intervalLog, []step{
+	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
+	{project.SetPayer.Name, &pb.SetPayerRequest{Project: "/project/physics", Accounts: []string{"/account/a"}, Resources: []string{"/resource"}}},
+	{usage.Import.Name, &pb.ImportUsageRequest{Charge: true, Records: []*pb.UsageRecord{used("h", "basic", 5e6, "calls", "40"), used("i", "basic", 6e6, "load", "2")}}},
+	{usage.Stop.Name, &pb.StopUsageRequest{Resource: "/resource/cores", Instance: "i", AtUnixNanos: 7e6, Reason: "lost"}},
+	{usage.Void.Name, &pb.VoidUsageRequest{Resource: "/resource/cores", Ids: []string{"a", "f"}, Reason: "wrong"}},
+	{usage.WriteOff.Name, &pb.WriteOffRequest{Project: "/project/physics", Resource: "/resource/cores", Reason: "no money"}},
+	{usage.HoldMonth.Name, &pb.HoldMonthRequest{UntilUnixNanos: 40 * day}},
+	{usage.PutPlan.Name, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+		Resource: "/resource/cores", Name: "next", FromUnixNanos: 2 * day, WithoutPrice: "free", Metrics: []*pb.UsageMetric{{Name: "calls", Function: "sum"}},
+	}}},
+	{usage.WithdrawPlan.Name, &pb.WithdrawPlanRequest{Resource: "/resource/cores", Name: "next", Version: 1}},
+	{usage.CorrectPrice.Name, &pb.CorrectPriceRequest{Resource: "/resource/cores", Name: "basic", Metric: "calls", Price: "0.25", Reason: "typo"}},
 })

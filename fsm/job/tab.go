@@ -87,6 +87,9 @@ func (t *tab) fund(tx *command.Tx) error {
 	}
 	wanted := less(need, t.held)
 	if t.project != "" {
+		if budget, ok := project.BudgetOf(tx, t.project, t.asset, tx.Time); ok && tx.Format >= 3 {
+			t.limit = budget
+		}
 		if left := usage.Left(tx, t.project, &project.Payer{Most: t.limit}, t.opened); wanted.Cmp(left) > 0 {
 			return fault.Insufficient.New("the payer of %s pays %s %s more in this month, of %s, and %s is asked for",
 				t.project, left.Format(t.scale), t.asset, t.limit.Format(t.scale), wanted.Format(t.scale)).With("path", string(t.project))

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -23,7 +24,7 @@ type Payer struct {
 	// Accounts pay in turn.
 	Accounts []Paying
 	Asset    string
-	// Most is what they pay in a month at most, in digits of Scale.
+	// Most is the monthly budget, in digits of Scale. money.Max is no limit.
 	Most  money.Amount
 	Scale uint8
 	// Resources are what they pay for, with all below.
@@ -84,7 +85,7 @@ func (p *Payer) paysFor(resource path.Path) bool {
 	return slices.ContainsFunc(p.Resources, func(r path.Path) bool { return r.Covers(resource) })
 }
 
-func maySetPayer(_ kv.Reader, req *pb.SetPayerRequest) ([]command.Need, error) {
+func maySetPayer(r kv.Reader, req *pb.SetPayerRequest) ([]command.Need, error) {
 	p, err := parse(req.Project)
 	if err != nil {
 		return nil, err
@@ -100,8 +101,8 @@ func maySetPayer(_ kv.Reader, req *pb.SetPayerRequest) ([]command.Need, error) {
 		return nil, fault.Invalid.New("%d accounts: a payer has at most %d", len(req.Accounts), MaxPaying)
 	case len(req.Resources) < 1 || len(req.Resources) > MaxPaidFor:
 		return nil, fault.Invalid.New("%d resources: a payer pays for 1 to %d", len(req.Resources), MaxPaidFor)
-	case req.Most == "":
-		return nil, fault.Invalid.New("a payer of %s needs a most for each month", p)
+	case req.Most == "" && system.CurrentFormat(r) < 3:
+		return nil, fault.Invalid.New("a payer of %s needs a monthly budget until the cluster is upgraded to format 3", p)
 	}
 	needs := []command.Need{{Operation: command.Admin, Path: p}}
 	accounts, err := distinct(req.Accounts, ledger.Accounts, "account")
@@ -154,7 +155,11 @@ func setPayer(tx *command.Tx, req *pb.SetPayerRequest) (*pb.SetPayerResponse, er
 		return nil, err
 	}
 	of = payersOf{p, slices.Clone(of.all)}
-	from, ok := of.put(next, tx.Time)
+	put := of.replace
+	if tx.Format < 3 {
+		put = of.put
+	}
+	from, ok := put(next, tx.Time)
 	if !ok {
 		return nil, fault.NotFound.New("%s has no payer", p)
 	}
@@ -202,11 +207,48 @@ func newPayer(r kv.Reader, req *pb.SetPayerRequest) (next Payer, err error) {
 			return next, command.NotFound(resource)
 		}
 	}
-	next.Most, err = money.Parse(req.Most, next.Scale)
+	if next.Most = money.Max; req.Most != "" {
+		next.Most, err = money.Parse(req.Most, next.Scale)
+	}
 	return next, err
 }
 
-// put has the payer count from this month on, or from the next if somebody pays for this one.
+// replace makes next the payer for the whole current month. If next has no accounts, it ends the
+// payer now. It returns when the change applies, and false if there is no payer to end.
+func (p *payersOf) replace(next Payer, now int64) (from int64, ok bool) {
+	month, _ := calendar.Month(now)
+	last, _ := calendar.Month(month - 1)
+	from = month
+	if len(next.Accounts) == 0 {
+		if !slices.ContainsFunc(p.all, func(one Payer) bool { return one.at(now) }) {
+			return 0, false
+		}
+		from = now
+	}
+	p.all = slices.DeleteFunc(p.all, func(one Payer) bool { return one.From >= from || one.Until != 0 && one.Until <= last })
+	for i := range p.all {
+		if p.all[i].at(from) {
+			p.all[i].Until = from
+		}
+	}
+	if next.From = from; len(next.Accounts) > 0 {
+		p.all = append(p.all, next)
+	}
+	return from, true
+}
+
+// BudgetOf returns the monthly budget in an asset that a project's own payer has at a time.
+func BudgetOf(r kv.Reader, project path.Path, asset string, at int64) (budget money.Amount, ok bool) {
+	of, _ := payers.Get(r, project)
+	for _, one := range of.all {
+		if one.at(at) && one.Asset == asset {
+			return one.Most, true
+		}
+	}
+	return budget, false
+}
+
+// put is replace for formats before 3. It has the payer count from this month on, or from the next if somebody pays for this one.
 // One that was to begin gives way to it, and without accounts nobody follows. It gives from when
 // that is so; ok is false where nobody pays and nobody is to.
 func (p *payersOf) put(next Payer, now int64) (from int64, ok bool) {
@@ -229,8 +271,11 @@ func noteSetPayer(req *pb.SetPayerRequest) *command.Note {
 	if len(req.Accounts) == 0 {
 		return note("end the payer of "+req.Project, req.Project)
 	}
-	return note("make "+strings.Join(req.Accounts, ", ")+" pay for "+req.Project+", at most "+req.Most+" a month",
-		append([]string{req.Project}, req.Accounts...)...)
+	budget := ", at most " + req.Most + " a month"
+	if req.Most == "" {
+		budget = ", without a monthly budget"
+	}
+	return note("make "+strings.Join(req.Accounts, ", ")+" pay for "+req.Project+budget, append([]string{req.Project}, req.Accounts...)...)
 }
 
 func maySeePayers(_ kv.Reader, req *pb.PayersRequest) ([]command.Need, error) {
@@ -272,8 +317,9 @@ func listPayers(v *command.Reading, req *pb.PayersRequest) (*pb.PayersResponse, 
 }
 
 func (p *Payer) shown(told *acl.Names, of path.Path) *pb.Payer {
-	shown := &pb.Payer{
-		Project: told.Of(of), Most: p.Most.Format(p.Scale), Asset: p.Asset, FromUnixNanos: p.From, UntilUnixNanos: p.Until,
+	shown := &pb.Payer{Project: told.Of(of), Asset: p.Asset, FromUnixNanos: p.From, UntilUnixNanos: p.Until}
+	if p.Most != money.Max {
+		shown.Most = p.Most.Format(p.Scale)
 	}
 	for _, account := range p.Accounts {
 		shown.Accounts = append(shown.Accounts, told.Of(account.Path))

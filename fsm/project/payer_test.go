@@ -50,8 +50,8 @@ func (w *world) pays(p, resource path.Path, year int, month time.Month, day int)
 	return account
 }
 
-// TestAMonthHasOnePayer: the first counts for its whole month, another from the next month on.
-func TestAMonthHasOnePayer(t *testing.T) {
+// TestPayerChangesImmediately: a new payer takes over the whole current month.
+func TestPayerChangesImmediately(t *testing.T) {
 	t.Parallel()
 	w := billed(t)
 	set := func(account string) {
@@ -74,13 +74,16 @@ func TestAMonthHasOnePayer(t *testing.T) {
 	set("/account/a")
 	wantPayers("", "/account/a", "/account/a", "/account/a", "/account/a", "/account/a")
 	set("/account/b")
-	wantPayers("", "/account/a", "/account/b", "/account/b", "/account/b", "/account/b")
-	set("/account/a") // in place of the one that was to begin
-	wantPayers("", "/account/a", "/account/a", "/account/a", "/account/a", "/account/a")
+	wantPayers("", "/account/b", "/account/b", "/account/b", "/account/b", "/account/b")
 	w.until(2028, time.March, 10)
+	set("/account/a")
+	wantPayers("", "/account/b", "/account/a", "/account/a", "/account/a", "/account/a")
 	end := &pb.SetPayerRequest{Project: "/project/physics"}
 	fsmtest.Must(w.Operator, project.SetPayer, end)
-	wantPayers("", "/account/a", "/account/a", "", "", "")
+	wantPayers("", "/account/b", "/account/a", "", "", "")
+	if account := w.pays("/project/physics", "/resource/cores", 2028, time.March, 11); account != "" {
+		t.Errorf("%s still pays the day after it was ended", account)
+	}
 	w.until(2028, time.May, 5)
 	_, err := fsmtest.Do(w.Operator, project.SetPayer, end)
 	w.want("end what has ended", err, fault.NotFound)
@@ -133,7 +136,6 @@ func TestWhoSetsPayers(t *testing.T) {
 		"two assets":    {Accounts: []string{"/account/a", "/account/hours"}, Resources: req.Resources, Most: "1"},
 		"twice":         {Accounts: []string{"/account/a", "/account/a"}, Resources: req.Resources, Most: "1"},
 		"no resource":   {Accounts: req.Accounts, Most: "1"},
-		"no most":       {Accounts: req.Accounts, Resources: req.Resources},
 		"a bad most":    {Accounts: req.Accounts, Resources: req.Resources, Most: "1.234"},
 		"no account":    {Resources: req.Resources, Most: "1"},
 		"not a account": {Accounts: []string{"/user/ada"}, Resources: req.Resources, Most: "1"},

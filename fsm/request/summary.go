@@ -78,6 +78,13 @@ var phrases = map[protoreflect.Name]string{
 	"DiscardUsageRequest":  "discard usage records {ids} of {resource}",
 	"SettleUsageRequest":   "pay the usage bills of {project}",
 	"SetUsageTermsRequest": "set the terms for usage records",
+	"VoidUsageRequest":     "void usage records {ids} of {resource}",
+	"StopUsageRequest":     "stop charging instance {instance} of {resource}",
+	"ImportUsageRequest":   "import past usage",
+	"WithdrawPlanRequest":  "withdraw version {version} of price plan {name} of {resource}",
+	"CorrectPriceRequest":  "correct the price of {metric} in plan {name} of {resource} to {price}",
+	"WriteOffRequest":      "write off the bills of {project} for {resource}",
+	"HoldMonthRequest":     "change when a month closes for usage records",
 
 	"CreateQueueRequest": "create queue {path}",
 	"ChangeQueueRequest": "change queue {path}",

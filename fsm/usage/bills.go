@@ -3,13 +3,14 @@ package usage
 import (
 	"cmp"
 	"iter"
+	"math/big"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -119,48 +120,68 @@ func from(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 	}
 }
 
-// describe gives the bill as it is now.
+// describe returns the bill as it is now. Its reader may Read the project or serves it, and so
+// learns the project's name.
 func (b *bill) describe(v *command.Reading, told *acl.Names) *pb.UsageBill {
-	all := versionsOf(v, b.key.resource, b.key.plan)
-	lines, scale := b.shares(v, all, v.Time), uint8(0)
-	shown := &pb.UsageBill{
-		Project: told.Of(b.projectPath), Resource: told.Of(b.resourcePath), Plan: b.key.plan, Month: calendar.Format(b.key.month)[:7],
+	all, format := versionsOf(v, b.key.resource, b.key.plan), system.CurrentFormat(v)
+	shown := &pb.UsageBill{Project: string(b.projectPath), Resource: told.Of(b.resourcePath), Plan: b.key.plan, Month: monthName(b.key.month)}
+	active := b.hasPayer()
+	if format >= 3 {
+		active = b.assignPayer(v, all, v.Time)
+	} else if isAt(v, b.projectPath, b.key.project) && isAt(v, b.resourcePath, b.key.resource) { // a namesake's payer owes nothing
+		active = b.findPayer(v)
 	}
-	hasPayer := len(b.payer.Accounts) > 0
-	if isAt(v, b.projectPath, b.key.project) && isAt(v, b.resourcePath, b.key.resource) { // a namesake's payer owes nothing
-		hasPayer = b.findPayer(v)
+	asset, scale := b.currency(b.shares(v, all, v.Time))
+	items := b.items(v, all, v.Time, asset)
+	amount, outstanding := totalOf(items), new(big.Int)
+	if format < 3 {
+		amount = clamped(amount).Big()
 	}
-	if hasPayer {
-		shown.Payer, shown.Asset, scale = told.Of(b.of), b.payer.Asset, b.payer.Scale
-	} else {
-		for i := range lines {
-			if prices := lines[i].metric.prices; len(prices) > 0 {
-				shown.Asset = prices[0].asset
-				scale = lines[i].plan.revenue[lines[i].plan.revenueIn(shown.Asset)].scale
-				break
-			}
+	if b.hasPayer() {
+		outstanding = b.outstanding(minus(amount, b.credit))
+	}
+	if active || outstanding.Sign() <= 0 {
+		shown.Payer = told.Of(b.of)
+	}
+	unlessZero := func(n *big.Int) string {
+		if orZero(n).Sign() == 0 {
+			return ""
 		}
+		return formatSigned(n, scale)
 	}
-	sum := owed(lines, shown.Asset)
-	due, _ := sum.Sub(b.paid())
-	if b.paid().Cmp(sum) > 0 || shown.Payer == "" {
-		due = money.Amount{}
+	shown.Asset, shown.Amount, shown.Paid = asset, formatSigned(amount, scale), formatSigned(plus(b.paid().Big(), b.credit), scale)
+	shown.Due, shown.RefundDue = clamped(outstanding).Format(scale), unlessZero(clamped(minus(nil, outstanding)).Big())
+	if shown.Credit, shown.WrittenOff = unlessZero(b.credit), unlessZero(b.writtenOff); shown.WrittenOff != "" {
+		shown.WriteOffReason = b.writeOffReason
 	}
-	shown.Amount, shown.Paid, shown.Due = sum.Format(scale), b.paid().Format(scale), due.Format(scale)
-	for i := range lines {
-		shown.Lines = append(shown.Lines, lines[i].describe(shown.Asset, scale))
+	for _, it := range items {
+		shown.Lines = append(shown.Lines, it.describe(all, scale))
 	}
 	return shown
 }
 
-func (s *share) describe(asset string, scale uint8) *pb.UsageLine {
+// currency returns the asset of the bill's payer or, without one, that of its first price.
+func (b *bill) currency(shares []share) (asset string, scale uint8) {
+	if b.hasPayer() {
+		return b.payer.Asset, b.payer.Scale
+	}
+	for _, s := range shares {
+		if len(s.metric.prices) > 0 {
+			asset = s.metric.prices[0].asset
+			return asset, s.plan.revenue[s.plan.revenueIn(asset)].scale
+		}
+	}
+	return "", 0
+}
+
+func (it *item) describe(all versions, scale uint8) *pb.UsageLine {
+	plan, m := all.revision(it.metric, it.revision)
 	l := &pb.UsageLine{
-		Metric: s.key.metric, Quantity: decimal(s.metric.units(s.n, s.plan.digits)), Unit: s.metric.unit, Price: "0", Correction: s.key.late != 0,
+		Metric: it.metric, Quantity: decimal(m.units(it.quantity, plan.digits)), Unit: m.unit,
+		Price: trimmed(it.price.Format(priceScale)), Amount: formatSigned(it.amount, scale),
 	}
-	if i := s.metric.priceIn(asset); i >= 0 {
-		l.Price = trimmed(s.metric.prices[i].amount.Format(priceScale))
+	if it.corrects != 0 {
+		l.Correction, l.CorrectedMonth = true, monthName(it.corrects)
 	}
-	amount := s.amount(asset)
-	l.Amount = money.Signed{Negative: amount.Sign() < 0, Amount: money.FromBig(amount.Abs(amount))}.Format(scale)
 	return l
 }

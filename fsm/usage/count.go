@@ -22,24 +22,42 @@ type counting struct {
 	bills  []billKey
 	// open is when the first month began that is not closed.
 	open int64
+	// warning is about the record that was counted last.
+	warning string
+
+	// snapshots are of the bills whose changes bookCorrections handles: those of closed months and,
+	// with listChanges, of open ones. With rewriteBills there are none, and closed bills change.
+	snapshots                 []snapshot
+	watched                   map[billKey]bool
+	listChanges, rewriteBills bool
+	// indexed has the projects whose instances are known to be indexed.
+	indexed map[uint64]bool
+	// usedMonths and stale belong to an import.
+	usedMonths map[uint64]map[int64]bool
+	stale      []staleTotal
 }
 
 func newCounting(tx *command.Tx) *counting {
 	return &counting{
 		tx: tx, plans: make(map[planOf]versions), billed: make(map[billKey]bool), failed: make(map[uint64]bool),
+		watched: make(map[billKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
 		open: openSince(tx, tx.Time),
 	}
 }
 
 // Why a record is not counted.
 const (
-	noProject = "no-project"
-	noPlan    = "no-plan"
-	noPrice   = "no-price"
-	late      = "late"
-	future    = "future"
-	digits    = "digits"
-	tooLarge  = "too-large"
+	noProject     = "no-project"
+	oldProject    = "old-project"
+	noPlan        = "no-plan"
+	noPrice       = "no-price"
+	late          = "late"
+	future        = "future"
+	digits        = "digits"
+	tooLarge      = "too-large"
+	noMetric      = "no-metric"
+	negative      = "negative"
+	tooManyLabels = "labels"
 )
 
 // maxBits is how large a quantity of a record can be: less than 2^96.
@@ -52,6 +70,8 @@ type how struct {
 	// paid: another domain charges for it, at the price of this version of the plan.
 	paid    bool
 	version uint32
+	// imported records count in their own month even if it is closed; uncharged ones on no bill.
+	imported, uncharged bool
 }
 
 // count counts a record that is new, or says why it cannot.
@@ -59,6 +79,9 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	n := tree.Find(c.tx, s.project)
 	if n == nil {
 		return noProject
+	}
+	if !how.paid && !how.imported && s.predatesRemoval(c.tx) {
+		return oldProject
 	}
 	all := c.versions(key.resource, s.plan)
 	plan := all.at(s.end)
@@ -81,41 +104,85 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	if slices.ContainsFunc(quantities, func(q *big.Int) bool { return q.BitLen() > maxBits }) {
 		return tooLarge
 	}
-	if s.end >= (c.tx.Time/calendar.Day+1)*calendar.Day {
+	if s.end >= tomorrow(c.tx.Time) {
 		return future
+	}
+	strict := c.tx.Format >= 3 && !how.paid
+	if strict {
+		if reason := plan.checkMeasures(measures); reason != "" {
+			return reason
+		}
 	}
 	month, _ := calendar.Month(s.end)
 	of := &series{seriesNames: seriesNames{n.Born, key.resource, s.plan, s.instance, s.space, s.consumer}, where: where{s.project, s.resource}}
+	if how.uncharged {
+		of.plan += unchargedSuffix
+	}
 	of.id = of.seriesNames.id()
+	hasGauges := strict && len(plan.gauges()) > 0
+	if hasGauges {
+		if others, known := c.siblings(of); !known && len(others) >= maxSiblings {
+			return tooManyLabels
+		}
+	}
 	r := record{
 		key: recordKey{s.end, c.tx.NewID()}, seen: key, said: s.said(), source: s.source, id: s.id, project: n.Born, series: of.id,
 		start: s.start, counted: c.tx.Time, version: plan.ID.Version, quantities: quantities, region: s.region, paid: how.paid,
 	}
-	if month < c.open {
-		if !how.intoOpen || !isKept(c.tx, s.end, c.tx.Time) || len(quantities) > len(plan.metrics) { // which an interval makes
-			if !how.paid {
+	switch {
+	case how.imported:
+		if reason := c.keepImported(key.resource, month); reason != "" {
+			return reason
+		}
+	case month < c.open:
+		// A gauge cannot wait for a retry: the open months depend on its record.
+		r.month, r.backdated = c.open, hasGauges
+		hasIntervals := len(quantities) > len(plan.metrics)
+		if !how.intoOpen && !hasGauges || c.tx.Time >= recordKeptUntil(c.tx, key.resource, s.end) || hasIntervals {
+			switch {
+			case hasGauges && !plan.isRunning(quantities): // stopping twice does no harm
+				c.setGauges(of, plan, quantities, s.end)
+			case c.tx.Format < 3 && !how.paid:
 				c.runOn(of, all, plan, quantities, s.end)
 			}
 			return late
 		}
-		r.month = c.open
 	}
-	records.Insert(c.tx.Tx, r)
-	for i := range plan.metrics {
-		switch m := &plan.metrics[i]; {
-		case m.function == sum || m.function == maximum:
-			c.add(of, m, quantities[i], month, r.month, how.paid)
-		case r.month != 0 || how.paid:
-		case m.function == interval:
-			c.follow(of, m, quantities[i], quantities[plan.before(i)], s.start, month)
-		default:
-			c.set(of, all, m.name, quantities[i], s.end)
+	if strict {
+		c.warning = c.warningFor(of, plan, quantities, s.end)
+		if r.fingerprint = s.fingerprint(); r.fingerprint != [16]byte{} {
+			fingerprints.Insert(c.tx.Tx, fingerprint{seenKey{key.resource, r.fingerprint}, r.key})
 		}
 	}
+	c.apply(of, plan, &r)
 	return ""
 }
 
-// runOn has a gauge of which the news comes late count from the first open month on, if nothing
+// apply stores a record and adds it to the totals, gauges and lines.
+func (c *counting) apply(s *series, plan *Plan, r *record) {
+	records.Insert(c.tx.Tx, *r)
+	month, _ := calendar.Month(r.key.end)
+	for i := range plan.metrics {
+		switch m, q := &plan.metrics[i], r.quantities[i]; {
+		case r.backdated && q.Sign() == 0:
+		case m.function == sum || m.function == maximum:
+			c.add(s, m, q, month, r.month, r.paid)
+			if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
+				c.stale = append(c.stale, staleTotal{s, m, month})
+			}
+		case r.month != 0 || r.paid:
+		case m.function == interval:
+			c.follow(s, m, q, r.quantities[plan.before(i)], r.start, month)
+		case c.tx.Format < 3:
+			c.set(s, c.versions(s.resource, s.plan), m.name, q, r.key.end)
+		}
+	}
+	if c.tx.Format >= 3 && r.setsGauges() && len(plan.gauges()) > 0 {
+		c.setGauges(s, plan, r.quantities, r.key.end)
+	}
+}
+
+// runOn is for formats before 3. It has a gauge of which the news comes late count from the first open month on, if nothing
 // else was said since.
 func (c *counting) runOn(s *series, all versions, plan *Plan, quantities []*big.Int, end int64) {
 	for i := range plan.metrics {
@@ -150,10 +217,7 @@ func (s *series) planOf() planOf { return planOf{s.project, s.resource, s.plan} 
 
 // add counts a quantity of a sum or a max in its month; or in another, when that was closed.
 func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, paid bool) {
-	key := totalKey{series: s.id, month: month, metric: m.name, revision: m.revision}
-	if booked != 0 {
-		key.month, key.late = booked, month
-	}
+	key := totalIn(s, m, month, booked)
 	was, ok := totals.Get(c.tx, key)
 	if !ok {
 		c.begin(s)
@@ -234,12 +298,13 @@ func (c *counting) set(s *series, all versions, metric string, level *big.Int, f
 	if by.Sign() == 0 {
 		return
 	}
-	c.change(s, metric, all, by, from, until)
 	month, _ := calendar.Month(from)
 	for month <= c.tx.Time && (until == 0 || month < until) {
+		c.watch(s, month)
 		c.touch(s, month)
 		_, month = calendar.Month(month)
 	}
+	c.change(s, metric, all, by, from, until)
 }
 
 // maxTime is after all times.
@@ -247,16 +312,18 @@ const maxTime = 1<<63 - 1
 
 // touch has the bill settled within an hour.
 func (c *counting) touch(s *series, month int64) {
-	key := billKey{month, s.planOf()}
+	if !isUncharged(s.plan) {
+		c.touchBill(billKey{month, s.planOf()}, s.where)
+	}
+}
+
+func (c *counting) touchBill(key billKey, paths where) {
 	if c.billed[key] {
 		return
 	}
 	c.billed[key] = true
 	c.bills = append(c.bills, key)
-	b, ok := bills.Get(c.tx, key)
-	if !ok {
-		b = bill{key: key, where: s.where}
-	}
+	b := billAt(c.tx, key, paths)
 	if soon := c.tx.Time + hour; b.next == 0 || b.next > soon {
 		b.schedule(c.tx, soon)
 	}

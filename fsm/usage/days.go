@@ -43,7 +43,7 @@ func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, a
 			continue
 		}
 		if len(known) == maxSeries {
-			return nil, fault.Exhausted.New("a report by day or period looks at %d series: ask about a project or a resource below", maxSeries)
+			return nil, fault.Exhausted.New("this query looks at %d series at most: ask about a project or a resource below", maxSeries)
 		}
 		known[s.id] = &s
 		all := b.versions(&s)
@@ -75,7 +75,7 @@ func (b *reporting) addGaugeDays(s *series, all versions, name string, from, unt
 		month, _ := calendar.Month(day)
 		for _, w := range all.windows(name, month) {
 			if n := ran(b.v, pointKey{s.id, name, min(w.to, day+calendar.Day, b.v.Time)}, max(w.from, day)); n.Sign() != 0 {
-				b.enter(s, all, name, w, n, false)
+				b.enter(s, all, name, w, n, 0)
 			}
 		}
 	}
@@ -135,7 +135,7 @@ func (d *days) add(r *record, s *series) {
 		}
 		if d.from <= booked && booked < d.until {
 			d.day = calendar.Format(day)[:10]
-			d.enter(s, all, m.name, window{month: booked, revision: m.revision}, n, r.month != 0)
+			d.enter(s, all, m.name, window{month: booked, revision: m.revision}, n, totalIn(s, m, month, r.month).late)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (d *days) show(one *intervalDays, until int64) {
 		is := one.atMonth(min(one.next+calendar.Day, d.v.Time))
 		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.key.month && one.key.month < d.until {
 			d.day = calendar.Format(one.next)[:10]
-			d.enter(one.s, d.versions(one.s), one.key.metric, window{month: one.key.month, revision: one.key.revision}, n, false)
+			d.enter(one.s, d.versions(one.s), one.key.metric, window{month: one.key.month, revision: one.key.revision}, n, 0)
 		}
 		one.shown = is
 	}

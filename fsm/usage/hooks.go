@@ -4,6 +4,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
@@ -53,7 +54,9 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 		if err := b.checkStopped(tx, n.Path); err != nil {
 			return err
 		}
-		if b.findPayer(tx) && owed(b.shares(tx, versionsOf(tx, n.Born, b.key.plan), tx.Time), b.payer.Asset) != b.paid() {
+		all := versionsOf(tx, n.Born, b.key.plan)
+		b.assignPayer(tx, all, tx.Time)
+		if b.hasPayer() && b.outstanding(clamped(b.payable(tx, all, tx.Time)).Big()).Sign() != 0 {
 			return fault.Conflict.New("%s has bills that are not settled, such as that of %s for %s: see acquired usage bills and acquired usage settle",
 				n.Path, b.projectPath, calendar.Format(b.key.month)[:7]).With("path", string(n.Path))
 		}
@@ -68,15 +71,32 @@ func (b *bill) checkStopped(tx *command.Tx, p path.Path) error {
 	if !b.runs(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time < monthEnd) {
 		return nil
 	}
-	return fault.Conflict.New("%s is still using %s under plan %s: stop its instances and report a level of 0 first; acquired usage report --by instance lists them",
+	return fault.Conflict.New("%s is still using %s under plan %s: stop its instances first; acquired usage running lists them",
 		b.projectPath, b.resourcePath, b.key.plan).With("path", string(p))
 }
 
-// onRemove resets the spending of the month, which is keyed by path, for the next project there.
+// removal is the second in which a project was last removed from a path.
+type removal struct {
+	project path.Path
+	when    int64
+}
+
+func (x *removal) fields(f kv.Fields) kv.Fields { return f.Path(&x.project).Int(&x.when) }
+
+var removals = kv.NewTable(&Schema, "usage/removal", (*removal).fields, func(x removal) path.Path { return x.project }, 0).Filtered()
+
+// predatesRemoval reports whether the usage began under an earlier project with the same path.
+func (s *sent) predatesRemoval(r kv.Reader) bool {
+	x, _ := removals.Get(r, s.project)
+	return s.start < x.when
+}
+
+// onRemove keeps the next project at the path from inheriting this month's spending or late records.
 func onRemove(tx *command.Tx, p path.Path) {
 	if tx.Format >= 3 && tree.IsProject(p) {
 		month, _ := calendar.Month(tx.Time)
 		allSpent.Delete(tx.Tx, spentKey{month, p})
+		removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
 	}
 }
 

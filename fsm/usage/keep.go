@@ -1,19 +1,30 @@
 package usage
 
-import "acquired/fsm/command"
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+)
 
-// maxForgotten is how many records an entry deletes.
+// maxForgotten is how many counted records an entry deletes, and how many voided ones.
 const maxForgotten = 1000
 
+// recordTables hold the counted and the voided records.
+var recordTables = [...]*kv.Table[recordKey, record]{records, voided}
+
 func forget(tx *command.Tx) {
-	var old []recordKey
-	for r := range records.All(tx) {
-		if isKept(tx, r.key.end, tx.Time) || len(old) == maxForgotten {
-			break
+	for _, table := range recordTables {
+		var old []record
+		for r := range table.All(tx) {
+			if tx.Time < recordKeptUntil(tx, r.seen.resource, r.key.end) || len(old) == maxForgotten {
+				break
+			}
+			old = append(old, r)
 		}
-		old = append(old, r.key)
-	}
-	for _, key := range old {
-		records.Delete(tx.Tx, key)
+		for _, r := range old {
+			table.Delete(tx.Tx, r.key)
+			if r.fingerprint != [16]byte{} {
+				fingerprints.Delete(tx.Tx, seenKey{r.seen.resource, r.fingerprint})
+			}
+		}
 	}
 }

@@ -3,11 +3,11 @@ package usage
 import (
 	"cmp"
 	"iter"
+	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -59,6 +59,9 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 		}
 		looked, after = looked+1, r.key
 		s, _ := allSeries.Get(v, r.series)
+		if req.Voided && req.Id != "" && (r.id != req.Id || req.Source != "" && r.source != req.Source) {
+			continue
+		}
 		if (in.resource == "" || s.resourcePath == in.resource) && (s.readable(reads, s.planOf()) || r.sentByCaller(v)) {
 			res.Records = append(res.Records, r.describe(v, &s, told))
 		}
@@ -67,7 +70,7 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 		if err := in.refuse(v); err != nil {
 			return nil, err
 		}
-		if req.Id != "" {
+		if req.Id != "" && res.Cursor == "" {
 			return nil, fault.NotFound.New("no record %s", fault.Quote(req.Id)).With("id", req.Id)
 		}
 	}
@@ -83,11 +86,15 @@ func (r *record) sentByCaller(v *command.Reading) bool {
 // records gives those of a project or a resource itself, the newest first, or the one that is
 // named.
 func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before recordKey) iter.Seq[record] {
-	if req.Id == "" {
+	byProject, byResource := recordsByProject, recordsByResource
+	if req.Voided {
+		byProject, byResource = voidedByProject, voidedByResource
+	}
+	if req.Id == "" || req.Voided {
 		if s.project != "" {
-			return recordsByProject.Scan(v, number(tree.Find(v, s.project).Born), before, true)
+			return byProject.Scan(v, number(tree.Find(v, s.project).Born), before, true)
 		}
-		return recordsByResource.Scan(v, number(tree.Find(v, s.resource).Born), before, true)
+		return byResource.Scan(v, number(tree.Find(v, s.resource).Born), before, true)
 	}
 	return func(yield func(record) bool) {
 		key := seen(tree.Find(v, s.resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
@@ -99,11 +106,12 @@ func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before r
 
 func (r *record) describe(v kv.Reader, s *series, told *acl.Names) *pb.CountedUsage {
 	shown := &pb.CountedUsage{
-		Source: told.In(r.source), Id: r.id, Project: told.Of(s.projectPath), Resource: told.Of(s.resourcePath), Plan: s.plan, Version: r.version,
+		Source: told.In(r.source), Id: r.id, Project: string(s.projectPath), Resource: told.Of(s.resourcePath), Plan: s.plan, Version: r.version,
 		Instance: s.instance, Space: s.space, Consumer: s.consumer, Region: r.region, StartUnixNanos: r.start, EndUnixNanos: r.key.end,
 		CountedUnixNanos: r.counted, Index: r.key.id.Index, Paid: r.paid,
+		VoidedUnixNanos: r.void.when, VoidedBy: told.Of(r.void.by), VoidReason: r.void.reason,
 	}
-	plan := PlanID{s.resource, s.plan, r.version}.Find(v)
+	plan := PlanID{s.resource, strings.TrimSuffix(s.plan, unchargedSuffix), r.version}.Find(v)
 	for i := range plan.metrics {
 		m := &plan.metrics[i]
 		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.name, Quantity: decimal(m.units(r.quantities[i], plan.digits))})
@@ -138,7 +146,7 @@ func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsage
 		}
 		after = f.id
 		sent := f.sent.describe()
-		sent.Source, sent.Project = told.In(sent.Source), told.Of(path.Path(sent.Project))
+		sent.Source = told.In(sent.Source)
 		res.Failed = append(res.Failed, &pb.FailedUsage{Record: sent, Reason: f.reason, UnixNanos: f.when})
 	}
 	return res, nil

@@ -162,7 +162,7 @@ func (e *estate) wantEven(t fsmtest.T, month time.Time) {
 		}
 		owed, lines := new(big.Rat), 0
 		for _, b := range res.Bills {
-			if b.Due != "0.00" || b.Amount != b.Paid {
+			if unusedCredit := rat(cmp.Or(b.RefundDue, "0")); b.Due != "0.00" || unusedCredit.Add(unusedCredit, rat(b.Amount)).Cmp(rat(b.Paid)) != 0 {
 				t.Fatalf("a bill of %s is not even after it was settled: %v", month.Format("2006-01"), b)
 			}
 			paid.Add(paid, rat(b.Paid))

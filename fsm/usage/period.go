@@ -73,18 +73,24 @@ type foldedKey struct {
 	period string
 }
 
+// maxQuiet is how far the present can be ahead of the log time: an idle leader writes an entry every
+// 15 minutes. Gauges run on until such a time.
+const maxQuiet = 20 * 60 * calendar.Second
+
 // addPeriods works out the periods around a time of the records that had come by then. As Abacus
 // did, it looks at each period alone: a max is the greatest of the period, and an interval knows
 // only the records that end in it.
 func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
-	at = min(at, b.v.Time)
+	if at > b.v.Time+maxQuiet {
+		at = b.v.Time
+	}
 	month, _ := calendar.Month(at)
 	periods := periodsOf(at, termsOf(b.v, month).slack)
 	known, err := b.seriesOf(in, reads, func(s *series, all versions, name string) {
 		for _, p := range periods {
 			for _, w := range all.windows(name, b.enterPeriod(p)) {
 				if n := ran(b.v, pointKey{s.id, name, min(w.to, p.to, at)}, max(w.from, p.from)); n.Sign() != 0 {
-					b.enter(s, all, name, w, n, false)
+					b.enter(s, all, name, w, n, 0)
 				}
 			}
 		}
@@ -117,7 +123,7 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 		}
 	})
 	for _, f := range order {
-		b.enter(f.s, b.versions(f.s), f.m.name, window{month: b.enterPeriod(f.period), revision: f.m.revision}, f.at(at, f.period.from, f.period.to), false)
+		b.enter(f.s, b.versions(f.s), f.m.name, window{month: b.enterPeriod(f.period), revision: f.m.revision}, f.at(at, f.period.from, f.period.to), 0)
 	}
 	return err
 }

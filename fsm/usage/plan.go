@@ -3,6 +3,7 @@ package usage
 import (
 	"math/big"
 	"slices"
+	"strings"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
@@ -47,7 +48,14 @@ type Plan struct {
 func (p *Plan) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.ID.Fields).Int(&p.From).Bool(&p.FailWithoutPrice).Uint8(&p.digits)
 	f = kv.List(f, &p.metrics, MaxMetrics, (*metric).fields)
-	return kv.List(f, &p.revenue, MaxPrices, (*revenue).fields)
+	f = kv.List(f, &p.revenue, MaxPrices, (*revenue).fields)
+	if f.End(!slices.ContainsFunc(p.metrics, func(m metric) bool { return m.factorDigits != 0 })) {
+		return f
+	}
+	for i := range p.metrics {
+		f = f.Uint8(&p.metrics[i].factorDigits)
+	}
+	return f
 }
 
 // metric is one thing that a plan counts.
@@ -59,6 +67,9 @@ type metric struct {
 	before []term
 	per    uint64
 	prices []price
+	// factorDigits says that per and all factors were multiplied by 10^factorDigits to make the
+	// factors whole. It matters only for display, and is stored at the end of the plan.
+	factorDigits uint8
 	// revision is the version of the plan since which the metric has been as it is, and since
 	// is when that began.
 	revision uint32
@@ -146,6 +157,7 @@ func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, er
 type versions []Plan
 
 func versionsOf(r kv.Reader, resource uint64, name string) (all versions) {
+	name = strings.TrimSuffix(name, unchargedSuffix)
 	for p := range plans.From(r, PlanID{resource, name, 0}) {
 		if p.ID.Resource != resource || p.ID.Name != name {
 			break

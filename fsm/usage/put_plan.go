@@ -121,18 +121,14 @@ func parseMetric(req *pb.UsageMetric) (m metric, err error) {
 		return m, fault.Invalid.New("%d terms: there are at most %d", max(len(req.Terms), len(req.Before)), MaxTerms)
 	case (function(i) == interval) != (len(req.Before) > 0):
 		return m, fault.Invalid.New("an interval, and nothing else, has the terms of what there was before")
+	case len(req.CorrectedPrices) > 0:
+		return m, fault.Invalid.New("corrected prices cannot be put: leave them out")
 	case len(req.Prices) > MaxPrices:
 		return m, fault.Invalid.New("%d prices: there are at most %d", len(req.Prices), MaxPrices)
 	}
 	m.function = function(i)
-	if m.terms, err = parseTerms(req.Terms); err != nil {
+	if err := m.setTerms(req); err != nil {
 		return m, err
-	}
-	if m.before, err = parseTerms(req.Before); err != nil {
-		return m, err
-	}
-	if len(m.terms) == 0 {
-		m.terms = []term{{1, []string{m.name}}}
 	}
 	for _, one := range req.Prices {
 		amount, err := money.Parse(one.GetAmount(), priceScale)
@@ -145,21 +141,6 @@ func parseMetric(req *pb.UsageMetric) (m metric, err error) {
 		m.prices = append(m.prices, price{one.Asset, amount})
 	}
 	return m, nil
-}
-
-func parseTerms(all []*pb.UsageTerm) (terms []term, err error) {
-	for _, t := range all {
-		if len(t.GetMeasures()) > MaxFactors {
-			return nil, fault.Invalid.New("a term of %d measures: it has at most %d", len(t.Measures), MaxFactors)
-		}
-		for _, name := range t.GetMeasures() {
-			if err := checkName("measure", name); err != nil {
-				return nil, err
-			}
-		}
-		terms = append(terms, term{cmp.Or(t.GetFactor(), 1), slices.Clone(t.GetMeasures())})
-	}
-	return terms, nil
 }
 
 func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error) {
@@ -185,6 +166,12 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 			return nil, err
 		}
 		next.follow(&Plan{}, 1)
+	} else if tx.Format >= 3 {
+		put, err := all.insert(tx, next)
+		if err != nil {
+			return nil, err
+		}
+		return &pb.PutPlanResponse{Index: tx.Index, Version: put.ID.Version, FromUnixNanos: put.From}, nil
 	} else {
 		last := &all[len(all)-1]
 		if last.says(next) {
@@ -264,7 +251,7 @@ func (m *metric) counts(other *metric) bool {
 // begin says when the version begins that follows another. Usage may be reported until the end
 // of the day, so a price that began today could change what was counted.
 func (p *Plan) begin(last *Plan, now int64) error {
-	tomorrow := (now/calendar.Day + 1) * calendar.Day
+	tomorrow := tomorrow(now)
 	if p.From == 0 {
 		p.From = max(tomorrow, last.From)
 	}
@@ -360,38 +347,31 @@ func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, err
 			res.Cursor = strconv.FormatUint(uint64(last.Version), 10) + " " + last.Name
 			break
 		}
-		res.Plans = append(res.Plans, p.describe(resource, told))
+		res.Plans = append(res.Plans, p.describe(v, resource, told))
 	}
 	return res, nil
 }
 
 // describe gives the plan as the API has it.
-func (p *Plan) describe(resource path.Path, told *acl.Names) *pb.UsagePlan {
+func (p *Plan) describe(r kv.Reader, resource path.Path, told *acl.Names) *pb.UsagePlan {
 	shown := &pb.UsagePlan{
 		Resource: string(resource), Name: p.ID.Name, Version: p.ID.Version, FromUnixNanos: p.From, WithoutPrice: free, Digits: uint32(p.digits),
 	}
 	if p.FailWithoutPrice {
 		shown.WithoutPrice = fail
 	}
-	for _, r := range p.revenue {
-		shown.Revenue = append(shown.Revenue, told.Of(r.to.Path))
+	for _, one := range p.revenue {
+		shown.Revenue = append(shown.Revenue, told.Of(one.to.Path))
 	}
 	for _, m := range p.metrics {
-		one := &pb.UsageMetric{Name: m.name, Unit: m.unit, Function: functions[m.function], Per: m.per}
-		one.Terms, one.Before = describeTerms(m.terms), describeTerms(m.before)
+		one := &pb.UsageMetric{Name: m.name, Unit: m.unit, Function: functions[m.function], Per: m.per / m.factorScale(), CorrectedPrices: p.describeCorrections(r, &m)}
+		one.Terms, one.Before = m.describeTerms(m.terms), m.describeTerms(m.before)
 		for _, of := range m.prices {
 			one.Prices = append(one.Prices, &pb.UsagePrice{Asset: of.asset, Amount: trimmed(of.amount.Format(priceScale))})
 		}
 		shown.Metrics = append(shown.Metrics, one)
 	}
 	return shown
-}
-
-func describeTerms(terms []term) (all []*pb.UsageTerm) {
-	for _, t := range terms {
-		all = append(all, &pb.UsageTerm{Factor: t.factor, Measures: t.measures})
-	}
-	return all
 }
 
 // trimmed leaves out zeros after the point.

@@ -295,7 +295,7 @@ func (b *reporting) addLine(l *line, from, until int64) {
 	all := b.versions(s)
 	if _, m := all.revision(l.key.metric, l.key.revision); m.function != gauge {
 		if from <= l.key.month && l.key.month < until {
-			b.enter(s, all, l.key.metric, l.key.ofMonth(), l.at(b.v.Time, l.key.ofMonth()), l.key.late != 0)
+			b.enter(s, all, l.key.metric, l.key.ofMonth(), l.at(b.v.Time, l.key.ofMonth()), l.key.late)
 		}
 		return
 	}
@@ -308,7 +308,7 @@ func (b *reporting) addLine(l *line, from, until int64) {
 		for _, w := range all.windows(k.metric, month) {
 			of := gaugeLine(b.v, k, w)
 			if n := of.at(b.v.Time, w); n.Sign() != 0 {
-				b.enter(s, all, k.metric, w, n, false)
+				b.enter(s, all, k.metric, w, n, 0)
 			}
 		}
 	}
@@ -331,7 +331,7 @@ func (b *reporting) add(s *series, from, until int64) {
 		if t.key.series != s.id || t.key.month >= until {
 			break
 		}
-		b.enter(s, all, t.key.metric, window{month: t.key.month, revision: t.key.revision}, t.atMonth(b.v.Time), t.key.late != 0)
+		b.enter(s, all, t.key.metric, window{month: t.key.month, revision: t.key.revision}, t.atMonth(b.v.Time), t.key.late)
 	}
 	for _, m := range all[len(all)-1].metrics {
 		if m.function != gauge {
@@ -340,7 +340,7 @@ func (b *reporting) add(s *series, from, until int64) {
 		for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
 			for _, w := range all.windows(m.name, month) {
 				if n := ran(b.v, pointKey{s.id, m.name, min(w.to, b.v.Time)}, w.from); n.Sign() != 0 {
-					b.enter(s, all, m.name, w, n, false)
+					b.enter(s, all, m.name, w, n, 0)
 				}
 			}
 		}
@@ -360,10 +360,10 @@ func ran(r kv.Reader, k pointKey, from int64) *big.Int {
 	return sum
 }
 
-// enter adds a quantity to its row.
-func (b *reporting) enter(s *series, all versions, name string, w window, n *big.Int, correction bool) {
-	plan, m := all.revision(name, w.revision)
-	r := row{asset: b.asset(s, m, w.month), correction: correction}
+// enter adds a quantity to its row. late is the closed month that it corrects, or 0.
+func (b *reporting) enter(s *series, all versions, name string, w window, n *big.Int, late int64) {
+	plan, m := all.priced(b.v, name, w.revision, usageMonth(w.month, late))
+	r := row{asset: b.asset(s, m, w.month), correction: late != 0}
 	for i, value := range [...]string{
 		calendar.Format(w.month)[:7], b.day, string(s.projectPath), string(s.resourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
 	} {
@@ -418,7 +418,7 @@ func (b *reporting) page(cursor string, most int) *pb.UsageReportResponse {
 		}
 		sum := b.rows[r]
 		one := &pb.UsageRow{
-			Month: r.of[0], Day: r.of[1], Project: told.Of(path.Path(r.of[2])), Resource: told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
+			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
 			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9], Amount: decimal(sum.amount), Asset: r.asset, Correction: r.correction,
 		}
 		if !sum.mixed {

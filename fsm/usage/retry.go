@@ -45,8 +45,7 @@ func mayNameFailed(resource, source string, ids []string) ([]command.Need, error
 		}
 		met[id] = true
 	}
-	p, err := parseResource(resource)
-	return []command.Need{{Operation: command.Admin, Path: p}}, err
+	return adminOf(resource)
 }
 
 func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, error) {
@@ -88,6 +87,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 			Source: all[i].sent.source, Id: all[i].sent.id, State: result.State, Reason: result.Reason,
 		})
 	}
+	c.bookCorrections()
 	return res, nil
 }
 

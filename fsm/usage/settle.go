@@ -53,20 +53,43 @@ func settleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 		if b.key.project != of.Born {
 			break
 		}
-		if b.next != 0 {
+		if b.next != 0 || tx.Format >= 3 && b.hasOldCredit(tx) {
 			keys = append(keys, b.key)
+		}
+	}
+	for i := 0; tx.Format >= 3 && i < len(keys) && len(keys) <= maxSettled; i++ {
+		b, _ := bills.Get(tx, keys[i])
+		if !isAt(tx, b.resourcePath, b.key.resource) {
+			continue
+		}
+		if next, opened := b.openNext(tx, versionsOf(tx, b.key.resource, b.key.plan)); opened {
+			keys = append(keys, next)
 		}
 	}
 	if len(keys) > maxSettled {
 		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour", of.Path, len(keys), maxSettled)
 	}
+	unpaid := settleEach(tx, keys)
+	if tx.Format >= 3 && len(keys) > 1 { // a refund of a later bill may have freed money
+		unpaid = settleEach(tx, unpaid)
+	}
+	return uint64(len(keys)), uint64(len(unpaid)), nil
+}
+
+// settleEach settles bills, and returns those that are not paid in full.
+func settleEach(tx *command.Tx, keys []billKey) (unpaid []billKey) {
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
 		if left := b.settle(tx); !left.IsZero() {
-			due++
+			unpaid = append(unpaid, key)
 		}
 	}
-	return uint64(len(keys)), due, nil
+	return unpaid
+}
+
+// hasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.
+func (b *bill) hasOldCredit(tx *command.Tx) bool {
+	return b.hasPayer() && b.paid().IsZero() && b.payable(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time).Sign() < 0
 }
 
 // payLast refuses to remove a project that owes something.
@@ -84,11 +107,13 @@ func Due(r kv.Reader, _ int64) (nanos int64, ok bool) {
 		nanos, ok = d.when, true
 		break
 	}
-	for old := range records.All(r) {
-		if until := keptUntil(r, old.key.end); !ok || until < nanos {
-			nanos, ok = until, true
+	for _, table := range recordTables {
+		for old := range table.All(r) {
+			if until := recordKeptUntil(r, old.seen.resource, old.key.end); !ok || until < nanos {
+				nanos, ok = until, true
+			}
+			break
 		}
-		break
 	}
 	return nanos, ok
 }
@@ -131,12 +156,23 @@ func (b *bill) schedule(tx *command.Tx, next int64) {
 // settle pays what is due, as far as the payer has it, or gives back what was paid too much. It
 // gives what is still due.
 func (b *bill) settle(tx *command.Tx) (left money.Amount) {
-	if !isAt(tx, b.projectPath, b.key.project) || !isAt(tx, b.resourcePath, b.key.resource) {
+	removed := !isAt(tx, b.projectPath, b.key.project)
+	if removed && tx.Format < 3 || !isAt(tx, b.resourcePath, b.key.resource) {
 		b.schedule(tx, 0) // nobody is left to pay, or to be told that something stopped
 		return left
 	}
 	all, even, next := versionsOf(tx, b.key.resource, b.key.plan), true, int64(0)
-	if b.findPayer(tx) {
+	if tx.Format >= 3 {
+		outstanding := b.reconcile(tx, all)
+		left, even = clamped(outstanding), outstanding.Sign() == 0
+		if removed { // only a refund is worth another try
+			if outstanding.Sign() < 0 && !b.paid().IsZero() {
+				next = tx.Time + calendar.Day
+			}
+			b.schedule(tx, next)
+			return money.Amount{}
+		}
+	} else if b.findPayer(tx) {
 		owed := owed(b.shares(tx, all, tx.Time), b.payer.Asset)
 		if more, ok := owed.Sub(b.paid()); ok {
 			left, _ = more.Sub(b.collect(tx, all, more))
@@ -157,12 +193,7 @@ func (b *bill) settle(tx *command.Tx) (left money.Amount) {
 		next = min(tx.Time+calendar.Day, over)
 	}
 	b.schedule(tx, next)
-	if after := (billKey{over, b.key.planOf}); runs && tx.Time >= over {
-		if _, ok := bills.Get(tx, after); !ok {
-			begun := bill{key: after, where: b.where}
-			begun.schedule(tx, tx.Time+hour)
-		}
-	}
+	b.openNext(tx, all)
 	return left
 }
 
@@ -172,7 +203,7 @@ func isAt(r kv.Reader, p path.Path, born uint64) bool {
 	return n != nil && n.Born == born
 }
 
-// findPayer says whether somebody pays. Who has paid something pays the whole bill.
+// findPayer is for formats before 3. It says whether somebody pays. Who has paid something pays the whole bill.
 func (b *bill) findPayer(r kv.Reader) bool {
 	if b.paid().IsZero() {
 		of, payer, ok := project.PayerOf(r, b.projectPath, b.resourcePath, b.key.month)
@@ -188,6 +219,9 @@ func (b *bill) paid() (sum money.Amount) {
 	for _, a := range b.moved {
 		sum, _ = sum.Add(a)
 	}
+	for _, p := range b.payments {
+		sum, _ = sum.Add(p.amount)
+	}
 	return sum
 }
 
@@ -200,6 +234,7 @@ func (b *bill) collect(tx *command.Tx, all versions, amount money.Amount) (moved
 	if most := Left(tx, b.of, &b.payer, b.key.month); most.Cmp(amount) < 0 {
 		amount = most
 	}
+	b.moved = slices.Clone(b.moved)
 	for i, from := range b.payer.Accounts {
 		rest, _ := amount.Sub(moved)
 		if rest.IsZero() {
@@ -220,6 +255,7 @@ func (b *bill) giveBack(tx *command.Tx, all versions, amount money.Amount) {
 		return
 	}
 	var moved money.Amount
+	b.moved = slices.Clone(b.moved)
 	for i, to := range slices.Backward(b.payer.Accounts) {
 		rest, _ := amount.Sub(moved)
 		if rest.Cmp(b.moved[i]) > 0 {
@@ -283,7 +319,7 @@ func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
 		name = l.key.metric + "\x01" // which is before all other names
 		k.metric = l.key.metric
 		add := func(l line) {
-			plan, m := all.revision(l.key.metric, l.key.revision)
+			plan, m := all.priced(r, l.key.metric, l.key.revision, usageMonth(l.key.month, l.key.late))
 			list = append(list, share{l, plan, m})
 		}
 		if _, m := all.revision(l.key.metric, l.key.revision); m.function == gauge {
@@ -319,19 +355,13 @@ func (s *share) amount(asset string) *big.Int {
 	return rounded(s.plan.minor(asset, s.plan.price(s.metric, asset, s.n)), Down)
 }
 
-// owed is the sum of a bill. Nobody is paid for using less than nothing.
+// owed is the sum of a bill before format 3. Nobody is paid for using less than nothing.
 func owed(all []share, asset string) money.Amount {
 	sum := new(big.Int)
 	for i := range all {
 		sum.Add(sum, all[i].amount(asset))
 	}
-	switch {
-	case sum.Sign() < 0:
-		return money.Amount{}
-	case sum.Cmp(money.Max.Big()) > 0:
-		return money.Max
-	}
-	return money.FromBig(sum)
+	return clamped(sum)
 }
 
 // runs says whether a gauge grows; or an interval, which ends with its month.
@@ -371,7 +401,10 @@ func Spend(tx *command.Tx, of path.Path, at int64, amount money.Amount) {
 // Unspend takes back what was promised and not paid, or paid back.
 func Unspend(tx *command.Tx, of path.Path, at int64, amount money.Amount) {
 	count(tx, of, at, func(was money.Amount) money.Amount {
-		left, _ := was.Sub(amount)
+		left, ok := was.Sub(amount)
+		if !ok && tx.Format >= 3 {
+			return money.Amount{}
+		}
 		return left
 	})
 }

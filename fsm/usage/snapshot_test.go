@@ -38,7 +38,7 @@ func TestASnapshotHasAllUsage(t *testing.T) {
 	e.fund("/account/poor", "500.00")
 	e.wait(2)
 	e.at("2026-04-03T00:00:00Z")
-	e.wantSubmit("duplicate, failed late, failed late, counted, counted", "store 2026-03-01T10:00:00Z calls=30000 gib=2 id=a", "store 2026-03-31T10:00:00Z calls=1000",
+	e.wantSubmit("duplicate, failed late, counted, counted, counted", "store 2026-03-01T10:00:00Z calls=30000 gib=2 id=a", "store 2026-03-31T10:00:00Z calls=1000",
 		"vm 2026-03-31T10:00:00Z gib=0", "store 2026-04-01T10:00:00Z calls=-1000", "vm 2026-04-02T10:00:00Z gib=3")
 	fsmtest.Must(e.Operator, usage.Retry, &pb.RetryUsageRequest{Resource: store, IntoOpen: true})
 	e.wait(2)

@@ -57,6 +57,7 @@ func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse
 		}
 		res.Results = append(res.Results, result)
 	}
+	c.bookCorrections()
 	if req.OnlyIfFunded {
 		return res, c.mustBePaid()
 	}
@@ -74,7 +75,19 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 	if was, ok := recordsSeen.Find(c.tx, key); ok {
 		return &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: was.key.id.Index}, nil
 	}
-	reason := c.count(s, key, how)
+	var result *pb.UsageResult
+	var reason string
+	if c.tx.Format >= 3 {
+		result = c.findCopy(s, key)
+	}
+	if result == nil {
+		c.warning = ""
+		reason = c.count(s, key, how)
+		result = &pb.UsageResult{State: counted, Reason: c.warning}
+	}
+	if reason != "" && how.imported { // a retry would not know whether to charge it
+		return &pb.UsageResult{State: refused, Reason: reason}, nil
+	}
 	failing, looked := c.failed[n.Born]
 	if !looked {
 		count, _ := failedCounts.Get(c.tx, number(n.Born))
@@ -82,15 +95,15 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 	}
 	c.failed[n.Born] = failing || reason != ""
 	if !failing && reason == "" {
-		return &pb.UsageResult{State: counted}, nil
+		return result, nil
 	}
 	before, again := failuresSeen.Find(c.tx, key)
 	switch {
 	case reason == "" && again:
 		failures.Delete(c.tx.Tx, before.id)
-		return &pb.UsageResult{State: counted}, countFailed(c.tx, n.Born, -1)
+		return result, countFailed(c.tx, n.Born, -1)
 	case reason == "":
-		return &pb.UsageResult{State: counted}, nil
+		return result, nil
 	case again:
 		failures.Put(c.tx.Tx, failed{before.id, key, before.when, reason, *s})
 		return &pb.UsageResult{State: isFailed, Reason: reason}, nil

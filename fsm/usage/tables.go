@@ -35,6 +35,11 @@ type record struct {
 	region     string
 	// paid: somebody else charges for it.
 	paid bool
+	// backdated says that the record set its gauges at its end, although that month was closed.
+	backdated bool
+	// fingerprint is zero unless the record has a row in fingerprints.
+	fingerprint [16]byte
+	void        voiding
 }
 
 func (r *record) fields(f kv.Fields) kv.Fields {
@@ -44,7 +49,14 @@ func (r *record) fields(f kv.Fields) kv.Fields {
 		r.start = r.key.end - length
 	}
 	f = f.Int(&r.counted, &r.month).Uint32(&r.version)
-	return kv.List(f, &r.quantities, 2*MaxMetrics, bigField).Text(&r.region).Bool(&r.paid)
+	f = kv.List(f, &r.quantities, 2*MaxMetrics, bigField).Text(&r.region).Bool(&r.paid)
+	if f.End(!r.backdated && r.fingerprint == [16]byte{} && r.void.when == 0) {
+		return f
+	}
+	if f = f.Bool(&r.backdated).Array(r.fingerprint[:]); f.End(r.void.when == 0) {
+		return f
+	}
+	return f.Int(&r.void.when).Path(&r.void.by).Text(&r.void.reason)
 }
 
 // recordKey orders records by when the usage ended, and then as they came.
@@ -242,12 +254,22 @@ type bill struct {
 	// moved is what each account of the payer paid, less what it got back, and steps how often.
 	moved []money.Amount
 	steps uint64
+	// payments take over from moved in format 3, where the payer of a bill can change.
+	payments []payment
+	// credit was received from other bills, or given to them if it is negative. Nil is 0, here and
+	// in writtenOff.
+	credit, writtenOff *big.Int
+	writeOffReason     string
 }
 
 func (b *bill) fields(f kv.Fields) kv.Fields {
 	f = f.With(b.key.fields).Path(&b.projectPath, &b.resourcePath).Int(&b.next).With(b.payer.Fields).Path(&b.of)
 	f = kv.List(f, &b.moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
-	return f.Uint(&b.steps)
+	if f = f.Uint(&b.steps); f.End(len(b.payments) == 0 && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0) {
+		return f
+	}
+	f = kv.List(f, &b.payments, maxPayments, (*payment).fields)
+	return bigField(&b.writtenOff, bigField(&b.credit, f)).Text(&b.writeOffReason)
 }
 
 type billKey struct {
@@ -349,7 +371,7 @@ var (
 func bigField(n **big.Int, f kv.Fields) kv.Fields {
 	var b []byte
 	if !f.Reading() {
-		switch (*n).Sign() {
+		switch orZero(*n).Sign() {
 		case 1:
 			b = append([]byte{0}, (*n).Bytes()...)
 		case -1:

@@ -18,8 +18,10 @@ var SetTerms = command.Since(2, command.Audited(command.Define(&Commands, "usage
 // Terms gives those of the present month.
 var Terms = command.DefineQuery(&Commands, "usage.terms", maySeeTerms, func(v *command.Reading, _ *pb.UsageTermsRequest) (*pb.UsageTermsResponse, error) {
 	month, _ := calendar.Month(v.Time)
-	t := termsOf(v, month)
-	return &pb.UsageTermsResponse{SlackDays: uint32(t.slack / calendar.Day), KeepDays: uint32(t.keep / calendar.Day)}, nil
+	t, open := termsOf(v, month), openSince(v, v.Time)
+	return &pb.UsageTermsResponse{
+		SlackDays: uint32(t.slack / calendar.Day), KeepDays: uint32(t.keep / calendar.Day), OpenMonth: monthName(open), ClosesUnixNanos: closesAt(v, open),
+	}, nil
 })
 
 // Limits of the terms, in days.
@@ -77,21 +79,21 @@ func maySeeTerms(kv.Reader, *pb.UsageTermsRequest) ([]command.Need, error) {
 // openSince gives the start of the first month that is not closed.
 func openSince(r kv.Reader, now int64) int64 {
 	open, _ := calendar.Month(now)
-	for {
+	for open > 0 {
 		before, _ := calendar.Month(open - 1)
-		if now > open+termsOf(r, before).slack {
-			return open
+		if now > closesAt(r, before) {
+			break
 		}
 		open = before
 	}
+	return open
 }
 
 // keptUntil gives when a record is deleted. All of a month are deleted together: a copy of one
 // that comes later cannot be told from a new one, so nothing of that month is counted any more.
 func keptUntil(r kv.Reader, end int64) int64 {
-	month, over := calendar.Month(end)
-	t := termsOf(r, month)
-	return over + t.slack + t.keep
+	month, _ := calendar.Month(end)
+	return closesAt(r, month) + termsOf(r, month).keep
 }
 
 func isKept(r kv.Reader, end, now int64) bool { return now < keptUntil(r, end) }

@@ -1,8 +1,8 @@
 // Package usage counts what projects used of resources, works out what that costs, and charges
 // who pays for it.
 //
-// What something costs is in the plans of its resource, and nowhere else. A version of a plan
-// never changes, so another domain that promises a price keeps the PlanID:
+// What something costs is in the plans of its resource, and nowhere else. A version that has
+// started never changes, so another domain that promises a price keeps the PlanID:
 //
 //	plan, err := usage.FindPlan(tx, "/resource/cluster", "basic", tx.Time) // at submission
 //	keep(plan.ID)

@@ -40,8 +40,13 @@ type estate struct {
 
 func newEstate(t fsmtest.T) *estate {
 	t.Helper()
+	return estateAt(t, system.Format)
+}
+
+func estateAt(t fsmtest.T, format uint32) *estate {
+	t.Helper()
 	e := &estate{Machine: fsmtest.New(t), t: t}
-	e.Upgrade()
+	fsmtest.Must(e.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
 	e.at("2026-03-02T00:00:00Z")
 	e.Principal("/user/ada")
 	e.cloud = e.Principal("/workload/cloud", "/role/provider")
@@ -176,6 +181,9 @@ func resultsOf(results []*pb.UsageResult) string {
 	var all []string
 	for _, r := range results {
 		text := strings.TrimSpace(r.State + " " + r.Reason)
+		if r.State == "counted" { // without its warning
+			text = r.State
+		}
 		if r.Differs {
 			text += " differs"
 		}
@@ -551,9 +559,9 @@ func TestAMonthEndsWhileCallersGoOn(t *testing.T) {
 // TestLateNewsOfAStop: cases 21 and 22.
 func TestLateNewsOfAStop(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct{ at, want, hours, amount string }{
-		{"2026-04-01T12:00:00Z", "counted", "gib-hours=30 0.3", "0.30"},
-		{"2026-04-07T12:00:00Z", "failed late", "gib-hours=36 0.36", "0.36"},
+	for _, test := range []struct{ at, march, april string }{
+		{"2026-04-01T12:00:00Z", "0.30", "0.00"},
+		{"2026-04-07T12:00:00Z", "0.36", "-0.06"},
 	} {
 		e := funded(t)
 		e.at("2026-03-31T00:00:00Z")
@@ -563,13 +571,13 @@ func TestLateNewsOfAStop(t *testing.T) {
 		e.settle()
 		e.wait(2)
 		e.settle()
-		e.wantSubmit(test.want, "vm 2026-03-31T18:00:00Z gib=0")
-		e.wantUsed("2026-03", test.hours)
+		e.wantSubmit("counted", "vm 2026-03-31T18:00:00Z gib=0")
+		e.wantUsed("2026-03", "gib-hours=30 0.3")
 		e.wantUsed("2026-04", "")
 		e.wait(2)
-		e.wantBill("2026-03", test.amount, test.amount)
-		e.wantBill("2026-04", "0.00", "0.00")
-		e.wantBalance("/account/cloud", test.amount)
+		e.wantBill("2026-03", test.march, test.march)
+		e.wantBill("2026-04", test.april, test.april)
+		e.wantBalance("/account/cloud", "0.30")
 		e.verify()
 	}
 }
@@ -690,10 +698,10 @@ func TestOnlyIfFunded(t *testing.T) {
 	e.wantBalance("/account/poor", "0.00")
 }
 
-// TestPayersOfMonths: cases 37 to 39.
+// TestPayersOfMonths: before format 3, a month has one payer.
 func TestPayersOfMonths(t *testing.T) {
 	t.Parallel()
-	e := newEstate(t)
+	e := estateAt(t, 2)
 	e.wantSubmit("counted", "store 2026-03-01T10:00:00Z calls=100000")
 	e.wait(2)
 	e.wantBill("2026-03", "5.00", "0.00")

@@ -32,6 +32,10 @@ type verifying struct {
 	// intervals are totals too, in the order in which they were met.
 	intervals map[totalKey]*refolded
 	order     []*refolded
+	// newest has the last record of each instance, and starters the series of the last record that
+	// left an instance running at a time.
+	newest   map[instanceKey]lastReport
+	starters map[instanceAt]seriesID
 	// since is the start of the first month whose records are kept.
 	since int64
 }
@@ -46,17 +50,18 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	f := &verifying{
 		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[planOf]versions),
 		totals: make(map[totalKey]*big.Int), points: make(map[pointKey]*big.Int), lines: make(map[lineKey]*big.Int),
-		intervals: make(map[totalKey]*refolded),
+		intervals: make(map[totalKey]*refolded), newest: make(map[instanceKey]lastReport), starters: make(map[instanceAt]seriesID),
 	}
 	for month, _ := calendar.Month(v.Time); month > 0 && isKept(v, month, v.Time); month, _ = calendar.Month(month - 1) {
 		f.since = month
 	}
 	for r := range records.All(v) {
 		f.res.Records++
-		if r.key.end >= f.since {
+		if month, _ := calendar.Month(r.key.end); f.covers(r.seen.resource, month, 0) {
 			f.add(&r)
 		}
 	}
+	f.noteLateFailures()
 	f.endIntervals()
 	f.compareTotals()
 	f.comparePoints()
@@ -79,6 +84,9 @@ func (f *verifying) add(r *record) {
 	s, _ := allSeries.Get(f.v, r.series)
 	plan := &f.versions(s.resource, s.plan)[r.version-1]
 	month, _ := calendar.Month(r.key.end)
+	if !r.paid {
+		f.noteReport(&s.seriesNames, plan, r.quantities, r.key.end)
+	}
 	for i := range plan.metrics {
 		m, more := &plan.metrics[i], r.quantities[i]
 		key := totalKey{series: s.id, month: month, metric: m.name, revision: m.revision}
@@ -87,7 +95,7 @@ func (f *verifying) add(r *record) {
 		}
 		was := valueAt(f.totals, key)
 		switch {
-		case m.function == gauge && r.month == 0 && !r.paid:
+		case m.function == gauge && r.setsGauges():
 			f.points[pointKey{s.id, m.name, r.key.end}] = more // of equal ends the last counts
 		case m.function == interval && r.month == 0 && !r.paid:
 			f.addInterval(key, r, more, r.quantities[plan.before(i)])
@@ -129,8 +137,12 @@ func (f *verifying) endIntervals() {
 func isLateMax(m *metric, late int64) bool { return m.function == maximum && late != 0 }
 
 // covers says whether the records of a month are there, and those that were late for another.
-func (f *verifying) covers(month, late int64) bool {
-	return month >= f.since && (late == 0 || late >= f.since)
+func (f *verifying) covers(resource uint64, month, late int64) bool {
+	kept := func(month int64) bool {
+		imported, _ := importedMonths.Get(f.v, resourceMonth{resource, month})
+		return month >= f.since || f.v.Time < imported.keptUntil
+	}
+	return kept(month) && (late == 0 || kept(late))
 }
 
 // valueAt gives a number, or nothing where there is none.
@@ -145,7 +157,7 @@ func (f *verifying) compareTotals() {
 	for t := range totals.All(f.v) {
 		s, _ := allSeries.Get(f.v, t.key.series)
 		_, m := f.versions(s.resource, s.plan).revision(t.key.metric, t.key.revision)
-		if !f.covers(t.key.month, t.key.late) || isLateMax(m, t.key.late) {
+		if !f.covers(s.resource, t.key.month, t.key.late) || isLateMax(m, t.key.late) {
 			continue
 		}
 		if n := valueAt(f.totals, t.key); n.Cmp(t.atMonth(maxTime)) != 0 {
@@ -158,32 +170,22 @@ func (f *verifying) compareTotals() {
 	}
 }
 
-func (f *verifying) comparePoints() {
-	for p := range points.All(f.v) {
-		n, ok := f.points[p.key]
-		if ok && n.Cmp(p.level) != 0 {
-			s, _ := allSeries.Get(f.v, p.key.series)
-			f.find("of %s, %s of %s has %s at %s from %s, and its record has %s", s.resourcePath, s.instance, s.projectPath, p.key.metric, p.level, calendar.Format(p.key.from), n)
-		}
-		delete(f.points, p.key)
-	}
-	if len(f.points) > 0 {
-		f.find("%d points of gauges are missing", len(f.points))
-	}
-}
-
 func (f *verifying) compareLines() {
 	for l := range lines.All(f.v) {
 		f.res.Lines++
 		all := f.versions(l.key.resource, l.key.plan)
 		_, m := all.revision(l.key.metric, l.key.revision)
-		if !f.covers(l.key.month, l.key.late) || isLateMax(m, l.key.late) {
+		if !f.covers(l.key.resource, l.key.month, l.key.late) || isLateMax(m, l.key.late) {
 			continue
 		}
 		is, want := l.at(maxTime, l.key.ofMonth()), valueAt(f.lines, l.key)
 		if m.function == gauge {
 			w := all.windowOf(&l.key)
-			is, want = l.at(w.to, w), f.ran(&l.key, w)
+			var rate *big.Int
+			is = l.at(w.to, w)
+			if want, rate = f.ran(&l.key, w); rate.Cmp(l.rate) != 0 {
+				f.find("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.key.plan, l.key.metric, monthName(l.key.month), l.rate, rate)
+			}
 		}
 		if is.Cmp(want) != 0 {
 			f.find("the line of plan %s for %s in %s has %s, and its records have %s", l.key.plan, l.key.metric, calendar.Format(l.key.month)[:7], is, want)
@@ -193,15 +195,4 @@ func (f *verifying) compareLines() {
 	if len(f.lines) > 0 {
 		f.find("%d lines are missing", len(f.lines))
 	}
-}
-
-// ran gives what the gauges of a line come to in its window.
-func (f *verifying) ran(k *lineKey, w window) *big.Int {
-	sum := new(big.Int)
-	for s := range seriesByProject.Scan(f.v, number(k.project), nil, false) {
-		if s.planOf() == k.planOf {
-			sum.Add(sum, ran(f.v, pointKey{s.id, k.metric, w.to}, w.from))
-		}
-	}
-	return sum
 }

@@ -141,23 +141,23 @@ var roleVerbs = []cli.Verb{{
 
 var payerVerbs = []cli.Verb{{
 	Method: pb.Project_SetPayer_FullMethodName,
-	Use:    "set PROJECT --account ACCOUNT --resource RESOURCE --most AMOUNT",
-	Short:  "Have accounts pay for what a project uses",
-	Long: `set has accounts pay for what a project, and those in it, use of the resources. The nearest
-payer counts. A month has one payer: the first counts for the whole month in which it is set,
-another from the next month on.`,
+	Use:    "set PROJECT --account ACCOUNT --resource RESOURCE",
+	Short:  "Set the accounts that pay for a project, and its monthly budget",
+	Long: `set names the accounts that pay when a project or its subprojects use the resources. The nearest
+payer applies. It replaces the project's payer and budget immediately, and also pays the project's
+open debts.`,
 	Example: "  acquired project payer set /project/physics --account /account/physics/grant --resource /resource --most 500.00",
 	Flags: map[string]string{
 		"account=accounts":   "an account that pays; may be repeated: they pay in turn, each as far as it goes",
 		"resource=resources": "a resource for which it pays, with all below; may be repeated",
-		"most":               "the most that is paid in a month",
+		"most":               "the monthly budget (default: no limit)",
 	},
 	Shows: "from_unix_nanos index",
 	Hint:  cli.HintVisible,
 }, {
 	Method:  pb.Project_SetPayer_FullMethodName,
 	Use:     "end PROJECT",
-	Short:   "End the payer of a project with this month",
+	Short:   "Stop paying for a project now; its debts stay with it",
 	Example: "  acquired project payer end /project/physics",
 	Shows:   "from_unix_nanos index",
 	Hint:    cli.HintVisible,

@@ -2,11 +2,16 @@ package usage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
+	"math"
+	"math/big"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +19,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -27,9 +33,17 @@ var planVerbs = []cli.Verb{{
 }, {
 	Method:  pb.Usage_Plans_FullMethodName,
 	Use:     "show RESOURCE NAME",
-	Short:   "Show the versions of a plan, with metrics and prices",
+	Short:   "Show each version of a plan, with its formulas and prices",
 	Example: "  acquired usage plan show /resource/object-storage basic -o yaml",
 	Print:   printPlans,
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Usage_WithdrawPlan_FullMethodName,
+	Use:     "withdraw RESOURCE NAME --version N",
+	Short:   "Delete a version of a plan that has not started",
+	Says:    "Withdrew version {version} of plan {name}, which would have started at {from_unix_nanos}",
+	Example: "  acquired usage plan withdraw /resource/object-storage basic --version 2",
+	Flags:   map[string]string{"version": "a version that starts tomorrow (UTC) or later; later versions are renumbered"},
 	Hint:    cli.HintVisible,
 }}
 
@@ -38,7 +52,7 @@ type planFile struct {
 	Resource     string       `yaml:"resource"`
 	Name         string       `yaml:"name"`
 	From         string       `yaml:"from"`
-	Digits       uint32       `yaml:"digits"`
+	Digits       string       `yaml:"digits"`
 	Metrics      []metricFile `yaml:"metrics"`
 	Revenue      []string     `yaml:"revenue"`
 	WithoutPrice string       `yaml:"without_price"`
@@ -50,20 +64,20 @@ type metricFile struct {
 	Function string            `yaml:"function"`
 	Terms    []termFile        `yaml:"terms"`
 	Before   []termFile        `yaml:"before"`
-	Per      uint64            `yaml:"per"`
+	Per      string            `yaml:"per"`
 	Prices   map[string]string `yaml:"prices"`
 }
 
 type termFile struct {
-	Factor   int64    `yaml:"factor"`
+	Factor   string   `yaml:"factor"`
 	Measures []string `yaml:"measures"`
 }
 
 func putPlanCommand(g *cli.Globals) *cobra.Command {
 	return cli.Askable(&cobra.Command{
 		Use:   "put FILE",
-		Short: "Make a plan from a YAML file, or its next version",
-		Long: `put makes the plans of a YAML file, which has one, or several with "---" between them:
+		Short: "Create a plan, or a new version of it, from a YAML file",
+		Long: `put reads one or more plans, separated by "---", from a YAML file:
 
   resource: /resource/object-storage
   name: basic
@@ -73,9 +87,9 @@ func putPlanCommand(g *cli.Globals) *cobra.Command {
   revenue: [/account/cloud]
   without_price: free
 
-The first version counts for all usage. A plan that is there gets another version, which begins
-with the next day (UTC), or later if the file has "from: 2027-02-01". If the plan says the same
-already, nothing changes.`,
+The first version applies to all usage. Changing a plan adds a version that starts tomorrow (UTC),
+or later if the file has "from: 2027-02-01". Putting an unchanged plan does nothing. To fix a price
+that has already applied, use "acquired usage plan correct".`,
 		Example: "  acquired usage plan put plan.yaml",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -147,8 +161,56 @@ func readPlans(content []byte) (plans []*pb.UsagePlan, err error) {
 	}
 }
 
-func termsOf(all []termFile) []*pb.UsageTerm {
-	return cli.Described(all, func(t termFile) *pb.UsageTerm { return &pb.UsageTerm{Factor: t.Factor, Measures: t.Measures} })
+// parseNumber reads a YAML number exactly. Decoding it into an integer would drop its fraction.
+func parseNumber(text string) (*big.Rat, bool) {
+	return new(big.Rat).SetString(strings.ReplaceAll(text, "_", ""))
+}
+
+// parseWhole reads an optional whole number; empty is 0.
+func parseWhole(name, text string, most uint64) (uint64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	n, ok := parseNumber(text)
+	if !ok || !n.IsInt() || !n.Num().IsUint64() || n.Num().Uint64() > most {
+		return 0, fmt.Errorf("%s is %q: it must be a whole number from 0 to %d", name, text, most)
+	}
+	return n.Num().Uint64(), nil
+}
+
+func termsOf(all []termFile) (terms []*pb.UsageTerm, err error) {
+	for _, t := range all {
+		term := &pb.UsageTerm{Measures: t.Measures}
+		factor, ok := parseNumber(cmp.Or(t.Factor, "1"))
+		if !ok {
+			return nil, fmt.Errorf("factor %q is not a number", t.Factor)
+		}
+		switch digits, exact := factor.FloatPrec(); {
+		case !exact:
+			return nil, fmt.Errorf("factor %q has no exact decimal form: use whole factors and divide with per", t.Factor)
+		case factor.IsInt() && factor.Num().IsInt64() && factor.Sign() != 0:
+			term.Factor = factor.Num().Int64()
+		default:
+			term.DecimalFactor = factor.FloatString(digits)
+		}
+		terms = append(terms, term)
+	}
+	return terms, nil
+}
+
+func (m *metricFile) metric() (metric *pb.UsageMetric, err error) {
+	metric = &pb.UsageMetric{Name: m.Name, Unit: m.Unit, Function: m.Function}
+	for _, asset := range slices.Sorted(maps.Keys(m.Prices)) {
+		metric.Prices = append(metric.Prices, &pb.UsagePrice{Asset: asset, Amount: m.Prices[asset]})
+	}
+	if metric.Per, err = parseWhole("per", m.Per, math.MaxUint64); err != nil {
+		return nil, err
+	}
+	if metric.Terms, err = termsOf(m.Terms); err != nil {
+		return nil, err
+	}
+	metric.Before, err = termsOf(m.Before)
+	return metric, err
 }
 
 func (f *planFile) plan() (*pb.UsagePlan, error) {
@@ -156,13 +218,17 @@ func (f *planFile) plan() (*pb.UsagePlan, error) {
 	if err != nil {
 		return nil, err
 	}
+	digits, err := parseWhole("digits", f.Digits, usage.MaxDigits)
+	if err != nil {
+		return nil, err
+	}
 	plan := &pb.UsagePlan{
-		Resource: f.Resource, Name: f.Name, FromUnixNanos: from, Digits: f.Digits, Revenue: f.Revenue, WithoutPrice: f.WithoutPrice,
+		Resource: f.Resource, Name: f.Name, FromUnixNanos: from, Digits: uint32(digits), Revenue: f.Revenue, WithoutPrice: f.WithoutPrice,
 	}
 	for _, m := range f.Metrics {
-		metric := &pb.UsageMetric{Name: m.Name, Unit: m.Unit, Function: m.Function, Per: m.Per, Terms: termsOf(m.Terms), Before: termsOf(m.Before)}
-		for _, asset := range slices.Sorted(maps.Keys(m.Prices)) {
-			metric.Prices = append(metric.Prices, &pb.UsagePrice{Asset: asset, Amount: m.Prices[asset]})
+		metric, err := m.metric()
+		if err != nil {
+			return nil, fmt.Errorf("metric %q: %w", m.Name, err)
 		}
 		plan.Metrics = append(plan.Metrics, metric)
 	}

@@ -15,10 +15,11 @@ import (
 
 // Command is "usage".
 func Command(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("usage", "What projects used, what it costs, and who pays",
+	noun := cli.Noun("usage", "Meter usage, set prices, and manage bills",
 		submitCommand(g), reportCommand(g), billsCommand(g), retryCommand(g),
-		cli.Noun("plan", "Say what is counted of the usage of a resource, and what that costs",
-			append(cli.Commands(g, planVerbs), putPlanCommand(g))...))
+		cli.Noun("plan", "Manage the price plans of a resource",
+			append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g))...))
+	noun.AddCommand(correctionCommands(g)...)
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	return noun
 }
@@ -26,9 +27,8 @@ func Command(g *cli.Globals) *cobra.Command {
 func reportCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.UsageReportRequest{}
 	cmd := report.With(g, req)
-	month := monthFlag(cmd, "month", "the month, such as 2027-01 (default: this month)")
-	last := monthFlag(cmd, "to", "the last month, for a report of several")
-	by := cmd.Flags().StringSlice("by", []string{"resource", "metric"}, "what has rows of its own: month, day, project, resource, plan, space, consumer, instance, metric")
+	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
+	by := cmd.Flags().StringSlice("by", []string{"resource", "metric"}, "group rows by month, day, project, resource, plan, space, consumer, instance, metric")
 	format, at := ownFormat, cmd.Flags().String("at", "", "with --format abacus: the time of the report, "+cli.InstantForm+" (default: now)")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &format, Allowed: []string{ownFormat, abacusFormat}}, "format", "acquired, or abacus for the JSON that Cloud Foundry Abacus gives for an organization")
 	cli.Check(cmd, func(*cobra.Command, []string) error {
@@ -36,13 +36,6 @@ func reportCommand(g *cli.Globals) *cobra.Command {
 			return cli.Usage("--at is for --format abacus")
 		}
 		req.By = *by
-		req.FromUnixNanos = nanosOf(*month)
-		if !last.IsZero() {
-			if month.IsZero() {
-				return cli.Usage("--to needs --month, the first month")
-			}
-			req.UntilUnixNanos = last.AddDate(0, 1, 0).UnixNano()
-		}
 		return nil
 	})
 	own := cmd.RunE
@@ -70,13 +63,7 @@ func reportCommand(g *cli.Globals) *cobra.Command {
 
 func billsCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.UsageBillsRequest{}
-	cmd := bills.With(g, req)
-	month := monthFlag(cmd, "month", "the month, such as 2027-01 (default: this month)")
-	cli.Check(cmd, func(*cobra.Command, []string) error {
-		req.MonthUnixNanos = nanosOf(*month)
-		return nil
-	})
-	return cmd
+	return withMonth(bills.With(g, req), &req.MonthUnixNanos)
 }
 
 // monthFlag adds a flag that takes a month. Without it, the month is the zero time.

@@ -3,7 +3,6 @@ package usage
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,9 +16,9 @@ var (
 	report = cli.Verb{
 		Method: pb.Usage_Report_FullMethodName,
 		Use:    "report [PROJECT]",
-		Short:  "Add up what was used, and what it costs",
-		Long: `report adds up the usage of a project and those in it, of a resource and those below it, or
-both. --by says what has rows of its own. Amounts are exact: only bills are rounded.`,
+		Short:  "Summarize usage and its cost",
+		Long: `report sums the usage of a project and its subprojects, of a resource and those below it, or
+both. --by chooses how rows are grouped. Amounts are exact: only bills are rounded.`,
 		Example: `  acquired usage report /project/physics --month 2027-01
   acquired usage report --resource /resource/vm --by project,month --month 2027-01 --to 2027-06`,
 		Flags: map[string]string{"resource": "only usage of this resource and those below it"},
@@ -30,15 +29,15 @@ both. --by says what has rows of its own. Amounts are exact: only bills are roun
 		Method:  pb.Usage_Bills_FullMethodName,
 		Use:     "bills [PROJECT]",
 		Short:   "List what projects owe for a month, and what was paid",
-		Long:    "bills lists the bills of a project and those in it: one for each plan. JSON also has their lines.",
+		Long:    "bills lists the bills of a project and its subprojects, one for each plan. JSON includes their lines.",
 		Example: "  acquired usage bills /project/physics --month 2027-01",
-		Shows:   "project resource plan month amount paid due asset payer",
+		Print:   printBills,
 		Hint:    cli.HintVisible,
 	}
 	retry = cli.Verb{
 		Method: pb.Usage_Retry_FullMethodName,
 		Use:    "retry RESOURCE",
-		Short:  "Count records that failed, if that is possible now",
+		Short:  "Retry failed records",
 		Example: `  acquired usage retry /resource/vm
   acquired usage retry /resource/vm --into-open`,
 		Flags: map[string]string{
@@ -53,19 +52,20 @@ var verbs = []cli.Verb{{
 	Method:  pb.Usage_Settle_FullMethodName,
 	Use:     "settle PROJECT",
 	Short:   "Pay the bills of a project now",
-	Long:    "settle pays what is due. The cluster does so within an hour after usage was counted.",
+	Long:    "settle pays what is due and refunds credits. The cluster does so within an hour after usage is counted.",
 	Example: "  acquired usage settle /project/physics",
 	Hint:    cli.HintVisible,
 }, {
 	Method: pb.Usage_Records_FullMethodName,
 	Use:    "records",
-	Short:  "List what was counted, the newest first",
+	Short:  "List counted or voided records, newest first",
 	Example: `  acquired usage records --project /project/physics
   acquired usage records --resource /resource/vm --id e-1`,
 	Flags: map[string]string{
 		"project": "records of this project itself", "resource": "records of this resource itself",
 		"id": "one record, with --resource", "source": "the source of the id (default: you)",
-		"until": "only records that ended before this time, " + cli.InstantForm,
+		"voided": "list voided records instead; JSON shows who voided them, when and why",
+		"until":  "only records that ended before this time, " + cli.InstantForm,
 	},
 	Shows: "end_unix_nanos id project resource plan instance index",
 	Hint:  cli.HintVisible,
@@ -79,7 +79,7 @@ var verbs = []cli.Verb{{
 }, {
 	Method:  pb.Usage_Discard_FullMethodName,
 	Use:     "discard RESOURCE --id ID --reason TEXT",
-	Short:   "Give up records that failed",
+	Short:   "Delete failed records",
 	Example: "  acquired usage discard /resource/vm --id e-1 --reason 'sent by a test'",
 	Flags: map[string]string{
 		"id=ids": "the record; may be repeated", "source": "the source of the ids (default: you)", "reason": "why, for the audit log",
@@ -92,8 +92,8 @@ var verbs = []cli.Verb{{
 }, {
 	Method:  pb.Usage_SetTerms_FullMethodName,
 	Use:     "set-terms --slack-days DAYS --keep-days DAYS",
-	Short:   "Say when a month closes, and how long its records are kept",
-	Long:    "set-terms counts for the present month and those after it: what is closed or deleted stays so.",
+	Short:   "Set when months close, and how long records are kept",
+	Long:    "set-terms applies from the current month on. It does not reopen closed months.",
 	Example: `  acquired usage set-terms --slack-days 5 --keep-days 400`,
 	Flags: map[string]string{
 		"slack-days": "how many days after its end a month closes, 0 to 31",
@@ -102,8 +102,8 @@ var verbs = []cli.Verb{{
 }, {
 	Method: pb.Usage_Verify_FullMethodName,
 	Use:    "verify",
-	Short:  "Add up all records that are kept, and compare with what is counted",
-	Long:   "verify makes a node work out totals and lines again. It ends with status 1 if something differs.",
+	Short:  "Check totals and running instances against the records",
+	Long:   "verify recomputes totals, gauges and bill lines from the records. It exits with status 1 if anything differs.",
 	Verify: func(answer proto.Message) error {
 		if n := len(answer.(*pb.VerifyUsageResponse).Findings); n > 0 {
 			return fault.Conflict.New("there are %d findings", n)
@@ -152,15 +152,23 @@ func printReport(w io.Writer, answer proto.Message) {
 	cli.RowCursor(w, list.Cursor)
 }
 
-func printPlans(w io.Writer, answer proto.Message) {
-	list := answer.(*pb.PlansResponse)
-	cli.Row(w, "NAME", "VERSION", "FROM", "METRIC", "FUNCTION", "UNIT", "PRICES")
-	for _, p := range list.Plans {
-		for _, m := range p.Metrics {
-			prices := cli.Described(m.Prices, func(of *pb.UsagePrice) string { return of.Amount + " " + of.Asset })
-			cli.Row(w, p.Name, cli.Number(uint64(p.Version)), cli.OrDash(cli.FormatNanos(p.FromUnixNanos)),
-				m.Name, m.Function, cli.OrDash(m.Unit), cli.OrDash(strings.Join(prices, ", ")))
+// printBills adds a note for each correction, write-off and open refund.
+func printBills(w io.Writer, answer proto.Message) {
+	cli.Answer{Message: answer.ProtoReflect(), Shows: "project resource plan month amount paid due asset payer"}.Table(w)
+	for _, b := range answer.(*pb.UsageBillsResponse).Bills {
+		note := func(format string, args ...any) {
+			fmt.Fprintf(w, "%s, %s %s: %s\n", b.Project, b.Resource, b.Plan, fmt.Sprintf(format, args...))
+		}
+		for _, l := range b.Lines {
+			if l.Correction {
+				note("%s %s for %s corrects %s", l.Amount, b.Asset, l.Metric, l.CorrectedMonth)
+			}
+		}
+		if b.WrittenOff != "" {
+			note("%s %s written off (%s)", b.WrittenOff, b.Asset, cli.Printable(b.WriteOffReason))
+		}
+		if b.RefundDue != "" {
+			note("%s %s not yet refunded", b.RefundDue, b.Asset)
 		}
 	}
-	cli.RowCursor(w, list.Cursor)
 }

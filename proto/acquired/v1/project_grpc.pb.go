@@ -82,10 +82,9 @@ type ProjectClient interface {
 	// there. A service must check both. Requires View on the project, and Read on the principal if it
 	// is not the caller; Meter on a resource replaces both.
 	May(ctx context.Context, in *MayRequest, opts ...grpc.CallOption) (*MayResponse, error)
-	// SetPayer says which accounts pay for what a project and those in it use. Each month has
-	// one payer: the first counts for the whole month in which it is set, another from the next
-	// month on. It needs Admin on the project and Spend on each account. Without accounts it
-	// ends the payer with the month, and needs Admin on the project or on an account of it.
+	// SetPayer sets the accounts that pay for a project and its subprojects, and their monthly budget.
+	// It applies immediately. Requires Admin on the project, Spend on each account and View on each
+	// resource. Without accounts it ends the payer, and requires Admin on the project or on one of them.
 	SetPayer(ctx context.Context, in *SetPayerRequest, opts ...grpc.CallOption) (*SetPayerResponse, error)
 	// Payers gives who pays for a project, from its own payer to those of the projects above;
 	// the nearest that pays for a resource counts. It needs Read on the project.
@@ -371,10 +370,9 @@ type ProjectServer interface {
 	// there. A service must check both. Requires View on the project, and Read on the principal if it
 	// is not the caller; Meter on a resource replaces both.
 	May(context.Context, *MayRequest) (*MayResponse, error)
-	// SetPayer says which accounts pay for what a project and those in it use. Each month has
-	// one payer: the first counts for the whole month in which it is set, another from the next
-	// month on. It needs Admin on the project and Spend on each account. Without accounts it
-	// ends the payer with the month, and needs Admin on the project or on an account of it.
+	// SetPayer sets the accounts that pay for a project and its subprojects, and their monthly budget.
+	// It applies immediately. Requires Admin on the project, Spend on each account and View on each
+	// resource. Without accounts it ends the payer, and requires Admin on the project or on one of them.
 	SetPayer(context.Context, *SetPayerRequest) (*SetPayerResponse, error)
 	// Payers gives who pays for a project, from its own payer to those of the projects above;
 	// the nearest that pays for a resource counts. It needs Read on the project.

@@ -24,7 +24,7 @@ const (
 // UsageRecord says that a project used something of a resource.
 type UsageRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who names the record, 1 to 255 bytes; empty is the caller. Of a source, each id is used once.
+	// The namespace of the id, 1 to 255 bytes; empty is the caller. A source uses each id once.
 	// Identical records that different callers send without a source are counted once.
 	Source   string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Id       string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
@@ -218,7 +218,7 @@ type SubmitUsageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most 1000, of at most 100 resources.
 	Records []*UsageRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
-	// Pays at once. If a payer cannot, or nobody pays, nothing is counted.
+	// Pays immediately. If a bill cannot be paid in full, nothing is counted.
 	OnlyIfFunded  bool `protobuf:"varint,2,opt,name=only_if_funded,json=onlyIfFunded,proto3" json:"only_if_funded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -381,13 +381,13 @@ type UsageResult struct {
 	// "counted"; "duplicate", of a record that was counted before; "failed", and kept to be tried
 	// again; or "refused", and not kept.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// Why it failed: "no-project", "no-plan", "no-price", "no-metric", "negative", "labels", "digits"
-	// or "too-large"; "late" for a closed month; "future" for an end after today. For a refused
-	// record, the rule that it breaks. For a counted or duplicate one, a warning to show its sender.
+	// Why it failed: "no-project", "old-project", "no-plan", "no-price", "no-metric", "negative",
+	// "labels", "digits" or "too-large"; "late" for a closed month; "future" for an end after today.
+	// For a refused record, the rule that it breaks. For a counted or duplicate one, a warning to show its sender.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The first record said something else, which stands.
+	// The first record with this id had other contents. It stays in force.
 	Differs bool `protobuf:"varint,3,opt,name=differs,proto3" json:"differs,omitempty"`
-	// Where the first record was counted.
+	// The log index at which the first record was counted.
 	FirstIndex    uint64 `protobuf:"varint,4,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -459,7 +459,7 @@ type RetryUsageRequest struct {
 	Ids    []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
 	// Records of a closed month are counted in the first open one, as corrections.
 	IntoOpen bool `protobuf:"varint,4,opt,name=into_open,json=intoOpen,proto3" json:"into_open,omitempty"`
-	// Where to go on: next of an earlier answer.
+	// The value of next in the previous response.
 	After         string `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -887,12 +887,12 @@ func (x *SettleUsageResponse) GetDue() uint64 {
 	return 0
 }
 
-// SetUsageTermsRequest counts for the present month and those after it.
+// SetUsageTermsRequest applies from the current month on.
 type SetUsageTermsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many days after its end a month closes, 0 to 31. At first it is 2.
+	// How many days after its end a month closes, 0 to 31. The default is 2.
 	SlackDays uint32 `protobuf:"varint,1,opt,name=slack_days,json=slackDays,proto3" json:"slack_days,omitempty"`
-	// How many days after that its records are deleted, 1 to 3660. At first it is 100. Totals, lines
+	// How many days after that its records are deleted, 1 to 3660. The default is 100. Totals, lines
 	// and bills stay.
 	KeepDays      uint32 `protobuf:"varint,2,opt,name=keep_days,json=keepDays,proto3" json:"keep_days,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1102,13 +1102,13 @@ type UsageReportRequest struct {
 	// that begins at from.
 	FromUnixNanos  int64 `protobuf:"varint,3,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64 `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
-	// What has rows of its own: "month", "day", "project", "resource", "plan", "space", "consumer",
-	// "instance", "metric"; or "period": see at_unix_nanos. Days are there while the records of the month are kept. A max counts on
-	// the day on which it grew.
+	// Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
+	// "metric" or "period" (see at_unix_nanos). Days are available while the month's records are
+	// kept. A max counts on the day on which it grew.
 	By []string `protobuf:"bytes,5,rep,name=by,proto3" json:"by,omitempty"`
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// By "period", a report is that of Cloud Foundry Abacus at this time; 0 is now. It has the
 	// "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
@@ -1424,7 +1424,7 @@ type UsageBillsRequest struct {
 	MonthUnixNanos int64 `protobuf:"varint,2,opt,name=month_unix_nanos,json=monthUnixNanos,proto3" json:"month_unix_nanos,omitempty"`
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor        string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1802,7 +1802,7 @@ type UsageRecordsRequest struct {
 	UntilUnixNanos int64 `protobuf:"varint,5,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Lists voided records instead.
 	Voided        bool `protobuf:"varint,8,opt,name=voided,proto3" json:"voided,omitempty"`
@@ -1968,7 +1968,7 @@ type CountedUsage struct {
 	Quantities       []*UsageMeasure `protobuf:"bytes,13,rep,name=quantities,proto3" json:"quantities,omitempty"`
 	CountedUnixNanos int64           `protobuf:"varint,14,opt,name=counted_unix_nanos,json=countedUnixNanos,proto3" json:"counted_unix_nanos,omitempty"`
 	Index            uint64          `protobuf:"varint,15,opt,name=index,proto3" json:"index,omitempty"`
-	// Somebody else charges for it, such as the queue of a job.
+	// It was paid without a bill, as a job is.
 	Paid bool `protobuf:"varint,16,opt,name=paid,proto3" json:"paid,omitempty"`
 	// For a voided record: when, by whom and why.
 	VoidedUnixNanos int64  `protobuf:"varint,17,opt,name=voided_unix_nanos,json=voidedUnixNanos,proto3" json:"voided_unix_nanos,omitempty"`
@@ -2146,7 +2146,7 @@ type FailedUsageRequest struct {
 	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to go on: the cursor of an earlier answer.
+	// The cursor of the previous page.
 	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2426,7 +2426,7 @@ var File_acquired_v1_usage_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x1cacquired/v1/usage_plan.proto\"\xec\x02\n" +
+	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1cacquired/v1/usage_plan.proto\"\xec\x02\n" +
 	"\vUsageRecord\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -2622,14 +2622,23 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05lines\x18\x03 \x01(\x04R\x05lines\x12\x1a\n" +
-	"\bfindings\x18\x04 \x03(\tR\bfindings2\x88\b\n" +
+	"\bfindings\x18\x04 \x03(\tR\bfindings2\xd1\r\n" +
 	"\x05Usage\x12D\n" +
 	"\aPutPlan\x12\x1b.acquired.v1.PutPlanRequest\x1a\x1c.acquired.v1.PutPlanResponse\x12K\n" +
 	"\x06Submit\x12\x1f.acquired.v1.SubmitUsageRequest\x1a .acquired.v1.SubmitUsageResponse\x12H\n" +
 	"\x05Retry\x12\x1e.acquired.v1.RetryUsageRequest\x1a\x1f.acquired.v1.RetryUsageResponse\x12N\n" +
 	"\aDiscard\x12 .acquired.v1.DiscardUsageRequest\x1a!.acquired.v1.DiscardUsageResponse\x12K\n" +
 	"\x06Settle\x12\x1f.acquired.v1.SettleUsageRequest\x1a .acquired.v1.SettleUsageResponse\x12Q\n" +
-	"\bSetTerms\x12!.acquired.v1.SetUsageTermsRequest\x1a\".acquired.v1.SetUsageTermsResponse\x12C\n" +
+	"\bSetTerms\x12!.acquired.v1.SetUsageTermsRequest\x1a\".acquired.v1.SetUsageTermsResponse\x12E\n" +
+	"\x04Void\x12\x1d.acquired.v1.VoidUsageRequest\x1a\x1e.acquired.v1.VoidUsageResponse\x12E\n" +
+	"\x04Stop\x12\x1d.acquired.v1.StopUsageRequest\x1a\x1e.acquired.v1.StopUsageResponse\x12K\n" +
+	"\x06Import\x12\x1f.acquired.v1.ImportUsageRequest\x1a .acquired.v1.SubmitUsageResponse\x12S\n" +
+	"\fWithdrawPlan\x12 .acquired.v1.WithdrawPlanRequest\x1a!.acquired.v1.WithdrawPlanResponse\x12S\n" +
+	"\fCorrectPrice\x12 .acquired.v1.CorrectPriceRequest\x1a!.acquired.v1.CorrectPriceResponse\x12G\n" +
+	"\bWriteOff\x12\x1c.acquired.v1.WriteOffRequest\x1a\x1d.acquired.v1.WriteOffResponse\x12J\n" +
+	"\tHoldMonth\x12\x1d.acquired.v1.HoldMonthRequest\x1a\x1e.acquired.v1.HoldMonthResponse\x12X\n" +
+	"\fPreviewPrice\x12 .acquired.v1.CorrectPriceRequest\x1a!.acquired.v1.CorrectPriceResponse\"\x03\x90\x02\x01\x12S\n" +
+	"\aRunning\x12 .acquired.v1.RunningUsageRequest\x1a!.acquired.v1.RunningUsageResponse\"\x03\x90\x02\x01\x12C\n" +
 	"\x05Plans\x12\x19.acquired.v1.PlansRequest\x1a\x1a.acquired.v1.PlansResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\x06Report\x12\x1f.acquired.v1.UsageReportRequest\x1a .acquired.v1.UsageReportResponse\"\x03\x90\x02\x01\x12M\n" +
 	"\x05Bills\x12\x1e.acquired.v1.UsageBillsRequest\x1a\x1f.acquired.v1.UsageBillsResponse\"\x03\x90\x02\x01\x12S\n" +
@@ -2685,9 +2694,23 @@ var file_acquired_v1_usage_proto_goTypes = []any{
 	(*VerifyUsageRequest)(nil),    // 30: acquired.v1.VerifyUsageRequest
 	(*VerifyUsageResponse)(nil),   // 31: acquired.v1.VerifyUsageResponse
 	(*PutPlanRequest)(nil),        // 32: acquired.v1.PutPlanRequest
-	(*PlansRequest)(nil),          // 33: acquired.v1.PlansRequest
-	(*PutPlanResponse)(nil),       // 34: acquired.v1.PutPlanResponse
-	(*PlansResponse)(nil),         // 35: acquired.v1.PlansResponse
+	(*VoidUsageRequest)(nil),      // 33: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),      // 34: acquired.v1.StopUsageRequest
+	(*WithdrawPlanRequest)(nil),   // 35: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),   // 36: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),       // 37: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),      // 38: acquired.v1.HoldMonthRequest
+	(*RunningUsageRequest)(nil),   // 39: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),          // 40: acquired.v1.PlansRequest
+	(*PutPlanResponse)(nil),       // 41: acquired.v1.PutPlanResponse
+	(*VoidUsageResponse)(nil),     // 42: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),     // 43: acquired.v1.StopUsageResponse
+	(*WithdrawPlanResponse)(nil),  // 44: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),  // 45: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),      // 46: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),     // 47: acquired.v1.HoldMonthResponse
+	(*RunningUsageResponse)(nil),  // 48: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),         // 49: acquired.v1.PlansResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,  // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
@@ -2708,28 +2731,46 @@ var file_acquired_v1_usage_proto_depIdxs = []int32{
 	9,  // 15: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
 	11, // 16: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
 	13, // 17: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	33, // 18: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
-	17, // 19: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	20, // 20: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	24, // 21: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	27, // 22: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	15, // 23: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	30, // 24: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	34, // 25: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,  // 26: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	7,  // 27: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	10, // 28: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	12, // 29: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	14, // 30: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	35, // 31: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	18, // 32: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	21, // 33: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	25, // 34: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	28, // 35: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	16, // 36: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	31, // 37: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	25, // [25:38] is the sub-list for method output_type
-	12, // [12:25] is the sub-list for method input_type
+	33, // 18: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
+	34, // 19: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
+	3,  // 20: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
+	35, // 21: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
+	36, // 22: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
+	37, // 23: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
+	38, // 24: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
+	36, // 25: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
+	39, // 26: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
+	40, // 27: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	17, // 28: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
+	20, // 29: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	24, // 30: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	27, // 31: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	15, // 32: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	30, // 33: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	41, // 34: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,  // 35: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	7,  // 36: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	10, // 37: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	12, // 38: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	14, // 39: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	42, // 40: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	43, // 41: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,  // 42: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	44, // 43: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	45, // 44: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	46, // 45: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	47, // 46: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	45, // 47: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	48, // 48: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	49, // 49: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	18, // 50: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	21, // 51: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	25, // 52: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	28, // 53: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	16, // 54: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	31, // 55: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	34, // [34:56] is the sub-list for method output_type
+	12, // [12:34] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
 	12, // [12:12] is the sub-list for extension extendee
 	0,  // [0:12] is the sub-list for field type_name
@@ -2741,6 +2782,7 @@ func file_acquired_v1_usage_proto_init() {
 		return
 	}
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_usage_correction_proto_init()
 	file_acquired_v1_usage_plan_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -19,58 +19,92 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Usage_PutPlan_FullMethodName  = "/acquired.v1.Usage/PutPlan"
-	Usage_Submit_FullMethodName   = "/acquired.v1.Usage/Submit"
-	Usage_Retry_FullMethodName    = "/acquired.v1.Usage/Retry"
-	Usage_Discard_FullMethodName  = "/acquired.v1.Usage/Discard"
-	Usage_Settle_FullMethodName   = "/acquired.v1.Usage/Settle"
-	Usage_SetTerms_FullMethodName = "/acquired.v1.Usage/SetTerms"
-	Usage_Plans_FullMethodName    = "/acquired.v1.Usage/Plans"
-	Usage_Report_FullMethodName   = "/acquired.v1.Usage/Report"
-	Usage_Bills_FullMethodName    = "/acquired.v1.Usage/Bills"
-	Usage_Records_FullMethodName  = "/acquired.v1.Usage/Records"
-	Usage_Failed_FullMethodName   = "/acquired.v1.Usage/Failed"
-	Usage_Terms_FullMethodName    = "/acquired.v1.Usage/Terms"
-	Usage_Verify_FullMethodName   = "/acquired.v1.Usage/Verify"
+	Usage_PutPlan_FullMethodName      = "/acquired.v1.Usage/PutPlan"
+	Usage_Submit_FullMethodName       = "/acquired.v1.Usage/Submit"
+	Usage_Retry_FullMethodName        = "/acquired.v1.Usage/Retry"
+	Usage_Discard_FullMethodName      = "/acquired.v1.Usage/Discard"
+	Usage_Settle_FullMethodName       = "/acquired.v1.Usage/Settle"
+	Usage_SetTerms_FullMethodName     = "/acquired.v1.Usage/SetTerms"
+	Usage_Void_FullMethodName         = "/acquired.v1.Usage/Void"
+	Usage_Stop_FullMethodName         = "/acquired.v1.Usage/Stop"
+	Usage_Import_FullMethodName       = "/acquired.v1.Usage/Import"
+	Usage_WithdrawPlan_FullMethodName = "/acquired.v1.Usage/WithdrawPlan"
+	Usage_CorrectPrice_FullMethodName = "/acquired.v1.Usage/CorrectPrice"
+	Usage_WriteOff_FullMethodName     = "/acquired.v1.Usage/WriteOff"
+	Usage_HoldMonth_FullMethodName    = "/acquired.v1.Usage/HoldMonth"
+	Usage_PreviewPrice_FullMethodName = "/acquired.v1.Usage/PreviewPrice"
+	Usage_Running_FullMethodName      = "/acquired.v1.Usage/Running"
+	Usage_Plans_FullMethodName        = "/acquired.v1.Usage/Plans"
+	Usage_Report_FullMethodName       = "/acquired.v1.Usage/Report"
+	Usage_Bills_FullMethodName        = "/acquired.v1.Usage/Bills"
+	Usage_Records_FullMethodName      = "/acquired.v1.Usage/Records"
+	Usage_Failed_FullMethodName       = "/acquired.v1.Usage/Failed"
+	Usage_Terms_FullMethodName        = "/acquired.v1.Usage/Terms"
+	Usage_Verify_FullMethodName       = "/acquired.v1.Usage/Verify"
 )
 
 // UsageClient is the client API for Usage service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Usage counts what projects used of resources, and charges who pays for it.
+// Usage meters the resources that projects use, and bills for them.
 //
-// A record says that a project used something. It is counted once, whatever happens. What a
-// project used for one price in one month is a line; the lines of a plan are a bill. Each is
-// rounded down once. Bills are paid within an hour.
+// Each record is counted exactly once. A project's usage at one price in one month is a line, which
+// is rounded down once. The lines of a plan form a bill, which is paid within an hour.
 //
-// Months are those of UTC. Times are nanoseconds since 1970; 0 is none.
+// Months are in UTC. Times are nanoseconds since 1970; 0 is none.
 type UsageClient interface {
-	// PutPlan makes a plan, or its next version.
+	// PutPlan creates a plan, or a new version of it. Requires Admin on the resource and Spend on each
+	// revenue account.
 	PutPlan(ctx context.Context, in *PutPlanRequest, opts ...grpc.CallOption) (*PutPlanResponse, error)
-	// Submit counts records. The answer says of each what became of it.
+	// Submit counts records, and returns a result for each. Requires Meter on each resource.
 	Submit(ctx context.Context, in *SubmitUsageRequest, opts ...grpc.CallOption) (*SubmitUsageResponse, error)
-	// Retry counts records that failed, if that is possible now.
+	// Retry tries again to count failed records. Requires Admin on the resource.
 	Retry(ctx context.Context, in *RetryUsageRequest, opts ...grpc.CallOption) (*RetryUsageResponse, error)
-	// Discard gives up records that failed.
+	// Discard deletes failed records. Requires Admin on the resource.
 	Discard(ctx context.Context, in *DiscardUsageRequest, opts ...grpc.CallOption) (*DiscardUsageResponse, error)
-	// Settle pays the bills of a project now.
+	// Settle pays a project's bills now. Requires Admin on the project.
 	Settle(ctx context.Context, in *SettleUsageRequest, opts ...grpc.CallOption) (*SettleUsageResponse, error)
-	// SetTerms says how long months take usage after their end, and keep its records.
+	// SetTerms sets when months close and how long records are kept. Requires Admin on `/resource`.
 	SetTerms(ctx context.Context, in *SetUsageTermsRequest, opts ...grpc.CallOption) (*SetUsageTermsResponse, error)
-	// Plans lists the plans of a resource with all their versions.
+	// Void takes back counted records, and refunds what was overpaid. Requires Admin on the resource.
+	Void(ctx context.Context, in *VoidUsageRequest, opts ...grpc.CallOption) (*VoidUsageResponse, error)
+	// Stop sets the gauges of a running instance to 0. Requires Admin on the resource.
+	Stop(ctx context.Context, in *StopUsageRequest, opts ...grpc.CallOption) (*StopUsageResponse, error)
+	// Import counts records in their own months, even closed ones. Requires Admin on each resource.
+	Import(ctx context.Context, in *ImportUsageRequest, opts ...grpc.CallOption) (*SubmitUsageResponse, error)
+	// WithdrawPlan deletes a version of a plan that has not started. Requires Admin on the resource.
+	WithdrawPlan(ctx context.Context, in *WithdrawPlanRequest, opts ...grpc.CallOption) (*WithdrawPlanResponse, error)
+	// CorrectPrice replaces a price for past months or the current one, and adjusts the bills.
+	// Requires Admin on the resource.
+	CorrectPrice(ctx context.Context, in *CorrectPriceRequest, opts ...grpc.CallOption) (*CorrectPriceResponse, error)
+	// WriteOff cancels what is still due on a project's bills for a resource and month. Requires Admin
+	// on the resource.
+	WriteOff(ctx context.Context, in *WriteOffRequest, opts ...grpc.CallOption) (*WriteOffResponse, error)
+	// HoldMonth keeps a month open for late records, or releases it. Requires Admin on `/resource`.
+	HoldMonth(ctx context.Context, in *HoldMonthRequest, opts ...grpc.CallOption) (*HoldMonthResponse, error)
+	// PreviewPrice returns what CorrectPrice would change. Requires Admin on the resource.
+	PreviewPrice(ctx context.Context, in *CorrectPriceRequest, opts ...grpc.CallOption) (*CorrectPriceResponse, error)
+	// Running lists the instances whose gauges are accruing usage. Requires Read on the project or the
+	// resource; without either, on `/project`.
+	Running(ctx context.Context, in *RunningUsageRequest, opts ...grpc.CallOption) (*RunningUsageResponse, error)
+	// Plans lists the plans of a resource with all their versions. Requires View on the resource.
 	Plans(ctx context.Context, in *PlansRequest, opts ...grpc.CallOption) (*PlansResponse, error)
-	// Report adds up what was used.
+	// Report sums usage and its cost. Requires Read on the project or the resource; without either, on
+	// `/project`. Usage that the caller may not read is left out.
 	Report(ctx context.Context, in *UsageReportRequest, opts ...grpc.CallOption) (*UsageReportResponse, error)
-	// Bills lists what is owed for a month, and what was paid.
+	// Bills lists a month's bills. Requires Read on the project or the resource of each bill; without
+	// a project, on `/project`.
 	Bills(ctx context.Context, in *UsageBillsRequest, opts ...grpc.CallOption) (*UsageBillsResponse, error)
-	// Records lists what was counted, newest first.
+	// Records lists counted or voided records, newest first. Requires Read on the project or the
+	// resource, or to have sent the record.
 	Records(ctx context.Context, in *UsageRecordsRequest, opts ...grpc.CallOption) (*UsageRecordsResponse, error)
-	// Failed lists the records that could not be counted, oldest first.
+	// Failed lists the records that could not be counted, oldest first. Requires Read on the resource.
 	Failed(ctx context.Context, in *FailedUsageRequest, opts ...grpc.CallOption) (*FailedUsageResponse, error)
-	// Terms says when the present month closes, and how long its records are kept.
+	// Terms returns when months close and how long records are kept. Requires View on `/resource`.
 	Terms(ctx context.Context, in *UsageTermsRequest, opts ...grpc.CallOption) (*UsageTermsResponse, error)
-	// Verify works out totals and lines again from the records, and says what differs.
+	// Verify recomputes totals, gauges and lines from the records, and reports differences. Requires
+	// Read on `/project`.
 	Verify(ctx context.Context, in *VerifyUsageRequest, opts ...grpc.CallOption) (*VerifyUsageResponse, error)
 }
 
@@ -136,6 +170,96 @@ func (c *usageClient) SetTerms(ctx context.Context, in *SetUsageTermsRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetUsageTermsResponse)
 	err := c.cc.Invoke(ctx, Usage_SetTerms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Void(ctx context.Context, in *VoidUsageRequest, opts ...grpc.CallOption) (*VoidUsageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VoidUsageResponse)
+	err := c.cc.Invoke(ctx, Usage_Void_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Stop(ctx context.Context, in *StopUsageRequest, opts ...grpc.CallOption) (*StopUsageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(StopUsageResponse)
+	err := c.cc.Invoke(ctx, Usage_Stop_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Import(ctx context.Context, in *ImportUsageRequest, opts ...grpc.CallOption) (*SubmitUsageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SubmitUsageResponse)
+	err := c.cc.Invoke(ctx, Usage_Import_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) WithdrawPlan(ctx context.Context, in *WithdrawPlanRequest, opts ...grpc.CallOption) (*WithdrawPlanResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WithdrawPlanResponse)
+	err := c.cc.Invoke(ctx, Usage_WithdrawPlan_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) CorrectPrice(ctx context.Context, in *CorrectPriceRequest, opts ...grpc.CallOption) (*CorrectPriceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CorrectPriceResponse)
+	err := c.cc.Invoke(ctx, Usage_CorrectPrice_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) WriteOff(ctx context.Context, in *WriteOffRequest, opts ...grpc.CallOption) (*WriteOffResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WriteOffResponse)
+	err := c.cc.Invoke(ctx, Usage_WriteOff_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) HoldMonth(ctx context.Context, in *HoldMonthRequest, opts ...grpc.CallOption) (*HoldMonthResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(HoldMonthResponse)
+	err := c.cc.Invoke(ctx, Usage_HoldMonth_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) PreviewPrice(ctx context.Context, in *CorrectPriceRequest, opts ...grpc.CallOption) (*CorrectPriceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CorrectPriceResponse)
+	err := c.cc.Invoke(ctx, Usage_PreviewPrice_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Running(ctx context.Context, in *RunningUsageRequest, opts ...grpc.CallOption) (*RunningUsageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RunningUsageResponse)
+	err := c.cc.Invoke(ctx, Usage_Running_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -216,39 +340,64 @@ func (c *usageClient) Verify(ctx context.Context, in *VerifyUsageRequest, opts .
 // All implementations must embed UnimplementedUsageServer
 // for forward compatibility.
 //
-// Usage counts what projects used of resources, and charges who pays for it.
+// Usage meters the resources that projects use, and bills for them.
 //
-// A record says that a project used something. It is counted once, whatever happens. What a
-// project used for one price in one month is a line; the lines of a plan are a bill. Each is
-// rounded down once. Bills are paid within an hour.
+// Each record is counted exactly once. A project's usage at one price in one month is a line, which
+// is rounded down once. The lines of a plan form a bill, which is paid within an hour.
 //
-// Months are those of UTC. Times are nanoseconds since 1970; 0 is none.
+// Months are in UTC. Times are nanoseconds since 1970; 0 is none.
 type UsageServer interface {
-	// PutPlan makes a plan, or its next version.
+	// PutPlan creates a plan, or a new version of it. Requires Admin on the resource and Spend on each
+	// revenue account.
 	PutPlan(context.Context, *PutPlanRequest) (*PutPlanResponse, error)
-	// Submit counts records. The answer says of each what became of it.
+	// Submit counts records, and returns a result for each. Requires Meter on each resource.
 	Submit(context.Context, *SubmitUsageRequest) (*SubmitUsageResponse, error)
-	// Retry counts records that failed, if that is possible now.
+	// Retry tries again to count failed records. Requires Admin on the resource.
 	Retry(context.Context, *RetryUsageRequest) (*RetryUsageResponse, error)
-	// Discard gives up records that failed.
+	// Discard deletes failed records. Requires Admin on the resource.
 	Discard(context.Context, *DiscardUsageRequest) (*DiscardUsageResponse, error)
-	// Settle pays the bills of a project now.
+	// Settle pays a project's bills now. Requires Admin on the project.
 	Settle(context.Context, *SettleUsageRequest) (*SettleUsageResponse, error)
-	// SetTerms says how long months take usage after their end, and keep its records.
+	// SetTerms sets when months close and how long records are kept. Requires Admin on `/resource`.
 	SetTerms(context.Context, *SetUsageTermsRequest) (*SetUsageTermsResponse, error)
-	// Plans lists the plans of a resource with all their versions.
+	// Void takes back counted records, and refunds what was overpaid. Requires Admin on the resource.
+	Void(context.Context, *VoidUsageRequest) (*VoidUsageResponse, error)
+	// Stop sets the gauges of a running instance to 0. Requires Admin on the resource.
+	Stop(context.Context, *StopUsageRequest) (*StopUsageResponse, error)
+	// Import counts records in their own months, even closed ones. Requires Admin on each resource.
+	Import(context.Context, *ImportUsageRequest) (*SubmitUsageResponse, error)
+	// WithdrawPlan deletes a version of a plan that has not started. Requires Admin on the resource.
+	WithdrawPlan(context.Context, *WithdrawPlanRequest) (*WithdrawPlanResponse, error)
+	// CorrectPrice replaces a price for past months or the current one, and adjusts the bills.
+	// Requires Admin on the resource.
+	CorrectPrice(context.Context, *CorrectPriceRequest) (*CorrectPriceResponse, error)
+	// WriteOff cancels what is still due on a project's bills for a resource and month. Requires Admin
+	// on the resource.
+	WriteOff(context.Context, *WriteOffRequest) (*WriteOffResponse, error)
+	// HoldMonth keeps a month open for late records, or releases it. Requires Admin on `/resource`.
+	HoldMonth(context.Context, *HoldMonthRequest) (*HoldMonthResponse, error)
+	// PreviewPrice returns what CorrectPrice would change. Requires Admin on the resource.
+	PreviewPrice(context.Context, *CorrectPriceRequest) (*CorrectPriceResponse, error)
+	// Running lists the instances whose gauges are accruing usage. Requires Read on the project or the
+	// resource; without either, on `/project`.
+	Running(context.Context, *RunningUsageRequest) (*RunningUsageResponse, error)
+	// Plans lists the plans of a resource with all their versions. Requires View on the resource.
 	Plans(context.Context, *PlansRequest) (*PlansResponse, error)
-	// Report adds up what was used.
+	// Report sums usage and its cost. Requires Read on the project or the resource; without either, on
+	// `/project`. Usage that the caller may not read is left out.
 	Report(context.Context, *UsageReportRequest) (*UsageReportResponse, error)
-	// Bills lists what is owed for a month, and what was paid.
+	// Bills lists a month's bills. Requires Read on the project or the resource of each bill; without
+	// a project, on `/project`.
 	Bills(context.Context, *UsageBillsRequest) (*UsageBillsResponse, error)
-	// Records lists what was counted, newest first.
+	// Records lists counted or voided records, newest first. Requires Read on the project or the
+	// resource, or to have sent the record.
 	Records(context.Context, *UsageRecordsRequest) (*UsageRecordsResponse, error)
-	// Failed lists the records that could not be counted, oldest first.
+	// Failed lists the records that could not be counted, oldest first. Requires Read on the resource.
 	Failed(context.Context, *FailedUsageRequest) (*FailedUsageResponse, error)
-	// Terms says when the present month closes, and how long its records are kept.
+	// Terms returns when months close and how long records are kept. Requires View on `/resource`.
 	Terms(context.Context, *UsageTermsRequest) (*UsageTermsResponse, error)
-	// Verify works out totals and lines again from the records, and says what differs.
+	// Verify recomputes totals, gauges and lines from the records, and reports differences. Requires
+	// Read on `/project`.
 	Verify(context.Context, *VerifyUsageRequest) (*VerifyUsageResponse, error)
 	mustEmbedUnimplementedUsageServer()
 }
@@ -277,6 +426,33 @@ func (UnimplementedUsageServer) Settle(context.Context, *SettleUsageRequest) (*S
 }
 func (UnimplementedUsageServer) SetTerms(context.Context, *SetUsageTermsRequest) (*SetUsageTermsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetTerms not implemented")
+}
+func (UnimplementedUsageServer) Void(context.Context, *VoidUsageRequest) (*VoidUsageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Void not implemented")
+}
+func (UnimplementedUsageServer) Stop(context.Context, *StopUsageRequest) (*StopUsageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Stop not implemented")
+}
+func (UnimplementedUsageServer) Import(context.Context, *ImportUsageRequest) (*SubmitUsageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Import not implemented")
+}
+func (UnimplementedUsageServer) WithdrawPlan(context.Context, *WithdrawPlanRequest) (*WithdrawPlanResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WithdrawPlan not implemented")
+}
+func (UnimplementedUsageServer) CorrectPrice(context.Context, *CorrectPriceRequest) (*CorrectPriceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CorrectPrice not implemented")
+}
+func (UnimplementedUsageServer) WriteOff(context.Context, *WriteOffRequest) (*WriteOffResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WriteOff not implemented")
+}
+func (UnimplementedUsageServer) HoldMonth(context.Context, *HoldMonthRequest) (*HoldMonthResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method HoldMonth not implemented")
+}
+func (UnimplementedUsageServer) PreviewPrice(context.Context, *CorrectPriceRequest) (*CorrectPriceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewPrice not implemented")
+}
+func (UnimplementedUsageServer) Running(context.Context, *RunningUsageRequest) (*RunningUsageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Running not implemented")
 }
 func (UnimplementedUsageServer) Plans(context.Context, *PlansRequest) (*PlansResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Plans not implemented")
@@ -424,6 +600,168 @@ func _Usage_SetTerms_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(UsageServer).SetTerms(ctx, req.(*SetUsageTermsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Void_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VoidUsageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Void(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Void_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Void(ctx, req.(*VoidUsageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Stop_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StopUsageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Stop(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Stop_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Stop(ctx, req.(*StopUsageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Import_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportUsageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Import(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Import_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Import(ctx, req.(*ImportUsageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_WithdrawPlan_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WithdrawPlanRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).WithdrawPlan(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_WithdrawPlan_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).WithdrawPlan(ctx, req.(*WithdrawPlanRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_CorrectPrice_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CorrectPriceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).CorrectPrice(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_CorrectPrice_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).CorrectPrice(ctx, req.(*CorrectPriceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_WriteOff_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WriteOffRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).WriteOff(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_WriteOff_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).WriteOff(ctx, req.(*WriteOffRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_HoldMonth_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HoldMonthRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).HoldMonth(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_HoldMonth_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).HoldMonth(ctx, req.(*HoldMonthRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_PreviewPrice_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CorrectPriceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).PreviewPrice(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_PreviewPrice_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).PreviewPrice(ctx, req.(*CorrectPriceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Running_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RunningUsageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Running(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Running_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Running(ctx, req.(*RunningUsageRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -584,6 +922,42 @@ var Usage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetTerms",
 			Handler:    _Usage_SetTerms_Handler,
+		},
+		{
+			MethodName: "Void",
+			Handler:    _Usage_Void_Handler,
+		},
+		{
+			MethodName: "Stop",
+			Handler:    _Usage_Stop_Handler,
+		},
+		{
+			MethodName: "Import",
+			Handler:    _Usage_Import_Handler,
+		},
+		{
+			MethodName: "WithdrawPlan",
+			Handler:    _Usage_WithdrawPlan_Handler,
+		},
+		{
+			MethodName: "CorrectPrice",
+			Handler:    _Usage_CorrectPrice_Handler,
+		},
+		{
+			MethodName: "WriteOff",
+			Handler:    _Usage_WriteOff_Handler,
+		},
+		{
+			MethodName: "HoldMonth",
+			Handler:    _Usage_HoldMonth_Handler,
+		},
+		{
+			MethodName: "PreviewPrice",
+			Handler:    _Usage_PreviewPrice_Handler,
+		},
+		{
+			MethodName: "Running",
+			Handler:    _Usage_Running_Handler,
 		},
 		{
 			MethodName: "Plans",

@@ -311,7 +311,9 @@ type UsageTerm struct {
 	// 0 is 1.
 	Factor int64 `protobuf:"varint,1,opt,name=factor,proto3" json:"factor,omitempty"`
 	// At most 4. Without any, the term is its factor. A measure that a record lacks is 0.
-	Measures      []string `protobuf:"bytes,2,rep,name=measures,proto3" json:"measures,omitempty"`
+	Measures []string `protobuf:"bytes,2,rep,name=measures,proto3" json:"measures,omitempty"`
+	// Instead of factor: a number with up to 9 digits after the point, such as "0.25". "0" is 0.
+	DecimalFactor string `protobuf:"bytes,3,opt,name=decimal_factor,json=decimalFactor,proto3" json:"decimal_factor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -358,6 +360,13 @@ func (x *UsageTerm) GetMeasures() []string {
 		return x.Measures
 	}
 	return nil
+}
+
+func (x *UsageTerm) GetDecimalFactor() string {
+	if x != nil {
+		return x.DecimalFactor
+	}
+	return ""
 }
 
 // UsagePrice is what one unit costs.
@@ -670,10 +679,11 @@ const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\x0eCorrectedPrice\x12\x14\n" +
 	"\x05month\x18\x01 \x01(\tR\x05month\x12\x14\n" +
 	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x16\n" +
-	"\x06amount\x18\x03 \x01(\tR\x06amount\"?\n" +
+	"\x06amount\x18\x03 \x01(\tR\x06amount\"l\n" +
 	"\tUsageTerm\x12\x16\n" +
 	"\x06factor\x18\x01 \x01(\x03R\x06factor\x12\x1a\n" +
-	"\bmeasures\x18\x02 \x03(\tR\bmeasures\":\n" +
+	"\bmeasures\x18\x02 \x03(\tR\bmeasures\x12+\n" +
+	"\x0edecimal_factor\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\rdecimalFactor\":\n" +
 	"\n" +
 	"UsagePrice\x12\x14\n" +
 	"\x05asset\x18\x01 \x01(\tR\x05asset\x12\x16\n" +

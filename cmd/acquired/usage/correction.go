@@ -1,0 +1,179 @@
+package usage
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	void = cli.Verb{
+		Method: pb.Usage_Void_FullMethodName,
+		Use:    "void RESOURCE --id ID --reason TEXT",
+		Short:  "Take back counted records, and refund them",
+		Long: `void recomputes the bills as if the records had never been sent, and refunds what was overpaid.
+If their month is closed, the difference appears on the current month's bill. A corrected record
+may reuse the id.`,
+		Example: "  acquired usage void /resource/vm --id e-1 --reason 'sent in MiB instead of GiB'",
+		Flags: map[string]string{
+			"id=ids": "the record; may be repeated", "source": "the source of the ids, if several sources use them", "reason": "why, for the audit log",
+		},
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.VoidUsageResponse)
+			fmt.Fprintf(w, "voided %d, already voided %d\n", res.Voided, res.AlreadyVoided)
+			printChanges(w, res.Changes)
+		},
+		Hint: cli.HintVisible,
+	}
+	running = cli.Verb{
+		Method:  pb.Usage_Running_FullMethodName,
+		Use:     "running [PROJECT]",
+		Short:   "List the instances that are being charged by time, or stop one",
+		Example: "  acquired usage running /project/physics\n  acquired usage running --resource /resource/vm",
+		Flags:   map[string]string{"resource": "only instances of this resource and those below it"},
+		Shows:   "resource instance project plan metric per_hour unit since_unix_nanos",
+		Hint:    cli.HintVisible,
+	}
+	stop = cli.Verb{
+		Method:  pb.Usage_Stop_FullMethodName,
+		Use:     "stop RESOURCE INSTANCE --reason TEXT",
+		Short:   "Stop charging for an instance",
+		Long:    "stop records the end of an instance whose provider never reported it. To undo that, void the record.",
+		Example: "  acquired usage running stop /resource/vm i-17 --at 2027-01-20T08:00:00Z --reason 'the stop event was lost'",
+		Flags: map[string]string{
+			"project": "the project, if several have an instance of this name", "reason": "why, for the audit log",
+			"at": "when the instance stopped: " + cli.InstantForm + " (default: now)",
+		},
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.StopUsageResponse)
+			fmt.Fprintf(w, "stopped at %s by record %s\n", cli.FormatNanos(res.AtUnixNanos), strings.Join(res.Ids, ", "))
+			printChanges(w, res.Changes)
+		},
+		Hint: cli.HintVisible,
+	}
+	writeOff = cli.Verb{
+		Method:  pb.Usage_WriteOff_FullMethodName,
+		Use:     "write-off PROJECT --resource RESOURCE --reason TEXT",
+		Short:   "Cancel the unpaid part of a project's bills",
+		Long:    "write-off collects what the project can pay, and cancels the rest. It requires Admin on the resource.",
+		Example: "  acquired usage write-off /project/physics --resource /resource/vm --month 2027-01 --reason 'the grant has ended'",
+		Flags: map[string]string{
+			"resource": "the resource of the bills", "plan": "only the bill of this plan", "reason": "why, for the bill and the audit log",
+			"undo": "make the amount that was written off due again",
+		},
+		Print: func(w io.Writer, answer proto.Message) {
+			cli.Row(w, "PLAN", "MONTH", "AMOUNT", "ASSET")
+			for _, b := range answer.(*pb.WriteOffResponse).Bills {
+				cli.Row(w, b.Plan, b.Month, b.Amount, b.Asset)
+			}
+		},
+		Hint: cli.HintVisible,
+	}
+	hold = cli.Verb{
+		Method:  pb.Usage_HoldMonth_FullMethodName,
+		Use:     "hold --until TIME",
+		Short:   "Keep a month open for late records",
+		Long:    "hold keeps a month, and those after it, from closing. A closed month cannot be reopened.",
+		Says:    "Month {month} closes at {closes_unix_nanos}",
+		Example: "  acquired usage hold --month 2027-01 --until 2027-02-15",
+		Flags:   map[string]string{"until": "when the month closes, at most 366 days after its end: " + cli.InstantForm},
+	}
+	release = cli.Verb{
+		Method:  pb.Usage_HoldMonth_FullMethodName,
+		Use:     "release",
+		Short:   "Let a month that is held open close",
+		Says:    "Month {month} closes at {closes_unix_nanos}",
+		Example: "  acquired usage release --month 2027-01",
+	}
+)
+
+func correctionCommands(g *cli.Globals) []*cobra.Command {
+	list := running.Command(g)
+	list.AddCommand(stop.Command(g))
+	off, held, released := &pb.WriteOffRequest{}, &pb.HoldMonthRequest{}, &pb.HoldMonthRequest{}
+	return []*cobra.Command{
+		void.Command(g), list, withMonth(writeOff.With(g, off), &off.MonthUnixNanos),
+		withMonth(hold.With(g, held), &held.MonthUnixNanos), withMonth(release.With(g, released), &released.MonthUnixNanos),
+	}
+}
+
+// withMonth adds --month, which fills a field of the request.
+func withMonth(cmd *cobra.Command, field *int64) *cobra.Command {
+	month := monthFlag(cmd, "month", "the month, such as 2027-01 (default: this month)")
+	cli.Check(cmd, func(*cobra.Command, []string) error {
+		*field = nanosOf(*month)
+		return nil
+	})
+	return cmd
+}
+
+func printChanges(w io.Writer, changes []*pb.BillChange) {
+	if len(changes) == 0 {
+		fmt.Fprintln(w, "no bill changes")
+		return
+	}
+	cli.Row(w, "PROJECT", "PLAN", "MONTH", "BEFORE", "AFTER", "DIFFERENCE", "ASSET", "BILLED IN")
+	for _, c := range changes {
+		cli.Row(w, c.Project, c.Plan, c.Month, c.Before, c.After, c.Difference, c.Asset, cli.OrDash(c.BilledIn))
+	}
+}
+
+func correctPriceCommand(g *cli.Globals) *cobra.Command {
+	req, apply := &pb.CorrectPriceRequest{}, false
+	verb := cli.Verb{
+		Method: pb.Usage_CorrectPrice_FullMethodName,
+		Use:    "correct RESOURCE NAME --metric METRIC --price PRICE",
+		Short:  "Correct a price for past months or the current one",
+		Long: `correct shows how each project's charges would change. With --apply it changes them, and collects
+or refunds the difference. For a closed month, the difference appears on the current month's bill.
+Later months keep their price: change that with "acquired usage plan put".`,
+		Example: `  acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --month 2027-01 --to 2027-03
+  acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --apply --reason 'a typo'`,
+		Flags: map[string]string{
+			"metric": "the metric whose price is wrong", "price": "the right price of one unit",
+			"asset": "the asset of the price, if the plan has several", "version": "correct only the price of this version of the plan",
+			"reason": "why, for the audit log; required with --apply",
+		},
+		Print: func(w io.Writer, answer proto.Message) {
+			printChanges(w, answer.(*pb.CorrectPriceResponse).Changes)
+			if !apply {
+				fmt.Fprintln(w, "This is a preview. To correct the price, add --apply and --reason.")
+			}
+		},
+		Hint: cli.HintVisible,
+	}
+	cmd := verb.With(g, req)
+	verb.Method = pb.Usage_PreviewPrice_FullMethodName
+	correct, preview := cmd.RunE, verb.With(g, req).RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if apply {
+			return correct(cmd, args)
+		}
+		return preview(cmd, args)
+	}
+	cmd.Flags().BoolVar(&apply, "apply", false, "correct the price instead of showing a preview")
+	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
+	return cmd
+}
+
+// monthRangeFlags adds --month and --to, which fill the start and the end of whole months.
+func monthRangeFlags(cmd *cobra.Command, from, until *int64) {
+	withMonth(cmd, from)
+	last := monthFlag(cmd, "to", "the last month, if there are several")
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		if last.IsZero() {
+			return nil
+		}
+		if *from == 0 {
+			return cli.Usage("--to needs --month, the first month")
+		}
+		*until = last.AddDate(0, 1, 0).UnixNano()
+		return nil
+	})
+}

@@ -1,0 +1,73 @@
+package usage
+
+import (
+	"crypto/sha256"
+
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A record without a source gets its caller as the source. Two callers may use the same id for
+// different records, but when they send the same record, it must be counted once.
+
+// fingerprint leads from the hash of a record without its source to the record, counted or voided.
+type fingerprint struct {
+	key    seenKey
+	record recordKey
+}
+
+func (p *fingerprint) fields(f kv.Fields) kv.Fields { return f.With(p.key.fields, p.record.fields) }
+
+var fingerprints = kv.NewTable(&Schema, "usage/fingerprint", (*fingerprint).fields,
+	func(p fingerprint) seenKey { return p.key }, 0).Filtered()
+
+// fingerprint returns zeros for a record whose source is not a principal.
+func (s sent) fingerprint() (hash [16]byte) {
+	if identity.IsPrincipalPath(path.Path(s.source)) {
+		s.source = ""
+		sum := sha256.Sum256(kv.Append(nil, s.fields))
+		copy(hash[:], sum[:])
+	}
+	return hash
+}
+
+// findRenamed returns the result for a record whose id the caller used before it was renamed, or nil.
+func (c *counting) findRenamed(s sent, resource uint64) *pb.UsageResult {
+	if s.source != string(c.tx.Caller.Principal) {
+		return nil
+	}
+	caller := tree.RefTo(c.tx, c.tx.Caller.Principal)
+	for _, former := range caller.Paths(c.tx)[1:] {
+		s.source = string(former)
+		was, ok := recordsSeen.Find(c.tx, seen(resource, s.source, s.id))
+		// Other principals may have had that path before or after the caller.
+		if index := was.key.id.Index; ok && index >= tree.IndexOfBirth(caller.Born) && tree.NearestAsOf(c.tx, former, index).Path != former {
+			return &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: index}
+		}
+	}
+	return nil
+}
+
+// findCopy returns the result for a record that was voided, or that was sent under another
+// principal's name. It returns nil for a new record.
+func (c *counting) findCopy(s *sent, key seenKey) *pb.UsageResult {
+	if result := c.findRenamed(*s, key.resource); result != nil {
+		return result
+	}
+	first, isVoid := voidedByContent.Find(c.tx, contentKey{key, s.said()})
+	if !isVoid {
+		p, ok := fingerprints.Get(c.tx, seenKey{key.resource, s.fingerprint()})
+		if !ok {
+			return nil
+		}
+		first.key, isVoid = p.record, records.Ref(c.tx, p.record) == nil
+	}
+	result := &pb.UsageResult{State: duplicate, FirstIndex: first.key.id.Index}
+	if isVoid {
+		result.Reason = "this record was voided: send it with a new id to count it again"
+	}
+	return result
+}

@@ -1,0 +1,140 @@
+package usage
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/project"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Import counts records in their own months, even closed ones.
+var Import = command.Since(3, command.Audited(command.Define(&Commands, "usage.import", mayImport, importRecords), noteImport))
+
+// unchargedSuffix follows the plan's name in the series of history that is not charged. Such series
+// have their own lines and no bills. No plan's name can contain "#".
+const unchargedSuffix = "#uncharged"
+
+func isUncharged(plan string) bool { return strings.HasSuffix(plan, unchargedSuffix) }
+
+func mayImport(r kv.Reader, req *pb.ImportUsageRequest) ([]command.Need, error) {
+	needs, err := maySubmit(r, &pb.SubmitUsageRequest{Records: req.Records})
+	for i := range needs {
+		if needs[i].Operation == command.Meter {
+			needs[i].Operation = command.Admin
+		}
+	}
+	return needs, err
+}
+
+func noteImport(req *pb.ImportUsageRequest) *command.Note {
+	what := "import " + strconv.Itoa(len(req.Records)) + " usage records"
+	if !req.Charge {
+		what += " without charging them"
+	}
+	var resources []string
+	met := make(map[string]bool)
+	for _, r := range req.Records {
+		if !met[r.GetResource()] && len(resources) < MaxResources {
+			met[r.GetResource()], resources = true, append(resources, r.GetResource())
+		}
+	}
+	return noteAbout(what, resources...)
+}
+
+func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageResponse, error) {
+	c, res := newCounting(tx), &pb.SubmitUsageResponse{Index: tx.Index}
+	c.rewriteBills = req.Charge
+	for _, r := range req.Records {
+		s, err := parseRecord(r, tx.Caller.Principal)
+		if f, ok := errors.AsType[*fault.Fault](err); ok {
+			res.Results = append(res.Results, &pb.UsageResult{State: refused, Reason: f.Message})
+			continue
+		}
+		result, err := c.take(&s, how{imported: true, uncharged: !req.Charge})
+		if err != nil {
+			return nil, err
+		}
+		res.Results = append(res.Results, result)
+	}
+	if err := c.recount(c.stale); err != nil {
+		return nil, err
+	}
+	c.bookCorrections()
+	for _, key := range c.bills {
+		b, _ := bills.Get(tx, key)
+		if of, payer, ok := project.PayerOf(tx, b.projectPath, b.resourcePath, tx.Time); ok && req.Charge && !b.hasPayer() {
+			b.setPayer(of, payer)
+			bills.Put(tx.Tx, b)
+		}
+	}
+	return res, nil
+}
+
+// importedMonth keeps the records that were imported into a month which is past its retention.
+type importedMonth struct {
+	key       resourceMonth
+	keptUntil int64
+}
+
+func (m *importedMonth) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&m.key.resource).Int(&m.key.month, &m.keptUntil)
+}
+
+type resourceMonth struct {
+	resource uint64
+	month    int64
+}
+
+// AppendKey implements kv.Key.
+func (k resourceMonth) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, k.resource), uint64(k.month))
+}
+
+var importedMonths = kv.NewTable(&Schema, "usage/imported", (*importedMonth).fields,
+	func(m importedMonth) resourceMonth { return m.key }, kv.Resident)
+
+// recordKeptUntil returns when a record of a resource is deleted.
+func recordKeptUntil(r kv.Reader, resource uint64, end int64) int64 {
+	month, _ := calendar.Month(end)
+	imported, _ := importedMonths.Get(r, resourceMonth{resource, month})
+	return max(keptUntil(r, end), imported.keptUntil)
+}
+
+// keepImported makes sure that the records of a month are kept, or returns why none can be imported.
+func (c *counting) keepImported(resource uint64, month int64) (reason string) {
+	if c.tx.Time < recordKeptUntil(c.tx, resource, month) {
+		return ""
+	}
+	if c.tx.Time-month > maxMonths*31*calendar.Day {
+		return "the record is more than " + strconv.Itoa(maxMonths) + " months old"
+	}
+	if c.usedMonths[resource] == nil {
+		used := make(map[int64]bool)
+		for l := range linesByResource.Scan(c.tx, number(resource), nil, false) {
+			used[usageMonth(l.key.month, l.key.late)] = true
+		}
+		c.usedMonths[resource] = used
+	}
+	if c.usedMonths[resource][month] {
+		return "the resource has usage in " + monthName(month) + " whose records are no longer kept, so a duplicate could not be detected"
+	}
+	now, _ := calendar.Month(c.tx.Time)
+	importedMonths.Put(c.tx.Tx, importedMonth{resourceMonth{resource, month}, c.tx.Time + termsOf(c.tx, now).keep})
+	return ""
+}
+
+// hasLateTotals reports whether usage of a month was booked in a later one.
+func (c *counting) hasLateTotals(s *series, m *metric, month int64) bool {
+	for _, booked := calendar.Month(month); booked <= c.tx.Time; _, booked = calendar.Month(booked) {
+		if totals.Ref(c.tx, totalIn(s, m, month, booked)) != nil {
+			return true
+		}
+	}
+	return false
+}

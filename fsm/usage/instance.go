@@ -1,0 +1,196 @@
+package usage
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/kv"
+)
+
+// An instance runs under one plan and one set of labels at a time. A record for it therefore ends
+// whatever the instance's other series were running. Records may arrive in any order, so each point
+// of a series lies at the time of some record of the instance: its own, or the one that ends it.
+
+// instanceKey identifies an instance. Projects choose names independently, so it includes the project.
+type instanceKey struct {
+	project, resource uint64
+	name              string
+}
+
+func (s *seriesNames) instanceKey() instanceKey {
+	return instanceKey{s.project, s.resource, s.instance}
+}
+
+// instanceSeries says that a series has gauges of an instance. The row that has only a project marks
+// that the project's series from before format 3 have been entered.
+type instanceSeries struct {
+	instance instanceKey
+	series   seriesID
+}
+
+func (k *instanceSeries) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&k.instance.project, &k.instance.resource).Text(&k.instance.name).Array(k.series[:])
+}
+
+// AppendKey implements kv.Key.
+func (k instanceSeries) AppendKey(b []byte) []byte {
+	b = kv.AppendUint64Key(kv.AppendUint64Key(b, k.instance.project), k.instance.resource)
+	return k.series.AppendKey(kv.StringKey(k.instance.name).AppendKey(b))
+}
+
+var instances = kv.NewTable(&Schema, "usage/instance", (*instanceSeries).fields,
+	func(k instanceSeries) instanceSeries { return k }, 0)
+
+// maxSiblings is how many combinations of plan, space and consumer an instance with gauges can have.
+const maxSiblings = 1000
+
+// gauges returns the names of the plan's gauges. Later versions keep them all.
+func (p *Plan) gauges() (names []string) {
+	for i := range p.metrics {
+		if p.metrics[i].function == gauge {
+			names = append(names, p.metrics[i].name)
+		}
+	}
+	return names
+}
+
+func (all versions) gauges() []string { return all[len(all)-1].gauges() }
+
+// isRunning reports whether a record with these quantities sets a gauge to a level other than 0.
+func (p *Plan) isRunning(quantities []*big.Int) bool {
+	for i := range p.metrics {
+		if p.metrics[i].function == gauge && quantities[i].Sign() != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// setsGauges reports whether the record set its gauges at the time of its end.
+func (r *record) setsGauges() bool { return !r.paid && (r.month == 0 || r.backdated) }
+
+// siblings returns the other series of the instance, and whether s itself is known.
+func (c *counting) siblings(s *series) (others []*series, known bool) {
+	c.indexInstances(s.project)
+	for row := range instances.From(c.tx, instanceSeries{instance: s.instanceKey()}) {
+		if row.instance != s.instanceKey() {
+			break
+		}
+		if row.series == s.id {
+			known = true
+		} else {
+			others = append(others, allSeries.Ref(c.tx, row.series))
+		}
+	}
+	return others, known
+}
+
+func (c *counting) indexInstances(project uint64) {
+	if c.indexed[project] {
+		return
+	}
+	c.indexed[project] = true
+	rows := []instanceSeries{{instance: instanceKey{project: project}}}
+	if instances.Ref(c.tx, rows[0]) != nil {
+		return
+	}
+	for s := range seriesByProject.Scan(c.tx, number(project), nil, false) {
+		if len(c.versions(s.resource, s.plan).gauges()) > 0 {
+			rows = append(rows, instanceSeries{s.instanceKey(), s.id})
+		}
+	}
+	for _, row := range rows {
+		instances.Put(c.tx.Tx, row)
+	}
+}
+
+// setGauges applies the levels of a record to its instance.
+func (c *counting) setGauges(s *series, plan *Plan, quantities []*big.Int, at int64) {
+	others, known := c.siblings(s)
+	if !known {
+		instances.Put(c.tx.Tx, instanceSeries{s.instanceKey(), s.id})
+	}
+	all, next := c.versions(s.resource, s.plan), c.nextPoint(others, at)
+	for i := range plan.metrics {
+		if m := &plan.metrics[i]; m.function == gauge {
+			if quantities[i].Sign() != 0 {
+				c.endBy(s, m.name, at, next)
+			}
+			c.set(s, all, m.name, quantities[i], at)
+		}
+	}
+	// A change of plan is often a stop and a start at the same time. The start wins in either order.
+	starts := plan.isRunning(quantities)
+	for _, other := range others {
+		all := c.versions(other.resource, other.plan)
+		for _, name := range all.gauges() {
+			if p, ok := levelAt(c.tx, pointKey{other.id, name, at}); ok && p.level.Sign() != 0 && (starts || p.key.from < at) {
+				c.set(other, all, name, new(big.Int), at)
+			}
+		}
+	}
+}
+
+// nextPoint returns the time of the first point of the series after a time, or 0.
+func (c *counting) nextPoint(group []*series, after int64) (next int64) {
+	for _, s := range group {
+		for _, name := range c.versions(s.resource, s.plan).gauges() {
+			for p := range points.Between(c.tx, pointKey{s.id, name, maxTime}, pointKey{s.id, name, after}) {
+				if next == 0 || p.key.from < next {
+					next = p.key.from
+				}
+			}
+		}
+	}
+	return next
+}
+
+// endBy sets a gauge to 0 at next, unless it has a point after at and up to then, or next is 0.
+func (c *counting) endBy(s *series, metric string, at, next int64) {
+	if next == 0 {
+		return
+	}
+	if p, ok := levelAt(c.tx, pointKey{s.id, metric, next}); !ok || p.key.from <= at {
+		c.set(s, c.versions(s.resource, s.plan), metric, new(big.Int), next)
+	}
+}
+
+// wasReported reports whether the instance has a point at or before a time.
+func (c *counting) wasReported(s *series, at int64) bool {
+	others, _ := c.siblings(s)
+	return slices.ContainsFunc(append(others, s), func(one *series) bool {
+		return slices.ContainsFunc(c.versions(one.resource, one.plan).gauges(), func(name string) bool {
+			_, ok := levelAt(c.tx, pointKey{one.id, name, at})
+			return ok
+		})
+	})
+}
+
+// resetGauges rebuilds the points of an instance at one time from the records that end then.
+func (c *counting) resetGauges(s *series, at int64, ending []record) {
+	group, _ := c.siblings(s)
+	group = append(group, s)
+	next := c.nextPoint(group, at)
+	for _, one := range group {
+		all := c.versions(one.resource, one.plan)
+		for _, name := range all.gauges() {
+			key := pointKey{one.id, name, at}
+			if points.Ref(c.tx, key) == nil {
+				continue
+			}
+			before, _ := levelAt(c.tx, pointKey{one.id, name, at - 1})
+			if orZero(before.level).Sign() != 0 {
+				c.endBy(one, name, at, next)
+			}
+			c.set(one, all, name, orZero(before.level), at)
+			points.Delete(c.tx.Tx, key)
+		}
+	}
+	for _, r := range ending {
+		if i := slices.IndexFunc(group, func(one *series) bool { return one.id == r.series }); i >= 0 && r.setsGauges() {
+			if plan := &c.versions(group[i].resource, group[i].plan)[r.version-1]; len(plan.gauges()) > 0 {
+				c.setGauges(group[i], plan, r.quantities, at)
+			}
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package usage
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+)
+
+// This file settles bills from format 3 on: the project's current payer pays, and credits are
+// refunded. No bill pays out more than it collected. A negative bill instead passes its credit to
+// other bills of the same project and plan, which then owe less or refund their own payments.
+
+// payment is what one account paid on a bill, less refunds.
+type payment struct {
+	account project.Paying
+	// of is the project whose budget the payment counted against.
+	of     path.Path
+	amount money.Amount
+}
+
+func (p *payment) fields(f kv.Fields) kv.Fields {
+	return f.With(p.account.Fields).Path(&p.of).Amount(&p.amount)
+}
+
+// maxPayments is how many accounts can pay one bill, over all changes of its payer.
+const maxPayments = 1024
+
+func (b *bill) hasPayer() bool { return len(b.payer.Accounts) > 0 }
+
+// notePayments moves what the present payer has paid into the list of payments, newest last.
+func (b *bill) notePayments() {
+	b.moved, b.payments = slices.Clone(b.moved), slices.Clone(b.payments) // the stored bill shares them
+	for i, amount := range b.moved {
+		if amount.IsZero() {
+			continue
+		}
+		one := payment{b.payer.Accounts[i], b.of, amount}
+		if at := slices.IndexFunc(b.payments, func(p payment) bool { return p.account == one.account && p.of == one.of }); at >= 0 {
+			one.amount, _ = amount.Add(b.payments[at].amount)
+			b.payments = slices.Delete(b.payments, at, at+1)
+		}
+		b.payments, b.moved[i] = append(b.payments, one), money.Amount{}
+	}
+}
+
+func (b *bill) setPayer(of path.Path, payer project.Payer) {
+	b.notePayments()
+	b.of, b.payer, b.moved = of, payer, make([]money.Amount, len(payer.Accounts))
+}
+
+// assignPayer hands the bill to the project's current payer, and reports whether there is one that
+// can pay it. A month in which the project had no payer stays free.
+func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
+	if !isAt(r, b.projectPath, b.key.project) || !isAt(r, b.resourcePath, b.key.resource) { // a namesake's payer owes nothing
+		return false
+	}
+	if !b.hasPayer() {
+		of, payer, ok := project.PayerOf(r, b.projectPath, b.resourcePath, b.key.month)
+		if !ok {
+			return false
+		}
+		b.setPayer(of, payer)
+	}
+	of, payer, ok := project.PayerOf(r, b.projectPath, b.resourcePath, now)
+	if !ok || payer.Asset != b.payer.Asset && !b.canConvert(r, all, payer.Asset) {
+		return false
+	}
+	b.setPayer(of, payer)
+	return len(b.payments)+len(payer.Accounts) <= maxPayments
+}
+
+// canConvert reports whether the bill can be priced in another asset: no amount has been booked in
+// the present one, and the debt would not vanish for lack of a price.
+func (b *bill) canConvert(r kv.Reader, all versions, asset string) bool {
+	_, priced := all.paidTo(asset)
+	return priced && b.paid().IsZero() && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0 && !hasCorrections(r, b.key)
+}
+
+// payable returns the amount of the bill after credits from or to other bills.
+func (b *bill) payable(r kv.Reader, all versions, now int64) *big.Int {
+	return minus(totalOf(b.items(r, all, now, b.payer.Asset)), b.credit)
+}
+
+// outstanding returns how much of a payable amount is neither paid nor written off. It is negative
+// if the project is owed money.
+func (b *bill) outstanding(payable *big.Int) *big.Int {
+	return minus(payable, plus(b.paid().Big(), b.writtenOff))
+}
+
+// creditTo moves a credit, if it is positive, to another bill.
+func (b *bill) creditTo(other *bill, amount *big.Int) {
+	if amount.Sign() > 0 {
+		b.credit, other.credit = minus(b.credit, amount), plus(other.credit, amount)
+	}
+}
+
+// reconcile collects or refunds as much as possible, and returns what is outstanding afterwards.
+func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
+	active := b.assignPayer(tx, all, tx.Time)
+	if !b.hasPayer() {
+		return new(big.Int)
+	}
+	payable := b.payable(tx, all, tx.Time)
+	if payable.Sign() < 0 {
+		b.passCredit(tx, all, new(big.Int).Neg(payable))
+		payable = b.payable(tx, all, tx.Time)
+	}
+	switch left := b.outstanding(payable); {
+	case left.Sign() > 0 && active:
+		b.collect(tx, all, clamped(left))
+	case left.Sign() < 0: // what was written off was never paid, so it is reduced first
+		excess := left.Neg(left)
+		cancelled := smaller(excess, orZero(b.writtenOff))
+		b.writtenOff = minus(b.writtenOff, cancelled)
+		b.refund(tx, all, clamped(minus(excess, cancelled)), active)
+	}
+	b.notePayments()
+	return b.outstanding(payable)
+}
+
+// passCredit gives a credit to the other bills of the project and plan, as far as they reach: first
+// to those that the bill corrects, then to the newest.
+func (b *bill) passCredit(tx *command.Tx, all versions, credit *big.Int) {
+	var months []int64
+	for other := range bills.Between(tx, billKey{planOf: planOf{project: b.key.project}}, billKey{planOf: planOf{project: b.key.project + 1}}) {
+		if other.key.planOf == b.key.planOf {
+			months = append(months, other.key.month)
+		}
+	}
+	for _, it := range b.items(tx, all, tx.Time, b.payer.Asset) {
+		if it.corrects != 0 && it.amount.Sign() < 0 {
+			months = append(months, it.corrects)
+		}
+	}
+	for _, month := range slices.Backward(months) {
+		other, ok := bills.Get(tx, billKey{month, b.key.planOf})
+		if !ok || month == b.key.month || credit.Sign() == 0 {
+			continue
+		}
+		if other.assignPayer(tx, all, tx.Time); other.payer.Asset != b.payer.Asset {
+			continue
+		}
+		if part := smaller(credit, other.payable(tx, all, tx.Time)); part.Sign() > 0 {
+			b.creditTo(&other, part)
+			credit = minus(credit, part)
+			other.settle(tx)
+		}
+	}
+}
+
+// refund returns up to an amount to the accounts that paid, the latest first. The current payer
+// receives the share of an account that has been closed.
+func (b *bill) refund(tx *command.Tx, all versions, amount money.Amount, active bool) {
+	from, ok := all.paidTo(b.payer.Asset)
+	if !ok {
+		return
+	}
+	b.notePayments()
+	heir := slices.IndexFunc(b.payer.Accounts, func(a project.Paying) bool { return active && isOpen(tx, a) })
+	for i := range slices.Backward(b.payments) {
+		p := &b.payments[i]
+		to, part := p.account, money.FromBig(smaller(amount.Big(), p.amount.Big()))
+		if part.IsZero() {
+			continue
+		}
+		if !isOpen(tx, to) && heir >= 0 {
+			to = b.payer.Accounts[heir]
+		}
+		moved := b.pay(tx, from, to, part)
+		amount, _ = amount.Sub(moved)
+		p.amount, _ = p.amount.Sub(moved)
+		if isAt(tx, b.projectPath, b.key.project) {
+			Unspend(tx, p.of, b.key.month, moved)
+		}
+	}
+	b.payments = slices.DeleteFunc(b.payments, func(p payment) bool { return p.amount.IsZero() })
+}
+
+// openNext creates the bill of the following month if a gauge ran into it, and returns its key.
+func (b *bill) openNext(tx *command.Tx, all versions) (key billKey, opened bool) {
+	_, over := calendar.Month(b.key.month)
+	next := bill{key: billKey{over, b.key.planOf}, where: b.where}
+	if tx.Time < over || bills.Ref(tx, next.key) != nil {
+		return key, false
+	}
+	accrued := func(s share) bool { return s.n.Sign() != 0 }
+	if !b.runs(tx, all, false) && (tx.Format < 3 || !slices.ContainsFunc(next.shares(tx, all, tx.Time), accrued)) {
+		return key, false
+	}
+	next.schedule(tx, tx.Time+hour)
+	return next.key, true
+}

@@ -1,0 +1,222 @@
+package usage
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/system"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// CorrectPrice replaces the price of a metric for whole months, and adjusts the bills.
+var CorrectPrice = command.Since(3, command.Audited(command.Define(&Commands, "usage.correct_price", mayCorrectPrice, correctPrice), notePrice))
+
+// PreviewPrice returns what CorrectPrice would change.
+var PreviewPrice = command.DefineQuery(&Commands, "usage.preview_price", mayPreviewPrice,
+	func(v *command.Reading, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
+		c := newCounting(v.Trial(system.Format))
+		if err := c.reprice(req); err != nil {
+			return nil, err
+		}
+		return &pb.CorrectPriceResponse{Index: v.Index, Changes: c.bookCorrections()}, nil
+	})
+
+// maxRepriced is how many bills one price correction can touch.
+const maxRepriced = 20_000
+
+// correctedPrice overrides the prices of a metric's revision for the usage of one month. The plan's
+// version stays as it is, because jobs keep the price of their submission.
+type correctedPrice struct {
+	key    priceKey
+	prices []price
+}
+
+func (p *correctedPrice) fields(f kv.Fields) kv.Fields {
+	f = f.With(p.key.revision.Fields).Text(&p.key.metric).Int(&p.key.month)
+	return kv.List(f, &p.prices, MaxPrices, (*price).fields)
+}
+
+type priceKey struct {
+	revision PlanID
+	metric   string
+	month    int64
+}
+
+// AppendKey implements kv.Key.
+func (k priceKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.StringKey(k.metric).AppendKey(k.revision.AppendKey(b)), uint64(k.month))
+}
+
+var correctedPrices = kv.NewTable(&Schema, "usage/corrected_price", (*correctedPrice).fields,
+	func(p correctedPrice) priceKey { return p.key }, kv.Resident)
+
+// priced returns a revision of a metric with the prices that apply to the usage of a month.
+func (all versions) priced(r kv.Reader, name string, revision uint32, month int64) (*Plan, *metric) {
+	plan, m := all.revision(name, revision)
+	if p, ok := correctedPrices.Get(r, priceKey{plan.ID, name, month}); ok {
+		corrected := *m
+		corrected.prices = p.prices
+		m = &corrected
+	}
+	return plan, m
+}
+
+// unitPrice returns the price in an asset, or 0 if there is none.
+func (m *metric) unitPrice(asset string) money.Amount {
+	if i := m.priceIn(asset); i >= 0 {
+		return m.prices[i].amount
+	}
+	return money.Amount{}
+}
+
+// describeCorrections lists the prices that replace those of a plan's metric.
+func (p *Plan) describeCorrections(r kv.Reader, m *metric) (list []*pb.CorrectedPrice) {
+	revision := PlanID{p.ID.Resource, p.ID.Name, m.revision}
+	for c := range correctedPrices.Between(r, priceKey{revision, m.name, 0}, priceKey{revision, m.name, maxTime}) {
+		for _, one := range c.prices {
+			if one.amount != m.unitPrice(one.asset) {
+				list = append(list, &pb.CorrectedPrice{Month: monthName(c.key.month), Asset: one.asset, Amount: trimmed(one.amount.Format(priceScale))})
+			}
+		}
+	}
+	return list
+}
+
+func mayCorrectPrice(r kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, error) {
+	if err := checkLabel("reason", req.Reason, 1); err != nil {
+		return nil, err
+	}
+	return mayPreviewPrice(r, req)
+}
+
+func mayPreviewPrice(_ kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, error) {
+	if err := cmp.Or(checkName("plan", req.Name), checkName("metric", req.Metric)); err != nil {
+		return nil, err
+	}
+	if _, err := money.Parse(req.Price, priceScale); err != nil {
+		return nil, fault.In("price", err)
+	}
+	if _, _, err := correctedMonths(req, 0); err != nil {
+		return nil, err
+	}
+	return adminOf(req.Resource)
+}
+
+func correctedMonths(req *pb.CorrectPriceRequest, now int64) (from, until int64, err error) {
+	if from, until, err = monthsOf(&pb.UsageReportRequest{FromUnixNanos: req.FromUnixNanos, UntilUnixNanos: req.UntilUnixNanos}, now); err != nil || from < 0 || req.FromUnixNanos == 0 && req.UntilUnixNanos != 0 {
+		err = fault.Invalid.New("a price is corrected for 1 to %d whole months (UTC)", maxMonths)
+	}
+	return from, until, err
+}
+
+func notePrice(req *pb.CorrectPriceRequest) *command.Note {
+	months := "the current month"
+	if from, until, err := correctedMonths(req, 0); err == nil && from != 0 {
+		months = monthName(from) + " to " + monthName(until-1)
+	}
+	return noteAbout("correct the price of "+req.Metric+" in plan "+req.Name+" of "+req.Resource+" to "+req.Price+" for "+months+": "+req.Reason, req.Resource)
+}
+
+func correctPrice(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
+	c := newCounting(tx)
+	if err := c.reprice(req); err != nil {
+		return nil, err
+	}
+	res := &pb.CorrectPriceResponse{Index: tx.Index, Changes: c.bookCorrections()}
+	c.settleChanged()
+	return res, nil
+}
+
+func (c *counting) reprice(req *pb.CorrectPriceRequest) error {
+	resource, err := findResource(c.tx, req.Resource)
+	if err != nil {
+		return err
+	}
+	all := c.versions(resource.Born, req.Name)
+	if len(all) == 0 || int(req.Version) > len(all) {
+		return noVersion(req.Resource, req.Name, req.Version)
+	}
+	from, until, _ := correctedMonths(req, c.tx.Time)
+	if _, over := calendar.Month(c.tx.Time); until > over {
+		return fault.Conflict.New("%s has not begun: set future prices with acquired usage plan put", monthName(until-1))
+	}
+	var changed []correctedPrice
+	for month := from; month < until; _, month = calendar.Month(month) {
+		for _, w := range all.windows(req.Metric, month) {
+			if req.Version != 0 {
+				if m := all[req.Version-1].metric(req.Metric); m == nil || m.revision != w.revision {
+					continue
+				}
+			}
+			if w.from >= tomorrow(c.tx.Time) {
+				continue
+			}
+			plan, m := all.priced(c.tx, req.Metric, w.revision, month)
+			prices, err := plan.withPrice(m.prices, req)
+			if err != nil {
+				return err
+			}
+			changed = append(changed, correctedPrice{priceKey{plan.ID, m.name, month}, prices})
+		}
+	}
+	if len(changed) == 0 {
+		return fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s", req.Metric, req.Name, monthName(from), monthName(until-1))
+	}
+	if err := c.watchPriced(resource.Born, req, from, until); err != nil {
+		return err
+	}
+	for _, p := range changed {
+		correctedPrices.Put(c.tx.Tx, p)
+	}
+	for _, s := range c.snapshots {
+		if slices.ContainsFunc(s.shares, func(one share) bool { return one.key.metric == req.Metric && one.n.Sign() != 0 }) {
+			c.touchBill(s.key, s.where)
+		}
+	}
+	return nil
+}
+
+// withPrice returns a copy of prices with the one of the request.
+func (p *Plan) withPrice(prices []price, req *pb.CorrectPriceRequest) ([]price, error) {
+	asset := req.Asset
+	if asset == "" && len(p.revenue) == 1 {
+		asset = p.revenue[0].asset
+	}
+	if p.revenueIn(asset) < 0 {
+		return nil, fault.Invalid.New("name an asset for which version %d of plan %s has a revenue account", p.ID.Version, p.ID.Name)
+	}
+	amount, _ := money.Parse(req.Price, priceScale)
+	others := slices.DeleteFunc(slices.Clone(prices), func(one price) bool { return one.asset == asset })
+	return append(others, price{asset, amount}), nil
+}
+
+// watchPriced takes a snapshot of each bill that may have usage of the metric from those months.
+func (c *counting) watchPriced(resource uint64, req *pb.CorrectPriceRequest, from, until int64) error {
+	c.listChanges = true
+	for l := range linesByResource.Scan(c.tx, number(resource), nil, false) {
+		if l.key.plan != req.Name || l.key.metric != req.Metric || l.key.paid {
+			continue
+		}
+		s := &series{seriesNames: seriesNames{project: l.key.project, resource: resource, plan: l.key.plan}, where: l.where}
+		if l.rate.Sign() != 0 { // a gauge runs on through months that have no row
+			for month := max(from, l.key.month); month < until; _, month = calendar.Month(month) {
+				c.watch(s, month)
+			}
+		}
+		if month := usageMonth(l.key.month, l.key.late); from <= month && month < until {
+			c.watch(s, l.key.month)
+		}
+		if len(c.snapshots) > maxRepriced {
+			return fault.Exhausted.New("the correction touches more than %d bills: correct fewer months at a time", maxRepriced)
+		}
+	}
+	slices.SortFunc(c.snapshots, func(a, b snapshot) int {
+		return cmp.Or(cmp.Compare(a.projectPath, b.projectPath), cmp.Compare(a.key.month, b.key.month), cmp.Compare(a.key.project, b.key.project))
+	})
+	return nil
+}

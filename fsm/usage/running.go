@@ -1,0 +1,182 @@
+package usage
+
+import (
+	"cmp"
+	"encoding/base64"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Running lists the instances whose gauges are accruing usage.
+var Running = command.DefineQuery(&Commands, "usage.running", maySeeRunning, listRunning)
+
+// Stop sets the gauges of an instance to 0, with records that can be voided like any other.
+var Stop = command.Since(3, command.Audited(command.Define(&Commands, "usage.stop", mayStop, stop), func(req *pb.StopUsageRequest) *command.Note {
+	return noteAbout("stop instance "+req.Instance+" of "+req.Resource+": "+req.Reason, req.Resource)
+}))
+
+func maySeeRunning(_ kv.Reader, req *pb.RunningUsageRequest) ([]command.Need, error) {
+	if _, err := command.Lines(req.Limit); err != nil {
+		return nil, err
+	}
+	if req.Cursor != "" {
+		if _, err := rowAfter(req.Cursor); err != nil {
+			return nil, err
+		}
+	}
+	return mayReadSome(req.Project, req.Resource)
+}
+
+// runningPoint returns the point at which a gauge runs at a time, or will go on running.
+func runningPoint(r kv.Reader, k pointKey) (point, bool) {
+	for _, at := range [...]int64{maxTime, k.from} {
+		if p, ok := levelAt(r, pointKey{k.series, k.metric, at}); ok && p.level.Sign() != 0 {
+			return p, true
+		}
+	}
+	return point{}, false
+}
+
+func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUsageResponse, error) {
+	most, _ := command.Lines(req.Limit)
+	in, _ := scopeOf(req.Project, req.Resource)
+	if err := in.find(v); err != nil {
+		return nil, err
+	}
+	type entry struct {
+		row
+		shown *pb.RunningInstance
+	}
+	var found []entry
+	after, _ := rowAfter(req.Cursor)
+	b, told := &reporting{v: v, plans: make(map[planOf]versions)}, acl.NamesFor(v, &v.Caller, v.Time)
+	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *series, all versions, name string) {
+		at := row{of: [10]string{told.Of(s.resourcePath), s.instance, string(s.projectPath), s.plan, s.space, s.consumer, name, base64.RawURLEncoding.EncodeToString(s.id[:])}}
+		p, ok := runningPoint(v, pointKey{s.id, name, v.Time})
+		if !ok || at.compare(after) <= 0 {
+			return
+		}
+		plan := all.at(max(p.key.from, v.Time))
+		m := plan.metric(name)
+		found = append(found, entry{at, &pb.RunningInstance{
+			Resource: at.of[0], Instance: s.instance, Project: string(s.projectPath), Plan: s.plan, Space: s.space, Consumer: s.consumer,
+			Metric: name, PerHour: decimal(m.units(times(p.level, hour), plan.digits)), Unit: m.unit, SinceUnixNanos: p.key.from,
+		}})
+	})
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.RunningUsageResponse{}
+	if len(found) == 0 && req.Cursor == "" {
+		return res, in.refuse(v)
+	}
+	slices.SortFunc(found, func(a, b entry) int { return a.compare(b.row) })
+	if len(found) > most {
+		found, res.Cursor = found[:most], found[most-1].cursor()
+	}
+	for _, one := range found {
+		res.Instances = append(res.Instances, one.shown)
+	}
+	return res, nil
+}
+
+func mayStop(_ kv.Reader, req *pb.StopUsageRequest) ([]command.Need, error) {
+	if req.Project != "" {
+		if _, err := path.ParseBelow(tree.Projects, "project", req.Project); err != nil {
+			return nil, err
+		}
+	}
+	if req.AtUnixNanos < 0 {
+		return nil, fault.Invalid.New("the time of the stop is before 1970")
+	}
+	if err := cmp.Or(checkLabel("instance", req.Instance, 1), checkLabel("reason", req.Reason, 1)); err != nil {
+		return nil, err
+	}
+	return adminOf(req.Resource)
+}
+
+func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
+	resource, err := findResource(tx, req.Resource)
+	if err != nil {
+		return nil, err
+	}
+	at := cmp.Or(req.AtUnixNanos, tx.Time)
+	at -= at % millisecond
+	switch {
+	case at >= tomorrow(tx.Time):
+		return nil, fault.Invalid.New("the stop at %s is after today (UTC)", calendar.Format(at))
+	case tx.Time >= recordKeptUntil(tx, resource.Born, at):
+		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", monthName(at))
+	}
+	c := newCounting(tx)
+	c.listChanges = true
+	running, err := c.findRunning(resource, req, at)
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.StopUsageResponse{Index: tx.Index, AtUnixNanos: at}
+	for _, s := range running {
+		plan, id := c.versions(s.resource, s.plan).at(at), tx.NewID()
+		r := record{
+			key: recordKey{at, id}, source: string(tx.Caller.Principal), id: "stop#" + id.String(), project: s.project, series: s.id,
+			start: at, counted: tx.Time, version: plan.ID.Version,
+		}
+		r.seen = seen(s.resource, r.source, r.id)
+		if _, taken := recordsSeen.Find(tx, r.seen); taken {
+			return nil, fault.Conflict.New("you have already sent a record with the id %s: try again", r.id)
+		}
+		for range plan.quantities(nil) {
+			r.quantities = append(r.quantities, new(big.Int))
+		}
+		if at < c.open {
+			r.month, r.backdated = c.open, true
+		}
+		c.apply(s, plan, &r)
+		res.Ids = append(res.Ids, r.id)
+	}
+	res.Changes = c.bookCorrections()
+	c.settleChanged()
+	return res, nil
+}
+
+// findRunning returns the series in which an instance runs at a time. There is one, unless the
+// instance was started before format 3.
+func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at int64) (running []*series, err error) {
+	for s := range seriesByResource.Scan(c.tx, number(resource.Born), nil, false) {
+		if s.instance != req.Instance || req.Project != "" && req.Project != string(s.projectPath) {
+			continue
+		}
+		runs := false
+		for _, name := range c.versions(s.resource, s.plan).gauges() {
+			p, ok := runningPoint(c.tx, pointKey{s.id, name, at})
+			if ok && p.key.from > at {
+				return nil, fault.Conflict.New("instance %s of %s was reported as running at %s: stop it then or later, or void that record",
+					fault.Quote(s.instance), s.projectPath, calendar.Format(p.key.from))
+			}
+			runs = runs || ok
+		}
+		if !runs {
+			continue
+		}
+		if len(running) > 0 && running[0].projectPath != s.projectPath {
+			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project", fault.Quote(s.instance), running[0].projectPath, s.projectPath)
+		}
+		running = append(running, &s)
+	}
+	if len(running) == 0 {
+		return nil, fault.NotFound.New("no instance %s of %s is running at %s", fault.Quote(req.Instance), resource.Path, calendar.Format(at))
+	}
+	return running, nil
+}
+
+// tomorrow returns the start of the next day. Records may end at any time before it.
+func tomorrow(now int64) int64 { return (now/calendar.Day + 1) * calendar.Day }

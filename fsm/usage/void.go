@@ -1,0 +1,291 @@
+package usage
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Void takes back records that were counted.
+var Void = command.Since(3, command.Audited(command.Define(&Commands, "usage.void", mayVoid, void), func(req *pb.VoidUsageRequest) *command.Note {
+	n := noteAbout("void "+strconv.Itoa(len(req.Ids))+" records of "+req.Resource+": "+req.Reason, req.Resource)
+	n.Details = strings.Join(req.Ids, ", ")
+	return n
+}))
+
+// voiding says when a record was voided, by whom and why.
+type voiding struct {
+	when   int64
+	by     path.Path
+	reason string
+}
+
+// contentKey identifies a record together with what it says.
+type contentKey struct {
+	seen seenKey
+	said uint64
+}
+
+// AppendKey implements kv.Key.
+func (k contentKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(k.seen.AppendKey(b), k.said)
+}
+
+// Voided records are kept as long as counted ones. Sending one again changes nothing, but its id is
+// free for a corrected record.
+var (
+	voided = kv.NewTable(&Schema, "usage/voided", (*record).fields, func(r record) recordKey { return r.key }, 0)
+
+	voidedByContent = kv.NewUnique(&Schema, voided, "usage/voided_by_content",
+		func(r record) contentKey { return contentKey{r.seen, r.said} }).Filtered()
+
+	voidedByProject = kv.NewIndex(&Schema, voided, "usage/voided_by_project",
+		func(r record, add func(number)) { add(number(r.project)) })
+
+	voidedByResource = kv.NewIndex(&Schema, voided, "usage/voided_by_resource",
+		func(r record, add func(number)) { add(number(r.seen.resource)) })
+)
+
+// maxSearched is how many records of a resource are searched for an id whose source is not given.
+const maxSearched = 100_000
+
+func mayVoid(_ kv.Reader, req *pb.VoidUsageRequest) ([]command.Need, error) {
+	if len(req.Ids) == 0 {
+		return nil, fault.Invalid.New("name the ids of the records to void")
+	}
+	if err := checkLabel("reason", req.Reason, 1); err != nil {
+		return nil, err
+	}
+	return mayNameFailed(req.Resource, req.Source, req.Ids)
+}
+
+func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, error) {
+	resource, err := findResource(tx, req.Resource)
+	if err != nil {
+		return nil, err
+	}
+	list, err := findToVoid(tx, resource.Born, req)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range list {
+		switch {
+		case r.paid:
+			return nil, fault.Conflict.New("record %s belongs to a job, which was paid without a bill: refund its payment in the ledger", fault.Quote(r.id))
+		case tx.Time >= recordKeptUntil(tx, resource.Born, r.key.end):
+			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.id), monthName(r.key.end))
+		}
+		records.Delete(tx.Tx, r.key)
+		r.void = voiding{tx.Time, tx.Caller.Principal, req.Reason}
+		voided.Insert(tx.Tx, r)
+	}
+	c := newCounting(tx)
+	c.listChanges = true
+	if err := c.uncount(list); err != nil {
+		return nil, err
+	}
+	res := &pb.VoidUsageResponse{Index: tx.Index, Voided: uint64(len(list)), AlreadyVoided: uint64(len(req.Ids) - len(list)), Changes: c.bookCorrections()}
+	c.settleChanged()
+	return res, nil
+}
+
+// findToVoid returns the records that a request names, except for those that are already voided.
+func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list []record, err error) {
+	missing := make(map[string]bool)
+	for _, id := range req.Ids {
+		if r, ok := recordsSeen.Find(tx, seen(resource, cmp.Or(req.Source, string(tx.Caller.Principal)), id)); ok {
+			list = append(list, r)
+		} else {
+			missing[id] = true
+		}
+	}
+	if len(missing) == 0 {
+		return list, nil
+	}
+	// Voided records count as matches too: otherwise a repeated request could go on to void the
+	// record that another source sent with the same id.
+	sources := make(map[string]string)
+	for _, index := range [...]*kv.Index[number, record]{voidedByResource, recordsByResource} {
+		if index == recordsByResource && req.Source != "" {
+			break
+		}
+		searched := 0
+		for r := range index.Scan(tx, number(resource), nil, true) {
+			if searched++; searched > maxSearched {
+				break
+			}
+			if !missing[r.id] || req.Source != "" && r.source != req.Source {
+				continue
+			}
+			if other, ok := sources[r.id]; ok && other != r.source {
+				return nil, fault.Conflict.New("several sources have sent a record %s: name the source", fault.Quote(r.id)).With("id", r.id)
+			}
+			if sources[r.id] = r.source; r.void.when == 0 {
+				list = append(list, r)
+			}
+		}
+	}
+	for _, id := range req.Ids {
+		if missing[id] && sources[id] == "" {
+			return nil, fault.NotFound.New("no counted record %s was found: check its id and source with acquired usage records", fault.Quote(id)).With("id", id)
+		}
+	}
+	return list, nil
+}
+
+// uncount removes the effect of records that have been deleted.
+func (c *counting) uncount(list []record) error {
+	var stale []staleTotal
+	ending := make(map[[2]uint64][]record)
+	for _, r := range list {
+		s := allSeries.Ref(c.tx, r.series)
+		plan := &c.versions(s.resource, s.plan)[r.version-1]
+		month, _ := calendar.Month(r.key.end)
+		for i := range plan.metrics {
+			switch m, q := &plan.metrics[i], r.quantities[i]; {
+			case m.function == sum:
+				c.adjust(s, m, month, r.month, new(big.Int).Neg(q))
+			case m.function == maximum && q.Sign() > 0, m.function == interval && r.month == 0:
+				stale = append(stale, staleTotal{s, m, month})
+			}
+		}
+		if r.setsGauges() && len(plan.gauges()) > 0 {
+			key := [2]uint64{r.project, uint64(r.key.end)}
+			if _, ok := ending[key]; !ok {
+				ending[key] = nil
+				for other := range recordsByProject.Scan(c.tx, number(r.project), recordKey{end: r.key.end}, false) {
+					if other.key.end != r.key.end {
+						break
+					}
+					ending[key] = append(ending[key], other)
+				}
+			}
+			c.resetGauges(s, r.key.end, ending[key])
+		}
+	}
+	return c.recount(stale)
+}
+
+// totalIn returns the key of a total for usage of a month that is booked in a later one, or in its own if
+// booked is 0.
+func totalIn(s *series, m *metric, month, booked int64) totalKey {
+	if booked == 0 {
+		return totalKey{s.id, month, m.name, m.revision, 0}
+	}
+	return totalKey{s.id, booked, m.name, m.revision, month}
+}
+
+// adjust changes the total of a sum or a max, and its line.
+func (c *counting) adjust(s *series, m *metric, month, booked int64, by *big.Int) {
+	if by.Sign() == 0 {
+		return
+	}
+	key := totalIn(s, m, month, booked)
+	was, _ := totals.Get(c.tx, key)
+	totals.Put(c.tx.Tx, total{key: key, n: plus(was.n, by)})
+	c.adjustLine(s, key, by, nil)
+}
+
+func (c *counting) adjustLine(s *series, key totalKey, n, rate *big.Int) {
+	c.watch(s, key.month)
+	l := c.line(s, lineKey{s.planOf(), key.metric, key.month, key.revision, key.late, false})
+	l.n, l.rate = plus(l.n, n), plus(l.rate, rate)
+	lines.Put(c.tx.Tx, l)
+	c.touch(s, key.month)
+}
+
+// staleTotal is a max or an interval that must be computed again from the records of its month.
+type staleTotal struct {
+	s     *series
+	m     *metric
+	month int64
+}
+
+// recount reads the records of each project and month once, and recomputes the totals.
+func (c *counting) recount(stale []staleTotal) error {
+	read := 0
+	for len(stale) > 0 {
+		project, month := stale[0].s.project, stale[0].month
+		same := func(t staleTotal) bool { return t.s.project == project && t.month == month }
+		survivors := make(map[seriesID][]record)
+		for _, t := range stale {
+			survivors[t.s.id] = nil
+		}
+		_, over := calendar.Month(month)
+		for r := range recordsByProject.Scan(c.tx, number(project), recordKey{end: month}, false) {
+			if r.key.end >= over {
+				break
+			}
+			if read++; read > maxRecords {
+				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d", maxRecords)
+			}
+			if list, wanted := survivors[r.series]; wanted {
+				survivors[r.series] = append(list, r)
+			}
+		}
+		done := make(map[totalKey]bool)
+		for _, t := range stale {
+			key := totalIn(t.s, t.m, month, 0)
+			if !same(t) || done[key] {
+				continue
+			}
+			if done[key] = true; t.m.function == maximum {
+				c.recountMax(t, survivors[t.s.id])
+			} else {
+				c.recountInterval(t, survivors[t.s.id])
+			}
+		}
+		stale = slices.DeleteFunc(stale, same)
+	}
+	return nil
+}
+
+// metricIn returns a record's plan and the position of the total's metric in it, or -1.
+func (c *counting) metricIn(t staleTotal, r *record) (*Plan, int) {
+	plan := &c.versions(t.s.resource, t.s.plan)[r.version-1]
+	return plan, slices.IndexFunc(plan.metrics, func(m metric) bool { return m.name == t.m.name && m.revision == t.m.revision })
+}
+
+// recountMax books in each month how much the records that were counted in it raised the maximum.
+func (c *counting) recountMax(t staleTotal, survivors []record) {
+	greatest := make(map[int64]*big.Int)
+	for _, r := range survivors {
+		if _, i := c.metricIn(t, &r); i >= 0 && r.quantities[i].Cmp(valueAt(greatest, r.month)) > 0 {
+			greatest[r.month] = r.quantities[i]
+		}
+	}
+	reached := new(big.Int)
+	for booked := int64(0); booked <= c.tx.Time; _, booked = calendar.Month(max(booked, t.month)) {
+		raise := minus(greatest[booked], smaller(valueAt(greatest, booked), reached))
+		reached = plus(reached, raise)
+		was, _ := totals.Get(c.tx, totalIn(t.s, t.m, t.month, booked))
+		c.adjust(t.s, t.m, t.month, booked, minus(raise, was.n))
+	}
+}
+
+func (c *counting) recountInterval(t staleTotal, survivors []record) {
+	key := totalIn(t.s, t.m, t.month, 0)
+	is := refolded{total: total{key: key, n: new(big.Int)}}
+	from, to := calendar.Month(t.month)
+	for _, r := range survivors {
+		if plan, i := c.metricIn(t, &r); i >= 0 && r.month == 0 && !r.paid {
+			is.add(&r, r.quantities[i], r.quantities[plan.before(i)], from, to)
+		}
+	}
+	was, _ := totals.Get(c.tx, key)
+	if is.since == 0 {
+		totals.Delete(c.tx.Tx, key)
+	} else {
+		totals.Put(c.tx.Tx, is.total)
+	}
+	c.adjustLine(t.s, key, minus(is.n, was.n), minus(is.level, was.level))
+}
