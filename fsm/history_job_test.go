@@ -77,3 +77,16 @@ var workerLog = []step{
 	{job.Complete.Name, &pb.CompleteJobRequest{Id: "4.1", Token: 5 << 20, Exit: 124, Final: true, Output: "o"}},
 	{job.ReportFault.Name, &pb.ReportWorkerFaultRequest{Worker: 3 << 20, Fault: "disk full"}},
 }
+
+var arrayLog = []step{
+	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
+	{job.CreateQueue.Name, &pb.CreateQueueRequest{Path: "/queue/short"}},
+	{job.Join.Name, &pb.JoinWorkersRequest{Queues: []string{"/queue/short"}, Host: "n1"}},
+	{job.Submit.Name, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{
+		{Queue: "/queue/short", Script: []byte("a"), Directory: "/d", Image: "/i", Array: "1-9:2%2"},
+		{Queue: "/queue/short", Command: []string{"b"}, After: []*pb.JobDependency{{Position: 1, When: "any"}}},
+	}}},
+	{job.Take.Name, &pb.TakeJobsRequest{Worker: 3 << 20, Free: &pb.JobSize{CoreThousandths: 1000}}},
+	{job.Cancel.Name, &pb.CancelJobsRequest{Ids: []string{"4.1:3"}}},
+	{job.Drain.Name, &pb.DrainHostRequest{Queue: "/queue/short", Host: "n1"}},
+}

@@ -325,6 +325,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"corrections", "12dacba5d0519ade876106687d9887b33d4c9ce16056ed8a9ef5aedb26df7a93", command.Caller{Principal: command.System}, correctionLog},
 		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
 		{"workers", "efd54e4d710127e750dc3861a6d04e3067a9216914a4aa0b68c02de65977fb88", command.Caller{Principal: command.System}, workerLog},
+		{"arrays", "b0f6c7dcf08486113ba7bbd2a3c7fdceb3f57150f17ea2bafb4829b689288d59", command.Caller{Principal: command.System}, arrayLog},
 	} {
 		machine := fsm.New(kv.NewMemory())
 		for i, step := range test.log {
@@ -346,7 +347,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 func TestEveryCommandIsInAnOldLog(t *testing.T) {
 	t.Parallel()
 	logged := make(map[string]bool)
-	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, correctionLog, jobLog, workerLog) {
+	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, correctionLog, jobLog, workerLog, arrayLog) {
 		logged[step.name] = true
 	}
 	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands} {

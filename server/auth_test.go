@@ -307,6 +307,7 @@ func jobAccess() map[string]access {
 		},
 		pb.Job_ChangeQueue_FullMethodName: nothing(&pb.ChangeQueueRequest{Path: "/queue/none"}),
 		pb.Job_RemoveQueue_FullMethodName: nothing(&pb.RemoveQueueRequest{Path: "/queue/none/at-all"}),
+		pb.Job_Drain_FullMethodName:       nothing(&pb.DrainHostRequest{Queue: "/queue/none", Host: "n1"}),
 		pb.Job_SetShare_FullMethodName:    nothing(&pb.SetShareRequest{Project: "/project/none/at-all", Weight: 1}),
 		pb.Job_Submit_FullMethodName:      nothing(&pb.SubmitJobsRequest{Jobs: specs}),
 		pb.Job_Quote_FullMethodName:       nothing(&pb.QuoteJobsRequest{Jobs: specs}),

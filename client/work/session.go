@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,10 +100,16 @@ func (s *session) wake() {
 
 // join registers the worker, for the first time or after its lease expired.
 func (s *session) join(ctx context.Context) error {
+	req := &pb.JoinWorkersRequest{
+		Queues: s.worker.Queues, Size: s.all.message(), LeaseSeconds: uint64(s.lease / time.Second), Before: s.number, Host: s.worker.Host,
+	}
 	res, err := insist(ctx, func(ctx context.Context) (*pb.JoinWorkersResponse, error) {
-		return s.client.Job.Join(ctx, &pb.JoinWorkersRequest{
-			Queues: s.worker.Queues, Size: s.all.message(), LeaseSeconds: uint64(s.lease / time.Second), Before: s.number,
-		})
+		res, err := s.client.Job.Join(ctx, req)
+		if req.Host != "" && !s.format3.Load() && refusesNewFields(err) {
+			req.Host = ""
+			return nil, fault.Unavailable.New("the cluster does not know host names yet")
+		}
+		return res, err
 	})
 	if err != nil {
 		return err
@@ -114,6 +121,12 @@ func (s *session) join(ctx context.Context) error {
 	defer s.mu.Unlock()
 	s.number, s.heard, s.reportedFault = res.Worker, time.Time{}, ""
 	return nil
+}
+
+// refusesNewFields reports whether an error is how a cluster below format 3 refuses a newer field.
+func refusesNewFields(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && (f.Details["needs_format"] != "" || f.Kind == fault.Invalid && !strings.Contains(f.Message, "host name"))
 }
 
 // hasFormat3 reports whether the cluster has format 3. Unless that is known, it asks with a Take

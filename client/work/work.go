@@ -18,7 +18,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,6 +32,8 @@ import (
 type Worker struct {
 	// Queues from which it takes jobs: from one only if those before it have nothing. Required.
 	Queues []string
+	// Host is the name under which administrators see and drain it. Empty is the machine's host name.
+	Host string
 	// Size is what it has for jobs. Nil is all cores of the machine, and no memory or GPUs.
 	Size *pb.JobSize
 	// Lease is how long it may be silent before others get its jobs. Zero is a minute.
@@ -138,6 +142,10 @@ func Run(ctx context.Context, c *client.Client, w Worker, do func(context.Contex
 		s.all = size{w.Size.CoreThousandths, w.Size.MemoryMib, uint64(w.Size.Gpus)}
 	}
 	s.free = s.all
+	if w.Host == "" {
+		host, _ := os.Hostname()
+		s.worker.Host = cmp.Or(strings.Join(strings.Fields(host), "-"), "localhost")
+	}
 	// What must still be said when ctx has ended has a context of its own.
 	after, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()

@@ -2,6 +2,7 @@ package job
 
 import (
 	"slices"
+	"strconv"
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -53,7 +54,7 @@ func Call(v *command.Reading, guests []Guest) (answers []*pb.WaitForJobsResponse
 	if Calm(v) {
 		return answers
 	}
-	left := uncalled{v: v, jobs: make(map[path.Path]uint64), fitting: make(map[string]uint64), enough: uint64(len(guests))}
+	left := uncalled{v: v, queues: make(map[path.Path]*queue), jobs: make(map[path.Path]uint64), fitting: make(map[string]uint64), enough: uint64(len(guests))}
 	for i, g := range guests {
 		w := workers.Ref(v, number(g.Request.Worker))
 		if w == nil {
@@ -75,7 +76,8 @@ func Call(v *command.Reading, guests []Guest) (answers []*pb.WaitForJobsResponse
 
 // uncalled counts the ready jobs for which nobody was called so far.
 type uncalled struct {
-	v *command.Reading
+	v      *command.Reading
+	queues map[path.Path]*queue
 	// jobs are those of a queue, and fitting those for workers of a kind. More than enough for all
 	// guests are not counted.
 	jobs    map[path.Path]uint64
@@ -88,13 +90,19 @@ func (u *uncalled) take(w *worker, free size) bool {
 	for _, p := range w.queues {
 		if _, known := u.jobs[p]; !known {
 			q, _ := queuesByPath.Find(u.v, p)
-			u.jobs[p] = q.jobs[ready]
+			u.queues[p], u.jobs[p] = &q, q.jobs[ready]
 		}
 		if u.jobs[p] == 0 {
 			continue
 		}
 		offer := shape{size: free, levels: w.certified(u.v, u.v.Time)}
 		kind := string(kv.AppendString(kv.Append(nil, offer.fields), p))
+		if w.host == "" {
+			kind += "old"
+		}
+		if w.promised != (command.ID{}) || w.drainedAt(u.v, u.queues[p]) != 0 {
+			kind += strconv.FormatUint(w.number, 10) // its deadline is its own
+		}
 		if _, known := u.fitting[kind]; !known {
 			u.fitting[kind] = u.count(w, free, p)
 		}
@@ -109,8 +117,7 @@ func (u *uncalled) take(w *worker, free size) bool {
 
 // count gives how many jobs of a queue are for the worker.
 func (u *uncalled) count(w *worker, free size, p path.Path) (n uint64) {
-	q, _ := queuesByPath.Find(u.v, p)
-	for f := range chooserFor(u.v, u.v.Time, w, free).lanes(&q) {
+	for f := range chooserFor(u.v, u.v.Time, w, free).lanes(u.queues[p]) {
 		if n += f.lane.jobs; n >= u.enough {
 			break
 		}

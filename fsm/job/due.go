@@ -49,6 +49,7 @@ func Expire(tx *command.Tx) (all bool) {
 		}
 		now = append(now, d)
 	}
+	released := 0
 	for _, d := range now {
 		if t, ok := tabs.Get(tx, d.id); ok {
 			t.pay(tx)
@@ -57,6 +58,18 @@ func Expire(tx *command.Tx) (all bool) {
 		j, ok := jobs.Get(tx, d.id)
 		if !ok {
 			panic("job: something is due of a job that is not there")
+		}
+		if released == maxDue {
+			break
+		}
+		if j.due != d.nanos { // an earlier job of this round released or cancelled it
+			continue
+		}
+		if j.state == ended && tx.Format >= 3 {
+			if n := j.releaseDependents(tx, maxDue-released); n > 0 {
+				released += n
+				continue
+			}
 		}
 		j.happen(tx)
 	}
@@ -87,9 +100,9 @@ func (j *record) happen(tx *command.Tx) {
 	queues.Put(tx.Tx, q)
 }
 
-// forget removes a job that ended long ago, unless it owes money.
+// forget removes a job that ended long ago, unless it owes money or its tasks are still kept.
 func (j *record) forget(tx *command.Tx, q *queue) {
-	if j.owes(tx) {
+	if j.owes(tx) || j.isArray() && hasTasks(tx, j.id) {
 		j.due = moveDue(tx, j.id, j.due, tx.Time+day)
 		jobs.Put(tx.Tx, *j)
 		return
@@ -97,6 +110,9 @@ func (j *record) forget(tx *command.Tx, q *queue) {
 	moveDue(tx, j.id, j.due, 0)
 	jobs.Delete(tx.Tx, j.id)
 	orders.Delete(tx.Tx, j.id)
+	if j.isArray() {
+		arrays.Delete(tx.Tx, j.id)
+	}
 	q.jobs[ended]--
 	j.leaveTab(tx)
 }

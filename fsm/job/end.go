@@ -28,6 +28,11 @@ const (
 	reasonCancelled = "cancelled"
 	reasonLate      = "late"
 	reasonTimeout   = "timeout"
+	// An array waits for its tasks or failed with them, and a retried task waits for its array's limit.
+	reasonTasks = "tasks"
+	reasonArray = "array"
+
+	reasonDependency = "dependency"
 )
 
 // statusTimeout, in a final completion, reports that the run reached its time limit.

@@ -17,7 +17,7 @@ func Next(v *command.Reading, worker uint64, cores uint64, of string) string {
 		panic(err)
 	}
 	if f, ok := chooserFor(v, v.Time, &w, size{cores: cores}).next(&q); ok {
-		return f.lane.first.String()
+		return f.job.String()
 	}
 	return ""
 }
@@ -83,10 +83,20 @@ func Check(v *command.Reading) error {
 		if j.state == ready {
 			inLanes[j.lane]++
 		}
-		if _, due := dues.Get(v, due{j.due, j.id}); due != (j.due != 0) || due == (j.state == running) {
+		if _, due := dues.Get(v, due{j.due, j.id}); due != (j.due != 0) || due == (j.state == running || j.state == waiting && j.reason == reasonTasks) {
 			return fmt.Errorf("job %s is %s, and something is due of it at %d: %v", j.id.String(), stateNames[j.state], j.due, due)
 		}
-		if j.state != ended && j.tab != (command.ID{}) {
+		if j.isArray() {
+			a := mustArray(v, j.id)
+			if err := a.check(v, &j); err != nil {
+				return err
+			}
+			if a.pending > 0 {
+				reserved, _ := times(j.most, a.pending)
+				open[j.tab]++
+				most[j.tab], _ = most[j.tab].Add(reserved)
+			}
+		} else if j.state != ended && j.tab != (command.ID{}) {
 			open[j.tab]++
 			if !j.unfunded {
 				most[j.tab], _ = most[j.tab].Add(j.most)
@@ -136,6 +146,28 @@ func Check(v *command.Reading) error {
 		case t.open == 0 && !t.owing && !t.held.IsZero():
 			return fmt.Errorf("%s is paid, and holds %v", t.name(), t.held)
 		}
+	}
+	return nil
+}
+
+// check counts the unfinished tasks of an array again.
+func (a *array) check(v *command.Reading, j *record) error {
+	o := mustOrder(v, j.id)
+	indexes, _ := parseIndexes(o.indexes)
+	found, active := [states]uint64{ended: a.tasks[ended]}, uint64(0)
+	for order := range tasksByArray.Scan(v, a.id, nil, false) {
+		if task, _ := jobs.Get(v, order.id); task.state != ended {
+			found[task.state]++
+			if !task.isHeld() {
+				active++
+			}
+		}
+	}
+	unfinished := a.pending + found[waiting] + found[ready] + found[running]
+	total := unfinished + a.outcomes[succeeded] + a.outcomes[failed] + a.outcomes[cancelled] + a.outcomes[expired]
+	stuck := j.state == waiting && j.reason == reasonTasks && active == 0
+	if found != a.tasks || active != a.active || active > indexes.atOnce || total != indexes.count() || (unfinished == 0) != (j.state == ended) || stuck {
+		return fmt.Errorf("array %s is %s with %v tasks, %d of them active, and counts %+v", a.id.String(), stateNames[j.state], found, active, *a)
 	}
 	return nil
 }

@@ -26,6 +26,15 @@ func (j *record) become(tx *command.Tx, q *queue, to state) {
 	}
 	q.jobs[j.state]--
 	q.jobs[to]++
+	if j.isTask() {
+		changeArray(tx, j.array, func(a *array) {
+			a.tasks[j.state]--
+			a.tasks[to]++
+			if to == running && a.started == 0 {
+				a.started = tx.Time
+			}
+		})
+	}
 	j.state = to
 }
 
@@ -58,6 +67,10 @@ func (j *record) extendDeadline(tx *command.Tx, from int64) {
 func (j *record) wake(tx *command.Tx, q *queue) {
 	if j.unfunded && !j.fundAgain(tx) {
 		j.wait(tx, q, tx.Time+fundsPause, reasonFunds)
+		return
+	}
+	if j.isArray() {
+		j.openArray(tx, q)
 		return
 	}
 	o := mustOrder(tx, j.id)
@@ -97,12 +110,39 @@ func (j *record) mayReserve(r kv.Reader, now int64) bool {
 	return err == nil && slices.Contains(b.payers, j.payer)
 }
 
-// end ends the job, and pays for it.
+// stop cancels a job. A running one ends when its worker has stopped it.
+func (j *record) stop(tx *command.Tx, q *queue, reason string) {
+	switch j.state {
+	case ended:
+	case running:
+		if r, _ := runs.Get(tx, j.id); !r.stopping {
+			r.stopping, r.ends = true, clockOf(tx).lease+patience
+			runs.Put(tx.Tx, r)
+		}
+	default:
+		j.end(tx, q, cancelled, reason)
+	}
+}
+
+// end ends a job, or the tasks of an array.
 func (j *record) end(tx *command.Tx, q *queue, as outcome, reason string) {
+	if j.isArray() {
+		j.stopArray(tx, q, as, reason)
+		return
+	}
+	wasHeld := j.isHeld()
+	j.finish(tx, q, as, reason)
+	if j.isTask() {
+		j.taskEnded(tx, q, wasHeld)
+	}
+}
+
+// finish records the outcome of a job, and pays for it.
+func (j *record) finish(tx *command.Tx, q *queue, as outcome, reason string) {
 	j.become(tx, q, ended)
 	j.outcome, j.reason, j.ended = as, reason, tx.Time
-	j.due = moveDue(tx, j.id, j.due, tx.Time+q.keep)
-	if j.tab != (command.ID{}) {
+	j.scheduleAfterEnd(tx, q)
+	if j.tab != (command.ID{}) && !j.isArray() {
 		t := mustTab(tx, j.tab)
 		if !j.unfunded {
 			t.most = less(t.most, j.most)
@@ -121,6 +161,12 @@ func (j *record) account(tx *command.Tx, o *order, milliseconds uint64) {
 		panic("job: a run costs more than its limit: " + err.Error())
 	}
 	j.used += milliseconds
+	if j.isTask() {
+		changeArray(tx, j.array, func(a *array) {
+			a.used += milliseconds
+			a.cost, _ = a.cost.Add(cost)
+		})
+	}
 	j.lighten(tx, o, j.weight(o, cost, milliseconds))
 	if o.hasProject(tx) && !j.price.isFree() {
 		(&usage.Paid{

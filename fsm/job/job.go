@@ -8,6 +8,9 @@
 package job
 
 import (
+	"strconv"
+	"strings"
+
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -49,6 +52,8 @@ const (
 	maxLog      = 1 << 10
 	maxTail     = 2 << 10
 	maxFault    = 1 << 10
+	// maxWorkerPath is for paths in a worker's file system.
+	maxWorkerPath = 4096
 
 	// The most of each that a job needs or a worker has.
 	maxCores  = 1_000_000_000 // thousandths
@@ -104,24 +109,41 @@ func parseID(s string) (command.ID, error) {
 	return id, nil
 }
 
-// parseIDs reads a list, in which each may be once.
-func parseIDs(all []string) (ids []command.ID, err error) {
-	if len(all) < 1 || len(all) > MaxSubmitted {
-		return nil, fault.Invalid.New("%d jobs: a call names 1 to %d", len(all), MaxSubmitted)
+// jobRef names a job by its id, or a task by the id of its array and its number.
+type jobRef struct {
+	id     command.ID
+	isTask bool
+	task   uint64
+}
+
+func parseJobRef(s string) (ref jobRef, err error) {
+	id, task, isTask := strings.Cut(s, ":")
+	if ref.isTask = isTask; isTask {
+		if ref.task, err = strconv.ParseUint(task, 10, 32); err != nil {
+			id = s
+		}
 	}
-	met := make(map[command.ID]bool, len(all))
+	ref.id, err = parseID(id)
+	return ref, err
+}
+
+// checkJobRefs checks a list, in which each may be once.
+func checkJobRefs(all []string) error {
+	if len(all) < 1 || len(all) > MaxSubmitted {
+		return fault.Invalid.New("%d jobs: a call names 1 to %d", len(all), MaxSubmitted)
+	}
+	met := make(map[jobRef]bool, len(all))
 	for _, s := range all {
-		id, err := parseID(s)
+		id, err := parseJobRef(s)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if met[id] {
-			return nil, fault.Invalid.New("job %s is there twice", s)
+			return fault.Invalid.New("job %s is there twice", s)
 		}
 		met[id] = true
-		ids = append(ids, id)
 	}
-	return ids, nil
+	return nil
 }
 
 func noJob(id command.ID) error {

@@ -99,8 +99,16 @@ func (c *centre) fund(p, amount string) {
 
 func (c *centre) join(client *fsmtest.Client, cores uint64) *worker {
 	c.t.Helper()
-	res := fsmtest.Must(client, job.Join, &pb.JoinWorkersRequest{Queues: []string{short, free}, Size: &pb.JobSize{CoreThousandths: 1000 * cores}})
+	res := fsmtest.Must(client, job.Join, &pb.JoinWorkersRequest{Queues: []string{short, free}, Size: &pb.JobSize{CoreThousandths: 1000 * cores}, Host: c.host()})
 	return &worker{client, c, res.Worker}
+}
+
+// host is what workers join with, once the cluster accepts that.
+func (c *centre) host() string {
+	if c.Position().Format < 3 {
+		return ""
+	}
+	return "node"
 }
 
 // spec is an hour of a core in a queue, paid by physics if it costs anything.

@@ -25,7 +25,7 @@ func mayName[Req interface {
 	proto.Message
 	GetIds() []string
 }](_ kv.Reader, req Req) ([]command.Need, error) {
-	if _, err := parseIDs(req.GetIds()); err != nil {
+	if err := checkJobRefs(req.GetIds()); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
@@ -34,11 +34,7 @@ func mayName[Req interface {
 // each does something to each of the jobs that the caller may handle.
 func each(tx *command.Tx, ids []string, do func(j *record, q *queue, o *order, as sight) error) error {
 	for i, s := range ids {
-		id, err := parseID(s)
-		if err != nil {
-			return err
-		}
-		j, o, as, err := see(tx, &tx.Caller, tx.Time, id)
+		j, o, as, err := seeRef(tx, &tx.Caller, tx.Time, s)
 		if err != nil {
 			return err
 		}
@@ -57,17 +53,7 @@ func cancel(tx *command.Tx, req *pb.CancelJobsRequest) (*pb.CancelJobsResponse, 
 		if !as.mayCancel(tx, j) {
 			return denied(tx, j, "cancel")
 		}
-		switch j.state {
-		case ended:
-		case running:
-			r, _ := runs.Get(tx, j.id)
-			if !r.stopping {
-				r.stopping, r.ends = true, clockOf(tx).lease+patience
-				runs.Put(tx.Tx, r)
-			}
-		default:
-			j.end(tx, q, cancelled, reasonCancelled)
-		}
+		j.stop(tx, q, reasonCancelled)
 		return nil
 	})
 }
@@ -104,6 +90,8 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 		switch {
 		case !as.whole:
 			return denied(tx, j, "retry")
+		case j.isArray():
+			return fault.Conflict.New("job %s is an array: retry its tasks", j.id.String()).With("job", j.id.String())
 		case j.state != ended:
 			return fault.Conflict.New("job %s is %s, and has not ended", j.id.String(), stateNames[j.state]).With("job", j.id.String())
 		case j.owes(tx):
@@ -111,6 +99,10 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 		}
 		if err := j.checkRetryable(tx, o); err != nil {
 			return err
+		}
+		if _, broken := o.unmet(tx); broken != nil {
+			return fault.Conflict.New("job %s depends on job %s with the condition %q, which is not met: retry that job first",
+				j.id.String(), broken.job.String(), broken.when).With("job", j.id.String())
 		}
 		if err := o.mayWorkFor(tx, tx.Time); err != nil {
 			return err
@@ -138,25 +130,29 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 		j.outcome, j.completed, j.token, j.ended, j.capped = 0, nil, 0, 0, false
 		j.failures, j.again, j.losses, j.unfunded = 0, 0, 0, false
 		j.startBy = tx.Time + usualStart
-		j.queueUp(tx, q, o)
+		switch {
+		case j.isTask():
+			j.retryTask(tx, q, before.outcome)
+		case len(o.after) > 0:
+			j.startBy = tx.Time + mostStart
+			j.release(tx, q, o)
+		default:
+			j.queueUp(tx, q, o)
+		}
 		before.leaveTab(tx)
 		return nil
 	})
 }
 
 func mayHaveReceipt(_ kv.Reader, req *pb.JobReceiptRequest) ([]command.Need, error) {
-	if _, err := parseID(req.Id); err != nil {
+	if _, err := parseJobRef(req.Id); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
 }
 
 func receipt(tx *command.Tx, req *pb.JobReceiptRequest) (*pb.JobReceiptResponse, error) {
-	id, err := parseID(req.Id)
-	if err != nil {
-		return nil, err
-	}
-	j, _, as, err := see(tx, &tx.Caller, tx.Time, id)
+	j, _, as, err := seeRef(tx, &tx.Caller, tx.Time, req.Id)
 	switch {
 	case err != nil:
 		return nil, err
@@ -171,6 +167,10 @@ func receipt(tx *command.Tx, req *pb.JobReceiptRequest) (*pb.JobReceiptResponse,
 		return nil, fault.Conflict.New("job %s is not paid yet: the payment was refused and is tried again", req.Id).With("job", req.Id)
 	case t.open > 0:
 		return nil, fault.Conflict.New("job %s is paid when all jobs that were submitted with it have ended, and %d have not", req.Id, t.open).With("job", req.Id)
+	}
+	if j.isArray() {
+		a := mustArray(tx, j.id)
+		j.used, j.cost = a.used, a.cost
 	}
 	description := fmt.Sprintf("job %s used %d ms and cost %s %s", j.id, j.used, exactly(j.cost, t.scale), t.asset)
 	document, err := ledger.Receipt(tx, t.name(), j.id.String(), description)

@@ -30,23 +30,22 @@ var (
 const maxLooks = 10_000
 
 func mayShow(_ kv.Reader, req *pb.ShowJobRequest) ([]command.Need, error) {
-	if _, err := parseID(req.Id); err != nil {
+	if _, err := parseJobRef(req.Id); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
 }
 
 func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error) {
-	id, err := parseID(req.Id)
-	if err != nil {
-		return nil, err
-	}
-	j, o, as, err := see(v, &v.Caller, v.Time, id)
+	j, o, as, err := seeRef(v, &v.Caller, v.Time, req.Id)
 	if err != nil {
 		return nil, err
 	}
 	described := describe(v, acl.NamesFor(v, &v.Caller, v.Time), &j, &o, as)
 	if as.whole || as.worker {
+		if o.isTask() {
+			o = mustOrder(v, o.array)
+		}
 		described.Spec, described.Result, described.Log, described.Tail = o.describe(), j.result, j.log, j.tail
 		described.Output = j.output
 	}
@@ -59,18 +58,30 @@ func describe(r kv.Reader, told *acl.Names, j *record, o *order, as sight) *pb.J
 		Id: j.id.String(), Queue: told.Of(o.queue),
 		SubmittedUnixNanos: j.submitted, StartedUnixNanos: j.started, EndedUnixNanos: j.ended,
 	}
+	cost, used, reserved := j.cost, j.used, j.most
+	switch {
+	case j.isTask():
+		d.Task = o.array.String() + ":" + strconv.FormatUint(o.task, 10)
+	case j.isArray():
+		a := mustArray(r, j.id)
+		cost, used, d.StartedUnixNanos = a.cost, a.used, a.started
+		reserved, _ = times(j.most, a.pending+a.created-a.tasks[ended])
+		if as.listed {
+			d.Tasks = a.describe()
+		}
+	}
 	if as.listed {
-		d.Name, d.State, d.Outcome, d.Reason, d.Exit = o.name, stateNames[j.state], outcomeNames[j.outcome], j.reason, j.exit
+		d.Name, d.State, d.Outcome, d.Reason, d.Exit = o.name, stateNames[j.shownState(r)], outcomeNames[j.outcome], j.reason, j.exit
 		d.Submitter, d.Project, d.Worker = told.Of(o.who.currentPath(r)), told.Of(o.project), told.Of(j.worker.currentPath(r))
 		d.Failures, d.Losses = j.failures, j.losses
 	}
 	if !as.money || j.price.isFree() {
 		return d
 	}
-	d.Payer, d.Asset, d.Milliseconds, d.Capped = told.Of(j.payer), j.price.asset, j.used, j.capped
+	d.Payer, d.Asset, d.Milliseconds, d.Capped = told.Of(j.payer), j.price.asset, used, j.capped
 	t, _ := tabs.Get(r, j.tab)
-	if d.Cost = exactly(j.cost, t.scale); j.state != ended && !j.unfunded {
-		d.Held = exactly(j.most, t.scale)
+	if d.Cost = exactly(cost, t.scale); j.state != ended && !j.unfunded {
+		d.Held = exactly(reserved, t.scale)
 	}
 	return d
 }
@@ -98,6 +109,7 @@ func (o *order) describe() *pb.JobSpec {
 		Size: o.size.describe(), TimeLimitSeconds: o.limit / 1000, Priority: new(uint32(o.priority)), Tries: uint32(o.tries),
 		FailWhenLost: o.failWhenLost, Levels: o.levels.String(), Project: string(o.project), Payer: string(o.payer),
 		StartAfterUnixNanos: o.startAfter, StartByUnixNanos: o.startBy, Tags: describeTags(o.tags),
+		Array: o.indexes, After: describeDependencies(o.after), Script: o.script, Directory: o.directory, Image: o.image,
 	}
 	for _, data := range o.uses {
 		spec.Uses = append(spec.Uses, string(data))
@@ -117,7 +129,16 @@ func mayList(_ kv.Reader, req *pb.JobsRequest) (needs []command.Need, err error)
 	if req.State != "" && !slices.Contains(stateNames[:], req.State) {
 		return nil, fault.Invalid.New("state %.20q: it is one of %s", req.State, strings.Join(stateNames[:], ", "))
 	}
+	if !slices.Contains(outcomeNames[:], req.Outcome) {
+		return nil, fault.Invalid.New("outcome %.20q: it is one of %s", req.Outcome, strings.Join(outcomeNames[1:], ", "))
+	}
 	given := 0
+	if req.Array != "" {
+		if _, err := parseID(req.Array); err != nil {
+			return nil, err
+		}
+		given++
+	}
 	for _, one := range [...]struct {
 		top     path.Path
 		what, s string
@@ -139,7 +160,7 @@ func mayList(_ kv.Reader, req *pb.JobsRequest) (needs []command.Need, err error)
 		given++
 	}
 	if given > 1 {
-		return nil, fault.Invalid.New("jobs are listed by queue, project, payer, tag or name: give one")
+		return nil, fault.Invalid.New("jobs are listed by queue, project, payer, tag, name or array: give one")
 	}
 	if len(needs) == 0 {
 		return command.Public(nil, req)
@@ -157,6 +178,9 @@ func listed(v *command.Reading, req *pb.JobsRequest) iter.Seq[command.ID] {
 	me := personOf(v, &v.Caller)
 	key, value, _ := strings.Cut(req.Tag, "=")
 	switch {
+	case req.Array != "":
+		id, _ := parseID(req.Array)
+		return idsOf(tasksByArray.Scan(v, id, after, true), (*order).key)
 	case req.Queue != "" && req.State != "":
 		q, _ := queuesByPath.Find(v, checked(req.Queue))
 		return idsOf(jobsByState.Scan(v, stateKey{q.number, state(slices.Index(stateNames[:], req.State))}, after, true), (*record).key)
@@ -193,12 +217,18 @@ func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 		return nil, err
 	}
 	res, told, looks := &pb.JobsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), 0
-	own := req.Queue == "" && req.Project == "" && req.Payer == ""
+	own := req.Queue == "" && req.Project == "" && req.Payer == "" && req.Array == ""
+	if req.Array != "" {
+		if _, _, _, err := seeRef(v, &v.Caller, v.Time, req.Array); err != nil {
+			return nil, err
+		}
+	}
 	for id := range listed(v, req) {
 		looks++
 		j, o, as, err := see(v, &v.Caller, v.Time, id)
 		if err == nil && j.isListedUnder(v, &o, req.Project, req.Payer) &&
-			(!own || o.who.is(v, &v.Caller)) && (req.State == "" || as.listed && stateNames[j.state] == req.State) {
+			(!own || o.who.is(v, &v.Caller)) && (req.State == "" || as.listed && stateNames[j.shownState(v)] == req.State) &&
+			(req.Outcome == "" || as.listed && outcomeNames[j.outcome] == req.Outcome) {
 			res.Jobs = append(res.Jobs, describe(v, told, &j, &o, as))
 		}
 		if len(res.Jobs) == limit || looks == maxLooks {
@@ -299,12 +329,18 @@ func listWorkers(v *command.Reading, req *pb.WorkersRequest) (*pb.WorkersRespons
 		after = number(n)
 	}
 	res, told := &pb.WorkersResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
+	if req.Cursor == "" {
+		for _, d := range drainsOf(v, &q) {
+			res.DrainedHosts = append(res.DrainedHosts, d.host)
+		}
+	}
 	for w := range workersByQueue.Scan(v, q.path, after, false) {
 		if len(res.Workers) == limit {
 			res.Cursor = strconv.FormatUint(res.Workers[limit-1].Worker, 10)
 			break
 		}
 		d := &pb.WorkerDescription{Worker: w.number, Principal: told.Of(w.who.currentPath(v)), Size: w.size.describe(), Running: uint32(len(w.runs(v))), Fault: w.fault}
+		d.Host, d.DrainUnixNanos = w.hostName(), w.drainedAt(v, &q)
 		for _, p := range w.queues {
 			d.Queues = append(d.Queues, told.Of(p))
 		}

@@ -219,6 +219,9 @@ func removeQueue(tx *command.Tx, req *pb.RemoveQueueRequest) (*pb.RemoveQueueRes
 	for _, s := range idle {
 		shares.Delete(tx.Tx, s.key())
 	}
+	for _, d := range drainsOf(tx, &q) {
+		drains.Delete(tx.Tx, d.drainKey)
+	}
 	queues.Delete(tx.Tx, number(q.number))
 	c := clockOf(tx)
 	c.queues, c.shares = c.queues-1, c.shares-uint64(len(idle))

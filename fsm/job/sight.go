@@ -4,6 +4,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/proto/fault"
 )
 
 // sight is what the caller is to a job.
@@ -30,6 +31,21 @@ func see(r kv.Reader, caller *command.Caller, now int64, id command.ID) (j recor
 		return j, o, as, noJob(id)
 	}
 	return j, o, as, nil
+}
+
+// seeRef is see for a text that parseJobRef accepts.
+func seeRef(r kv.Reader, caller *command.Caller, now int64, text string) (j record, o order, as sight, err error) {
+	ref, err := parseJobRef(text)
+	if err != nil {
+		return j, o, as, err
+	}
+	if j, o, as, err = see(r, caller, now, ref.id); err != nil || !ref.isTask {
+		return j, o, as, err
+	}
+	for task := range tasksByNumber.Scan(r, taskKey{ref.id, ref.task}, nil, false) {
+		return see(r, caller, now, task.id)
+	}
+	return j, o, as, fault.NotFound.New("job %s has no task %d: an array creates its tasks shortly before they start", ref.id.String(), ref.task).With("job", text)
 }
 
 func sightOf(r kv.Reader, caller *command.Caller, now int64, j *record, o *order) (as sight) {

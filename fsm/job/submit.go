@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -33,7 +34,7 @@ func maySubmit(_ kv.Reader, req *pb.SubmitJobsRequest) ([]command.Need, error) {
 		return nil, err
 	}
 	for i, spec := range req.Jobs {
-		if len(spec.Command) == 0 && len(spec.Payload) == 0 {
+		if len(spec.Command) == 0 && len(spec.Payload) == 0 && len(spec.Script) == 0 {
 			return nil, inJob(i, len(req.Jobs), fault.Invalid.New("the job has neither a command nor a payload"))
 		}
 	}
@@ -53,6 +54,9 @@ func needsOfJobs(specs []*pb.JobSpec) (needs []command.Need, err error) {
 	}
 	for i, spec := range specs {
 		o, err := parseOrder(spec)
+		if err == nil {
+			err = checkDependencies(spec.After, i)
+		}
 		if err == nil && o.name != "" && names[o.name] {
 			err = fault.Invalid.New("another job has the name %q too", o.name)
 		}
@@ -91,7 +95,8 @@ func parseOrder(spec *pb.JobSpec) (o order, err error) {
 	o = order{
 		name: spec.GetName(), failWhenLost: spec.GetFailWhenLost(), startAfter: spec.GetStartAfterUnixNanos(), startBy: spec.GetStartByUnixNanos(),
 		command: spec.GetCommand(), payload: spec.GetPayload(), priority: usualPriority, tries: uint8(cmp.Or(spec.GetTries(), defaultTries)),
-		limit: cmp.Or(spec.GetTimeLimitSeconds(), usualLimit) * 1000,
+		limit:  cmp.Or(spec.GetTimeLimitSeconds(), usualLimit) * 1000,
+		script: spec.GetScript(), directory: spec.GetDirectory(), image: spec.GetImage(),
 	}
 	if spec != nil && spec.Priority != nil {
 		o.priority = uint8(*spec.Priority)
@@ -116,6 +121,11 @@ func parseOrder(spec *pb.JobSpec) (o order, err error) {
 			return o, err
 		}
 	}
+	if o.indexes = spec.Array; o.indexes != "" {
+		if _, err := parseIndexes(o.indexes); err != nil {
+			return o, err
+		}
+	}
 	for _, s := range spec.Uses {
 		data, err := path.ParseBelow(tree.Data, "data set", s)
 		if err != nil {
@@ -133,7 +143,7 @@ func parseOrder(spec *pb.JobSpec) (o order, err error) {
 }
 
 func (o *order) check(spec *pb.JobSpec) error {
-	bytes := len(o.payload)
+	bytes := len(o.payload) + len(o.script)
 	for _, word := range o.command {
 		bytes += len(word)
 	}
@@ -147,6 +157,8 @@ func (o *order) check(spec *pb.JobSpec) error {
 		between("the number of data sets", uint64(len(o.uses)), 0, maxUses),
 		between("the number of tags", uint64(len(o.tags)), 0, maxTags),
 		between("the number of words and variables", uint64(max(len(o.command), len(o.environment))), 0, maxWords),
+		checkWorkerPath("the directory", o.directory),
+		checkWorkerPath("the image", o.image),
 		atMost("the name", len(o.name), maxText),
 		atMost("what is to run, with its environment and payload,", bytes, MaxContents),
 	)
@@ -162,6 +174,13 @@ func (o *order) check(spec *pb.JobSpec) error {
 	return nil
 }
 
+func checkWorkerPath(what, p string) error {
+	if p != "" && (p[0] != '/' || strings.ContainsAny(p, "\x00,:")) {
+		return fault.Invalid.New("%s %s must be an absolute path without commas and colons", what, fault.Quote(p))
+	}
+	return atMost(what, len(p), maxWorkerPath)
+}
+
 // draft is a job that is not submitted yet.
 type draft struct {
 	order order
@@ -170,11 +189,15 @@ type draft struct {
 
 // prepare makes drafts of the specs, and bills for who pays. One that was submitted before under
 // its name has an id.
-func prepare(r kv.Reader, now int64, who person, specs []*pb.JobSpec) (drafts []*draft, bills []*bill, err error) {
+func prepare(r kv.Reader, now int64, caller *command.Caller, specs []*pb.JobSpec) (drafts []*draft, bills []*bill, err error) {
+	who := personOf(r, caller)
 	for i, spec := range specs {
 		d := &draft{}
 		if d.order, err = parseOrder(spec); err == nil {
 			d.order.who = who
+			d.order.after, err = resolveDependencies(r, caller, now, spec.After, drafts)
+		}
+		if err == nil {
 			bills, err = d.prepare(r, now, spec, bills)
 		}
 		if err != nil {
@@ -196,13 +219,16 @@ func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill)
 		o.fitDefaults(spec, &q, &was)
 	}
 	if exists {
-		if !bytes.Equal(kv.Append(nil, was.contents), kv.Append(nil, o.contents)) {
+		if !bytes.Equal(was.asked(), o.asked()) {
 			return nil, fault.Conflict.New("your job %s has the name %q, and is another", was.id.String(), o.name).With("job", was.id.String())
 		}
 		o.id = was.id
 		return bills, nil
 	}
 	j.queue, j.startBy = q.number, cmp.Or(o.startBy, max(now, o.startAfter)+usualStart)
+	if len(o.after) > 0 { // a chain of jobs can take longer than one job usually waits
+		j.startBy = cmp.Or(o.startBy, max(j.startBy, now+mostStart))
+	}
 	switch {
 	case int64(o.limit)*1e6 > q.maxTime:
 		return nil, fault.Invalid.New("the job may run for %d seconds, and %s takes jobs of at most %d", o.limit/1000, q.path, q.maxTime/second).With("path", string(q.path))
@@ -256,7 +282,7 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 	if err := checkLines(tx); err != nil {
 		return nil, err
 	}
-	drafts, bills, err := prepare(tx, tx.Time, personOf(tx, &tx.Caller), req.Jobs)
+	drafts, bills, err := prepare(tx, tx.Time, &tx.Caller, req.Jobs)
 	if err != nil {
 		return nil, err
 	}
@@ -266,9 +292,14 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 		}
 	}
 	res := &pb.SubmitJobsResponse{Index: tx.Index, Held: describeBills(bills)}
-	for _, d := range drafts {
+	for i, d := range drafts {
 		existing := d.order.id != command.ID{}
 		if !existing {
+			for k, after := range req.Jobs[i].After {
+				if after.Position != 0 {
+					d.order.after[k].job = drafts[after.Position-1].order.id
+				}
+			}
 			d.enter(tx)
 		}
 		res.Jobs = append(res.Jobs, &pb.SubmittedJob{Id: d.order.id.String(), Existing: existing})
@@ -288,16 +319,16 @@ func (d *draft) enter(tx *command.Tx) {
 	q.jobs[waiting]++
 	j.id, j.submitted = o.id, tx.Time
 	j.share, _ = shareOf(tx, o)
-	if o.startAfter > tx.Time {
-		j.wait(tx, &q, o.startAfter, reasonTime)
-	} else {
-		j.queueUp(tx, &q, o)
+	if o.indexes != "" {
+		j.array = j.id
+		arrays.Insert(tx.Tx, array{id: j.id, pending: o.count()})
 	}
+	j.release(tx, &q, o)
 	queues.Put(tx.Tx, q)
 }
 
 func quote(v *command.Reading, req *pb.QuoteJobsRequest) (*pb.QuoteJobsResponse, error) {
-	_, bills, err := prepare(v, v.Time, personOf(v, &v.Caller), req.Jobs)
+	_, bills, err := prepare(v, v.Time, &v.Caller, req.Jobs)
 	return &pb.QuoteJobsResponse{Held: describeBills(bills)}, err
 }
 

@@ -187,7 +187,11 @@ func (b *bill) add(r kv.Reader, o *order, j *record, bills []*bill) (_ []*bill, 
 	}
 	b.jobs = append(b.jobs, j)
 	b.tab.open++
-	b.tab.most, err = more(b.tab.most, j.most)
+	most, ok := times(j.most, o.count())
+	if !ok {
+		return nil, fault.Invalid.New("the tasks cost more together than can be counted")
+	}
+	b.tab.most, err = more(b.tab.most, most)
 	return bills, err
 }
 

@@ -38,14 +38,39 @@ type order struct {
 	payload             []byte
 	// projectBorn is the identity of the project; 0 in orders from before format 3.
 	projectBorn uint64
+	// indexes make the job an array.
+	indexes string
+	after   []dependency
+	// script, directory and image say what runs, and where.
+	script           []byte
+	directory, image string
+	// array and task are set for a task: the id of its array, and its number.
+	array command.ID
+	task  uint64
 }
 
 func (o *order) fields(f kv.Fields) kv.Fields {
-	if f = f.With(o.id.Fields, o.who.fields, o.contents); f.End(o.projectBorn == 0) {
+	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup()
+	if f = f.With(o.id.Fields, o.who.fields, o.contents); f.End(o.projectBorn == 0 && plain) {
 		return f
 	}
-	return f.Uint(&o.projectBorn)
+	if f = f.Uint(&o.projectBorn); f.End(plain) {
+		return f
+	}
+	return f.With(o.laterContents, o.array.Fields).Uint(&o.task)
 }
+
+// laterContents continues contents with what format 3 added.
+func (o *order) laterContents(f kv.Fields) kv.Fields {
+	f = kv.List(f.Text(&o.indexes), &o.after, MaxDependencies, (*dependency).fields)
+	return f.Bytes(&o.script).Text(&o.directory, &o.image)
+}
+
+// needsSetup reports whether the job asks for something that a worker of format 2 would ignore.
+func (o *order) needsSetup() bool { return len(o.script) > 0 || o.directory != "" || o.image != "" }
+
+// asked returns the bytes of all that the submitter said.
+func (o *order) asked() []byte { return kv.Append(kv.Append(nil, o.contents), o.laterContents) }
 
 // contents lists what the submitter said. Orders with the same bytes ask for the same.
 func (o *order) contents(f kv.Fields) kv.Fields {
@@ -143,6 +168,8 @@ type record struct {
 	log, tail string
 	// output is the end of standard output, as tail is that of standard error.
 	output string
+	// array is the id of a task's array. An array has its own id here.
+	array command.ID
 }
 
 func (j *record) fields(f kv.Fields) kv.Fields {
@@ -151,10 +178,13 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
 	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
 	f = f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
-	if f.End(j.output == "") {
+	if f.End(j.output == "" && j.array == command.ID{}) {
 		return f
 	}
-	return f.Text(&j.output)
+	if f = f.Text(&j.output); f.End(j.array == command.ID{}) {
+		return f
+	}
+	return f.With(j.array.Fields)
 }
 
 // due is when something happens to a job or a tab.
@@ -197,10 +227,18 @@ var (
 	orders = kv.NewTable(&Schema, "job/order", (*order).fields,
 		func(o order) command.ID { return o.id }, 0)
 
-	ordersByPerson = kv.NewIndex(&Schema, orders, "job/order_by_person",
-		func(o order, add func(number)) { add(number(o.who.subject.Born)) })
+	// In these indexes an array stands for its tasks.
+	ordersByPerson = kv.NewIndex(&Schema, orders, "job/order_by_person", func(o order, add func(number)) {
+		if !o.isTask() {
+			add(number(o.who.subject.Born))
+		}
+	})
 
-	ordersByQueue = kv.NewIndex(&Schema, orders, "job/order_by_queue", func(o order, add func(path.Path)) { add(o.queue) })
+	ordersByQueue = kv.NewIndex(&Schema, orders, "job/order_by_queue", func(o order, add func(path.Path)) {
+		if !o.isTask() {
+			add(o.queue)
+		}
+	})
 
 	ordersByName = kv.NewIndex(&Schema, orders, "job/order_by_name", func(o order, add func(bytesKey)) {
 		if o.name != "" {
@@ -215,7 +253,7 @@ var (
 	})
 
 	ordersByProject = kv.NewIndex(&Schema, orders, "job/order_by_project", func(o order, add func(path.Path)) {
-		if o.project != "" {
+		if o.project != "" && !o.isTask() {
 			add(o.project)
 		}
 	})
@@ -227,7 +265,7 @@ var (
 		func(j record, add func(stateKey)) { add(stateKey{j.queue, j.state}) })
 
 	jobsByPayer = kv.NewIndex(&Schema, jobs, "job/job_by_payer", func(j record, add func(path.Path)) {
-		if j.payer != "" {
+		if j.payer != "" && !j.isTask() {
 			add(j.payer)
 		}
 	})

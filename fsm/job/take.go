@@ -33,16 +33,24 @@ type chooser struct {
 	levels project.Levels
 	// barred are lanes whose jobs must not start, or not here, whatever is free.
 	barred map[uint64]bool
+	// promise is nil unless the worker keeps room for a job. With mayPromise, lanes can make one.
+	promise    *promise
+	mayPromise bool
 }
 
 func chooserFor(r kv.Reader, now int64, w *worker, free size) *chooser {
-	return &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool)}
+	c := &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool)}
+	if w.promised != (command.ID{}) {
+		c.promise = c.promiseTo(w.promised)
+	}
+	return c
 }
 
-// found is a lane with jobs for a worker, and its bench.
+// found is a job for a worker, with its lane and bench.
 type found struct {
 	bench bench
 	lane  lane
+	job   command.ID
 }
 
 // lanes gives the lanes of a queue with jobs for the worker, in the order in which they are served.
@@ -51,6 +59,12 @@ func (c *chooser) lanes(q *queue) iter.Seq[found] {
 		if q.jobs[ready] == 0 || q.paused {
 			return
 		}
+		if p := c.promise; p != nil && p.queue.number == q.number && p.lane.size.fits(c.free) {
+			p.bench = mustBench(c.r, p.bench.number)
+			yield(p.found)
+			return
+		}
+		drainedAt := c.w.drainedAt(c.r, q)
 		for s := range shares.From(c.r, shareKey{queue: q.number}) {
 			if s.queue != q.number || s.benches == 0 {
 				return
@@ -59,7 +73,7 @@ func (c *chooser) lanes(q *queue) iter.Seq[found] {
 				if b.queue != q.number || b.share != s.name {
 					break
 				}
-				if !c.atBench(q, &b, yield) {
+				if !c.atBench(q, &b, drainedAt, yield) {
 					return
 				}
 			}
@@ -68,12 +82,19 @@ func (c *chooser) lanes(q *queue) iter.Seq[found] {
 }
 
 // atBench gives the lanes of a bench, and says whether more are wanted.
-func (c *chooser) atBench(q *queue, b *bench, yield func(found) bool) bool {
+func (c *chooser) atBench(q *queue, b *bench, drainedAt int64, yield func(found) bool) bool {
 	for l := range lanes.From(c.r, laneKey{bench: b.number}) {
 		if l.bench != b.number {
 			break
 		}
-		if l.size.fits(c.free) && c.maySend(q, b, &l) && !yield(found{*b, l}) {
+		if !l.size.fits(c.free) {
+			c.passOver(q, &l)
+			continue
+		}
+		if !c.maySend(q, b, &l) {
+			continue
+		}
+		if id, ok := c.firstEndingBy(&l, c.deadline(q, drainedAt)); ok && !yield(found{*b, l, id}) {
 			return false
 		}
 	}
@@ -129,7 +150,7 @@ func take(tx *command.Tx, req *pb.TakeJobsRequest) (*pb.TakeJobsResponse, error)
 	free, _ := parseSize(req.Free)
 	res, from := &pb.TakeJobsResponse{Index: tx.Index}, chooserFor(tx, tx.Time, &w, free)
 	if tx.Format >= 3 {
-		res.Format = tx.Format
+		res.Format, from.mayPromise = tx.Format, true
 	}
 	for _, p := range w.queues {
 		q, ok := queuesByPath.Find(tx, p)
@@ -141,12 +162,27 @@ func take(tx *command.Tx, req *pb.TakeJobsRequest) (*pb.TakeJobsResponse, error)
 			if !ok || !mayStart(tx) {
 				break
 			}
-			res.Jobs = append(res.Jobs, &pb.TakenJob{Id: next.lane.first.String(), Token: start(tx, &q, &next, &w)})
+			res.Jobs = append(res.Jobs, &pb.TakenJob{Id: next.job.String(), Token: start(tx, &q, &next, &w)})
 			from.free = from.free.minus(next.lane.size)
+			if from.promise != nil && from.promise.job == next.job {
+				from.promise = nil
+			}
 		}
 		queues.Put(tx.Tx, q)
 	}
+	var promised command.ID
+	if from.promise != nil {
+		promised = from.promise.job
+	}
+	if promised != w.promised {
+		w.promised = promised
+		workers.Put(tx.Tx, w)
+	}
 	return res, nil
+}
+
+func (s size) plus(other size) size {
+	return size{s.cores + other.cores, s.memory + other.memory, s.gpus + other.gpus}
 }
 
 func (s size) minus(other size) size {
@@ -159,10 +195,10 @@ func mayStart(tx *command.Tx) bool {
 	return c.runs < MaxRuns && (c.index != tx.Index || c.started < MaxStarted)
 }
 
-// start gives the first job of a lane to a worker.
+// start gives a job to a worker.
 func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
-	j, _ := jobs.Get(tx, next.lane.first)
-	o := mustOrder(tx, next.lane.first)
+	j, _ := jobs.Get(tx, next.job)
+	o := mustOrder(tx, next.job)
 	next.bench.serve(tx)
 	j.become(tx, q, running)
 	c := clockOf(tx)
@@ -182,6 +218,9 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 		job: j.id, queue: q.number, token: c.token, worker: w.number, seen: tx.Time,
 		ends: c.lease + w.lease, over: c.lease + o.limit*1e6 + patience,
 	})
+	if j.isTask() {
+		advanceArray(tx, q, j.array)
+	}
 	return c.token
 }
 
@@ -194,8 +233,11 @@ func Fill(v *command.Reading, res *pb.TakeJobsResponse) {
 		if !ok || j.token != t.Token || j.state == ended {
 			continue
 		}
+		if o.isTask() {
+			t.Array, t.Task, o = o.array.String(), o.task, mustOrder(v, o.array)
+		}
 		t.Run, t.Queue, t.Submitter, t.Size = j.runs, string(o.queue), string(o.who.currentPath(v)), o.size.describe()
 		t.TimeLimitSeconds, t.Command, t.Payload, t.FailWhenLost = (o.limit+999)/1000, o.command, o.payload, o.failWhenLost
-		t.Environment = describeTags(o.environment)
+		t.Environment, t.Script, t.Directory, t.Image = describeTags(o.environment), o.script, o.directory, o.image
 	}
 }

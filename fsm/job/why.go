@@ -15,33 +15,29 @@ import (
 var Why = command.DefineQuery(&Commands, "job.why", mayAskWhy, why)
 
 func mayAskWhy(_ kv.Reader, req *pb.WhyJobRequest) ([]command.Need, error) {
-	if _, err := parseID(req.Id); err != nil {
+	if _, err := parseJobRef(req.Id); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
 }
 
 func why(v *command.Reading, req *pb.WhyJobRequest) (*pb.WhyJobResponse, error) {
-	id, err := parseID(req.Id)
-	if err != nil {
-		return nil, err
-	}
-	j, o, as, err := see(v, &v.Caller, v.Time, id)
+	j, o, as, err := seeRef(v, &v.Caller, v.Time, req.Id)
 	if err == nil && !as.listed {
-		err = noJob(id)
+		err = noJob(j.id)
 	}
 	if err != nil {
 		return nil, err
 	}
 	reason, text := j.why(v, &o)
-	return &pb.WhyJobResponse{State: stateNames[j.state], Reason: reason, Text: text}, nil
+	return &pb.WhyJobResponse{State: stateNames[j.shownState(v)], Reason: reason, Text: text}, nil
 }
 
 // why gives a reason in a word for programs, and in words for people.
 func (j *record) why(v *command.Reading, o *order) (reason, text string) {
 	switch j.state {
 	case waiting:
-		return j.whyWaiting(v)
+		return j.whyWaiting(v, o)
 	case ready:
 		return j.whyReady(v, o)
 	case running:
@@ -50,20 +46,42 @@ func (j *record) why(v *command.Reading, o *order) (reason, text string) {
 		}
 		return "running", "it runs since " + calendar.Format(j.started)
 	}
-	return j.whyEnded(o)
+	return j.whyEnded(v, o)
 }
 
-func (j *record) whyWaiting(v *command.Reading) (reason, text string) {
+func (j *record) whyWaiting(v *command.Reading, o *order) (reason, text string) {
 	switch j.reason {
 	case reasonFunds:
 		if !j.mayReserve(v, v.Time) {
 			return "spend", "its submitter may no longer reserve money from its payer; the next check is at " + calendar.Format(j.due)
 		}
 		return reasonFunds, "there is no money for another run; it asks again at " + calendar.Format(j.due)
+	case reasonTasks:
+		return j.whyArray(v)
+	case reasonArray:
+		return reasonArray, "its array has reached its limit of tasks that run at once"
+	case reasonDependency:
+		if open, _ := o.unmet(v); len(open) > 0 {
+			return reasonDependency, fmt.Sprintf("it waits for job %s (%d of %d dependencies have not ended)", open[0].String(), len(open), len(o.after))
+		}
+		return reasonDependency, "its dependencies have just ended"
 	case reasonRetry:
 		return reasonRetry, fmt.Sprintf("its last run ended with status %d; it is tried again at %s", j.exit, calendar.Format(j.due))
 	}
 	return reasonTime, "it is to start after " + calendar.Format(j.due)
+}
+
+// whyArray explains an array by its oldest unfinished task, unless tasks are running.
+func (j *record) whyArray(v *command.Reading) (reason, text string) {
+	if a := mustArray(v, j.id); a.tasks[running] > 0 {
+		return "running", fmt.Sprintf("%d of its tasks are running, and %d wait", a.tasks[running], a.pending+a.tasks[waiting]+a.tasks[ready])
+	}
+	for task := range unfinishedTasks.Scan(v, taskKey{j.id, activeTasks}, nil, false) {
+		o := mustOrder(v, task.id)
+		reason, text = task.why(v, &o)
+		return reason, fmt.Sprintf("task %d: %s", o.task, text)
+	}
+	return reasonTasks, "it waits for its tasks"
 }
 
 func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
@@ -80,11 +98,13 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 	case !o.who.maySubmit(v, v.Time, &q, &o.shape):
 		return "right", fmt.Sprintf("%s may not Submit to %s any more, or not Read the data", o.who.currentPath(v), q.path)
 	}
-	there, levels, fits, healthy := false, false, false, false
+	there, levels, fits, healthy, undrained := false, false, false, false, false
 	for w := range workersByQueue.Scan(v, q.path, nil, false) {
 		reaches := w.certified(v, v.Time).Reaches(o.required(v, &q))
 		suits := reaches && o.size.fits(w.size)
 		there, levels, fits, healthy = true, levels || reaches, fits || suits, healthy || suits && w.fault == ""
+		at := w.drainedAt(v, &q)
+		undrained = undrained || suits && w.fault == "" && (w.host != "" || !o.isTask() && !o.needsSetup()) && (at == 0 || v.Time+int64(o.limit)*1e6 <= at)
 	}
 	switch {
 	case !there:
@@ -95,6 +115,11 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 		return "size", fmt.Sprintf("no worker of %s is that large: it needs %s cores, %d MiB and %d GPUs", q.path, money.Amount{Lo: o.cores}.Format(3), o.memory, o.gpus)
 	case !healthy:
 		return "fault", fmt.Sprintf("every worker of %s that could run it is out of service", q.path)
+	case !undrained:
+		return "drained", fmt.Sprintf("every worker of %s that could run it is drained, will be before its time limit ends, or needs an upgrade", q.path)
+	}
+	if isPromised(v, &q, j.id) {
+		return "reserved", "a worker is reserved for it, and starts it when enough running jobs have ended"
 	}
 	l, _ := lanesByNumber.Find(v, number(j.lane))
 	before := 0
@@ -107,8 +132,15 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 	return "busy", fmt.Sprintf("its workers are busy, or serve others first; %d jobs of its submitter are before it", before)
 }
 
-func (j *record) whyEnded(o *order) (reason, text string) {
+func (j *record) whyEnded(v *command.Reading, o *order) (reason, text string) {
 	switch j.reason {
+	case reasonTasks:
+		return reasonTasks, fmt.Sprintf("%d of its %d tasks failed", mustArray(v, j.id).outcomes[failed], o.count())
+	case reasonDependency:
+		if _, broken := o.unmet(v); broken != nil {
+			return reasonDependency, fmt.Sprintf("it was cancelled because job %s did not meet the condition %q", broken.job.String(), broken.when)
+		}
+		return reasonDependency, "it was cancelled because a job that it depends on did not meet its condition"
 	case reasonExit:
 		return reasonExit, fmt.Sprintf("it failed %d times, the last with status %d", j.failures, j.exit)
 	case reasonTimeout:

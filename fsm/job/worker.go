@@ -26,14 +26,21 @@ type worker struct {
 	lease, ends uint64
 	// fault says why it is out of service; empty if it takes jobs.
 	fault string
+	host  string
+	// promised is a large job for which the worker keeps room.
+	promised command.ID
 }
 
 func (w *worker) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&w.number).With(w.who.fields).Paths(&w.queues, MaxWorkerQueues).With(w.size.fields)
-	if f = f.Uint(&w.lease, &w.ends); f.End(w.fault == "") {
+	plain := w.host == "" && w.promised == command.ID{}
+	if f = f.Uint(&w.lease, &w.ends); f.End(w.fault == "" && plain) {
 		return f
 	}
-	return f.Text(&w.fault)
+	if f = f.Text(&w.fault); f.End(plain) {
+		return f
+	}
+	return f.Text(&w.host).With(w.promised.Fields)
 }
 
 // run is a job that runs.
@@ -112,6 +119,9 @@ func mayJoin(_ kv.Reader, req *pb.JoinWorkersRequest) (needs []command.Need, err
 	if err := between("the number of queues", uint64(len(req.Queues)), 1, MaxWorkerQueues); err != nil {
 		return nil, err
 	}
+	if err := checkHost(req.Host); err != nil {
+		return nil, err
+	}
 	if req.LeaseSeconds != 0 {
 		if err := between("the lease in seconds", req.LeaseSeconds, leastLease/second, mostLease/second); err != nil {
 			return nil, err
@@ -145,7 +155,7 @@ func join(tx *command.Tx, req *pb.JoinWorkersRequest) (*pb.JoinWorkersResponse, 
 	}
 	c.workers++
 	c.token = nextToken(tx, c.token)
-	w := worker{number: c.token, who: personOf(tx, &tx.Caller), lease: usualLease}
+	w := worker{number: c.token, who: personOf(tx, &tx.Caller), lease: usualLease, host: req.Host}
 	w.size, _ = parseSize(req.Size)
 	if req.LeaseSeconds != 0 {
 		w.lease = req.LeaseSeconds * second

@@ -89,6 +89,7 @@ var phrases = map[protoreflect.Name]string{
 	"CreateQueueRequest": "create queue {path}",
 	"ChangeQueueRequest": "change queue {path}",
 	"RemoveQueueRequest": "remove queue {path}",
+	"DrainHostRequest":   "drain or resume host {host} in {queue}",
 	"SetShareRequest":    "set the fair-share weight of {project} to {weight}",
 	"JobSpec":            "submit a job to {queue} in the approver's name",
 	"CancelJobsRequest":  "cancel jobs {ids}",

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"acquired/client/work"
@@ -30,16 +29,27 @@ type environment struct {
 	allowed []string
 }
 
-// reservedVariables identify a run. ACQUIRED_TOKEN is the older name of ACQUIRED_RUN_TOKEN.
-func reservedVariables(t *work.Task) map[string]string {
-	token := strconv.FormatUint(t.Token, 10)
+// reservedVariables describe a run. Those that do not apply are empty. ACQUIRED_TOKEN is the older
+// name of ACQUIRED_RUN_TOKEN.
+func reservedVariables(t *work.Task, scratch string) map[string]string {
+	token, task := cli.Number(t.Token), ""
+	if t.Array != "" {
+		task = cli.Number(t.Task)
+	}
 	return map[string]string{
-		"ACQUIRED_JOB": t.Id, "ACQUIRED_RUN": strconv.FormatUint(uint64(t.Run), 10), "ACQUIRED_RUN_TOKEN": token, "ACQUIRED_TOKEN": token,
+		"ACQUIRED_JOB": t.Id, "ACQUIRED_RUN": cli.Number(uint64(t.Run)), "ACQUIRED_RUN_TOKEN": token, "ACQUIRED_TOKEN": token,
+		"ACQUIRED_ARRAY": t.Array, "ACQUIRED_TASK": task, "ACQUIRED_SCRATCH": scratch,
+		"ACQUIRED_CORES": wholeCores(t), "ACQUIRED_GPUS": cli.Number(uint64(t.Size.GetGpus())), "ACQUIRED_MEMORY_MIB": cli.Number(t.Size.GetMemoryMib()),
 	}
 }
 
+// wholeCores rounds the job's cores up, to a number of threads.
+func wholeCores(t *work.Task) string {
+	return cli.Number(max(1, (t.Size.GetCoreThousandths()+999)/1000))
+}
+
 func isReserved(name string) bool {
-	_, ok := reservedVariables(&work.Task{TakenJob: &pb.TakenJob{}})[name]
+	_, ok := reservedVariables(&work.Task{TakenJob: &pb.TakenJob{}}, "")[name]
 	return ok
 }
 

@@ -26,8 +26,7 @@ import (
 func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("job", "Submit jobs to queues, and see their state, output and cost", cli.Commands(g, verbs)...)
 	noun.AddCommand(createQueueCommand(g), changeQueueCommand(g), submitCommand(g), quoteCommand(g), receiptCommand(g), logsCommand(g),
-		severalCommand(g, cancelVerb, &pb.CancelJobsRequest{}, func(req *pb.CancelJobsRequest, ids []string) { req.Ids = ids }),
-		severalCommand(g, retryVerb, &pb.RetryJobsRequest{}, func(req *pb.RetryJobsRequest, ids []string) { req.Ids = ids }),
+		cancelCommand(g), retryCommand(g), waitCommand(g),
 		severalCommand(g, requeueVerb, &pb.RequeueJobsRequest{}, func(req *pb.RequeueJobsRequest, ids []string) { req.Ids = ids }))
 	return noun
 }
@@ -117,20 +116,6 @@ the size that they request.`,
 		},
 		Hint: cli.HintVisible,
 	}
-	cancelVerb = cli.Verb{
-		Method: pb.Job_Cancel_FullMethodName,
-		Use:    "cancel",
-		Short:  "Cancel jobs",
-		Long: `cancel ends queued jobs at once. A running job is stopped by its worker and charged for the time
-it ran. You can also cancel jobs that are paid from an account you may spend from.`,
-		Example: "  acquired job cancel 81234.2",
-	}
-	retryVerb = cli.Verb{
-		Method:  pb.Job_Retry_FullMethodName,
-		Use:     "retry",
-		Short:   "Run finished jobs again, under the same id",
-		Example: "  acquired job retry 81234.2",
-	}
 	requeueVerb = cli.Verb{
 		Method:  pb.Job_Requeue_FullMethodName,
 		Use:     "requeue",
@@ -176,8 +161,9 @@ var verbs = []cli.Verb{{
 	Flags: map[string]string{
 		"queue": "jobs of this queue", "state": "only those that are waiting, ready, running or ended", "project": "jobs for this project",
 		"payer": "jobs that this account pays for", "tag": "your jobs with this tag, as KEY=VALUE", "name": "your job with this name",
+		"array": "the tasks of this array", "outcome": "only those that succeeded, failed, were cancelled or expired",
 	},
-	Shows: "id name queue state outcome submitter cost asset",
+	Shows: jobColumns,
 }, {
 	Method:  pb.Job_Why_FullMethodName,
 	Use:     "why ID",
@@ -188,6 +174,8 @@ var verbs = []cli.Verb{{
 		fmt.Fprintf(w, "%s: %s\n", a.State, a.Text)
 	},
 }}
+
+const jobColumns = "id name queue state outcome submitter cost asset task"
 
 func printQueues(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.QueuesResponse)
@@ -212,10 +200,17 @@ func printJob(w io.Writer, answer proto.Message) {
 		}
 	}
 	row("id", j.Id)
+	row("task", j.Task)
 	row("name", j.Name)
 	row("queue", j.Queue)
 	row("state", strings.TrimSpace(j.State+" "+j.Outcome))
-	row("reason", j.Reason)
+	if j.Tasks == nil || j.Reason != "tasks" {
+		row("reason", j.Reason)
+	}
+	row("tasks", describeTasks(j.Tasks))
+	for _, d := range j.GetSpec().GetAfter() {
+		row("after", d.Job+" ("+d.When+")")
+	}
 	if j.Exit != 0 {
 		row("status", strconv.Itoa(int(j.Exit)))
 	}
@@ -243,6 +238,18 @@ func printJob(w io.Writer, answer proto.Message) {
 		fmt.Fprintln(w)
 		printOutput(w, j.Output, j.Tail)
 	}
+}
+
+// describeTasks returns a text such as "3 running, 497 succeeded".
+func describeTasks(t *pb.JobTasks) string {
+	var parts []string
+	counts := []uint64{t.GetWaiting() + t.GetReady(), t.GetRunning(), t.GetSucceeded(), t.GetFailed(), t.GetCancelled(), t.GetExpired()}
+	for i, name := range []string{"queued", "running", "succeeded", "failed", "cancelled", "expired"} {
+		if counts[i] > 0 {
+			parts = append(parts, cli.Number(counts[i])+" "+name)
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // receiptCommand prints a signed document, which anybody can verify without the cluster.

@@ -2,13 +2,12 @@ package job
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -23,6 +22,10 @@ type runner struct {
 	command []string
 	// logs is the directory for the output of jobs; empty writes no files.
 	logs string
+	// scratch is the directory for workspaces; empty is the temporary directory.
+	scratch string
+	// cgroups is zero if CPU and memory are not limited.
+	cgroups supervisor.Cgroups
 	// user runs the jobs; nil is the worker's own user.
 	user *syscall.Credential
 	env  environment
@@ -45,6 +48,13 @@ func (r *runner) healthy() error {
 			return fmt.Errorf("the worker's command: %w", err)
 		}
 	}
+	w, err := newWorkspace(r.scratch, r.user, nil)
+	if err == nil {
+		err = w.remove()
+	}
+	if err != nil {
+		return fmt.Errorf("scratch directory: %w", err)
+	}
 	if r.logs == "" {
 		return nil
 	}
@@ -61,21 +71,24 @@ func (r *runner) healthy() error {
 
 // run runs a job until it ends. When ctx ends, the job is stopped.
 func (r *runner) run(ctx context.Context, t *work.Task) error {
-	words := slices.Concat(r.command, t.Command)
-	if len(words) == 0 {
-		t.Tail = "the job has no command"
+	if t.Tail = r.refusal(t); t.Tail != "" {
 		return &work.Failure{Status: statusMissing, Final: true}
 	}
+	w, err := newWorkspace(r.scratch, r.user, t.Script)
+	if err != nil {
+		return &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
+	}
+	defer w.remove()
 	var log *os.File
 	if r.logs != "" {
-		var err error
 		if log, err = os.Create(filepath.Join(r.logs, fmt.Sprintf("%s-%d.log", t.Id, t.Run))); err != nil {
 			return &work.WorkerError{Err: fmt.Errorf("--logs: %w", err)}
 		}
 		defer log.Close()
 		t.LogAddress = log.Name()
 	}
-	assigned := reservedVariables(t)
+	assigned := reservedVariables(t, w.scratch())
+	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })
 	if r.gpus.managed {
 		devices := r.gpus.take(int(t.Size.GetGpus()))
 		defer r.gpus.release(devices)
@@ -84,12 +97,14 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	defaults := make(map[string]string)
 	if r.user == nil {
 		// The job shares the worker's home directory, where acquired would find the worker's context.
-		defaults["ACQUIRED_HOME"] = filepath.Join(os.TempDir(), "acquired-job-"+rand.Text())
-		defer os.RemoveAll(defaults["ACQUIRED_HOME"])
+		defaults["ACQUIRED_HOME"] = filepath.Join(w.root, "home")
 	}
 	env, notes := r.env.forJob(t, defaults, assigned, len(r.command) > 0)
+	directory := r.directoryFor(t, w)
 	result, started, err := supervisor.Run(ctx, supervisor.Job{
-		Command: words, Env: env, Input: t.Payload, User: r.user, Limit: time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
+		Command: r.commandFor(t, w, directory), Dir: directory, Env: env,
+		Limits: supervisor.Limits{Cgroups: r.cgroups, CoreThousandths: t.Size.GetCoreThousandths(), MemoryMiB: t.Size.GetMemoryMib()},
+		Input:  t.Payload, User: r.user, Limit: time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
 	}, log)
 	switch {
 	case err != nil:
@@ -101,11 +116,25 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	case result.LogError != "":
 		notes = append(notes, "the log file is incomplete: "+result.LogError)
 	}
+	if result.OutOfMemory {
+		notes = append(notes, fmt.Sprintf("out of memory: the job exceeded its limit of %d MiB", t.Size.GetMemoryMib()))
+	}
 	t.Took, t.Output, t.Tail = result.Took, string(result.Stdout), string(result.Stderr)
 	for _, note := range notes {
 		t.Tail = endLine(t.Tail) + "acquired: " + note + "\n"
 	}
 	return failureOf(result, context.Cause(ctx))
+}
+
+// refusal says why the worker does not run a job, or is empty.
+func (r *runner) refusal(t *work.Task) string {
+	switch {
+	case len(r.command) > 0 && (len(t.Script) > 0 || t.Directory != "" || t.Image != ""):
+		return "this queue's worker runs a fixed command, so a job cannot choose a script, directory or image"
+	case len(r.command) == 0 && len(t.Command) == 0 && len(t.Script) == 0:
+		return "the job has no command"
+	}
+	return ""
 }
 
 // isOwnFault reports whether it is the worker's fault that a command could not be started. What a

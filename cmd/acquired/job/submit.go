@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -25,20 +26,32 @@ type specFlags struct {
 	time        time.Duration
 	tags, env   []string
 	payloadFile string
+	// after has the ids of dependencies, by condition.
+	after [len(conditions)][]string
+}
+
+// conditions are those of dependencies, with their flags.
+var conditions = [...]struct{ when, flag, help string }{
+	{"ok", "after", "start after these jobs have succeeded; if one does not, the job is cancelled"},
+	{"any", "after-any", "start after these jobs have finished, however they ended"},
+	{"failed", "after-failed", "start after these jobs have finished without success"},
 }
 
 var specVerb = cli.Verb{
 	Use: "QUEUE",
 	Flags: map[string]string{
-		"name":           "a name, unique among your jobs; submitting the same job again under it returns the first",
-		"priority":       "0 to 9, highest first; it orders only your own jobs (default: 5)",
-		"tries":          "how many times to try a failing job, 1 to 25 (default: 3, or 1 with --fail-when-lost)",
-		"fail-when-lost": "fail the job instead of running it again when its worker is lost or shut down",
-		"levels":         "security levels that the worker must be certified for, such as high/moderate/low",
-		"uses":           "data that the job reads, below /data; may be repeated",
-		"project":        "the project that the job belongs to, which also pays",
-		"payer":          "the account that pays, instead of the payer of the project",
-		"start-after":    "the earliest start", "start-by": "when the job expires if it has not started (default: +30d)",
+		"name":            "a name, unique among your jobs; submitting the same job again under it returns the first",
+		"priority":        "0 to 9, highest first; it orders only your own jobs (default: 5)",
+		"tries":           "how many times to try a failing job, 1 to 25 (default: 3, or 1 with --fail-when-lost)",
+		"fail-when-lost":  "fail the job instead of running it again when its worker is lost or shut down",
+		"levels":          "security levels that the worker must be certified for, such as high/moderate/low",
+		"uses":            "data that the job reads, below /data; may be repeated",
+		"project":         "the project that the job belongs to, which also pays (default: your only project)",
+		"array":           "run one task for each number, such as 1-500, 0-90:10 or 3,17; with %20 at the end, at most 20 at once",
+		"chdir=directory": "start in this directory of a shared file system, instead of a scratch directory",
+		"image":           "run in this Apptainer image",
+		"payer":           "the account that pays, instead of the payer of the project",
+		"start-after":     "the earliest start", "start-by": "when the job expires if it has not started (default: +30d)",
 	},
 }
 
@@ -53,14 +66,23 @@ func specCommand(use string, do func(cmd *cobra.Command, spec *pb.JobSpec) error
 	cmd.Flags().StringArrayVar(&f.tags, "tag", nil, "KEY=VALUE, to find the job later; may be repeated")
 	cmd.Flags().StringArrayVar(&f.env, "env", nil, "NAME=VALUE for the environment of the command; stored in clear, so no secrets; may be repeated")
 	cmd.Flags().StringVar(&f.payloadFile, "input", "", `a file for the standard input of the command, at most 64 KiB; "-" passes on your own`)
+	for i, c := range conditions {
+		cmd.Flags().StringSliceVar(&f.after[i], c.flag, nil, c.help)
+	}
 	run := cmd.RunE
-	cmd.Use = use + " QUEUE [flags] -- COMMAND..."
+	cmd.Use = use + " QUEUE [flags] {SCRIPT [ARGUMENT...] | -- COMMAND...}"
 	cmd.Args = cli.ArgumentsThenCommand(1, 1024, "QUEUE -- COMMAND...")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.ArgsLenAtDash() == 0 {
 			return cli.Usage("name the queue before --")
 		}
 		f.spec.Command = args[1:]
+		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
+			var err error
+			if f.spec.Script, err = readScript(args[1]); err != nil {
+				return err
+			}
+		}
 		if err := f.fill(cmd); err != nil {
 			return err
 		}
@@ -76,6 +98,19 @@ func (f *specFlags) fill(cmd *cobra.Command) (err error) {
 	f.spec.TimeLimitSeconds = uint64(f.time / time.Second) // with 0, the cluster chooses
 	if f.spec.Size, err = f.size.size(); err != nil {
 		return err
+	}
+	for i, c := range conditions {
+		if cmd.Flags().Changed(c.flag) && len(f.after[i]) == 0 {
+			return cli.Usage("--%s is empty: name a job", c.flag)
+		}
+		for _, id := range f.after[i] {
+			f.spec.After = append(f.spec.After, &pb.JobDependency{Job: id, When: c.when})
+		}
+	}
+	if f.spec.Directory != "" {
+		if f.spec.Directory, err = filepath.Abs(f.spec.Directory); err != nil {
+			return err
+		}
 	}
 	if f.spec.Tags, err = pairs("tag", f.tags); err != nil {
 		return err
@@ -113,12 +148,34 @@ func pairs(flag string, all []string) (data []*pb.Metadatum, err error) {
 	return data, nil
 }
 
+// defaultProject gives a job without a project and a payer to the caller's only project.
+func defaultProject(ctx context.Context, c *client.Client, spec *pb.JobSpec) error {
+	if spec.Project != "" || spec.Payer != "" {
+		return nil
+	}
+	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+	if err != nil || me.Operator {
+		return err
+	}
+	mine, err := c.Project.Projects(ctx, &pb.ProjectsRequest{Member: me.Principal})
+	if err == nil && len(mine.Projects) == 1 && mine.Cursor == "" {
+		spec.Project = mine.Projects[0].Path
+	}
+	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) { // the caller may see no projects
+		return nil
+	}
+	return err
+}
+
 func submitCommand(g *cli.Globals) *cobra.Command {
 	var once cli.RequestFlag
 	var wait bool
 	cmd := specCommand("submit", func(cmd *cobra.Command, spec *pb.JobSpec) error {
 		var ended *pb.JobDescription
 		err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			if err := defaultProject(ctx, c, spec); err != nil {
+				return nil, err
+			}
 			res, err := c.Job.Submit(client.WithRequestID(ctx, once.Resolve()), &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
 			if err != nil {
 				return nil, once.Explain(hintPayer(err))
@@ -139,8 +196,13 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 	cmd.Long = `submit queues a job and reserves the most that one run can cost: its size for the whole of --time.
 When the job finishes, it is charged for the time it ran and the rest is released.
 
+A SCRIPT is a local file that starts with #! or ends in .sh. It is sent with the job, and starts in an
+empty scratch directory. A COMMAND after -- must exist on the worker.
+
 With --wait, submit waits for the job, prints the end of its output, and exits with its status.`
-	cmd.Example = `  acquired job submit /queue/short --payer /account/physics --cores 4 --time 1h -- ./simulate --seed 7
+	cmd.Example = `  acquired job submit /queue/short --array 1-500%20 --time 10m sweep.sh
+  acquired job submit /queue/short --after 81234.2 collect.sh
+  acquired job submit /queue/short --payer /account/physics --cores 4 --time 1h -- ./simulate --seed 7
   acquired job submit /queue/short --payer /account/physics --wait -- sh -c 'exit 0'`
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait for the job to finish, and exit with its status")
 	once.Register(cmd.Flags())
@@ -150,6 +212,9 @@ With --wait, submit waits for the job, prints the end of its output, and exits w
 func quoteCommand(g *cli.Globals) *cobra.Command {
 	cmd := specCommand("quote", func(cmd *cobra.Command, spec *pb.JobSpec) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			if err := defaultProject(ctx, c, spec); err != nil {
+				return nil, err
+			}
 			res, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{spec}})
 			return cli.Answer{Message: res.ProtoReflect()}, cli.HintRead(cli.HintVisible(err))
 		})

@@ -1,30 +1,34 @@
 package job
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"acquired/client/work"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/job/supervisor"
 	pb "acquired/proto/acquired/v1"
 )
 
 // WorkerCommand is "worker".
 func WorkerCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("worker", "Run jobs from queues", runCommand(g), cli.Verb{
+	return cli.Noun("worker", "Run jobs from queues", runCommand(g), drainVerb.Command(g), resumeVerb.Command(g), cli.Verb{
 		Method:  pb.Job_Workers_FullMethodName,
 		Use:     "list QUEUE",
 		Short:   "List the workers of a queue",
 		Long:    "list shows the workers of a queue. A worker with a FAULT is out of service and gets no jobs.",
 		Example: "  acquired worker list /queue/short",
-		Shows:   "worker principal running fault",
+		Print:   printWorkers,
 		Hint:    cli.HintVisible,
 	}.Command(g))
 }
@@ -35,6 +39,8 @@ type workerFlags struct {
 	login             loginFlags
 	lease, grace      time.Duration
 	state, logs, user string
+	host, scratch     string
+	noLimits          bool
 	passEnv, allowEnv []string
 }
 
@@ -50,8 +56,8 @@ Jobs run as the worker's Unix user, who can read the worker's credential. To pre
 the worker as root with --user. Put workers for untrusted jobs in a container or on their own machine.
 
 A job gets its input on standard input, and a clean environment: PATH, HOME, USER, LOGNAME, LANG,
-LC_ALL, TZ, TMPDIR, the variables of --pass-env, its own, and ACQUIRED_JOB, ACQUIRED_RUN and
-ACQUIRED_RUN_TOKEN. With --gpus, CUDA_VISIBLE_DEVICES lists the job's GPUs. A COMMAND gets the
+LC_ALL, TZ, TMPDIR, the variables of --pass-env, its own, and variables that describe the run,
+such as ACQUIRED_JOB and ACQUIRED_CORES. With --gpus, CUDA_VISIBLE_DEVICES lists the job's GPUs. A COMMAND gets the
 job's variable NAME as ACQUIRED_ENV_NAME, unless --allow-env lists it.
 
 Exit status 0 is success, and 75 asks for another run without using a try. When a job is cancelled
@@ -81,6 +87,9 @@ lease expires or, with --state, as soon as it restarts.`,
 	cli.DurationVar(flags, &f.grace, "grace", 0, "how long jobs may continue after the worker is interrupted")
 	flags.StringVar(&f.state, "state", "", "file for the worker's number, so that its jobs are requeued as soon as it restarts after a crash")
 	flags.StringVar(&f.logs, "logs", "", "directory for the complete output of jobs (default: only the last 2 KiB of each stream are kept)")
+	flags.StringVar(&f.host, "host", "", "the name under which the worker is listed and drained (default: the host name)")
+	flags.StringVar(&f.scratch, "scratch", "", "directory for the scratch directories of jobs; every job then starts in its own (default: the temporary directory)")
+	flags.BoolVar(&f.noLimits, "no-limits", false, "do not enforce the cores and memory of jobs with cgroups")
 	flags.StringVar(&f.user, "user", "", "Unix user who runs the jobs; requires root (default: the worker's user)")
 	flags.StringArrayVar(&f.passEnv, "pass-env", nil, "NAME of a variable to pass on to jobs, or NAME=VALUE to set one; may be repeated")
 	flags.StringArrayVar(&f.allowEnv, "allow-env", nil, "NAME of a variable that jobs may set for COMMAND; may be repeated")
@@ -98,7 +107,7 @@ func (f *workerFlags) run(ctx context.Context, g *cli.Globals, log *slog.Logger,
 	if err != nil {
 		return err
 	}
-	w := work.Worker{Queues: queues, Size: size, Lease: f.lease, Grace: f.grace, Healthy: r.healthy, Log: log}
+	w := work.Worker{Queues: queues, Host: f.host, Size: size, Lease: f.lease, Grace: f.grace, Healthy: r.healthy, Log: log}
 	if f.state != "" {
 		file, before, err := openState(f.state)
 		if err != nil {
@@ -118,6 +127,12 @@ func (f *workerFlags) run(ctx context.Context, g *cli.Globals, log *slog.Logger,
 	defer c.Close()
 	if err := r.checkUser(ctx, log, secrets); err != nil {
 		return err
+	}
+	if !f.noLimits {
+		r.cgroups, err = supervisor.FindCgroups()
+	}
+	if r.cgroups == (supervisor.Cgroups{}) {
+		log.WarnContext(ctx, "the CPU and memory limits of jobs are not enforced", "reason", cmp.Or(err, errors.New("--no-limits")))
 	}
 	return cli.HintVisible(work.Run(ctx, c, w, func(ctx context.Context, t *work.Task) error {
 		err := r.run(ctx, t)
@@ -146,6 +161,19 @@ func (f *workerFlags) newRunner(command []string) (r *runner, err error) {
 	}
 	if err := r.gpus.fill(f.size.gpus); err != nil {
 		return nil, err
+	}
+	if len(command) > 0 && strings.Contains(command[0], "/") { // jobs may start in another directory
+		if r.command[0], err = filepath.Abs(command[0]); err != nil {
+			return nil, err
+		}
+	}
+	if f.scratch != "" {
+		if r.scratch, err = filepath.Abs(f.scratch); err == nil {
+			err = os.MkdirAll(r.scratch, 0o711)
+		}
+		if err != nil {
+			return nil, cli.Usage("--scratch: %w", err)
+		}
 	}
 	if f.logs != "" {
 		if r.logs, err = filepath.Abs(f.logs); err == nil {

@@ -58,7 +58,18 @@ type JobSpec struct {
 	StartAfterUnixNanos int64 `protobuf:"varint,15,opt,name=start_after_unix_nanos,json=startAfterUnixNanos,proto3" json:"start_after_unix_nanos,omitempty"`
 	StartByUnixNanos    int64 `protobuf:"varint,16,opt,name=start_by_unix_nanos,json=startByUnixNanos,proto3" json:"start_by_unix_nanos,omitempty"`
 	// Labels for searching; at most 8.
-	Tags          []*Metadatum `protobuf:"bytes,17,rep,name=tags,proto3" json:"tags,omitempty"`
+	Tags []*Metadatum `protobuf:"bytes,17,rep,name=tags,proto3" json:"tags,omitempty"`
+	// Makes the job an array with one task for each of these numbers, such as "1-500", "0-90:10" or
+	// "3,17,42". With "%20" at the end, at most 20 tasks run at once.
+	Array string `protobuf:"bytes,19,opt,name=array,proto3" json:"array,omitempty"`
+	// Jobs that must end first; at most 64.
+	After []*JobDependency `protobuf:"bytes,20,rep,name=after,proto3" json:"after,omitempty"`
+	// A script to run, in the run's scratch directory. The command is then its name and its arguments.
+	Script []byte `protobuf:"bytes,21,opt,name=script,proto3" json:"script,omitempty"`
+	// The absolute path of the directory in which the job starts, on a shared file system.
+	Directory string `protobuf:"bytes,22,opt,name=directory,proto3" json:"directory,omitempty"`
+	// The Apptainer image in which the job runs: an absolute path on the worker.
+	Image         string `protobuf:"bytes,23,opt,name=image,proto3" json:"image,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -212,6 +223,106 @@ func (x *JobSpec) GetTags() []*Metadatum {
 	return nil
 }
 
+func (x *JobSpec) GetArray() string {
+	if x != nil {
+		return x.Array
+	}
+	return ""
+}
+
+func (x *JobSpec) GetAfter() []*JobDependency {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *JobSpec) GetScript() []byte {
+	if x != nil {
+		return x.Script
+	}
+	return nil
+}
+
+func (x *JobSpec) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
+func (x *JobSpec) GetImage() string {
+	if x != nil {
+		return x.Image
+	}
+	return ""
+}
+
+// JobDependency makes a job wait for another one. If the condition can no longer be met, the waiting
+// job is cancelled.
+type JobDependency struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of a job, array or task.
+	Job string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// Instead of an id: an earlier job of the same submission, counted from 1.
+	Position uint32 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
+	// "ok" (the default): it succeeded. "failed": it ended in any other way. "any": it ended.
+	When          string `protobuf:"bytes,3,opt,name=when,proto3" json:"when,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobDependency) Reset() {
+	*x = JobDependency{}
+	mi := &file_acquired_v1_job_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobDependency) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobDependency) ProtoMessage() {}
+
+func (x *JobDependency) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobDependency.ProtoReflect.Descriptor instead.
+func (*JobDependency) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *JobDependency) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *JobDependency) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *JobDependency) GetWhen() string {
+	if x != nil {
+		return x.When
+	}
+	return ""
+}
+
 type CreateQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -230,7 +341,7 @@ type CreateQueueRequest struct {
 
 func (x *CreateQueueRequest) Reset() {
 	*x = CreateQueueRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[1]
+	mi := &file_acquired_v1_job_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -242,7 +353,7 @@ func (x *CreateQueueRequest) String() string {
 func (*CreateQueueRequest) ProtoMessage() {}
 
 func (x *CreateQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[1]
+	mi := &file_acquired_v1_job_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -255,7 +366,7 @@ func (x *CreateQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateQueueRequest.ProtoReflect.Descriptor instead.
 func (*CreateQueueRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{1}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *CreateQueueRequest) GetPath() string {
@@ -309,7 +420,7 @@ type CreateQueueResponse struct {
 
 func (x *CreateQueueResponse) Reset() {
 	*x = CreateQueueResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[2]
+	mi := &file_acquired_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -321,7 +432,7 @@ func (x *CreateQueueResponse) String() string {
 func (*CreateQueueResponse) ProtoMessage() {}
 
 func (x *CreateQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[2]
+	mi := &file_acquired_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -334,7 +445,7 @@ func (x *CreateQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateQueueResponse.ProtoReflect.Descriptor instead.
 func (*CreateQueueResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CreateQueueResponse) GetIndex() uint64 {
@@ -361,7 +472,7 @@ type ChangeQueueRequest struct {
 
 func (x *ChangeQueueRequest) Reset() {
 	*x = ChangeQueueRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[3]
+	mi := &file_acquired_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -373,7 +484,7 @@ func (x *ChangeQueueRequest) String() string {
 func (*ChangeQueueRequest) ProtoMessage() {}
 
 func (x *ChangeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[3]
+	mi := &file_acquired_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -386,7 +497,7 @@ func (x *ChangeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ChangeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ChangeQueueRequest) GetPath() string {
@@ -447,7 +558,7 @@ type ChangeQueueResponse struct {
 
 func (x *ChangeQueueResponse) Reset() {
 	*x = ChangeQueueResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[4]
+	mi := &file_acquired_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +570,7 @@ func (x *ChangeQueueResponse) String() string {
 func (*ChangeQueueResponse) ProtoMessage() {}
 
 func (x *ChangeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[4]
+	mi := &file_acquired_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +583,7 @@ func (x *ChangeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ChangeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangeQueueResponse) GetIndex() uint64 {
@@ -491,7 +602,7 @@ type RemoveQueueRequest struct {
 
 func (x *RemoveQueueRequest) Reset() {
 	*x = RemoveQueueRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[5]
+	mi := &file_acquired_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -503,7 +614,7 @@ func (x *RemoveQueueRequest) String() string {
 func (*RemoveQueueRequest) ProtoMessage() {}
 
 func (x *RemoveQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[5]
+	mi := &file_acquired_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -516,7 +627,7 @@ func (x *RemoveQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveQueueRequest.ProtoReflect.Descriptor instead.
 func (*RemoveQueueRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RemoveQueueRequest) GetPath() string {
@@ -535,7 +646,7 @@ type RemoveQueueResponse struct {
 
 func (x *RemoveQueueResponse) Reset() {
 	*x = RemoveQueueResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[6]
+	mi := &file_acquired_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -547,7 +658,7 @@ func (x *RemoveQueueResponse) String() string {
 func (*RemoveQueueResponse) ProtoMessage() {}
 
 func (x *RemoveQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[6]
+	mi := &file_acquired_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -560,7 +671,7 @@ func (x *RemoveQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveQueueResponse.ProtoReflect.Descriptor instead.
 func (*RemoveQueueResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RemoveQueueResponse) GetIndex() uint64 {
@@ -581,7 +692,7 @@ type SetShareRequest struct {
 
 func (x *SetShareRequest) Reset() {
 	*x = SetShareRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[7]
+	mi := &file_acquired_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -593,7 +704,7 @@ func (x *SetShareRequest) String() string {
 func (*SetShareRequest) ProtoMessage() {}
 
 func (x *SetShareRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[7]
+	mi := &file_acquired_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -606,7 +717,7 @@ func (x *SetShareRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetShareRequest.ProtoReflect.Descriptor instead.
 func (*SetShareRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SetShareRequest) GetProject() string {
@@ -632,7 +743,7 @@ type SetShareResponse struct {
 
 func (x *SetShareResponse) Reset() {
 	*x = SetShareResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[8]
+	mi := &file_acquired_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -644,7 +755,7 @@ func (x *SetShareResponse) String() string {
 func (*SetShareResponse) ProtoMessage() {}
 
 func (x *SetShareResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[8]
+	mi := &file_acquired_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -657,7 +768,7 @@ func (x *SetShareResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetShareResponse.ProtoReflect.Descriptor instead.
 func (*SetShareResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SetShareResponse) GetIndex() uint64 {
@@ -676,7 +787,7 @@ type SubmitJobsRequest struct {
 
 func (x *SubmitJobsRequest) Reset() {
 	*x = SubmitJobsRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[9]
+	mi := &file_acquired_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -688,7 +799,7 @@ func (x *SubmitJobsRequest) String() string {
 func (*SubmitJobsRequest) ProtoMessage() {}
 
 func (x *SubmitJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[9]
+	mi := &file_acquired_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -701,7 +812,7 @@ func (x *SubmitJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitJobsRequest.ProtoReflect.Descriptor instead.
 func (*SubmitJobsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SubmitJobsRequest) GetJobs() []*JobSpec {
@@ -723,7 +834,7 @@ type SubmitJobsResponse struct {
 
 func (x *SubmitJobsResponse) Reset() {
 	*x = SubmitJobsResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[10]
+	mi := &file_acquired_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +846,7 @@ func (x *SubmitJobsResponse) String() string {
 func (*SubmitJobsResponse) ProtoMessage() {}
 
 func (x *SubmitJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[10]
+	mi := &file_acquired_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +859,7 @@ func (x *SubmitJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitJobsResponse.ProtoReflect.Descriptor instead.
 func (*SubmitJobsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SubmitJobsResponse) GetJobs() []*SubmittedJob {
@@ -783,7 +894,7 @@ type SubmittedJob struct {
 
 func (x *SubmittedJob) Reset() {
 	*x = SubmittedJob{}
-	mi := &file_acquired_v1_job_proto_msgTypes[11]
+	mi := &file_acquired_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -795,7 +906,7 @@ func (x *SubmittedJob) String() string {
 func (*SubmittedJob) ProtoMessage() {}
 
 func (x *SubmittedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[11]
+	mi := &file_acquired_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -808,7 +919,7 @@ func (x *SubmittedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedJob.ProtoReflect.Descriptor instead.
 func (*SubmittedJob) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SubmittedJob) GetId() string {
@@ -838,7 +949,7 @@ type HeldForJobs struct {
 
 func (x *HeldForJobs) Reset() {
 	*x = HeldForJobs{}
-	mi := &file_acquired_v1_job_proto_msgTypes[12]
+	mi := &file_acquired_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -850,7 +961,7 @@ func (x *HeldForJobs) String() string {
 func (*HeldForJobs) ProtoMessage() {}
 
 func (x *HeldForJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[12]
+	mi := &file_acquired_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -863,7 +974,7 @@ func (x *HeldForJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldForJobs.ProtoReflect.Descriptor instead.
 func (*HeldForJobs) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HeldForJobs) GetAmount() string {
@@ -903,7 +1014,7 @@ type QuoteJobsRequest struct {
 
 func (x *QuoteJobsRequest) Reset() {
 	*x = QuoteJobsRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[13]
+	mi := &file_acquired_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1026,7 @@ func (x *QuoteJobsRequest) String() string {
 func (*QuoteJobsRequest) ProtoMessage() {}
 
 func (x *QuoteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[13]
+	mi := &file_acquired_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1039,7 @@ func (x *QuoteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuoteJobsRequest.ProtoReflect.Descriptor instead.
 func (*QuoteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *QuoteJobsRequest) GetJobs() []*JobSpec {
@@ -947,7 +1058,7 @@ type QuoteJobsResponse struct {
 
 func (x *QuoteJobsResponse) Reset() {
 	*x = QuoteJobsResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[14]
+	mi := &file_acquired_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1070,7 @@ func (x *QuoteJobsResponse) String() string {
 func (*QuoteJobsResponse) ProtoMessage() {}
 
 func (x *QuoteJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[14]
+	mi := &file_acquired_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1083,7 @@ func (x *QuoteJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuoteJobsResponse.ProtoReflect.Descriptor instead.
 func (*QuoteJobsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *QuoteJobsResponse) GetHeld() []*HeldForJobs {
@@ -992,7 +1103,7 @@ type CancelJobsRequest struct {
 
 func (x *CancelJobsRequest) Reset() {
 	*x = CancelJobsRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[15]
+	mi := &file_acquired_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1004,7 +1115,7 @@ func (x *CancelJobsRequest) String() string {
 func (*CancelJobsRequest) ProtoMessage() {}
 
 func (x *CancelJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[15]
+	mi := &file_acquired_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1017,7 +1128,7 @@ func (x *CancelJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobsRequest.ProtoReflect.Descriptor instead.
 func (*CancelJobsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelJobsRequest) GetIds() []string {
@@ -1036,7 +1147,7 @@ type CancelJobsResponse struct {
 
 func (x *CancelJobsResponse) Reset() {
 	*x = CancelJobsResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[16]
+	mi := &file_acquired_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1048,7 +1159,7 @@ func (x *CancelJobsResponse) String() string {
 func (*CancelJobsResponse) ProtoMessage() {}
 
 func (x *CancelJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[16]
+	mi := &file_acquired_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1061,7 +1172,7 @@ func (x *CancelJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobsResponse.ProtoReflect.Descriptor instead.
 func (*CancelJobsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CancelJobsResponse) GetIndex() uint64 {
@@ -1080,7 +1191,7 @@ type RetryJobsRequest struct {
 
 func (x *RetryJobsRequest) Reset() {
 	*x = RetryJobsRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[17]
+	mi := &file_acquired_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1092,7 +1203,7 @@ func (x *RetryJobsRequest) String() string {
 func (*RetryJobsRequest) ProtoMessage() {}
 
 func (x *RetryJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[17]
+	mi := &file_acquired_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1105,7 +1216,7 @@ func (x *RetryJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobsRequest.ProtoReflect.Descriptor instead.
 func (*RetryJobsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetryJobsRequest) GetIds() []string {
@@ -1124,7 +1235,7 @@ type RetryJobsResponse struct {
 
 func (x *RetryJobsResponse) Reset() {
 	*x = RetryJobsResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[18]
+	mi := &file_acquired_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1247,7 @@ func (x *RetryJobsResponse) String() string {
 func (*RetryJobsResponse) ProtoMessage() {}
 
 func (x *RetryJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[18]
+	mi := &file_acquired_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1260,7 @@ func (x *RetryJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobsResponse.ProtoReflect.Descriptor instead.
 func (*RetryJobsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetryJobsResponse) GetIndex() uint64 {
@@ -1168,7 +1279,7 @@ type RequeueJobsRequest struct {
 
 func (x *RequeueJobsRequest) Reset() {
 	*x = RequeueJobsRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[19]
+	mi := &file_acquired_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1291,7 @@ func (x *RequeueJobsRequest) String() string {
 func (*RequeueJobsRequest) ProtoMessage() {}
 
 func (x *RequeueJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[19]
+	mi := &file_acquired_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1304,7 @@ func (x *RequeueJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobsRequest.ProtoReflect.Descriptor instead.
 func (*RequeueJobsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RequeueJobsRequest) GetIds() []string {
@@ -1212,7 +1323,7 @@ type RequeueJobsResponse struct {
 
 func (x *RequeueJobsResponse) Reset() {
 	*x = RequeueJobsResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[20]
+	mi := &file_acquired_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1224,7 +1335,7 @@ func (x *RequeueJobsResponse) String() string {
 func (*RequeueJobsResponse) ProtoMessage() {}
 
 func (x *RequeueJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[20]
+	mi := &file_acquired_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1237,7 +1348,7 @@ func (x *RequeueJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobsResponse.ProtoReflect.Descriptor instead.
 func (*RequeueJobsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RequeueJobsResponse) GetIndex() uint64 {
@@ -1256,7 +1367,7 @@ type JobReceiptRequest struct {
 
 func (x *JobReceiptRequest) Reset() {
 	*x = JobReceiptRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[21]
+	mi := &file_acquired_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1268,7 +1379,7 @@ func (x *JobReceiptRequest) String() string {
 func (*JobReceiptRequest) ProtoMessage() {}
 
 func (x *JobReceiptRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[21]
+	mi := &file_acquired_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1281,7 +1392,7 @@ func (x *JobReceiptRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobReceiptRequest.ProtoReflect.Descriptor instead.
 func (*JobReceiptRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JobReceiptRequest) GetId() string {
@@ -1302,7 +1413,7 @@ type JobReceiptResponse struct {
 
 func (x *JobReceiptResponse) Reset() {
 	*x = JobReceiptResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[22]
+	mi := &file_acquired_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1314,7 +1425,7 @@ func (x *JobReceiptResponse) String() string {
 func (*JobReceiptResponse) ProtoMessage() {}
 
 func (x *JobReceiptResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[22]
+	mi := &file_acquired_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1327,7 +1438,7 @@ func (x *JobReceiptResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobReceiptResponse.ProtoReflect.Descriptor instead.
 func (*JobReceiptResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JobReceiptResponse) GetDocument() string {
@@ -1353,7 +1464,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[23]
+	mi := &file_acquired_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1476,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[23]
+	mi := &file_acquired_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1489,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ShowJobRequest) GetId() string {
@@ -1426,14 +1537,18 @@ type JobDescription struct {
 	Log  string `protobuf:"bytes,24,opt,name=log,proto3" json:"log,omitempty"`
 	Tail string `protobuf:"bytes,25,opt,name=tail,proto3" json:"tail,omitempty"`
 	// The tail of standard output.
-	Output        string `protobuf:"bytes,26,opt,name=output,proto3" json:"output,omitempty"`
+	Output string `protobuf:"bytes,26,opt,name=output,proto3" json:"output,omitempty"`
+	// For a task: the id of its array and its number, as in "81234.2:17". Calls accept this as its id too.
+	Task string `protobuf:"bytes,27,opt,name=task,proto3" json:"task,omitempty"`
+	// For an array: its tasks by state and outcome. Its cost and time are those of all tasks.
+	Tasks         *JobTasks `protobuf:"bytes,28,opt,name=tasks,proto3" json:"tasks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_acquired_v1_job_proto_msgTypes[24]
+	mi := &file_acquired_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1445,7 +1560,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[24]
+	mi := &file_acquired_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1458,7 +1573,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JobDescription) GetId() string {
@@ -1643,6 +1758,113 @@ func (x *JobDescription) GetOutput() string {
 	return ""
 }
 
+func (x *JobDescription) GetTask() string {
+	if x != nil {
+		return x.Task
+	}
+	return ""
+}
+
+func (x *JobDescription) GetTasks() *JobTasks {
+	if x != nil {
+		return x.Tasks
+	}
+	return nil
+}
+
+// JobTasks counts the tasks of an array.
+type JobTasks struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Waiting       uint64                 `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Ready         uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
+	Running       uint64                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	Succeeded     uint64                 `protobuf:"varint,4,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	Failed        uint64                 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"`
+	Cancelled     uint64                 `protobuf:"varint,6,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	Expired       uint64                 `protobuf:"varint,7,opt,name=expired,proto3" json:"expired,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobTasks) Reset() {
+	*x = JobTasks{}
+	mi := &file_acquired_v1_job_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobTasks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobTasks) ProtoMessage() {}
+
+func (x *JobTasks) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobTasks.ProtoReflect.Descriptor instead.
+func (*JobTasks) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *JobTasks) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *JobTasks) GetReady() uint64 {
+	if x != nil {
+		return x.Ready
+	}
+	return 0
+}
+
+func (x *JobTasks) GetRunning() uint64 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *JobTasks) GetSucceeded() uint64 {
+	if x != nil {
+		return x.Succeeded
+	}
+	return 0
+}
+
+func (x *JobTasks) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *JobTasks) GetCancelled() uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *JobTasks) GetExpired() uint64 {
+	if x != nil {
+		return x.Expired
+	}
+	return 0
+}
+
 type JobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Jobs of this queue, in this state if one is given.
@@ -1656,15 +1878,20 @@ type JobsRequest struct {
 	// The job of the caller with this name.
 	Name string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
 	// At most 1000; 0 means 100.
-	Limit         uint32 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
-	Cursor        string `protobuf:"bytes,8,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Limit  uint32 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
+	Cursor string `protobuf:"bytes,8,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The tasks that this array has created so far. Other lists show an array as one job, except that
+	// a queue's list with a state includes tasks.
+	Array string `protobuf:"bytes,9,opt,name=array,proto3" json:"array,omitempty"`
+	// Only jobs that ended this way: "succeeded", "failed", "cancelled" or "expired".
+	Outcome       string `protobuf:"bytes,10,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobsRequest) Reset() {
 	*x = JobsRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[25]
+	mi := &file_acquired_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1676,7 +1903,7 @@ func (x *JobsRequest) String() string {
 func (*JobsRequest) ProtoMessage() {}
 
 func (x *JobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[25]
+	mi := &file_acquired_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1689,7 +1916,7 @@ func (x *JobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobsRequest.ProtoReflect.Descriptor instead.
 func (*JobsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JobsRequest) GetQueue() string {
@@ -1748,6 +1975,20 @@ func (x *JobsRequest) GetCursor() string {
 	return ""
 }
 
+func (x *JobsRequest) GetArray() string {
+	if x != nil {
+		return x.Array
+	}
+	return ""
+}
+
+func (x *JobsRequest) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
 type JobsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jobs          []*JobDescription      `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
@@ -1758,7 +1999,7 @@ type JobsResponse struct {
 
 func (x *JobsResponse) Reset() {
 	*x = JobsResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[26]
+	mi := &file_acquired_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +2011,7 @@ func (x *JobsResponse) String() string {
 func (*JobsResponse) ProtoMessage() {}
 
 func (x *JobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[26]
+	mi := &file_acquired_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +2024,7 @@ func (x *JobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobsResponse.ProtoReflect.Descriptor instead.
 func (*JobsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JobsResponse) GetJobs() []*JobDescription {
@@ -1809,7 +2050,7 @@ type WhyJobRequest struct {
 
 func (x *WhyJobRequest) Reset() {
 	*x = WhyJobRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[27]
+	mi := &file_acquired_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +2062,7 @@ func (x *WhyJobRequest) String() string {
 func (*WhyJobRequest) ProtoMessage() {}
 
 func (x *WhyJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[27]
+	mi := &file_acquired_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +2075,7 @@ func (x *WhyJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyJobRequest.ProtoReflect.Descriptor instead.
 func (*WhyJobRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WhyJobRequest) GetId() string {
@@ -1856,7 +2097,7 @@ type WhyJobResponse struct {
 
 func (x *WhyJobResponse) Reset() {
 	*x = WhyJobResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[28]
+	mi := &file_acquired_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +2109,7 @@ func (x *WhyJobResponse) String() string {
 func (*WhyJobResponse) ProtoMessage() {}
 
 func (x *WhyJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[28]
+	mi := &file_acquired_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +2122,7 @@ func (x *WhyJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyJobResponse.ProtoReflect.Descriptor instead.
 func (*WhyJobResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WhyJobResponse) GetState() string {
@@ -1917,7 +2158,7 @@ type QueuesRequest struct {
 
 func (x *QueuesRequest) Reset() {
 	*x = QueuesRequest{}
-	mi := &file_acquired_v1_job_proto_msgTypes[29]
+	mi := &file_acquired_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +2170,7 @@ func (x *QueuesRequest) String() string {
 func (*QueuesRequest) ProtoMessage() {}
 
 func (x *QueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[29]
+	mi := &file_acquired_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +2183,7 @@ func (x *QueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuesRequest.ProtoReflect.Descriptor instead.
 func (*QueuesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *QueuesRequest) GetUnder() string {
@@ -1976,7 +2217,7 @@ type QueuesResponse struct {
 
 func (x *QueuesResponse) Reset() {
 	*x = QueuesResponse{}
-	mi := &file_acquired_v1_job_proto_msgTypes[30]
+	mi := &file_acquired_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2229,7 @@ func (x *QueuesResponse) String() string {
 func (*QueuesResponse) ProtoMessage() {}
 
 func (x *QueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[30]
+	mi := &file_acquired_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2242,7 @@ func (x *QueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuesResponse.ProtoReflect.Descriptor instead.
 func (*QueuesResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *QueuesResponse) GetQueues() []*QueueDescription {
@@ -2040,7 +2281,7 @@ type QueueDescription struct {
 
 func (x *QueueDescription) Reset() {
 	*x = QueueDescription{}
-	mi := &file_acquired_v1_job_proto_msgTypes[31]
+	mi := &file_acquired_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2293,7 @@ func (x *QueueDescription) String() string {
 func (*QueueDescription) ProtoMessage() {}
 
 func (x *QueueDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_job_proto_msgTypes[31]
+	mi := &file_acquired_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2306,7 @@ func (x *QueueDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueDescription.ProtoReflect.Descriptor instead.
 func (*QueueDescription) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *QueueDescription) GetPath() string {
@@ -2156,7 +2397,7 @@ var File_acquired_v1_job_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\xcf\x04\n" +
+	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\x81\x06\n" +
 	"\aJobSpec\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2175,8 +2416,17 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x05payer\x18\x0e \x01(\tR\x05payer\x123\n" +
 	"\x16start_after_unix_nanos\x18\x0f \x01(\x03R\x13startAfterUnixNanos\x12-\n" +
 	"\x13start_by_unix_nanos\x18\x10 \x01(\x03R\x10startByUnixNanos\x12*\n" +
-	"\x04tags\x18\x11 \x03(\v2\x16.acquired.v1.MetadatumR\x04tagsB\v\n" +
-	"\t_priority\"\xca\x01\n" +
+	"\x04tags\x18\x11 \x03(\v2\x16.acquired.v1.MetadatumR\x04tags\x12\x1a\n" +
+	"\x05array\x18\x13 \x01(\tB\x04\x80\xa6&\x01R\x05array\x126\n" +
+	"\x05after\x18\x14 \x03(\v2\x1a.acquired.v1.JobDependencyB\x04\x80\xa6&\x01R\x05after\x12\x1c\n" +
+	"\x06script\x18\x15 \x01(\fB\x04\x80\xa6&\x01R\x06script\x12\"\n" +
+	"\tdirectory\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\tdirectory\x12\x1a\n" +
+	"\x05image\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x05imageB\v\n" +
+	"\t_priority\"W\n" +
+	"\rJobDependency\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +
+	"\bposition\x18\x02 \x01(\rB\x04\x80\xa6&\x01R\bposition\x12\x12\n" +
+	"\x04when\x18\x03 \x01(\tR\x04when\"\xca\x01\n" +
 	"\x12CreateQueueRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -2247,7 +2497,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\bdocument\x18\x01 \x01(\tR\bdocument\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\" \n" +
 	"\x0eShowJobRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xe2\x05\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xaf\x06\n" +
 	"\x0eJobDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2275,7 +2525,17 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06result\x18\x17 \x01(\fB\x04\x80\xa6&\x01R\x06result\x12\x16\n" +
 	"\x03log\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\x03log\x12\x18\n" +
 	"\x04tail\x18\x19 \x01(\tB\x04\x80\xa6&\x01R\x04tail\x12\x1c\n" +
-	"\x06output\x18\x1a \x01(\tB\x04\x80\xa6&\x01R\x06output\"\xbd\x01\n" +
+	"\x06output\x18\x1a \x01(\tB\x04\x80\xa6&\x01R\x06output\x12\x18\n" +
+	"\x04task\x18\x1b \x01(\tB\x04\x80\xa6&\x01R\x04task\x121\n" +
+	"\x05tasks\x18\x1c \x01(\v2\x15.acquired.v1.JobTasksB\x04\x80\xa6&\x01R\x05tasks\"\xc2\x01\n" +
+	"\bJobTasks\x12\x18\n" +
+	"\awaiting\x18\x01 \x01(\x04R\awaiting\x12\x14\n" +
+	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +
+	"\arunning\x18\x03 \x01(\x04R\arunning\x12\x1c\n" +
+	"\tsucceeded\x18\x04 \x01(\x04R\tsucceeded\x12\x16\n" +
+	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12\x1c\n" +
+	"\tcancelled\x18\x06 \x01(\x04R\tcancelled\x12\x18\n" +
+	"\aexpired\x18\a \x01(\x04R\aexpired\"\xed\x01\n" +
 	"\vJobsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x18\n" +
@@ -2284,7 +2544,10 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x03tag\x18\x05 \x01(\tR\x03tag\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x14\n" +
 	"\x05limit\x18\a \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\b \x01(\tR\x06cursor\"W\n" +
+	"\x06cursor\x18\b \x01(\tR\x06cursor\x12\x14\n" +
+	"\x05array\x18\t \x01(\tR\x05array\x12\x18\n" +
+	"\aoutcome\x18\n" +
+	" \x01(\tR\aoutcome\"W\n" +
 	"\fJobsResponse\x12/\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x1b.acquired.v1.JobDescriptionR\x04jobs\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x1f\n" +
@@ -2314,7 +2577,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\arunning\x18\n" +
 	" \x01(\x04R\arunning\x12\x14\n" +
 	"\x05ended\x18\v \x01(\x04R\x05ended\x12)\n" +
-	"\rcounts_hidden\x18\f \x01(\bB\x04\x80\xa6&\x01R\fcountsHidden2\xb5\x0e\n" +
+	"\rcounts_hidden\x18\f \x01(\bB\x04\x80\xa6&\x01R\fcountsHidden2\xfd\x0e\n" +
 	"\x03Job\x12P\n" +
 	"\vCreateQueue\x12\x1f.acquired.v1.CreateQueueRequest\x1a .acquired.v1.CreateQueueResponse\x12P\n" +
 	"\vChangeQueue\x12\x1f.acquired.v1.ChangeQueueRequest\x1a .acquired.v1.ChangeQueueResponse\x12P\n" +
@@ -2324,7 +2587,8 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06Cancel\x12\x1e.acquired.v1.CancelJobsRequest\x1a\x1f.acquired.v1.CancelJobsResponse\x12F\n" +
 	"\x05Retry\x12\x1d.acquired.v1.RetryJobsRequest\x1a\x1e.acquired.v1.RetryJobsResponse\x12L\n" +
 	"\aRequeue\x12\x1f.acquired.v1.RequeueJobsRequest\x1a .acquired.v1.RequeueJobsResponse\x12J\n" +
-	"\aReceipt\x12\x1e.acquired.v1.JobReceiptRequest\x1a\x1f.acquired.v1.JobReceiptResponse\x12I\n" +
+	"\aReceipt\x12\x1e.acquired.v1.JobReceiptRequest\x1a\x1f.acquired.v1.JobReceiptResponse\x12F\n" +
+	"\x05Drain\x12\x1d.acquired.v1.DrainHostRequest\x1a\x1e.acquired.v1.DrainHostResponse\x12I\n" +
 	"\x04Join\x12\x1f.acquired.v1.JoinWorkersRequest\x1a .acquired.v1.JoinWorkersResponse\x12K\n" +
 	"\x04Take\x12\x1c.acquired.v1.TakeJobsRequest\x1a\x1d.acquired.v1.TakeJobsResponse\"\x06\xfa\xa5&\x02\b\x01\x12M\n" +
 	"\bComplete\x12\x1f.acquired.v1.CompleteJobRequest\x1a .acquired.v1.CompleteJobResponse\x12M\n" +
@@ -2353,128 +2617,136 @@ func file_acquired_v1_job_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_job_proto_rawDescData
 }
 
-var file_acquired_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_acquired_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_acquired_v1_job_proto_goTypes = []any{
 	(*JobSpec)(nil),                   // 0: acquired.v1.JobSpec
-	(*CreateQueueRequest)(nil),        // 1: acquired.v1.CreateQueueRequest
-	(*CreateQueueResponse)(nil),       // 2: acquired.v1.CreateQueueResponse
-	(*ChangeQueueRequest)(nil),        // 3: acquired.v1.ChangeQueueRequest
-	(*ChangeQueueResponse)(nil),       // 4: acquired.v1.ChangeQueueResponse
-	(*RemoveQueueRequest)(nil),        // 5: acquired.v1.RemoveQueueRequest
-	(*RemoveQueueResponse)(nil),       // 6: acquired.v1.RemoveQueueResponse
-	(*SetShareRequest)(nil),           // 7: acquired.v1.SetShareRequest
-	(*SetShareResponse)(nil),          // 8: acquired.v1.SetShareResponse
-	(*SubmitJobsRequest)(nil),         // 9: acquired.v1.SubmitJobsRequest
-	(*SubmitJobsResponse)(nil),        // 10: acquired.v1.SubmitJobsResponse
-	(*SubmittedJob)(nil),              // 11: acquired.v1.SubmittedJob
-	(*HeldForJobs)(nil),               // 12: acquired.v1.HeldForJobs
-	(*QuoteJobsRequest)(nil),          // 13: acquired.v1.QuoteJobsRequest
-	(*QuoteJobsResponse)(nil),         // 14: acquired.v1.QuoteJobsResponse
-	(*CancelJobsRequest)(nil),         // 15: acquired.v1.CancelJobsRequest
-	(*CancelJobsResponse)(nil),        // 16: acquired.v1.CancelJobsResponse
-	(*RetryJobsRequest)(nil),          // 17: acquired.v1.RetryJobsRequest
-	(*RetryJobsResponse)(nil),         // 18: acquired.v1.RetryJobsResponse
-	(*RequeueJobsRequest)(nil),        // 19: acquired.v1.RequeueJobsRequest
-	(*RequeueJobsResponse)(nil),       // 20: acquired.v1.RequeueJobsResponse
-	(*JobReceiptRequest)(nil),         // 21: acquired.v1.JobReceiptRequest
-	(*JobReceiptResponse)(nil),        // 22: acquired.v1.JobReceiptResponse
-	(*ShowJobRequest)(nil),            // 23: acquired.v1.ShowJobRequest
-	(*JobDescription)(nil),            // 24: acquired.v1.JobDescription
-	(*JobsRequest)(nil),               // 25: acquired.v1.JobsRequest
-	(*JobsResponse)(nil),              // 26: acquired.v1.JobsResponse
-	(*WhyJobRequest)(nil),             // 27: acquired.v1.WhyJobRequest
-	(*WhyJobResponse)(nil),            // 28: acquired.v1.WhyJobResponse
-	(*QueuesRequest)(nil),             // 29: acquired.v1.QueuesRequest
-	(*QueuesResponse)(nil),            // 30: acquired.v1.QueuesResponse
-	(*QueueDescription)(nil),          // 31: acquired.v1.QueueDescription
-	(*Metadatum)(nil),                 // 32: acquired.v1.Metadatum
-	(*JobSize)(nil),                   // 33: acquired.v1.JobSize
-	(*JoinWorkersRequest)(nil),        // 34: acquired.v1.JoinWorkersRequest
-	(*TakeJobsRequest)(nil),           // 35: acquired.v1.TakeJobsRequest
-	(*CompleteJobRequest)(nil),        // 36: acquired.v1.CompleteJobRequest
-	(*GiveBackJobRequest)(nil),        // 37: acquired.v1.GiveBackJobRequest
-	(*ReclaimJobRequest)(nil),         // 38: acquired.v1.ReclaimJobRequest
-	(*ReportWorkerFaultRequest)(nil),  // 39: acquired.v1.ReportWorkerFaultRequest
-	(*LeaveWorkersRequest)(nil),       // 40: acquired.v1.LeaveWorkersRequest
-	(*BeatRequest)(nil),               // 41: acquired.v1.BeatRequest
-	(*WaitForJobsRequest)(nil),        // 42: acquired.v1.WaitForJobsRequest
-	(*WorkersRequest)(nil),            // 43: acquired.v1.WorkersRequest
-	(*JoinWorkersResponse)(nil),       // 44: acquired.v1.JoinWorkersResponse
-	(*TakeJobsResponse)(nil),          // 45: acquired.v1.TakeJobsResponse
-	(*CompleteJobResponse)(nil),       // 46: acquired.v1.CompleteJobResponse
-	(*GiveBackJobResponse)(nil),       // 47: acquired.v1.GiveBackJobResponse
-	(*ReclaimJobResponse)(nil),        // 48: acquired.v1.ReclaimJobResponse
-	(*ReportWorkerFaultResponse)(nil), // 49: acquired.v1.ReportWorkerFaultResponse
-	(*LeaveWorkersResponse)(nil),      // 50: acquired.v1.LeaveWorkersResponse
-	(*BeatResponse)(nil),              // 51: acquired.v1.BeatResponse
-	(*WaitForJobsResponse)(nil),       // 52: acquired.v1.WaitForJobsResponse
-	(*WorkersResponse)(nil),           // 53: acquired.v1.WorkersResponse
+	(*JobDependency)(nil),             // 1: acquired.v1.JobDependency
+	(*CreateQueueRequest)(nil),        // 2: acquired.v1.CreateQueueRequest
+	(*CreateQueueResponse)(nil),       // 3: acquired.v1.CreateQueueResponse
+	(*ChangeQueueRequest)(nil),        // 4: acquired.v1.ChangeQueueRequest
+	(*ChangeQueueResponse)(nil),       // 5: acquired.v1.ChangeQueueResponse
+	(*RemoveQueueRequest)(nil),        // 6: acquired.v1.RemoveQueueRequest
+	(*RemoveQueueResponse)(nil),       // 7: acquired.v1.RemoveQueueResponse
+	(*SetShareRequest)(nil),           // 8: acquired.v1.SetShareRequest
+	(*SetShareResponse)(nil),          // 9: acquired.v1.SetShareResponse
+	(*SubmitJobsRequest)(nil),         // 10: acquired.v1.SubmitJobsRequest
+	(*SubmitJobsResponse)(nil),        // 11: acquired.v1.SubmitJobsResponse
+	(*SubmittedJob)(nil),              // 12: acquired.v1.SubmittedJob
+	(*HeldForJobs)(nil),               // 13: acquired.v1.HeldForJobs
+	(*QuoteJobsRequest)(nil),          // 14: acquired.v1.QuoteJobsRequest
+	(*QuoteJobsResponse)(nil),         // 15: acquired.v1.QuoteJobsResponse
+	(*CancelJobsRequest)(nil),         // 16: acquired.v1.CancelJobsRequest
+	(*CancelJobsResponse)(nil),        // 17: acquired.v1.CancelJobsResponse
+	(*RetryJobsRequest)(nil),          // 18: acquired.v1.RetryJobsRequest
+	(*RetryJobsResponse)(nil),         // 19: acquired.v1.RetryJobsResponse
+	(*RequeueJobsRequest)(nil),        // 20: acquired.v1.RequeueJobsRequest
+	(*RequeueJobsResponse)(nil),       // 21: acquired.v1.RequeueJobsResponse
+	(*JobReceiptRequest)(nil),         // 22: acquired.v1.JobReceiptRequest
+	(*JobReceiptResponse)(nil),        // 23: acquired.v1.JobReceiptResponse
+	(*ShowJobRequest)(nil),            // 24: acquired.v1.ShowJobRequest
+	(*JobDescription)(nil),            // 25: acquired.v1.JobDescription
+	(*JobTasks)(nil),                  // 26: acquired.v1.JobTasks
+	(*JobsRequest)(nil),               // 27: acquired.v1.JobsRequest
+	(*JobsResponse)(nil),              // 28: acquired.v1.JobsResponse
+	(*WhyJobRequest)(nil),             // 29: acquired.v1.WhyJobRequest
+	(*WhyJobResponse)(nil),            // 30: acquired.v1.WhyJobResponse
+	(*QueuesRequest)(nil),             // 31: acquired.v1.QueuesRequest
+	(*QueuesResponse)(nil),            // 32: acquired.v1.QueuesResponse
+	(*QueueDescription)(nil),          // 33: acquired.v1.QueueDescription
+	(*Metadatum)(nil),                 // 34: acquired.v1.Metadatum
+	(*JobSize)(nil),                   // 35: acquired.v1.JobSize
+	(*DrainHostRequest)(nil),          // 36: acquired.v1.DrainHostRequest
+	(*JoinWorkersRequest)(nil),        // 37: acquired.v1.JoinWorkersRequest
+	(*TakeJobsRequest)(nil),           // 38: acquired.v1.TakeJobsRequest
+	(*CompleteJobRequest)(nil),        // 39: acquired.v1.CompleteJobRequest
+	(*GiveBackJobRequest)(nil),        // 40: acquired.v1.GiveBackJobRequest
+	(*ReclaimJobRequest)(nil),         // 41: acquired.v1.ReclaimJobRequest
+	(*ReportWorkerFaultRequest)(nil),  // 42: acquired.v1.ReportWorkerFaultRequest
+	(*LeaveWorkersRequest)(nil),       // 43: acquired.v1.LeaveWorkersRequest
+	(*BeatRequest)(nil),               // 44: acquired.v1.BeatRequest
+	(*WaitForJobsRequest)(nil),        // 45: acquired.v1.WaitForJobsRequest
+	(*WorkersRequest)(nil),            // 46: acquired.v1.WorkersRequest
+	(*DrainHostResponse)(nil),         // 47: acquired.v1.DrainHostResponse
+	(*JoinWorkersResponse)(nil),       // 48: acquired.v1.JoinWorkersResponse
+	(*TakeJobsResponse)(nil),          // 49: acquired.v1.TakeJobsResponse
+	(*CompleteJobResponse)(nil),       // 50: acquired.v1.CompleteJobResponse
+	(*GiveBackJobResponse)(nil),       // 51: acquired.v1.GiveBackJobResponse
+	(*ReclaimJobResponse)(nil),        // 52: acquired.v1.ReclaimJobResponse
+	(*ReportWorkerFaultResponse)(nil), // 53: acquired.v1.ReportWorkerFaultResponse
+	(*LeaveWorkersResponse)(nil),      // 54: acquired.v1.LeaveWorkersResponse
+	(*BeatResponse)(nil),              // 55: acquired.v1.BeatResponse
+	(*WaitForJobsResponse)(nil),       // 56: acquired.v1.WaitForJobsResponse
+	(*WorkersResponse)(nil),           // 57: acquired.v1.WorkersResponse
 }
 var file_acquired_v1_job_proto_depIdxs = []int32{
-	32, // 0: acquired.v1.JobSpec.environment:type_name -> acquired.v1.Metadatum
-	33, // 1: acquired.v1.JobSpec.size:type_name -> acquired.v1.JobSize
-	32, // 2: acquired.v1.JobSpec.tags:type_name -> acquired.v1.Metadatum
-	0,  // 3: acquired.v1.SubmitJobsRequest.jobs:type_name -> acquired.v1.JobSpec
-	11, // 4: acquired.v1.SubmitJobsResponse.jobs:type_name -> acquired.v1.SubmittedJob
-	12, // 5: acquired.v1.SubmitJobsResponse.held:type_name -> acquired.v1.HeldForJobs
-	0,  // 6: acquired.v1.QuoteJobsRequest.jobs:type_name -> acquired.v1.JobSpec
-	12, // 7: acquired.v1.QuoteJobsResponse.held:type_name -> acquired.v1.HeldForJobs
-	0,  // 8: acquired.v1.JobDescription.spec:type_name -> acquired.v1.JobSpec
-	24, // 9: acquired.v1.JobsResponse.jobs:type_name -> acquired.v1.JobDescription
-	31, // 10: acquired.v1.QueuesResponse.queues:type_name -> acquired.v1.QueueDescription
-	1,  // 11: acquired.v1.Job.CreateQueue:input_type -> acquired.v1.CreateQueueRequest
-	3,  // 12: acquired.v1.Job.ChangeQueue:input_type -> acquired.v1.ChangeQueueRequest
-	5,  // 13: acquired.v1.Job.RemoveQueue:input_type -> acquired.v1.RemoveQueueRequest
-	7,  // 14: acquired.v1.Job.SetShare:input_type -> acquired.v1.SetShareRequest
-	9,  // 15: acquired.v1.Job.Submit:input_type -> acquired.v1.SubmitJobsRequest
-	15, // 16: acquired.v1.Job.Cancel:input_type -> acquired.v1.CancelJobsRequest
-	17, // 17: acquired.v1.Job.Retry:input_type -> acquired.v1.RetryJobsRequest
-	19, // 18: acquired.v1.Job.Requeue:input_type -> acquired.v1.RequeueJobsRequest
-	21, // 19: acquired.v1.Job.Receipt:input_type -> acquired.v1.JobReceiptRequest
-	34, // 20: acquired.v1.Job.Join:input_type -> acquired.v1.JoinWorkersRequest
-	35, // 21: acquired.v1.Job.Take:input_type -> acquired.v1.TakeJobsRequest
-	36, // 22: acquired.v1.Job.Complete:input_type -> acquired.v1.CompleteJobRequest
-	37, // 23: acquired.v1.Job.GiveBack:input_type -> acquired.v1.GiveBackJobRequest
-	38, // 24: acquired.v1.Job.Reclaim:input_type -> acquired.v1.ReclaimJobRequest
-	39, // 25: acquired.v1.Job.ReportFault:input_type -> acquired.v1.ReportWorkerFaultRequest
-	40, // 26: acquired.v1.Job.Leave:input_type -> acquired.v1.LeaveWorkersRequest
-	41, // 27: acquired.v1.Job.Beat:input_type -> acquired.v1.BeatRequest
-	42, // 28: acquired.v1.Job.Wait:input_type -> acquired.v1.WaitForJobsRequest
-	13, // 29: acquired.v1.Job.Quote:input_type -> acquired.v1.QuoteJobsRequest
-	23, // 30: acquired.v1.Job.Show:input_type -> acquired.v1.ShowJobRequest
-	25, // 31: acquired.v1.Job.List:input_type -> acquired.v1.JobsRequest
-	27, // 32: acquired.v1.Job.Why:input_type -> acquired.v1.WhyJobRequest
-	29, // 33: acquired.v1.Job.Queues:input_type -> acquired.v1.QueuesRequest
-	43, // 34: acquired.v1.Job.Workers:input_type -> acquired.v1.WorkersRequest
-	2,  // 35: acquired.v1.Job.CreateQueue:output_type -> acquired.v1.CreateQueueResponse
-	4,  // 36: acquired.v1.Job.ChangeQueue:output_type -> acquired.v1.ChangeQueueResponse
-	6,  // 37: acquired.v1.Job.RemoveQueue:output_type -> acquired.v1.RemoveQueueResponse
-	8,  // 38: acquired.v1.Job.SetShare:output_type -> acquired.v1.SetShareResponse
-	10, // 39: acquired.v1.Job.Submit:output_type -> acquired.v1.SubmitJobsResponse
-	16, // 40: acquired.v1.Job.Cancel:output_type -> acquired.v1.CancelJobsResponse
-	18, // 41: acquired.v1.Job.Retry:output_type -> acquired.v1.RetryJobsResponse
-	20, // 42: acquired.v1.Job.Requeue:output_type -> acquired.v1.RequeueJobsResponse
-	22, // 43: acquired.v1.Job.Receipt:output_type -> acquired.v1.JobReceiptResponse
-	44, // 44: acquired.v1.Job.Join:output_type -> acquired.v1.JoinWorkersResponse
-	45, // 45: acquired.v1.Job.Take:output_type -> acquired.v1.TakeJobsResponse
-	46, // 46: acquired.v1.Job.Complete:output_type -> acquired.v1.CompleteJobResponse
-	47, // 47: acquired.v1.Job.GiveBack:output_type -> acquired.v1.GiveBackJobResponse
-	48, // 48: acquired.v1.Job.Reclaim:output_type -> acquired.v1.ReclaimJobResponse
-	49, // 49: acquired.v1.Job.ReportFault:output_type -> acquired.v1.ReportWorkerFaultResponse
-	50, // 50: acquired.v1.Job.Leave:output_type -> acquired.v1.LeaveWorkersResponse
-	51, // 51: acquired.v1.Job.Beat:output_type -> acquired.v1.BeatResponse
-	52, // 52: acquired.v1.Job.Wait:output_type -> acquired.v1.WaitForJobsResponse
-	14, // 53: acquired.v1.Job.Quote:output_type -> acquired.v1.QuoteJobsResponse
-	24, // 54: acquired.v1.Job.Show:output_type -> acquired.v1.JobDescription
-	26, // 55: acquired.v1.Job.List:output_type -> acquired.v1.JobsResponse
-	28, // 56: acquired.v1.Job.Why:output_type -> acquired.v1.WhyJobResponse
-	30, // 57: acquired.v1.Job.Queues:output_type -> acquired.v1.QueuesResponse
-	53, // 58: acquired.v1.Job.Workers:output_type -> acquired.v1.WorkersResponse
-	35, // [35:59] is the sub-list for method output_type
-	11, // [11:35] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	34, // 0: acquired.v1.JobSpec.environment:type_name -> acquired.v1.Metadatum
+	35, // 1: acquired.v1.JobSpec.size:type_name -> acquired.v1.JobSize
+	34, // 2: acquired.v1.JobSpec.tags:type_name -> acquired.v1.Metadatum
+	1,  // 3: acquired.v1.JobSpec.after:type_name -> acquired.v1.JobDependency
+	0,  // 4: acquired.v1.SubmitJobsRequest.jobs:type_name -> acquired.v1.JobSpec
+	12, // 5: acquired.v1.SubmitJobsResponse.jobs:type_name -> acquired.v1.SubmittedJob
+	13, // 6: acquired.v1.SubmitJobsResponse.held:type_name -> acquired.v1.HeldForJobs
+	0,  // 7: acquired.v1.QuoteJobsRequest.jobs:type_name -> acquired.v1.JobSpec
+	13, // 8: acquired.v1.QuoteJobsResponse.held:type_name -> acquired.v1.HeldForJobs
+	0,  // 9: acquired.v1.JobDescription.spec:type_name -> acquired.v1.JobSpec
+	26, // 10: acquired.v1.JobDescription.tasks:type_name -> acquired.v1.JobTasks
+	25, // 11: acquired.v1.JobsResponse.jobs:type_name -> acquired.v1.JobDescription
+	33, // 12: acquired.v1.QueuesResponse.queues:type_name -> acquired.v1.QueueDescription
+	2,  // 13: acquired.v1.Job.CreateQueue:input_type -> acquired.v1.CreateQueueRequest
+	4,  // 14: acquired.v1.Job.ChangeQueue:input_type -> acquired.v1.ChangeQueueRequest
+	6,  // 15: acquired.v1.Job.RemoveQueue:input_type -> acquired.v1.RemoveQueueRequest
+	8,  // 16: acquired.v1.Job.SetShare:input_type -> acquired.v1.SetShareRequest
+	10, // 17: acquired.v1.Job.Submit:input_type -> acquired.v1.SubmitJobsRequest
+	16, // 18: acquired.v1.Job.Cancel:input_type -> acquired.v1.CancelJobsRequest
+	18, // 19: acquired.v1.Job.Retry:input_type -> acquired.v1.RetryJobsRequest
+	20, // 20: acquired.v1.Job.Requeue:input_type -> acquired.v1.RequeueJobsRequest
+	22, // 21: acquired.v1.Job.Receipt:input_type -> acquired.v1.JobReceiptRequest
+	36, // 22: acquired.v1.Job.Drain:input_type -> acquired.v1.DrainHostRequest
+	37, // 23: acquired.v1.Job.Join:input_type -> acquired.v1.JoinWorkersRequest
+	38, // 24: acquired.v1.Job.Take:input_type -> acquired.v1.TakeJobsRequest
+	39, // 25: acquired.v1.Job.Complete:input_type -> acquired.v1.CompleteJobRequest
+	40, // 26: acquired.v1.Job.GiveBack:input_type -> acquired.v1.GiveBackJobRequest
+	41, // 27: acquired.v1.Job.Reclaim:input_type -> acquired.v1.ReclaimJobRequest
+	42, // 28: acquired.v1.Job.ReportFault:input_type -> acquired.v1.ReportWorkerFaultRequest
+	43, // 29: acquired.v1.Job.Leave:input_type -> acquired.v1.LeaveWorkersRequest
+	44, // 30: acquired.v1.Job.Beat:input_type -> acquired.v1.BeatRequest
+	45, // 31: acquired.v1.Job.Wait:input_type -> acquired.v1.WaitForJobsRequest
+	14, // 32: acquired.v1.Job.Quote:input_type -> acquired.v1.QuoteJobsRequest
+	24, // 33: acquired.v1.Job.Show:input_type -> acquired.v1.ShowJobRequest
+	27, // 34: acquired.v1.Job.List:input_type -> acquired.v1.JobsRequest
+	29, // 35: acquired.v1.Job.Why:input_type -> acquired.v1.WhyJobRequest
+	31, // 36: acquired.v1.Job.Queues:input_type -> acquired.v1.QueuesRequest
+	46, // 37: acquired.v1.Job.Workers:input_type -> acquired.v1.WorkersRequest
+	3,  // 38: acquired.v1.Job.CreateQueue:output_type -> acquired.v1.CreateQueueResponse
+	5,  // 39: acquired.v1.Job.ChangeQueue:output_type -> acquired.v1.ChangeQueueResponse
+	7,  // 40: acquired.v1.Job.RemoveQueue:output_type -> acquired.v1.RemoveQueueResponse
+	9,  // 41: acquired.v1.Job.SetShare:output_type -> acquired.v1.SetShareResponse
+	11, // 42: acquired.v1.Job.Submit:output_type -> acquired.v1.SubmitJobsResponse
+	17, // 43: acquired.v1.Job.Cancel:output_type -> acquired.v1.CancelJobsResponse
+	19, // 44: acquired.v1.Job.Retry:output_type -> acquired.v1.RetryJobsResponse
+	21, // 45: acquired.v1.Job.Requeue:output_type -> acquired.v1.RequeueJobsResponse
+	23, // 46: acquired.v1.Job.Receipt:output_type -> acquired.v1.JobReceiptResponse
+	47, // 47: acquired.v1.Job.Drain:output_type -> acquired.v1.DrainHostResponse
+	48, // 48: acquired.v1.Job.Join:output_type -> acquired.v1.JoinWorkersResponse
+	49, // 49: acquired.v1.Job.Take:output_type -> acquired.v1.TakeJobsResponse
+	50, // 50: acquired.v1.Job.Complete:output_type -> acquired.v1.CompleteJobResponse
+	51, // 51: acquired.v1.Job.GiveBack:output_type -> acquired.v1.GiveBackJobResponse
+	52, // 52: acquired.v1.Job.Reclaim:output_type -> acquired.v1.ReclaimJobResponse
+	53, // 53: acquired.v1.Job.ReportFault:output_type -> acquired.v1.ReportWorkerFaultResponse
+	54, // 54: acquired.v1.Job.Leave:output_type -> acquired.v1.LeaveWorkersResponse
+	55, // 55: acquired.v1.Job.Beat:output_type -> acquired.v1.BeatResponse
+	56, // 56: acquired.v1.Job.Wait:output_type -> acquired.v1.WaitForJobsResponse
+	15, // 57: acquired.v1.Job.Quote:output_type -> acquired.v1.QuoteJobsResponse
+	25, // 58: acquired.v1.Job.Show:output_type -> acquired.v1.JobDescription
+	28, // 59: acquired.v1.Job.List:output_type -> acquired.v1.JobsResponse
+	30, // 60: acquired.v1.Job.Why:output_type -> acquired.v1.WhyJobResponse
+	32, // 61: acquired.v1.Job.Queues:output_type -> acquired.v1.QueuesResponse
+	57, // 62: acquired.v1.Job.Workers:output_type -> acquired.v1.WorkersResponse
+	38, // [38:63] is the sub-list for method output_type
+	13, // [13:38] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_job_proto_init() }
@@ -2486,14 +2758,14 @@ func file_acquired_v1_job_proto_init() {
 	file_acquired_v1_ledger_proto_init()
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_job_proto_msgTypes[0].OneofWrappers = []any{}
-	file_acquired_v1_job_proto_msgTypes[3].OneofWrappers = []any{}
+	file_acquired_v1_job_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_job_proto_rawDesc), len(file_acquired_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

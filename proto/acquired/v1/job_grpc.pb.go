@@ -28,6 +28,7 @@ const (
 	Job_Retry_FullMethodName       = "/acquired.v1.Job/Retry"
 	Job_Requeue_FullMethodName     = "/acquired.v1.Job/Requeue"
 	Job_Receipt_FullMethodName     = "/acquired.v1.Job/Receipt"
+	Job_Drain_FullMethodName       = "/acquired.v1.Job/Drain"
 	Job_Join_FullMethodName        = "/acquired.v1.Job/Join"
 	Job_Take_FullMethodName        = "/acquired.v1.Job/Take"
 	Job_Complete_FullMethodName    = "/acquired.v1.Job/Complete"
@@ -83,6 +84,9 @@ type JobClient interface {
 	// Receipt issues a ledger receipt for a paid job. Allowed for the submitter, and with Admin on
 	// the queue or project or Read on the paying or receiving account.
 	Receipt(ctx context.Context, in *JobReceiptRequest, opts ...grpc.CallOption) (*JobReceiptResponse, error)
+	// Drain stops a queue from starting jobs on a host, or resumes. Running jobs continue. Requires
+	// Admin on the queue.
+	Drain(ctx context.Context, in *DrainHostRequest, opts ...grpc.CallOption) (*DrainHostResponse, error)
 	// Join registers the caller as a worker. Requires Work on each queue.
 	Join(ctx context.Context, in *JoinWorkersRequest, opts ...grpc.CallOption) (*JoinWorkersResponse, error)
 	// Take assigns jobs to one of the caller's workers, if any are ready. Requires Work on the
@@ -215,6 +219,16 @@ func (c *jobClient) Receipt(ctx context.Context, in *JobReceiptRequest, opts ...
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(JobReceiptResponse)
 	err := c.cc.Invoke(ctx, Job_Receipt_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobClient) Drain(ctx context.Context, in *DrainHostRequest, opts ...grpc.CallOption) (*DrainHostResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DrainHostResponse)
+	err := c.cc.Invoke(ctx, Job_Drain_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -409,6 +423,9 @@ type JobServer interface {
 	// Receipt issues a ledger receipt for a paid job. Allowed for the submitter, and with Admin on
 	// the queue or project or Read on the paying or receiving account.
 	Receipt(context.Context, *JobReceiptRequest) (*JobReceiptResponse, error)
+	// Drain stops a queue from starting jobs on a host, or resumes. Running jobs continue. Requires
+	// Admin on the queue.
+	Drain(context.Context, *DrainHostRequest) (*DrainHostResponse, error)
 	// Join registers the caller as a worker. Requires Work on each queue.
 	Join(context.Context, *JoinWorkersRequest) (*JoinWorkersResponse, error)
 	// Take assigns jobs to one of the caller's workers, if any are ready. Requires Work on the
@@ -483,6 +500,9 @@ func (UnimplementedJobServer) Requeue(context.Context, *RequeueJobsRequest) (*Re
 }
 func (UnimplementedJobServer) Receipt(context.Context, *JobReceiptRequest) (*JobReceiptResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Receipt not implemented")
+}
+func (UnimplementedJobServer) Drain(context.Context, *DrainHostRequest) (*DrainHostResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
 }
 func (UnimplementedJobServer) Join(context.Context, *JoinWorkersRequest) (*JoinWorkersResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Join not implemented")
@@ -708,6 +728,24 @@ func _Job_Receipt_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(JobServer).Receipt(ctx, req.(*JobReceiptRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Job_Drain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DrainHostRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServer).Drain(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Job_Drain_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServer).Drain(ctx, req.(*DrainHostRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1024,6 +1062,10 @@ var Job_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Receipt",
 			Handler:    _Job_Receipt_Handler,
+		},
+		{
+			MethodName: "Drain",
+			Handler:    _Job_Drain_Handler,
 		},
 		{
 			MethodName: "Join",

@@ -94,7 +94,9 @@ type JoinWorkersRequest struct {
 	// The caller's worker number before its process was killed. That worker is marked lost
 	// immediately, instead of when its lease expires. Ignored if it no longer exists or belongs to
 	// someone else.
-	Before        uint64 `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
+	Before uint64 `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
+	// The name of its machine, at most 255 bytes. Requires format 3.
+	Host          string `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -155,6 +157,13 @@ func (x *JoinWorkersRequest) GetBefore() uint64 {
 		return x.Before
 	}
 	return 0
+}
+
+func (x *JoinWorkersRequest) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
 }
 
 type JoinWorkersResponse struct {
@@ -350,8 +359,15 @@ type TakenJob struct {
 	Environment      []*Metadatum `protobuf:"bytes,9,rep,name=environment,proto3" json:"environment,omitempty"`
 	Payload          []byte       `protobuf:"bytes,10,opt,name=payload,proto3" json:"payload,omitempty"`
 	FailWhenLost     bool         `protobuf:"varint,11,opt,name=fail_when_lost,json=failWhenLost,proto3" json:"fail_when_lost,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// For a task: the id of its array, and its number.
+	Array string `protobuf:"bytes,12,opt,name=array,proto3" json:"array,omitempty"`
+	Task  uint64 `protobuf:"varint,13,opt,name=task,proto3" json:"task,omitempty"`
+	// As in JobSpec.
+	Script        []byte `protobuf:"bytes,14,opt,name=script,proto3" json:"script,omitempty"`
+	Directory     string `protobuf:"bytes,15,opt,name=directory,proto3" json:"directory,omitempty"`
+	Image         string `protobuf:"bytes,16,opt,name=image,proto3" json:"image,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TakenJob) Reset() {
@@ -459,6 +475,41 @@ func (x *TakenJob) GetFailWhenLost() bool {
 		return x.FailWhenLost
 	}
 	return false
+}
+
+func (x *TakenJob) GetArray() string {
+	if x != nil {
+		return x.Array
+	}
+	return ""
+}
+
+func (x *TakenJob) GetTask() uint64 {
+	if x != nil {
+		return x.Task
+	}
+	return 0
+}
+
+func (x *TakenJob) GetScript() []byte {
+	if x != nil {
+		return x.Script
+	}
+	return nil
+}
+
+func (x *TakenJob) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
+func (x *TakenJob) GetImage() string {
+	if x != nil {
+		return x.Image
+	}
+	return ""
 }
 
 type CompleteJobRequest struct {
@@ -1369,9 +1420,11 @@ func (x *WorkersRequest) GetCursor() string {
 }
 
 type WorkersResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Workers       []*WorkerDescription   `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
-	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Workers []*WorkerDescription   `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
+	Cursor  string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The queue's drained hosts, with or without a worker. Only on the first page.
+	DrainedHosts  []string `protobuf:"bytes,3,rep,name=drained_hosts,json=drainedHosts,proto3" json:"drained_hosts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1420,6 +1473,13 @@ func (x *WorkersResponse) GetCursor() string {
 	return ""
 }
 
+func (x *WorkersResponse) GetDrainedHosts() []string {
+	if x != nil {
+		return x.DrainedHosts
+	}
+	return nil
+}
+
 type WorkerDescription struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Worker    uint64                 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
@@ -1428,9 +1488,13 @@ type WorkerDescription struct {
 	Size      *JobSize               `protobuf:"bytes,4,opt,name=size,proto3" json:"size,omitempty"`
 	Running   uint32                 `protobuf:"varint,5,opt,name=running,proto3" json:"running,omitempty"`
 	// Why the worker is out of service; empty if it takes jobs.
-	Fault         string `protobuf:"bytes,6,opt,name=fault,proto3" json:"fault,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Fault string `protobuf:"bytes,6,opt,name=fault,proto3" json:"fault,omitempty"`
+	// The name of its machine, or its number if it joined without one.
+	Host string `protobuf:"bytes,7,opt,name=host,proto3" json:"host,omitempty"`
+	// If its host is drained: it starts only jobs that end by this time.
+	DrainUnixNanos int64 `protobuf:"varint,8,opt,name=drain_unix_nanos,json=drainUnixNanos,proto3" json:"drain_unix_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WorkerDescription) Reset() {
@@ -1505,6 +1569,152 @@ func (x *WorkerDescription) GetFault() string {
 	return ""
 }
 
+func (x *WorkerDescription) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *WorkerDescription) GetDrainUnixNanos() int64 {
+	if x != nil {
+		return x.DrainUnixNanos
+	}
+	return 0
+}
+
+type DrainHostRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Queue string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// A host as Workers lists it.
+	Host string `protobuf:"bytes,2,opt,name=host,proto3" json:"host,omitempty"`
+	// Jobs still start if their time limit ends by this time; 0 is now.
+	AtUnixNanos int64 `protobuf:"varint,3,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
+	// Ends the drain.
+	Resume        bool `protobuf:"varint,4,opt,name=resume,proto3" json:"resume,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainHostRequest) Reset() {
+	*x = DrainHostRequest{}
+	mi := &file_acquired_v1_job_work_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainHostRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainHostRequest) ProtoMessage() {}
+
+func (x *DrainHostRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_work_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainHostRequest.ProtoReflect.Descriptor instead.
+func (*DrainHostRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_work_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *DrainHostRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *DrainHostRequest) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *DrainHostRequest) GetAtUnixNanos() int64 {
+	if x != nil {
+		return x.AtUnixNanos
+	}
+	return 0
+}
+
+func (x *DrainHostRequest) GetResume() bool {
+	if x != nil {
+		return x.Resume
+	}
+	return false
+}
+
+type DrainHostResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The queue's workers on the host, and how many jobs they run from any queue.
+	Workers       uint32 `protobuf:"varint,2,opt,name=workers,proto3" json:"workers,omitempty"`
+	Running       uint32 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainHostResponse) Reset() {
+	*x = DrainHostResponse{}
+	mi := &file_acquired_v1_job_work_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainHostResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainHostResponse) ProtoMessage() {}
+
+func (x *DrainHostResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_work_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainHostResponse.ProtoReflect.Descriptor instead.
+func (*DrainHostResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_work_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *DrainHostResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *DrainHostResponse) GetWorkers() uint32 {
+	if x != nil {
+		return x.Workers
+	}
+	return 0
+}
+
+func (x *DrainHostResponse) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
 var File_acquired_v1_job_work_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_work_proto_rawDesc = "" +
@@ -1514,12 +1724,13 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x10core_thousandths\x18\x01 \x01(\x04R\x0fcoreThousandths\x12\x1d\n" +
 	"\n" +
 	"memory_mib\x18\x02 \x01(\x04R\tmemoryMib\x12\x12\n" +
-	"\x04gpus\x18\x03 \x01(\rR\x04gpus\"\x93\x01\n" +
+	"\x04gpus\x18\x03 \x01(\rR\x04gpus\"\xa7\x01\n" +
 	"\x12JoinWorkersRequest\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12(\n" +
 	"\x04size\x18\x02 \x01(\v2\x14.acquired.v1.JobSizeR\x04size\x12#\n" +
 	"\rlease_seconds\x18\x03 \x01(\x04R\fleaseSeconds\x12\x16\n" +
-	"\x06before\x18\x04 \x01(\x04R\x06before\"C\n" +
+	"\x06before\x18\x04 \x01(\x04R\x06before\x12\x12\n" +
+	"\x04host\x18\x05 \x01(\tR\x04host\"C\n" +
 	"\x13JoinWorkersResponse\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\x04R\x06worker\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"e\n" +
@@ -1530,7 +1741,7 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x10TakeJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.acquired.v1.TakenJobR\x04jobs\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06format\x18\x03 \x01(\rR\x06format\"\xe2\x02\n" +
+	"\x06format\x18\x03 \x01(\rR\x06format\"\xf6\x03\n" +
 	"\bTakenJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x10\n" +
@@ -1543,7 +1754,12 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\venvironment\x18\t \x03(\v2\x16.acquired.v1.MetadatumR\venvironment\x12\x18\n" +
 	"\apayload\x18\n" +
 	" \x01(\fR\apayload\x12$\n" +
-	"\x0efail_when_lost\x18\v \x01(\bR\ffailWhenLost\"\x99\x02\n" +
+	"\x0efail_when_lost\x18\v \x01(\bR\ffailWhenLost\x12\x1a\n" +
+	"\x05array\x18\f \x01(\tB\x04\x80\xa6&\x01R\x05array\x12\x18\n" +
+	"\x04task\x18\r \x01(\x04B\x04\x80\xa6&\x01R\x04task\x12\x1c\n" +
+	"\x06script\x18\x0e \x01(\fB\x04\x80\xa6&\x01R\x06script\x12\"\n" +
+	"\tdirectory\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\tdirectory\x12\x1a\n" +
+	"\x05image\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x05image\"\x99\x02\n" +
 	"\x12CompleteJobRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
@@ -1603,17 +1819,29 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x0eWorkersRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"c\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"\x8e\x01\n" +
 	"\x0fWorkersResponse\x128\n" +
 	"\aworkers\x18\x01 \x03(\v2\x1e.acquired.v1.WorkerDescriptionR\aworkers\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xc1\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12)\n" +
+	"\rdrained_hosts\x18\x03 \x03(\tB\x04\x80\xa6&\x01R\fdrainedHosts\"\x85\x02\n" +
 	"\x11WorkerDescription\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\x04R\x06worker\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x16\n" +
 	"\x06queues\x18\x03 \x03(\tR\x06queues\x12(\n" +
 	"\x04size\x18\x04 \x01(\v2\x14.acquired.v1.JobSizeR\x04size\x12\x18\n" +
 	"\arunning\x18\x05 \x01(\rR\arunning\x12\x1a\n" +
-	"\x05fault\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x05faultB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\x05fault\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x05fault\x12\x12\n" +
+	"\x04host\x18\a \x01(\tR\x04host\x12.\n" +
+	"\x10drain_unix_nanos\x18\b \x01(\x03B\x04\x80\xa6&\x01R\x0edrainUnixNanos\"x\n" +
+	"\x10DrainHostRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04host\x18\x02 \x01(\tR\x04host\x12\"\n" +
+	"\rat_unix_nanos\x18\x03 \x01(\x03R\vatUnixNanos\x12\x16\n" +
+	"\x06resume\x18\x04 \x01(\bR\x06resume\"]\n" +
+	"\x11DrainHostResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
+	"\aworkers\x18\x02 \x01(\rR\aworkers\x12\x18\n" +
+	"\arunning\x18\x03 \x01(\rR\arunningB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_job_work_proto_rawDescOnce sync.Once
@@ -1627,7 +1855,7 @@ func file_acquired_v1_job_work_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_job_work_proto_rawDescData
 }
 
-var file_acquired_v1_job_work_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_acquired_v1_job_work_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_acquired_v1_job_work_proto_goTypes = []any{
 	(*JobSize)(nil),                   // 0: acquired.v1.JobSize
 	(*JoinWorkersRequest)(nil),        // 1: acquired.v1.JoinWorkersRequest
@@ -1652,14 +1880,16 @@ var file_acquired_v1_job_work_proto_goTypes = []any{
 	(*WorkersRequest)(nil),            // 20: acquired.v1.WorkersRequest
 	(*WorkersResponse)(nil),           // 21: acquired.v1.WorkersResponse
 	(*WorkerDescription)(nil),         // 22: acquired.v1.WorkerDescription
-	(*Metadatum)(nil),                 // 23: acquired.v1.Metadatum
+	(*DrainHostRequest)(nil),          // 23: acquired.v1.DrainHostRequest
+	(*DrainHostResponse)(nil),         // 24: acquired.v1.DrainHostResponse
+	(*Metadatum)(nil),                 // 25: acquired.v1.Metadatum
 }
 var file_acquired_v1_job_work_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.JoinWorkersRequest.size:type_name -> acquired.v1.JobSize
 	0,  // 1: acquired.v1.TakeJobsRequest.free:type_name -> acquired.v1.JobSize
 	5,  // 2: acquired.v1.TakeJobsResponse.jobs:type_name -> acquired.v1.TakenJob
 	0,  // 3: acquired.v1.TakenJob.size:type_name -> acquired.v1.JobSize
-	23, // 4: acquired.v1.TakenJob.environment:type_name -> acquired.v1.Metadatum
+	25, // 4: acquired.v1.TakenJob.environment:type_name -> acquired.v1.Metadatum
 	0,  // 5: acquired.v1.WaitForJobsRequest.free:type_name -> acquired.v1.JobSize
 	22, // 6: acquired.v1.WorkersResponse.workers:type_name -> acquired.v1.WorkerDescription
 	0,  // 7: acquired.v1.WorkerDescription.size:type_name -> acquired.v1.JobSize
@@ -1683,7 +1913,7 @@ func file_acquired_v1_job_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_job_work_proto_rawDesc), len(file_acquired_v1_job_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"errors"
 	"os"
 	"syscall"
 )
@@ -22,3 +23,16 @@ func signalJob(pid int, signals ...syscall.Signal) {
 }
 
 func killSession(int) {}
+
+// FindCgroups reports that jobs cannot be limited here.
+func FindCgroups() (Cgroups, error) { return Cgroups{}, errors.New("cgroups exist only on Linux") }
+
+type cgroup struct{}
+
+func newCgroup(Limits) (*cgroup, error) { return nil, nil }
+
+func (*cgroup) enter(*syscall.SysProcAttr) (leave func(), err error) { return func() {}, nil }
+
+func (*cgroup) outOfMemory() bool { return false }
+
+func (*cgroup) remove() {}

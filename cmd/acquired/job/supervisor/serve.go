@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -46,31 +47,48 @@ func serve() error {
 	if err != nil {
 		return err
 	}
+	limits, err := newCgroup(req.Job.Limits)
+	if err != nil {
+		return err
+	}
+	defer limits.remove()
 	if _, err := os.Stdout.Write([]byte{0}); err != nil { // from here on, the job may have begun
 		return err
 	}
 	var result Result
 	begin := time.Now()
-	if pid, err := start(&req.Job, streams.jobEnds); err != nil {
+	if pid, err := start(&req.Job, streams.jobEnds, limits); err != nil {
 		result.StartError = err.Error()
 		result.Errno, _ = errors.AsType[syscall.Errno](err)
 	} else {
 		result = supervise(pid, &req.Job, control)
 	}
-	result.Took = time.Since(begin)
+	result.Took, result.OutOfMemory = time.Since(begin), limits.outOfMemory()
 	streams.finish(&result)
 	return gob.NewEncoder(os.Stdout).Encode(result)
 }
 
-func start(job *Job, files []*os.File) (pid int, err error) {
-	program, err := exec.LookPath(job.Command[0])
-	if err != nil {
-		return 0, err
+func start(job *Job, files []*os.File, limits *cgroup) (pid int, err error) {
+	program := job.Command[0]
+	if job.Dir == "" || !strings.Contains(program, "/") { // otherwise it is relative to Dir
+		if program, err = exec.LookPath(program); err != nil {
+			return 0, err
+		}
+	}
+	if job.Dir != "" { // or the error would blame the program
+		if _, err := os.Stat(job.Dir); errors.Is(err, os.ErrNotExist) {
+			return 0, fmt.Errorf("the directory %s does not exist on the worker", job.Dir)
+		}
 	}
 	attributes := processAttributes()
 	attributes.Credential = job.User
+	leave, err := limits.enter(attributes)
+	defer leave()
+	if err != nil {
+		return 0, err
+	}
 	// A nil environment would be the supervisor's.
-	process, err := os.StartProcess(program, job.Command, &os.ProcAttr{Env: append([]string{}, job.Env...), Files: files, Sys: attributes})
+	process, err := os.StartProcess(program, job.Command, &os.ProcAttr{Dir: job.Dir, Env: append([]string{}, job.Env...), Files: files, Sys: attributes})
 	if err != nil {
 		return 0, err
 	}

@@ -22,10 +22,23 @@ import (
 type Job struct {
 	Command, Env []string
 	Input        []byte
+	// Dir is where it starts; empty is the caller's directory.
+	Dir    string
+	Limits Limits
 	// User is who runs it; nil is the caller.
 	User *syscall.Credential
 	// Limit is the time limit, and Grace the time between TERM and KILL.
 	Limit, Grace time.Duration
+}
+
+// Cgroups are the directories below which jobs get their cgroups: one for each controller with
+// cgroup v1, and the same for both with v2.
+type Cgroups struct{ CPU, Memory string }
+
+// Limits are enforced unless Cgroups is zero. Without MemoryMiB, memory is not limited.
+type Limits struct {
+	Cgroups
+	CoreThousandths, MemoryMiB uint64
 }
 
 // Result says how a job ended. None of its processes is left.
@@ -39,6 +52,8 @@ type Result struct {
 	// Stopped and TimedOut mean that the command was still running when the context ended, or at
 	// the time limit.
 	Stopped, TimedOut bool
+	// OutOfMemory means that one of its processes was killed at the memory limit.
+	OutOfMemory bool
 	// Took is the time until its last process ended.
 	Took time.Duration
 	// Stdout and Stderr are the last TailSize bytes of each.

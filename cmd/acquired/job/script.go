@@ -1,0 +1,60 @@
+package job
+
+import (
+	"bytes"
+	"os"
+	"strings"
+
+	"acquired/cmd/acquired/cli"
+)
+
+// maxScript is the cluster's limit for all that a job carries, in bytes.
+const maxScript = 64 << 10
+
+// readScript returns the script in the file, or nil if the name is that of a program instead.
+func readScript(name string) ([]byte, error) {
+	shell := strings.HasSuffix(name, ".sh")
+	info, err := os.Stat(name)
+	switch {
+	case err != nil && shell:
+		return nil, cli.WithHint(cli.Usage("script: %w", err), "to run a file that is on the worker, put -- before it")
+	case err != nil || !info.Mode().IsRegular():
+		return nil, nil
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, cli.Usage("script: %w", err)
+	}
+	defer file.Close()
+	script := make([]byte, min(info.Size(), maxScript))
+	if _, err := file.ReadAt(script, 0); err != nil {
+		return nil, cli.Usage("script: %w", err)
+	}
+	script = bytes.TrimPrefix(script, []byte(cli.ByteOrderMark))
+	firstLine, _, _ := bytes.Cut(script, []byte("\n"))
+	switch {
+	case !shell && !bytes.HasPrefix(script, []byte("#!")):
+		return nil, nil
+	case info.Size() > maxScript:
+		return nil, cli.Usage("script %s has %d bytes, and the limit is %d: pass large files as inputs", name, info.Size(), maxScript)
+	case len(script) == 0:
+		return nil, cli.Usage("script %s is empty", name)
+	case bytes.HasSuffix(firstLine, []byte("\r")):
+		return nil, cli.Usage("script %s has Windows line endings (CRLF), which shells cannot run: save it with LF", name)
+	}
+	return script, nil
+}
+
+// interpreterOf returns the command that runs a script file, as the kernel would choose it. Calling
+// it directly also works where the temporary directory is mounted noexec.
+func interpreterOf(script []byte) []string {
+	firstLine, _, _ := bytes.Cut(script, []byte("\n"))
+	line, ok := strings.CutPrefix(string(firstLine), "#!")
+	if line = strings.TrimSpace(line); !ok || line == "" {
+		return []string{"/bin/sh"}
+	}
+	if end := strings.IndexAny(line, " \t"); end >= 0 {
+		return []string{line[:end], strings.TrimSpace(line[end:])}
+	}
+	return []string{line}
+}

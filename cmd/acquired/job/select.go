@@ -1,0 +1,226 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// selection is the jobs that a verb is about: those named, or those that flags select.
+type selection struct{ tag, outcome string }
+
+func (s *selection) register(cmd *cobra.Command, outcomeHelp string) {
+	cmd.Use += " [ID...]"
+	cmd.Args = cli.Arguments(0, maxIDs, "ID...")
+	cmd.Flags().StringVar(&s.tag, "tag", "", "your jobs with this tag, as KEY=VALUE")
+	if outcomeHelp != "" {
+		cmd.Flags().StringVar(&s.outcome, "outcome", "", outcomeHelp)
+	}
+}
+
+func (s *selection) check(ids []string) error {
+	switch {
+	case len(ids) == 0 && *s == selection{}:
+		return cli.Usage("name at least one job, or select jobs with a flag")
+	case len(ids) > 0 && s.tag != "":
+		return cli.Usage("use either job ids or --tag")
+	case !slices.Contains([]string{"", "succeeded", "failed", "cancelled", "expired"}, s.outcome):
+		return cli.Usage("--outcome %q: use succeeded, failed, cancelled or expired", s.outcome)
+	}
+	return nil
+}
+
+// listAll returns every job of a list, oldest first.
+func listAll(ctx context.Context, c *client.Client, req *pb.JobsRequest) (all []*pb.JobDescription, err error) {
+	for req.Limit = maxIDs; ; {
+		page, err := c.Job.List(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		if all, req.Cursor = append(all, page.Jobs...), page.Cursor; req.Cursor == "" {
+			slices.Reverse(all)
+			return all, nil
+		}
+	}
+}
+
+// jobs returns the jobs with the ids, or else the caller's jobs with the tag.
+func (s *selection) jobs(ctx context.Context, c *client.Client, ids []string) (all []*pb.JobDescription, err error) {
+	if len(ids) == 0 {
+		return listAll(ctx, c, &pb.JobsRequest{Tag: s.tag})
+	}
+	for _, id := range ids {
+		j, err := c.Job.Show(ctx, &pb.ShowJobRequest{Id: id})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, j)
+	}
+	return all, nil
+}
+
+// toCancel returns the ids of the selected jobs that have not ended.
+func (s *selection) toCancel(ctx context.Context, c *client.Client, ids []string) ([]string, error) {
+	if len(ids) > 0 {
+		return ids, nil
+	}
+	all, err := s.jobs(ctx, c, nil)
+	for _, j := range all {
+		if j.State != "ended" {
+			ids = append(ids, j.Id)
+		}
+	}
+	return ids, err
+}
+
+// toRetry returns the ids of the selected jobs, with each array replaced by its selected tasks.
+// Without --outcome, it selects the named jobs, and other jobs and tasks that did not succeed.
+func (s *selection) toRetry(ctx context.Context, c *client.Client, named []string) (ids []string, err error) {
+	all, err := s.jobs(ctx, c, named)
+	if err != nil {
+		return nil, err
+	}
+	selected := func(j *pb.JobDescription) bool {
+		return j.State == "ended" && (j.Outcome == s.outcome || s.outcome == "" && j.Outcome != "succeeded")
+	}
+	for _, j := range all {
+		if j.Tasks == nil {
+			if len(named) > 0 && s.outcome == "" || selected(j) {
+				ids = append(ids, j.Id)
+			}
+			continue
+		}
+		tasks, err := listAll(ctx, c, &pb.JobsRequest{Array: j.Id, Outcome: s.outcome})
+		if err != nil {
+			return nil, err
+		}
+		for _, task := range tasks {
+			if selected(task) {
+				ids = append(ids, task.Id)
+			}
+		}
+	}
+	return ids, nil
+}
+
+// changed is the answer of a verb that changed jobs. Its JSON is that of the last call.
+type changed struct {
+	cli.Answer
+	verb string
+	ids  []string
+}
+
+// Table implements cli.Shape.
+func (c changed) Table(w io.Writer) {
+	if len(c.ids) == 1 {
+		fmt.Fprintf(w, "%s job %s\n", c.verb, c.ids[0])
+		return
+	}
+	fmt.Fprintf(w, "%s %d jobs\n", c.verb, len(c.ids))
+}
+
+// selectingCommand completes a verb that changes the selected jobs, 1,000 in a call.
+func selectingCommand(g *cli.Globals, cmd *cobra.Command, done, outcomeHelp string,
+	choose func(*selection, context.Context, *client.Client, []string) ([]string, error),
+	call func(context.Context, *client.Client, []string) (proto.Message, error),
+) *cobra.Command {
+	var s selection
+	var once cli.RequestFlag
+	s.register(cmd, outcomeHelp)
+	once.Register(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := s.check(args); err != nil {
+			return err
+		}
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			ids, err := choose(&s, ctx, c, args)
+			if err != nil {
+				return nil, err
+			}
+			if err := cli.CheckOneWrite(ctx, (len(ids)+maxIDs-1)/maxIDs, "name at most 1000 jobs"); err != nil {
+				return nil, err
+			}
+			var res proto.Message = &pb.CancelJobsResponse{}
+			for at := 0; at < len(ids); at += maxIDs {
+				id := once.Resolve()
+				if at > 0 {
+					id += "-" + strconv.Itoa(at/maxIDs)
+				}
+				if res, err = call(client.WithRequestID(ctx, id), c, ids[at:min(at+maxIDs, len(ids))]); err != nil && at > 0 {
+					return nil, cli.WithHint(err, "the first %d of %d jobs are done: run the command again for the rest", at, len(ids))
+				} else if err != nil {
+					return nil, once.Explain(err)
+				}
+			}
+			return changed{cli.Answer{Message: res.ProtoReflect()}, done, ids}, nil
+		})
+	}
+	return cmd
+}
+
+func cancelCommand(g *cli.Globals) *cobra.Command {
+	return selectingCommand(g, &cobra.Command{
+		Use:   "cancel",
+		Short: "Cancel jobs, arrays or tasks",
+		Long: `cancel ends queued jobs at once. A running job is stopped by its worker and charged for the time
+it ran. You can also cancel jobs that are paid from an account you may spend from.`,
+		Example: "  acquired job cancel 81234.2\n  acquired job cancel --tag study=pilot",
+	}, "Cancelled", "", (*selection).toCancel, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
+		return c.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: ids})
+	})
+}
+
+func retryCommand(g *cli.Globals) *cobra.Command {
+	return selectingCommand(g, &cobra.Command{
+		Use:   "retry",
+		Short: "Run finished jobs again, under the same id",
+		Long: `retry runs the jobs that you name again. For an array or a tag, it retries the tasks and jobs that
+did not succeed. Tasks that a cancelled array never created cannot be retried: submit them again.`,
+		Example: "  acquired job retry 81234.2\n  acquired job retry --tag study=pilot --outcome failed",
+	}, "Retried", "only jobs that ended this way: succeeded, failed, cancelled or expired",
+		(*selection).toRetry, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
+			return c.Job.Retry(ctx, &pb.RetryJobsRequest{Ids: ids})
+		})
+}
+
+func waitCommand(g *cli.Globals) *cobra.Command {
+	var s selection
+	cmd := &cobra.Command{
+		Use:     "wait",
+		Short:   "Wait until jobs have finished",
+		Long:    "wait lists the jobs when all have finished. It exits with 0 if all succeeded, and otherwise with the\nstatus of the first that did not.",
+		Example: "  acquired job wait 81234.2\n  acquired job wait --tag study=pilot",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := s.check(args); err != nil {
+				return err
+			}
+			var all []*pb.JobDescription
+			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
+				if all, err = s.jobs(ctx, c, args); err == nil && len(all) == 0 {
+					err = cli.Usage("you have no job with the tag %s", s.tag)
+				}
+				for i := 0; i < len(all) && err == nil; i++ {
+					if all[i].State != "ended" {
+						all[i], err = waitFor(ctx, c, all[i].Id, cmd.ErrOrStderr())
+					}
+				}
+				return cli.Answer{Message: (&pb.JobsResponse{Jobs: all}).ProtoReflect(), Shows: jobColumns}, err
+			})
+			for i := 0; i < len(all) && err == nil; i++ {
+				err = statusOf(all[i])
+			}
+			return err
+		},
+	}
+	s.register(cmd, "")
+	return cmd
+}

@@ -1,0 +1,87 @@
+package job
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"acquired/client/work"
+)
+
+// workspace is the private directory of a run. It holds the script and the scratch directory.
+type workspace struct{ root string }
+
+func (w workspace) scratch() string { return filepath.Join(w.root, "scratch") }
+func (w workspace) script() string  { return filepath.Join(w.root, "script") }
+
+// newWorkspace creates a workspace in parent, or in the temporary directory, for the user who runs
+// the job. The root stays the worker's, so that the job cannot replace its entries with links.
+func newWorkspace(parent string, user *syscall.Credential, script []byte) (w workspace, err error) {
+	if w.root, err = os.MkdirTemp(parent, "acquired-job-"); err != nil {
+		return w, err
+	}
+	err = os.Mkdir(w.scratch(), 0o700)
+	if err == nil && len(script) > 0 {
+		err = os.WriteFile(w.script(), script, 0o500)
+	}
+	if err == nil && user != nil {
+		err = errors.Join(os.Chmod(w.root, 0o711), os.Chown(w.scratch(), int(user.Uid), int(user.Gid)))
+		if err == nil && len(script) > 0 {
+			err = os.Chown(w.script(), int(user.Uid), int(user.Gid))
+		}
+	}
+	if err != nil {
+		w.remove()
+	}
+	return w, err
+}
+
+// remove deletes the workspace, including directories that the job made read-only.
+func (w workspace) remove() error {
+	if os.RemoveAll(w.root) == nil {
+		return nil
+	}
+	root, err := os.OpenRoot(w.root)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	_ = fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() {
+			_ = root.Chmod(name, 0o700) // RemoveAll reports what is left
+		}
+		return nil
+	})
+	return os.RemoveAll(w.root)
+}
+
+// directoryFor returns where a job starts; empty is the worker's own directory, in which plain
+// commands start unless the worker has --scratch.
+func (r *runner) directoryFor(t *work.Task, w workspace) string {
+	if t.Directory != "" || r.scratch == "" && len(t.Script) == 0 && t.Image == "" {
+		return t.Directory
+	}
+	return w.scratch()
+}
+
+// commandFor returns the command line of a job that starts in a directory.
+func (r *runner) commandFor(t *work.Task, w workspace, directory string) []string {
+	words := slices.Concat(r.command, t.Command)
+	if len(t.Script) > 0 { // the job's command is the script's name and its arguments
+		words = slices.Concat(interpreterOf(t.Script), []string{w.script()}, t.Command[min(1, len(t.Command)):])
+	}
+	if t.Image == "" {
+		return words
+	}
+	container := []string{"apptainer", "--silent", "exec", "--contain", "--ipc", "--no-home", "--bind", w.root, "--pwd", directory}
+	if t.Directory != "" {
+		container = append(container, "--bind", t.Directory)
+	}
+	if t.Size.GetGpus() > 0 {
+		container = append(container, "--nv")
+	}
+	return slices.Concat(container, []string{t.Image}, words)
+}

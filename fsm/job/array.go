@@ -1,0 +1,285 @@
+package job
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	pb "acquired/proto/acquired/v1"
+)
+
+// An array is a job that never runs itself. Its tasks are ordinary jobs, which it creates shortly
+// before they can start, so a million tasks cost one record until then. The array reserves the money
+// for the tasks that do not exist yet, on the tab that they will share.
+
+// readyTasks is how many tasks of an array are kept ready for workers.
+const readyTasks = MaxTaken
+
+// array is the progress of an array.
+type array struct {
+	id command.ID
+	// created tasks exist or did; pending ones are still to be created.
+	created, pending uint64
+	// active tasks count towards the array's limit: those that have not ended and are not held back.
+	active uint64
+	// tasks counts the created tasks by state, and outcomes all that ended or were dropped.
+	tasks    [states]uint64
+	outcomes [len(outcomeNames)]uint64
+	// cost is in parts of the asset, and used in milliseconds.
+	cost    money.Amount
+	used    uint64
+	started int64
+	// reason says why the array was stopped.
+	reason string
+}
+
+func (a *array) fields(f kv.Fields) kv.Fields {
+	f = f.With(a.id.Fields).Uint(&a.created, &a.pending, &a.active)
+	f = f.Uint(&a.tasks[waiting], &a.tasks[ready], &a.tasks[running], &a.tasks[ended])
+	f = f.Uint(&a.outcomes[succeeded], &a.outcomes[failed], &a.outcomes[cancelled], &a.outcomes[expired])
+	return f.Amount(&a.cost).Uint(&a.used).Int(&a.started).Text(&a.reason)
+}
+
+// taskKey finds a task by its number, or an array's unfinished tasks by whether they are held back.
+type taskKey struct {
+	array command.ID
+	n     uint64
+}
+
+// AppendKey implements kv.Key.
+func (k taskKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(k.array.AppendKey(b), k.n) }
+
+const activeTasks, heldTasks = 0, 1
+
+var (
+	arrays = kv.NewTable(&Schema, "job/array", (*array).fields, func(a array) command.ID { return a.id }, 0)
+
+	tasksByArray = kv.NewIndex(&Schema, orders, "job/task_by_array", func(o order, add func(command.ID)) {
+		if o.isTask() {
+			add(o.array)
+		}
+	})
+
+	tasksByNumber = kv.NewIndex(&Schema, orders, "job/task_by_number", func(o order, add func(taskKey)) {
+		if o.isTask() {
+			add(taskKey{o.array, o.task})
+		}
+	})
+
+	unfinishedTasks = kv.NewIndex(&Schema, jobs, "job/unfinished_task", func(j record, add func(taskKey)) {
+		switch {
+		case !j.isTask() || j.state == ended:
+		case j.isHeld():
+			add(taskKey{j.array, heldTasks})
+		default:
+			add(taskKey{j.array, activeTasks})
+		}
+	})
+)
+
+func (o *order) isTask() bool   { return o.array != command.ID{} }
+func (j *record) isArray() bool { return j.array == j.id }
+func (j *record) isTask() bool  { return j.array != command.ID{} && j.array != j.id }
+
+// isHeld reports whether a retried task waits for room under its array's limit.
+func (j *record) isHeld() bool { return j.state == waiting && j.reason == reasonArray }
+
+// count returns the number of jobs that the order runs.
+func (o *order) count() uint64 {
+	if o.indexes == "" {
+		return 1
+	}
+	indexes, _ := parseIndexes(o.indexes)
+	return indexes.count()
+}
+
+func mustArray(r kv.Reader, id command.ID) array {
+	a, ok := arrays.Get(r, id)
+	if !ok {
+		panic("job: a task of an array that does not exist")
+	}
+	return a
+}
+
+func changeArray(tx *command.Tx, id command.ID, change func(*array)) {
+	a := mustArray(tx, id)
+	change(&a)
+	arrays.Put(tx.Tx, a)
+}
+
+// times multiplies an amount. ok is false if the product does not fit.
+func times(a money.Amount, n uint64) (product money.Amount, ok bool) {
+	p := new(big.Int).Mul(a.Big(), new(big.Int).SetUint64(n))
+	if p.BitLen() > 128 {
+		return product, false
+	}
+	return money.FromBig(p), true
+}
+
+// openArray lets an array create its tasks, once its start time and dependencies allow.
+func (j *record) openArray(tx *command.Tx, q *queue) {
+	j.become(tx, q, waiting)
+	j.reason, j.due = reasonTasks, moveDue(tx, j.id, j.due, 0)
+	jobs.Put(tx.Tx, *j)
+	advanceArray(tx, q, j.id)
+}
+
+// advanceArray makes tasks ready as far as the array's limit allows, or ends the array after its
+// last task.
+func advanceArray(tx *command.Tx, q *queue, id command.ID) {
+	a := mustArray(tx, id)
+	if a.pending == 0 && a.tasks[ended] == a.created {
+		if j, _ := jobs.Get(tx, id); j.state != ended {
+			as, reason := a.outcome()
+			j.finish(tx, q, as, reason)
+		}
+		return
+	}
+	if a.tasks[ready] >= readyTasks || a.pending == 0 && a.tasks[ended]+a.active == a.created {
+		return
+	}
+	j, _ := jobs.Get(tx, id)
+	o := mustOrder(tx, id)
+	indexes, _ := parseIndexes(o.indexes)
+	for ; a.active < indexes.atOnce && a.tasks[ready] < readyTasks; a = mustArray(tx, id) {
+		task, ok := firstHeld(tx, id)
+		switch {
+		case ok:
+		case a.pending > 0:
+			task = j.createTask(tx, q, &o, indexes.at(a.created))
+		default:
+			return
+		}
+		changeArray(tx, id, func(a *array) { a.active++ })
+		taskOrder := mustOrder(tx, task.id)
+		task.queueUp(tx, q, &taskOrder)
+	}
+}
+
+func firstHeld(r kv.Reader, id command.ID) (task record, ok bool) {
+	for task := range unfinishedTasks.Scan(r, taskKey{id, heldTasks}, nil, false) {
+		return task, true
+	}
+	return task, false
+}
+
+// createTask creates the next task of the array j. What it runs stays in the array's order.
+func (j *record) createTask(tx *command.Tx, q *queue, of *order, number uint64) record {
+	id := tx.NewID()
+	orders.Insert(tx.Tx, order{
+		id: id, who: of.who, queue: of.queue, shape: of.shape, limit: of.limit, priority: of.priority, tries: of.tries,
+		failWhenLost: of.failWhenLost, payer: of.payer, projectBorn: of.projectBorn, array: j.id, task: number,
+	})
+	task := record{
+		id: id, queue: j.queue, share: j.share, price: j.price, tab: j.tab, payer: j.payer, most: j.most,
+		submitted: j.submitted, startBy: cmp.Or(of.startBy, tx.Time+usualStart), array: j.id,
+	}
+	q.jobs[waiting]++
+	a := mustArray(tx, j.id)
+	a.created, a.pending = a.created+1, a.pending-1
+	a.tasks[waiting]++
+	arrays.Put(tx.Tx, a)
+	// The array counts as one open job of its tab until it has created its last task.
+	if j.tab != (command.ID{}) && a.pending > 0 {
+		t := mustTab(tx, j.tab)
+		t.open++
+		tabs.Put(tx.Tx, t)
+	}
+	return task
+}
+
+// taskEnded counts a task that has just ended.
+func (j *record) taskEnded(tx *command.Tx, q *queue, wasHeld bool) {
+	changeArray(tx, j.array, func(a *array) {
+		a.outcomes[j.outcome]++
+		if !wasHeld {
+			a.active--
+		}
+	})
+	if j.outcome == expired { // the remaining tasks would wait just as long
+		dropPending(tx, j.array, expired, reasonLate)
+	}
+	advanceArray(tx, q, j.array)
+}
+
+// dropPending gives up the tasks that were not created yet, and releases their money.
+func dropPending(tx *command.Tx, id command.ID, as outcome, reason string) {
+	a := mustArray(tx, id)
+	pending := a.pending
+	a.outcomes[as] += pending
+	a.pending, a.reason = 0, reason
+	arrays.Put(tx.Tx, a)
+	if j, _ := jobs.Get(tx, id); pending > 0 && j.tab != (command.ID{}) {
+		t := mustTab(tx, j.tab)
+		reserved, _ := times(j.most, pending)
+		t.most, t.open = less(t.most, reserved), t.open-1
+		t.settle(tx)
+	}
+}
+
+// stopArray ends all tasks of an array. The array itself ends when the running ones have stopped.
+func (j *record) stopArray(tx *command.Tx, q *queue, as outcome, reason string) {
+	j.reason, j.due = reasonTasks, moveDue(tx, j.id, j.due, 0)
+	jobs.Put(tx.Tx, *j)
+	dropPending(tx, j.id, as, reason)
+	for _, class := range []uint64{heldTasks, activeTasks} { // ending an active task would release a held one
+		for _, task := range slices.Collect(unfinishedTasks.Scan(tx, taskKey{j.id, class}, nil, false)) {
+			task.stop(tx, q, reason)
+		}
+	}
+	advanceArray(tx, q, j.id)
+}
+
+// retryTask lets a task that has ended run again, within the limit of its array.
+func (j *record) retryTask(tx *command.Tx, q *queue, was outcome) {
+	changeArray(tx, j.array, func(a *array) { a.outcomes[was], a.reason = a.outcomes[was]-1, "" })
+	j.wait(tx, q, j.startBy, reasonArray)
+	parent, _ := jobs.Get(tx, j.array)
+	parent.outcome, parent.ended = 0, 0
+	parent.openArray(tx, q)
+}
+
+// outcome returns how the array ended. It succeeds only if all of its tasks do.
+func (a *array) outcome() (as outcome, reason string) {
+	switch {
+	case a.outcomes[failed] > 0:
+		return failed, reasonTasks
+	case a.outcomes[cancelled] > 0:
+		return cancelled, cmp.Or(a.reason, reasonCancelled)
+	case a.outcomes[expired] > 0:
+		return expired, reasonLate
+	}
+	return succeeded, ""
+}
+
+// shownState returns the state that users see. For an array, it is the first of running, ready and
+// waiting that one of its tasks has.
+func (j *record) shownState(r kv.Reader) state {
+	if j.isArray() {
+		a := mustArray(r, j.id)
+		for _, s := range []state{running, ready} {
+			if a.tasks[s] > 0 {
+				return s
+			}
+		}
+	}
+	return j.state
+}
+
+func (a *array) describe() *pb.JobTasks {
+	return &pb.JobTasks{
+		Waiting: a.pending + a.tasks[waiting], Ready: a.tasks[ready], Running: a.tasks[running],
+		Succeeded: a.outcomes[succeeded], Failed: a.outcomes[failed], Cancelled: a.outcomes[cancelled], Expired: a.outcomes[expired],
+	}
+}
+
+// hasTasks reports whether tasks of the array are still kept.
+func hasTasks(r kv.Reader, id command.ID) bool {
+	for range tasksByArray.Scan(r, id, nil, true) {
+		return true
+	}
+	return false
+}

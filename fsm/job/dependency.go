@@ -1,0 +1,167 @@
+package job
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// MaxDependencies is how many jobs one job can wait for.
+const MaxDependencies = 64
+
+// The conditions of a dependency. They are stored.
+const afterOK, afterFailed, afterAny = "ok", "failed", "any"
+
+var conditions = []string{afterOK, afterFailed, afterAny}
+
+// dependency makes a job wait until another one has ended in a certain way.
+type dependency struct {
+	job  command.ID
+	when string
+}
+
+func (d *dependency) fields(f kv.Fields) kv.Fields { return f.With(d.job.Fields).Text(&d.when) }
+
+// dependent is a job that waits for another one.
+type dependent struct{ of, job command.ID }
+
+func (d *dependent) fields(f kv.Fields) kv.Fields { return f.With(d.of.Fields, d.job.Fields) }
+
+// AppendKey implements kv.Key.
+func (d dependent) AppendKey(b []byte) []byte { return d.job.AppendKey(d.of.AppendKey(b)) }
+
+var dependents = kv.NewTable(&Schema, "job/dependent", (*dependent).fields, func(d dependent) dependent { return d }, 0)
+
+// checkDependencies checks the form of the dependencies of the job at a position in its submission.
+func checkDependencies(after []*pb.JobDependency, position int) error {
+	if err := between("the number of dependencies", uint64(len(after)), 0, MaxDependencies); err != nil {
+		return err
+	}
+	for _, d := range after {
+		switch {
+		case !slices.Contains(conditions, cmp.Or(d.GetWhen(), afterOK)):
+			return fault.Invalid.New("dependency condition %s: use one of %s", fault.Quote(d.GetWhen()), strings.Join(conditions, ", "))
+		case d.GetPosition() == 0:
+			if _, err := parseJobRef(d.GetJob()); err != nil {
+				return err
+			}
+		case d.Job != "":
+			return fault.Invalid.New("a dependency has a job id or a position, not both")
+		case uint64(d.Position) > uint64(position):
+			return fault.Invalid.New("dependency on position %d: a job can depend only on the %d jobs before it", d.Position, position)
+		}
+	}
+	return nil
+}
+
+// resolveDependencies finds the jobs that a new job depends on. A position in the submission stays
+// zero until that job has an id. The caller must be allowed to see how the others end.
+func resolveDependencies(r kv.Reader, caller *command.Caller, now int64, after []*pb.JobDependency, earlier []*draft) (all []dependency, err error) {
+	for _, d := range after {
+		one := dependency{when: cmp.Or(d.When, afterOK)}
+		if d.Position != 0 {
+			one.job = earlier[d.Position-1].order.id
+		} else {
+			j, _, as, err := seeRef(r, caller, now, d.Job)
+			if err == nil && !as.listed {
+				err = noJob(j.id)
+			}
+			if err != nil {
+				return nil, err
+			}
+			one.job = j.id
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+// unmet returns the dependencies that have not ended, or one that ended in the wrong way. A job that
+// is no longer kept met its condition: otherwise its dependents would have been cancelled.
+func (o *order) unmet(r kv.Reader) (open []command.ID, broken *dependency) {
+	for _, d := range o.after {
+		switch other, ok := jobs.Get(r, d.job); {
+		case !ok:
+		case other.state != ended:
+			open = append(open, d.job)
+		case d.when == afterOK && other.outcome != succeeded, d.when == afterFailed && other.outcome == succeeded:
+			return nil, &d
+		}
+	}
+	return open, nil
+}
+
+// release makes a job ready, unless it must wait for its dependencies or its start time. It cancels
+// a job whose dependencies can no longer be met.
+func (j *record) release(tx *command.Tx, q *queue, o *order) {
+	open, broken := o.unmet(tx)
+	switch {
+	case broken != nil:
+		j.end(tx, q, cancelled, reasonDependency)
+	case len(open) > 0:
+		for _, id := range open {
+			dependents.Put(tx.Tx, dependent{id, j.id})
+		}
+		j.wait(tx, q, j.startBy, reasonDependency)
+	case o.startAfter > tx.Time:
+		j.wait(tx, q, o.startAfter, reasonTime)
+	case j.isArray():
+		j.openArray(tx, q)
+	default:
+		j.queueUp(tx, q, o)
+	}
+}
+
+// dependentsOf returns up to limit jobs that wait for a job.
+func dependentsOf(r kv.Reader, id command.ID, limit int) (all []dependent) {
+	last := dependent{of: command.ID{Index: id.Index, Counter: id.Counter + 1}}
+	for d := range dependents.Between(r, dependent{of: id}, last) {
+		if all = append(all, d); len(all) == limit {
+			break
+		}
+	}
+	return all
+}
+
+// releaseDependents releases up to limit jobs that wait for j, which has ended, and returns how many
+// there were.
+func (j *record) releaseDependents(tx *command.Tx, limit int) int {
+	all := dependentsOf(tx, j.id, limit)
+	if len(all) == 0 {
+		return 0
+	}
+	for _, d := range all {
+		dependents.Delete(tx.Tx, d)
+		if other, ok := jobs.Get(tx, d.job); ok && other.state == waiting && other.reason == reasonDependency {
+			q, o := mustQueue(tx, other.queue), mustOrder(tx, d.job)
+			other.release(tx, &q, &o)
+			queues.Put(tx.Tx, q)
+		}
+	}
+	q := mustQueue(tx, j.queue)
+	j.scheduleAfterEnd(tx, &q)
+	jobs.Put(tx.Tx, *j)
+	return len(all)
+}
+
+// scheduleAfterEnd sets what is due next of an ended job: releasing its dependents, or else
+// forgetting it. Dependents are released by Expire, so that one command does bounded work.
+func (j *record) scheduleAfterEnd(tx *command.Tx, q *queue) {
+	next := j.ended + q.keep
+	if tx.Format >= 3 && len(dependentsOf(tx, j.id, 1)) > 0 {
+		next = tx.Time
+	}
+	j.due = moveDue(tx, j.id, j.due, next)
+}
+
+func describeDependencies(all []dependency) (described []*pb.JobDependency) {
+	for _, d := range all {
+		described = append(described, &pb.JobDependency{Job: d.job.String(), When: d.when})
+	}
+	return described
+}

@@ -1,0 +1,130 @@
+package job
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+)
+
+// Small jobs could keep a worker from ever having room for a large one. So a worker that passes over
+// a job that has waited for promiseAfter is promised to it. Until that job starts, the worker takes
+// only jobs whose time limits end before there is room for it. Schedulers call this backfill.
+const promiseAfter = 600 * second
+
+// backfillDepth is how many jobs of a lane are searched for one that ends in time.
+const backfillDepth = 64
+
+var workersByPromise = kv.NewIndex(&Schema, workers, "job/worker_by_promise", func(w worker, add func(command.ID)) {
+	if w.promised != (command.ID{}) {
+		add(w.promised)
+	}
+})
+
+// isPromised reports whether a worker that is in service keeps room for a job.
+func isPromised(r kv.Reader, q *queue, id command.ID) bool {
+	for w := range workersByPromise.Scan(r, id, nil, false) {
+		if w.fault == "" && w.drainedAt(r, q) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// promise is a job that the chooser's worker is kept for.
+type promise struct {
+	found
+	queue queue
+	// room is the time by which the worker has room for the job.
+	room int64
+}
+
+// promiseTo returns the promise to a job, or nil if the worker cannot start that job.
+func (c *chooser) promiseTo(id command.ID) *promise {
+	j, ok := jobs.Get(c.r, id)
+	if !ok || j.state != ready || c.w.fault != "" {
+		return nil
+	}
+	l, _ := lanesByNumber.Find(c.r, number(j.lane))
+	p := &promise{found: found{mustBench(c.r, l.bench), l, id}, queue: mustQueue(c.r, j.queue), room: c.roomFor(l.size)}
+	if p.room == 0 || p.queue.paused || !c.maySend(&p.queue, &p.bench, &l) || !c.w.who.may(c.r, c.now, command.Work, p.queue.path) {
+		return nil
+	}
+	o := mustOrder(c.r, id)
+	if at := c.w.drainedAt(c.r, &p.queue); at != 0 && p.room+int64(o.limit)*1e6 > at || !c.understands(&o) {
+		return nil
+	}
+	return p
+}
+
+// roomFor returns when enough of the worker's runs reach their time limits to free a size; 0 is never.
+func (c *chooser) roomFor(wanted size) int64 {
+	type release struct {
+		at int64
+		size
+	}
+	all := []release{{c.now, c.free}}
+	for _, r := range c.w.runs(c.r) {
+		j, _ := jobs.Get(c.r, r.job)
+		o := mustOrder(c.r, r.job)
+		all = append(all, release{max(c.now, j.started+int64(o.limit)*1e6), o.size})
+	}
+	slices.SortStableFunc(all, func(a, b release) int { return cmp.Compare(a.at, b.at) })
+	var free size
+	for _, one := range all {
+		if free = free.plus(one.size); wanted.fits(free) {
+			return one.at
+		}
+	}
+	return 0
+}
+
+// passOver promises the worker to the first job of a lane that does not fit now, if it is starving.
+func (c *chooser) passOver(q *queue, l *lane) {
+	if !c.mayPromise || c.promise != nil || !l.size.fits(c.w.size) {
+		return
+	}
+	if j, _ := jobs.Get(c.r, l.first); c.now-j.submitted < promiseAfter {
+		return
+	}
+	if !isPromised(c.r, q, l.first) {
+		c.promise = c.promiseTo(l.first)
+	}
+}
+
+// deadline returns the time by which jobs from the queue must end on this worker; 0 is none. A
+// promise does not hold back the queues that the worker prefers.
+func (c *chooser) deadline(q *queue, drainedAt int64) int64 {
+	if c.promise == nil || slices.Index(c.w.queues, q.path) < slices.Index(c.w.queues, c.promise.queue.path) {
+		return drainedAt
+	}
+	return min(c.promise.room, cmp.Or(drainedAt, c.promise.room))
+}
+
+// isOld reports whether the worker may be of a release before format 3. Those join without a host.
+func (c *chooser) isOld() bool { return c.w.host == "" }
+
+// understands reports whether the worker would run the job as it was submitted.
+func (c *chooser) understands(o *order) bool { return !c.isOld() || !o.isTask() && !o.needsSetup() }
+
+// firstEndingBy returns the first job of a lane that the worker understands, and whose time limit
+// ends by the deadline.
+func (c *chooser) firstEndingBy(l *lane, deadline int64) (id command.ID, ok bool) {
+	switch {
+	case deadline == 0 && !c.isOld():
+		return l.first, true
+	case deadline != 0 && deadline <= c.now:
+		return id, false
+	}
+	searched := uint64(0)
+	for p := range places.From(c.r, place{l.number, l.first}) {
+		if o := mustOrder(c.r, p.job); (deadline == 0 || c.now+int64(o.limit)*1e6 <= deadline) && c.understands(&o) {
+			return p.job, true
+		}
+		if searched++; searched == min(l.jobs, backfillDepth) {
+			break
+		}
+	}
+	return id, false
+}
