@@ -1,0 +1,102 @@
+package job
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"acquired/client/work"
+	"acquired/cmd/acquired/job/supervisor"
+	pb "acquired/proto/acquired/v1"
+)
+
+func TestReadScript(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ name, content, want, refusal string }{
+		{"plain.sh", "echo\n", "echo\n", ""},
+		{"fit", "\ufeff#!/usr/bin/env python3\n", "#!/usr/bin/env python3\n", ""},
+		{"program", "\x7fELF", "", ""},
+		{"windows.sh", "#!/bin/sh\r\necho\r\n", "", "CRLF"},
+		{"empty.sh", "", "", "is empty"},
+		{"large.sh", strings.Repeat("#", maxScript+1), "", "the limit is 65536"},
+	} {
+		name := filepath.Join(t.TempDir(), test.name)
+		if err := os.WriteFile(name, []byte(test.content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := readScript(name)
+		if string(got) != test.want || (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
+			t.Errorf("%s: got %.40q, %v; want %q, %q", test.name, got, err, test.want, test.refusal)
+		}
+	}
+}
+
+func TestScriptRunsInItsOwnScratchDirectory(t *testing.T) {
+	t.Parallel()
+	parent := t.TempDir()
+	task := newTask("name.sh", "one")
+	task.Script = []byte("#!/bin/sh -e\ntest -z \"$(ls)\"; test \"$PWD\" = \"$ACQUIRED_SCRATCH\"; mkdir -p a/b; chmod 500 a; echo $1 $ACQUIRED_TASK")
+	task.Array, task.Task = "6.1", 0
+	if err := testRunner(t, workerFlags{scratch: parent}).run(t.Context(), task); err != nil || task.Output != "one 0\n" {
+		t.Errorf("got %v, %q, %q", err, task.Output, task.Tail)
+	}
+	if left, _ := os.ReadDir(parent); len(left) > 0 {
+		t.Errorf("%v is left", left)
+	}
+	err := testRunner(t, workerFlags{}, "true").run(t.Context(), task)
+	if failure, ok := errors.AsType[*work.Failure](err); !ok || !failure.Final || !strings.Contains(task.Tail, "fixed command") {
+		t.Errorf("a worker with a fixed command: got %v, %q", err, task.Tail)
+	}
+}
+
+func TestMemoryLimit(t *testing.T) {
+	t.Parallel()
+	r := testRunner(t, workerFlags{})
+	var err error
+	if r.cgroups, err = supervisor.FindCgroups(); err != nil {
+		t.Skip("no cgroups: ", err)
+	}
+	for limit, wantKilled := range map[uint64]bool{16: true, 256: false} {
+		task := newTask("dd", "if=/dev/zero", "of=/dev/null", "bs=64M", "count=1")
+		task.Size = &pb.JobSize{CoreThousandths: 1000, MemoryMib: limit}
+		if err := r.run(t.Context(), task); (err != nil) != wantKilled || strings.Contains(task.Tail, "out of memory") != wantKilled {
+			t.Errorf("64 MiB under a limit of %d: got %v, %q", limit, err, task.Tail)
+		}
+	}
+}
+
+func TestJobRunsInItsImage(t *testing.T) {
+	t.Parallel()
+	var flags workerFlags
+	if os.Geteuid() == 0 {
+		flags.user = "nobody"
+	}
+	r := testRunner(t, flags)
+	if _, err := exec.LookPath("apptainer"); err != nil {
+		t.Skip("apptainer is missing")
+	}
+	image, err := os.MkdirTemp("", "image-") // other users cannot enter t.TempDir
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(image)
+	libraries, err := exec.Command("ldd", "/bin/sh").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	build := exec.Command("sh", append([]string{"-ec", `chmod 755 .; mkdir -p dev proc sys etc tmp var/tmp; echo inside >mark; cp --parents -L "$@" .`, "-", "/bin/sh"},
+		regexp.MustCompile(`/\S+`).FindAllString(string(libraries), -1)...)...)
+	build.Dir = image
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	task := newTask("name.sh")
+	task.Image, task.Script = image, []byte("set -e; read mark </mark; test ! -e /usr/bin; echo $mark $ACQUIRED_JOB >file; read line <file; echo $line")
+	if err := r.run(t.Context(), task); err != nil || task.Output != "inside 7.1\n" {
+		t.Errorf("got %v, %q, %q", err, task.Output, task.Tail)
+	}
+}
