@@ -85,13 +85,14 @@ func TestTheEnvironmentOfAJob(t *testing.T) {
 		}
 		return slices.DeleteFunc(strings.Split(task.Output, "\n"), func(line string) bool {
 			name, _, _ := strings.Cut(line, "=")
-			return name == "" || name == "ACQUIRED_HOME" || slices.Contains(alwaysPassed, name)
+			return name == "" || name == "ACQUIRED_HOME" || name == "ACQUIRED_SCRATCH" || slices.Contains(alwaysPassed, name)
 		})
 	}
 	r := testRunner(t, flags)
 	r.gpus.take(1) // another job has the first
 	want := []string{
-		"ACQUIRED_JOB=7.1", "ACQUIRED_RUN=2", "ACQUIRED_RUN_TOKEN=99", "ACQUIRED_TOKEN=99", "BASH_ENV=x", "CUDA_VISIBLE_DEVICES=6",
+		"ACQUIRED_CORES=1", "ACQUIRED_GPUS=1", "ACQUIRED_JOB=7.1", "ACQUIRED_MEMORY_MIB=0",
+		"ACQUIRED_RUN=2", "ACQUIRED_RUN_TOKEN=99", "ACQUIRED_TOKEN=99", "BASH_ENV=x", "CUDA_VISIBLE_DEVICES=6",
 		"SEED=1", "SITE_NAME=north", "SITE_PROXY=proxy",
 	}
 	for range 2 {
