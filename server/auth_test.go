@@ -68,13 +68,15 @@ type access struct {
 	follower answer
 	// operator is the answer to an operator, if that is another.
 	operator answer
+	// onlyOperator: an operator gets the answer operator, and everybody else the answer granted.
+	onlyOperator bool
 	// open: everybody gets the answer granted.
 	open bool
 }
 
 // accessOf has an entry for every method of the API.
 func accessOf() map[string]access {
-	all := make(map[string]access)
+	all := notifyAccess()
 	for _, some := range []map[string]access{ledgerAccess(), aclAccess(), identityAccess(), clusterAccess(), projectAccess(), claimAccess(), usageAccess(), jobAccess(), requestAccess()} {
 		maps.Copy(all, some)
 	}
@@ -657,6 +659,9 @@ func (a *access) answers(t *testing.T, cluster *servertest.Cluster, who *callers
 		who.powerless: hidden,
 	}
 	switch {
+	case a.onlyOperator:
+		want[who.operator], want[who.powerless], want[who.holder(t, cluster, operations...)] = a.operator, granted, granted
+		return want
 	case a.operator != served:
 		want[who.operator] = a.operator
 	case a.open:
@@ -832,7 +837,7 @@ func TestHealthIsOpenReflectionIsNot(t *testing.T) {
 
 var knownServices = []string{
 	"acquired.state.v1.Peer", "acquired.v1.Acl", "acquired.v1.Batch", "acquired.v1.Claim", "acquired.v1.Cluster", "acquired.v1.Identity", "acquired.v1.Job",
-	"acquired.v1.Ledger", "acquired.v1.Project", "acquired.v1.Request", "acquired.v1.Usage",
+	"acquired.v1.Ledger", "acquired.v1.Notify", "acquired.v1.Project", "acquired.v1.Request", "acquired.v1.Usage",
 	"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection",
 }
 

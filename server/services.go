@@ -14,6 +14,7 @@ import (
 	"acquired/server/internal/identityapi"
 	"acquired/server/internal/jobapi"
 	"acquired/server/internal/ledgerapi"
+	"acquired/server/internal/notifyapi"
 	"acquired/server/internal/projectapi"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
@@ -58,6 +59,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		projectapi.New(c.Cluster, n.rpc, n.keyring),
 		usageapi.New(n.rpc),
 		jobapi.New(n.rpc),
+		notifyapi.New(n.rpc, n.keyring),
 		n.clusterService(),
 	}
 	n.rpc.Register(n.services)

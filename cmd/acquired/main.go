@@ -21,6 +21,7 @@ import (
 	"acquired/cmd/acquired/job"
 	"acquired/cmd/acquired/job/supervisor"
 	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/notify"
 	"acquired/cmd/acquired/project"
 	"acquired/cmd/acquired/request"
 	"acquired/cmd/acquired/usage"
@@ -50,6 +51,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 		access.IdentityCommand(g),
 		job.Command(g),
 		ledger.Command(g, books.ExportCommand(g), books.ImportCommand(g), books.ImportLogCommand(g)),
+		notify.Command(g),
 		project.Command(g),
 		request.Command(g),
 		usage.Command(g),

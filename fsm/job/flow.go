@@ -151,6 +151,7 @@ func (j *record) finish(tx *command.Tx, q *queue, as outcome, reason string) {
 		t.settle(tx)
 	}
 	jobs.Put(tx.Tx, *j)
+	j.notifyEnded(tx)
 }
 
 // account notes what a run used, which has ended. It costs money, counts for the share, and is

@@ -109,7 +109,7 @@ func (o *order) describe() *pb.JobSpec {
 		Size: o.size.describe(), TimeLimitSeconds: o.limit / 1000, Priority: new(uint32(o.priority)), Tries: uint32(o.tries),
 		FailWhenLost: o.failWhenLost, Levels: o.levels.String(), Project: string(o.project), Payer: string(o.payer),
 		StartAfterUnixNanos: o.startAfter, StartByUnixNanos: o.startBy, Tags: describeTags(o.tags),
-		Array: o.indexes, After: describeDependencies(o.after), Script: o.script, Directory: o.directory, Image: o.image,
+		Array: o.indexes, After: describeDependencies(o.after), Script: o.script, Directory: o.directory, Image: o.image, Notify: o.notify,
 	}
 	for _, data := range o.uses {
 		spec.Uses = append(spec.Uses, string(data))

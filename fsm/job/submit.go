@@ -96,7 +96,7 @@ func parseOrder(spec *pb.JobSpec) (o order, err error) {
 		name: spec.GetName(), failWhenLost: spec.GetFailWhenLost(), startAfter: spec.GetStartAfterUnixNanos(), startBy: spec.GetStartByUnixNanos(),
 		command: spec.GetCommand(), payload: spec.GetPayload(), priority: usualPriority, tries: uint8(cmp.Or(spec.GetTries(), defaultTries)),
 		limit:  cmp.Or(spec.GetTimeLimitSeconds(), usualLimit) * 1000,
-		script: spec.GetScript(), directory: spec.GetDirectory(), image: spec.GetImage(),
+		script: spec.GetScript(), directory: spec.GetDirectory(), image: spec.GetImage(), notify: spec.GetNotify(),
 	}
 	if spec != nil && spec.Priority != nil {
 		o.priority = uint8(*spec.Priority)

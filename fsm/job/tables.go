@@ -44,13 +44,15 @@ type order struct {
 	// script, directory and image say what runs, and where.
 	script           []byte
 	directory, image string
+	// notify asks for a notification when the job ends.
+	notify bool
 	// array and task are set for a task: the id of its array, and its number.
 	array command.ID
 	task  uint64
 }
 
 func (o *order) fields(f kv.Fields) kv.Fields {
-	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup()
+	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup() && !o.notify
 	if f = f.With(o.id.Fields, o.who.fields, o.contents); f.End(o.projectBorn == 0 && plain) {
 		return f
 	}
@@ -63,7 +65,7 @@ func (o *order) fields(f kv.Fields) kv.Fields {
 // laterContents continues contents with what format 3 added.
 func (o *order) laterContents(f kv.Fields) kv.Fields {
 	f = kv.List(f.Text(&o.indexes), &o.after, MaxDependencies, (*dependency).fields)
-	return f.Bytes(&o.script).Text(&o.directory, &o.image)
+	return f.Bytes(&o.script).Text(&o.directory, &o.image).Bool(&o.notify)
 }
 
 // needsSetup reports whether the job asks for something that a worker of format 2 would ignore.

@@ -112,6 +112,7 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 	r.number = c.last
 	r.put(tx, until)
 	r.audit(tx, "make")
+	r.notifyWaiting(tx)
 	return &pb.MakeRequestResponse{Id: r.id(), UntilUnixNanos: until, Index: tx.Index}, nil
 }
 

@@ -153,6 +153,7 @@ func (r request) put(tx *command.Tx, until int64) {
 func (r request) end(tx *command.Tx, as state) {
 	r.state = as
 	r.put(tx, tx.Time+keptAge)
+	r.notifyDecided(tx)
 }
 
 // forget deletes the request.

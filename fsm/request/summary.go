@@ -30,6 +30,10 @@ var phrases = map[protoreflect.Name]string{
 	"RevokeSigningKeyRequest": "revoke signing key {id}",
 	"RemovePasswordRequest":   "remove the password of {principal}",
 
+	"SetContactRequest":         "change the contact details of {principal}",
+	"RemoveDestinationRequest":  "remove the notification destination {name}",
+	"RetryNotificationsRequest": "retry the failed notifications of {name}",
+
 	"CreateAssetRequest":   "create asset {code}",
 	"OpenAccountRequest":   "open account {path} in {asset}",
 	"ChangeAccountRequest": "change account {path}",

@@ -26,6 +26,8 @@ func IdentityCommand(g *cli.Globals) *cobra.Command {
 		listPrincipals.Command(g),
 		disablePrincipal.Command(g),
 		enablePrincipal.Command(g),
+		setContact.Command(g),
+		showContact.Command(g),
 		whoami.Command(g),
 		identityApplyRoleCommand(g),
 		identityDropRoleCommand(g),

@@ -44,6 +44,7 @@ var specVerb = cli.Verb{
 		"priority":        "0 to 9, highest first; it orders only your own jobs (default: 5)",
 		"tries":           "how many times to try a failing job, 1 to 25 (default: 3, or 1 with --fail-when-lost)",
 		"fail-when-lost":  "fail the job instead of running it again when its worker is lost or shut down",
+		"notify":          "send you mail when the job, or the whole array, ends",
 		"levels":          "security levels that the worker must be certified for, such as high/moderate/low",
 		"uses":            "data that the job reads, below /data; may be repeated",
 		"project":         "the project that the job belongs to, which also pays (default: your only project)",

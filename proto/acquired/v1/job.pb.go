@@ -59,6 +59,8 @@ type JobSpec struct {
 	StartByUnixNanos    int64 `protobuf:"varint,16,opt,name=start_by_unix_nanos,json=startByUnixNanos,proto3" json:"start_by_unix_nanos,omitempty"`
 	// Labels for searching; at most 8.
 	Tags []*Metadatum `protobuf:"bytes,17,rep,name=tags,proto3" json:"tags,omitempty"`
+	// Notifies the submitter when the job, or the whole array, ends.
+	Notify bool `protobuf:"varint,18,opt,name=notify,proto3" json:"notify,omitempty"`
 	// Makes the job an array with one task for each of these numbers, such as "1-500", "0-90:10" or
 	// "3,17,42". With "%20" at the end, at most 20 tasks run at once.
 	Array string `protobuf:"bytes,19,opt,name=array,proto3" json:"array,omitempty"`
@@ -221,6 +223,13 @@ func (x *JobSpec) GetTags() []*Metadatum {
 		return x.Tags
 	}
 	return nil
+}
+
+func (x *JobSpec) GetNotify() bool {
+	if x != nil {
+		return x.Notify
+	}
+	return false
 }
 
 func (x *JobSpec) GetArray() string {
@@ -2397,7 +2406,7 @@ var File_acquired_v1_job_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\x81\x06\n" +
+	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\x9f\x06\n" +
 	"\aJobSpec\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2416,7 +2425,8 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x05payer\x18\x0e \x01(\tR\x05payer\x123\n" +
 	"\x16start_after_unix_nanos\x18\x0f \x01(\x03R\x13startAfterUnixNanos\x12-\n" +
 	"\x13start_by_unix_nanos\x18\x10 \x01(\x03R\x10startByUnixNanos\x12*\n" +
-	"\x04tags\x18\x11 \x03(\v2\x16.acquired.v1.MetadatumR\x04tags\x12\x1a\n" +
+	"\x04tags\x18\x11 \x03(\v2\x16.acquired.v1.MetadatumR\x04tags\x12\x1c\n" +
+	"\x06notify\x18\x12 \x01(\bB\x04\x80\xa6&\x01R\x06notify\x12\x1a\n" +
 	"\x05array\x18\x13 \x01(\tB\x04\x80\xa6&\x01R\x05array\x126\n" +
 	"\x05after\x18\x14 \x03(\v2\x1a.acquired.v1.JobDependencyB\x04\x80\xa6&\x01R\x05after\x12\x1c\n" +
 	"\x06script\x18\x15 \x01(\fB\x04\x80\xa6&\x01R\x06script\x12\"\n" +

@@ -1,0 +1,27 @@
+package access
+
+import (
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	setContact = cli.Verb{
+		Method: pb.Notify_SetContact_FullMethodName,
+		Use:    "set-contact PRINCIPAL",
+		Short:  "Set a principal's e-mail address or display name",
+		Long: `set-contact requires Admin on the principal. You can set your own display name without it, and
+ask for a new address with request make. An empty value removes the address or name.`,
+		Example: `  acquired identity set-contact /user/ada --email ada@example.org --display-name "Ada Lovelace"`,
+		Flags:   map[string]string{"email": "where the principal's mail is sent", "display-name": "the principal's full name"},
+		Says:    "Updated the contact details of {principal}",
+		Hint:    cli.HintVisible,
+	}
+	showContact = cli.Verb{
+		Method:  pb.Notify_Contact_FullMethodName,
+		Use:     "contact [PRINCIPAL]",
+		Short:   "Show your e-mail address and display name, or another principal's",
+		Example: "  acquired identity contact /user/ada",
+		Hint:    cli.HintVisible,
+	}
+)

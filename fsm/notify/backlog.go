@@ -1,0 +1,95 @@
+package notify
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+)
+
+// The calls with which operators inspect the queues and retry failed messages.
+var (
+	Destinations = command.DefineQuery(&Commands, "notify.destinations", command.Public, listDestinations)
+	Messages     = command.DefineQuery(&Commands, "notify.messages", command.Public, listMessages)
+	Retry        = command.Since(3, command.Define(&Commands, "notify.retry", command.Public, retry))
+)
+
+func listDestinations(v *command.Reading, _ *pb.DestinationsRequest) (*pb.DestinationsResponse, error) {
+	if err := CheckOperator(&v.Caller); err != nil {
+		return nil, err
+	}
+	res := &pb.DestinationsResponse{}
+	for d := range destinations.All(v) {
+		res.Destinations = append(res.Destinations, &pb.NotificationDestination{
+			Name: d.Name, Address: d.Address, From: d.From, Events: d.Events, Error: d.Error, RetryUnixNanos: d.retryAt,
+			Pending: d.Pending, Failed: d.Failed, Delivered: d.Delivered, Dropped: d.Dropped,
+		})
+	}
+	return res, nil
+}
+
+func listMessages(v *command.Reading, req *pb.NotificationsRequest) (*pb.NotificationsResponse, error) {
+	d, err := findAsOperator(v, &v.Caller, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	limit, err := command.Lines(req.Limit)
+	if err != nil {
+		return nil, err
+	}
+	from, err := parseCursor(req.Cursor)
+	if err != nil {
+		return nil, err
+	}
+	if from.queue = d.queue; req.Failed {
+		from.queue = d.failedQueue()
+	}
+	res := &pb.NotificationsResponse{}
+	for m := range between(v, from, math.MaxInt64) {
+		if len(res.Messages) == limit {
+			res.Cursor = strconv.FormatInt(m.position.due, 10) + "." + strconv.FormatUint(m.position.sequence, 10)
+			break
+		}
+		res.Messages = append(res.Messages, &pb.Notification{
+			Id: m.ID, UnixNanos: m.Time, Type: string(m.Type), To: string(m.Recipient.Current(v)), Subject: m.Subject,
+			Attempts: m.attempts, Error: m.lastError,
+		})
+	}
+	return res, nil
+}
+
+func parseCursor(cursor string) (position, error) {
+	if cursor == "" {
+		return position{}, nil
+	}
+	before, after, _ := strings.Cut(cursor, ".")
+	due, dueErr := strconv.ParseUint(before, 10, 63)
+	sequence, sequenceErr := strconv.ParseUint(after, 10, 63)
+	if dueErr != nil || sequenceErr != nil {
+		return position{}, command.BadCursor(cursor)
+	}
+	return position{due: int64(due), sequence: sequence}, nil
+}
+
+func retry(tx *command.Tx, req *pb.RetryNotificationsRequest) (*pb.RetryNotificationsResponse, error) {
+	d, err := findAsOperator(tx, &tx.Caller, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.RetryNotificationsResponse{Index: tx.Index}
+	for _, m := range head(tx, d.failedQueue(), maxFailed) {
+		if d.Pending >= maxPending {
+			break
+		}
+		messages.Delete(tx.Tx, m.position)
+		d.Failed--
+		m.attempts = 0
+		d.schedule(tx, m, tx.Time)
+		res.Queued++
+	}
+	d.failures, d.retryAt = 0, 0
+	destinations.Put(tx.Tx, d)
+	return res, nil
+}

@@ -1,0 +1,160 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// SetContact sets the e-mail address and display name of a principal, and Contact returns them.
+var (
+	SetContact = command.Since(3, command.Audited(command.Define(&Commands, "notify.set_contact", maySetContact, setContact), noteContact))
+	Contact    = command.DefineQuery(&Commands, "notify.contact", mayReadContact, readContact)
+)
+
+// The annotations that hold them.
+const (
+	tagEmail       = "email"
+	tagDisplayName = "display-name"
+)
+
+// Limits in bytes.
+const (
+	maxEmail       = 254
+	maxDisplayName = 128
+)
+
+// ContactOf returns the display name and e-mail address of a principal at a log time. They may be
+// empty or malformed, because an admin can put any text in an annotation.
+func ContactOf(r kv.Reader, p path.Path, now int64) (displayName, email string) {
+	for _, text := range tree.Texts(r, p) {
+		switch {
+		case !text.InForce(now):
+		case text.Tag == tagDisplayName:
+			displayName = cmp.Or(displayName, text.Text)
+		case text.Tag == tagEmail:
+			email = cmp.Or(email, text.Text)
+		}
+	}
+	return displayName, email
+}
+
+// CheckEmail refuses anything but one bare address, such as ada@example.org.
+func CheckEmail(address string) error {
+	local, domain, _ := strings.Cut(address, "@")
+	if len(address) > maxEmail || !isDotAtom(local) || !isDotAtom(domain) {
+		return fault.Invalid.New("%s is not an e-mail address: use the form ada@example.org, with at most %d bytes", fault.Quote(address), maxEmail)
+	}
+	return nil
+}
+
+// isDotAtom reports whether s is a dot-atom of RFC 5322, with the UTF-8 that RFC 6532 adds.
+func isDotAtom(s string) bool {
+	return !slices.Contains(strings.Split(s, "."), "") && !strings.ContainsAny(s, ` "(),:;<>@[\]`) && isOneLine(s)
+}
+
+// isOneLine reports whether s is UTF-8 without control characters and line separators.
+func isOneLine(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool {
+		return r < ' ' || 0x7f <= r && r <= 0x9f || r == '\u2028' || r == '\u2029'
+	})
+}
+
+// maySetContact lets principals choose their display name but not their address. Nothing verifies an
+// address, the cluster sends mail to it, and OpenID clients identify people by it.
+func maySetContact(_ kv.Reader, req *pb.SetContactRequest) ([]command.Need, error) {
+	p, err := identity.ParsePrincipal(req.Principal)
+	switch name := req.GetDisplayName(); {
+	case err != nil:
+	case req.Email == nil && req.DisplayName == nil:
+		err = fault.Invalid.New("nothing to set: give an e-mail address, a display name, or both")
+	case len(name) > maxDisplayName || !isOneLine(name):
+		err = fault.Invalid.New("display name %s: it must be one line of at most %d bytes", fault.Quote(name), maxDisplayName)
+	case req.GetEmail() != "":
+		err = CheckEmail(req.GetEmail())
+	}
+	return []command.Need{{Operation: command.Admin, Path: p, OrSelf: req.Email == nil}}, err
+}
+
+func checkPrincipal(r kv.Reader, p path.Path) error {
+	switch n := tree.Find(r, p); {
+	case n == nil:
+		return command.NotFound(p)
+	case !identity.IsPrincipal(n):
+		return fault.Conflict.New("%s is a directory, not a principal", p).With("path", string(p))
+	}
+	return nil
+}
+
+func setContact(tx *command.Tx, req *pb.SetContactRequest) (*pb.SetContactResponse, error) {
+	p, _ := identity.ParsePrincipal(req.Principal)
+	err := checkPrincipal(tx, p)
+	if err == nil && req.Email != nil {
+		err = replaceText(tx, p, tagEmail, *req.Email)
+	}
+	if err == nil && req.DisplayName != nil {
+		err = replaceText(tx, p, tagDisplayName, *req.DisplayName)
+	}
+	return &pb.SetContactResponse{Index: tx.Index}, err
+}
+
+// replaceText makes the value the only annotation with the tag. An empty value leaves none.
+func replaceText(tx *command.Tx, p path.Path, tag, value string) error {
+	for _, text := range tree.Texts(tx, p) {
+		if text.Tag != tag || text.Ended(tx.Time) {
+			continue
+		}
+		if err := tree.RemoveText(tx, p, tag, text.Unique, tree.AnyVersion); err != nil {
+			return err
+		}
+		tree.NoteAnnotation(tx, tree.Unannotated, p, tag, text.Unique)
+	}
+	if value == "" {
+		return nil
+	}
+	written, err := tree.PutText(tx, p, tree.Text{Tag: tag, Text: value}, 0)
+	if err == nil {
+		tree.NoteAnnotation(tx, tree.Annotated, p, tag, written.Unique)
+	}
+	return err
+}
+
+func noteContact(req *pb.SetContactRequest) *command.Note {
+	note := command.NoteOn("set contact", req.Principal)
+	var changed []string
+	if req.Email != nil {
+		changed = append(changed, tagEmail+" "+fault.Quote(*req.Email))
+	}
+	if req.DisplayName != nil {
+		changed = append(changed, tagDisplayName+" "+fault.Quote(*req.DisplayName))
+	}
+	note.Details = strings.Join(changed, ", ")
+	return note
+}
+
+func mayReadContact(r kv.Reader, req *pb.ContactRequest) ([]command.Need, error) {
+	if req.Principal == "" {
+		return command.Public(r, req)
+	}
+	p, err := identity.ParsePrincipal(req.Principal)
+	return []command.Need{{Operation: command.Read, Path: p, OrSelf: true}}, err
+}
+
+func readContact(v *command.Reading, req *pb.ContactRequest) (*pb.ContactResponse, error) {
+	p := v.Caller.Principal
+	if req.Principal != "" {
+		p, _ = identity.ParsePrincipal(req.Principal)
+	}
+	res := &pb.ContactResponse{Principal: string(p)}
+	res.DisplayName, res.Email = ContactOf(v, p, v.Time)
+	return res, checkPrincipal(v, p)
+}

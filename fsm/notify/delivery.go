@@ -1,0 +1,116 @@
+package notify
+
+import (
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+)
+
+// RecordDeliveries records what the leader has sent to a destination, and what it failed to send.
+var RecordDeliveries = command.Since(3, command.Define(&Commands, "notify.record_deliveries", command.Internal, recordDeliveries))
+
+// A backoff starts at a second and doubles with each failure, up to these limits.
+const (
+	maxDestinationBackoff = 5 * 60 * calendar.Second
+	maxMessageBackoff     = 3600 * calendar.Second
+	// maxAttempts takes about three days.
+	maxAttempts = 84
+)
+
+func backoff(failures uint32, limit int64) int64 {
+	return min(calendar.Second<<min(failures-1, 20), limit)
+}
+
+// Due returns up to n messages that are to be sent by the log time now.
+func (d *Destination) Due(r kv.Reader, now int64, n int) []Message {
+	if d.Pending == 0 || now < d.retryAt {
+		return nil
+	}
+	return first(between(r, position{queue: d.queue}, now), n)
+}
+
+// Result returns the result of an attempt to send the message, for RecordDeliveries.
+func (m *Message) Result(outcome statev1.Delivery_Outcome) *statev1.Delivery {
+	return &statev1.Delivery{DueUnixNanos: m.position.due, Sequence: m.position.sequence, Outcome: outcome}
+}
+
+// ForRecipient returns the event as the recipient of a mail may see it now, and the recipient's
+// current path. ok is false if the recipient was removed or disabled, or may not View Event.About.
+func (m *Message) ForRecipient(v *command.Reading) (e Event, to path.Path, ok bool) {
+	n := m.Recipient.Find(v)
+	if n == nil || identity.Disabled(v, n.Path) {
+		return e, "", false
+	}
+	if m.About != "" {
+		about := tree.Ref{Path: m.About, Born: m.aboutBorn}.Find(v)
+		if about == nil || !acl.Permits(v, v.Time, n.Path, command.View, about.Path) {
+			return e, "", false
+		}
+	}
+	names := acl.NamesFor(v, &command.Caller{Principal: n.Path}, v.Time)
+	e = m.Event
+	e.Subject, e.Hint, e.Details = names.In(e.Subject), names.In(e.Hint), slices.Clone(e.Details)
+	for i, detail := range e.Details {
+		if !detail.Verbatim {
+			e.Details[i].Value = names.In(detail.Value)
+		}
+	}
+	return e, n.Path, true
+}
+
+func recordDeliveries(tx *command.Tx, req *statev1.RecordDeliveriesRequest) (*statev1.RecordDeliveriesResponse, error) {
+	d, ok := destinations.Get(tx, kv.StringKey(req.Destination))
+	if !ok { // removed meanwhile
+		return &statev1.RecordDeliveriesResponse{}, nil
+	}
+	// Failures under earlier settings say nothing about the current ones.
+	current := req.Version == d.Version
+	for _, result := range req.Deliveries {
+		if current || result.Outcome == statev1.Delivery_DELIVERED {
+			d.record(tx, result)
+		}
+	}
+	if current && req.Error != "" {
+		d.failures++
+		d.Error, d.retryAt = req.Error, tx.Time+backoff(d.failures, maxDestinationBackoff)
+	}
+	destinations.Put(tx.Tx, d)
+	return &statev1.RecordDeliveriesResponse{}, nil
+}
+
+func (d *Destination) record(tx *command.Tx, result *statev1.Delivery) {
+	m, ok := messages.Get(tx, position{d.queue, result.DueUnixNanos, result.Sequence})
+	if !ok { // an earlier leader has recorded it
+		return
+	}
+	messages.Delete(tx.Tx, m.position)
+	d.Pending--
+	switch result.Outcome {
+	case statev1.Delivery_DELIVERED:
+		d.Delivered++
+		d.endBackoff()
+	case statev1.Delivery_REPLACED:
+		to := make([]path.Path, len(result.Recipients))
+		for i, p := range result.Recipients {
+			to[i] = path.Path(p)
+		}
+		d.enqueueMail(tx, m, to)
+	default:
+		m.attempts++
+		m.lastError = result.Error
+		if result.Outcome == statev1.Delivery_REJECTED || m.attempts >= maxAttempts {
+			d.fail(tx, m, result.Error)
+		} else {
+			d.schedule(tx, m, tx.Time+backoff(m.attempts, maxMessageBackoff))
+		}
+	}
+}
+
+func (d *Destination) endBackoff() { d.Error, d.failures, d.retryAt = "", 0, 0 }

@@ -1,0 +1,201 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// The commands that configure destinations. The server validates addresses and certificates first.
+var (
+	RecordMailServer = command.Since(3, command.Audited(
+		command.Define(&Commands, "notify.record_mail_server", command.Public, recordMailServer), noteMailServer))
+	PutWebhook = command.Since(3, command.Audited(
+		command.Define(&Commands, "notify.put_webhook", command.Public, putWebhook), noteWebhook))
+	RemoveDestination = command.Since(3, command.Audited(
+		command.Define(&Commands, "notify.remove_destination", command.Public, removeDestination), noteRemoval))
+)
+
+// Mail is the name of the destination that is the mail server.
+const Mail = "mail"
+
+const maxWebhooks = 16
+
+// A Destination is the mail server or a webhook, with the state of its queue.
+type Destination struct {
+	Name string
+	Settings
+	// Version changes whenever the destination is put.
+	Version uint64
+	// SecretID names the secret of a webhook, which nodes derive from the cluster's seed.
+	SecretID uint64
+	// Pending and Failed count the stored messages. Delivered and Dropped are totals.
+	Pending, Failed, Delivered, Dropped uint64
+	// Error says why the destination could not be reached. The next delivery clears it.
+	Error string
+
+	queue    uint64
+	failures uint32
+	retryAt  int64
+}
+
+// Settings are what an operator configures. See PutMailServerRequest and PutWebhookRequest.
+type Settings struct {
+	// Address is HOST:PORT for the mail server, and the URL for a webhook.
+	Address             string
+	From, TLS, Username string
+	SealedPassword, CA  []byte
+	Events              []string
+}
+
+func (d *Destination) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&d.Name, &d.Address, &d.From, &d.TLS, &d.Username, &d.Error).Bytes(&d.SealedPassword).Bytes(&d.CA).Texts(&d.Events, maxListed)
+	return f.Uint(&d.Version, &d.SecretID, &d.Pending, &d.Failed, &d.Delivered, &d.Dropped, &d.queue).Uint32(&d.failures).Int(&d.retryAt)
+}
+
+var destinations = kv.NewTable(&Schema, "notify/destination", (*Destination).fields,
+	func(d Destination) kv.StringKey { return kv.StringKey(d.Name) }, kv.Resident)
+
+func (d *Destination) failedQueue() uint64 { return d.queue + 1 }
+
+func (d *Destination) wants(t Type) bool {
+	return len(d.Events) == 0 || slices.ContainsFunc(d.Events, t.matches)
+}
+
+// AllDestinations returns the destinations in the order of their names.
+func AllDestinations(r kv.Reader) []Destination { return slices.Collect(destinations.All(r)) }
+
+// FindDestination returns the destination with the name.
+func FindDestination(r kv.Reader, name string) (Destination, error) {
+	if checkName(name) == nil {
+		if d, ok := destinations.Get(r, kv.StringKey(name)); ok {
+			return d, nil
+		}
+	}
+	return Destination{}, fault.NotFound.New("no notification destination is named %s", fault.Quote(name))
+}
+
+// CheckOperator refuses everyone but operators. No permission is enough, because a webhook receives
+// the events of all projects, and the leader connects to whatever address is configured.
+func CheckOperator(caller *command.Caller) error {
+	if !caller.Operator {
+		return fault.Denied.New("only operators may manage notification destinations")
+	}
+	return nil
+}
+
+// findAsOperator is FindDestination for a caller.
+func findAsOperator(r kv.Reader, caller *command.Caller, name string) (Destination, error) {
+	if err := CheckOperator(caller); err != nil {
+		return Destination{}, err
+	}
+	return FindDestination(r, name)
+}
+
+func checkName(name string) error {
+	if tree.CheckTag(name) != nil {
+		return fault.Invalid.New("webhook name %s: use 1 to %d of a-z, 0-9 and -, and do not begin with -", fault.Quote(name), tree.MaxTag)
+	}
+	return nil
+}
+
+// parseEvents returns the filters of a destination, without duplicates.
+func parseEvents(filters []string) ([]string, error) {
+	for _, filter := range filters {
+		if !slices.ContainsFunc(types, func(t Type) bool { return t.matches(filter) }) {
+			return nil, fault.Invalid.New("unknown event type %s: use one of %v, or the part before a dot", fault.Quote(filter), types)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(filters))), nil
+}
+
+// withSettings returns the destination with new settings. It keeps the messages of an existing one.
+func withSettings(tx *command.Tx, name string, settings Settings) (d Destination, err error) {
+	if settings.Events, err = parseEvents(settings.Events); err != nil {
+		return d, err
+	}
+	d, exists := destinations.Get(tx, kv.StringKey(name))
+	d.Name, d.Settings, d.Version = name, settings, nextSequence(tx)
+	if !exists {
+		d.queue = 2 * d.Version
+	}
+	d.endBackoff()
+	return d, nil
+}
+
+func recordMailServer(tx *command.Tx, req *statev1.RecordMailServerRequest) (*pb.PutMailServerResponse, error) {
+	if err := CheckOperator(&tx.Caller); err != nil {
+		return nil, err
+	}
+	d, err := withSettings(tx, Mail, Settings{
+		Address: req.Address, From: req.From, TLS: req.Tls, Username: req.Username,
+		SealedPassword: req.SealedPassword, CA: req.Ca, Events: req.Events,
+	})
+	if err != nil {
+		return nil, err
+	}
+	destinations.Put(tx.Tx, d)
+	return &pb.PutMailServerResponse{Index: tx.Index}, nil
+}
+
+func putWebhook(tx *command.Tx, req *pb.PutWebhookRequest) (*pb.PutWebhookResponse, error) {
+	if err := cmp.Or(CheckOperator(&tx.Caller), checkName(req.Name)); err != nil {
+		return nil, err
+	}
+	if req.Name == Mail {
+		return nil, fault.Invalid.New("a webhook cannot be named %q, which is the name of the mail server", Mail)
+	}
+	others := slices.DeleteFunc(AllDestinations(tx), func(d Destination) bool { return d.Name == Mail || d.Name == req.Name })
+	if len(others) >= maxWebhooks {
+		return nil, fault.Exhausted.New("there are %d webhooks, which is the limit", maxWebhooks)
+	}
+	d, err := withSettings(tx, req.Name, Settings{Address: req.Url, CA: req.Ca, Events: req.Events})
+	if err != nil {
+		return nil, err
+	}
+	if d.SecretID == 0 || req.NewSecret {
+		d.SecretID = max(uint64(tx.Time), d.SecretID+1) // a time is not reused after a restore
+	}
+	destinations.Put(tx.Tx, d)
+	return &pb.PutWebhookResponse{Index: tx.Index}, nil
+}
+
+func removeDestination(tx *command.Tx, req *pb.RemoveDestinationRequest) (*pb.RemoveDestinationResponse, error) {
+	d, err := findAsOperator(tx, &tx.Caller, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	var positions []position
+	for m := range messages.Between(tx, position{queue: d.queue}, position{queue: d.failedQueue() + 1}) {
+		positions = append(positions, m.position)
+	}
+	for _, p := range positions {
+		messages.Delete(tx.Tx, p)
+	}
+	destinations.Delete(tx.Tx, kv.StringKey(d.Name))
+	return &pb.RemoveDestinationResponse{Discarded: d.Pending, Index: tx.Index}, nil
+}
+
+func noteMailServer(req *statev1.RecordMailServerRequest) *command.Note {
+	return &command.Note{What: "put mail server", Details: req.Address}
+}
+
+// noteWebhook names only the host, because the path of a URL often holds a token.
+func noteWebhook(req *pb.PutWebhookRequest) *command.Note {
+	_, host, _ := strings.Cut(req.Url, "://")
+	if end := strings.IndexAny(host, "/?#"); end >= 0 {
+		host = host[:end]
+	}
+	return &command.Note{What: "put webhook " + fault.Quote(req.Name), Details: host}
+}
+
+func noteRemoval(req *pb.RemoveDestinationRequest) *command.Note {
+	return &command.Note{What: "remove notification destination " + fault.Quote(req.Name)}
+}

@@ -1,0 +1,130 @@
+// Package notify queues notifications. Other domains call Emit in the command that causes an event,
+// so an event is queued exactly when its command takes effect. The leader sends the queued messages
+// and records the results with RecordDeliveries.
+//
+// Each destination has its own queue. The mail queue holds one message for each recipient.
+package notify
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Commands lists the commands and queries of the package.
+var Commands command.Set
+
+// Schema lists the tables of the package.
+var Schema kv.Schema
+
+// A Type is a kind of event. Types are stored, and are part of the API.
+type Type string
+
+// The types of events.
+const (
+	RequestWaiting      Type = "request.waiting"
+	RequestDecided      Type = "request.decided"
+	AllocationLow       Type = "allocation.low"
+	AllocationExhausted Type = "allocation.exhausted"
+	AllocationEnding    Type = "allocation.ending"
+	BudgetLow           Type = "budget.low"
+	BudgetExhausted     Type = "budget.exhausted"
+	BillUnpaid          Type = "bill.unpaid"
+	JobsWaiting         Type = "job.waiting"
+	JobEnded            Type = "job.ended"
+)
+
+var types = []Type{
+	RequestWaiting, RequestDecided, AllocationLow, AllocationExhausted, AllocationEnding,
+	BudgetLow, BudgetExhausted, BillUnpaid, JobsWaiting, JobEnded,
+}
+
+// matches reports whether the filter is the type, or its group: the part before the dot.
+func (t Type) matches(filter string) bool {
+	return string(t) == filter || strings.HasPrefix(string(t), filter+".")
+}
+
+// An Event is something that people are told about. Paths in its texts are masked for a recipient
+// who may not View them. Nothing else is, so it must hold only what its recipients may see.
+type Event struct {
+	Type Type
+	// About is the node that the event concerns, if any. Mail goes only to recipients who may View it
+	// when the mail is sent.
+	About path.Path
+	// To lists the principals who get mail.
+	To []path.Path
+	// Request is the id of the request that the event concerns, if any.
+	Request string
+	// Subject is one line, without any user's text.
+	Subject string
+	Details []Detail
+	// Hint tells the recipient what to do.
+	Hint string
+	// Once suppresses further events with the same Type and Once for a day. It is not stored in messages.
+	Once string
+}
+
+// A Detail is one fact of an event. Those with an empty value are left out of messages.
+type Detail struct {
+	// Key is in lower case, with underscores. It is a field name in webhooks.
+	Key, Value string
+	// Verbatim marks a user's text, in which nothing is masked.
+	Verbatim bool
+}
+
+func (d *Detail) fields(f kv.Fields) kv.Fields { return f.Text(&d.Key, &d.Value).Bool(&d.Verbatim) }
+
+// maxListed bounds the lists in a record when it is read.
+const maxListed = 1 << 16
+
+func (e *Event) fields(f kv.Fields) kv.Fields {
+	f = f.Text((*string)(&e.Type), &e.Request, &e.Subject, &e.Hint).Path(&e.About).Paths(&e.To, maxListed)
+	return kv.List(f, &e.Details, maxListed, (*Detail).fields)
+}
+
+// Enabled reports whether any destination exists. If none does, Emit does nothing.
+func Enabled(r kv.Reader) bool {
+	for range destinations.All(r) {
+		return true
+	}
+	return false
+}
+
+// Emit queues the event for every destination that wants it.
+func Emit(tx *command.Tx, e Event) {
+	wanting := slices.DeleteFunc(AllDestinations(tx), func(d Destination) bool { return !d.wants(e.Type) })
+	if len(wanting) == 0 || isRepeated(tx, &e) {
+		return
+	}
+	e.Once = ""
+	m := Message{Event: e, Time: tx.Time}
+	// The time keeps ids unique when a restore sets the sequence back.
+	m.ID = "msg_" + strconv.FormatInt(tx.Time, 36) + "_" + strconv.FormatUint(nextSequence(tx), 36)
+	if e.About != "" {
+		m.aboutBorn = tree.RefTo(tx, e.About).Born
+	}
+	for _, d := range wanting {
+		if d.Name == Mail && e.Type != RequestWaiting { // the leader determines the approvers
+			d.enqueueMail(tx, m, e.To)
+		} else {
+			d.enqueue(tx, m)
+		}
+		destinations.Put(tx.Tx, d)
+	}
+}
+
+// Manager returns the manager of a project, for Event.To.
+func Manager(r kv.Reader, project path.Path) (to []path.Path) {
+	if tree.IsProject(project) {
+		for p := range identity.AppliedTo(r, tree.ProjectRoles+project[len(tree.Projects):]+"/"+tree.ManagerRole) {
+			to = append(to, p)
+		}
+	}
+	return to
+}

@@ -1,0 +1,66 @@
+package notify
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+)
+
+// suppression keeps an event from being repeated until a log time.
+type suppression struct {
+	key   string
+	until int64
+}
+
+func (s *suppression) fields(f kv.Fields) kv.Fields { return f.Text(&s.key).Int(&s.until) }
+
+// AppendKey implements kv.Key.
+func (s suppression) AppendKey(b []byte) []byte {
+	return kv.StringKey(s.key).AppendKey(kv.AppendUint64Key(b, uint64(s.until)))
+}
+
+var (
+	suppressions = kv.NewTable(&Schema, "notify/suppression", (*suppression).fields,
+		func(s suppression) kv.StringKey { return kv.StringKey(s.key) }, kv.Resident)
+	suppressionsByTime = kv.NewTable(&Schema, "notify/suppression_by_time", (*suppression).fields,
+		func(s suppression) suppression { return s }, kv.Resident)
+)
+
+// isRepeated reports whether the event is suppressed. If not, it suppresses the next ones.
+func isRepeated(tx *command.Tx, e *Event) bool {
+	if e.Once == "" {
+		return false
+	}
+	digest := sha256.Sum256([]byte(string(e.Type) + " " + e.Once))
+	s, found := suppressions.Get(tx, kv.StringKey(hex.EncodeToString(digest[:16])))
+	if found && s.until > tx.Time {
+		return true
+	}
+	if found {
+		suppressionsByTime.Delete(tx.Tx, s)
+	}
+	pruneSuppressions(tx)
+	s = suppression{hex.EncodeToString(digest[:16]), tx.Time + calendar.Day}
+	suppressions.Put(tx.Tx, s)
+	suppressionsByTime.Put(tx.Tx, s)
+	return false
+}
+
+// pruneSuppressions deletes two expired records for each new one, so the table never holds more than
+// the events of the busiest day.
+func pruneSuppressions(tx *command.Tx) {
+	var expired []suppression
+	for s := range suppressionsByTime.All(tx) {
+		if s.until > tx.Time || len(expired) == 2 {
+			break
+		}
+		expired = append(expired, s)
+	}
+	for _, s := range expired {
+		suppressions.Delete(tx.Tx, kv.StringKey(s.key))
+		suppressionsByTime.Delete(tx.Tx, s)
+	}
+}

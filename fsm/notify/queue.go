@@ -1,0 +1,134 @@
+package notify
+
+import (
+	"iter"
+	"math"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Limits of each destination.
+const (
+	maxPending = 100_000
+	maxFailed  = 1000
+)
+
+// A Message is an event in the queue of a destination.
+type Message struct {
+	Event
+	// ID is the same in all messages of an event, and in all attempts to send them.
+	ID string
+	// Time is the log time of the event.
+	Time int64
+	// Recipient is whom a mail is for. It is zero for a webhook, and for a waiting request whose
+	// approvers are not determined yet.
+	Recipient tree.Ref
+
+	position  position
+	aboutBorn uint64
+	attempts  uint32
+	lastError string
+}
+
+func (m *Message) fields(f kv.Fields) kv.Fields {
+	f = f.With(m.position.fields, m.Event.fields, m.Recipient.Fields).Text(&m.ID, &m.lastError)
+	return f.Int(&m.Time).Uint(&m.aboutBorn).Uint32(&m.attempts)
+}
+
+// position orders the messages of a queue.
+type position struct {
+	// queue is Destination.queue for pending messages, and one more for failed ones.
+	queue uint64
+	// due is the log time of the next attempt, or at which the message failed.
+	due      int64
+	sequence uint64
+}
+
+func (p *position) fields(f kv.Fields) kv.Fields { return f.Uint(&p.queue, &p.sequence).Int(&p.due) }
+
+// AppendKey implements kv.Key.
+func (p position) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(kv.AppendUint64Key(b, p.queue), uint64(p.due)), p.sequence)
+}
+
+var messages = kv.NewTable(&Schema, "notify/message", (*Message).fields, func(m Message) position { return m.position }, 0)
+
+// between yields the messages of a queue from a position on that are due by a log time.
+func between(r kv.Reader, from position, until int64) iter.Seq[Message] {
+	return messages.Between(r, from, position{from.queue, until, math.MaxUint64})
+}
+
+// first returns up to n messages.
+func first(all iter.Seq[Message], n int) (found []Message) {
+	for m := range all {
+		if found = append(found, m); len(found) == n {
+			break
+		}
+	}
+	return found
+}
+
+// head returns the first n messages of a queue.
+func head(r kv.Reader, queue uint64, n int) []Message {
+	return first(between(r, position{queue: queue}, math.MaxInt64), n)
+}
+
+// counter numbers events, messages and queues.
+type counter struct{ last uint64 }
+
+func (c *counter) fields(f kv.Fields) kv.Fields { return f.Uint(&c.last) }
+
+const counterKey = kv.StringKey("sequence")
+
+var counters = kv.NewTable(&Schema, "notify/counter", (*counter).fields, func(counter) kv.StringKey { return counterKey }, kv.Resident)
+
+func nextSequence(tx *command.Tx) uint64 {
+	c, _ := counters.Get(tx, counterKey)
+	c.last++
+	counters.Put(tx.Tx, c)
+	return c.last
+}
+
+// The methods below change the counts of the destination, which the caller must then store.
+
+// enqueue adds a message that is due now. If the queue is full, the message fails instead.
+func (d *Destination) enqueue(tx *command.Tx, m Message) {
+	if d.Pending >= maxPending {
+		d.fail(tx, m, "the backlog was full")
+		return
+	}
+	d.schedule(tx, m, tx.Time)
+}
+
+// enqueueMail adds a copy of the message for each recipient who has an e-mail address.
+func (d *Destination) enqueueMail(tx *command.Tx, m Message, to []path.Path) {
+	m.To = nil
+	for i, p := range to {
+		if _, email := ContactOf(tx, p, tx.Time); email != "" && !slices.Contains(to[:i], p) {
+			m.Recipient = tree.RefTo(tx, p)
+			d.enqueue(tx, m)
+		}
+	}
+}
+
+func (d *Destination) schedule(tx *command.Tx, m Message, due int64) {
+	m.position = position{d.queue, due, nextSequence(tx)}
+	messages.Insert(tx.Tx, m)
+	d.Pending++
+}
+
+// fail adds a message to the failed ones, and drops the oldest if there are too many.
+func (d *Destination) fail(tx *command.Tx, m Message, reason string) {
+	if d.Failed == maxFailed {
+		messages.Delete(tx.Tx, head(tx, d.failedQueue(), 1)[0].position)
+		d.Failed--
+		d.Dropped++
+	}
+	m.position, m.lastError = position{d.failedQueue(), tx.Time, nextSequence(tx)}, reason
+	messages.Insert(tx.Tx, m)
+	d.Failed++
+}

@@ -1,0 +1,79 @@
+package request
+
+import (
+	"iter"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/notify"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+)
+
+func (r *request) notifyWaiting(tx *command.Tx) {
+	notify.Emit(tx, notify.Event{
+		Type: notify.RequestWaiting, Request: r.id(), Subject: "Request " + r.id() + " is waiting for approval",
+		Details: r.details(tx),
+		Hint:    "To decide, run: acquired request approve " + r.id() + ", or: acquired request deny " + r.id(),
+	})
+}
+
+// notifyDecided tells the asker that the request was approved or denied, or has expired.
+func (r *request) notifyDecided(tx *command.Tx) {
+	asker := r.asker.Find(tx)
+	if r.state == withdrawn || r.state == revoked || !notify.Enabled(tx) {
+		return
+	}
+	e := notify.Event{
+		Type: notify.RequestDecided, Request: r.id(), Subject: "Request " + r.id() + " has expired",
+		Details: append(r.details(tx), notify.Detail{Key: "state", Value: stateNames[r.state]}),
+	}
+	if r.state != expired {
+		e.Subject = "Request " + r.id() + " was " + stateNames[r.state]
+		e.Details = append(e.Details,
+			notify.Detail{Key: "decider", Value: string(r.decider.Current(tx))},
+			notify.Detail{Key: "answer", Value: r.answer, Verbatim: true})
+	}
+	if asker != nil {
+		e.To = []path.Path{asker.Path}
+	}
+	notify.Emit(tx, e)
+}
+
+func (r *request) details(tx *command.Tx) []notify.Detail {
+	return []notify.Detail{
+		{Key: "request", Value: r.id()},
+		{Key: "asker", Value: string(r.asker.Current(tx))},
+		{Key: "command", Value: r.command()},
+		{Key: "reason", Value: r.reason, Verbatim: true},
+	}
+}
+
+// Approvers yields those of the candidates who could decide an open request, other than its askers.
+// It tries the command as each of them, which is too slow to do while an entry is applied.
+func Approvers(v *command.Reading, id string, candidates iter.Seq[path.Path]) iter.Seq[path.Path] {
+	return func(yield func(path.Path) bool) {
+		tx := v.Trial(system.CurrentFormat(v))
+		r, err := find(v, id)
+		if err != nil || r.current(tx) != open {
+			return
+		}
+		d, req, err := r.decode(v.Commands)
+		if err != nil {
+			return
+		}
+		needs, ruleErr := d.Needs(v, req)
+		for p := range candidates {
+			// The rule alone excludes most candidates, at a fraction of the cost.
+			tx.Caller = command.Caller{Principal: p, Second: r.asker.Current(v)}
+			if identity.Disabled(v, p) || ruleErr == nil && acl.Allow(v, &tx.Caller, v.Time, needs) != nil {
+				continue
+			}
+			*tx.Entry = command.Entry{}
+			if _, asked := r.sharedPerson(tx); !asked && r.try(tx).concerned && !yield(p) {
+				return
+			}
+		}
+	}
+}

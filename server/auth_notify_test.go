@@ -1,0 +1,29 @@
+package server_test
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// notifyAccess: no permission lets anyone but an operator manage destinations.
+func notifyAccess() map[string]access {
+	operators := func(request proto.Message, operator answer) access {
+		return access{request: fixed(request), granted: answer{fault.Denied, "only operators"}, operator: operator, onlyOperator: true}
+	}
+	missing := answer{fault.NotFound, "no notification destination"}
+	return map[string]access{
+		pb.Notify_PutMailServer_FullMethodName:     operators(&pb.PutMailServerRequest{Address: "localhost:1", From: "a@localhost", Events: []string{"bill"}}, served),
+		pb.Notify_PutWebhook_FullMethodName:        operators(&pb.PutWebhookRequest{Name: "a", Url: "http://localhost:1", Events: []string{"bill"}}, served),
+		pb.Notify_Destinations_FullMethodName:      operators(&pb.DestinationsRequest{}, served),
+		pb.Notify_RemoveDestination_FullMethodName: operators(&pb.RemoveDestinationRequest{Name: "none"}, missing),
+		pb.Notify_SendTest_FullMethodName:          operators(&pb.SendTestRequest{Name: "none"}, missing),
+		pb.Notify_Messages_FullMethodName:          operators(&pb.NotificationsRequest{Name: "none"}, missing),
+		pb.Notify_Retry_FullMethodName:             operators(&pb.RetryNotificationsRequest{Name: "none"}, missing),
+		pb.Notify_SetContact_FullMethodName: {
+			request: fixed(&pb.SetContactRequest{Principal: someone, Email: new("a@example.org")}), operation: "Admin", path: someone,
+		},
+		pb.Notify_Contact_FullMethodName: {request: fixed(&pb.ContactRequest{Principal: someone}), operation: "Read", path: someone},
+	}
+}

@@ -1,0 +1,187 @@
+package notifyapi
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"acquired/fsm/command"
+	"acquired/fsm/notify"
+	statev1 "acquired/proto/acquired/state/v1"
+)
+
+const (
+	// A round's results are recorded together. It ends after roundSize messages or roundTime, which
+	// bounds what is sent twice when the leader fails.
+	roundSize = 100
+	roundTime = 2 * time.Second
+	// sendTimeout applies to connecting, and to each message.
+	sendTimeout = 15 * time.Second
+	// maxErrorText is in bytes.
+	maxErrorText = 300
+)
+
+// A sender delivers messages to one destination.
+type sender interface {
+	// send returns a *messageError if the problem is with this message. Any other error pauses the
+	// destination.
+	send(context.Context, *outgoing) error
+	close()
+}
+
+// A messageError is a destination's refusal of one message.
+type messageError struct {
+	error
+	permanent bool
+}
+
+func (a *api) newSender(v *command.Reading, d *notify.Destination) (sender, error) {
+	if d.Name != notify.Mail {
+		secret, err := a.webhookSecret(v, d)
+		if err != nil {
+			return nil, err
+		}
+		return newWebhookSender(&d.Settings, secret)
+	}
+	var password []byte
+	if d.Username != "" {
+		var err error
+		if password, err = a.keyring.OpenCredential(v, passwordOwner, d.SealedPassword); err != nil {
+			return nil, err
+		}
+	}
+	return newMailSender(&d.Settings, string(password))
+}
+
+// A dispatcher sends messages during one term as leader. Each destination has its own goroutine, so
+// one that hangs delays no other.
+type dispatcher struct {
+	*api
+	// busy has the names of the destinations that have a goroutine.
+	busy sync.Map
+}
+
+func (p *dispatcher) tick(ctx context.Context) {
+	v := p.server.View(command.Caller{})
+	defer v.Close()
+	for _, d := range notify.AllDestinations(v) {
+		if len(d.Due(v, p.logTime(v), 1)) == 0 {
+			continue
+		}
+		if _, busy := p.busy.LoadOrStore(d.Name, true); !busy {
+			p.server.Go(func() {
+				defer p.busy.Delete(d.Name)
+				for ctx.Err() == nil && p.sendRound(ctx, d.Name) {
+				}
+			})
+		}
+	}
+}
+
+// logTime returns the time that an entry would have now.
+func (p *dispatcher) logTime(v *command.Reading) int64 {
+	return max(v.Time, p.server.Clock().Logged(time.Now()).UnixNano())
+}
+
+// sendRound sends due messages and records the results. It reports whether more may be due.
+func (p *dispatcher) sendRound(ctx context.Context, name string) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	report := &statev1.RecordDeliveriesRequest{Destination: name}
+	s, batch, err := p.prepareRound(report)
+	if s != nil {
+		err = sendBatch(ctx, s, batch, report)
+		s.close()
+	}
+	if ctx.Err() != nil || err == nil && len(report.Deliveries) == 0 {
+		return false
+	}
+	if err != nil {
+		report.Error = errorText(err)
+		p.server.Log.LogAttrs(ctx, slog.LevelWarn, "a notification destination failed", slog.String("destination", name), slog.String("error", report.Error))
+	}
+	if err := p.server.ProposeSystem(notify.RecordDeliveries.Name, report); err != nil {
+		p.server.Log.LogAttrs(ctx, slog.LevelWarn, "notifications will be sent again: their delivery was not recorded", slog.Any("error", err))
+		return false
+	}
+	return true
+}
+
+// prepareRound renders the due messages, and adds those that are not to be sent to the report. It
+// does all the reading, so that no view is held while the network is slow.
+func (p *dispatcher) prepareRound(report *statev1.RecordDeliveriesRequest) (s sender, batch []*outgoing, err error) {
+	v := p.server.View(command.Caller{})
+	defer v.Close()
+	d, err := notify.FindDestination(v, report.Destination)
+	if err != nil { // removed meanwhile
+		return nil, nil, nil
+	}
+	report.Version = d.Version
+	began := time.Now()
+	for _, m := range d.Due(v, p.logTime(v), roundSize) {
+		if out, ok := render(v, &d, &m); ok {
+			batch = append(batch, out)
+		} else {
+			result := m.Result(statev1.Delivery_REPLACED)
+			if m.Recipient.Path == "" {
+				result.Recipients = p.approvers(v, m.Request)
+			}
+			report.Deliveries = append(report.Deliveries, result)
+		}
+		if time.Since(began) > roundTime {
+			break
+		}
+	}
+	if len(batch) > 0 {
+		s, err = p.newSender(v, &d)
+	}
+	return s, batch, err
+}
+
+// sendBatch adds the result of each attempt to the report. It stops when the destination fails.
+func sendBatch(ctx context.Context, s sender, batch []*outgoing, report *statev1.RecordDeliveriesRequest) error {
+	began := time.Now()
+	for _, m := range batch {
+		err := s.send(ctx, m)
+		report.Deliveries = append(report.Deliveries, m.result)
+		refusal, refused := errors.AsType[*messageError](err)
+		switch {
+		case err == nil:
+			m.result.Outcome = statev1.Delivery_DELIVERED
+		case !refused:
+			m.result.Error = errorText(err)
+			return err
+		case refusal.permanent:
+			m.result.Outcome, m.result.Error = statev1.Delivery_REJECTED, errorText(err)
+		default:
+			m.result.Error = errorText(err)
+		}
+		if time.Since(began) > roundTime {
+			break
+		}
+	}
+	return nil
+}
+
+// errorText returns an error as one short line of UTF-8, whatever the other side has sent.
+func errorText(err error) string {
+	text := err.Error()
+	if len(text) > maxErrorText {
+		text = text[:maxErrorText] + "..."
+	}
+	return oneLine(text)
+}
+
+// oneLine replaces line breaks, other unprintable characters and invalid bytes.
+func oneLine(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp, unicode.Bidi_Control) {
+			return ' '
+		}
+		return r
+	}, text)
+}

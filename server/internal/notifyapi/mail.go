@@ -1,0 +1,178 @@
+package notifyapi
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	netmail "net/mail"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/wneessen/go-mail"
+
+	"acquired/fsm/notify"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// The values of PutMailServerRequest.tls.
+const (
+	startTLS    = "starttls"
+	implicitTLS = "implicit"
+	noTLS       = "none"
+)
+
+// maxHeaderName is the longest display name that goes into a header, in bytes.
+const maxHeaderName = 128
+
+func checkMailServer(req *pb.PutMailServerRequest) error {
+	if max(len(req.Address), len(req.From), len(req.Username), len(req.Password)) > maxSetting {
+		return fault.Invalid.New("the address, sender, username and password may each have at most %d bytes", maxSetting)
+	}
+	switch {
+	case !slices.Contains([]string{"", startTLS, implicitTLS, noTLS}, req.Tls):
+		return fault.Invalid.New("TLS mode %s: use %s, %s or %s", fault.Quote(req.Tls), startTLS, implicitTLS, noTLS)
+	case (req.Username == "") != (len(req.Password) == 0):
+		return fault.Invalid.New("a username and a password must be given together")
+	case req.Tls == noTLS && (req.Username != "" || len(req.Ca) > 0):
+		return fault.Invalid.New("a password or a CA requires TLS")
+	}
+	_, err := newMailSender(&notify.Settings{Address: req.Address, From: req.From, TLS: req.Tls, CA: req.Ca}, "")
+	return err
+}
+
+// mailSender sends over one SMTP connection, which the first message opens.
+type mailSender struct {
+	host    string
+	from    *netmail.Address
+	options []mail.Option
+	// dial opens the connection, with TLS if that is implicit.
+	dial   mail.DialContextFunc
+	client *mail.Client
+}
+
+func newMailSender(settings *notify.Settings, password string) (sender, error) {
+	host, portText, _ := net.SplitHostPort(settings.Address)
+	port, err := strconv.ParseUint(portText, 10, 16)
+	if err != nil || port == 0 || host == "" || strings.ContainsAny(host, "/@ ") {
+		return nil, fault.Invalid.New("the address of the mail server must be HOST:PORT, such as smtp.example.org:587")
+	}
+	from, err := netmail.ParseAddress(settings.From)
+	if err != nil {
+		return nil, fault.Invalid.New("sender %s: use the form hpc@example.org or \"Name <hpc@example.org>\"", fault.Quote(settings.From))
+	}
+	config, err := tlsConfig(settings.CA)
+	if err != nil {
+		return nil, err
+	}
+	config.ServerName = host
+	s := &mailSender{host: host, from: from, dial: new(net.Dialer).DialContext}
+	policy := mail.TLSMandatory
+	switch settings.TLS {
+	case noTLS:
+		policy = mail.NoTLS
+	case implicitTLS:
+		// With this policy the library notices that our own dialer has set up TLS.
+		policy, s.dial = mail.TLSOpportunistic, (&tls.Dialer{Config: config}).DialContext
+	}
+	s.options = []mail.Option{mail.WithPort(int(port)), mail.WithTimeout(sendTimeout), mail.WithTLSPolicy(policy), mail.WithTLSConfig(config)}
+	if settings.Username != "" {
+		s.options = append(s.options, mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(settings.Username), mail.WithPassword(password))
+	}
+	return s, nil
+}
+
+// connect opens a connection that closes when ctx ends. The library only has timeouts, which would
+// delay the shutdown of the node.
+func (s *mailSender) connect(ctx context.Context) error {
+	dial := func(dialing context.Context, network, address string) (net.Conn, error) {
+		conn, err := s.dial(dialing, network, address)
+		if err == nil {
+			context.AfterFunc(ctx, func() { conn.Close() })
+		}
+		return conn, err
+	}
+	client, err := mail.NewClient(s.host, append(s.options, mail.WithDialContextFunc(dial))...)
+	if err == nil {
+		err = client.DialWithContext(ctx)
+	}
+	if err == nil {
+		s.client = client
+	}
+	return err
+}
+
+func (s *mailSender) close() {
+	if s.client != nil {
+		_ = s.client.Close() // every message already has its result
+	}
+}
+
+func (s *mailSender) send(ctx context.Context, m *outgoing) error {
+	if err := notify.CheckEmail(m.address); err != nil {
+		return &messageError{err, true}
+	}
+	if s.client == nil {
+		if err := s.connect(ctx); err != nil {
+			return err
+		}
+	}
+	msg := s.compose(m)
+	err := s.client.Send(msg)
+	if msg.IsDelivered() {
+		return nil
+	}
+	// A reply to the recipient or the content concerns this message, except 421, which ends the session.
+	reply, ok := errors.AsType[*mail.SendError](err)
+	if ok && (reply.Reason == mail.ErrSMTPRcptTo || reply.Reason == mail.ErrSMTPDataClose) && reply.ErrorCode() >= 400 && reply.ErrorCode() != 421 {
+		return &messageError{err, reply.ErrorCode() >= 500}
+	}
+	return cmp.Or(err, errors.New("the mail server did not accept the message"))
+}
+
+func (s *mailSender) compose(m *outgoing) *mail.Msg {
+	to := &netmail.Address{Address: m.address}
+	if len(m.name) <= maxHeaderName {
+		to.Name = oneLine(m.name)
+	}
+	// The Message-ID is the same in every attempt, so that mail systems can drop duplicates.
+	recipient := sha256.Sum256([]byte(m.address))
+	domain := s.from.Address[strings.LastIndexByte(s.from.Address, '@')+1:]
+
+	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
+	msg.FromMailAddress(s.from)
+	msg.ToMailAddress(to)
+	msg.Subject(oneLine(m.event.Subject))
+	msg.SetDateWithValue(m.time)
+	msg.SetMessageIDWithValue(fmt.Sprintf("%s.%x@%s", m.id, recipient[:6], domain))
+	msg.SetGenHeader("Auto-Submitted", "auto-generated")
+	msg.SetGenHeader("Acquired-Event", string(m.event.Type))
+	msg.SetBodyString(mail.TypeTextPlain, mailBody(m))
+	return msg
+}
+
+// mailBody puts each value on one line, after its label, so that a user's text cannot pass for ours.
+func mailBody(m *outgoing) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s.\n\n", oneLine(m.event.Subject))
+	for _, detail := range m.event.Details {
+		if detail.Value != "" {
+			fmt.Fprintf(&b, "  %s: %s\n", strings.ReplaceAll(detail.Key, "_", " "), oneLine(detail.Value))
+		}
+	}
+	for i, line := range m.summary {
+		if i == 0 {
+			b.WriteString("\nThe request is to:\n\n")
+		}
+		fmt.Fprintf(&b, "  %s\n", oneLine(line))
+	}
+	if m.event.Hint != "" {
+		fmt.Fprintf(&b, "\n%s\n", m.event.Hint)
+	}
+	return b.String()
+}
