@@ -4,7 +4,6 @@ package access
 import (
 	"context"
 	"errors"
-	"io"
 	"strings"
 	"time"
 
@@ -27,7 +26,7 @@ const (
 
 // ACLCommand is the noun "acl".
 func ACLCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("acl", "The access tree: names, and who may do what to them",
+	return cli.Noun("acl", "Manage permissions: roles, access rules and the tree of names",
 		aclMkdirCommand(g),
 		aclCreateCommand(g),
 		aclRemoveCommand(g),
@@ -51,8 +50,7 @@ func ACLCommand(g *cli.Globals) *cobra.Command {
 	)
 }
 
-// changeTree makes changes of the tree, all or none, and prints what show makes
-// of the answer.
+// changeTree applies changes to the tree atomically, and prints the result of show.
 func changeTree(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, change *pb.ChangeRequest, show func(*pb.ChangeResponse) cli.Shape) error {
 	return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 		answer, err := sendChange(request, ctx, c, change)
@@ -71,29 +69,28 @@ func sendChange(r *cli.RequestFlag, ctx context.Context, c *client.Client, chang
 	return answer, nil
 }
 
-func showIndex(answer *pb.ChangeResponse) cli.Shape { return cli.Written{Index: answer.Index} }
+// saying shows a change as a sentence, or in other formats as its index.
+func saying(format string, args ...any) func(*pb.ChangeResponse) cli.Shape {
+	return func(answer *pb.ChangeResponse) cli.Shape {
+		return cli.Say(cli.Written{Index: answer.Index}, format, args...)
+	}
+}
 
-// annotated is the answer to a write of one annotation.
+// annotated is the result of writing one annotation.
 type annotated struct {
-	Index uint64 `json:"index"`
+	cli.Written
 	// Unique is its number among those of its tag.
 	Unique  uint64 `json:"unique"`
 	Version uint64 `json:"version"`
 }
 
-func (a annotated) Table(w io.Writer) {
-	cli.Row(w, "index", cli.Number(a.Index))
-	cli.Row(w, "unique", cli.Number(a.Unique))
-	cli.Row(w, "version", cli.Number(a.Version))
-}
-
-// showAnnotated is for a change whose last part is an annotation.
-func showAnnotated(answer *pb.ChangeResponse) cli.Shape {
+// annotatedBy returns the result of a change that ends with an annotation.
+func annotatedBy(answer *pb.ChangeResponse) annotated {
 	last := &pb.Changed{}
 	if n := len(answer.Changed); n > 0 {
 		last = answer.Changed[n-1]
 	}
-	return annotated{answer.Index, last.Unique, last.Version}
+	return annotated{cli.Written{Index: answer.Index}, last.Unique, last.Version}
 }
 
 func createChange(path string, directory, parents bool) *pb.Change {
@@ -146,8 +143,8 @@ type timesFlag struct{ start, end string }
 
 func (t *timesFlag) register(flags *pflag.FlagSet) {
 	const form = "2027-01-31, 2027-01-31T15:04:05Z, or +8h from now"
-	flags.StringVar(&t.start, "start", "", "when it begins: "+form+" (default: at once)")
-	flags.StringVar(&t.end, "end", "", "when it ends (default: never)")
+	flags.StringVar(&t.start, "start", "", "when it takes effect: "+form+" (default: now)")
+	flags.StringVar(&t.end, "end", "", "when it expires (default: never)")
 }
 
 // parse gives the times in nanoseconds since 1970; 0 is none.

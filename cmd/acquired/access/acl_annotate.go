@@ -19,13 +19,12 @@ func aclAnnotateCommand(g *cli.Globals) *cobra.Command {
 	var version int64
 	cmd := &cobra.Command{
 		Use:   "annotate PATH TAG=TEXT",
-		Short: "Attach a text to a path",
-		Long: `annotate attaches TEXT to a path, under a tag of a-z, 0-9 and "-". As TEXT, @FILE takes
-the content of a file, and - standard input.
+		Short: "Attach a text annotation to a path",
+		Long: `annotate attaches TEXT to a path, under a tag of a-z, 0-9 and "-". Use @FILE to read the text from a
+file, or - for standard input.
 
-Without --unique it adds another annotation with the tag. With --unique it writes the
-annotation with that number, and --version says which version must be there now: 0 is
-none, -1 is any.`,
+Without --unique, it adds another annotation with the tag. With --unique, it writes the annotation
+with that number, provided that its current version is --version.`,
 		Example: `  acquired acl annotate /data/physics owner='Alice Ng'
   acquired acl annotate /data/physics data-info=@info.json --unique 1 --version -1`,
 		Args: cli.Arguments(2, 2, "PATH TAG=TEXT"),
@@ -48,12 +47,15 @@ none, -1 is any.`,
 			a := &pb.Annotation{
 				Tag: tag, Unique: unique, StartUnixNanos: start, EndUnixNanos: end, Content: &pb.Annotation_Text{Text: text},
 			}
-			return changeTree(g, cmd, &request, changesOf(annotateChange(args[0], a, version)), showAnnotated)
+			return changeTree(g, cmd, &request, changesOf(annotateChange(args[0], a, version)), func(answer *pb.ChangeResponse) cli.Shape {
+				saved := annotatedBy(answer)
+				return cli.Say(saved, "Saved annotation %s#%s (version %d)", args[0], annotationName(tag, saved.Unique), saved.Version)
+			})
 		},
 	}
 	request.Register(cmd.Flags())
 	cmd.Flags().Uint64Var(&unique, "unique", 0, "number of the annotation among those with its tag (default: the next free number)")
-	cmd.Flags().Int64Var(&version, "version", 0, "the version that the annotation must have now; 0 is none, -1 is any")
+	cmd.Flags().Int64Var(&version, "version", 0, "the expected current version: 0 if it must not exist, -1 for any")
 	times.register(cmd.Flags())
 	return cmd
 }

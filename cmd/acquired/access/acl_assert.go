@@ -99,7 +99,7 @@ func aclTestCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test FILE",
 		Short: "Check assertions about who may do what",
-		Long: `test checks assertions, one a line, and ends with status 1 if one does not hold:
+		Long: `test checks assertions, one per line, and exits with status 1 if one does not hold:
 
   /user/physics/alice may Read /data/physics
   alice may not Write,Admin /data/physics/**
@@ -110,8 +110,8 @@ func aclTestCommand(g *cli.Globals) *cobra.Command {
 
 "/**" means the path and everything below it. "#" begins a comment.
 
-It asks the cluster; run it as somebody who may see everything. With --universe it
-checks a file for acl load instead, without a cluster.`,
+Run it as a principal that may View everything. With --universe, it checks an acl load file
+offline instead of the cluster.`,
 		Example: `  acquired acl test assertions.txt
   acquired acl test assertions.txt --universe universe.yaml`,
 		Args: cli.Arguments(1, 1, "FILE"),
@@ -137,7 +137,7 @@ checks a file for acl load instead, without a cluster.`,
 		},
 	}
 	flags.registerFormat(cmd.Flags())
-	cmd.Flags().StringVar(&universeFile, "universe", "", "check them against this file of acl load (default: against the cluster)")
+	cmd.Flags().StringVar(&universeFile, "universe", "", "check against this acl load file instead of the cluster")
 	return cmd
 }
 

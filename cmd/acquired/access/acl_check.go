@@ -46,7 +46,7 @@ func (c checked) verify() error {
 	return cli.WithHint(fault.Denied.New("%s may not %s %s", who, c.Operation, c.Path), "%s", hint)
 }
 
-const principalHelp = "the principal to ask about; needs Read on it (default: yourself)"
+const principalHelp = "the principal to check; requires Read on it (default: you)"
 
 func principalFlag(cmd *cobra.Command, principal *string) {
 	cmd.Flags().StringVar(principal, "principal", "", principalHelp)
@@ -57,13 +57,12 @@ func aclCheckCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check OPERATION PATH",
 		Short: "Check whether an operation on a path is allowed",
-		Long: `check ends with status 1 if the operation is not allowed, or if there is no such path
-that the principal may View.
+		Long: `check exits with status 1 if the operation is denied, or if the path does not exist or is hidden
+from the principal.
 
-With --batch it reads lines of JSON, {"principal":"/user/a","operation":"Read",
-"path":"/data/b"}, and prints each with "allowed" and "visible" added, in the same
-order. Without "principal" a line asks about yourself. The status is then 0, whatever
-the answers are.`,
+With --batch, it reads JSON lines such as {"principal":"/user/a","operation":"Read","path":"/data/b"}
+and prints them in order, with "allowed" and "visible" added. A line without "principal" is about
+you. The exit status is then 0, whatever the answers are.`,
 		Example: `  acquired acl check Read /data/physics --principal /user/alice
   acquired acl check --batch questions.jsonl`,
 		Args:              cli.Arguments(0, 2, "OPERATION PATH, or only --batch"),
@@ -82,7 +81,7 @@ the answers are.`,
 		},
 	}
 	principalFlag(cmd, &principal)
-	cmd.Flags().StringVar(&batch, "batch", "", `file with one question a line; "-" is standard input`)
+	cmd.Flags().StringVar(&batch, "batch", "", `file with one check per line; "-" is standard input`)
 	return cmd
 }
 

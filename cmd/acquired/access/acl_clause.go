@@ -89,14 +89,12 @@ func aclClauseCommand(g *cli.Globals) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "clause PATH --op OPERATION --to ROLE[,ROLE...]",
-		Short: "Require roles for an operation on a path",
-		Long: `clause adds a clause to a path, unless the path has the same one. A caller meets it
-with one role of each --to. Unless it is --local, it also counts for all paths below. An
-operation is allowed if there are clauses for it from the root to the path, and the
-caller meets all of them.
+		Short: "Add an access rule (clause) that requires roles for an operation",
+		Long: `clause adds an access rule to a path, unless it already has the same one. To meet the rule, a caller
+needs one role from each --to. The rule also applies below the path, unless it is --local. An
+operation is allowed if at least one rule applies, and the caller meets all that apply.
 
-A clause with --end needs --end-widens, because more may be allowed after it.
---unique replaces the clause with that number, and --remove removes it.`,
+A rule with --end requires --end-widens, because its expiry may allow more access.`,
 		Example: `  acquired acl clause /data/physics --op Read --to /role/physics/member,/role/auditor
   acquired acl clause /data/physics --op Write --to /role/physics/member --to /role/trained
   acquired acl clause / --op View --everyone --local
@@ -119,11 +117,11 @@ A clause with --end needs --end-widens, because more may be allowed after it.
 	_ = cmd.RegisterFlagCompletionFunc("op", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return choices, cobra.ShellCompDirectiveNoFileComp
 	})
-	cmd.Flags().StringArrayVar(&flags.to, "to", nil, "the caller needs one of these roles; may be repeated: then one of each list")
+	cmd.Flags().StringArrayVar(&flags.to, "to", nil, "comma-separated roles, of which the caller needs one; repeat to require one from each list")
 	cmd.Flags().BoolVar(&flags.everyone, "everyone", false, "everyone meets the clause")
 	cmd.Flags().BoolVar(&flags.nobody, "nobody", false, "nobody meets the clause")
-	cmd.Flags().BoolVar(&flags.local, "local", false, "the clause counts for this path only, not for paths below it")
-	cmd.Flags().BoolVar(&flags.endWidens, "end-widens", false, "accept that more may be allowed after the clause ends")
+	cmd.Flags().BoolVar(&flags.local, "local", false, "apply the clause only to this path, not below it")
+	cmd.Flags().BoolVar(&flags.endWidens, "end-widens", false, "confirm that access may widen when the clause expires")
 	cmd.Flags().Uint64Var(&flags.unique, "unique", 0, "replace the clause with this number")
 	cmd.Flags().Uint64Var(&flags.remove, "remove", 0, "remove the clause with this number")
 	flags.times.register(cmd.Flags())
@@ -139,7 +137,7 @@ func removeClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, 
 	}
 	change := changesOf(unannotateChange(path, clauseTag, flags.remove, 0))
 	change.Force = force
-	return changeTree(g, cmd, request, change, showIndex)
+	return changeTree(g, cmd, request, change, saying("Removed clause %d from %s", flags.remove, path))
 }
 
 // putClause writes the clause. One that is replaced must still be what it was
@@ -152,7 +150,8 @@ func putClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, pat
 		}
 		same := slices.IndexFunc(there.Annotations, func(a *pb.Annotation) bool { return written.Unique == 0 && sameClause(a, written) })
 		if same >= 0 {
-			return annotated{c.Index(), there.Annotations[same].Unique, there.Annotations[same].Version}, nil
+			existing := annotated{cli.Written{Index: c.Index()}, there.Annotations[same].Unique, there.Annotations[same].Version}
+			return cli.Say(existing, "%s already has this rule as clause %d", path, existing.Unique), nil
 		}
 		ifVersion := versionOf(there.Annotations, clauseTag, written.Unique)
 		change := changesOf(annotateChange(path, written, ifVersion))
@@ -161,7 +160,8 @@ func putClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, pat
 		if err != nil {
 			return nil, err
 		}
-		return showAnnotated(answer), nil
+		saved := annotatedBy(answer)
+		return cli.Say(saved, "Saved clause %d for %s on %s", saved.Unique, written.GetClause().Operation, path), nil
 	})
 }
 

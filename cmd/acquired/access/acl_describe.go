@@ -17,13 +17,11 @@ var describe = cli.Verb{
 	Method: pb.Acl_Describe_FullMethodName,
 	Use:    "describe PATH",
 	Short:  "Show the roles, clauses and annotations of a path, and what it inherits",
-	Long: `describe shows the roles, clauses and other annotations of a path, now and in the
-future, and the clauses that it inherits. After "#" it prints the name of each
-annotation for acl rm.
+	Long: `describe shows a path's current and future roles, access rules (clauses) and other annotations, and
+the clauses that it inherits. The name after "#" identifies an annotation for acl rm.
 
-A caller meets a clause with one role of each set, and needs to meet all clauses for
-an operation; without a clause nothing is allowed. A role that you may not View is
-shown as "(hidden role)".`,
+A caller must meet every clause for an operation, by holding one role from each of its sets. Without
+a clause, access is denied. Roles that you may not View are shown as "(hidden role)".`,
 	Example: "  acquired acl describe /data/physics",
 	Print:   printDescription,
 	Hint:    cli.HintVisible,

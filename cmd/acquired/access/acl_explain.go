@@ -115,9 +115,9 @@ func aclExplainCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain OPERATION PATH",
 		Short: "Explain why an operation on a path is allowed or refused",
-		Long: `explain shows every clause from the root to the path, whether the principal meets
-it, with which roles, and which roles are missing. It ends with status 0 whether the
-operation is allowed or not. In scripts, use acl check.`,
+		Long: `explain shows every clause from the root to the path, whether the principal meets it, and which
+roles are held or missing. It exits with status 0 even if access is denied, so use acl check in
+scripts.`,
 		Example:           "  acquired acl explain Read /data/physics --principal /user/alice",
 		Args:              cli.Arguments(2, 2, "OPERATION PATH"),
 		ValidArgsFunction: completeOperation,

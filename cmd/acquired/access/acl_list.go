@@ -148,7 +148,7 @@ accounts and roles are marked.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "all nodes below the path, not only its children")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "list all descendants, not only the children")
 	cmd.Flags().BoolVarP(&long, "long", "l", false, "also show the kind of each node and the index at which it was created")
 	limit.register(cmd.Flags())
 	return cmd

@@ -36,8 +36,8 @@ const (
 
 func (f *universeFlags) register(flags *pflag.FlagSet) {
 	f.registerFormat(flags)
-	flags.BoolVar(&f.merge, "merge", false, "add what is missing, and change nothing that exists (default: refuse a file with nodes that exist)")
-	flags.BoolVar(&f.replace, "replace", false, "make the nodes of the file, and all below them, match the file: REMOVES what the file does not have")
+	flags.BoolVar(&f.merge, "merge", false, "add missing items and leave existing ones unchanged (default: fail if a node exists)")
+	flags.BoolVar(&f.replace, "replace", false, "make the file's nodes and their descendants match the file: REMOVES everything that is not in it")
 }
 
 func (f *universeFlags) registerFormat(flags *pflag.FlagSet) {
@@ -181,11 +181,11 @@ func (l loaded) Table(w io.Writer) {
 	}
 	switch {
 	case l.DryRun:
-		fmt.Fprintf(w, "%d changes would be made\n", l.Changes)
+		fmt.Fprintf(w, "Would apply %s\n", cli.Count(l.Changes, "change"))
 	case l.Index == 0:
-		fmt.Fprintln(w, "nothing to change")
+		fmt.Fprintln(w, "Nothing to change")
 	default:
-		fmt.Fprintf(w, "%d changes made at index %d\n", l.Changes, l.Index)
+		fmt.Fprintf(w, "Applied %s\n", cli.Count(l.Changes, "change"))
 	}
 }
 
@@ -196,15 +196,14 @@ func aclLoadCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "load FILE",
 		Short: "Load nodes, roles and clauses from a file",
-		Long: `load creates the nodes, roles, clauses and annotations of a file. Without --merge or
---replace it refuses a file with nodes that exist already. Use --dry-run to see what
-would change. docs/access-file.md describes the file.
+		Long: `load creates the nodes, roles, clauses and annotations in a file; see docs/access-file.md. It fails
+if a node already exists, unless you give --merge or --replace. Use --dry-run to preview the changes.
 
-Up to 50,000 changes are made completely or not at all. More are made in parts. If such a
-load is interrupted, run it again with --merge or --replace to continue.
+Up to 50,000 changes are applied atomically, and larger files in batches. If such a load is
+interrupted, run it again with --merge or --replace.
 
-With --demo, principals that have no proof may call by their name alone from then on
-(--as). This is only for demonstrations; --demo=false ends it.`,
+--demo turns on demo mode, in which anyone can act as a principal that has no credentials (--as).
+Never use it in production. --demo=false turns it off.`,
 		Example: `  acquired acl load universe.yaml --dry-run
   acquired acl load universe.yaml --merge
   acquired acl load old.json --format access-manager --demo --force`,
@@ -244,8 +243,8 @@ With --demo, principals that have no proof may call by their name alone from the
 	}
 	request.Register(cmd.Flags())
 	flags.register(cmd.Flags())
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing, only print what would change")
-	cmd.Flags().BoolVar(&demo, "demo", false, "from now on, let principals without a proof call by their name alone; needs Admin on /")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the changes without applying them")
+	cmd.Flags().BoolVar(&demo, "demo", false, "turn on demo mode, in which principals without credentials need no login; requires Admin on /")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	forceFlag(cmd, &force)
 	return cmd
@@ -291,9 +290,9 @@ func partial(err error, made, parts int) error {
 func aclDumpCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "dump [PATH]",
-		Short: "Print the tree at and below a path as a file for load",
-		Long: `dump prints the nodes that you may View, by default all of them, as YAML, or as JSON
-with -o json. It refuses if it would have to leave out a role that is hidden from you.`,
+		Short: "Export the access tree in the format of acl load",
+		Long: `dump prints the nodes at and below PATH that you may View, as YAML, or as JSON with -o json. It fails
+if it would have to omit a role that is hidden from you.`,
 		Example: "  acquired acl dump /data > data.yaml",
 		Args:    cli.Arguments(0, 1, "at most PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -14,7 +14,7 @@ import (
 func aclMkdirCommand(g *cli.Globals) *cobra.Command {
 	cmd := createCommand(g, true)
 	cmd.Use = "mkdir PATH"
-	cmd.Short = "Make a directory"
+	cmd.Short = "Create a directory"
 	cmd.Example = "  acquired acl mkdir /data/physics/lhc --parents"
 	return cmd
 }
@@ -22,7 +22,7 @@ func aclMkdirCommand(g *cli.Globals) *cobra.Command {
 func aclCreateCommand(g *cli.Globals) *cobra.Command {
 	cmd := createCommand(g, false)
 	cmd.Use = "create PATH"
-	cmd.Short = "Make a leaf: a principal, a role, a thing that has a name"
+	cmd.Short = "Create a leaf node, such as a role or a data set"
 	cmd.Example = "  acquired acl create /role/physics/member --parents"
 	return cmd
 }
@@ -33,7 +33,7 @@ func createCommand(g *cli.Globals, directory bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: cli.Arguments(1, 1, "PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return changeTree(g, cmd, &request, changesOf(createChange(args[0], directory, parents)), showIndex)
+			return changeTree(g, cmd, &request, changesOf(createChange(args[0], directory, parents)), saying("Created %s", args[0]))
 		},
 	}
 	request.Register(cmd.Flags())
@@ -47,8 +47,8 @@ func aclRemoveCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm PATH|PATH#TAG-UNIQUE",
 		Short: "Remove a node, or an annotation of a node",
-		Long: `rm removes a node, and with -r also all nodes below it. PATH#TAG-UNIQUE, as describe
-shows it, removes only that annotation.`,
+		Long: `rm removes a node, and with -r its descendants. To remove only an annotation, give PATH#TAG-UNIQUE
+as shown by acl describe.`,
 		Example: `  acquired acl rm /data/physics/old -r
   acquired acl rm '/data/physics#clause-2'`,
 		Args: cli.Arguments(1, 1, "PATH or PATH#TAG-UNIQUE"),
@@ -57,7 +57,7 @@ shows it, removes only that annotation.`,
 			if err != nil {
 				return err
 			}
-			return changeTree(g, cmd, &request, &pb.ChangeRequest{Changes: []*pb.Change{change}, Force: force}, showIndex)
+			return changeTree(g, cmd, &request, &pb.ChangeRequest{Changes: []*pb.Change{change}, Force: force}, saying("Removed %s", args[0]))
 		},
 	}
 	request.Register(cmd.Flags())
@@ -67,7 +67,7 @@ shows it, removes only that annotation.`,
 }
 
 func forceFlag(cmd *cobra.Command, force *bool) {
-	cmd.Flags().BoolVar(force, "force", false, "for operators: make the change even if it leaves a node without an administrator, or removes a role that is in use")
+	cmd.Flags().BoolVar(force, "force", false, "operators only: apply the change even if it leaves a node without an administrator, or removes a role in use")
 }
 
 // removal reads what is to be removed.
@@ -111,7 +111,7 @@ func aclMoveCommand(g *cli.Globals) *cobra.Command {
 				return cli.Usage("NAME %q is a path: mv only renames a node within its directory", args[1])
 			}
 			move := &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: args[0], Name: args[1]}}}
-			return changeTree(g, cmd, &request, changesOf(move), showIndex)
+			return changeTree(g, cmd, &request, changesOf(move), saying("Renamed %s to %s", args[0], args[1]))
 		},
 	}
 	request.Register(cmd.Flags())

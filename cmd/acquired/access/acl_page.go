@@ -14,7 +14,7 @@ import (
 type limitFlag struct{ most int }
 
 func (l *limitFlag) register(flags *pflag.FlagSet) {
-	flags.IntVar(&l.most, "limit", 0, "the most lines to print; a note says if there are more (default: all)")
+	flags.IntVar(&l.most, "limit", 0, "maximum number of rows; a note says if there are more (default: all)")
 }
 
 // pages gathers the pages that ask gives, up to the limit; more is set when

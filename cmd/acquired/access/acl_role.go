@@ -31,7 +31,7 @@ func grantCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var times timesFlag
 	cmd := &cobra.Command{
-		Short: "Give a role to a principal, or to all principals of a directory",
+		Short: "Grant a role to a principal, or to a directory of principals",
 		Args:  cli.Arguments(2, 2, "ROLE PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			start, end, err := times.parse(time.Now())
@@ -40,7 +40,9 @@ func grantCommand(g *cli.Globals) *cobra.Command {
 			}
 			applied := roleAnnotation(args[0])
 			applied.StartUnixNanos, applied.EndUnixNanos = start, end
-			return changeTree(g, cmd, &request, changesOf(annotateChange(args[1], applied, 0)), showAnnotated)
+			return changeTree(g, cmd, &request, changesOf(annotateChange(args[1], applied, 0)), func(answer *pb.ChangeResponse) cli.Shape {
+				return cli.Say(annotatedBy(answer), "Granted %s to %s%s", args[0], args[1], cli.Expand("[ from {start}][ until {end}]", applied.ProtoReflect()))
+			})
 		},
 	}
 	request.Register(cmd.Flags())
@@ -56,7 +58,7 @@ func revokeCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var force bool
 	cmd := &cobra.Command{
-		Short: "Take a role from a principal, or from a directory of principals",
+		Short: "Revoke a role from a principal, or from a directory of principals",
 		Args:  cli.Arguments(2, 2, "ROLE PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := cli.ParsePath(args[0])
@@ -77,7 +79,7 @@ func revokeCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				return cli.Written{Index: changed.Index}, nil
+				return cli.Say(cli.Written{Index: changed.Index}, "Revoked %s from %s", role, args[1]), nil
 			})
 		},
 	}

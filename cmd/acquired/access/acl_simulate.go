@@ -57,10 +57,9 @@ func aclSimulateCommand(g *cli.Globals) *cobra.Command {
 	request := &pb.SimulateRequest{Change: &pb.ChangeRequest{}}
 	cmd := &cobra.Command{
 		Use:   "simulate FILE",
-		Short: "Show who would gain or lose access by changes, without making them",
-		Long: `simulate reads a list of changes, as YAML or JSON with the names of the API, and shows
-which principals could do more or less after them. With --universe it reads a file
-for acl load instead, and simulates what load would change.`,
+		Short: "Preview who would gain or lose access through a change",
+		Long: `simulate reads a list of changes, as YAML or JSON with the API's field names, and shows which
+principals would gain or lose access. With --universe, it previews an acl load of FILE instead.`,
 		Example: `  acquired acl simulate changes.yaml --principals-under /user/physics
   acquired acl simulate universe.yaml --universe --merge`,
 		Args: cli.Arguments(1, 1, "FILE"),

@@ -35,12 +35,12 @@ func aclWatchCommand(g *cli.Globals) *cobra.Command {
 	request := &pb.WatchRequest{}
 	cmd := &cobra.Command{
 		Use:   "watch",
-		Short: "Print the changes of the tree as they are made",
-		Long: `watch prints a line for each change of the tree, without gaps, from now on or after
-the index of --after. If its node goes away it continues at another one. It runs until
-it is interrupted, and then ends with status 0.
+		Short: "Stream changes to the access tree",
+		Long: `watch prints a line for each change to the tree, from now on or after the index in --after. If its
+node fails, it resumes on another without missing a change. It runs until interrupted, and then exits
+with status 0.
 
-With -o json each line is an object, and with -o yaml a document.`,
+With -o json, each line is an object. With -o yaml, each change is a document.`,
 		Example: "  acquired acl watch --under /data",
 		Args:    cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -41,7 +41,7 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 	var limit limitFlag
 	cmd := &cobra.Command{
 		Use:               "who-can OPERATION PATH",
-		Short:             "List the principals that may do an operation on a path",
+		Short:             "List the principals that may perform an operation on a path",
 		Example:           "  acquired acl who-can Read /data/physics --under /user",
 		Args:              cli.Arguments(2, 2, "OPERATION PATH"),
 		ValidArgsFunction: completeOperation,
@@ -77,7 +77,7 @@ func aclWhatCanCommand(g *cli.Globals) *cobra.Command {
 	var limit limitFlag
 	cmd := &cobra.Command{
 		Use:               "what-can OPERATION",
-		Short:             "List the paths on which a principal may do an operation",
+		Short:             "List the paths on which a principal may perform an operation",
 		Example:           "  acquired acl what-can Read --principal /user/alice --under /data",
 		Args:              cli.Arguments(1, 1, "OPERATION"),
 		ValidArgsFunction: completeOperation,

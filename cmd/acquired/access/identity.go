@@ -79,7 +79,7 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				answer, err := sendChange(&request, ctx, c, change)
 				if err != nil || !withProject {
-					return cli.Written{Index: answer.GetIndex()}, err
+					return cli.Say(cli.Written{Index: answer.GetIndex()}, "Created %s", p), err
 				}
 				return createOwnProject(&request, ctx, c, p)
 			})
@@ -102,7 +102,7 @@ func createOwnProject(r *cli.RequestFlag, ctx context.Context, c *client.Client,
 	if err != nil {
 		return nil, cli.WithHint(fmt.Errorf("%s was created, without its project: %w", manager, err), "acquired project create %s --manager %s", own, manager)
 	}
-	return cli.Written{Index: answer.Index}, nil
+	return cli.Say(cli.Written{Index: answer.Index}, "Created %s and its project %s", manager, own), nil
 }
 
 func identityApplyRoleCommand(g *cli.Globals) *cobra.Command {

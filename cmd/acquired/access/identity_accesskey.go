@@ -28,6 +28,7 @@ to 8 keys, and identity revoke removes them all.
 A key cannot outlive the credential that creates it, unless that is a certificate, or a password
 or ssh login from the last 10 minutes.`,
 		Example: "  acquired identity access-key create /user/alice --expires +90d",
+		Says:    "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
 		Flags: map[string]string{
 			"expires": "when the key expires (default: never)",
 			"project": "default project of requests signed with the key",
@@ -45,6 +46,7 @@ or ssh login from the last 10 minutes.`,
 		Method:  pb.Identity_RemoveAccessKey_FullMethodName,
 		Use:     "rm PRINCIPAL ID",
 		Short:   "Remove an access key, with immediate effect",
+		Says:    "Removed access key {id} from {principal}",
 		Example: "  acquired identity access-key rm /user/alice 4F4PGYNV6HLERRNCCF7I",
 		Hint:    cli.HintList("acquired identity access-key list PRINCIPAL"),
 	},

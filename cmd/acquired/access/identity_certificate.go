@@ -23,9 +23,7 @@ type issuedCertificate struct {
 }
 
 func (c issuedCertificate) Table(w io.Writer) {
-	cli.Row(w, "principal", c.Principal)
-	cli.Row(w, "expires", c.Expires)
-	cli.Row(w, "context", c.ContextFile)
+	cli.Row(w, "Wrote a certificate for "+c.Principal+" to "+c.ContextFile+", valid until "+c.Expires)
 }
 
 func identityCertificateCommand(g *cli.Globals) *cobra.Command {

@@ -33,9 +33,7 @@ func (t issuedToken) Table(w io.Writer) {
 		cli.Row(w, t.Token)
 		return
 	}
-	cli.Row(w, "context", t.Context)
-	cli.Row(w, "subject", t.Subject)
-	cli.Row(w, "expires", t.Expires)
+	cli.Row(w, "Saved a credential for "+t.Subject+" in the context "+t.Context+", valid until "+t.Expires)
 }
 
 // destination is where a new credential goes: to standard output, to a new file,

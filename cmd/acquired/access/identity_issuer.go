@@ -76,7 +76,7 @@ only its owner may be able to read it.`,
 				if err != nil {
 					return nil, request.Explain(err)
 				}
-				return cli.Written{Index: answer.Index}, nil
+				return cli.Say(cli.Written{Index: answer.Index}, "Saved issuer %s", args[0]), nil
 			})
 		},
 	}

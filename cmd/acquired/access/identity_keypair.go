@@ -28,6 +28,7 @@ var keyPairVerbs = []cli.Verb{
 		Method:  pb.Identity_RemoveKeyPair_FullMethodName,
 		Use:     "rm PRINCIPAL NAME",
 		Short:   "Remove a key pair",
+		Says:    "Removed key pair {name} from {principal}",
 		Example: "  acquired identity key-pair rm /user/alice laptop",
 		Hint:    cli.HintList("acquired identity key-pair list PRINCIPAL"),
 	},
@@ -66,7 +67,7 @@ new file. The private key is never sent to the cluster.`,
 					}
 				}
 				answer, err := c.Identity.AddKeyPair(ctx, &pb.AddKeyPairRequest{Principal: args[0], Name: args[1], PublicKey: line})
-				return cli.Written{Index: answer.GetIndex()}, request.Explain(cli.HintVisible(err))
+				return cli.Say(cli.Written{Index: answer.GetIndex()}, "Added key pair %s to %s", args[1], args[0]), request.Explain(cli.HintVisible(err))
 			})
 		},
 	}

@@ -20,30 +20,36 @@ import (
 	"acquired/proto/fault"
 )
 
-var passwordVerbs = []cli.Verb{
-	{
-		Method:  pb.Identity_Password_FullMethodName,
-		Use:     "show PRINCIPAL",
-		Short:   "Show the status of a password, two-factor login and lockout",
-		Example: "  acquired identity password show /user/alice",
-	},
-	{
-		Method: pb.Identity_RemovePassword_FullMethodName,
-		Use:    "rm PRINCIPAL",
-		Short:  "Remove a password and its two-factor login, or forget a device",
-		Long: `rm removes a principal's password and two-factor login, and revokes every login derived from
+var showPassword = cli.Verb{
+	Method:  pb.Identity_Password_FullMethodName,
+	Use:     "show PRINCIPAL",
+	Short:   "Show the status of a password, two-factor login and lockout",
+	Example: "  acquired identity password show /user/alice",
+}
+
+var removePassword = cli.Verb{
+	Method: pb.Identity_RemovePassword_FullMethodName,
+	Use:    "rm PRINCIPAL",
+	Short:  "Remove a password and its two-factor login, or forget a device",
+	Long: `rm removes a principal's password and two-factor login, and revokes every login derived from
 that password. Use it when a user has lost both the authenticator app and the recovery codes, then
 set a new password.
 
 Removing your own requires a password login from the last 10 minutes. An access key can never
 remove a password.`,
-		Example: "  acquired identity password rm /user/alice",
-		Flags:   map[string]string{"device": "only forget this remembered device; \"show -o json\" lists their ids"},
-	},
+	Example:  "  acquired identity password rm /user/alice",
+	Flags:    map[string]string{"device": "only forget this remembered device; \"show -o json\" lists their ids"},
+	Says:     "Removed the password and two-factor login of {principal}",
+	SaysWith: map[string]string{"device": "Forgot device {device} of {principal}"},
 }
 
 func identityPasswordCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("password", "Manage passwords and two-factor login (TOTP)", append(cli.Commands(g, passwordVerbs), setPasswordCommand(g))...)
+	noun := cli.Noun("password", "Manage passwords and two-factor login (TOTP)", showPassword.Command(g), removePassword.Command(g), setPasswordCommand(g))
+	noun.Long = `Manage passwords and two-factor login (TOTP).
+
+To turn on two-factor login, log in to the console with your password and open your profile page.
+From then on, add --code to identity login --password.`
+	return noun
 }
 
 func setPasswordCommand(g *cli.Globals) *cobra.Command {
@@ -79,7 +85,7 @@ login derived from the old one. To set up two-factor login, use your profile pag
 					}
 				}
 				res, err := c.Identity.SetPassword(client.WithRequestID(ctx, request.Resolve()), req)
-				return cli.Answer{Message: res.ProtoReflect()}, err
+				return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "Set the password of %s", args[0]), err
 			})
 		},
 	}
@@ -167,6 +173,8 @@ var approveLogin = cli.Verb{
 	Long: `approve-login lets the program that shows the code act as you until your own login expires, for
 at most 12 hours. Your login must be from the last 10 minutes. Approve only a login that you
 started yourself, just now.`,
-	Example: "  acquired identity approve-login BCDF-GHJK",
-	Flags:   map[string]string{"deny": "deny the login instead"},
+	Example:  "  acquired identity approve-login BCDF-GHJK",
+	Flags:    map[string]string{"deny": "deny the login instead"},
+	Says:     "Approved login {code}",
+	SaysWith: map[string]string{"deny": "Denied login {code}"},
 }

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"fmt"
 	"io"
 	"strings"
 
@@ -48,7 +47,7 @@ not start, and its project certificates are revoked permanently.
 It requires Admin on the principal. You cannot disable yourself.`,
 	Example: `  acquired identity disable /user/alice --reason "left the institute"`,
 	Flags:   map[string]string{"reason": "reason to record in the audit log"},
-	Print:   func(w io.Writer, _ proto.Message) { fmt.Fprintln(w, "Disabled") },
+	Says:    "Disabled {principal}",
 	Hint:    cli.HintVisible,
 }
 
@@ -61,6 +60,6 @@ expired work again. If one may be stolen, run identity revoke first.
 
 It requires Admin on the principal.`,
 	Example: "  acquired identity enable /user/alice",
-	Print:   func(w io.Writer, _ proto.Message) { fmt.Fprintln(w, "Enabled") },
+	Says:    "Enabled {principal}",
 	Hint:    cli.HintVisible,
 }

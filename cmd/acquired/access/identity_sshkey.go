@@ -89,13 +89,13 @@ func identitySSHKeyAddCommand(g *cli.Globals) *cobra.Command {
 				}
 				missing := slices.DeleteFunc(keys, func(line string) bool { return hasKey(there, line) })
 				if len(missing) == 0 {
-					return cli.Written{Index: c.Index()}, nil
+					return cli.Say(cli.Written{Index: c.Index()}, "%s already has every key in the file", args[0]), nil
 				}
 				answer, err := sendChange(&request, ctx, c, changesOf(addKeys(args[0], missing)...))
 				if err != nil {
 					return nil, err
 				}
-				return showIndex(answer), nil
+				return cli.Say(cli.Written{Index: answer.Index}, "Added %s to %s", cli.Count(len(missing), "ssh key"), args[0]), nil
 			})
 		},
 	}
@@ -203,7 +203,7 @@ keys. Existing logins stay valid until they expire. To revoke them, run identity
 				if err != nil {
 					return nil, err
 				}
-				return cli.Written{Index: answer.Index}, nil
+				return cli.Say(cli.Written{Index: answer.Index}, "Removed %s from %s", cli.Count(len(change.Changes), "ssh key"), args[0]), nil
 			})
 		},
 	}

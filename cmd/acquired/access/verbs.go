@@ -9,7 +9,7 @@ var (
 	capabilities = cli.Verb{
 		Method:  pb.Acl_Capabilities_FullMethodName,
 		Use:     "capabilities PATH",
-		Short:   "List the operations that a principal may do on a path",
+		Short:   "List the operations that a principal may perform on a path",
 		Example: "  acquired acl capabilities /data/physics --principal /user/alice",
 		Flags:   map[string]string{"principal": principalHelp},
 		Hint:    cli.HintVisible,
@@ -28,6 +28,7 @@ expire.`,
 		Method:  pb.Identity_RevokeSigningKey_FullMethodName,
 		Use:     "revoke ID",
 		Short:   "Revoke a signing key and all credentials that it signed",
+		Says:    "Revoked signing key {id}",
 		Example: "  acquired identity keys revoke QVFaHpDbQh6-RMreERRa7wnGNGNJ45We7OaU-1De4Tg",
 		Hint:    cli.HintList("acquired identity keys"),
 	}
@@ -42,6 +43,7 @@ expire.`,
 		Method:  pb.Identity_RemoveIssuer_FullMethodName,
 		Use:     "rm ISSUER",
 		Short:   "Remove an outside issuer, and refuse its tokens immediately",
+		Says:    "Removed issuer {issuer}",
 		Example: "  acquired identity issuer rm https://sso.example.org",
 		Hint:    cli.HintList("acquired identity issuer list"),
 	}
@@ -49,6 +51,7 @@ expire.`,
 		Method: pb.Identity_Revoke_FullMethodName,
 		Use:    "revoke PRINCIPAL",
 		Short:  "Revoke a principal's logins, access keys and certificates",
+		Says:   "Revoked the credentials of {principal}[ for session {session}]",
 		Long: `revoke invalidates every login, access key and certificate issued to the principal so far.
 --session revokes one session, by the id that whoami and inspect show.
 

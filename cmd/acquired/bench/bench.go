@@ -43,30 +43,29 @@ func Command(g *cli.Globals) *cobra.Command {
 	f := flags{workload: "transfer", list: 1000, workers: 1000}
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure how fast a cluster is",
-		Long: `bench calls a cluster from many callers at once and says how long the answers took.
+		Short: "Benchmark a cluster's throughput and latency",
+		Long: `bench calls a cluster from many concurrent callers, and reports throughput and latency.
 
-With --nodes it starts a cluster on this machine, and removes it at the end. The files of the
-nodes are in the temporary folder: set TMPDIR to measure another disk. Without --nodes it
-uses the cluster of the context, as an operator, and says what it leaves there.
+With --nodes, it starts a temporary cluster on this machine; set TMPDIR to measure another disk.
+Otherwise it uses the cluster of the context, as an operator, and lists the data that it leaves there.
 
-What a call does depends on --workload:
+--workload selects what each call does:
 
-  transfer  moves an amount from one account to another
-  list      makes 1000 transfers, or as many as --list says
-  hold      places a hold, or captures the one before
-  read      reads the balance of an account
-  check     asks whether a principal may spend from an account
+  transfer  moves an amount between two accounts
+  list      makes 1000 transfers, or the number in --list
+  hold      places a hold, or captures the previous one
+  read      reads an account's balance
+  check     checks whether a principal may spend from an account
   mixed     transfer, hold, read and check in turn
-  claim     claims a resource for a project, or releases the claim before
+  claim     claims a resource for a project, or releases the previous claim
   claims    the same for 100 claims
-  record    submits a record of usage
-  records   submits 100 of them
-  workers   submits a job, and ends when one of 1000 workers runs it, or of as many as
-            --workers says. Each has a connection of its own
+  record    submits a usage record
+  records   submits 100 usage records
+  workers   submits a job and waits until one of 1000 workers (or --workers) starts it;
+            each worker has its own connection
 
-At the end the state of all nodes must be the same, and the accounts must hold exactly what
-was moved. Otherwise bench fails and prints no figure.`,
+Afterwards, all nodes must have the same state, and the balances must match the amounts moved.
+Otherwise bench fails and prints no results.`,
 		Example: "  acquired bench --nodes 1 --callers 16 --duration 5s",
 		Args:    cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -86,12 +85,12 @@ was moved. Otherwise bench fails and prints no figure.`,
 	cmd.Flags().IntVar(&f.nodes, "nodes", 0, "start a cluster of 1, 3 or 5 nodes (default: use the cluster of the context)")
 	cmd.Flags().IntVar(&f.basePort, "base-port", 7500, "with --nodes: first port of the first node")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records or workers")
-	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: how many transfers a call makes")
-	cmd.Flags().IntVar(&f.workers, "workers", f.workers, "with --workload workers: how many wait for jobs")
-	cmd.Flags().IntVar(&f.stored, "stored", 0, "make so many transfers first")
-	cmd.Flags().IntVar(&f.load.callers, "callers", 16, "how many calls may be in progress")
-	cmd.Flags().Float64Var(&f.load.rate, "rate", 0, "begin so many calls a second, and count the time of each from when it was due (default: each caller begins a call after the answer to the one before)")
-	cli.DurationVar(cmd.Flags(), &f.load.duration, "duration", 10*time.Second, "how long to begin calls")
+	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: transfers per call")
+	cmd.Flags().IntVar(&f.workers, "workers", f.workers, "with --workload workers: number of workers")
+	cmd.Flags().IntVar(&f.stored, "stored", 0, "number of transfers to store before measuring")
+	cmd.Flags().IntVar(&f.load.callers, "callers", 16, "maximum number of concurrent calls")
+	cmd.Flags().Float64Var(&f.load.rate, "rate", 0, "calls to start per second, with latency measured from the scheduled start (default: each caller waits for its previous call)")
+	cli.DurationVar(cmd.Flags(), &f.load.duration, "duration", 10*time.Second, "how long to keep starting calls")
 	return cmd
 }
 

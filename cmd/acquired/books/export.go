@@ -38,23 +38,21 @@ func ExportCommand(g *cli.Globals) *cobra.Command {
 	flags := exportFlags{format: journal.JSONLines}
 	cmd := &cobra.Command{
 		Use:   "export",
-		Short: "Export the journal: all entries, in the order of the log",
-		Long: `export writes the entries of the journal to standard output or to a new file.
+		Short: "Export the journal as JSON lines, CSV or hledger",
+		Long: `export writes the journal's entries to standard output or a new file, in one of three formats:
 
-  jsonl    an entry a line, with lines for the assets and accounts that it needs before
-           it. At the end come all other assets and accounts, open holds, documents,
-           closed periods, and a checksum. ledger import reads this format
-  csv      RFC 4180. Fields that begin with ', or that a spreadsheet would take for a
-           formula, begin with an additional '. The column change adds up to the balance of
-           all accounts at and below --under. amount also has what is only reserved
-  hledger  for hledger and ledger. Credits are positive amounts, debits negative ones.
-           Entries that only reserve money are comments. The entries are in the order of
-           the days on which they are effective, and are written when all are known
+  jsonl    One entry per line, each preceded by the assets and accounts that it needs. The file ends
+           with all other assets and accounts, open holds, documents, closed periods and a checksum.
+           ledger import reads this format.
+  csv      RFC 4180. Fields that start with ' or look like a spreadsheet formula get an extra leading
+           '. The change column sums to the balance of all accounts at and below --under. The amount
+           column also includes reservations.
+  hledger  For hledger and ledger. Credits are positive, debits negative, and reservations are
+           comments. Entries are sorted by effective date, so they are written only at the end.
 
-When it ends or is interrupted, it prints the cursor at which to continue. --after takes
-that cursor, an INDEX, or INDEX.COUNTER of an entry, and writes what comes after it. The
-new part has no header, so the parts can be joined. With --out it is appended to the
-file. import refuses joined parts of JSON lines if something is missing between them.`,
+When it finishes or is interrupted, export prints a cursor. To continue, pass that cursor, an INDEX or
+an entry's INDEX.COUNTER to --after. The new part has no header, so parts can be concatenated, and
+--out appends it to the file. import refuses concatenated JSON lines that have a gap.`,
 		Example: `  acquired ledger export > journal.jsonl
   acquired ledger export --under /account/physics --format csv --out physics.csv
   acquired ledger export --format hledger | hledger -f - balance`,
@@ -64,10 +62,10 @@ file. import refuses joined parts of JSON lines if something is missing between 
 		},
 	}
 	cmd.Flags().StringVar(&flags.request.Under, "under", "", "only entries of accounts at this path and below (default: all)")
-	cmd.Flags().Var(&cli.Choice[string]{Value: &flags.format, Allowed: journal.Names}, "format", "form of the file: jsonl, csv or hledger")
-	cmd.Flags().StringVar(&flags.request.Cursor, "after", "", "where to go on: the cursor of an earlier export, or an index")
+	cmd.Flags().Var(&cli.Choice[string]{Value: &flags.format, Allowed: journal.Names}, "format", "file format: jsonl, csv or hledger")
+	cmd.Flags().StringVar(&flags.request.Cursor, "after", "", "continue after this index, or the cursor of an earlier export")
 	cmd.Flags().Uint64Var(&flags.request.UntilIndex, "until-index", 0, "only entries up to this index (default: all)")
-	cmd.Flags().StringVar(&flags.file, "out", "", "file to write: a new one, or with --after one to go on with (default: standard output)")
+	cmd.Flags().StringVar(&flags.file, "out", "", "new file to write, or with --after a file to append to (default: standard output)")
 	return cmd
 }
 

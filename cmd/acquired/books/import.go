@@ -24,35 +24,32 @@ func ImportCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import an exported journal into another cluster",
-		Long: `import makes the entries of an exported journal again in this cluster. FILE holds the
-JSON lines of ledger export; "-" is standard input, which is first copied to a
-temporary file.
+		Long: `import replays an exported journal in this cluster. FILE holds the JSON lines of ledger export; "-" is
+standard input, which is first copied to a temporary file.
 
-Running the same import again makes nothing twice and continues where it was
-interrupted: each transfer has the id of the step that made the entry, or
-import:PART:ID for further entries of a step.
+Imports are idempotent, so you can resume an interrupted one by running it again. Each transfer gets
+the id of its original step, or import:PART:ID for a step's further entries.
 
-What is imported:
-  - assets and accounts that are missing. New accounts get the limits, metadata and
-    state of the file at the end; existing accounts keep their own
-  - a transfer for each entry that moved money, with its effective time and description.
-    Refunds, exchanges and payments of invoices and cheques become transfers too. All of
-    them can be refunded in full, whatever was refunded before
-  - at the end, if the file is complete: what remains of open holds, and closed periods.
-    A closed period stays closed for ever. --unfinished leaves limits, holds and periods
-    to the import of a later export
+It imports:
+  - Missing assets and accounts. New accounts get their limits, metadata and state at the end; existing
+    accounts keep their own.
+  - A transfer for each entry that moved money, with its effective time and description. Refunds,
+    exchanges, and invoice and cheque payments become transfers too. Each can be refunded in full,
+    regardless of earlier refunds.
+  - Finally, if the file is complete: the remainder of open holds, and closed periods, which can never
+    be reopened. --unfinished leaves limits, holds and periods for a later import.
 
-Closed holds and documents are only counted: only the cluster that signed a document can
-honour it. The log time of all entries is the time of the import, so an account with a
-daily limit may have nothing left to spend until tomorrow.
+Closed holds and documents are only counted, because only the cluster that signed a document can
+honour it. Every entry gets the import's log time, so an account with a daily limit may be unable to
+spend until tomorrow.
 
-Nothing changes if a line is wrong or in the future, or if an existing account cannot
-bear its holds. Transfers are sent in lists of up to 1000 or 1 MiB, and no list that an
-account cannot bear is sent.
+Nothing changes if a line is invalid or in the future, or if an existing account cannot cover its
+holds. Transfers are sent in batches of up to 1000 or 1 MiB, and a batch that an account cannot cover
+is not sent.
 
---dry-run says what would be made, left out or refused. It does not check your rights:
-the import needs Read, Write, Admin and Spend on /account. It counts entries twice that
-two joined parts have in common.`,
+--dry-run shows what would be created, skipped or refused. It does not check your permissions: the
+import requires Read, Write, Admin and Spend on /account. It counts entries twice if concatenated
+parts overlap.`,
 		Example: `  acquired ledger import journal.jsonl --dry-run
   acquired ledger import journal.jsonl
   acquired --context old ledger export | acquired --context new ledger import -`,
@@ -61,9 +58,9 @@ two joined parts have in common.`,
 			return runImport(g, cmd, args[0], flags)
 		},
 	}
-	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "change nothing, and say what would be made")
+	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "show what would be imported, without changing anything")
 	cmd.Flags().BoolVar(&flags.unfinished, "unfinished", false,
-		"leave accounts without limits, holds out and periods open: imports of later exports follow")
+		"skip limits, holds and closed periods, because a later export will be imported")
 	return cmd
 }
 

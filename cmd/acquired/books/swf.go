@@ -91,31 +91,27 @@ func ImportLogCommand(g *cli.Globals) *cobra.Command {
 	flags := importFlags{per: "core-hour", overdraft: ledgercli.Unlimited, scale: 2, batch: ledgercli.MaxSteps}
 	cmd := &cobra.Command{
 		Use:   "import-swf FILE --asset CODE --price AMOUNT --from PREFIX --to PATH",
-		Short: "Charge the jobs of an accounting log to the accounts of their users",
-		Long: `import-swf charges the jobs of a log in the Standard Workload Format, plain or gzip, in
-the order in which they were submitted and ended:
+		Short: "Charge users for the jobs in a Standard Workload Format log",
+		Long: `import-swf charges the jobs in a Standard Workload Format log, plain or gzipped, in the order in which
+they were submitted and ended:
 
-  - When a job was submitted, it holds the cost of the requested time on the account of
-    the user, PREFIX/user-ID, for PATH. Without a requested time it holds the cost of one
-    and a half times the run time.
-  - When the job ended, it captures the cost of what was used, releases the rest, and
-    issues a receipt. Over all jobs a user pays core-seconds times price, rounded down
-    once.
+  - At submission, it reserves the cost of the requested time from the user's account,
+    PREFIX/user-ID, for PATH. Without a requested time, it reserves 1.5 times the cost of the run time.
+  - At the end, it captures the actual cost, releases the rest and issues a receipt. Each user pays
+    total core-seconds times the price, rounded down once.
 
-A charge is effective when the job ended. If the log does not say when, or if that time
-is in a closed period, it is effective now: import-swf says so before it begins, and asks
-at a terminal. The asset and missing accounts are created.
+A charge is effective when its job ended. If that time is unknown or in a closed period, the charge is
+effective now; import-swf warns about this first, and asks for confirmation at a terminal. It creates
+the asset and any missing accounts.
 
-A job is known by its number, its user and the time of its submission. Running the same
-import again, or the import of a longer log, charges nothing twice, also at a new price.
-If the log has changed since a job was charged, import-swf names the job and leaves the
-charge as it is. Another job with the same number is charged.
+A job is identified by its number, user and submission time. Importing the same or a longer log again
+never charges a job twice, even at a new price. If a charged job has changed in the log, import-swf
+reports it and keeps the original charge. A different job with the same number is charged.
 
-A hold has the id swf:LOG:JOB, or swf:LOG:JOB~2 for the second job with that number. Its
-steps have the same with :more, :use and :receipt. The hold of an unfinished job expires
-after 30 days.
+A hold has the id swf:LOG:JOB, or swf:LOG:JOB~2 for the second job with that number. Its steps add
+:more, :use and :receipt. The hold of an unfinished job expires after 30 days.
 
-import-swf waits up to 5 minutes for an answer, unless --timeout is set.`,
+The timeout is 5 minutes, unless --timeout is set.`,
 		Example: "  acquired ledger import-swf nasa.swf.gz --asset USD --price 0.05 --per core-hour --from /account/nasa --to /account/centre",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -127,18 +123,18 @@ import-swf waits up to 5 minutes for an answer, unless --timeout is set.`,
 			return importLog(g, cmd, &flags)
 		},
 	}
-	cmd.Flags().StringVar(&flags.asset, "asset", "", "code of the asset that is paid in; it is created if need be")
-	cmd.Flags().StringVar(&flags.price, "price", "", "what one unit costs; may be finer than the asset's smallest amount")
+	cmd.Flags().StringVar(&flags.asset, "asset", "", "asset to charge in; created if missing")
+	cmd.Flags().StringVar(&flags.price, "price", "", "price per unit; may have more decimal places than the asset")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &flags.per, Allowed: []string{"core-hour"}}, "per", "the unit that the price is for: core-hour")
-	cmd.Flags().StringVar(&flags.prefix, "from", "", "path above the accounts of the users")
+	cmd.Flags().StringVar(&flags.prefix, "from", "", "parent path of the users' accounts")
 	cmd.Flags().StringVar(&flags.payee, "to", "", "account that is paid")
-	cmd.Flags().StringVar(&flags.overdraft, "overdraft", flags.overdraft, `overdraft of the users' accounts that are opened, which holds may use, or "unlimited"`)
+	cmd.Flags().StringVar(&flags.overdraft, "overdraft", flags.overdraft, `overdraft of new user accounts, which holds may use, or "unlimited"`)
 	cmd.Flags().StringVar(&flags.name, "log", "", "name of the log in ids (default: PREFIX without /account/)")
-	cmd.Flags().Uint32Var(&flags.scale, "scale", flags.scale, "digits after the point of the asset, when it is created")
-	cmd.Flags().StringVar(&flags.start, "start", "", "when the log began, if it does not say or is wrong: 2027-01-31 or 2027-01-31T15:04:05Z")
-	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "say what would be charged, and charge nothing")
-	cmd.Flags().BoolVar(&flags.yes, "yes", false, "do not ask whether to charge as of now what cannot be charged as of when the jobs ended")
-	cmd.Flags().IntVar(&flags.batch, "batch", flags.batch, "how many holds, captures and receipts go in one request, all or none; 3 to 1000")
+	cmd.Flags().Uint32Var(&flags.scale, "scale", flags.scale, "decimal places of the asset, if it is created")
+	cmd.Flags().StringVar(&flags.start, "start", "", "the log's start time, if it is missing or wrong: 2027-01-31 or 2027-01-31T15:04:05Z")
+	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "show what would be charged, without charging")
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "do not ask before charging jobs whose charges cannot be back-dated")
+	cmd.Flags().IntVar(&flags.batch, "batch", flags.batch, "holds, captures and receipts per atomic request, 3 to 1000")
 	for _, name := range []string{"asset", "price", "from", "to"} {
 		cli.RequireFlag(cmd, name)
 	}

@@ -17,7 +17,7 @@ import (
 
 // Command is "claim".
 func Command(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("claim", "What projects have of resources, and may have",
+	noun := cli.Noun("claim", "Set quotas, and claim resources against them",
 		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g), putResourceCommand(g))
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	return noun
@@ -33,7 +33,7 @@ const (
 func placeCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.PlaceClaimsRequest{}
 	cmd := place.With(g, req)
-	pay := cmd.Flags().String("pay", "", `a file of steps, as for "ledger op", that are made with the claims or not at all`)
+	pay := cmd.Flags().String("pay", "", `file of ledger steps, as for "ledger op", to apply atomically with the claims`)
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
 		if *pay != "" {
 			req.Pay, err = ledger.ReadSteps(cmd.InOrStdin(), *pay)
@@ -66,10 +66,10 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 func putResourceCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.PutResourceRequest{}
 	cmd := putResource.With(g, req)
-	parts := cmd.Flags().StringArray("part", nil, "what one of it also is, such as /resource/cores=5; may be repeated")
+	parts := cmd.Flags().StringArray("part", nil, "a resource that each unit also consumes, such as /resource/cores=5; may be repeated")
 	rest := new(time.Duration)
-	cli.DurationVar(cmd.Flags(), rest, "rest", 0, "for how long a unit that came back is given to nobody")
-	selfService := cmd.Flags().Bool("self-service", false, "who administers a project places and releases its claims too")
+	cli.DurationVar(cmd.Flags(), rest, "rest", 0, "how long a released unit waits before it is reused")
+	selfService := cmd.Flags().Bool("self-service", false, "let project admins place and release their own claims")
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
 		if *rest < 0 || *rest%time.Second != 0 {
 			return cli.Usage("--rest %s is not a number of seconds", *rest)

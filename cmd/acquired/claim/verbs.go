@@ -21,24 +21,24 @@ var (
 		Method: pb.Claim_Place_FullMethodName,
 		Use:    "place --project PROJECT --id ID",
 		Short:  "Claim resources for a project",
-		Long: `place makes a claim for each --id, each with all the resources. If a limit leaves no room for
-all of them, none is placed, unless --at-least says how many are enough.
+		Long: `place creates one claim for each --id, each for all the given resources. If they do not all fit
+within the quotas, none is placed, unless --at-least allows fewer.
 
-RESOURCE:UNITS claims certain units of a pool, such as /resource/port:5000-5003. Otherwise a
-claim gets the lowest that are free.
+RESOURCE:UNITS claims specific units of a pool, such as /resource/port:5000-5003. Otherwise a claim
+gets the lowest free units.
 
-Placing a claim again under its id changes nothing.`,
+Retrying with the same id changes nothing.`,
 		Example: `  acquired claim place /resource/cores=4 --project /project/physics --for /user/u2 --id job-7
   acquired claim place /resource/instance/m1.large --project /project/physics --id i-1 --id i-2 --at-least 1 --expires +10m`,
 		Flags: map[string]string{
-			"project":       "the project that has the claim",
-			"id=ids":        "the id of the claim; may be repeated, for more claims",
-			"for=principal": "the principal for whom it is, a member of the project (default: the project itself)",
-			"at-least":      "place as many as there is room for, but at least so many (default: all)",
+			"project":       "the project that holds the claim",
+			"id=ids":        "id of the claim; repeat to place several",
+			"for=principal": "the project member that the claim is for (default: the project itself)",
+			"at-least":      "place as many claims as fit, but at least this many (default: all)",
 			"action":        "an action that the principal must be allowed in the project, such as ec2/RunInstances",
-			"within":        "the id of a claim of the project; these end when it ends",
-			"expires":       "when the claims end by themselves, unless they are kept (default: never)",
-			"levels":        "the levels that the resources must be certified for, such as high/moderate/low",
+			"within":        "id of a parent claim in the project; these claims are released with it",
+			"expires":       "when the claims expire, unless you run claim keep (default: never)",
+			"levels":        "security levels that the resources must be certified for, such as high/moderate/low",
 		},
 		Print: printPlaced,
 		Hint:  hintLimits,
@@ -46,8 +46,8 @@ Placing a claim again under its id changes nothing.`,
 	change = cli.Verb{
 		Method:  pb.Claim_Change_FullMethodName,
 		Use:     "change ID",
-		Short:   "Make a claim larger or smaller",
-		Long:    "change sets amounts of what a claim has. Only what grows needs room.",
+		Short:   "Resize a claim",
+		Long:    "change sets new amounts for a claim's resources. Only increases are checked against quotas.",
 		Example: "  acquired claim change volume-3 /resource/gigabytes=200",
 		Print: func(w io.Writer, answer proto.Message) {
 			printRows(w, []*pb.PlacedClaim{answer.(*pb.ChangeClaimResponse).Claim})
@@ -57,25 +57,30 @@ Placing a claim again under its id changes nothing.`,
 	keep = cli.Verb{
 		Method:  pb.Claim_Keep_FullMethodName,
 		Use:     "keep",
-		Short:   "Take away the end of claims: they stay until they are released",
+		Short:   "Remove the expiry of claims, so that they last until released",
+		Says:    "Removed the expiry of {ids}",
 		Example: "  acquired claim keep i-1 i-2",
 	}
 	release = cli.Verb{
 		Method:  pb.Claim_Release_FullMethodName,
 		Use:     "release",
-		Short:   "End claims, and those within them",
+		Short:   "Release claims, and the claims nested in them",
 		Example: "  acquired claim release i-1 i-2",
+		Print: func(w io.Writer, answer proto.Message) {
+			fmt.Fprintln(w, "Released", cli.Count(answer.(*pb.ReleaseClaimsResponse).Released, "claim"))
+		},
 	}
 	room = cli.Verb{
 		Method: pb.Claim_Room_FullMethodName,
 		Use:    "room --project PROJECT",
-		Short:  "Say how many such claims would fit, and which limit leaves least room",
-		Long: `room counts claims that each have all the resources. The number is negative where a limit was
-lowered below what is used. "largest" is how many times as large one claim may be.`,
+		Short:  "Show how many more claims fit, and which quota is the tightest",
+		Long: `room shows how many more claims for the given resources fit within the quotas. The number is negative
+if a quota was lowered below current use. "largest" is the largest multiple of these amounts that
+one claim may hold.`,
 		Example: "  acquired claim room /resource/cores=4 --project /project/physics --for /user/u2",
 		Flags: map[string]string{
-			"project":       "the project that would have them",
-			"for=principal": "the principal for whom they would be (default: the project itself)",
+			"project":       "the project that would hold the claims",
+			"for=principal": "the member that the claims would be for (default: the project itself)",
 		},
 		Print: printRoom,
 		Hint:  cli.HintVisible,
@@ -83,16 +88,17 @@ lowered below what is used. "largest" is how many times as large one claim may b
 	putResource = cli.Verb{
 		Method: pb.Claim_PutResource_FullMethodName,
 		Use:    "put-resource PATH",
-		Short:  "Make a resource, or change it",
-		Long: `put-resource makes a resource, and those above it that are missing. Of one that is there, it
-changes what the flags name.
+		Short:  "Create or update a resource",
+		Says:   "Saved resource {path}",
+		Long: `put-resource creates a resource and any missing parents. For an existing resource, it changes only
+the settings that you give.
 
-Who claims a resource with parts also claims these. A resource with units is a pool: each
-claim gets some of them, which nobody else has until it ends.`,
+Claiming a resource also claims its parts. A resource with --units is a pool, such as a range of
+ports or addresses: each unit belongs to one claim at a time.`,
 		Example: `  acquired claim put-resource /resource/instance/m1.large --part /resource/cores=5 --part /resource/ram=12000
   acquired claim put-resource /resource/port --units 5000-5999 --rest 10m`,
 		Flags: map[string]string{
-			"no-parts":     "take the parts away",
+			"no-parts":     "remove the resource's parts",
 			"units=ranges": "the units of a pool, numbers or addresses, such as 5000-5999 or 192.0.2.0/28; may be repeated",
 		},
 		Hint: cli.HintVisible,
@@ -102,40 +108,41 @@ claim gets some of them, which nobody else has until it ends.`,
 var verbs = []cli.Verb{{
 	Method: pb.Claim_SetLimit_FullMethodName,
 	Use:    "limit PROJECT RESOURCE",
-	Short:  "Limit what a project may have of a resource",
-	Long: `limit sets limits at a project and a resource. Each is a whole number, "unlimited" or "none".
-They count all claims of the project and of those in it, of the resource and of those below
-it. /project stands for all projects. A resource that is not there is made.
+	Short:  "Set a project's quotas for a resource",
+	Says:   "Set the quota for {resource} in {project}[ for {principal}][, total {total}][, each project {each_project}][, each principal {each_principal}][, largest claim {largest}]",
+	Long: `limit sets quotas for a project and a resource. Each is a whole number, "unlimited" or "none". A
+quota covers subprojects and subresources too, and /project means all projects together. A missing
+resource is created.
 
-A limit may be lower than what is used: it ends nothing, and refuses what is new.`,
+Lowering a quota below current use keeps existing claims, and refuses new ones.`,
 	Example: `  acquired claim limit /project/physics /resource/cores --total 64 --each-principal 16
   acquired claim limit /project/physics /resource/cores --for /user/u2 --total 32`,
 	Flags: map[string]string{
-		"total":          "the most that there may be at one time",
-		"each-project":   "the total of each project in it that has none of its own",
-		"each-principal": "the most that each principal may have here",
-		"largest":        "the most that one claim may have",
-		"for=principal":  "with --total: the most that this principal may have here",
+		"total":          "maximum that the project may hold at one time",
+		"each-project":   "default total for each subproject",
+		"each-principal": "maximum for each member",
+		"largest":        "maximum size of one claim",
+		"for=principal":  "set --total for this member only",
 	},
 	Hint: cli.HintVisible,
 }, {
 	Method:  pb.Claim_Limits_FullMethodName,
 	Use:     "limits [PROJECT]",
-	Short:   "List the limits at a project or a resource, and what is used there",
+	Short:   "List the quotas of a project or resource, with current use",
 	Example: "  acquired claim limits /project/physics",
-	Flags:   map[string]string{"resource": "only those of this resource"},
+	Flags:   map[string]string{"resource": "only quotas for this resource"},
 	Print:   printLimits,
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Claim_Claims_FullMethodName,
 	Use:     "list",
-	Short:   "List claims: your own, or those that the flags name",
-	Long:    "list shows your own claims, or those that the flags name. Operators see all.",
+	Short:   "List your own claims, or those that match the flags",
+	Long:    "list shows your own claims, or those that match the flags. Operators see all claims.",
 	Example: "  acquired claim list --project /project/physics",
 	Flags: map[string]string{
-		"id": "one claim", "project": "claims of this project and those in it", "resource": "claims of this resource and those below it",
+		"id": "one claim", "project": "claims of this project and its subprojects", "resource": "claims of this resource and those below it",
 		"for=principal": "claims for this principal", "within": "claims within this one",
-		"unfit": "only claims of resources that are no longer certified for what they need",
+		"unfit": "only claims whose resources no longer have the required security levels",
 	},
 	Print: func(w io.Writer, answer proto.Message) {
 		list := answer.(*pb.ClaimsResponse)
@@ -146,11 +153,11 @@ A limit may be lower than what is used: it ends nothing, and refuses what is new
 }, {
 	Method:  pb.Claim_Fitting_FullMethodName,
 	Use:     "fitting PROJECT",
-	Short:   "List the resources that are certified for what a claim needs, and have room for one",
+	Short:   "List the resources that have the required security levels and free quota",
 	Example: "  acquired claim fitting /project/physics --levels moderate/low/low",
 	Flags: map[string]string{
-		"under": "only resources at and below this path", "for=principal": "the principal for whom the claim would be",
-		"levels": "what the claim needs, besides what its project requires",
+		"under": "only resources at and below this path", "for=principal": "the member that the claim would be for",
+		"levels": "security levels required in addition to the project's",
 	},
 	Print: func(w io.Writer, answer proto.Message) {
 		list := answer.(*pb.FittingResponse)
@@ -172,15 +179,16 @@ A limit may be lower than what is used: it ends nothing, and refuses what is new
 }, {
 	Method:  pb.Claim_RemoveResource_FullMethodName,
 	Use:     "remove-resource PATH",
-	Short:   "Remove a resource that no claim has, and its limits",
+	Short:   "Remove an unclaimed resource and its quotas",
+	Says:    "Removed resource {path}",
 	Example: "  acquired claim remove-resource /resource/instance/m1.large",
 	Hint:    cli.HintVisible,
 }, {
 	Method: pb.Claim_Verify_FullMethodName,
 	Use:    "verify",
-	Short:  "Sum all claims, and compare with what is counted",
-	Long: `verify makes a node work out all counters, and the free units of all pools, from the claims.
-It ends with status 1 if something differs.`,
+	Short:  "Check the quota counters against the claims",
+	Long: `verify makes a node recompute all counters, and the free units of all pools, from the claims. It
+exits with status 1 if it finds a difference.`,
 	Verify: func(answer proto.Message) error {
 		if n := len(answer.(*pb.VerifyClaimsResponse).Findings); n > 0 {
 			return fault.Conflict.New("there are %d findings", n)
@@ -193,7 +201,7 @@ func printPlaced(w io.Writer, answer proto.Message) {
 	placed := answer.(*pb.PlaceClaimsResponse)
 	printRows(w, placed.Claims)
 	if b := placed.Bound; b != nil {
-		fmt.Fprintf(w, "\nno more fit: limit %s of %s at %s is %d, and %d are used\n", b.Limit, b.Resource, b.Project, b.Max, b.Used)
+		fmt.Fprintf(w, "\nNo more claims fit: the %s quota for %s in %s is %d, and %d are used\n", b.Limit, b.Resource, b.Project, b.Max, b.Used)
 	}
 }
 

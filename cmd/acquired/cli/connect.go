@@ -149,7 +149,7 @@ type RequestFlag struct {
 
 // Register adds the flag to a command.
 func (r *RequestFlag) Register(flags *pflag.FlagSet) {
-	flags.StringVar(&r.ID, "request-id", "", "id of this request, 1 to 64 bytes; run the command again with the same id to get the first answer and change nothing twice (default: random)")
+	flags.StringVar(&r.ID, "request-id", "", "idempotency key, 1 to 64 bytes: retrying with the same id returns the first result and changes nothing (default: random)")
 }
 
 // Resolve gives the id, and makes one when there is none.
@@ -167,7 +167,7 @@ func (r *RequestFlag) Explain(err error) error {
 		return WithHint(err, "it may have been applied; run the same command again with --request-id %s", r.ID)
 	}
 	if errors.Is(err, fault.Denied) && !r.Alone {
-		return WithHint(err, "to ask somebody who may: acquired request make -- COMMAND")
+		return WithHint(err, "to ask for approval: acquired request make -- COMMAND")
 	}
 	return err
 }
@@ -175,7 +175,7 @@ func (r *RequestFlag) Explain(err error) error {
 // HintRead tells the user of a read that found no leader how to do without.
 func HintRead(err error) error {
 	if errors.Is(err, fault.Unavailable) {
-		return WithHint(err, "--read any also works without a leader; its answer may be old")
+		return WithHint(err, "--read any works without a leader, but may return stale data")
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 
 // ContextCommand is the noun "context".
 func ContextCommand(g *Globals) *cobra.Command {
-	return Noun("context", "Choose which cluster to use, and as whom",
+	return Noun("context", "Choose the cluster and credential to use",
 		contextListCommand(g),
 		contextUseCommand(g),
 		contextShowCommand(g),
@@ -73,12 +73,13 @@ type usedContext struct {
 	Name string `json:"name"`
 }
 
-func (u usedContext) Table(w io.Writer) { Row(w, "current", u.Name) }
+func (u usedContext) Table(w io.Writer) { Row(w, "Switched to context "+u.Name) }
 
 func contextUseCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:               "use NAME",
 		Short:             "Choose the current context",
+		Example:           `  acquired context use alice`,
 		Args:              Arguments(1, 1, "NAME"),
 		ValidArgsFunction: completeContext,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -172,13 +173,14 @@ type sharedContext struct {
 	File string `json:"file"`
 }
 
-func (s sharedContext) Table(w io.Writer) { Row(w, "file", s.File) }
+func (s sharedContext) Table(w io.Writer) { Row(w, "Wrote "+s.File+", without your credential") }
 
 func contextShareCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "share FILE",
-		Short: "Write a context without your credential, for others to log in with",
-		Args:  Arguments(1, 1, "FILE"),
+		Use:     "share FILE",
+		Short:   "Write a context file without your credential, for others to log in with",
+		Example: `  acquired context share cluster.context`,
+		Args:    Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			contexts, err := OpenContexts()
 			if err != nil {

@@ -131,7 +131,7 @@ func (s ContextStore) locate(value string) (name, path string, err error) {
 	name, path, err = s.Locate(value)
 	switch {
 	case errors.Is(err, contextfile.ErrNone):
-		err = WithHint(&UsageError{err}, "acquired agent --dev starts a node to try; --context FILE names a cluster that runs")
+		err = WithHint(&UsageError{err}, "start a trial node with acquired agent --dev, or name a running cluster with --context FILE")
 	case err != nil:
 		err = &UsageError{err}
 	}

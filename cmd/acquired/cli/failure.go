@@ -96,7 +96,7 @@ func FailureOf(err error) Failure {
 		f.Kind, f.Status = "usage", StatusUsage
 	case errors.As(err, &refused):
 		f.Kind, f.Details = string(refused.Kind), refused.Details
-		if fault.OutcomeOf(err) == fault.Unknown || refused.Kind == fault.Unavailable {
+		if fault.OutcomeOf(err) == fault.Unknown || refused.Kind == fault.Unavailable && !needsUpgrade(err) {
 			f.Status = statusUnavailable
 		}
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -115,16 +115,24 @@ func HintOf(err error) string {
 		return hinted.hint
 	}
 	switch {
+	case needsUpgrade(err):
+		return "to see which release each node runs: acquired cluster status"
 	case errors.Is(err, fault.Unavailable) && fault.OutcomeOf(err) == fault.Unknown:
-		return "it may have been done; see acquired cluster members"
+		return "it may have been applied; see acquired cluster members"
 	case errors.Is(err, fault.Unavailable):
 		return "is an agent running? acquired cluster status"
 	case errors.Is(err, fault.Unauthenticated):
 		return "to log in: acquired identity login PRINCIPAL"
 	case errors.Is(err, fault.Internal):
-		return "the log of the node says more"
+		return "see the node's log for details"
 	}
 	return ""
+}
+
+// needsUpgrade reports whether a node refused the call because the cluster's format is too old.
+func needsUpgrade(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details["cluster_format"] != "" && fault.OutcomeOf(err) == fault.Definite
 }
 
 // print writes the failure as text, or, where the output is for programs, as

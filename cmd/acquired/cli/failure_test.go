@@ -25,6 +25,7 @@ func TestFailureOf(t *testing.T) {
 		{"refused", fault.Insufficient.New("too little"), 1, "insufficient"},
 		{"refused, wrapped", fmt.Errorf("charge: %w", fault.Conflict.New("other")), 1, "conflict"},
 		{"not applied", fault.Unserved(fault.Definite, "no leader"), 3, "unavailable"},
+		{"format too old", fault.Unserved(fault.Definite, "needs format 3").With("cluster_format", "2"), 1, "unavailable"},
 		{"unknown", fault.Unserved(fault.Unknown, "lost"), 3, "unavailable"},
 		{"internal of unknown outcome", fault.Internal.New("broken"), 3, "internal"},
 		{"internal, not applied", fault.Internal.New("broken").With("outcome", "definite"), 1, "internal"},

@@ -61,12 +61,12 @@ func (g *Globals) register(root *cobra.Command) {
 	g.Flags = root.PersistentFlags()
 	output := &Choice[Format]{&g.Output, []Format{FormatTable, FormatJSON, FormatYAML, FormatCSV}}
 	read := &Choice[client.Read]{&g.read, []client.Read{client.Seen, client.Latest, client.Any}}
-	g.Flags.StringVar(&g.Context, "context", "", "name or file of the context, which has the addresses of the cluster and your credential (default: $ACQUIRED_CONTEXT, then the current one)")
-	g.Flags.StringVar(&g.As, "as", "", "call as the principal at this path, without a proof; only demonstration clusters accept that")
-	g.Flags.VarP(output, "output", "o", "output format: table, json, yaml, or csv for spreadsheets, which has a whole list unless --limit is given")
-	g.Flags.Var(read, "read", "how fresh reads are: latest, seen (at least as new as what this command has seen), or any (what the node has)")
-	DurationVar(g.Flags, &g.Timeout, "timeout", g.Timeout, "how long to wait for an answer; connecting takes at most 10s unless this is set")
-	g.Flags.BoolVarP(&g.verbose, "verbose", "v", false, "show each call to the cluster, on standard error")
+	g.Flags.StringVar(&g.Context, "context", "", "name or file of the context, which holds the cluster's addresses and your credential (default: $ACQUIRED_CONTEXT, then the current context)")
+	g.Flags.StringVar(&g.As, "as", "", "act as this principal without authenticating; works only in demo mode")
+	g.Flags.VarP(output, "output", "o", "output format: table, json, yaml or csv; csv prints whole lists unless --limit is given")
+	g.Flags.Var(read, "read", "read consistency: latest, seen (at least as new as this command has seen), or any (possibly stale)")
+	DurationVar(g.Flags, &g.Timeout, "timeout", g.Timeout, "timeout for each call; connecting times out after 10s unless this is set")
+	g.Flags.BoolVarP(&g.verbose, "verbose", "v", false, "log each call to the cluster on standard error")
 	_ = root.RegisterFlagCompletionFunc("output", output.complete)
 	_ = root.RegisterFlagCompletionFunc("read", read.complete)
 }

@@ -21,8 +21,8 @@ type ListFlags struct {
 
 // Register adds the flags to a command.
 func (l *ListFlags) Register(flags *pflag.FlagSet) {
-	flags.Uint32Var(&l.Most, "limit", 1000, "the most lines to list; 0 lists all")
-	flags.StringVar(&l.cursor, "cursor", "", "continue after the cursor that an earlier list printed (default: from the beginning)")
+	flags.Uint32Var(&l.Most, "limit", 1000, "maximum number of rows; 0 lists all")
+	flags.StringVar(&l.cursor, "cursor", "", "continue an earlier list from the cursor that it printed")
 }
 
 // Gather puts the pages together that ask gives, up to the limit. The cursor is

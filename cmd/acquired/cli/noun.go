@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,11 +18,6 @@ func Noun(name, short string, verbs ...*cobra.Command) *cobra.Command {
 		SuggestionsMinimumDistance: 2,
 		// The word that is no verb is at fault, not the flags after it.
 		FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
-	}
-	for _, verb := range verbs {
-		if verb.Name() == "rm" {
-			verb.SuggestFor = []string{"remove", "delete"}
-		}
 	}
 	noun.AddCommand(verbs...)
 	return noun
@@ -43,11 +39,18 @@ func runNoun(cmd *cobra.Command, args []string) error {
 	return HintHelp(cmd, err)
 }
 
-// nearCommands lists the commands that somebody may mean by a word: those below cmd with a
-// similar name, or else those of that name anywhere, or else, where no noun was named, similar ones.
+// nearCommands lists the commands that an unknown word may mean, from the best source that has
+// any: a similar subcommand of a noun, a topic, a similar noun, a verb of that name under any noun,
+// or, if no noun was given, a similar verb.
 func nearCommands(cmd *cobra.Command, word string) (near []string) {
-	for _, name := range cmd.SuggestionsFor(word) {
+	for _, verb := range cmd.Commands() {
+		suggestForSynonyms(verb)
+	}
+	for _, name := range slices.Compact(cmd.SuggestionsFor(word)) {
 		near = append(near, cmd.CommandPath()+" "+name)
+	}
+	if topical := topicCommands(cmd.Root(), word); len(topical) > 0 && (len(near) == 0 || !cmd.HasParent()) {
+		return topical
 	}
 	if len(near) > 0 {
 		return near

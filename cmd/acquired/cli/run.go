@@ -42,7 +42,7 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	case ctx.Err() != nil:
 		err = fmt.Errorf("interrupted: %w", err)
 	case g.As != "" && errors.Is(err, fault.Unauthenticated):
-		err = WithHint(err, "--as only works in demonstration clusters, for principals without a proof: acquired acl load FILE --demo")
+		err = WithHint(err, "--as works only in demo mode, for principals without credentials: acquired acl load FILE --demo")
 	}
 	f := FailureOf(err)
 	f.print(errOut, g.Output)
@@ -61,19 +61,25 @@ func formatIn(args []string) (output Format) {
 
 // Root is the command above all nouns.
 func Root(g *Globals, nouns ...*cobra.Command) *cobra.Command {
-	root := Noun("acquired", "Identities, access and accounts of a shared computing platform", nouns...)
-	root.Long = `acquired keeps the books of a shared computing platform: who may do what, what projects
-have and use, and who pays. It runs the nodes of a cluster, and is the command line for it.
+	root := Noun("acquired", "Identities, permissions, quotas and billing for shared computing platforms", nouns...)
+	root.Long = `acquired manages identities, permissions, quotas, billing and jobs for shared computing platforms.
+It is both the server and its command line.
 
-Try it on one node:
+Common tasks:
 
-  acquired agent --dev
+  start a trial node      acquired agent --dev
+  log in                  acquired identity login
+  add a user              acquired identity create
+  create a project        acquired project create
+  set a quota             acquired claim limit
+  set a monthly budget    acquired project payer set
+  back up the cluster     acquired cluster snapshot save
 
-Empty arguments and flags are refused, so that a script notices a variable that it has not
-set. Only --after, --cursor and --description may be empty.
+In scripts, use -o json: the default output is for people, and may change. Empty arguments and flags
+are refused, to catch unset variables. Only --after, --cursor and --description may be empty.
 
-Exit status: 0 done; 1 refused; 2 wrong usage or an unreadable local file;
-3 no answer, or it is not known whether a write was applied.`
+Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
+3 no response, or it is unknown whether a write was applied.`
 	root.Version = readBuild().Version
 	root.SetVersionTemplate("acquired {{.Version}}\n")
 	root.SilenceErrors = true

@@ -74,10 +74,25 @@ func firstValue(name string, messages []protoreflect.Message) string {
 	return ""
 }
 
+// checkSentences panics if a sentence names a missing field, so that this fails in every test and
+// never after a write.
+func (v Verb) checkSentences(request, response protoreflect.Message) {
+	Expand(v.Says, response, request)
+	for name, template := range v.SaysWith {
+		fieldOf(request, name)
+		Expand(template, response, request)
+	}
+}
+
 // result returns what the verb prints.
 func (v Verb) result(cmd *cobra.Command, request, response protoreflect.Message) Shape {
 	answer := Answer{Message: response, Shows: v.Shows, JSON: v.JSON, Print: v.Print}
 	fields := response.Descriptor().Fields()
+	for name, template := range v.SaysWith {
+		if request.Has(fieldOf(request, name)) {
+			v.Says = template
+		}
+	}
 	switch {
 	case v.Says != "":
 		return Say(answer, "%s", Expand(v.Says, response, request))

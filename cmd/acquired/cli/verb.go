@@ -40,6 +40,8 @@ type Verb struct {
 	// out if one of its fields is empty. Without Says, a response that has only an index prints
 	// "Done: " and the command, and any other response prints a table.
 	Says string
+	// SaysWith replaces Says if the request has the named field. At most one may be set.
+	SaysWith map[string]string
 	// Shows and Print say what the table is, and JSON what JSON has: see Answer.
 	Shows, JSON string
 	Print       func(w io.Writer, answer proto.Message)
@@ -77,7 +79,7 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 	writes := !call.Read && !call.Unhurried
 	once := RequestFlag{Alone: call.Alone}
 	var list ListFlags
-	Expand(v.Says, answer, request) // panics now, not after the write, if a field does not exist
+	v.checkSentences(request, answer)
 	cmd := v.Fill(request, func(cmd *cobra.Command) error {
 		err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (Shape, error) {
 			if writes {

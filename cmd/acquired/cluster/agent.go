@@ -33,15 +33,15 @@ func AgentCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent --config FILE | --dev",
 		Short: "Run a node",
-		Long: `agent runs a node until SIGINT or SIGTERM. It then hands over leadership and ends; a
-second signal ends it at once. It reads its certificate and the gossip key again when
-their files change, or on SIGHUP. It ends with status 4 when it cannot trust its storage
-or its state.
+		Example: `  acquired agent --dev
+  acquired agent --config demo/node1/agent.yaml`,
+		Long: `agent runs a node until SIGINT or SIGTERM, then hands over leadership and exits. A second signal
+stops it immediately. It reloads its certificate and gossip key when their files change, or on SIGHUP.
+It exits with status 4 if it cannot trust its storage or its state.
 
-Variables of the environment replace keys of agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401
-is for gossip.join.
+Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 sets gossip.join.
 
---dev runs a cluster of one node without any configuration, to try things out.`,
+--dev runs a single-node trial cluster that needs no configuration.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if config == "" && !dev {
@@ -71,8 +71,8 @@ is for gossip.join.
 	}
 	cmd.Flags().StringVar(&config, "config", "", "the agent.yaml of the node (default: $ACQUIRED_CONFIG)")
 	cmd.Flags().BoolVar(&dev, "dev", false, "run one node on loopback, with a generated configuration")
-	cmd.Flags().IntVar(&flags.basePort, "base-port", defaultBasePort, "with --dev: the first of its ports")
-	cmd.Flags().StringVar(&flags.data, "data", "", "with --dev: keep everything in this folder, and continue with it next time (default: a temporary folder)")
+	cmd.Flags().IntVar(&flags.basePort, "base-port", defaultBasePort, "with --dev: the node's first port")
+	cmd.Flags().StringVar(&flags.data, "data", "", "with --dev: store the data in this directory, and reuse it next time (default: a temporary directory)")
 	return cmd
 }
 

@@ -25,26 +25,26 @@ func (c changedAuthority) Table(w io.Writer) {
 	for _, file := range c.Files {
 		cli.Row(w, "replaced", file)
 	}
-	fmt.Fprintf(w, "\nAn agent on this machine uses its file within 10 seconds. For one on another\nmachine, copy ca.crt there. %s\n", c.next)
+	fmt.Fprintf(w, "\nAgents on this machine reload the file within 10 seconds. For an agent on another\nmachine, copy ca.crt there. %s\n", c.next)
 }
 
 func authorityCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("authority", "Replace the certificate authority of the cluster",
+	return cli.Noun("authority", "Rotate the cluster's certificate authority (CA)",
 		changeAuthorityCommand(g, &cobra.Command{
 			Use:   "replace",
-			Short: "Make another authority, which is trusted beside the one before",
-			Long: `replace makes another certificate authority in the folder DIR that cluster init made. The
-nodes trust both. After that, everybody needs a context that trusts both: acquired context
-share writes one. Then cluster renew signs the certificates of the nodes with the new key.`,
+			Short: "Create a new CA, trusted alongside the previous one",
+			Long: `replace creates a new CA in DIR, the directory from cluster init. The nodes trust both CAs. Next, give
+every user a context that trusts both, which acquired context share writes. Then run cluster renew to
+sign the nodes' certificates with the new CA.`,
 			Example: "  acquired cluster authority replace --files DIR",
 		}, "Then give everybody the new context, and\nrun acquired cluster renew.", func(a *pki.Authority) (*pki.Authority, error) {
 			return a.Successor(time.Now())
 		}),
 		changeAuthorityCommand(g, &cobra.Command{
 			Use:   "forget",
-			Short: "End the trust in the authority before",
-			Long: `forget ends the trust in the authority that was replaced. Certificates that it signed are
-refused from then on. The nodes and the operator of DIR must have new ones already.`,
+			Short: "Stop trusting the previous CA",
+			Long: `forget stops trusting the CA that was replaced, so the certificates that it signed are refused. Renew
+the certificates of the nodes and the operator first.`,
 			Example: "  acquired cluster authority forget --files DIR",
 		}, "Only the new authority counts then.", func(a *pki.Authority) (*pki.Authority, error) {
 			return a.Alone(), nil
@@ -53,7 +53,7 @@ refused from then on. The nodes and the operator of DIR must have new ones alrea
 }
 
 func changeAuthorityCommand(g *cli.Globals, cmd *cobra.Command, next string, change func(*pki.Authority) (*pki.Authority, error)) *cobra.Command {
-	files := cmd.Flags().String("files", "", "the folder that cluster init made")
+	files := cmd.Flags().String("files", "", "the directory that cluster init created")
 	cmd.Args = cli.Arguments(0, 0, "no arguments")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *files == "" {

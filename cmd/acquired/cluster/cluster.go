@@ -124,10 +124,11 @@ func (s Status) Table(w io.Writer) {
 
 func statusCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "status",
-		Short: "Show the leader, and how far each node is",
-		Long:  "status shows what the node that answers knows. It also works without a leader.",
-		Args:  cli.Arguments(0, 0, "no arguments"),
+		Use:     "status",
+		Short:   "Show the leader, and each node's health and lag",
+		Example: `  acquired cluster status`,
+		Long:    "status shows the cluster as seen by the node that responds. It works without a leader.",
+		Args:    cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				s, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
@@ -179,13 +180,14 @@ type leftNode struct {
 	ID string `json:"id"`
 }
 
-func (l leftNode) Table(w io.Writer) { cli.Row(w, "left", l.ID) }
+func (l leftNode) Table(w io.Writer) { fmt.Fprintf(w, "%s left the cluster\n", l.ID) }
 
 func leaveCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "leave ID",
-		Short: "Remove a running node from the cluster and stop it",
-		Args:  cli.Arguments(1, 1, "ID"),
+		Use:     "leave ID",
+		Short:   "Remove a running node from the cluster and stop it",
+		Example: `  acquired cluster leave node3`,
+		Args:    cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				_, err := c.Cluster.Leave(ctx, &pb.LeaveRequest{Id: args[0]})
@@ -201,17 +203,15 @@ type removedNode struct {
 	Index uint64 `json:"index"`
 }
 
-func (r removedNode) Table(w io.Writer) {
-	cli.Row(w, "removed", r.ID)
-	cli.Row(w, "index", cli.Number(r.Index))
-}
+func (r removedNode) Table(w io.Writer) { fmt.Fprintf(w, "Removed %s from the cluster\n", r.ID) }
 
 func removeCommand(g *cli.Globals) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use:   "remove ID",
-		Short: "Remove a node that does not answer from the cluster",
-		Args:  cli.Arguments(1, 1, "ID"),
+		Use:     "remove ID",
+		Short:   "Remove an unreachable node from the cluster",
+		Example: `  acquired cluster remove node3`,
+		Args:    cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				answer, err := c.Cluster.Remove(ctx, &pb.RemoveRequest{Id: args[0], Force: force})
@@ -222,15 +222,16 @@ func removeCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "remove it even if less than a majority of the remaining nodes answers")
+	cmd.Flags().BoolVar(&force, "force", false, "remove it even if a majority of the remaining nodes is unreachable")
 	return cmd
 }
 
 func transferLeaderCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "transfer-leader [ID]",
-		Short: "Make another node the leader (default: the one with the newest state)",
-		Args:  cli.Arguments(0, 1, "at most ID"),
+		Use:     "transfer-leader [ID]",
+		Short:   "Make another node the leader (default: the most up-to-date one)",
+		Example: `  acquired cluster transfer-leader node2`,
+		Args:    cli.Arguments(0, 1, "at most ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				answer, err := c.Cluster.TransferLeader(ctx, &pb.TransferLeaderRequest{Id: cli.Optional(args, 0)})
@@ -238,7 +239,7 @@ func transferLeaderCommand(g *cli.Globals) *cobra.Command {
 					return nil, hintMembers(err)
 				}
 				answer.Leader = cmp.Or(answer.Leader, cli.Optional(args, 0)) // it may not have spoken yet
-				return cli.Answer{Message: answer.ProtoReflect()}, nil
+				return cli.Say(cli.Answer{Message: answer.ProtoReflect()}, "Transferred leadership%s", cli.Expand("[ to {leader}]", answer.ProtoReflect())), nil
 			})
 		},
 	}

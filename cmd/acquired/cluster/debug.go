@@ -52,11 +52,11 @@ func (d debugFile) Table(w io.Writer) {
 func debugCommand(g *cli.Globals) *cobra.Command {
 	var profile time.Duration
 	cmd := &cobra.Command{
-		Use:   "debug FILE",
-		Short: "Collect logs, metrics and profiles of all nodes in a new file",
-		Long: `debug writes a .tar.gz with a folder for each node, and the findings of doctor. It holds
-no secrets, but names of principals and paths. It names nodes that do not answer, and
-leaves them out.`,
+		Use:     "debug FILE",
+		Short:   "Collect a support bundle with the logs, metrics and profiles of all nodes",
+		Example: `  acquired cluster debug debug.tar.gz`,
+		Long: `debug writes a .tar.gz with a directory for each node, and the findings of cluster doctor. It contains
+the names of principals and paths, but no secrets. Nodes that do not respond are reported and skipped.`,
 		Args: cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if profile < 0 || profile > time.Minute || profile%time.Second != 0 {

@@ -92,9 +92,9 @@ func (d clusterDoctor) Table(w io.Writer) {
 func doctorCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "doctor",
-		Short: "Find problems of the nodes, and say what to do",
-		Long: `doctor checks the clock, certificate, disk, release, keys and state of every node, and
-which nodes it reaches. It ends with status 1 if it finds something to do.`,
+		Short: "Diagnose problems with the nodes, and suggest fixes",
+		Long: `doctor checks each node's clock, certificate, disk, release, keys, state and connections to the other
+nodes. It exits with status 1 if it finds a problem.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found clusterDoctor

@@ -146,7 +146,7 @@ func (n madeNode) where() string {
 }
 
 func (m madeCluster) Table(w io.Writer) {
-	fmt.Fprintf(w, "cluster %s is in %s. Keep %s in a safe place: who has it can make operators.\n",
+	fmt.Fprintf(w, "Created cluster %s in %s. Keep %s safe: anyone who has it can create operators.\n",
 		m.Cluster, m.Folder, filepath.Join(m.Folder, "ca", "ca.key"))
 	fmt.Fprintf(w, "\nStart the nodes, each in a terminal or on its own machine:\n\n")
 	for _, node := range m.Nodes {
@@ -166,15 +166,14 @@ func initCommand(g *cli.Globals) *cobra.Command {
 		Short: "Create the certificates, keys and configurations of a new cluster",
 		Long: `init creates these files in DIR, which must be new or empty:
 
-  ca/                 the certificate authority of the cluster
-  node1/ node2/ ...   what each node needs; agent.yaml is its configuration
-  operator.context    a context for an operator, who may do everything
-  universe.yaml       an access tree to begin with, for acl load
+  ca/                 the cluster's certificate authority
+  node1/ node2/ ...   each node's keys and its configuration, agent.yaml
+  operator.context    a context for an operator, who has every permission
+  universe.yaml       a starter access tree, for acl load
 
-It does not use the network. A node listens for gRPC and raft at the base port, and at the
-next four ports for gossip, for HTTP, for logins with ssh, and for HTTPS. The last two are on
-loopback only.
-Nodes that share a host are 10 ports apart.`,
+It works offline. A node serves gRPC and Raft on the base port, and gossip, HTTP, SSH logins and HTTPS
+on the next four ports. The last two listen on loopback only. Nodes that share a host are 10 ports
+apart.`,
 		Example: "  acquired cluster init DIR --host 10.0.0.1,10.0.0.2,10.0.0.3",
 		Args:    cli.Arguments(1, 1, "DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -202,8 +201,8 @@ Nodes that share a host are 10 ports apart.`,
 			return g.Output.Show(cmd.OutOrStdout(), made)
 		},
 	}
-	cmd.Flags().IntVar(&plan.nodes, "nodes", plan.nodes, "how many nodes, 1 to 9; if --host names several hosts, one for each")
+	cmd.Flags().IntVar(&plan.nodes, "nodes", plan.nodes, "number of nodes, 1 to 9; with several hosts in --host, one for each")
 	cmd.Flags().IntVar(&plan.basePort, "base-port", plan.basePort, "first port of the first node")
-	cmd.Flags().StringVar(&hosts, "host", "127.0.0.1", "names or addresses at which the nodes listen and others reach them: one for each node, as in a,b,c, or one for all")
+	cmd.Flags().StringVar(&hosts, "host", "127.0.0.1", "host names or addresses of the nodes: one for each, as in a,b,c, or one for all")
 	return cmd
 }

@@ -42,10 +42,10 @@ type joinedNode struct {
 
 func (j joinedNode) Table(w io.Writer) {
 	if j.Admitted {
-		fmt.Fprintf(w, "%s may come back.\n", j.ID)
+		fmt.Fprintf(w, "Readmitted %s\n", j.ID)
 	}
 	if j.Config != "" {
-		fmt.Fprintf(w, "Start it; it joins by itself:\n\n  acquired agent --config %s\n", j.Config)
+		fmt.Fprintf(w, "Start the node, and it joins automatically:\n\n  acquired agent --config %s\n", j.Config)
 	}
 }
 
@@ -53,10 +53,10 @@ func joinCommand(g *cli.Globals) *cobra.Command {
 	var flags joinFlags
 	cmd := &cobra.Command{
 		Use:   "join ID",
-		Short: "Create the files of one more node, or readmit a removed node",
-		Long: `join creates the certificate, keys and configuration of one more node, in the folder DIR
-that cluster init made. If the node was removed before and the cluster answers, join
-readmits it. Without --files it only readmits it.`,
+		Short: "Add a node, or readmit a removed one",
+		Long: `join creates a new node's certificate, keys and configuration in DIR, the directory from cluster init.
+If the node was removed earlier and the cluster is reachable, join also readmits it. Without --files,
+it only readmits the node.`,
 		Example: "  acquired cluster join node4 --files DIR",
 		Args:    cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -76,8 +76,8 @@ readmits it. Without --files it only readmits it.`,
 			return joinFiles(g, cmd, flags)
 		},
 	}
-	cmd.Flags().StringVar(&flags.files, "files", "", "the folder that cluster init made")
-	cmd.Flags().StringVar(&flags.host, "host", "127.0.0.1", "host name or address of the node, for listening and for others to reach it")
+	cmd.Flags().StringVar(&flags.files, "files", "", "the directory that cluster init created")
+	cmd.Flags().StringVar(&flags.host, "host", "127.0.0.1", "host name or address on which the node listens and is reached")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", 0, "first port of the node (default: ten above the last node on that host)")
 	return cmd
 }

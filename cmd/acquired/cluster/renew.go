@@ -35,20 +35,19 @@ func (r renewedCertificates) Table(w io.Writer) {
 		cli.Row(w, n.ID, n.Expires, n.Certificate, n.Key)
 	}
 	if r.Context != "" {
-		fmt.Fprintf(w, "\n%s has a new certificate, too.\n", r.Context)
+		fmt.Fprintf(w, "\nAlso renewed the certificate in %s\n", r.Context)
 	}
-	fmt.Fprintf(w, "\nAn agent on this machine uses its files within 10 seconds. For one on another\nmachine, copy both there, over those that it has.\n")
+	fmt.Fprintf(w, "\nAgents on this machine reload these files within 10 seconds. For an agent on another\nmachine, copy its certificate and key there.\n")
 }
 
 func renewCommand(g *cli.Globals) *cobra.Command {
 	var files string
 	cmd := &cobra.Command{
 		Use:   "renew [ID...]",
-		Short: "Make new certificates for nodes, while they run",
-		Long: `renew replaces the certificates and keys of the nodes with these ids, in the folder DIR
-that cluster init made. Without ids it does so for all nodes, and also renews the
-certificate in operator.context. It needs DIR/ca/ca.key and does not use the network.
-Agents read changed files within 10 seconds, or at once on SIGHUP.`,
+		Short: "Renew node certificates without a restart",
+		Long: `renew replaces the certificates and keys of the given nodes in DIR, the directory from cluster init.
+Without ids, it renews all nodes and operator.context. It works offline and requires DIR/ca/ca.key.
+Agents reload changed files within 10 seconds, or immediately on SIGHUP.`,
 		Example: "  acquired cluster renew --files DIR",
 		Args:    cli.Arguments(0, 256, "ids of nodes"),
 		RunE: func(cmd *cobra.Command, ids []string) error {
@@ -62,7 +61,7 @@ Agents read changed files within 10 seconds, or at once on SIGHUP.`,
 			return g.Output.Show(cmd.OutOrStdout(), renewed)
 		},
 	}
-	cmd.Flags().StringVar(&files, "files", "", "the folder that cluster init made")
+	cmd.Flags().StringVar(&files, "files", "", "the directory that cluster init created")
 	return cmd
 }
 

@@ -22,15 +22,15 @@ func snapshotRestoreCommand(g *cli.Globals) *cobra.Command {
 	var yes bool
 	var secrets backupSecrets
 	cmd := &cobra.Command{
-		Use:   "restore FILE",
-		Short: "Replace the state of the whole cluster with a snapshot",
-		Long: `restore replaces the state of the whole cluster. Everything written since the snapshot
-was saved is lost. The file is checked before it is sent. The cluster keeps its members,
-its keys and its revocations, and people log in as before.
+		Use:     "restore FILE",
+		Short:   "Replace the state of the whole cluster with a snapshot",
+		Example: `  acquired cluster snapshot restore backup.tar`,
+		Long: `restore verifies a snapshot and then replaces the state of the whole cluster with it. Everything
+written since the snapshot is lost. The cluster keeps its members, keys and revocations, and users log
+in as before.
 
-A snapshot of another cluster may have access keys, or outside issuers with a shared
-secret. They need the sealing.key of that cluster: give it with --sealing-key. Without it
-nothing is restored, unless --forget-secrets removes them.`,
+A snapshot from another cluster may contain access keys, or outside issuers with a shared secret. To
+restore it, give that cluster's sealing.key with --sealing-key, or drop them with --forget-secrets.`,
 		Args: cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := os.Open(args[0])
@@ -59,13 +59,13 @@ nothing is restored, unless --forget-secrets removes them.`,
 				if err != nil {
 					return nil, err
 				}
-				return cli.Answer{Message: answer.ProtoReflect(), Print: printWithIssuers("index hash")}, nil
+				return cli.Answer{Message: answer.ProtoReflect(), Print: printWithIssuers("Restored the cluster from "+args[0], "index hash")}, nil
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "file of the sealing key of the cluster that saved the snapshot")
-	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove what needs secrets that cannot be opened: outside issuers with a shared secret, access keys, certificates of projects")
+	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "sealing.key file of the cluster that saved the snapshot")
+	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the outside issuers, access keys and project certificates whose secrets cannot be decrypted")
 	return cmd
 }
 

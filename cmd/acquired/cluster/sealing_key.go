@@ -17,7 +17,7 @@ type sealingKeys struct {
 }
 
 func (s sealingKeys) Table(w io.Writer) {
-	cli.Row(w, "file", s.File)
+	cli.Row(w, "Added a new primary key to "+s.File)
 	for _, id := range s.Keys {
 		cli.Row(w, "key", id)
 	}
@@ -26,9 +26,9 @@ func (s sealingKeys) Table(w io.Writer) {
 func newSealingKeyCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "new-sealing-key FILE",
-		Short: "Add a new first key to a sealing.key file; needs no cluster",
-		Long: `new-sealing-key puts a new key into the first line of FILE. The keys after it still open
-older secrets. Copy the file to all nodes and restart them, one at a time. Then run
+		Short: "Add a new primary key to a sealing.key file (offline)",
+		Long: `new-sealing-key inserts a new key as the first line of FILE. The remaining keys still decrypt older
+secrets. Copy the file to all nodes and restart them, one at a time. Then run
 acquired cluster replace-root-key.`,
 		Example: "  acquired cluster new-sealing-key demo/node1/sealing.key",
 		Args:    cli.Arguments(1, 1, "FILE"),

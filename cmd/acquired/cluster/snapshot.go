@@ -24,7 +24,7 @@ import (
 const maxChunk = 256 << 10
 
 func snapshotCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("snapshot", "Save, inspect and restore the state of a cluster",
+	return cli.Noun("snapshot", "Back up and restore the cluster's state",
 		snapshotSaveCommand(g),
 		snapshotInspectCommand(g),
 		snapshotRestoreCommand(g),
@@ -47,6 +47,8 @@ type snapshot struct {
 	// Verified is always true: a file whose parts do not have the hashes that
 	// its manifest says is refused.
 	Verified bool `json:"verified"`
+	// StateFormat is the format of the cluster when the snapshot was saved. Format is the file's.
+	StateFormat uint32 `json:"state_format"`
 }
 
 func (s snapshot) Table(w io.Writer) {
@@ -56,11 +58,12 @@ func (s snapshot) Table(w io.Writer) {
 	cli.Row(w, "node", s.Node)
 	cli.Row(w, "index", cli.Number(s.Index))
 	cli.Row(w, "term", cli.Number(s.Term))
-	cli.Row(w, "format", cli.Number(s.Format))
+	cli.Row(w, "state format", cli.Number(uint64(s.StateFormat)))
+	cli.Row(w, "file format", cli.Number(s.Format))
 	cli.Row(w, "hash", s.Hash)
 	cli.Row(w, "time", s.Time)
 	cli.Row(w, "version", cli.OrDash(s.Version))
-	cli.Row(w, "verified", "all parts are as the manifest says")
+	cli.Row(w, "verified", "yes")
 }
 
 // inspectSnapshot reads all of the file and checks it against its manifest.
@@ -80,7 +83,7 @@ func inspectOpen(file io.Reader, path string) (snapshot, error) {
 	}
 	s := snapshot{
 		File: path, Cluster: manifest.Cluster, Node: manifest.Node, Index: manifest.Index, Term: manifest.Term,
-		Format: uint64(manifest.Format), Hash: manifest.Hash, Version: manifest.Version, Verified: true,
+		Format: uint64(manifest.Format), Hash: manifest.Hash, Version: manifest.Version, Verified: true, StateFormat: manifest.StateFormat,
 		Time: time.Unix(0, manifest.UnixNanos).UTC().Format(time.RFC3339),
 	}
 	for _, part := range manifest.Files {
@@ -91,9 +94,10 @@ func inspectOpen(file io.Reader, path string) (snapshot, error) {
 
 func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "inspect FILE",
-		Short: "Check a snapshot and show what it holds; needs no cluster",
-		Args:  cli.Arguments(1, 1, "FILE"),
+		Use:     "inspect FILE",
+		Short:   "Verify a snapshot and show its details (offline)",
+		Example: `  acquired cluster snapshot inspect backup.tar`,
+		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := inspectSnapshot(args[0])
 			if err != nil {
@@ -106,11 +110,11 @@ func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
 
 func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "save FILE",
-		Short: "Save the state of the cluster to a new file",
-		Long: `save writes to FILE.partial, checks it, and renames it to FILE. So FILE is always a
-complete snapshot.`,
-		Args: cli.Arguments(1, 1, "FILE"),
+		Use:     "save FILE",
+		Short:   "Back up the cluster's state to a new file",
+		Example: `  acquired cluster snapshot save backup.tar`,
+		Long:    "save writes FILE.partial, verifies it and renames it to FILE, so FILE is always a complete snapshot.",
+		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cli.FileExists(args[0]) {
 				return fault.Exists.New("%s exists", args[0])
@@ -124,7 +128,7 @@ complete snapshot.`,
 			if err != nil {
 				return cli.HintRead(err)
 			}
-			return g.Output.Show(cmd.OutOrStdout(), s)
+			return g.Output.Show(cmd.OutOrStdout(), cli.Say(s, "Saved and verified %s: the state at index %d, %d bytes", s.File, s.Index, s.Size))
 		},
 	}
 }

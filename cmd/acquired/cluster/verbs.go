@@ -15,22 +15,22 @@ var verbs = []cli.Verb{{
 	Method: pb.Cluster_Hash_FullMethodName,
 	Use:    "hash",
 	Short:  "Compare the state of all nodes",
-	Long:   "hash compares the hashes of the states of all nodes at one index. It ends with status 1 if two differ.",
+	Long:   "hash compares the state hashes of all nodes at one index. It exits with status 1 if any differ.",
 	Print:  printHashes,
 	Verify: verifyHashes,
 }, {
 	Method: pb.Cluster_ReplaceRootKey_FullMethodName,
 	Use:    "replace-root-key",
-	Short:  "Seal all secrets of the cluster again, under the first key in sealing.key",
-	Long: `replace-root-key makes a new root key and seals all secrets of the cluster under it. The
-root key itself is sealed under the first key in the sealing.key of the leader. All
-nodes must answer and have that key. Credentials stay valid.`,
+	Short:  "Rotate the root key that encrypts the cluster's secrets",
+	Long: `replace-root-key creates a new root key and re-encrypts the cluster's secrets with it. The root key is
+encrypted with the first key in the leader's sealing.key. All nodes must be reachable and have that
+key. Credentials stay valid.`,
 	Example: "  acquired cluster replace-root-key",
 	Flags: map[string]string{
-		"end-access-keys": "also end all access keys and certificates of projects, as whoever knew the sealing key can forge them",
-		"forget-secrets":  "drop the secrets that no node can open: all credentials, access keys and certificates of projects end, and outside issuers with a shared secret are removed",
+		"end-access-keys": "also revoke all access keys and project certificates, which a leaked sealing key can forge",
+		"forget-secrets":  "discard secrets that no node can decrypt: revokes all credentials, access keys and project certificates, and removes outside issuers with a shared secret",
 	},
-	Print: printWithIssuers("index root_key sealing_key"),
+	Print: printWithIssuers("Replaced the root key", "root_key sealing_key"),
 }}
 
 func printHashes(w io.Writer, answer proto.Message) {
@@ -63,9 +63,10 @@ func verifyHashes(answer proto.Message) error {
 	return nil
 }
 
-// printWithIssuers prints fields of an answer, and the outside issuers that were removed.
-func printWithIssuers(shows string) func(io.Writer, proto.Message) {
+// printWithIssuers prints a sentence, fields of an answer, and the outside issuers that were removed.
+func printWithIssuers(sentence, shows string) func(io.Writer, proto.Message) {
 	return func(w io.Writer, answer proto.Message) {
+		cli.Row(w, sentence)
 		cli.Answer{Message: answer.ProtoReflect(), Shows: shows}.Table(w)
 		for _, issuer := range answer.(interface{ GetRemovedIssuers() []string }).GetRemovedIssuers() {
 			cli.Row(w, "removed issuer", issuer)

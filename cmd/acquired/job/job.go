@@ -91,6 +91,7 @@ var (
 		Method: pb.Job_CreateQueue_FullMethodName,
 		Use:    "create-queue PATH",
 		Short:  "Create a queue",
+		Says:   "Created queue {path}",
 		Long: `create-queue creates a queue. Users submit jobs to it, and workers take them from it. If the path
 already exists, it becomes a queue and keeps its access rules.
 
@@ -108,6 +109,7 @@ the size that they request.`,
 		Method:  pb.Job_ChangeQueue_FullMethodName,
 		Use:     "change-queue PATH",
 		Short:   "Change the settings of a queue, or pause it",
+		Says:    "Updated queue {path}",
 		Long:    "change-queue changes only the settings that you give. New prices and limits apply to jobs submitted later.",
 		Example: "  acquired job change-queue /queue/short --paused",
 		Flags: map[string]string{
@@ -120,6 +122,7 @@ the size that they request.`,
 		Method:  pb.Job_Requeue_FullMethodName,
 		Use:     "requeue",
 		Short:   "Stop running jobs and return them to their queues",
+		Says:    "Requeued {ids}",
 		Long:    "requeue discards the current runs of jobs, free of charge. It refuses jobs with --fail-when-lost.",
 		Example: "  acquired job requeue 81234.2",
 	}
@@ -129,12 +132,14 @@ var verbs = []cli.Verb{{
 	Method:  pb.Job_RemoveQueue_FullMethodName,
 	Use:     "remove-queue PATH",
 	Short:   "Remove a queue that has no jobs, not even finished ones",
+	Says:    "Removed queue {path}",
 	Example: "  acquired job remove-queue /queue/short",
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Job_SetShare_FullMethodName,
 	Use:     "set-share PROJECT --weight",
 	Short:   "Set the fair-share weight of a project in all queues",
+	Says:    "Updated the fair share of {project}[ to weight {weight}]",
 	Long:    "set-share gives a project its own share. While both have jobs waiting, a project with weight 3 gets\nthree times as much as one with weight 1.",
 	Example: "  acquired job set-share /project/physics/lhc --weight 3",
 	Flags:   map[string]string{"weight": "1 to 1000; 0 removes the project's own share"},

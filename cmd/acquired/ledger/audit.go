@@ -26,24 +26,22 @@ func printAudit(w io.Writer, answer *pb.AuditResponse) {
 // AuditCommand lists who did what, to money and to rights.
 func AuditCommand(g *cli.Globals) *cobra.Command {
 	return auditCommand(g, cli.Verb{
-		Short: "List who did what, and what was refused",
-		Long: `audit lists who changed rights or moved money, and what was refused, oldest first. You
-see changes of rights if you may Read all paths that they concern, and changes of money
-as ledger audit shows them. Changes of rights are recorded since format 2: see acquired
-cluster upgrade.`,
+		Short: "Show the audit log",
+		Long: `audit lists who changed permissions or moved money, including refused attempts, oldest first. You see a
+permission change if you may Read every path that it affects, and money changes as in ledger audit.
+Permission changes are recorded from format 2 on: see acquired cluster upgrade.`,
 		Example: `  acquired audit --path /data/physics --from -7d
   acquired audit --principal /user/alice -o json`,
-		Flags:   map[string]string{"path=account": "only what is about this path (default: all)"},
+		Flags:   map[string]string{"path=account": "only lines about this path (default: all)"},
 		Request: &pb.AuditRequest{All: true},
 	})
 }
 
 func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
 	return auditCommand(g, cli.Verb{
-		Short: "List who moved money or changed accounts, and what was refused",
-		Long: `audit lists who moved money or changed accounts, and what was refused, oldest first. The
-hash of the newest line, which is the last one with --limit 0, is the head that ledger
-verify prints.`,
+		Short: "Show the audit log of payments and account changes",
+		Long: `audit lists who moved money or changed accounts, including refused attempts, oldest first. With
+--limit 0, the hash of the last line is the head that ledger verify prints.`,
 		Example: `  acquired ledger audit --account /account/physics/alice --from -7d
   acquired ledger audit --principal /user/alice -o json`,
 		Flags: map[string]string{"account": "only lines about this account (default: all)"},
@@ -65,7 +63,7 @@ func auditCommand(g *cli.Globals, v cli.Verb) *cobra.Command {
 		printAudit(w, answer.(*pb.AuditResponse))
 	}
 	cmd := v.Command(g)
-	cmd.Flags().BoolVar(&wide, "wide", false, "a wider table, with on whose behalf, the request id, and the reason of refusals")
+	cmd.Flags().BoolVar(&wide, "wide", false, "also show the acting principals, the request id and the reason for each refusal")
 	checkRange(cmd)
 	return cmd
 }

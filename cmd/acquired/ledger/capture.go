@@ -20,8 +20,7 @@ type captured struct {
 func (c captured) Table(w io.Writer) {
 	c.stepDone.Table(w)
 	if c.Receipt != nil {
-		cli.Row(w, "receipt", c.Receipt.ID)
-		cli.Row(w, "receipt hash", c.Receipt.Hash)
+		c.Receipt.Table(w)
 	}
 }
 
@@ -32,9 +31,9 @@ func captureCommand(g *cli.Globals) *cobra.Command {
 	cmd := cli.Verb{
 		Use:   "capture HOLD [AMOUNT]",
 		Short: "Pay from a hold",
-		Long: `capture pays AMOUNT from a hold, or all that remains, to the account the hold is for, or
-to the accounts of --share. A hold can be captured in parts; --final releases the rest.
-It needs Spend on the account the hold is for, or the caller is the hold's delegate.`,
+		Long: `capture pays AMOUNT, or all that remains, from a hold to its payee or to the accounts in --share. You
+can capture a hold in parts, and --final releases the rest. You must have Spend on the payee, or be the
+hold's delegate.`,
 		Example: `  acquired ledger capture job-7 80.00 --final --receipt job-7-receipt
   acquired ledger capture job-7 --share /account/centre:9 --share /account/tax:1`,
 		Flags: map[string]string{

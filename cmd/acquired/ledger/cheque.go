@@ -12,7 +12,7 @@ import (
 )
 
 func chequeCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("cheque", "Cheques: promises to pay on demand",
+	return cli.Noun("cheque", "Write, cash and cancel cheques",
 		chequeWriteCommand(g),
 		chequeCashCommand(g),
 		cancelCheque.Command(g),
@@ -25,10 +25,10 @@ func chequeWriteCommand(g *cli.Globals) *cobra.Command {
 	cmd := stepVerb{"write_cheque", "cheque", true, cli.Verb{
 		Use:   "write ACCOUNT RECIPIENT CEILING --resource TEXT",
 		Short: "Write a cheque that lets a principal draw on an account",
-		Long: `write makes a cheque. The principal RECIPIENT may draw on ACCOUNT with it, for the given
-resource and up to CEILING in total. A cheque reserves nothing. It bounces if ACCOUNT has
-too little money, or if you may no longer Spend from ACCOUNT. The recipient can turn each
-use into a hold, which counts for the 10000 open holds that ACCOUNT may have.`,
+		Long: `write creates a cheque that lets the principal RECIPIENT draw up to CEILING in total from ACCOUNT, for
+the given resource. A cheque reserves nothing: it bounces if ACCOUNT has insufficient funds, or if you
+no longer have Spend on it. The recipient can turn each use into a hold, which counts towards the
+account's limit of 10000 open holds.`,
 		Example: `  acquired ledger cheque write /account/physics/alice /workload/scheduler 100.00 \
     --resource "run of job 7" --for 36h --save cheque.note`,
 		Flags: map[string]string{
@@ -58,9 +58,8 @@ func chequeCashCommand(g *cli.Globals) *cobra.Command {
 		Use:   "cash FILE TO AMOUNT",
 		Args:  "cheque credit amount",
 		Short: "Cash a cheque, or reserve an amount of it",
-		Long: `cash draws on the cheque in FILE, as its writer saved it; "-" is standard input. Only the
-recipient can cash it. With --key the signature is verified first. With --hash and
---resource, FILE is the id of the cheque instead.`,
+		Long: `cash draws on the cheque in FILE, as saved by its writer; "-" is standard input. Only the recipient can
+cash it. --key verifies the signature first. With --hash and --resource, FILE is the cheque's id instead.`,
 		Example: `  acquired ledger cheque cash cheque.note /account/centre 80.00 --key keys
   acquired ledger cheque cash cheque.note /account/centre 80.00 --hold --for 2h --id job-7`,
 		Flags: map[string]string{
@@ -87,8 +86,8 @@ recipient can cash it. With --key the signature is verified first. With --hash a
 		cash.Id, cash.Cheque, cash.Hash, cash.Resource = flags.resolve(), cheque.ID, cheque.Hash, cmp.Or(cash.Resource, cheque.Value("resource"))
 		return flags.one(g, cmd, &pb.Step{Step: &pb.Step_CashCheque{CashCheque: cash}})
 	})
-	flags.register(cmd.Flags(), "transfer or hold that comes of it")
+	flags.register(cmd.Flags(), "resulting transfer or hold")
 	from.register(cmd.Flags())
-	cmd.Flags().StringVar(&lifetime, "for", "", "with --hold: how long, such as 90m, 36h or 7d; it ends with the cheque at the latest (default: 7d)")
+	cmd.Flags().StringVar(&lifetime, "for", "", "with --hold: the hold's lifetime, such as 90m, 36h or 7d; it expires no later than the cheque (default: 7d)")
 	return cmd
 }

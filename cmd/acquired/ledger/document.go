@@ -16,7 +16,7 @@ import (
 )
 
 func documentCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("document", "Signed cheques, invoices, receipts, refunds and exchanges",
+	return cli.Noun("document", "Show and verify signed cheques, invoices, receipts, refunds and exchanges",
 		showDocumentCommand(g, "document"),
 		verifyDocumentCommand(g, "document"),
 		documentKeysCommand(g),

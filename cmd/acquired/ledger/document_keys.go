@@ -18,7 +18,7 @@ func documentKeysCommand(g *cli.Globals) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "keys",
-		Short: "List the keys with which documents are verified offline, or rotate them",
+		Short: "List or rotate the public keys that verify documents offline",
 		Example: `  acquired ledger document keys --save keys
   acquired ledger document verify receipt.note --key keys`,
 		Args: cli.Arguments(0, 0, "no arguments, or rotate"),
@@ -42,7 +42,7 @@ func documentKeysCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&file, "save", "", "also write the keys, one a line, to this new file (default: none)")
+	cmd.Flags().StringVar(&file, "save", "", "also write the keys, one per line, to this new file")
 	cmd.AddCommand(rotateDocumentKey.Command(g))
 	return cmd
 }

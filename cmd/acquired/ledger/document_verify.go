@@ -45,7 +45,7 @@ func (d verifiedDocument) Table(w io.Writer) {
 type keysFlag struct{ keys []string }
 
 func (k *keysFlag) register(flags *pflag.FlagSet, unless string) {
-	flags.StringArrayVar(&k.keys, "key", nil, "a key as printed by acquired ledger document keys, or a file with one a line; may be repeated"+unless)
+	flags.StringArrayVar(&k.keys, "key", nil, "a key from acquired ledger document keys, or a file with one per line; may be repeated"+unless)
 }
 
 // verifiers gives the keys. A key has two "+", in which the name of a file may
@@ -166,10 +166,10 @@ func verifyDocumentCommand(g *cli.Globals, kind string) *cobra.Command {
 	var keys keysFlag
 	cmd := &cobra.Command{
 		Use:   "verify FILE --key KEY",
-		Short: "Verify a signed " + kind + " and print what was signed; needs no cluster",
-		Long: fmt.Sprintf(`verify checks that one of the keys signed the %s in FILE and that nothing was changed
-since; "-" is standard input. Otherwise it ends with status 1. It does not use the
-network. Only the cluster knows the current state of the %[1]s.`, kind),
+		Short: "Verify a signed " + kind + " offline, and print its terms",
+		Long: fmt.Sprintf(`verify checks that one of the keys signed the %s in FILE and that it is unchanged, and exits with
+status 1 otherwise; "-" is standard input. It works offline, so it cannot show the current state
+of the %[1]s.`, kind),
 		Example: fmt.Sprintf("  acquired ledger %s verify FILE --key keys", kind),
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {

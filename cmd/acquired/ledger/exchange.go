@@ -17,10 +17,9 @@ func exchangeCommand(g *cli.Globals) *cobra.Command {
 		Use:   "exchange FROM TO AMOUNT --rate N/D --broker-takes ACCOUNT --broker-gives ACCOUNT",
 		Args:  "debit credit amount",
 		Short: "Exchange an amount of one asset for another asset",
-		Long: `exchange moves AMOUNT from FROM to one account of a broker, and the equivalent in the
-other asset from another account of the broker to TO. TO gets N units for each D units,
-rounded down; the remainder stays with the broker. It needs Spend on FROM and on the
-account of the broker that pays TO.`,
+		Long: `exchange moves AMOUNT from FROM to one of a broker's accounts, and the equivalent in another asset from
+a second broker account to TO. TO receives N units for every D units, rounded down; the broker keeps the
+remainder. It requires Spend on FROM and on the broker account that pays TO.`,
 		Example: `  acquired ledger exchange /account/alice/usd /account/alice/eur 100.00 --rate 91/100 \
     --broker-takes /account/broker/usd --broker-gives /account/broker/eur`,
 		Flags: map[string]string{

@@ -15,10 +15,9 @@ func holdCommand(g *cli.Globals) *cobra.Command {
 		Use:   "hold FROM TO AMOUNT",
 		Args:  "debit credit amount",
 		Short: "Reserve an amount until it is captured, released or expires",
-		Long: `hold reserves an amount of FROM for TO. Money moves only when the hold is captured, by a
-caller who may Spend from TO or by the delegate. What is neither captured nor released is
-free again when the hold ends. A daily limit of FROM counts the hold on the day it is
-placed, whatever becomes of it.`,
+		Long: `hold reserves an amount in FROM for TO. Money moves only when the delegate, or someone with Spend on TO,
+captures the hold. Any remainder is released when the hold expires. The hold counts towards FROM's daily
+limit on the day it is placed, even if it is later released.`,
 		Example: `  acquired ledger hold /account/physics/alice /account/centre 100.00 --id job-7 --for 36h
   acquired ledger hold show job-7`,
 		Flags: map[string]string{

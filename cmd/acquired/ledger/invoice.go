@@ -11,7 +11,7 @@ import (
 )
 
 func invoiceCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("invoice", "Invoices: demands for payment",
+	return cli.Noun("invoice", "Issue, pay and correct invoices",
 		invoiceIssueCommand(g),
 		invoicePayCommand(g),
 		creditInvoice.Command(g),
@@ -25,9 +25,9 @@ func invoiceIssueCommand(g *cli.Globals) *cobra.Command {
 	cmd := stepVerb{"issue_invoice", "invoice", true, cli.Verb{
 		Use:   "issue RECEIVABLE REVENUE --line DESCRIPTION=AMOUNT...",
 		Short: "Issue an invoice",
-		Long: `issue makes an invoice for the sum of its lines. It debits RECEIVABLE, which records what
-is owed and needs an overdraft (open-account --overdraft), and credits REVENUE. It needs
-Spend on RECEIVABLE. Whoever has the signed invoice can pay it.`,
+		Long: `issue creates an invoice for the sum of its lines. It credits REVENUE and debits RECEIVABLE, which tracks
+the amount owed and needs an overdraft (open-account --overdraft). It requires Spend on RECEIVABLE.
+Anyone with the signed invoice can pay it.`,
 		Example: `  acquired ledger invoice issue /account/centre/receivable /account/centre/revenue \
     --payer /user/physics --line "GPU hours, October=120.00" --line "storage=30.00" --due +30d --save invoice.note`,
 		Flags: map[string]string{
@@ -66,9 +66,8 @@ func invoicePayCommand(g *cli.Globals) *cobra.Command {
 		Use:   "pay FILE FROM [AMOUNT]",
 		Args:  "invoice debit amount",
 		Short: "Pay an invoice, or a part of it",
-		Long: `pay pays the invoice in FILE, as its issuer saved it; "-" is standard input. With --key
-the signature is verified first. With --hash, FILE is the id of the invoice instead. It
-needs Spend on FROM.`,
+		Long: `pay pays the invoice in FILE, as saved by its issuer; "-" is standard input. --key verifies the
+signature first. With --hash, FILE is the invoice's id instead. It requires Spend on FROM.`,
 		Example: "  acquired ledger invoice pay invoice.note /account/physics 50.00 --key keys",
 		Flags:   map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
 	}.Fill(pay.ProtoReflect(), func(cmd *cobra.Command) error {

@@ -22,7 +22,7 @@ const AccountFolder = "/account/"
 
 // Command has the verbs of the ledger, and those that are given.
 func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
-	noun := cli.Noun("ledger", "Assets, accounts, transfers, holds and documents",
+	noun := cli.Noun("ledger", "Manage accounts, transfers, holds (reservations) and invoices",
 		openAccountCommand(g),
 		cli.Noun("account", "Show an account, or set its owner and metadata", showAccount.Command(g), accountSetCommand(g)),
 		limitsCommand(g),
@@ -36,7 +36,7 @@ func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
 		exchangeCommand(g),
 		chequeCommand(g),
 		invoiceCommand(g),
-		cli.Noun("receipt", "Receipts: what was paid from a hold",
+		cli.Noun("receipt", "Issue, show and verify receipts for holds",
 			issueReceipt.Command(g), showDocumentCommand(g, "receipt"), verifyDocumentCommand(g, "receipt")),
 		documentCommand(g),
 		documentsCommand(g),
@@ -44,7 +44,7 @@ func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
 		asOf(rollUp.Command(g)),
 		statementCommand(g),
 		lookupCommand(g),
-		cli.Noun("period", "Closed periods, which accept no more entries", cli.Commands(g, periodVerbs)...),
+		cli.Noun("period", "Close and list accounting periods", cli.Commands(g, periodVerbs)...),
 		ledgerAuditCommand(g),
 		verifyCommand(g),
 	)
@@ -59,6 +59,7 @@ func openAccountCommand(g *cli.Globals) *cobra.Command {
 		Method: pb.Ledger_OpenAccount_FullMethodName,
 		Use:    "open-account PATH --asset CODE",
 		Short:  "Open an account",
+		Says:   "Opened account {path} in {asset}",
 		Long: `open-account opens an empty account. Amounts are in the unit of the asset.
 
   normal     stays until it is closed
@@ -70,9 +71,9 @@ func openAccountCommand(g *cli.Globals) *cobra.Command {
 			"asset":          "the asset of the account",
 			"overdraft":      `how far below zero the balance may go, or "unlimited" (default 0)`,
 			"ceiling":        `the highest balance, including pending credits, or "none" (default none)`,
-			"daily-limit":    `the most that may be spent in a day (UTC), or "none" (default none)`,
+			"daily-limit":    `spending limit per UTC day, or "none" (default none)`,
 			"hold-overdraft": "holds may use the overdraft (default: they may not)",
-			"owner":          `a principal, for information only, or "none"; it gets no rights by this (default none)`,
+			"owner":          `a principal, or "none"; for information only, and grants no permissions (default none)`,
 		},
 		Hint: func(err error) error { return cli.HintVisible(hintAsset(err)) },
 	}.With(g, account)

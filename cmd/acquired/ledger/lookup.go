@@ -87,10 +87,10 @@ func lookupCommand(g *cli.Globals) *cobra.Command {
 	request := &pb.LookupRequest{}
 	cmd := &cobra.Command{
 		Use:   "lookup ID...",
-		Short: "Show what steps moved, by their ids",
-		Long: `lookup shows what was moved under each id of a transfer, a capture, a refund, a payment
-or another step, with a line for each part. It ends with status 1 if an id moved nothing,
-or nothing that you may Read. Holds move nothing: see acquired ledger hold show ID.`,
+		Short: "Look up transfers and other steps by id",
+		Long: `lookup shows the money moved by each transfer, capture, refund, payment or other step, with a line for
+each part. It exits with status 1 if an id moved nothing that you may Read. Holds move no money: use
+acquired ledger hold show ID.`,
 		Example: `  acquired ledger lookup grant-1 job-7-end
   acquired ledger lookup job-7-end --under /account/physics -o json`,
 		Args: cli.Arguments(1, maxTransfers, "1 to 8190 times ID"),
@@ -114,6 +114,6 @@ or nothing that you may Read. Holds move nothing: see acquired ledger hold show 
 			return found.verify()
 		},
 	}
-	cmd.Flags().StringVar(&request.Under, "under", "", "only entries of accounts at or below this path; needs Read on it (default: /account)")
+	cmd.Flags().StringVar(&request.Under, "under", "", "only entries of accounts at or below this path; requires Read on it (default: /account)")
 	return cmd
 }

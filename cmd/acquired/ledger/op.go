@@ -43,16 +43,15 @@ func opCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	cmd := &cobra.Command{
 		Use:   "op FILE",
-		Short: "Run a list of steps, all or none",
-		Long: `op runs steps in order, all or none, and prints the result of each. FILE is a YAML list
-of steps, or has a step as JSON on each line; "-" is standard input. Steps have the names
-of the API:
+		Short: "Apply a list of steps atomically",
+		Long: `op applies steps in order, atomically, and prints the result of each. FILE is a YAML list of
+steps, or has one JSON step per line; "-" is standard input. Steps use the API's field names:
 
   - guard: {balance: {account: /account/a, at_least: 100.00}}
   - hold: {id: h1, debit: /account/a, credit: /account/b, amount: 10.00, lifetime_seconds: 3600}
   - transfer: {id: t1, debit: /account/a, credit: /account/c, amount: 0.50}
 
-Each step has an id, except guards. Sending the same op again changes nothing twice.`,
+Every step except a guard needs an id, so retrying an op is safe.`,
 		Example: "  acquired ledger op steps.yaml",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {

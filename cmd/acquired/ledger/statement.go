@@ -152,7 +152,7 @@ the first entry (opening) and after the last one (closing).
 
 Ephemeral accounts disappear when they are empty. If there is no account at PATH now, the
 statement is of the last one that was there. For earlier ones, use --subtree on the
-folder, or acquired ledger export --under PATH.`,
+parent directory, or acquired ledger export --under PATH.`,
 		Example: `  acquired ledger statement /account/physics/alice --newest-first --limit 10
   acquired ledger statement /account/physics --subtree --asset USD --from 2026-10-01 --until 2026-11-01 --effective`,
 		Flags: map[string]string{
@@ -181,7 +181,7 @@ folder, or acquired ledger export --under PATH.`,
 			})
 		})
 	})
-	cmd.Flags().Uint32Var(&request.Limit, "limit", statementLines, "most lines, up to 1000; 0 is all")
+	cmd.Flags().Uint32Var(&request.Limit, "limit", statementLines, "maximum number of lines, up to 1000; 0 lists all")
 	cmd.Flags().BoolVar(&all, "all", false, "print all lines from the cursor on")
 	checkRange(cmd)
 	return cmd

@@ -31,18 +31,15 @@ type stepDone struct {
 	Hash string `json:"hash"`
 	// Existing: it stood in the books already.
 	Existing bool `json:"existing"`
+
+	sentence string
 }
 
 func (s stepDone) Table(w io.Writer) {
-	cli.Row(w, "id", s.ID)
-	cli.Row(w, "index", cli.Number(s.Index))
-	if s.Amount != "" {
-		cli.Row(w, "amount", s.Amount)
-	}
+	printOutcome(w, s.sentence, s.Existing)
 	if s.Hash != "" {
 		cli.Row(w, "hash", s.Hash)
 	}
-	cli.Row(w, "existing", cli.YesNo(s.Existing))
 }
 
 // nameStep gives what a step is called in the API, and its id.
@@ -69,7 +66,7 @@ type stepFlags struct {
 // register takes what the id is one of.
 func (s *stepFlags) register(flags *pflag.FlagSet, what string) {
 	s.request.Register(flags)
-	flags.StringVar(&s.id, "id", "", "id of the "+what+", 1 to 128 bytes of A-Z a-z 0-9 and ._~:/@+-, unique in the cluster for ever (default: the request id)")
+	flags.StringVar(&s.id, "id", "", "id of the "+what+", 1 to 128 bytes of A-Z a-z 0-9 and ._~:/@+-; it can never be reused (default: the request id)")
 }
 
 // resolve gives the id of the step.
@@ -134,7 +131,7 @@ func sendOp(r *cli.RequestFlag, ctx context.Context, c *client.Client, chosen bo
 	done, newest := make([]stepDone, len(steps)), uint64(0)
 	for i, result := range answer.Results {
 		name, id := nameStep(steps[i])
-		done[i] = stepDone{id, name, result.Index, result.Amount, result.Hash, result.Existing}
+		done[i] = stepDone{id, name, result.Index, result.Amount, result.Hash, result.Existing, stepSentence(steps[i], result)}
 		newest = max(newest, result.Index)
 	}
 	return newest, done, nil
@@ -191,4 +188,4 @@ func parseShare(s string) (*pb.Share, bool) {
 }
 
 // descriptionHelp says what --description is.
-const descriptionHelp = "text for the books, at most 256 bytes (default: none)"
+const descriptionHelp = "description for statements, at most 256 bytes (default: none)"

@@ -14,7 +14,7 @@ type expiryFlags struct{ lifetime, expires string }
 
 func (e *expiryFlags) register(flags *pflag.FlagSet, unless string) {
 	flags.StringVar(&e.lifetime, "for", "", "how long it lasts, at most ten years: 90m, 36h or 7d, in whole seconds (default: "+unless+")")
-	flags.StringVar(&e.expires, "expires", "", "when it ends, instead of --for: "+cli.WrittenInstantForm)
+	flags.StringVar(&e.expires, "expires", "", "when it expires, instead of --for: "+cli.WrittenInstantForm)
 }
 
 // parse gives the end in nanoseconds since 1970, or a lifetime in seconds. With
@@ -40,7 +40,7 @@ func parseSeconds(name, s string) (uint64, error) {
 }
 
 // effectiveHelp says what --effective is.
-const effectiveHelp = "effective time, when it counts as having happened; not in the future and not in a closed period: " + cli.WrittenInstantForm + " (default: now)"
+const effectiveHelp = "back-date the entry to this time, which must be in an open period: " + cli.WrittenInstantForm + " (default: now)"
 
 // asOfFlags are the instant that a balance is asked for.
 var asOfFlags = map[string]string{

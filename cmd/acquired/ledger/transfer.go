@@ -52,20 +52,17 @@ type transferred struct {
 	Moved []cli.Answer `json:"moved,omitempty"`
 
 	answer *pb.TransferResponse
+	// sentence describes a single transfer; it is empty for a file.
+	sentence string
 }
 
 func (t transferred) Table(w io.Writer) {
-	if t.ID != "" {
-		cli.Row(w, "id", t.ID)
+	if t.sentence != "" {
+		printOutcome(w, t.sentence, len(t.Existing) > 0)
+		return
 	}
-	cli.Row(w, "index", cli.Number(t.Index))
-	cli.Row(w, "created", cli.Number(uint64(t.Created)))
-	cli.Row(w, "existing", cli.Number(uint64(len(t.Existing))))
+	fmt.Fprintf(w, "Made %s; %d already existed\n", cli.Count(t.Created, "transfer"), len(t.Existing))
 	for _, m := range t.answer.Moved {
-		if t.ID != "" {
-			cli.Row(w, "moved", m.Amount)
-			continue
-		}
 		cli.Row(w, "moved", fmt.Sprintf("%s by transfer %d", m.Amount, m.Position))
 	}
 	for _, f := range t.answer.Failed {
@@ -88,18 +85,16 @@ func transferCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transfer FROM TO AMOUNT",
 		Short: "Move an amount from one account to another",
-		Long: `transfer moves an amount, or with --file a list of amounts, all or none. With --share
-there is no TO: the shares say who is paid. Amounts are in the unit of the asset.
+		Long: `transfer moves an amount, in the unit of the asset. With --share, omit TO: the shares name the recipients.
 
-You choose the id of a transfer. It is unique in the cluster for ever: sending the same
-transfer again does not repeat it, and another transfer with the id is refused. The
-default is the request id.
+A transfer's id is a permanent idempotency key: retrying the same transfer does not repeat it, and a
+different transfer with that id is refused.
 
---file has a transfer as JSON on each line, with the names of the API:
+--file applies a list of transfers atomically. It has one JSON object per line, with the API's field names:
 {"id":"...","debit":"/account/...","credit":"/account/...","amount":"1.00"}
 
-With --chains, a chain ends after each transfer without "linked":true. Each chain is made
-completely or not at all. The status is 1 if a chain was refused.`,
+With --chains, a chain ends at each transfer without "linked":true, and each chain is atomic on its own.
+The exit status is 1 if any chain is refused.`,
 		Example: `  acquired ledger transfer /account/physics/alice /account/centre 12.50
   acquired ledger transfer --id order-7 --from /account/physics/alice --to /account/centre --amount 12.50
   acquired ledger transfer /account/grant /account/centre 80 --then /account/physics/alice
@@ -120,6 +115,9 @@ completely or not at all. The status is 1 if a chain was refused.`,
 					return nil, request.Explain(hintKept(&request, hintAccount(err), chosen))
 				}
 				made = describeTransfer(transfers, answer)
+				if flags.file == "" && g.Output == cli.FormatTable {
+					made.sentence = transferSentence(ctx, c, transfers[0], answer)
+				}
 				return made, nil
 			})
 			if err != nil {
@@ -157,8 +155,8 @@ func (f *transferFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.one.Credit, "to", "", "account that is paid")
 	flags.StringVar(&f.one.Amount, "amount", "", "how much, in the unit of the asset")
 	flags.StringVar(&f.one.Asset, "asset", "", "refuse the transfer if the accounts have another asset (default: any)")
-	flags.StringArrayVar(&f.one.ThenDebit, "then", nil, "another account, which pays what the accounts before it cannot; may be repeated, up to 16")
-	flags.BoolVar(&f.one.UpTo, "up-to", false, "move as much as is available, up to the amount, even nothing (default: all or nothing)")
+	flags.StringArrayVar(&f.one.ThenDebit, "then", nil, "fallback account that pays any shortfall; may be repeated, up to 16")
+	flags.BoolVar(&f.one.UpTo, "up-to", false, "move as much of the amount as is available, even zero (default: all or nothing)")
 	flags.StringVar(&f.effective, "effective", "", effectiveHelp)
 	flags.StringVar(&f.one.Description, "description", "", descriptionHelp)
 	flags.StringVar(&f.file, "file", "", `file of at most 8190 transfers, "-" is standard input`)

@@ -10,12 +10,14 @@ var verbs = []cli.Verb{{
 	Method:  pb.Ledger_CreateAsset_FullMethodName,
 	Use:     "create-asset CODE --scale N",
 	Short:   "Create an asset, such as a currency or core hours",
+	Says:    "Created asset {code}",
 	Example: "  acquired ledger create-asset USD --scale 2",
 	Flags:   map[string]string{"scale": "digits after the decimal point, 0 to 18; it can never change"},
 }, {
 	Method:  pb.Ledger_ChangeAccount_FullMethodName,
 	Use:     "freeze PATH",
-	Short:   "Freeze an account: no payments and no new holds; holds still end",
+	Short:   "Freeze an account, which blocks payments and new holds",
+	Says:    "Froze {path} (version {version})",
 	Example: "  acquired ledger freeze /account/physics/alice",
 	Flags:   map[string]string{"if-version": ifVersionHelp},
 	Request: &pb.ChangeAccountRequest{Frozen: new(true)},
@@ -24,6 +26,7 @@ var verbs = []cli.Verb{{
 	Method:  pb.Ledger_ChangeAccount_FullMethodName,
 	Use:     "unfreeze PATH",
 	Short:   "Unfreeze an account",
+	Says:    "Unfroze {path} (version {version})",
 	Example: "  acquired ledger unfreeze /account/physics/alice",
 	Flags:   map[string]string{"if-version": ifVersionHelp},
 	Request: &pb.ChangeAccountRequest{Frozen: new(false)},
@@ -31,7 +34,8 @@ var verbs = []cli.Verb{{
 }, {
 	Method:  pb.Ledger_CloseAccount_FullMethodName,
 	Use:     "close PATH",
-	Short:   "Close an empty account for ever; its journal stays",
+	Short:   "Close an empty account permanently, and keep its journal",
+	Says:    "Closed account {path}",
 	Example: "  acquired ledger close /account/physics/alice",
 	Hint:    hintAccount,
 }, {
@@ -55,7 +59,7 @@ var verbs = []cli.Verb{{
 	Method: pb.Ledger_TrialBalance_FullMethodName,
 	Use:    "trial-balance",
 	Short:  "Check that debits and credits of each asset are equal",
-	Long: `trial-balance sums the accounts of each asset. It ends with status 1 if the debits of an
+	Long: `trial-balance sums the accounts of each asset. It exits with status 1 if the debits of an
 asset differ from its credits.`,
 	JSON:   "asset scale debits_posted credits_posted debits_pending credits_pending accounts transfers",
 	Print:  printTrialBalance,
@@ -108,6 +112,7 @@ var setAccount = cli.Verb{
 	Method:  pb.Ledger_ChangeAccount_FullMethodName,
 	Use:     "set PATH",
 	Short:   "Set the owner or the metadata of an account",
+	Says:    "Updated account {path} (version {version})",
 	Example: "  acquired ledger account set /account/physics/alice --owner /user/alice --metadata cost-centre=4711",
 	Flags: map[string]string{
 		"owner":      `a principal, for information only, or "none" (default: unchanged)`,
@@ -120,6 +125,7 @@ var limits = cli.Verb{
 	Method: pb.Ledger_ChangeAccount_FullMethodName,
 	Use:    "limits PATH",
 	Short:  "Set the limits of an account",
+	Says:   "Updated the limits of {path} (version {version})",
 	Long: `limits sets the given limits and leaves the others unchanged. It refuses a limit that
 the account already exceeds. Amounts are in the unit of the account's asset.
 
@@ -130,7 +136,7 @@ its revenue account. A refund does not count.`,
 	Flags: map[string]string{
 		"overdraft":      `how far below zero the balance may go, or "unlimited" (default: unchanged)`,
 		"ceiling":        `the highest balance, or "none" (default: unchanged)`,
-		"daily-limit":    `the most that may be spent in a day (UTC), or "none" (default: unchanged)`,
+		"daily-limit":    `spending limit per UTC day, or "none" (default: unchanged)`,
 		"hold-overdraft": "whether new holds may use the overdraft (default: unchanged)",
 		"if-version":     ifVersionHelp,
 	},
@@ -149,7 +155,8 @@ var showHold = cli.Verb{
 var periodVerbs = []cli.Verb{{
 	Method:  pb.Ledger_ClosePeriod_FullMethodName,
 	Use:     "close --until TIME",
-	Short:   "Close the time before an instant for ever: no entry can be back-dated into it",
+	Short:   "Close an accounting period permanently, so that no entry can be back-dated into it",
+	Says:    "Closed the period[ {name}] until {until}",
 	Example: "  acquired ledger period close --until 2026-11-01 --name 2026-10",
 	Flags: map[string]string{
 		"until": "end of the period, which must be after the end of the last one and not in the future: " + cli.WrittenInstantForm,
@@ -167,65 +174,65 @@ var rotateDocumentKey = cli.Verb{
 	Method: pb.Ledger_RotateDocumentKey_FullMethodName,
 	Use:    "rotate",
 	Short:  "Sign documents with a new key from now on",
-	Long: `rotate makes a new key, with which the cluster signs all documents from now on, also older
-ones when they are requested again. Older keys stay published and their signatures stay
-valid; there can be 64 keys. Send the new list of keys to those who verify documents.
-Rotating does not make a stolen key harmless: see docs/runbooks/stolen-document-key.md.`,
+	Long: `rotate creates a new key. From now on it signs all documents, including older ones that are requested
+again. Earlier keys stay published and their signatures stay valid; there can be up to 64 keys. Send the
+new list of keys to everyone who verifies documents. Rotation does not neutralize a stolen key: see
+docs/runbooks/stolen-document-key.md.`,
 	Example: `  acquired ledger document keys rotate
   acquired ledger document keys --save keys`,
-	Shows: "key=verifier index",
+	Says: "Documents are now signed with the key {verifier}",
 }
 
 var release = stepVerb{"release", "release", false, cli.Verb{
 	Use:   "release HOLD [AMOUNT]",
 	Short: "Release a hold, or a part of it",
-	Long: `release ends a hold, or frees AMOUNT of it. It needs Spend on the account the hold is for,
-or the caller is the hold's delegate. The payer has to wait for the end of the hold.`,
+	Long: `release returns AMOUNT, or all that remains of a hold, to the payer. You must have Spend on the payee, or
+be the hold's delegate. The payer has to wait for the hold to expire.`,
 	Example: "  acquired ledger release job-7",
 }}
 
 var extend = stepVerb{"extend", "extension", false, cli.Verb{
 	Use:   "extend HOLD [AMOUNT]",
-	Short: "Increase or prolong a hold",
-	Long:  "extend increases a hold, prolongs it, or both. It needs Spend on the account that pays.\nA hold from a cheque cannot be extended.",
+	Short: "Increase a hold's amount or lifetime",
+	Long: `extend increases a hold's amount, its lifetime or both. It requires Spend on the paying account.
+A hold created from a cheque cannot be extended.`,
 	Example: `  acquired ledger extend job-7 20.00
   acquired ledger extend job-7 --expires +7d`,
-	Flags: map[string]string{"expires": "the new end, later than the old one: " + cli.WrittenInstantForm + " (default: unchanged)"},
+	Flags: map[string]string{"expires": "the new expiry, later than the current one: " + cli.WrittenInstantForm + " (default: unchanged)"},
 }}
 
 var creditInvoice = stepVerb{"credit_invoice", "credit note", false, cli.Verb{
 	Use:   "credit INVOICE AMOUNT --description WHY",
 	Short: "Reduce an invoice with a credit note",
-	Long: `credit reduces what an invoice demands, also after it was paid. Then it is overpaid: the
-excess stays on the receivable account until you pay it back, with "acquired ledger refund"
-and the id of the payment. It needs Spend on the revenue account.`,
+	Long: `credit reduces an invoice's total. If the invoice was already paid, the excess stays in the receivable
+account until you run "acquired ledger refund" with the payment's id. It requires Spend on the revenue
+account.`,
 	Example: `  acquired ledger invoice credit invoice-7 30.00 --description "storage was down"
   acquired ledger refund payment-7 30.00`,
-	Flags: map[string]string{"effective": effectiveHelp, "description": "why, 1 to 256 bytes"},
+	Flags: map[string]string{"effective": effectiveHelp, "description": "the reason, 1 to 256 bytes"},
 }}
 
 var voidInvoice = stepVerb{"void_invoice", "voiding", false, cli.Verb{
 	Use:     "void INVOICE",
-	Short:   "Cancel an invoice of which nothing was paid or credited",
-	Long:    "void cancels a whole invoice. It needs Spend on its revenue account.",
+	Short:   "Cancel an invoice that has no payments or credit notes",
+	Long:    "void cancels a whole invoice. It requires Spend on its revenue account.",
 	Example: "  acquired ledger invoice void invoice-7",
 	Flags:   map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
 }}
 
 var cancelCheque = stepVerb{"cancel_cheque", "cancellation", false, cli.Verb{
 	Use:     "cancel CHEQUE",
-	Short:   "Cancel a cheque; payments and holds from it stay",
+	Short:   "Cancel a cheque, keeping the payments and holds made from it",
 	Example: "  acquired ledger cheque cancel cheque-7",
 }}
 
 var refund = stepVerb{"refund", "refund", true, cli.Verb{
 	Use:   "refund OF [AMOUNT]",
-	Short: "Pay back a transfer, a capture or a payment, or a part of it",
-	Long: `refund pays back AMOUNT, or all that was not refunded yet, of what the step with the id OF
-moved. All refunds of a step together cannot exceed what it moved. It needs Spend on the
-account that was paid. If the step moved several amounts, --from and --to select one:
---from is the account that was paid. An invoice whose payment is refunded is open again,
-unless a credit note reduced it.`,
+	Short: "Refund all or part of a transfer, capture or payment",
+	Long: `refund returns AMOUNT, or everything not yet refunded, of the step with the id OF. Refunds cannot total
+more than the original amount. It requires Spend on the account that was paid. If the step moved several
+amounts, select one with --from and --to. Refunding an invoice's payment reopens the invoice, unless a
+credit note reduced it.`,
 	Example: `  acquired ledger refund order-7
   acquired ledger refund order-7 2.50 --from /account/centre --to /account/physics/alice`,
 	Flags: map[string]string{
@@ -239,8 +246,7 @@ unless a credit note reduced it.`,
 var issueReceipt = stepVerb{"issue_receipt", "receipt", true, cli.Verb{
 	Use:   "issue HOLD",
 	Short: "Issue a receipt for what was paid from a hold so far",
-	Long: `issue states what was captured from a hold so far. It needs Spend on the account the hold
-is for, or the caller is the hold's delegate. A hold that was captured more than 100 times
-cannot have a receipt.`,
+	Long: `issue creates a receipt for the amount captured from a hold so far. You must have Spend on the payee, or
+be the hold's delegate. A hold with more than 100 captures cannot have a receipt.`,
 	Example: "  acquired ledger receipt issue job-7 --id job-7-receipt --save receipt.note",
 }}

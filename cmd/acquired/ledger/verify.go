@@ -39,13 +39,13 @@ type verifiedLedger struct {
 func (v verifiedLedger) Table(w io.Writer) {
 	cli.Row(w, "node", v.Node)
 	cli.Row(w, "index", cli.Number(v.Index))
-	cli.Row(w, "journal entries", cli.Number(v.Entries), "their order and times, closed periods, the steps that made them, the balances after each")
-	cli.Row(w, "audit lines", cli.Number(v.Lines), "the chain from the first line to the head, the entries of each command")
-	cli.Row(w, "accounts", cli.Number(v.Accounts), "counters worked out from the entries, now and for the past; limits, open holds")
-	cli.Row(w, "holds", cli.Number(v.Holds), "amounts and states worked out from the entries, when they lapse")
-	cli.Row(w, "documents", cli.Number(v.Documents), "texts and their hashes, what was cashed, paid, credited and refunded")
+	cli.Row(w, "journal entries", cli.Number(v.Entries), "order, times, closed periods, originating steps and running balances")
+	cli.Row(w, "audit lines", cli.Number(v.Lines), "the hash chain, and each command's entries")
+	cli.Row(w, "accounts", cli.Number(v.Accounts), "current and past counters, limits and open holds")
+	cli.Row(w, "holds", cli.Number(v.Holds), "amounts, states and expiry times")
+	cli.Row(w, "documents", cli.Number(v.Documents), "texts, hashes, and amounts cashed, paid, credited and refunded")
 	cli.Row(w, "assets", cli.Number(v.Assets), "totals summed from the accounts; debits equal credits, posted and pending")
-	cli.Row(w, "indexes", "all", "each leads to the records that it is of, and to no others")
+	cli.Row(w, "indexes", "all", "each points to exactly its own records")
 	cli.Row(w, "head", cli.OrDash(v.Head))
 	cli.Row(w, "findings", cli.Number(uint64(len(v.Findings))))
 	for _, finding := range v.Findings {
@@ -64,9 +64,9 @@ func (v verifiedLedger) verify() error {
 func verifyCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify [NODE]",
-		Short: "Recompute the books of a node from its journal, and compare",
+		Short: "Check a node's balances against its journal",
 		Long: `verify makes a node recompute every balance, hold, document and sum from its journal, and
-compare them with its tables. It lists what was compared, and ends with status 1 if
+compare them with its tables. It lists what was compared, and exits with status 1 if
 something differs. NODE is the address of a node, or its id if you may Read /. The default
 is the node that answers.
 

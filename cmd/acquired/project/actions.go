@@ -25,10 +25,10 @@ const maxActionsFile = 4 << 20
 var tables embed.FS
 
 func actionsCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("actions", "Say who may do the actions of a service in projects", loadCommand(g), cli.Verb{
+	return cli.Noun("actions", "Control who may perform a service's actions in projects", loadCommand(g), cli.Verb{
 		Method:  pb.Project_Actions_FullMethodName,
 		Use:     "list [SERVICE]",
-		Short:   "List who may do which actions, as a file for load",
+		Short:   "List the rules for actions, in the format of load",
 		Example: "  acquired project actions list ec2",
 		Print:   printActions,
 	}.Command(g))
@@ -38,18 +38,17 @@ func loadCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	cmd := &cobra.Command{
 		Use:   "load FILE",
-		Short: "Say who may do the actions of a service",
-		Long: `load replaces all that was said of a service before. FILE is a file, "-" for standard input,
-or one of two tables that are built in: ec2-2011 is that of OpenStack Nova in 2011, and with
-ec2-roles people have their own machines. The file has a line for each action:
+		Short: "Load the rules for a service's actions",
+		Long: `load replaces all rules for a service. FILE is a file, "-" for standard input, or a built-in table:
+ec2-2011 has the rules of OpenStack Nova in 2011, and ec2-roles lets users manage their own
+machines. The file has one line per action:
 
   ec2/RunInstances      allow manager sysadmin
   ec2/DeleteVolume      allow owner manager  deny developer
 
-A principal must pass every allow and deny. The words after them are developer, netadmin,
-sysadmin, cloudadmin and itsec, for roles that count in the project; manager; owner, to whom
-the thing in question belongs; all; none. Who has /role/cloudadmin passes everything, and
-nobody else may do an action that is not in the file.`,
+A principal must pass every allow and deny. Each lists any of: the project roles developer, netadmin,
+sysadmin, cloudadmin and itsec; manager; owner (of the object acted on); all; none. Holders of
+/role/cloudadmin may perform every action, including those that are not in the file.`,
 		Example: `  acquired project actions load ec2-roles
   acquired project actions load actions.txt`,
 		Args: cli.Arguments(1, 1, "FILE"),
@@ -57,7 +56,7 @@ nobody else may do an action that is not in the file.`,
 			content, err := tables.ReadFile(args[0] + ".txt")
 			if err != nil { // it is none of those
 				if content, err = cli.ReadText(cmd.InOrStdin(), args[0], maxActionsFile); err != nil {
-					return cli.WithHint(err, "built in are ec2-2011 and ec2-roles")
+					return cli.WithHint(err, "the built-in tables are ec2-2011 and ec2-roles")
 				}
 			}
 			put, err := parseActions(string(content))
@@ -69,7 +68,7 @@ nobody else may do an action that is not in the file.`,
 				if err != nil {
 					return nil, request.Explain(cli.HintVisible(err))
 				}
-				return cli.Written{Index: answer.Index}, nil
+				return cli.Say(cli.Written{Index: answer.Index}, "Loaded %s for %s", cli.Count(len(put.Actions), "action"), put.Service), nil
 			})
 		},
 	}
@@ -133,9 +132,9 @@ func mayCommand(g *cli.Globals) *cobra.Command {
 	request := &pb.MayRequest{}
 	cmd := &cobra.Command{
 		Use:   "may PROJECT [ACTION...]",
-		Short: "Say whether a principal gets into a project, and may do actions there",
-		Long: `may says whether a principal gets into a project, and which actions it may do there. A
-service lets it do an action only if both answers are yes.`,
+		Short: "Check whether a principal may access a project and perform actions in it",
+		Long: `may shows whether a principal has access to a project ("enters"), and which actions it may perform
+there. A service should allow an action only if both are yes.`,
 		Example: `  acquired project may /project/physics ec2/RunInstances
   acquired project may /project/physics ec2/DeleteVolume --principal /user/bo --owner /user/ada`,
 		Args: cli.Arguments(1, math.MaxInt, "PROJECT and actions"),
@@ -150,9 +149,9 @@ service lets it do an action only if both answers are yes.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&request.Principal, "principal", "", "the principal to ask about (default: you)")
-	cmd.Flags().StringVar(&request.Owner, "owner", "", "to whom the thing belongs with which the actions are to be done (default: nobody)")
-	cmd.Flags().StringVar(&request.Resource, "resource", "", "a resource that you provide, which lets you ask about others")
+	cmd.Flags().StringVar(&request.Principal, "principal", "", "the principal to check (default: you)")
+	cmd.Flags().StringVar(&request.Owner, "owner", "", "the owner of the object acted on (default: none)")
+	cmd.Flags().StringVar(&request.Resource, "resource", "", "a resource on which you have Meter, which lets you check other principals")
 	return cmd
 }
 

@@ -13,28 +13,29 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-const holderHelp = "the member whose certificates they are (default: you)"
+const holderHelp = "the member whose certificates to list (default: you)"
 
 var certificateVerbs = []cli.Verb{{
 	Method:  pb.Project_Certificates_FullMethodName,
 	Use:     "list PROJECT",
-	Short:   "List the certificates of a member that have not expired",
+	Short:   "List a member's unexpired certificates",
 	Example: "  acquired project certificate list /project/physics",
 	Flags:   map[string]string{"principal": holderHelp},
 	Hint:    cli.HintVisible,
 }, {
 	Method: pb.Project_RevokeCertificates_FullMethodName,
 	Use:    "revoke PROJECT",
-	Short:  "Put certificates of a project on its revocation list",
-	Long: `revoke puts the certificates of all members on the revocation list of the project, unless
---principal or --serial names some of them.`,
+	Short:  "Revoke project certificates",
+	Says:   "Revoked certificates[ of {principal}] in {project}[ with the serial number {serial}]",
+	Long: `revoke adds certificates to the project's revocation list. Without --principal or --serial, it
+revokes those of all members.`,
 	Example: "  acquired project certificate revoke /project/physics --principal /user/bo",
-	Flags:   map[string]string{"principal": "revoke the certificates of this member", "serial": "revoke this certificate, as list shows it"},
+	Flags:   map[string]string{"principal": "revoke the certificates of this member", "serial": "revoke the certificate with this serial number"},
 	Hint:    cli.HintVisible,
 }}
 
 func certificateCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("certificate", "Certificates that prove to other services who is in a project",
+	return cli.Noun("certificate", "Manage certificates that prove project membership to other services",
 		append(cli.Commands(g, certificateVerbs), issueCommand(g))...)
 }
 
@@ -44,10 +45,9 @@ func issueCommand(g *cli.Globals) *cobra.Command {
 	var days uint32
 	cmd := &cobra.Command{
 		Use:   "issue PROJECT REQUEST",
-		Short: "Get a certificate for the key of a certificate request",
-		Long: `issue prints a certificate, and after it those of the authorities that signed it. REQUEST
-is a file in PEM, as openssl req makes it; "-" is standard input. Only its key counts.
-project credentials does this by itself.`,
+		Short: "Issue a certificate for a certificate signing request (CSR)",
+		Long: `issue prints a certificate, followed by its CA chain. REQUEST is a PEM file from openssl req, or "-"
+for standard input; only its public key is used. To create the key too, use project credentials.`,
 		Example: "  acquired project certificate issue /project/physics request.pem >certificate.pem",
 		Args:    cli.Arguments(2, 2, "PROJECT REQUEST"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,8 +71,8 @@ project credentials does this by itself.`,
 		},
 	}
 	request.Register(cmd.Flags())
-	cmd.Flags().StringVar(&principal, "principal", "", "the member for whom it is (default: you)")
-	cmd.Flags().Uint32Var(&days, "days", 30, "how long it is valid, up to 366")
+	cmd.Flags().StringVar(&principal, "principal", "", "the member to issue it for (default: you)")
+	cmd.Flags().Uint32Var(&days, "days", 30, "validity in days, up to 366")
 	return cmd
 }
 

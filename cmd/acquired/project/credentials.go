@@ -39,7 +39,7 @@ type bundle struct {
 }
 
 func (b bundle) Table(w io.Writer) {
-	cli.Row(w, "folder", b.Folder)
+	fmt.Fprintf(w, "Wrote credentials for %s to %s\n", b.Project, b.Folder)
 	cli.Row(w, "principal", b.Principal)
 	cli.Row(w, "access key", b.AccessKey)
 	cli.Row(w, "certificate", b.Serial)
@@ -51,15 +51,14 @@ func credentialsCommand(g *cli.Globals) *cobra.Command {
 	var days uint32
 	cmd := &cobra.Command{
 		Use:   "credentials PROJECT DIR",
-		Short: "Make all that you need to work for a project, in a new folder",
-		Long: `credentials makes a key with a certificate, and an access key, and writes them to the
-folder DIR:
+		Short: "Create a certificate and an access key for a project, in a new directory",
+		Long: `credentials creates a private key, a certificate and an access key, and writes them to DIR:
 
-  ` + shellFile + `    sets the variables that Amazon's tools and the older ones read
+  ` + shellFile + `    sets the environment variables for AWS and EC2 tools
   ` + keyFile + `, ` + certificateFile + `, ` + authoritiesFile + `
-  ` + contextFile + `  the addresses of the cluster, without a proof of who you are
+  ` + contextFile + `  the cluster's addresses, without a credential
 
-Each call makes new ones. Nobody else gets the key.`,
+Each run creates new credentials. The private key never leaves your machine.`,
 		Example: "  acquired project credentials /project/physics physics && . physics/" + shellFile,
 		Args:    cli.Arguments(2, 2, "PROJECT DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -101,10 +100,10 @@ Each call makes new ones. Nobody else gets the key.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&principal, "principal", "", "the member for whom they are (default: you)")
-	cmd.Flags().Uint32Var(&days, "days", 30, "how long they are valid, up to 366")
-	cmd.Flags().StringVar(&ec2, "ec2-url", "", "where the compute service of the project is")
-	cmd.Flags().StringVar(&s3, "s3-url", "", "where its object storage is")
+	cmd.Flags().StringVar(&principal, "principal", "", "the member to create them for (default: you)")
+	cmd.Flags().Uint32Var(&days, "days", 30, "validity in days, up to 366")
+	cmd.Flags().StringVar(&ec2, "ec2-url", "", "URL of the project's compute service")
+	cmd.Flags().StringVar(&s3, "s3-url", "", "URL of the project's object storage")
 	return cmd
 }
 

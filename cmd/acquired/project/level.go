@@ -8,22 +8,23 @@ import (
 var levelVerbs = []cli.Verb{{
 	Method: pb.Project_SetLevels_FullMethodName,
 	Use:    "set-levels PATH [LEVELS]",
-	Short:  "Certify a resource for levels, or say which a project requires",
-	Long: `set-levels sets levels of confidentiality, integrity and availability, in this order. Each is
-none, low, moderate or high, as in FIPS 199. Without LEVELS it takes away what was set.
+	Short:  "Set the security levels that a resource offers or a project requires",
+	Says:   "Updated the security levels of {path}[ to {levels}]",
+	Long: `set-levels sets the FIPS 199 levels of confidentiality, integrity and availability, in that order.
+Each is none, low, moderate or high. Omit LEVELS to clear them.
 
 Resources and workloads are certified for levels. Projects, queues and data require them.`,
 	Example: `  acquired project set-levels /project/physics moderate/low/low
   acquired project set-levels /resource/instance high/moderate/high --expires 2027-12-31 --evidence 'audit of May'`,
 	Flags: map[string]string{
-		"expires":  "when the certificate ends (default: never)",
-		"evidence": "what the certificate rests on",
+		"expires":  "when the certification expires (default: never)",
+		"evidence": "the basis of the certification, such as an audit",
 	},
 	Hint: cli.HintVisible,
 }, {
 	Method:  pb.Project_Levels_FullMethodName,
 	Use:     "levels PATH",
-	Short:   "Show the levels that were set at a path, and those that count there",
+	Short:   "Show a path's own and effective security levels",
 	Example: "  acquired project levels /project/physics/telescope",
 	Hint:    cli.HintVisible,
 }}

@@ -11,11 +11,11 @@ import (
 
 // Command has the verbs of projects.
 func Command(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("project", "Projects: who works together", cli.Commands(g, verbs)...)
+	noun := cli.Noun("project", "Manage projects, their members and their budgets", cli.Commands(g, verbs)...)
 	noun.AddCommand(
 		createCommand(g),
 		cli.Noun("member", "Add, remove and list the members of a project", cli.Commands(g, memberVerbs)...),
-		cli.Noun("role", "Give, take and list roles in a project", cli.Commands(g, roleVerbs)...),
+		cli.Noun("role", "Grant, revoke and list roles in a project", cli.Commands(g, roleVerbs)...),
 		cli.Noun("payer", "Say which accounts pay for what projects use", cli.Commands(g, payerVerbs)...),
 		certificateCommand(g),
 		credentialsCommand(g),
@@ -29,7 +29,7 @@ func Command(g *cli.Globals) *cobra.Command {
 func createCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateProjectRequest{}
 	cmd := create.With(g, req)
-	claims := cmd.Flags().StringArray("claim", nil, "what the project has until it is removed, such as /resource/port; may be repeated")
+	claims := cmd.Flags().StringArray("claim", nil, "a resource to claim for the project's lifetime, such as /resource/port; may be repeated")
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		req.Claims, err = claim.ParseItems(*claims)
 		return err
@@ -42,8 +42,8 @@ var create = cli.Verb{
 	Use:    "create PATH --manager PRINCIPAL",
 	Short:  "Create a project",
 	Says:   "Created project {path}",
-	Long: `create makes a project and its roles, and makes the manager and the members its members.
-It needs Write on the path above. The names in PATH never change.`,
+	Long: `create creates a project with a manager and members. It requires Write on the parent path. A project
+cannot be renamed.`,
 	Example: `  acquired project create /project/physics --manager /user/ada
   acquired project create /project/physics/lab --manager /user/bo --member /user/cy --member /user/di`,
 	Flags: map[string]string{
@@ -74,11 +74,12 @@ var verbs = []cli.Verb{{
 	Method: pb.Project_Change_FullMethodName,
 	Use:    "change PATH",
 	Short:  "Change the manager, the title or the description of a project",
-	Long:   "change changes what the flags name. A new manager becomes a member, and the old one stays a member.",
+	Says:   "Updated project {path}",
+	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.",
 	Example: `  acquired project change /project/physics --manager /user/bo
   acquired project change /project/physics --title 'Physics of the sun'`,
 	Flags: map[string]string{
-		"manager":     "the principal who manages the project from now on",
+		"manager":     "the new manager",
 		"title":       "a title, at most 256 bytes",
 		"description": "a description, at most 4096 bytes",
 	},
@@ -87,8 +88,9 @@ var verbs = []cli.Verb{{
 	Method: pb.Project_Remove_FullMethodName,
 	Use:    "rm PATH",
 	Short:  "Remove a project",
-	Long: `rm removes a project, and takes its roles from everybody. There must be no project in it,
-and no clause elsewhere may name one of its roles.`,
+	Says:   "Removed project {path}",
+	Long: `rm removes a project and its roles. It fails if the project has subprojects, or if an access rule
+elsewhere names one of its roles.`,
 	Example: "  acquired project rm /project/physics/lab",
 	Hint:    cli.HintVisible,
 }}
@@ -97,13 +99,15 @@ var memberVerbs = []cli.Verb{{
 	Method:  pb.Project_AddMember_FullMethodName,
 	Use:     "add PROJECT PRINCIPAL",
 	Short:   "Add a member to a project",
+	Says:    "Added {principal} to {project}",
 	Example: "  acquired project member add /project/physics /user/bo",
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Project_RemoveMember_FullMethodName,
 	Use:     "rm PROJECT PRINCIPAL",
 	Short:   "Remove a member from a project, or leave it",
-	Long:    "rm takes all roles in the project from a member. Everybody but the manager may leave.",
+	Says:    "Removed {principal} from {project}",
+	Long:    "rm removes a member and all their roles in the project. Any member except the manager may leave.",
 	Example: "  acquired project member rm /project/physics /user/bo",
 	Hint:    cli.HintVisible,
 }, {
@@ -114,27 +118,29 @@ var memberVerbs = []cli.Verb{{
 	Hint:    cli.HintVisible,
 }}
 
-const roleHelp = `The role is developer, netadmin or sysadmin. It counts while the principal has the role of
-that name below /role too.`
+const roleHelp = `The role is developer, netadmin or sysadmin.
+It takes effect only while the principal also holds the global role of that name below /role.`
 
 var roleVerbs = []cli.Verb{{
 	Method:  pb.Project_GiveRole_FullMethodName,
 	Use:     "give PROJECT PRINCIPAL ROLE",
-	Short:   "Give a principal a role in a project",
-	Long:    "give gives a principal a role in a project. " + roleHelp,
+	Short:   "Grant a principal a role in a project",
+	Says:    "Granted {principal} the role {role} in {project}",
+	Long:    "give grants a principal a role in a project. " + roleHelp,
 	Example: "  acquired project role give /project/physics /user/bo sysadmin",
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Project_TakeRole_FullMethodName,
 	Use:     "take PROJECT PRINCIPAL ROLE",
-	Short:   "Take a role in a project from a principal",
+	Short:   "Revoke a principal's role in a project",
+	Says:    "Revoked the role {role} of {principal} in {project}",
 	Example: "  acquired project role take /project/physics /user/bo sysadmin",
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Project_RolesOf_FullMethodName,
 	Use:     "list PROJECT [PRINCIPAL]",
-	Short:   "List the roles of a principal that matter in a project (default: yours)",
-	Long:    "list shows where the principal has a role, and whether it counts in the project. " + roleHelp,
+	Short:   "List a principal's roles in a project (default: yours)",
+	Long:    "list shows the principal's project and global roles, and which are in effect.\n" + roleHelp,
 	Example: "  acquired project role list /project/physics /user/bo",
 	Hint:    cli.HintVisible,
 }}

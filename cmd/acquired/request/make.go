@@ -17,6 +17,7 @@ var ask = cli.Verb{
 	Method: pb.Request_Make_FullMethodName,
 	Use:    "make",
 	Short:  "Ask someone with the required permissions to approve a command",
+	Says:   "Created request {id}\nIt expires at {until} unless someone approves it.",
 	Long: `make stores the command after -- until someone else approves it. The command then runs once, in
 the approver's name and with the approver's permissions. You need no permissions to ask.
 

@@ -36,6 +36,7 @@ var verbs = []cli.Verb{{
 	Method: pb.Request_Approve_FullMethodName,
 	Use:    "approve ID",
 	Short:  "Approve a request and run its command",
+	Says:   "Approved request {id} and ran its command",
 	Long: `approve runs the whole command of the request, in your name and with your permissions. Read it
 first with "request show". If the command is refused, for example for lack of funds, nothing
 changes and the request stays open. The audit log names both you and the asker.
@@ -46,12 +47,14 @@ You cannot approve a request if you, or anyone who vouched for you, took part in
 	Method:  pb.Request_Deny_FullMethodName,
 	Use:     "deny ID",
 	Short:   "Deny a request",
+	Says:    "Denied request {id}",
 	Example: "  acquired request deny 12 --reason 'ask again in June'",
 	Flags:   map[string]string{"reason": "your reason, which the asker sees; at most 1024 bytes"},
 }, {
 	Method:  pb.Request_Withdraw_FullMethodName,
 	Use:     "withdraw ID",
 	Short:   "Withdraw one of your requests",
+	Says:    "Withdrew request {id}",
 	Example: "  acquired request withdraw 12",
 }}
 

@@ -106,7 +106,8 @@ func (s *Store) refuseOnLeader(name string, format uint32) error {
 // format 1 until its first leader has reached all members, so there a retry may still succeed.
 func formatFault(name string, format uint32, current bool) error {
 	needed := system.FormatOf(name)
-	f := fault.Unserved(fault.Definite, "%s needs format %d, the cluster is at %d: upgrade every node, then run `acquired cluster upgrade`", name, needed, format)
+	f := fault.Unserved(fault.Definite, "%s needs format %d, the cluster is at %d: upgrade every node, then run `acquired cluster upgrade`", name, needed, format).
+		With("cluster_format", strconv.Itoa(int(format)))
 	if current && format > 1 {
 		f = f.With("needs_format", strconv.Itoa(int(needed)))
 	}

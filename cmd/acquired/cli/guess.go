@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// A topic lists the usual words for a task, and the commands that perform it.
+type topic struct {
+	words    string
+	commands []string
+}
+
+var topics = []topic{
+	{"quota limit", []string{"claim limit", "claim limits"}},
+	{"budget spending payer", []string{"project payer set", "project payer list"}},
+	{"user adduser useradd workload principal service-account", []string{"identity create", "identity list"}},
+	{"group team member tenant", []string{"project create", "project member", "acl grant"}},
+	{"role", []string{"acl grant", "acl revoke", "project role"}},
+	{"permission policy rule rbac access", []string{"acl clause", "acl grant", "acl explain"}},
+	{"login signin auth sso", []string{"identity login"}},
+	{"logout", []string{"identity revoke"}},
+	{"2fa mfa totp otp two-factor passwd", []string{"identity password"}},
+	{"token", []string{"identity login", "identity access-key", "identity inspect"}},
+	{"api-key apikey", []string{"identity access-key"}},
+	{"unlock", []string{"identity enable"}},
+	{"bill billing cost", []string{"usage bills", "usage report"}},
+	{"price pricing rate", []string{"usage plan"}},
+	{"pay deposit fund", []string{"ledger transfer"}},
+	{"reserve reservation", []string{"ledger hold", "claim place"}},
+	{"resource", []string{"claim put-resource", "claim resources"}},
+	{"queue", []string{"job create-queue", "job queues"}},
+	{"fairshare fair-share", []string{"job set-share"}},
+	{"backup", []string{"cluster snapshot save"}},
+	{"restore", []string{"cluster snapshot restore"}},
+	{"node health", []string{"cluster status", "cluster doctor"}},
+	{"server serve start daemon", []string{"agent"}},
+	{"config profile", []string{"context"}},
+}
+
+// topicCommands returns the commands for a word of a topic, in the singular or the plural.
+func topicCommands(root *cobra.Command, word string) (paths []string) {
+	word = strings.ToLower(word)
+	for _, t := range topics {
+		if !slices.ContainsFunc(strings.Fields(t.words), func(w string) bool { return word == w || word == w+"s" }) {
+			continue
+		}
+		for _, command := range t.commands {
+			if found, rest, err := root.Find(strings.Fields(command)); err == nil && len(rest) == 0 {
+				paths = append(paths, found.CommandPath())
+			}
+		}
+	}
+	return paths
+}
+
+// synonyms are the words that people try for a verb.
+var synonyms = [][]string{
+	{"rm", "remove", "delete"},
+	{"list", "ls"},
+	{"show", "get", "describe", "info"},
+	{"create", "add", "new"},
+	{"change", "update", "edit"},
+}
+
+// suggestForSynonyms makes the synonyms of a verb lead to it.
+func suggestForSynonyms(verb *cobra.Command) {
+	for _, words := range synonyms {
+		if slices.Contains(words, verb.Name()) {
+			verb.SuggestFor = append(verb.SuggestFor, words...)
+		}
+	}
+}
