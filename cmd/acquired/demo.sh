@@ -38,7 +38,7 @@ about "The accounting log of a machine is charged to its users. Debits still equ
 say ledger import-swf "$log" --asset USD --price 0.05 --per core-hour --from /account/machine --to /account/centre
 say ledger statement /account/machine/user-1 --limit 5
 say ledger trial-balance
-about "A job sets aside the most that it can cost, and pays for what it used."
+about "A job reserves its maximum cost, and pays for what it uses."
 say claim put-resource /resource/cluster
 say usage plan put "$docs/sample-plan.yaml"
 say job create-queue /queue/short --resource /resource/cluster --plan basic

@@ -263,22 +263,22 @@ func shownOutput(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // shapeOfOutput is "shape COMMAND": standard output must have the names of the
-// JSON that docs/api.md shows for the command.
+// JSON that docs/scripting.md shows for the command.
 func shapeOfOutput(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: shape command")
 	}
-	document, err := os.ReadFile(filepath.Join(repository, "docs/api.md"))
+	document, err := os.ReadFile(filepath.Join(repository, "docs/scripting.md"))
 	ts.Check(err)
 	_, rest, named := strings.Cut(string(document), "\n`"+args[0]+"`")
 	_, rest, begun := strings.Cut(rest, "\n```json\n")
 	want, _, ended := strings.Cut(rest, "\n```\n")
 	if !named || !begun || !ended {
-		ts.Fatalf("docs/api.md shows no JSON of %s", args[0])
+		ts.Fatalf("docs/scripting.md shows no JSON of %s", args[0])
 	}
 	got := jsonNames(ts, ts.ReadFile("stdout"))
 	if want := jsonNames(ts, want); !slices.Equal(got, want) {
-		ts.Fatalf("%s: got the names %v, docs/api.md has %v", args[0], got, want)
+		ts.Fatalf("%s: got the names %v, docs/scripting.md has %v", args[0], got, want)
 	}
 }
 

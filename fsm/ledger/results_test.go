@@ -15,17 +15,17 @@ import (
 	"acquired/proto/fault"
 )
 
-// result is a row of the table of results in docs/api.md.
+// result is a row of the table of results in docs/ledger-api.md.
 type result struct{ kind, cause, details, kept string }
 
 // resultsOf reads the table.
 func resultsOf(t *testing.T) (rows []result) {
 	t.Helper()
-	document, err := os.ReadFile("../../docs/api.md")
+	document, err := os.ReadFile("../../docs/ledger-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(document), "\n## Results of the ledger\n")
+	_, section, _ := strings.Cut(string(document), "\n## Results\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for line := range strings.Lines(section) {
 		cells := strings.Split(strings.TrimSpace(line), "|")
@@ -50,7 +50,7 @@ type reached struct {
 	try         func(e *estate) func() (string, error)
 }
 
-// TestResults: every row of the table of results in docs/api.md is reached, with the
+// TestResults: every row of the table of results in docs/ledger-api.md is reached, with the
 // details that it says, and what it says is kept is; and nothing is reached that is
 // in no row.
 func TestResults(t *testing.T) {
@@ -66,7 +66,7 @@ func TestResults(t *testing.T) {
 		known[name] = true
 		at := slices.IndexFunc(rows, func(r result) bool { return r.kind == c.kind && r.cause == c.cause })
 		if at < 0 {
-			t.Errorf("%s: docs/api.md has no such row", name)
+			t.Errorf("%s: docs/ledger-api.md has no such row", name)
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestResults(t *testing.T) {
 	}
 	for _, r := range rows {
 		if !known[r.kind+": "+r.cause] {
-			t.Errorf("%s: %s: docs/api.md has a row and there is no case", r.kind, r.cause)
+			t.Errorf("%s: %s: docs/ledger-api.md has a row and there is no case", r.kind, r.cause)
 		}
 	}
 }
@@ -182,19 +182,19 @@ func changed(change func(*pb.Transfer)) *pb.Step {
 }
 
 var madeResults = []reached{
-	{"made", "nothing is in the way", func(e *estate) func() (string, error) {
+	{"made", "the step succeeded", func(e *estate) func() (string, error) {
 		return func() (string, error) {
 			_, err := opAs(e.alice, transferring(of(e.id(), payer, payee, "1")))
 			return "made", err
 		}
 	}},
-	byOp("existing", "the id stands with the same body: the answer is that of the first time, and guards are not asked", func(e *estate) []*pb.Step {
+	byOp("existing", "the id exists with the same body; the first result is returned, and guards are not checked", func(e *estate) []*pb.Step {
 		steps := []*pb.Step{paying("60"), atLeast(payer, "40")}
 		e.must(e.Operator, steps...)
 		e.pay(payer, payee, "40")
 		return steps
 	}),
-	{"failed", "a chain of a list with `chains` that is not made, while others are", func(e *estate) func() (string, error) {
+	{"failed", "one chain of a list with `chains` was refused", func(e *estate) func() (string, error) {
 		return func() (string, error) {
 			res, err := fsmtest.Do(e.alice, ledger.Transfer, &pb.TransferRequest{Chains: true, Transfers: []*pb.Transfer{
 				of("one", payer, payee, "1000"), of("two", payer, payee, "1"),
@@ -217,21 +217,21 @@ var invalidResults = []reached{
 			return err
 		}
 	}),
-	byStep("invalid", "the step is none of those of the API", func(*estate) *pb.Step { return &pb.Step{} }),
+	byStep("invalid", "the step type is unknown", func(*estate) *pb.Step { return &pb.Step{} }),
 	byStep("invalid", "an id is malformed", func(*estate) *pb.Step { return changed(func(s *pb.Transfer) { s.Id = "a b" }) }),
 	byOp("invalid", "an id is given twice in the list", func(*estate) []*pb.Step { return []*pb.Step{paying("1"), paying("1")} }),
-	byStep("invalid", "a path names no account", func(*estate) *pb.Step { return changed(func(s *pb.Transfer) { s.Debit = "/user/alice" }) }),
-	byStep("invalid", "a path names no principal", func(*estate) *pb.Step {
+	byStep("invalid", "a path is not an account path", func(*estate) *pb.Step { return changed(func(s *pb.Transfer) { s.Debit = "/user/alice" }) }),
+	byStep("invalid", "a path is not a principal path", func(*estate) *pb.Step {
 		return holding(&pb.PlaceHold{Id: "new", Debit: payer, Credit: payee, Amount: "1", Delegate: "/account/x"})
 	}),
 	byStep("invalid", "an amount is malformed", func(*estate) *pb.Step { return paying("1,5") }),
-	byStep("invalid", "an amount is nothing and must be more", func(*estate) *pb.Step {
+	byStep("invalid", "an amount is zero and must be positive", func(*estate) *pb.Step {
 		return holding(&pb.PlaceHold{Id: "new", Debit: payer, Credit: payee, Amount: "0"})
 	}),
 	byStep("invalid", "a text is missing, too long, or has control characters", func(*estate) *pb.Step {
 		return changed(func(s *pb.Transfer) { s.Description = "\x1b" })
 	}),
-	byStep("invalid", "fields exclude each other, or one of several is missing", func(*estate) *pb.Step {
+	byStep("invalid", "fields conflict, or a required alternative is missing", func(*estate) *pb.Step {
 		return changed(func(s *pb.Transfer) { s.Shares = []*pb.Share{{Credit: payee, Weight: 1}} })
 	}),
 	byStep("invalid", "a list in a step is too long", func(*estate) *pb.Step {
@@ -241,10 +241,10 @@ var invalidResults = []reached{
 		return holding(&pb.PlaceHold{Id: "new", Debit: payer, Credit: payee, Amount: "1", LifetimeSeconds: 1 << 40})
 	}),
 	byStep("invalid", "a time is before 1970", func(*estate) *pb.Step { return changed(func(s *pb.Transfer) { s.EffectiveUnixNanos = -1 }) }),
-	byStep("invalid", "a hash is none", func(*estate) *pb.Step {
+	byStep("invalid", "a hash is malformed", func(*estate) *pb.Step {
 		return cashing(&pb.CashCheque{Id: "new", Cheque: "c", Hash: "0", Resource: "x", Amount: "1", Credit: payee})
 	}),
-	byStep("invalid", "a rate has a part of 0", func(*estate) *pb.Step { return swapping("1", 1, 0) }),
+	byStep("invalid", "a rate's numerator or denominator is 0", func(*estate) *pb.Step { return swapping("1", 1, 0) }),
 }
 
 // swapping exchanges an amount of the payer's for COIN, which have no digits.
@@ -264,12 +264,12 @@ func (e *estate) coins() {
 }
 
 var stateInvalidResults = []reached{
-	byStep("invalid", "more digits than the asset has", func(*estate) *pb.Step { return paying("1.0000001") }),
-	byStep("invalid", "one account on both sides, or twice on one", func(*estate) *pb.Step { return changed(func(s *pb.Transfer) { s.Credit = payer }) }),
-	byStep("invalid", "accounts of different assets, or not of the one that is named", func(*estate) *pb.Step {
+	byStep("invalid", "an amount has more decimal places than its asset", func(*estate) *pb.Step { return paying("1.0000001") }),
+	byStep("invalid", "an account is on both sides, or twice on one side", func(*estate) *pb.Step { return changed(func(s *pb.Transfer) { s.Credit = payer }) }),
+	byStep("invalid", "the accounts' assets differ from each other or from the named asset", func(*estate) *pb.Step {
 		return changed(func(s *pb.Transfer) { s.Asset = "USD" })
 	}),
-	byOp("invalid", "the steps come to more than 10,000 entries", func(e *estate) (steps []*pb.Step) {
+	byOp("invalid", "the steps total more than 10,000 entries", func(e *estate) (steps []*pb.Step) {
 		shares := make([]*pb.Share, ledger.MaxShares)
 		for i := range shares {
 			shares[i] = &pb.Share{Credit: fmt.Sprint("/account/share/", i), Weight: 1}
@@ -279,18 +279,18 @@ var stateInvalidResults = []reached{
 		}
 		return steps
 	}),
-	byStep("invalid", "shares do not make up the amount", func(*estate) *pb.Step {
+	byStep("invalid", "the shares do not add up to the amount", func(*estate) *pb.Step {
 		return changed(func(s *pb.Transfer) { s.Credit, s.Shares = "", []*pb.Share{{Credit: payee, Amount: "0.5"}} })
 	}),
-	byStep("invalid", "what is exchanged is less than the least amount of the other asset, or overflows", func(e *estate) *pb.Step {
+	byStep("invalid", "an exchange rounds to zero, or overflows", func(e *estate) *pb.Step {
 		e.coins()
 		return swapping("0.000001", 1, 1)
 	}),
-	byStep("invalid", "a document of another type than the step is for", func(e *estate) *pb.Step {
+	byStep("invalid", "the document has the wrong type", func(e *estate) *pb.Step {
 		c := e.write()
 		return payingInvoice(&pb.PayInvoice{Id: "new", Invoice: c.id, Hash: c.hash, Debit: payer})
 	}),
-	byStep("invalid", "a step that cannot be refunded, or of which it is not said which amount", func(e *estate) *pb.Step {
+	byStep("invalid", "the step cannot be refunded, or the part to refund is ambiguous", func(e *estate) *pb.Step {
 		back := e.id()
 		e.must(e.bob, refunding(&pb.Refund{Id: back, Of: e.pay(payer, payee, "5")}))
 		return refunding(&pb.Refund{Id: "new", Of: back})
@@ -314,33 +314,33 @@ var stateInvalidResults = []reached{
 func errorOf[T any](_ T, err error) error { return err }
 
 var unseenResults = []reached{
-	byStep("not_found", "an account is not there, or the caller may not View it", func(*estate) *pb.Step {
+	byStep("not_found", "an account is missing or hidden", func(*estate) *pb.Step {
 		return changed(func(s *pb.Transfer) { s.Credit = "/account/none" })
 	}),
-	byStep("not_found", "a recipient or delegate is not there, or the caller may not View it", func(*estate) *pb.Step {
+	byStep("not_found", "a recipient or delegate is missing or hidden", func(*estate) *pb.Step {
 		return holding(&pb.PlaceHold{Id: "new", Debit: payer, Credit: payee, Amount: "1", Delegate: "/user/none"})
 	}),
-	byStep("not_found", "a hold is not there, or the caller has no part in it", func(*estate) *pb.Step {
+	byStep("not_found", "a hold is missing, or the caller is not a party to it", func(*estate) *pb.Step {
 		return releasing(&pb.ReleaseHold{Id: "new", Hold: "none"})
 	}),
-	byStep("not_found", "a document is not there, or the caller has no part in it", func(*estate) *pb.Step { return cancelling("new", "none") }),
-	byStep("not_found", "a step to refund is not there, or the caller has no part in it", func(*estate) *pb.Step {
+	byStep("not_found", "a document is missing, or the caller is not a party to it", func(*estate) *pb.Step { return cancelling("new", "none") }),
+	byStep("not_found", "the step to refund is missing, or the caller is not a party to it", func(*estate) *pb.Step {
 		return refunding(&pb.Refund{Id: "new", Of: "none"})
 	}),
-	byCall("not_found", "an asset is not there", func(e *estate) func() error {
+	byCall("not_found", "an asset is missing", func(e *estate) func() error {
 		return func() error {
 			return errorOf(fsmtest.Do(e.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/x", Asset: "NONE"}))
 		}
 	}),
-	byCall("not_found", "the account to change is not there", func(e *estate) func() error {
+	byCall("not_found", "the account to change is missing", func(e *estate) func() error {
 		return func() error { return closing(e.Machine, "/account/none") }
 	}),
-	byCall("exists", "an asset of the code", func(e *estate) func() error {
+	byCall("exists", "an asset has this code", func(e *estate) func() error {
 		return func() error {
 			return errorOf(fsmtest.Do(e.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "CREDIT"}))
 		}
 	}),
-	byCall("exists", "an account, or another node, at the path", func(e *estate) func() error {
+	byCall("exists", "an account or another node has this path", func(e *estate) func() error {
 		e.Leaf("/account/leaf")
 		return func() error {
 			if err := errorOf(fsmtest.Do(e.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: payer, Asset: "CREDIT"})); !errors.Is(err, fault.Exists) {
@@ -349,15 +349,15 @@ var unseenResults = []reached{
 			return errorOf(fsmtest.Do(e.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/leaf", Asset: "CREDIT"}))
 		}
 	}),
-	byOpAs("denied", "the caller may View an account, and may not do to it what the step needs", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("denied", "the caller may View an account, but lacks the step's permission", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.mallory, []*pb.Step{paying("1")}
 	}),
-	byCall("denied", "the caller may not do to an account what the call needs", func(e *estate) func() error {
+	byCall("denied", "the caller lacks the call's permission on an account", func(e *estate) func() error {
 		return func() error {
 			return errorOf(fsmtest.Do(e.mallory, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: payer, Frozen: ptr(true)}))
 		}
 	}),
-	byOpAs("denied", "a cheque is for another", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("denied", "the caller is not the cheque's recipient", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.alice, []*pb.Step{e.write().cash()}
 	}),
 	byOpAs("denied", "a document names the caller, who may not View the account", func(e *estate) (*fsmtest.Client, []*pb.Step) {
@@ -365,7 +365,7 @@ var unseenResults = []reached{
 		e.Clause(payer, command.View, "/role/payer")
 		return e.bob, []*pb.Step{cancelling("new", c.id)}
 	}),
-	byOpAs("denied", "what is to be refunded is another's to give back", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("denied", "the caller may not Spend from the account that was paid", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.alice, []*pb.Step{refunding(&pb.Refund{Id: "new", Of: e.pay(payer, payee, "5")})}
 	}),
 }
@@ -375,15 +375,15 @@ var idResults = []reached{
 		e.must(e.Operator, paying("1"))
 		return paying("2")
 	}),
-	byStep("conflict", "the id of what failed, with another body", func(e *estate) *pb.Step {
+	byStep("conflict", "the id of a failed step is reused with another body", func(e *estate) *pb.Step {
 		e.refused(e.Operator, fault.Insufficient, "", paying("1000"))
 		return paying("2")
 	}),
-	byOpAs("conflict", "the id of an op was used, and the caller has nothing to do with what its step names", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "the id is taken, and the caller is not a party to the step", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		e.must(e.Operator, paying("1"))
 		return e.mallory, []*pb.Step{paying("1")}
 	}),
-	byOp("conflict", "some steps of the op stand, and others do not", func(e *estate) []*pb.Step {
+	byOp("conflict", "only some steps of the op already exist", func(e *estate) []*pb.Step {
 		e.must(e.Operator, paying("1"))
 		return []*pb.Step{paying("1"), transferring(of("other", payer, payee, "1"))}
 	}),
@@ -394,7 +394,7 @@ var conflictResults = []reached{
 		freeze(e.Machine, payer)
 		return paying("1")
 	}),
-	byStep("conflict", "an account is gone", func(e *estate) *pb.Step {
+	byStep("conflict", "an account no longer exists", func(e *estate) *pb.Step {
 		fsmtest.Must(e.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/brief", Asset: "CREDIT", Kind: "ephemeral"})
 		paid := e.pay(payer, "/account/brief", "1")
 		e.pay("/account/brief", payee, "1")
@@ -405,32 +405,32 @@ var conflictResults = []reached{
 		e.must(e.bob, releasing(&pb.ReleaseHold{Id: e.id(), Hold: hold}))
 		return capturing(&pb.CaptureHold{Id: "new", Hold: hold})
 	}),
-	byOpAs("conflict", "a document is in no state for the step", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "the document's state does not allow the step", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		c := e.write()
 		e.must(e.alice, cancelling(e.id(), c.id))
 		return e.bob, []*pb.Step{c.cash()}
 	}),
-	byOpAs("conflict", "the hash is not that of the document", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "the hash does not match the document", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.bob, []*pb.Step{e.write().cash(func(s *pb.CashCheque) { s.Hash = strings.Repeat("0", 64) })}
 	}),
-	byOpAs("conflict", "the resource is not that of the cheque", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "the resource does not match the cheque", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.bob, []*pb.Step{e.write().cash(func(s *pb.CashCheque) { s.Resource = "job 2" })}
 	}),
-	byOpAs("conflict", "a cheque bounces: who wrote it may not Spend any more, has gone or has another name", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "a cheque bounces: its writer lost Spend, or was removed or renamed", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		c := e.write()
 		e.Remove("/user/alice")
 		return e.bob, []*pb.Step{c.cash()}
 	}),
-	byStep("conflict", "an invoice is to be void of which something was paid or credited", func(e *estate) *pb.Step {
+	byStep("conflict", "the invoice to void has payments or credit notes", func(e *estate) *pb.Step {
 		invoice, hash := e.invoice("10")
 		e.must(e.Operator, payingInvoice(&pb.PayInvoice{Id: e.id(), Invoice: invoice, Hash: hash, Debit: payer, Amount: "1"}))
 		return voiding(&pb.VoidInvoice{Id: "new", Invoice: invoice})
 	}),
-	byOp("conflict", "a guard of an account does not hold", func(e *estate) []*pb.Step { return []*pb.Step{atLeast(payer, "101"), paying("1")} }),
-	byOp("conflict", "a guard of a document or hold does not hold", func(e *estate) []*pb.Step {
+	byOp("conflict", "a guard on an account fails", func(e *estate) []*pb.Step { return []*pb.Step{atLeast(payer, "101"), paying("1")} }),
+	byOp("conflict", "a guard on a document or hold fails", func(e *estate) []*pb.Step {
 		return []*pb.Step{inState(e.hold("1"), "captured"), paying("1")}
 	}),
-	byOp("conflict", "a guard of the time does not hold", func(e *estate) []*pb.Step {
+	byOp("conflict", "a guard on the time fails", func(e *estate) []*pb.Step {
 		late := &pb.Guard{Guard: &pb.Guard_NotAfterUnixNanos{NotAfterUnixNanos: e.Position().Time}}
 		return []*pb.Step{guarding(late), paying("1")}
 	}),
@@ -441,16 +441,16 @@ var conflictResults = []reached{
 	byStep("conflict", "an expiry is not after the log time, or more than ten years after it", func(e *estate) *pb.Step {
 		return holding(&pb.PlaceHold{Id: "new", Debit: payer, Credit: payee, Amount: "1", ExpiresUnixNanos: e.Position().Time})
 	}),
-	byStep("conflict", "an expiry is not after the one before", func(e *estate) *pb.Step {
+	byStep("conflict", "a new expiry is not after the current one", func(e *estate) *pb.Step {
 		hold := e.hold("1")
 		return extending(&pb.ExtendHold{Id: "new", Hold: hold, ExpiresUnixNanos: e.holdOf(hold).ExpiresUnixNanos})
 	}),
-	byOpAs("conflict", "a hold that came of a cheque is to be extended", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "the hold to extend was created from a cheque", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		hold := e.id()
 		e.must(e.bob, e.write().cash(func(s *pb.CashCheque) { s.Id, s.Hold = hold, true }))
 		return e.alice, []*pb.Step{extending(&pb.ExtendHold{Id: "new", Hold: hold, Amount: "1"})}
 	}),
-	byStep("conflict", "a transient account is left with something in it", func(e *estate) *pb.Step {
+	byStep("conflict", "a transient account is not left empty", func(e *estate) *pb.Step {
 		fsmtest.Must(e.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/through", Asset: "CREDIT", Kind: "transient"})
 		return changed(func(s *pb.Transfer) { s.Credit = "/account/through" })
 	}),
@@ -470,7 +470,7 @@ var commandResults = []reached{
 	byCall("conflict", "the account has another version", func(e *estate) func() error {
 		return func() error { return change(e.Machine, &pb.ChangeAccountRequest{Path: payer, IfVersion: 77}) }
 	}),
-	byCall("conflict", "a limit is below what is used of it", func(e *estate) func() error {
+	byCall("conflict", "a limit is below current use", func(e *estate) func() error {
 		return func() error { return change(e.Machine, &pb.ChangeAccountRequest{Path: payer, Ceiling: ptr("99")}) }
 	}),
 	byCall("conflict", "the account to change or close is closed, or not empty", func(e *estate) func() error {
@@ -504,29 +504,29 @@ var commandResults = []reached{
 }
 
 var shortResults = []reached{
-	byStep("insufficient", "an account has not enough", func(*estate) *pb.Step { return paying("100.000001") }),
-	byStep("insufficient", "an account may not spend so much today", func(e *estate) *pb.Step {
+	byStep("insufficient", "an account has insufficient funds", func(*estate) *pb.Step { return paying("100.000001") }),
+	byStep("insufficient", "an account's daily limit would be exceeded", func(e *estate) *pb.Step {
 		fsmtest.Must(e.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: payer, DailyLimit: ptr("5")})
 		return paying("6")
 	}),
-	byStep("insufficient", "several accounts have not enough together", func(*estate) *pb.Step {
+	byStep("insufficient", "several accounts together have insufficient funds", func(*estate) *pb.Step {
 		return transferring(&pb.Transfer{Id: "new", Debit: payer, ThenDebit: []string{payee}, Credit: bank, Amount: "101"})
 	}),
-	byStep("insufficient", "an account has no room below its ceiling", func(e *estate) *pb.Step {
+	byStep("insufficient", "an account's ceiling would be exceeded", func(e *estate) *pb.Step {
 		fsmtest.Must(e.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: payee, Ceiling: ptr("5")})
 		return paying("6")
 	}),
-	byStep("insufficient", "less remains of a hold", func(e *estate) *pb.Step {
+	byStep("insufficient", "the amount exceeds the remainder of a hold", func(e *estate) *pb.Step {
 		return capturing(&pb.CaptureHold{Id: "new", Hold: e.hold("5"), Amount: "6"})
 	}),
-	byOpAs("insufficient", "less is left of a cheque", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("insufficient", "the amount exceeds the remainder of a cheque", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.bob, []*pb.Step{e.write().cash(amountOf("51"))}
 	}),
-	byStep("insufficient", "less is open of an invoice", func(e *estate) *pb.Step {
+	byStep("insufficient", "the amount exceeds the open amount of an invoice", func(e *estate) *pb.Step {
 		invoice, hash := e.invoice("10")
 		return payingInvoice(&pb.PayInvoice{Id: "new", Invoice: invoice, Hash: hash, Debit: payer, Amount: "11"})
 	}),
-	byStep("insufficient", "less is left to refund", func(e *estate) *pb.Step {
+	byStep("insufficient", "the amount exceeds the refundable amount", func(e *estate) *pb.Step {
 		return refunding(&pb.Refund{Id: "new", Of: e.pay(payer, payee, "5"), Amount: "6"})
 	}),
 }
@@ -553,14 +553,14 @@ var fullResults = []reached{
 		debit, credit := e.full()
 		return transferring(of("new", debit, credit, "1"))
 	}),
-	byStep("exhausted", "all that a hold ever reserved is more than a counter holds", func(e *estate) *pb.Step {
+	byStep("exhausted", "the total ever reserved by a hold overflows", func(e *estate) *pb.Step {
 		_, debit := e.full()
 		hold := e.id()
 		e.must(e.Operator, holding(&pb.PlaceHold{Id: hold, Debit: debit, Credit: "/account/big3", Amount: maxAmount}),
 			releasing(&pb.ReleaseHold{Id: e.id(), Hold: hold, Amount: "5"}))
 		return extending(&pb.ExtendHold{Id: "new", Hold: hold, Amount: "1"})
 	}),
-	byStep("exhausted", "a receipt of a hold that paid more than 100 times", func(e *estate) *pb.Step {
+	byStep("exhausted", "the hold of a receipt has more than 100 payments", func(e *estate) *pb.Step {
 		return receipting("new", e.paidHold(ledger.MaxReceiptEntries+1))
 	}),
 	byOp("exhausted", "the receipts of an op list more than 1000 payments", func(e *estate) (steps []*pb.Step) {
@@ -570,7 +570,7 @@ var fullResults = []reached{
 		}
 		return steps
 	}),
-	byStep("exhausted", "10,000 open holds reserve of an account", func(e *estate) *pb.Step {
+	byStep("exhausted", "an account has 10,000 open holds", func(e *estate) *pb.Step {
 		for range ledger.MaxOpenHolds / ledger.MaxSteps {
 			var steps []*pb.Step
 			for range ledger.MaxSteps {
@@ -580,7 +580,7 @@ var fullResults = []reached{
 		}
 		return holding(&pb.PlaceHold{Id: "new", Debit: payer, Credit: payee, Amount: "1"})
 	}),
-	byCall("exhausted", "there are as many assets, periods or keys as there can be", func(e *estate) func() error {
+	byCall("exhausted", "the limit on assets, periods or keys is reached", func(e *estate) func() error {
 		for i := range ledger.MaxAssets - 1 {
 			fsmtest.Must(e.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: fmt.Sprint("A", i)})
 		}

@@ -69,7 +69,7 @@ func TestVerbsOfANewDomain(t *testing.T) {
 	expect("visit enter /account/guest poor", 1, "/account/guest")
 	expect("audit --path /account/guest", 0, "visit.enter", "enter first", "insufficient")
 
-	expect("ledger release visit:first", 0, "amount")
+	expect("ledger release visit:first", 0, "Released 4.00")
 	expect("visit enter /account/guest second --seconds 1", 0)
 	again := time.NewTicker(50 * time.Millisecond)
 	defer again.Stop()

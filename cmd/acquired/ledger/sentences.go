@@ -20,7 +20,7 @@ var stepSentences = map[string]string{
 	"release":        "Released {amount} from hold {hold} (id {id})",
 	"extend":         "Extended hold {hold}[ by {amount}][ until {expires}] (id {id})",
 	"refund":         "Refunded {amount} of {of} (id {id})",
-	"exchange":       "Exchanged money from {debit} to {credit} at {rate_numerator}/{rate_denominator} (id {id})",
+	"exchange":       "Exchanged money from {debit} for {amount} in {credit} at {rate_numerator}/{rate_denominator} (id {id})",
 	"write_cheque":   "Wrote cheque {id} on {account} to {recipient}",
 	"cash_cheque":    "Cashed {amount} of cheque {cheque} for {credit} (id {id})",
 	"cancel_cheque":  "Cancelled cheque {cheque} (id {id})",
