@@ -128,7 +128,7 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 			if err != nil {
 				return cli.HintRead(err)
 			}
-			return g.Output.Show(cmd.OutOrStdout(), cli.Say(s, "Saved and verified %s: the state at index %d, %d bytes", s.File, s.Index, s.Size))
+			return g.Output.Show(cmd.OutOrStdout(), cli.Say(s, "Saved and verified %s, with the state at index %d", s.File, s.Index))
 		},
 	}
 }
