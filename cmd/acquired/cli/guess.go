@@ -35,6 +35,7 @@ var topics = []topic{
 	{"fairshare fair-share", []string{"job set-share"}},
 	{"backup", []string{"cluster snapshot save"}},
 	{"restore", []string{"cluster snapshot restore"}},
+	{"status", []string{"cluster status"}},
 	{"node health", []string{"cluster status", "cluster doctor"}},
 	{"server serve start daemon", []string{"agent"}},
 	{"config profile", []string{"context"}},

@@ -32,7 +32,7 @@ var resumeVerb = cli.Verb{
 	Short:   "Start jobs on a drained host again",
 	Example: "  acquired worker resume /queue/short node7",
 	Request: &pb.DrainHostRequest{Resume: true},
-	Print:   func(w io.Writer, _ proto.Message) { fmt.Fprintln(w, "Resumed the host") },
+	Says:    "Resumed {host} in {queue}",
 	Hint:    cli.HintVisible,
 }
 

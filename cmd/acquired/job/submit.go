@@ -236,12 +236,12 @@ func (s submitted) MarshalJSON() ([]byte, error) {
 func (s submitted) Table(w io.Writer) { fmt.Fprint(w, s.line()) }
 
 func (s submitted) line() string {
-	line := "job " + s.Jobs[0].Id
+	line := "Submitted job " + s.Jobs[0].Id
 	for _, h := range s.Held {
-		line += fmt.Sprintf(": %s %s of %s are set aside", h.Amount, h.Asset, h.Payer)
+		line += fmt.Sprintf(" and reserved %s %s from %s", h.Amount, h.Asset, h.Payer)
 	}
 	if s.Jobs[0].Existing {
-		line += ": it was submitted before"
+		line = "Job " + s.Jobs[0].Id + " was already submitted under this name"
 	}
 	return line + "\n"
 }
