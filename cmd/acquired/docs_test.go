@@ -43,12 +43,14 @@ func TestDocumentScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		UpdateScripts:       *update,
 		Setup: func(env *testscript.Env) error {
-			port := clitest.FreePorts(t, 5)
+			port := clitest.FreePorts(t, 7)
 			env.Setenv("ACQUIRED_HOME", filepath.Join(env.WorkDir, "home"))
 			env.Setenv("ACQUIRED_CONTEXT", "")
 			env.Setenv("BASE_PORT", strconv.Itoa(port))
 			env.Setenv("WEB", "http://localhost:"+strconv.Itoa(port+4))
 			env.Setenv("HTTP", "http://"+net.JoinHostPort("127.0.0.1", strconv.Itoa(port+2)))
+			env.Setenv("SMTP", "127.0.0.1:"+strconv.Itoa(port+5))
+			env.Setenv("MAILPIT", "127.0.0.1:"+strconv.Itoa(port+6))
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)
 			return err

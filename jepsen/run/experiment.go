@@ -85,6 +85,11 @@ func disturb(ctx context.Context, o *options, cluster *testbed.Cluster, recorder
 	if n.Load.Stop(); err != nil {
 		return err
 	}
+	audit, cancelAudit := context.WithTimeout(ctx, o.patience)
+	defer cancelAudit()
+	if err := n.Load.Audit(audit); err != nil {
+		return nemesis.Broken{Err: err}
+	}
 	return n.Audit(ctx)
 }
 

@@ -20,6 +20,9 @@ const (
 
 func hostAddress(host int) string { return "198.18.0." + strconv.Itoa(host) }
 
+// ClientAddress is the IP address at which the nodes reach the runner.
+func ClientAddress() string { return hostAddress(clientHost) }
+
 // Rule degrades the packets that some nodes send to some others.
 type Rule struct {
 	// Match selects the links, by node number.

@@ -30,11 +30,13 @@ type Workload struct {
 	// Write and Read make one random call each, and are called concurrently. They can ignore the
 	// answer, because the process records it.
 	Write, Read func(ctx context.Context, p *Process)
+	// Audit checks effects outside the cluster, after the load has stopped. Nil checks nothing.
+	Audit func(ctx context.Context, p *Process) error
 }
 
 // All returns a new instance of every workload.
 func All() []Workload {
-	return []Workload{ledger(), access(), identity(), projects(), claims(), usage(), jobs(), requests()}
+	return []Workload{ledger(), access(), identity(), projects(), claims(), usage(), jobs(), requests(), notifications()}
 }
 
 // Each workload has this many processes. Readers are separate, so that reads continue while writers
@@ -141,6 +143,19 @@ func (l *Load) sleep(ctx context.Context, d time.Duration) (awake bool) {
 func (l *Load) Stop() {
 	close(l.stop)
 	l.running.Wait()
+}
+
+// Audit runs the audits of the workloads. Call it after Stop.
+func (l *Load) Audit(ctx context.Context) error {
+	for _, w := range l.workloads {
+		if w.Audit == nil {
+			continue
+		}
+		if err := w.Audit(ctx, l.newProcess(w.Name)); err != nil {
+			return fmt.Errorf("workload %s: %w", w.Name, err)
+		}
+	}
+	return nil
 }
 
 // Progress returns a function that reports whether every workload has had a write and a read

@@ -162,10 +162,33 @@ func requestSteps() []step {
 	}
 }
 
+func notificationSteps() []step {
+	ended := func(n uint64) answer { return ok(&pb.QueuesResponse{Queues: []*pb.QueueDescription{{Ended: n}}}) }
+	return []step{
+		{"", &pb.SubmitJobsRequest{}, ok(&pb.SubmitJobsResponse{Jobs: []*pb.SubmittedJob{{Id: "j"}}}), denied},
+		{"", &pb.CancelJobsRequest{Ids: []string{"j"}}, accepted, conflict},
+		{"", &pb.QueuesRequest{}, ended(1), ended(0)},
+	}
+}
+
+func TestInboxFindsMissingAndUnexpectedMessages(t *testing.T) {
+	in := inbox{received: map[string]int{"a": 2, "b": 1}, cancelled: map[string]bool{"a": true, "b": true}}
+	if err := in.check([]string{"a"}); err != nil {
+		t.Errorf("a duplicate, and a job that a restore undid: %v", err)
+	}
+	if in.check([]string{"a", "c"}) == nil {
+		t.Error("a missing message was not noticed")
+	}
+	if in.received["d"] = 1; in.check(nil) == nil {
+		t.Error("a message about a job that never ended was not noticed")
+	}
+}
+
 func TestModels(t *testing.T) {
 	histories := map[string][]step{
 		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(),
 		"claims": claimSteps(), "usage": usageSteps(), "jobs": jobSteps(), "requests": requestSteps(),
+		"notifications": notificationSteps(),
 	}
 	for i, w := range All() {
 		if len(histories[w.Name]) == 0 {

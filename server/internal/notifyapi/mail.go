@@ -137,7 +137,8 @@ func (s *mailSender) send(ctx context.Context, m *outgoing) error {
 
 func (s *mailSender) compose(m *outgoing) *mail.Msg {
 	to := &netmail.Address{Address: m.address}
-	if len(m.name) <= maxHeaderName {
+	// Mail readers would decode "=?" as an encoded word, even inside quotes.
+	if len(m.name) <= maxHeaderName && !strings.Contains(m.name, "=?") {
 		to.Name = oneLine(m.name)
 	}
 	// The Message-ID is the same in every attempt, so that mail systems can drop duplicates.
