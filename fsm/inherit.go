@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
@@ -26,6 +27,7 @@ func Inherit(backup kv.Engine, cluster kv.Reader, same bool, sealed identity.Sec
 	root, _ := identity.CurrentRootKey(tx)
 	project.InheritCertificates(tx, cluster)
 	ledger.InheritDocumentKeys(tx, cluster, root.ID)
+	bucket.Inherit(tx, cluster, root.ID, sealed.FileKeys)
 	next.Hash()
 	positions.Put(next, at)
 	next.Commit()

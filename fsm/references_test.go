@@ -144,6 +144,8 @@ func runSite(t fsmtest.T, seed uint64) *site {
 		s.grant, s.setPayer, s.submitJob, s.submitJob, s.cancelJobs, s.makeRequest, s.issueCertificate, s.placeClaim, s.releaseClaims,
 		s.setQuota, s.reportUsage, s.reportUsage, s.stopUsage, s.leaveAuditLine, s.changeGuardedNodeAlone,
 	}
+	s.placeAndRemoveDataset()
+	s.placeAndRemoveDataset()
 	for i := 0; i < siteSteps && s.violation == ""; i++ {
 		if choose(s, steps...)(); s.changed {
 			s.changed = false

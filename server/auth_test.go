@@ -77,7 +77,7 @@ type access struct {
 // accessOf has an entry for every method of the API.
 func accessOf() map[string]access {
 	all := notifyAccess()
-	for _, some := range []map[string]access{ledgerAccess(), aclAccess(), identityAccess(), clusterAccess(), projectAccess(), claimAccess(), usageAccess(), jobAccess(), requestAccess()} {
+	for _, some := range []map[string]access{ledgerAccess(), aclAccess(), identityAccess(), clusterAccess(), projectAccess(), claimAccess(), usageAccess(), jobAccess(), bucketAccess(), requestAccess()} {
 		maps.Copy(all, some)
 	}
 	return all

@@ -24,6 +24,9 @@ type Config struct {
 	Node, Cluster string
 	// DataDir is made when it does not exist. One process uses it. Required.
 	DataDir string
+	// FilesFolder holds the directories of folder stores, and must be shared by all nodes that
+	// have one. Empty is files in DataDir.
+	FilesFolder string
 	// Listen is the host:port for gRPC and raft; port 0 is any. Required.
 	Listen string
 	// Advertise is the host:port at which other nodes reach this one; empty is

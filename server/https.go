@@ -18,6 +18,7 @@ import (
 	"acquired/server/internal/limit"
 	"acquired/server/internal/proxy"
 	"acquired/server/internal/rpc"
+	"acquired/server/internal/stores"
 	"acquired/server/rest"
 	"acquired/server/web"
 )
@@ -112,6 +113,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", byCertificate(n.rpc.REST()))
 	mux.Handle("GET /metrics", byCertificate(http.HandlerFunc(n.guardedMetrics)))
+	mux.Handle(stores.Route, n.stores)
 	mux.HandleFunc("GET /healthz", n.healthz)
 	mux.HandleFunc("GET /readyz", n.readyz)
 	if site != nil {
@@ -137,6 +139,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		},
 	}
 	n.httpsAddress = listener.Addr().String()
+	n.setHTTPSURL(site)
 	listener = proxies.Listener(listener, maxHTTPSConnections, c.ProxyProtocol)
 	if site == nil || site.Scheme == "https" {
 		listener = tls.NewListener(listener, n.config.Credentials.HTTPSServerTLS(n.webCertificate.Load))

@@ -23,6 +23,7 @@ import (
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 	"acquired/server/internal/store"
+	"acquired/server/internal/stores"
 	"acquired/server/sshlogin"
 )
 
@@ -37,6 +38,7 @@ type Node struct {
 	keyring  *secrets.Keyring
 	rpc      *rpc.Server
 	ledger   *ledgerapi.API
+	stores   *stores.Registry
 	services []rpc.Service
 	registry *prometheus.Registry
 
@@ -48,6 +50,9 @@ type Node struct {
 	// webCertificate is the one that browsers see; it holds nil when there is none.
 	webCertificate atomic.Pointer[tls.Certificate]
 	renewed        chan struct{} // holds a token after a certificate was replaced
+
+	// httpsURL is where clients reach the HTTPS port. It holds nil until that listens.
+	httpsURL atomic.Pointer[string]
 
 	// serving ends when the node begins to stop, and life when it serves nobody any more. running has
 	// the goroutines that then exit.

@@ -10,6 +10,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/aclapi"
 	"acquired/server/internal/authn"
+	"acquired/server/internal/bucketapi"
 	"acquired/server/internal/call"
 	"acquired/server/internal/identityapi"
 	"acquired/server/internal/jobapi"
@@ -19,6 +20,7 @@ import (
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 	"acquired/server/internal/store"
+	"acquired/server/internal/stores"
 	"acquired/server/internal/usageapi"
 )
 
@@ -51,6 +53,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	}
 	logins = identityapi.New(identity, n.rpc, n.keyring, authenticator)
 	n.ledger = ledgerapi.New(c.Node, n.rpc, n.keyring)
+	n.stores = stores.New(stores.Config{Cluster: c.Cluster, Folder: c.filesFolder(), URL: n.filesURL}, n.rpc, n.keyring)
 	// A domain whose calls are all plain commands and queries needs no line here.
 	n.services = []rpc.Service{
 		aclapi.New(n.rpc),
@@ -58,6 +61,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		n.ledger.Service(),
 		projectapi.New(c.Cluster, n.rpc, n.keyring),
 		usageapi.New(n.rpc),
+		bucketapi.New(n.rpc, n.keyring, n.stores),
 		jobapi.New(n.rpc),
 		notifyapi.New(n.rpc, n.keyring),
 		n.clusterService(),

@@ -34,6 +34,9 @@ func (n *Node) Stop(ctx context.Context) error {
 		n.wait()
 		n.store.StopRaft() // it may have started only just now
 	})
+	if n.stores != nil {
+		n.stores.Close()
+	}
 	errs := []error{n.store.CloseNetwork(ctx)}
 	if n.mux != nil {
 		n.mux.Close()

@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/access"
 	"acquired/cmd/acquired/bench"
 	"acquired/cmd/acquired/books"
+	"acquired/cmd/acquired/bucket"
 	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
@@ -48,6 +49,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 		claim.Command(g),
 		cluster.Command(g),
 		cli.ContextCommand(g),
+		cli.Noun("drive", "Manage stores and datasets in S3 buckets", bucket.Commands(g)...),
 		access.IdentityCommand(g),
 		job.Command(g),
 		ledger.Command(g, books.ExportCommand(g), books.ImportCommand(g), books.ImportLogCommand(g)),

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 )
@@ -20,6 +21,8 @@ type Hooks struct {
 	// It is called for each node of a subtree, parents first, before any of them is renamed.
 	// Records that hold a tree.Ref need no change.
 	Rename func(tx *Tx, from, to path.Path) error
+	// TierInUse reports whether the domain has anything in a storage tier.
+	TierInUse func(r kv.Reader, tier string) bool
 	// CreateProject gives a new project the domain's part of the request.
 	CreateProject func(tx *Tx, req *pb.CreateProjectRequest) error
 }

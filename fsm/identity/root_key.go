@@ -84,6 +84,8 @@ type Secrets struct {
 	// Issuers are by name.
 	Issuers map[string][]byte
 	Seed    []byte
+	// FileKeys are the keys of encrypted folders, by id.
+	FileKeys map[uint64][]byte
 }
 
 // Inherit makes what proves callers, in a state that is taken over, that of the cluster

@@ -68,6 +68,10 @@ var phrases = map[protoreflect.Name]string{
 	"SetLevelsRequest":          "set the security levels of {path} to {levels}",
 	"RevokeCertificatesRequest": "revoke certificates of {project}",
 
+	"RemoveStoreRequest":    "remove store {name}",
+	"PlaceDatasetRequest":   "place {path} in bucket {bucket} of store {store}",
+	"UnplaceDatasetRequest": "unplace {path}",
+
 	"PutResourceRequest":    "create or change resource {path}",
 	"RemoveResourceRequest": "remove resource {path}",
 	"SetLimitRequest":       "set the quota of {project} for {resource}",

@@ -154,10 +154,15 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 	if err != nil {
 		return server.Config{}, err
 	}
+	files := c.Files.Folder
+	if files != "" {
+		files = c.Path(files)
+	}
 	return server.Config{
 		Node:             c.Node,
 		Cluster:          c.Cluster,
 		DataDir:          c.Path(c.Data),
+		FilesFolder:      files,
 		Listen:           c.Listen,
 		Advertise:        c.Advertise,
 		HTTPListen:       c.HTTP,

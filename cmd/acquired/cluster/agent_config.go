@@ -34,6 +34,8 @@ type AgentConfig struct {
 	SSH string `yaml:"ssh"`
 	// HTTPS is where the node serves the API as JSON, and pages.
 	HTTPS httpsConfig `yaml:"https,omitempty"`
+	// Files configures folder stores.
+	Files filesConfig `yaml:"files,omitempty"`
 	// SealingKey is the file of the key that wraps the key which seals secrets in
 	// the log, the same on all nodes.
 	SealingKey string `yaml:"sealing_key"`
@@ -48,6 +50,11 @@ type AgentConfig struct {
 	folder string
 	// start is server.HTTPSConfig.Start.
 	start func(ctx context.Context, key string) (credential string, err error)
+}
+
+type filesConfig struct {
+	// Folder holds the directories of folder stores. Empty is files in the data directory.
+	Folder string `yaml:"folder,omitempty"`
 }
 
 type httpsConfig struct {

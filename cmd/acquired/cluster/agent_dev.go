@@ -18,6 +18,7 @@ import (
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server"
 )
 
@@ -77,6 +78,9 @@ func (d devFlags) run(cmd *cobra.Command) error {
 		if err := loadStarter(cmd.Context(), operator); err != nil {
 			return err
 		}
+		if err := putLocalStore(cmd.Context(), operator); err != nil {
+			return err
+		}
 		if err := lend.lend(contexts, operator); err != nil {
 			return err
 		}
@@ -104,6 +108,24 @@ func loadStarter(ctx context.Context, operator cli.ContextFile) error {
 		return err
 	}
 	_, err = c.Acl.Change(ctx, &pb.ChangeRequest{Changes: plan.Changes})
+	return err
+}
+
+// putLocalStore gives a cluster without stores one in its data directory, so that drives work at once.
+func putLocalStore(ctx context.Context, operator cli.ContextFile) error {
+	c, err := cli.DefaultGlobals().DialAs(ctx, operator, "")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	there, err := c.Bucket.Stores(client.WithRead(ctx, client.Latest), &pb.StoresRequest{})
+	if err == nil && len(there.Stores) == 0 {
+		local := &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}
+		_, err = c.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: local, TakeOver: true})
+	}
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["needs_format"] != "" {
+		return nil // the data of an older release has no drives until it is upgraded
+	}
 	return err
 }
 

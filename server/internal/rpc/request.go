@@ -80,6 +80,12 @@ func (s *Server) prepareCommand(ctx context.Context, d *command.Definition, requ
 	return c, nil
 }
 
+// CheckFormat refuses a command that is newer than the format of the cluster. Call it before work that
+// cannot be undone.
+func (s *Server) CheckFormat(v *command.Reading, d *command.Definition, req proto.Message) error {
+	return s.store.CheckCommandFormat(v, &statev1.Command{Name: d.Name}, req)
+}
+
 // decode gives the request of a command or a query, unless it makes too much.
 func decode(d *command.Definition, body []byte) (proto.Message, error) {
 	empty, err := d.Decode(nil)

@@ -2,9 +2,11 @@ package secrets
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"acquired/fsm"
+	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/proto/fault"
@@ -60,7 +62,8 @@ func (k *Keyring) sealSecrets(e *engine.Pebble, cluster *command.Reading, savedB
 	own, _ := identity.CurrentRootKey(cluster)
 	issuers := identity.SealedIssuers(v, own.ID)
 	seed, seeded := identity.CurrentSeed(v)
-	if seeded = seeded && seed.RootKey != own.ID; len(issuers) == 0 && !seeded {
+	fileKeys := slices.DeleteFunc(bucket.FileKeys(v), func(key bucket.FileKey) bool { return key.RootKey == own.ID })
+	if seeded = seeded && seed.RootKey != own.ID; len(issuers)+len(fileKeys) == 0 && !seeded {
 		return sealed, nil
 	}
 	next, err := k.RootKey(cluster)
@@ -83,6 +86,13 @@ func (k *Keyring) sealSecrets(e *engine.Pebble, cluster *command.Reading, savedB
 		if sealed.Seed = again.one(purposeSeed, seedOwner(seed), seed.Sealed); sealed.Seed == nil {
 			lost = append(lost, "all access keys")
 		}
+	}
+	sealed.FileKeys = make(map[uint64][]byte)
+	for _, key := range again.fileKeys(fileKeys) {
+		sealed.FileKeys[key.Id] = key.Sealed
+	}
+	if len(sealed.FileKeys) < len(fileKeys) {
+		lost = append(lost, "the keys of encrypted folders")
 	}
 	if len(lost) > 0 && !options.ForgetSecrets {
 		return sealed, fault.Conflict.New("secrets in the snapshot (%s) open with sealing key %s, which is not here: "+

@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/ledger"
@@ -56,6 +57,10 @@ func (k *Keyring) ReplaceRootKey(forget, endAccessKeys bool) (*pb.ReplaceRootKey
 		document := &statev1.SealDocumentKeyRequest{Verifier: key.Verifier, RootKey: wrapped.RootID}
 		document.Sealed = next.one(purposeDocumentKey, key.Verifier, key.Sealed)
 		commands = append(commands, store.SystemCommand(ledger.SealDocumentKey.Name, document))
+	}
+	if keys := bucket.FileKeys(v); len(keys) > 0 {
+		resealed := &statev1.ResealFileKeysRequest{Keys: next.fileKeys(keys), RootKey: wrapped.RootID}
+		commands = append(commands, store.SystemCommand(bucket.ResealKeys.Name, resealed))
 	}
 	if next.err != nil {
 		return nil, next.err

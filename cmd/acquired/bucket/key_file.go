@@ -1,0 +1,51 @@
+package bucket
+
+import (
+	"regexp"
+	"strings"
+
+	"acquired/cmd/acquired/cli"
+)
+
+// These match the settings of AWS, rclone, s3cmd, MinIO and Ceph, in INI, shell or JSON syntax.
+var (
+	namedKeyID  = regexp.MustCompile(`(?i)(?:\b|_)access_?key(?:_?id)?["']?\s*[=:]\s*["']?([^\s"',]+)`)
+	namedSecret = regexp.MustCompile(`(?i)secret_?(?:access_?)?key["']?\s*[=:]\s*["']?([^\s"',]+)`)
+)
+
+func readKeyFile(name string) (id, secret string, err error) {
+	content, err := cli.ReadSecret(name)
+	if err != nil {
+		return "", "", err
+	}
+	id, secret, ok := parseKey(string(content))
+	if !ok {
+		return "", "", cli.Usage("%s must have exactly one access key id and one secret key, for example on two lines", name)
+	}
+	return id, secret, nil
+}
+
+func parseKey(text string) (id, secret string, ok bool) {
+	var lines []string
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") && !strings.HasPrefix(strings.ToLower(line), "access key id,") {
+			lines = append(lines, line)
+		}
+	}
+	text = strings.TrimSpace(strings.Join(lines, "\n"))
+	if secrets := namedSecret.FindAllStringSubmatch(text, -1); secrets != nil {
+		ids := namedKeyID.FindAllStringSubmatch(namedSecret.ReplaceAllString(text, ""), -1)
+		if len(ids) != 1 || len(secrets) != 1 {
+			return "", "", false
+		}
+		return ids[0][1], secrets[0][1], true
+	}
+	words := strings.Fields(text)
+	if i := strings.IndexAny(text, ":,"); len(words) == 1 && i > 0 {
+		words = []string{text[:i], text[i+1:]}
+	}
+	if len(words) != 2 || words[1] == "" {
+		return "", "", false
+	}
+	return words[0], words[1], true
+}

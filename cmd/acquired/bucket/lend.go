@@ -1,0 +1,126 @@
+package bucket
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"al.essio.dev/pkg/shellescape"
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+)
+
+func lendCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.LendRequest{}
+	var lifetime time.Duration
+	var profile string
+	var process bool
+	cmd := &cobra.Command{
+		Use:   "lend PATH",
+		Short: "Get a temporary S3 key for a dataset",
+		Long: `lend prints a temporary key as shell commands. The key works only under the dataset's prefix, and
+expires no later than your permissions or your login. Read allows getting and listing, Write allows
+uploading, and Admin allows deleting.
+
+With --profile, it adds a profile to your AWS config file instead. aws, rclone and boto3 then run
+acquired whenever they need a new key.`,
+		Example: `  acquired drive lend /data/sky --profile sky
+  eval "$(acquired drive lend /data/sky --operation Read --operation Write)"`,
+		Args: cli.Arguments(1, 1, "PATH"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.LifetimeSeconds, err = seconds(cmd, "lifetime", lifetime); err != nil {
+				return err
+			}
+			req.Path = args[0]
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				key, err := c.Bucket.Lend(ctx, req)
+				switch {
+				case err != nil:
+					return nil, err
+				case process:
+					return processCredentials{1, key.AccessKeyId, key.SecretAccessKey, key.SessionToken, expiry(key)}, nil
+				case cmd.Flags().Changed("profile"):
+					return saveProfile(ctx, g, profile, req, key)
+				}
+				return cli.Answer{Message: key.ProtoReflect(), Print: printExports}, nil
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&req.Operations, "operation", []string{"Read"}, "Read, Write or Admin; may be repeated")
+	cli.DurationVar(f, &lifetime, "lifetime", 0, "how long the key is valid, from 15m to 12h (default 1h)")
+	f.StringVar(&profile, "profile", "", "add this profile to $AWS_CONFIG_FILE or ~/.aws/config")
+	f.BoolVar(&process, "credential-process", false, "print the key in the format of AWS's credential_process")
+	cli.Check(cmd, func(*cobra.Command, []string) error {
+		if f.Changed("profile") && (process || !profileName.MatchString(profile)) {
+			return cli.Usage("--profile takes a name of letters, digits, dots, hyphens and underscores, and excludes --credential-process")
+		}
+		return nil
+	})
+	return cmd
+}
+
+func expiry(key *pb.LendResponse) string {
+	return time.Unix(0, key.ExpiresUnixNanos).UTC().Format(time.RFC3339)
+}
+
+func printExports(w io.Writer, answer proto.Message) {
+	key := answer.(*pb.LendResponse)
+	fmt.Fprintf(w, "# s3://%s/%s until %s\n", key.Bucket, key.Prefix, expiry(key))
+	for _, variable := range [][2]string{
+		{"ENDPOINT_URL", key.Endpoint}, {"DEFAULT_REGION", key.Region},
+		{"ACCESS_KEY_ID", key.AccessKeyId}, {"SECRET_ACCESS_KEY", key.SecretAccessKey}, {"SESSION_TOKEN", key.SessionToken},
+	} {
+		fmt.Fprintf(w, "export AWS_%s=%s\n", variable[0], shellescape.Quote(variable[1]))
+	}
+}
+
+// processCredentials is the output of a credential_process.
+type processCredentials struct {
+	Version         int
+	AccessKeyID     string `json:"AccessKeyId"`
+	SecretAccessKey string
+	SessionToken    string
+	Expiration      string
+}
+
+// Table prints JSON too, because the format is fixed.
+func (c processCredentials) Table(w io.Writer) { _ = cli.WriteJSON(w, c) }
+
+func signCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.SignObjectsRequest{}
+	var lifetime time.Duration
+	cmd := &cobra.Command{
+		Use:   "sign PATH NAME...",
+		Short: "Get signed URLs for objects of a dataset",
+		Long: `sign prints a presigned URL for each object, named relative to the dataset's prefix. It works with
+every S3 store, including those that issue no temporary keys. GET requires Read on the dataset, PUT
+requires Write, and DELETE requires Admin.`,
+		Example: `  curl -o a.csv "$(acquired drive sign /data/sky a.csv)"
+  curl -T b.csv "$(acquired drive sign /data/sky b.csv --method PUT)"`,
+		Args: cli.Arguments(2, 1+command.MaxLines, "PATH and 1 to 1000 names"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.LifetimeSeconds, err = seconds(cmd, "lifetime", lifetime); err != nil {
+				return err
+			}
+			req.Path, req.Names = args[0], args[1:]
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				res, err := c.Bucket.SignObjects(ctx, req)
+				return cli.Answer{Message: res.ProtoReflect(), Print: func(w io.Writer, _ proto.Message) {
+					for _, url := range res.Urls {
+						fmt.Fprintln(w, url)
+					}
+				}}, err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&req.Method, "method", "GET", "GET, PUT or DELETE")
+	cli.DurationVar(cmd.Flags(), &lifetime, "lifetime", 0, "how long the URLs are valid, up to 12h (default 15m)")
+	return cmd
+}

@@ -1,0 +1,89 @@
+package bucket
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// maxFileKeys bounds the keys, which are all kept so that old copies of a folder stay readable.
+const maxFileKeys = 1000
+
+// FileKey encrypts the files of folder stores.
+type FileKey struct {
+	// ID is random. Each file starts with the ID of its key.
+	ID      uint64
+	Created int64
+	// Sealed is the key, encrypted with the root key RootKey.
+	Sealed  []byte
+	RootKey string
+}
+
+func (k *FileKey) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&k.ID).Int(&k.Created).Bytes(&k.Sealed).Text(&k.RootKey)
+}
+
+var fileKeys = kv.NewTable(&Schema, "bucket/key", (*FileKey).fields, func(k FileKey) kv.Uint64Key { return kv.Uint64Key(k.ID) }, kv.Resident)
+
+// FileKeys returns all file keys, oldest first. The last one encrypts new files.
+func FileKeys(r kv.Reader) []FileKey {
+	return slices.SortedStableFunc(fileKeys.All(r), func(a, b FileKey) int { return cmp.Compare(a.Created, b.Created) })
+}
+
+// RecordKey adds a file key that the leader has generated.
+var RecordKey = command.Since(3, command.Audited(command.Define(&Commands, "bucket.record_key",
+	func(r kv.Reader, _ *statev1.RecordFileKeyRequest) ([]command.Need, error) { return AdminNeeds(r), nil }, recordKey),
+	func(*statev1.RecordFileKeyRequest) *command.Note { return storageNote("create a file encryption key") }))
+
+func recordKey(tx *command.Tx, req *statev1.RecordFileKeyRequest) (*pb.RotateFileKeyResponse, error) {
+	if err := checkRootKey(tx, req.RootKey); err != nil {
+		return nil, err
+	}
+	k := FileKey{ID: req.Key.GetId(), Created: tx.Time, Sealed: req.Key.GetSealed(), RootKey: req.RootKey}
+	if all := FileKeys(tx); len(all) >= maxFileKeys {
+		return nil, fault.Exhausted.New("the cluster has %d file keys, which is the limit", maxFileKeys)
+	} else if len(all) > 0 {
+		k.Created = max(k.Created, all[len(all)-1].Created+1)
+	}
+	fileKeys.Put(tx.Tx, k)
+	return &pb.RotateFileKeyResponse{Index: tx.Index, Key: fmt.Sprintf("%016x", k.ID)}, nil
+}
+
+// ResealKeys follows identity.ReplaceRootKey in the same entry.
+var ResealKeys = command.Since(3, command.Define(&Commands, "bucket.reseal_keys", command.Internal,
+	func(tx *command.Tx, req *statev1.ResealFileKeysRequest) (*statev1.ResealFileKeysResponse, error) {
+		if err := checkRootKey(tx, req.RootKey); err != nil {
+			return nil, err
+		}
+		resealed := make(map[uint64][]byte, len(req.Keys))
+		for _, k := range req.Keys {
+			resealed[k.Id] = k.Sealed
+		}
+		resealKeys(tx, req.RootKey, resealed)
+		return &statev1.ResealFileKeysResponse{}, nil
+	}))
+
+func resealKeys(tx *command.Tx, rootKey string, resealed map[uint64][]byte) {
+	for _, k := range FileKeys(tx) {
+		if sealed := resealed[k.ID]; len(sealed) > 0 {
+			k.Sealed, k.RootKey = sealed, rootKey
+			fileKeys.Put(tx.Tx, k)
+		} else if k.RootKey != rootKey {
+			fileKeys.Delete(tx.Tx, kv.Uint64Key(k.ID))
+		}
+	}
+}
+
+func checkRootKey(r kv.Reader, id string) error {
+	if root, _ := identity.CurrentRootKey(r); root.ID != id {
+		return fault.Conflict.New("the root key was replaced meanwhile: try again")
+	}
+	return nil
+}

@@ -1,0 +1,284 @@
+package bucket
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// MaxLoanLifetime is in nanoseconds.
+	MaxLoanLifetime = 12 * hour
+
+	maxLoans            = 1_000_000
+	maxLoansOfPrincipal = 10_000
+	// prunedPerLoan expired loans are deleted with each new one, which keeps the table small.
+	prunedPerLoan = 16
+)
+
+// loanOperations are those that a loan can grant.
+var loanOperations = []command.Operation{command.Read, command.Write, command.Admin}
+
+// loanKey orders the loans of a dataset by expiry.
+type loanKey struct {
+	dataset uint64
+	expires int64
+	id      command.ID
+}
+
+func (k loanKey) AppendKey(b []byte) []byte {
+	return k.id.AppendKey(kv.AppendUint64Key(kv.AppendUint64Key(b, k.dataset), uint64(k.expires)))
+}
+
+// loan is a temporary key, or the presigned URLs of one call.
+type loan struct {
+	loanKey
+	borrower    tree.Ref
+	operations  []string
+	accessKeyID string
+	urls        uint32
+	issued      int64
+}
+
+func (k *loanKey) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&k.dataset).Int(&k.expires).With(k.id.Fields)
+}
+
+func (l *loan) fields(f kv.Fields) kv.Fields {
+	f = f.With(l.loanKey.fields, l.borrower.Fields).Texts(&l.operations, uint64(len(loanOperations)))
+	return f.Text(&l.accessKeyID).Uint32(&l.urls).Int(&l.issued)
+}
+
+// loanCount counts the loans of a principal, or all loans under the root path.
+type loanCount struct {
+	of    path.Path
+	count int64
+}
+
+func (c *loanCount) fields(f kv.Fields) kv.Fields { return f.Path(&c.of).Int(&c.count) }
+
+var (
+	loans      = kv.NewTable(&Schema, "bucket/loan", (*loan).fields, func(l loan) loanKey { return l.loanKey }, 0)
+	expiries   = kv.NewTable(&Schema, "bucket/loan-expiry", (*loanKey).fields, expiryKey, 0)
+	loanCounts = kv.NewTable(&Schema, "bucket/loan-count", (*loanCount).fields, func(c loanCount) kv.StringKey { return kv.StringKey(c.of) }, 0)
+)
+
+// expiryKey orders the loans of all datasets by expiry.
+func expiryKey(k loanKey) loanKey { return loanKey{expires: k.expires, id: k.id} }
+
+// ParseOperations returns the operations of a loan in a fixed order. None is Read.
+func ParseOperations(names []string) ([]command.Operation, error) {
+	if len(names) == 0 {
+		return []command.Operation{command.Read}, nil
+	}
+	var operations []command.Operation
+	for _, name := range names {
+		o, err := command.ParseOperation(name)
+		if err != nil || !slices.Contains(loanOperations, o) {
+			return nil, fault.Invalid.New("operation %s cannot be lent: use Read, Write or Admin", fault.Quote(name))
+		}
+		operations = append(operations, o)
+	}
+	slices.Sort(operations)
+	return slices.Compact(operations), nil
+}
+
+func loanNeeds(p path.Path, operations []command.Operation) (needs []command.Need) {
+	for _, o := range operations {
+		needs = append(needs, command.Need{Operation: o, Path: p})
+	}
+	return needs
+}
+
+// Access is a caller's permission to use a dataset.
+type Access struct {
+	Placement
+	// Until is when the caller's permissions or login expire, or the limit that was asked for.
+	Until int64
+}
+
+// Authorize checks that the caller of v may perform the operations on a placed dataset, and finds out
+// for how long, up to the log time limit.
+func Authorize(v *command.Reading, dataset string, operations []command.Operation, limit int64) (Access, error) {
+	p, err := parseDataset(dataset)
+	if err != nil {
+		return Access{}, err
+	}
+	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+		return Access{}, err
+	}
+	if err := acl.Allow(v, &v.Caller, v.Time, loanNeeds(p, operations)); err != nil {
+		return Access{}, err
+	}
+	placement, err := placementOf(v, p)
+	return Access{placement, allowedUntil(v, &v.Caller, p, operations, v.Time, limit)}, err
+}
+
+// allowedUntil returns the first time after now at which the caller loses one of the operations, or limit.
+// That can only happen when its login expires, or a role or a clause starts or ends.
+func allowedUntil(r kv.Reader, caller *command.Caller, p path.Path, operations []command.Operation, now, limit int64) int64 {
+	if caller.Expires != 0 {
+		limit = min(limit, caller.Expires)
+	}
+	var changes []int64
+	for above := range caller.Principal.Ancestors() {
+		for _, role := range identity.Applied(r, above) {
+			changes = append(changes, role.Start, role.End)
+		}
+	}
+	for above := range p.Ancestors() {
+		for _, clause := range tree.Clauses(r, above) {
+			changes = append(changes, clause.Start, clause.End)
+		}
+	}
+	slices.Sort(changes)
+	for _, at := range slices.Compact(changes) {
+		if now < at && at < limit && acl.Allow(r, caller, at, loanNeeds(p, operations)) != nil {
+			return at
+		}
+	}
+	return limit
+}
+
+// RecordLoan authorizes a loan again and records it. The server reveals the key only if it succeeds.
+var RecordLoan = command.Since(3, command.Audited(command.Define(&Commands, "bucket.record_loan", mayRecordLoan, recordLoan),
+	func(req *statev1.RecordLoanRequest) *command.Note {
+		what := "key " + req.AccessKeyId
+		if req.Urls > 0 {
+			what = "presigned URLs"
+		}
+		note := command.NoteOn("lend", req.Path)
+		note.Details = what + " for " + strings.Join(req.Operations, ", ") + " until " + calendar.Format(req.ExpiresUnixNanos)
+		return note
+	}))
+
+func mayRecordLoan(_ kv.Reader, req *statev1.RecordLoanRequest) ([]command.Need, error) {
+	p, err := parseDataset(req.Path)
+	if err != nil {
+		return nil, err
+	}
+	operations, err := ParseOperations(req.Operations)
+	return loanNeeds(p, operations), err
+}
+
+func recordLoan(tx *command.Tx, req *statev1.RecordLoanRequest) (*statev1.RecordLoanResponse, error) {
+	p, _ := parseDataset(req.Path)
+	operations, _ := ParseOperations(req.Operations)
+	placement, err := placementOf(tx, p)
+	if err != nil {
+		return nil, err
+	}
+	expires := req.ExpiresUnixNanos
+	if placement.key() != locationKey(req.Store, req.Bucket, req.Prefix) || allowedUntil(tx, &tx.Caller, p, operations, tx.Time, expires) < expires {
+		return nil, fault.Conflict.New("the placement of %s or your permissions changed meanwhile: try again", p)
+	}
+	pruneLoans(tx)
+	l := loan{
+		loanKey: loanKey{placement.dataset.Born, expires, tx.NewID()}, borrower: tree.RefTo(tx, tx.Caller.Principal),
+		accessKeyID: req.AccessKeyId, urls: req.Urls, issued: tx.Time,
+	}
+	for _, o := range operations {
+		l.operations = append(l.operations, o.String())
+	}
+	if countLoan(tx, l.borrower.Path, 1) > maxLoansOfPrincipal {
+		return nil, fault.Exhausted.New("%s has %d unexpired keys and URL batches, which is the limit: reuse a key", l.borrower.Path, maxLoansOfPrincipal)
+	}
+	if countLoan(tx, path.Root, 1) > maxLoans {
+		return nil, fault.Exhausted.New("the cluster has %d unexpired keys and URL batches, which is the limit", maxLoans)
+	}
+	loans.Put(tx.Tx, l)
+	expiries.Put(tx.Tx, l.loanKey)
+	return &statev1.RecordLoanResponse{}, nil
+}
+
+func countLoan(tx *command.Tx, of path.Path, change int64) int64 {
+	c, _ := loanCounts.Get(tx, kv.StringKey(of))
+	if c.count += change; c.count == 0 {
+		loanCounts.Delete(tx.Tx, kv.StringKey(of))
+	} else {
+		loanCounts.Put(tx.Tx, loanCount{of, c.count})
+	}
+	return c.count
+}
+
+// pruneLoans deletes the oldest expired loans. The caller's own may be behind many others, so it deletes
+// more for a caller at its limit.
+func pruneLoans(tx *command.Tx) {
+	limit := prunedPerLoan
+	if c, _ := loanCounts.Get(tx, kv.StringKey(tx.Caller.Principal)); c.count >= maxLoansOfPrincipal {
+		limit = maxLoansOfPrincipal
+	}
+	var expired []loanKey
+	for k := range expiries.Between(tx, loanKey{}, loanKey{expires: tx.Time}) {
+		if expired = append(expired, k); len(expired) == limit {
+			break
+		}
+	}
+	for _, k := range expired {
+		l, _ := loans.Get(tx, k)
+		loans.Delete(tx.Tx, k)
+		expiries.Delete(tx.Tx, expiryKey(k))
+		countLoan(tx, l.borrower.Path, -1)
+		countLoan(tx, path.Root, -1)
+	}
+}
+
+// Lent lists the unexpired loans of a dataset, those that expire soonest first.
+var Lent = command.DefineQuery(&Commands, "bucket.lent", maySeeLoans, lent)
+
+func maySeeLoans(_ kv.Reader, req *pb.LentRequest) ([]command.Need, error) {
+	p, err := parseDataset(req.Path)
+	return []command.Need{{Operation: command.View, Path: p}}, err
+}
+
+func lent(v *command.Reading, req *pb.LentRequest) (*pb.LentResponse, error) {
+	p, _ := parseDataset(req.Path)
+	n := tree.Find(v, p)
+	if n == nil {
+		return nil, command.NotFound(p)
+	}
+	limit, err := command.Lines(req.Limit)
+	if err != nil {
+		return nil, err
+	}
+	from := loanKey{dataset: n.Born}
+	if req.Cursor != "" {
+		expires, id, _ := strings.Cut(req.Cursor, "-")
+		var ok bool
+		from.expires, err = strconv.ParseInt(expires, 10, 64)
+		if from.id, ok = command.ParseID(id); !ok || err != nil {
+			return nil, command.BadCursor(req.Cursor)
+		}
+	}
+	if from.expires <= v.Time {
+		from = loanKey{dataset: n.Born, expires: v.Time + 1}
+	}
+	admin := acl.MayOne(v, &v.Caller, v.Time, command.Admin)(p)
+	self, names := tree.RefTo(v, v.Caller.Principal), acl.NamesFor(v, &v.Caller, v.Time)
+	res := &pb.LentResponse{}
+	for l := range loans.Between(v, from, loanKey{dataset: n.Born + 1}) {
+		if !admin && (self.Born == 0 || l.borrower.Born != self.Born) {
+			continue
+		}
+		if len(res.Loans) == limit {
+			res.Cursor = strconv.FormatInt(l.expires, 10) + "-" + l.id.String()
+			break
+		}
+		res.Loans = append(res.Loans, &pb.DatasetLoan{
+			Principal: names.Of(l.borrower.Current(v)), Operations: l.operations, AccessKeyId: l.accessKeyID, Urls: l.urls,
+			IssuedUnixNanos: l.issued, ExpiresUnixNanos: l.expires,
+		})
+	}
+	return res, nil
+}

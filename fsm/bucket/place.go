@@ -1,0 +1,211 @@
+package bucket
+
+import (
+	"strings"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Placement is where the objects of a dataset are.
+type Placement struct {
+	dataset               tree.Ref
+	Store, Bucket, Prefix string
+}
+
+func (p *Placement) fields(f kv.Fields) kv.Fields {
+	return f.With(p.dataset.Fields).Text(&p.Store, &p.Bucket, &p.Prefix)
+}
+
+// locationKey sorts a prefix directly before those that it contains.
+func locationKey(store, bucket, prefix string) kv.StringKey {
+	return kv.StringKey(store + "/" + bucket + "/" + prefix)
+}
+
+func (p Placement) key() kv.StringKey { return locationKey(p.Store, p.Bucket, p.Prefix) }
+
+var (
+	placements = kv.NewTable(&Schema, "bucket/placement", (*Placement).fields, Placement.key, 0)
+	byDataset  = kv.NewUnique(&Schema, placements, "bucket/placement-by-dataset", func(p Placement) kv.Uint64Key { return kv.Uint64Key(p.dataset.Born) })
+)
+
+// firstWithin returns the first placement whose key starts with start, or nil.
+func firstWithin(r kv.Reader, start kv.StringKey) *Placement {
+	for p := range placements.Between(r, start, start+"\xff") {
+		return &p
+	}
+	return nil
+}
+
+func hasPlacements(r kv.Reader, store string) bool {
+	return firstWithin(r, kv.StringKey(store+"/")) != nil
+}
+
+// overlapsIn returns a placement in the store that contains the prefix or is inside it, or nil.
+func overlapsIn(r kv.Reader, store, bucket, prefix string) *Placement {
+	for end := range len(prefix) {
+		if end == 0 || prefix[end-1] == '/' {
+			if p, ok := placements.Get(r, locationKey(store, bucket, prefix[:end])); ok {
+				return &p
+			}
+		}
+	}
+	return firstWithin(r, locationKey(store, bucket, prefix))
+}
+
+// checkOutsideDatasets refuses overlaps, because a key for one dataset would open the other.
+func checkOutsideDatasets(r kv.Reader, s *Store, bucket, prefix string) error {
+	for other := range stores.All(r) {
+		if other.Name != s.Name && !s.sameService(&other) {
+			continue
+		}
+		if p := overlapsIn(r, other.Name, bucket, prefix); p != nil {
+			return fault.Conflict.New("s3://%s/%s overlaps the dataset %s", bucket, prefix, p.dataset.Current(r))
+		}
+	}
+	return nil
+}
+
+func parseDataset(text string) (path.Path, error) {
+	p, err := path.Parse(text)
+	if err == nil && (!tree.Data.Covers(p) || p == tree.Data) {
+		err = fault.Invalid.New("a dataset is a path below %s, not %s", tree.Data, p)
+	}
+	return p, err
+}
+
+func placementOf(r kv.Reader, p path.Path) (Placement, error) {
+	n := tree.Find(r, p)
+	if n == nil {
+		return Placement{}, command.NotFound(p)
+	}
+	placement, ok := byDataset.Find(r, kv.Uint64Key(n.Born))
+	if !ok {
+		return Placement{}, fault.Conflict.New("%s is not placed in a bucket: an admin can do that with `acquired drive place`", p).With("path", string(p))
+	}
+	return placement, nil
+}
+
+func removePlacement(tx *command.Tx, p path.Path) {
+	if !tree.Data.Covers(p) {
+		return
+	}
+	if placement, err := placementOf(tx, p); err == nil {
+		placements.Delete(tx.Tx, placement.key())
+	}
+}
+
+// Place maps a dataset to a prefix. Without the permission on storage, anyone who administers a
+// dataset could point it at any bucket.
+var Place = command.Since(3, command.Audited(command.Define(&Commands, "bucket.place", mayPlace, place),
+	func(req *pb.PlaceDatasetRequest) *command.Note {
+		note := command.NoteOn("place", req.Path)
+		note.Details = "s3://" + req.Bucket + "/" + req.Prefix + " in store " + req.Store
+		return note
+	}))
+
+func mayPlace(r kv.Reader, req *pb.PlaceDatasetRequest) ([]command.Need, error) {
+	p, err := parseDataset(req.Path)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkName("store", req.Store); err != nil {
+		return nil, err
+	}
+	return append([]command.Need{{Operation: command.Admin, Path: p}}, AdminNeeds(r)...), checkLocation(req.Bucket, req.Prefix)
+}
+
+func place(tx *command.Tx, req *pb.PlaceDatasetRequest) (*pb.PlaceDatasetResponse, error) {
+	p, _ := parseDataset(req.Path)
+	n := tree.Find(tx, p)
+	s, ok := StoreNamed(tx, req.Store)
+	switch {
+	case n == nil:
+		return nil, command.NotFound(p)
+	case n.Kind != tree.Leaf:
+		return nil, fault.Conflict.New("%s is a directory, and only a leaf can be placed", p)
+	case !ok:
+		return nil, noStore(req.Store)
+	case s.Folder:
+		return nil, fault.Conflict.New("store %s is a folder, and datasets require an S3 store", s.Name)
+	}
+	removePlacement(tx, p)
+	if err := checkOutsideDrives(Stores(tx), &s, req.Bucket, req.Prefix); err != nil {
+		return nil, err
+	}
+	if err := checkOutsideDatasets(tx, &s, req.Bucket, req.Prefix); err != nil {
+		return nil, err
+	}
+	placements.Put(tx.Tx, Placement{tree.RefTo(tx, p), s.Name, req.Bucket, req.Prefix})
+	return &pb.PlaceDatasetResponse{Index: tx.Index}, nil
+}
+
+// Unplace removes the placement of a dataset.
+var Unplace = command.Since(3, command.Audited(command.Define(&Commands, "bucket.unplace", mayUnplace, unplace),
+	func(req *pb.UnplaceDatasetRequest) *command.Note { return command.NoteOn("unplace", req.Path) }))
+
+func mayUnplace(_ kv.Reader, req *pb.UnplaceDatasetRequest) ([]command.Need, error) {
+	p, err := parseDataset(req.Path)
+	return []command.Need{{Operation: command.Admin, Path: p}}, err
+}
+
+func unplace(tx *command.Tx, req *pb.UnplaceDatasetRequest) (*pb.PlaceDatasetResponse, error) {
+	p, _ := parseDataset(req.Path)
+	if _, err := placementOf(tx, p); err != nil {
+		return nil, err
+	}
+	removePlacement(tx, p)
+	return &pb.PlaceDatasetResponse{Index: tx.Index}, nil
+}
+
+// ListPlacements lists placed datasets in the order of the tree.
+var ListPlacements = command.DefineQuery(&Commands, "bucket.placements", command.Public, listPlacements)
+
+func listPlacements(v *command.Reading, req *pb.PlacementsRequest) (*pb.PlacementsResponse, error) {
+	limit, err := command.Lines(req.Limit)
+	if err != nil {
+		return nil, err
+	}
+	var after path.Path
+	if req.Cursor != "" {
+		if after, err = parseDataset(req.Cursor); err != nil {
+			return nil, command.BadCursor(req.Cursor)
+		}
+	}
+	res := &pb.PlacementsResponse{}
+	may := acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin)
+	for n := range tree.DescendantsBut(v, tree.Data, after, acl.BarrenFor(v, command.View)) {
+		p, ok := byDataset.Find(v, kv.Uint64Key(n.Born))
+		if !ok || !may(n.Path) {
+			continue
+		}
+		if len(res.Placements) == limit {
+			res.Cursor = res.Placements[limit-1].Path
+			break
+		}
+		res.Placements = append(res.Placements, &pb.DatasetPlacement{Path: string(n.Path), Store: p.Store, Bucket: p.Bucket, Prefix: p.Prefix})
+	}
+	return res, nil
+}
+
+// maxKeyBytes is the limit of S3.
+const maxKeyBytes = 1024
+
+// Key returns the S3 key of an object of the dataset.
+func (p Placement) Key(name string) (string, error) {
+	return p.Prefix + name, checkObjectName("object name", name, maxKeyBytes-len(p.Prefix))
+}
+
+// KeyPrefix is Key for the start of a name, which may be empty or end in a slash.
+func (p Placement) KeyPrefix(start string) (string, error) {
+	if start == "" {
+		return p.Prefix, nil
+	}
+	_, err := p.Key(strings.TrimSuffix(start, "/"))
+	return p.Prefix + start, err
+}

@@ -1,0 +1,165 @@
+package bucket
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	maxNameBytes    = 32
+	maxSettingBytes = 512
+	// maxPrefixBytes keeps a session policy, which names the prefix several times, below the 2048 bytes of STS.
+	maxPrefixBytes = 256
+
+	defaultGrace       = 14 * day
+	maxGrace           = 3660 * day
+	defaultURLLifetime = 5 * minute
+	maxTierWait        = 7 * day
+
+	lowerAndDigits = "abcdefghijklmnopqrstuvwxyz0123456789"
+)
+
+// ParseStore validates settings and fills in their defaults.
+func ParseStore(in *pb.StoreSettings) (Store, error) {
+	if err := checkName("store", in.GetName()); err != nil {
+		return Store{}, err
+	}
+	s := Store{Name: in.Name, Folder: in.Folder, Encrypt: in.Encrypt || in.KmsKey != ""}
+	if err := cmp.Or(s.parseService(in), s.parseTiers(in), s.parseDurations(in)); err != nil {
+		return Store{}, fault.In("store "+s.Name, err)
+	}
+	return s, nil
+}
+
+func (s *Store) parseService(in *pb.StoreSettings) error {
+	texts := []string{in.Endpoint, in.PublicEndpoint, in.StsEndpoint, in.Region, in.RoleArn, in.AccessKeyId, in.Bucket, in.KmsKey}
+	if in.Folder {
+		if strings.Join(texts, "")+in.Prefix != "" {
+			return fault.Invalid.New("a folder has no S3 settings")
+		}
+		return nil
+	}
+	for _, text := range texts {
+		if len(text) > maxSettingBytes || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			return fault.Invalid.New("each setting must be ASCII without spaces, and at most %d bytes", maxSettingBytes)
+		}
+	}
+	if in.Endpoint == "" || in.AccessKeyId == "" {
+		return fault.Invalid.New("it must be a folder, or have an S3 endpoint and an access key")
+	}
+	s.Endpoint = strings.TrimSuffix(in.Endpoint, "/")
+	s.PublicEndpoint = cmp.Or(strings.TrimSuffix(in.PublicEndpoint, "/"), s.Endpoint)
+	s.STSEndpoint = cmp.Or(strings.TrimSuffix(in.StsEndpoint, "/"), s.Endpoint)
+	for _, endpoint := range []string{s.Endpoint, s.PublicEndpoint, s.STSEndpoint} {
+		scheme, host, _ := strings.Cut(endpoint, "://")
+		if scheme != "http" && scheme != "https" || host == "" || strings.ContainsAny(host, "/?#@") {
+			// The URL is not quoted, because it may contain a password.
+			return fault.Invalid.New("an endpoint must be https://HOST[:PORT] or http://HOST[:PORT], without a user, bucket or path")
+		}
+	}
+	s.Region, s.RoleARN, s.AccessKeyID = cmp.Or(in.Region, "us-east-1"), in.RoleArn, in.AccessKeyId
+	s.Bucket, s.Prefix, s.KMSKey = in.Bucket, in.Prefix, in.KmsKey
+	if s.Bucket != "" {
+		return checkLocation(s.Bucket, s.Prefix)
+	}
+	if s.Prefix != "" || s.Encrypt || len(in.Tiers) > 0 {
+		return fault.Invalid.New("a prefix, tiers and encryption apply to drives, and require a bucket")
+	}
+	return nil
+}
+
+func (s *Store) parseTiers(in *pb.StoreSettings) error {
+	if len(in.Tiers) > maxTiers {
+		return fault.Invalid.New("it has %d tiers, and the limit is %d", len(in.Tiers), maxTiers)
+	}
+	for _, t := range in.Tiers {
+		if err := checkName("tier", t.Name); err != nil {
+			return err
+		}
+		switch _, twice := s.tier(t.Name); {
+		case twice:
+			return fault.Invalid.New("tier %s is listed twice", t.Name)
+		case len(t.Class) > maxNameBytes || !consistsOf(strings.ToLower(t.Class), lowerAndDigits+"_-"):
+			return fault.Invalid.New("storage class %s must be at most %d letters, digits, hyphens and underscores", fault.Quote(t.Class), maxNameBytes)
+		case t.WaitSeconds < 0 || t.WaitSeconds > maxTierWait/second:
+			return fault.Invalid.New("the wait of tier %s must be at most %d days", t.Name, maxTierWait/day)
+		case s.Folder && (t.Class != "" || t.WaitSeconds != 0):
+			return fault.Invalid.New("a tier of a folder has no storage class or wait")
+		}
+		s.Tiers = append(s.Tiers, Tier{t.Name, t.Class, t.WaitSeconds * second})
+	}
+	if len(s.Tiers) == 0 && (in.Folder || in.Bucket != "") {
+		s.Tiers = []Tier{{Name: s.Name}}
+	}
+	return nil
+}
+
+func (s *Store) parseDurations(in *pb.StoreSettings) error {
+	if in.GraceSeconds < 0 || in.GraceSeconds > maxGrace/second {
+		return fault.Invalid.New("the grace period must be from 1 second to %d days", maxGrace/day)
+	}
+	if n := in.UrlLifetimeSeconds; n != 0 && (n < minute/second || n > hour/second) {
+		return fault.Invalid.New("the lifetime of URLs must be from 1 to 60 minutes")
+	}
+	s.Grace, s.URLLifetime = cmp.Or(in.GraceSeconds*second, defaultGrace), cmp.Or(in.UrlLifetimeSeconds*second, defaultURLLifetime)
+	return nil
+}
+
+func (s *Store) settings() *pb.StoreSettings {
+	out := &pb.StoreSettings{
+		Name: s.Name, Folder: s.Folder, Endpoint: s.Endpoint, PublicEndpoint: s.PublicEndpoint, StsEndpoint: s.STSEndpoint,
+		Region: s.Region, RoleArn: s.RoleARN, AccessKeyId: s.AccessKeyID, Bucket: s.Bucket, Prefix: s.Prefix,
+		Encrypt: s.Encrypt, KmsKey: s.KMSKey, GraceSeconds: s.Grace / second, UrlLifetimeSeconds: s.URLLifetime / second,
+	}
+	for _, t := range s.Tiers {
+		out.Tiers = append(out.Tiers, &pb.StorageTier{Name: t.Name, Class: t.Class, WaitSeconds: t.Wait / second})
+	}
+	return out
+}
+
+func (s *Store) features() *pb.StoreFeatures {
+	return &pb.StoreFeatures{LendsKeys: s.LendsKeys, DirectUploads: s.DirectUploads, BlockCopies: s.BlockCopies, Md5Only: s.MD5Only, Warnings: s.Warnings}
+}
+
+func consistsOf(text, allowed string) bool { return strings.Trim(text, allowed) == "" }
+
+func checkName(what, name string) error {
+	if name == "" || len(name) > maxNameBytes || name[0] == '-' || !consistsOf(name, lowerAndDigits+"-") {
+		return fault.Invalid.New("%s name %s must be 1 to %d lower-case letters, digits and hyphens, and not start with a hyphen", what, fault.Quote(name), maxNameBytes)
+	}
+	return nil
+}
+
+// checkLocation refuses every character that has a meaning in an S3 policy.
+func checkLocation(bucket, prefix string) error {
+	switch {
+	case len(bucket) < 3 || len(bucket) > 63 || !consistsOf(bucket, lowerAndDigits+".-") || strings.Trim(bucket, ".-") != bucket || strings.Contains(bucket, ".."):
+		return fault.Invalid.New("bucket name %s must be 3 to 63 lower-case letters, digits, dots and hyphens", fault.Quote(bucket))
+	case prefix == "":
+		return nil
+	case !strings.HasSuffix(prefix, "/"):
+		return fault.Invalid.New("prefix %s must end in a slash, or it would match other names that start with it", fault.Quote(prefix))
+	case strings.ContainsAny(prefix, `*?$[]{}"\:%`) || strings.ContainsFunc(prefix, unicode.IsSpace):
+		return fault.Invalid.New(`prefix %s must not contain spaces or any of * ? $ [ ] { } " \ : %%, which stores treat differently in policies`, fault.Quote(prefix))
+	}
+	return checkObjectName("prefix", strings.TrimSuffix(prefix, "/"), maxPrefixBytes-1)
+}
+
+// checkObjectName refuses names that a proxy or a store could normalize to another name.
+func checkObjectName(what, name string, limit int) error {
+	switch {
+	case len(name) > limit:
+		return fault.Invalid.New("%s %s has %d bytes, and the limit is %d", what, fault.Quote(name), len(name), limit)
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || strings.Contains(name, `\`):
+		return fault.Invalid.New("%s %s must be UTF-8 without control characters or backslashes", what, fault.Quote(name))
+	case slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return consistsOf(part, ". ") }):
+		return fault.Invalid.New(`%s %s must be relative, and have no empty, "." or ".." segments`, what, fault.Quote(name))
+	}
+	return nil
+}

@@ -1,0 +1,54 @@
+// Package bucketapi tests and registers stores, and obtains credentials for datasets from them.
+package bucketapi
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+
+	"google.golang.org/grpc"
+
+	"acquired/fsm/bucket"
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+	"acquired/server/internal/secrets"
+	"acquired/server/internal/stores"
+)
+
+type api struct {
+	pb.UnimplementedBucketServer
+	server  *rpc.Server
+	keyring *secrets.Keyring
+	stores  *stores.Registry
+}
+
+// New returns the service of stores and datasets.
+func New(server *rpc.Server, keyring *secrets.Keyring, registry *stores.Registry) rpc.Service {
+	a := &api{server: server, keyring: keyring, stores: registry}
+	return rpc.Service{
+		Register: func(to grpc.ServiceRegistrar) { pb.RegisterBucketServer(to, a) },
+		Lead:     func() func(context.Context) { return a.keepSeed },
+	}
+}
+
+// keepSeed replaces a seed that was given up, because the URLs of folders are signed with it.
+func (a *api) keepSeed(ctx context.Context) {
+	v := a.server.View(command.Caller{})
+	_, needed := bucket.DefaultTier(v)
+	v.Close()
+	if !needed {
+		return
+	}
+	if err := a.keyring.EnsureSeed(); err != nil && ctx.Err() == nil {
+		a.server.Log.LogAttrs(ctx, slog.LevelWarn, "cannot create the key for file URLs", slog.Any("error", err))
+	}
+}
+
+// withOwnRequestID is for a command that differs each time its call is retried, because it names a new key.
+func withOwnRequestID(ctx context.Context) context.Context {
+	info := *call.Of(ctx)
+	info.RequestID = rand.Text()
+	return call.With(ctx, &info)
+}

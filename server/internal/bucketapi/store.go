@@ -1,0 +1,148 @@
+package bucketapi
+
+import (
+	"context"
+	"strings"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/bucket"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+	"acquired/server/internal/stores"
+)
+
+const maxSecretBytes = 512
+
+// PutStore contacts the store only after the caller is authorized.
+func (a *api) PutStore(ctx context.Context, req *pb.PutStoreRequest) (*pb.PutStoreResponse, error) {
+	s, err := bucket.ParseStore(req.Store)
+	if err != nil {
+		return nil, err
+	}
+	if n := len(req.SecretAccessKey); s.Folder != (n == 0) || n > maxSecretBytes {
+		return nil, fault.Invalid.New("store %s: an S3 store requires a secret key of at most %d bytes, and a folder has none", s.Name, maxSecretBytes)
+	}
+	if err := a.prepareKeys(ctx, &s); err != nil {
+		return nil, err
+	}
+	record := &statev1.RecordStoreRequest{Store: req.Store, Features: &pb.StoreFeatures{}}
+	v := a.server.View(command.Caller{})
+	old, _ := bucket.StoreNamed(v, s.Name)
+	root, _ := identity.CurrentRootKey(v)
+	// The root key's id is unique to this cluster, and the same when the call is retried.
+	claim := claim{previous: old.Owner, fresh: root.ID + "/" + s.Name, inUse: old.InUse(v, v.Hooks), takeOver: req.TakeOver}
+	opened, err := a.stores.Connect(v, s, req.SecretAccessKey)
+	if err == nil && !s.Folder {
+		record.SealedSecret, err = a.keyring.SealCredential(v, stores.SecretOwner(s.Name), []byte(req.SecretAccessKey))
+	}
+	v.Close()
+	if err != nil {
+		return nil, err
+	}
+	if err := probe(ctx, opened, claim, record); err != nil {
+		return nil, stores.Down(s.Name, err)
+	}
+	return rpc.Propose(ctx, a.server, bucket.RecordStore, record)
+}
+
+// prepareKeys authorizes a put, checks it against the state, and creates the keys that it needs.
+func (a *api) prepareKeys(ctx context.Context, s *bucket.Store) error {
+	v, err := a.server.LatestView(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+		return err
+	}
+	if err := acl.Allow(v, &v.Caller, v.Time, bucket.AdminNeeds(v)); err != nil {
+		return err
+	}
+	if err := a.server.CheckFormat(v, bucket.RecordStore.Definition, &statev1.RecordStoreRequest{}); err != nil {
+		return err
+	}
+	if err := bucket.CheckStore(v, v.Hooks, s); err != nil {
+		return acl.NamesFor(v, &v.Caller, v.Time).Refusal(err.(*fault.Fault))
+	}
+	if err := a.keyring.CreateMissingKeys(); err != nil { // a cluster that has just formed has none
+		return err
+	}
+	if s.Folder && s.Encrypt && len(bucket.FileKeys(v)) == 0 {
+		if _, err := a.RotateKey(ctx, nil); err != nil {
+			return err
+		}
+	}
+	return a.keyring.EnsureSeed()
+}
+
+// claim decides whether the cluster may own a folder or prefix.
+type claim struct {
+	// previous is the owner in the existing record, and fresh the one for a new marker.
+	previous, fresh string
+	inUse, takeOver bool
+}
+
+func (c claim) owner(store string, found stores.Marker) (string, error) {
+	switch {
+	case found.Owner != "" && (found.Owner == c.previous || found.Owner == c.fresh && !c.inUse):
+		return found.Owner, nil
+	case c.takeOver:
+	case found.Owner != "":
+		return "", fault.Conflict.New("the location of store %s belongs to cluster %.64s, or to another of its stores: "+
+			"choose another, or use --take-over, which makes it read-only for its owner", store, found.Cluster)
+	case c.inUse:
+		return "", fault.Conflict.New("store %s holds files, and they are not at this location: "+
+			"copy all its objects there first, or use --take-over if only acquired.json is missing", store)
+	}
+	return c.fresh, nil
+}
+
+// probe tests a store and claims it, and adds the results to the record.
+func probe(ctx context.Context, s *stores.Opened, c claim, record *statev1.RecordStoreRequest) error {
+	if s.S3 != nil {
+		if err := s.S3.ProbeService(ctx, record.Features); err != nil {
+			return err
+		}
+		if host, plain := strings.CutPrefix(s.Record.PublicEndpoint, "http://"); plain && !strings.HasPrefix(host, "127.0.0.1") && !strings.HasPrefix(host, "localhost") {
+			record.Features.Warnings = append(record.Features.Warnings, "clients reach the store without TLS")
+		}
+	}
+	if len(s.Record.Tiers) == 0 {
+		return nil
+	}
+	found, err := s.ReadMarker(ctx)
+	if err != nil {
+		return err
+	}
+	if record.Owner, err = c.owner(s.Record.Name, found); err != nil {
+		return err
+	}
+	if s.S3 != nil {
+		var classes []string
+		for _, tier := range s.Record.Tiers {
+			classes = append(classes, tier.Class)
+		}
+		if err := s.S3.ProbeBucket(ctx, classes, record.Features); err != nil {
+			return err
+		}
+	}
+	if err := blob.Probe(ctx, s.Store); err != nil || found.Owner == record.Owner {
+		return err
+	}
+	return s.WriteMarker(ctx, record.Owner)
+}
+
+// RotateKey creates one more key if it is retried, which does no harm.
+func (a *api) RotateKey(ctx context.Context, _ *pb.RotateFileKeyRequest) (res *pb.RotateFileKeyResponse, err error) {
+	err = a.keyring.AddFileKey(func(req *statev1.RecordFileKeyRequest) (err error) {
+		res, err = rpc.Propose(withOwnRequestID(ctx), a.server, bucket.RecordKey, req)
+		return err
+	})
+	return res, err
+}

@@ -1,0 +1,141 @@
+package stores
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+)
+
+// markerKey is the object that says which cluster may write to a store and delete from it.
+const markerKey = "acquired.json"
+
+// Marker is the content of that object.
+type Marker struct {
+	Cluster string `json:"cluster"`
+	Owner   string `json:"owner"`
+}
+
+// markerStore never encrypts, so that other clusters can read the marker of a folder.
+func (o *Opened) markerStore() blob.Store {
+	if o.Folder != nil {
+		return &blob.Folder{Name: o.Folder.Name, Dir: o.Folder.Dir}
+	}
+	return o.Store
+}
+
+// ReadMarker returns the store's marker, or the zero Marker if it has none.
+func (o *Opened) ReadMarker(ctx context.Context) (m Marker, err error) {
+	content, err := blob.ReadRange(ctx, o.markerStore(), markerKey, 0, -1)
+	if errors.Is(err, fault.NotFound) {
+		return Marker{}, nil
+	}
+	if err == nil && (json.Unmarshal(content, &m) != nil || m.Owner == "") {
+		m = Marker{Cluster: "(unknown)", Owner: "(unknown)"}
+	}
+	return m, err
+}
+
+// WriteMarker claims the store for this cluster.
+func (o *Opened) WriteMarker(ctx context.Context, owner string) error {
+	content, _ := json.Marshal(Marker{o.registry.config.Cluster, owner}) // cannot fail
+	return o.markerStore().Put(ctx, markerKey, bytes.NewReader(content), blob.ContentOf(content), blob.Options{})
+}
+
+const (
+	// Timeout limits a question to a store while a caller waits.
+	Timeout = 4500 * time.Millisecond
+	// healthLifetime is how long the result of reading the marker is reused.
+	healthLifetime = time.Second
+)
+
+// health is the latest result of reading the marker.
+type health struct {
+	mu      sync.Mutex
+	checked time.Time
+	marker  Marker
+	err     error
+	// checking is closed when the check in progress ends, and is nil if there is none.
+	checking chan struct{}
+}
+
+// recentMarker shares one request among all callers. It waits for a store that is up, and answers at once
+// for one that was down at the last check.
+func (o *Opened) recentMarker(ctx context.Context) (Marker, error) {
+	h := &o.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(h.checked) < healthLifetime {
+		return h.marker, h.err
+	}
+	if h.checking == nil {
+		h.checking = make(chan struct{})
+		go o.checkHealth()
+	}
+	if h.err != nil {
+		// A store that is back answers quickly.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, healthLifetime/2)
+		defer cancel()
+	}
+	checking := h.checking
+	h.mu.Unlock()
+	select {
+	case <-checking:
+	case <-ctx.Done():
+	}
+	h.mu.Lock()
+	if h.checking == checking && h.err == nil {
+		return Marker{}, fault.Unserved(fault.Definite, "store %s did not answer in time", o.Record.Name)
+	}
+	return h.marker, h.err
+}
+
+func (o *Opened) checkHealth() {
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+	defer cancel()
+	marker, err := o.ReadMarker(ctx)
+	if err == nil && marker.Owner == "" && o.Folder != nil {
+		err = fault.Unserved(fault.Definite, "store %s is unavailable: its folder is not mounted on this node (%s is missing)", o.Record.Name, markerKey)
+	}
+	h := &o.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	close(h.checking)
+	h.checked, h.marker, h.err, h.checking = time.Now(), marker, Down(o.Record.Name, err), nil
+}
+
+// Down marks an unavailable fault as the store's, so that clients do not retry it on other nodes.
+func Down(store string, err error) error {
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Kind == fault.Unavailable {
+		return f.With("store", store)
+	}
+	return err
+}
+
+// Ready returns an error if the store was unreachable within the last second.
+func (o *Opened) Ready(ctx context.Context) error {
+	_, err := o.recentMarker(ctx)
+	return err
+}
+
+// Writable is Ready, and also returns a conflict if the store does not belong to this cluster. Call it before
+// writing or deleting.
+func (o *Opened) Writable(ctx context.Context) error {
+	marker, err := o.recentMarker(ctx)
+	switch {
+	case err != nil:
+		return err
+	case marker.Owner == "":
+		return fault.Conflict.New("store %s is read-only because its %s is missing: check its location, and put it again with --take-over", o.Record.Name, markerKey)
+	case marker.Owner != o.Record.Owner:
+		return fault.Conflict.New("store %s is read-only here because it belongs to cluster %.64s: "+
+			"if that cluster no longer uses it, run `acquired drive store put` with --take-over", o.Record.Name, marker.Cluster)
+	}
+	return nil
+}

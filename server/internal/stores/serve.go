@@ -1,0 +1,215 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+	"acquired/server/internal/call"
+	"acquired/server/rest"
+)
+
+const (
+	routePrefix = "/o/"
+	// Route is the pattern of the Registry on the HTTPS port.
+	Route = routePrefix + "{token}"
+
+	maxTransfers = 256
+	// reauthorizeInterval is how often a running transfer is authorized again.
+	reauthorizeInterval = 30 * time.Second
+	// stallTimeout ends a transfer whose client makes no progress.
+	stallTimeout = time.Minute
+)
+
+// ServeHTTP serves the URLs that SignPut and SignGet point at a node.
+func (r *Registry) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	if err := r.serve(w, req); err != nil {
+		rest.Refuse(w, req, err)
+	}
+}
+
+func (r *Registry) serve(w http.ResponseWriter, req *http.Request) error {
+	content, tier, err := r.resolve(req.PathValue("token"))
+	if err != nil {
+		return err
+	}
+	authorize := func(grant []byte) func() error {
+		return func() error { return r.Authorize(req.Context(), grant) }
+	}
+	switch u, d := content.Upload, content.Download; {
+	case u != nil && req.Method == http.MethodPut:
+		return tier.receive(w, req, *u, authorize(u.Grant))
+	case d != nil && (req.Method == http.MethodGet || req.Method == http.MethodHead):
+		return tier.Send(w, req, *d, authorize(d.Grant))
+	}
+	return fault.Denied.New("this URL was not signed for %.10s", req.Method)
+}
+
+func (r *Registry) resolve(text string) (token, *Tier, error) {
+	v := r.backend.View(command.Caller{})
+	defer v.Close()
+	tokens, err := r.tokens(v)
+	if err != nil {
+		return token{}, nil, err
+	}
+	content, ok := tokens.open(text)
+	if !ok || content.Expires <= r.backend.Clock().Now().UnixNano() {
+		return token{}, nil, fault.Denied.New("this URL is invalid or has expired")
+	}
+	tier, err := r.Tier(v, content.Tier)
+	return content, tier, err
+}
+
+// A Transfer is a request that moves a file through this node. It replaces the port's deadlines with a limit
+// on stalls, and checks the caller's permission periodically.
+type Transfer struct {
+	registry   *Registry
+	control    *http.ResponseController
+	authorize  func() error
+	authorized time.Time
+}
+
+// BeginTransfer authorizes a transfer and reserves a slot for it. Call End if it succeeds.
+func (r *Registry) BeginTransfer(w http.ResponseWriter, authorize func() error) (*Transfer, error) {
+	if err := authorize(); err != nil {
+		return nil, err
+	}
+	select {
+	case r.transfers <- struct{}{}:
+		return &Transfer{r, http.NewResponseController(w), authorize, time.Now()}, nil
+	default:
+		return nil, call.Busy("%d file transfers are in progress on this node", maxTransfers)
+	}
+}
+
+// End releases the slot, and leaves time to send a response.
+func (t *Transfer) End() {
+	<-t.registry.transfers
+	_ = t.control.SetWriteDeadline(time.Now().Add(stallTimeout))
+}
+
+// Reader returns body, extending the deadlines with every read.
+func (t *Transfer) Reader(body io.Reader) io.Reader { return &transferReader{t, body} }
+
+type transferReader struct {
+	*Transfer
+	body io.Reader
+}
+
+func (r *transferReader) Read(p []byte) (int, error) {
+	now := time.Now()
+	if now.Sub(r.authorized) >= reauthorizeInterval {
+		if err := r.authorize(); err != nil {
+			return 0, err
+		}
+		r.authorized = now
+	}
+	// A failure to set a deadline leaves the earlier one in force.
+	_ = r.control.SetReadDeadline(now.Add(stallTimeout))
+	_ = r.control.SetWriteDeadline(now.Add(stallTimeout))
+	return r.body.Read(p)
+}
+
+func (t *Tier) receive(w http.ResponseWriter, req *http.Request, u Upload, authorize func() error) error {
+	transfer, err := t.registry.BeginTransfer(w, authorize)
+	if err != nil {
+		return err
+	}
+	defer transfer.End()
+	if err := t.Writable(req.Context()); err != nil {
+		return err
+	}
+	body := transfer.Reader(req.Body)
+	if u.UploadID != "" {
+		return t.PutPart(req.Context(), u.Key, u.UploadID, u.Part, body, u.Content)
+	}
+	return t.Put(req.Context(), u.Key, body, u.Content, blob.Options{Label: u.Label, Class: t.Class})
+}
+
+// Send answers a GET or HEAD with an object, and supports ranges and an ETag that the caller has set. It calls
+// authorize before and during the transfer. If it returns an error, it has written nothing.
+func (t *Tier) Send(w http.ResponseWriter, req *http.Request, d Download, authorize func() error) error {
+	transfer, err := t.registry.BeginTransfer(w, authorize)
+	if err != nil {
+		return err
+	}
+	defer transfer.End()
+	if err := t.Ready(req.Context()); err != nil {
+		return err
+	}
+	object, err := t.Stat(req.Context(), d.Key)
+	if err != nil {
+		return err
+	}
+	if object.Archived {
+		return fault.Conflict.New("the file is archived, and must be restored first")
+	}
+	d = d.withDefaults()
+	h := w.Header()
+	h.Set("Content-Type", d.ContentType)
+	h.Set("Content-Disposition", d.Disposition)
+	h.Set("Content-Security-Policy", "sandbox; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cache-Control", "private, no-cache")
+	if strings.Contains(req.Header.Get("Range"), ",") {
+		req.Header.Del("Range") // each range would cost a request to the store
+	}
+	content := &objectReader{ctx: req.Context(), store: t.Store, object: object}
+	defer content.close()
+	// After a failed read the response is shorter than its Content-Length, which clients detect.
+	http.ServeContent(w, req, "", time.Time{}, struct {
+		io.Reader
+		io.Seeker
+	}{transfer.Reader(content), content})
+	return nil
+}
+
+// objectReader opens an object at the first read after a seek.
+type objectReader struct {
+	ctx    context.Context
+	store  blob.Store
+	object blob.Object
+	offset int64
+	body   io.ReadCloser
+}
+
+func (r *objectReader) Read(p []byte) (n int, err error) {
+	if r.body == nil {
+		if r.body, err = r.store.Get(r.ctx, r.object.Key, r.offset, r.object.Size-r.offset); err != nil {
+			r.body = nil
+			return 0, err
+		}
+	}
+	n, err = r.body.Read(p)
+	r.offset += int64(n)
+	return n, err
+}
+
+func (r *objectReader) Seek(offset int64, whence int) (int64, error) {
+	r.close()
+	switch whence {
+	case io.SeekCurrent:
+		offset += r.offset
+	case io.SeekEnd:
+		offset += r.object.Size
+	}
+	if offset < 0 {
+		return 0, errors.New("seek before the start of an object")
+	}
+	r.offset = offset
+	return offset, nil
+}
+
+func (r *objectReader) close() {
+	if r.body != nil {
+		r.body.Close()
+		r.body = nil
+	}
+}
