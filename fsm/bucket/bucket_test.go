@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -133,28 +134,28 @@ func TestStoreInUse(t *testing.T) {
 
 func TestLoanEndsWithThePermission(t *testing.T) {
 	l := newLab(t)
-	rosa := l.Principal("/user/rosa")
+	rosa := l.Principal("/user/lab/rosa")
 	now := l.Position().Time
-	grant := func(unique uint64, start, end int64) {
+	grant := func(to path.Path, start, end int64) {
 		role := fsmtest.AppliedRole("/role/reader")
-		role.Unique, role.StartUnixNanos, role.EndUnixNanos = unique, start, end
-		l.Annotate("/user/rosa", role)
+		role.StartUnixNanos, role.EndUnixNanos = start, end
+		l.Annotate(to, role)
 	}
 	wantUntil := func(login, want int64) {
 		t.Helper()
 		l.View(func(v *command.Reading) {
-			v.Caller = command.Caller{Principal: "/user/rosa", Method: command.ByCertificate, Issued: v.Time, Expires: login}
+			v.Caller = command.Caller{Principal: "/user/lab/rosa", Method: command.ByCertificate, Issued: v.Time, Expires: login}
 			access, err := bucket.Authorize(v, "/data/sky", []command.Operation{command.Read}, now+60*minute)
 			if err != nil || access.Until != want {
 				t.Errorf("got %d minutes and %v, want %d", (access.Until-now)/minute, err, (want-now)/minute)
 			}
 		})
 	}
-	grant(1, 0, now+40*minute)
+	grant("/user/lab/rosa", 0, now+40*minute)
 	wantUntil(0, now+40*minute)
 	wantUntil(now+20*minute, now+20*minute)
 	l.want(fault.Conflict, l.lend(rosa, "too long", 41*minute))
-	grant(2, now+40*minute, 0)
+	grant("/user/lab", now+40*minute, 0)
 	wantUntil(0, now+60*minute)
 
 	l.Leaf("/role/embargo")
@@ -176,7 +177,7 @@ func TestLent(t *testing.T) {
 	l.wantLent(l.Principal("/user/rosa"))
 	l.wantLent(curator, "short", "long")
 	l.Wait(20 * minute)
-	l.want("", l.lend(ines, "new", 15*minute))
+	l.want("", l.lend(ines, "new", 35*minute))
 	l.wantLent(curator, "new", "long")
 	l.want("", l.place(l.Operator, "/data/sky", "lab", "sky", "moved/"))
 	l.want(fault.Conflict, l.lend(ines, "for the old prefix", 15*minute))
