@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/clitest"
 )
 
 // TestHelp compares the command reference with the help of every command. With -update, it
@@ -60,5 +62,21 @@ func writeHelp(b *strings.Builder, cmd *cobra.Command) {
 	}
 	for _, verb := range cmd.Commands() {
 		writeHelp(b, verb)
+	}
+}
+
+// undocumentedCall matches a heading of the API reference that is followed directly by the types.
+var undocumentedCall = regexp.MustCompile(`(?m)^### (\S+)\n\n.* → `)
+
+func TestCallsAreDocumented(t *testing.T) {
+	t.Parallel()
+	pages, err := filepath.Glob(filepath.Join(repository, "docs/reference/api/*.md"))
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("the API reference has no pages: %v", err)
+	}
+	for _, page := range pages {
+		for _, call := range matches(undocumentedCall, clitest.ReadFile(t, page)) {
+			t.Errorf("%s has no comment in its .proto file: say what it does and which permissions it requires", call)
+		}
 	}
 }
