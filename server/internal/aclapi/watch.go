@@ -19,9 +19,9 @@ const watchProgress = 5 * time.Second
 // watch has.
 const maxWatchEvents = 8192
 
-// Watch sends a page of changes after the other, and waits for the state to move
-// on when there are no more. Each page is asked for anew, as every read is: whose
-// proof has ended, or who may not see something any more, is told nothing more.
+// Watch sends changes page by page, and waits for the state to advance when there are none. Each
+// page is authorized again, so a caller stops receiving changes when its credential expires or it
+// loses access.
 func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.WatchResponse]) error {
 	ctx, cancel := a.server.StreamContext(stream.Context())
 	defer cancel()

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/path"
 )
 
-// These bound what strangers can make a node log.
+// These limit how much unauthenticated callers can make a node log.
 const failureLinesPerSecond, failureLineBurst = 10, 100
 
 // LogLoginFailure writes a line for the site's security tools. A line says how many were

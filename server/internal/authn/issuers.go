@@ -16,13 +16,13 @@ type parsedIssuers struct {
 }
 
 type parsedIssuer struct {
-	// stored and rootKey are what the keys were made of.
+	// stored and rootKey are the inputs from which the keys were parsed.
 	stored  []byte
 	rootKey string
 	keys    token.Keys
 }
 
-// get gives the keys of the issuer, if they were parsed since it was changed.
+// get returns the keys of the issuer, if they were parsed since it was changed.
 func (p *parsedIssuers) get(issuer identity.Issuer) (token.Keys, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

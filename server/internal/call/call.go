@@ -1,5 +1,5 @@
-// Package call holds what every layer of a node knows about a call in progress: its caller, its
-// headers, the limits that apply to it and the errors that any layer may answer with.
+// Package call holds the information about a call in progress that all layers of a node share: its
+// caller, headers, limits and common errors.
 package call
 
 import (
@@ -37,7 +37,7 @@ const (
 	ReadAny
 )
 
-// Info is what a node knows of a call besides its message.
+// Info is the metadata of a call.
 type Info struct {
 	Caller command.Caller
 	// Node is the id of the node that calls, on its own behalf or with a call
@@ -54,7 +54,7 @@ type callKey struct{}
 // With returns a context that carries the call.
 func With(ctx context.Context, c *Info) context.Context { return context.WithValue(ctx, callKey{}, c) }
 
-// Of gives the call of an authenticated context.
+// Of returns the call of an authenticated context.
 func Of(ctx context.Context) *Info {
 	c, ok := ctx.Value(callKey{}).(*Info)
 	if !ok {
@@ -105,13 +105,12 @@ func CheckRequestID(id string) error {
 // Truncate keeps messages short whatever the input.
 func Truncate(s string) string { return s[:min(len(s), 80)] }
 
-// SetIndex tells the caller the index of its answer. It is told once; a later
-// index of the same call is dropped.
+// SetIndex sends the response's index to the caller. Only the first index of a call is sent.
 func SetIndex(ctx context.Context, index uint64) {
 	_ = grpc.SetHeader(ctx, metadata.Pairs(HeaderIndex, strconv.FormatUint(index, 10)))
 }
 
-// Source gives the network address of who calls, without the port.
+// Source returns the caller's network address, without the port.
 func Source(ctx context.Context) string {
 	p, ok := peer.FromContext(ctx)
 	if !ok || p.Addr == nil {

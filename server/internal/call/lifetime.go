@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Lifetime is what every part of a node shares with it.
+// Lifetime is the lifecycle state that all parts of a node share.
 type Lifetime struct {
 	Log *slog.Logger
 	// Serving ends when the node begins to stop, and Life when it serves nobody any more.

@@ -6,11 +6,11 @@ import "time"
 const (
 	// MaxMessage is the largest gRPC message, in bytes.
 	MaxMessage = 16 << 20
-	// MaxElements is how many messages and elements of lists there may be in a
-	// request, and in that of each call of a batch: memory, not length, is what they
-	// take. The largest requests are 8190 transfers with 16 other accounts to debit
-	// each, 150,000 or so; 1000 invoices of 256 lines, 258,000; and 50,000 changes
-	// of the tree with up to 10 each, such as a clause of three sets of one role.
+	// MaxElements limits the messages and list elements in a request, and in each call of a batch,
+	// because they use far more memory decoded than encoded. The largest valid requests are 8190
+	// transfers with 16 fallback accounts each (about 150,000), 1000 invoices of 256 lines
+	// (258,000), and 50,000 tree changes with up to 10 each, such as a clause with three sets of
+	// one role.
 	MaxElements = 1 << 19
 	// MaxRequestID is in bytes.
 	MaxRequestID = 64

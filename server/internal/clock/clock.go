@@ -1,4 +1,4 @@
-// Package clock tells a node the time that a majority of the cluster agrees on, and the log time.
+// Package clock provides the time that a majority of the cluster agrees on, and the log time.
 package clock
 
 import (
@@ -21,7 +21,7 @@ import (
 // docs/adr/0019-clocks.md says why.
 
 const (
-	// Slack is by how much two clocks may differ and still tell the same time.
+	// Slack is how much two clocks may differ and still be considered in agreement.
 	Slack = 2 * time.Second
 	// A node reads its own clock every clockInterval, and asks the others for theirs
 	// every askClocksInterval, or each time while it is in doubt.
@@ -31,8 +31,8 @@ const (
 	// A clock that was heard longer ago does not count.
 	clockHeardFor = 3 * PollInterval
 
-	// How long a time far from the one before is told until it is taken: by more than
-	// half of several voters, by the only voter, and by the only voter when it starts.
+	// How long a large time jump must persist before it is accepted: when reported by a majority of
+	// several voters, by the only voter, and by the only voter at startup.
 	jumpOfMajority = 10 * time.Second
 	jumpOfOne      = time.Minute
 	startOfOne     = 10 * time.Second
@@ -41,14 +41,13 @@ const (
 	MaxIdle = 15 * time.Minute
 )
 
-// Reading is what a clock told at a moment. Moments are those of the monotonic clock
-// of this process.
+// Reading is a clock's time at a moment of this process's monotonic clock.
 type Reading struct {
 	Nanos  int64 // since 1970
 	Moment time.Time
 }
 
-// at gives what the clock tells at another moment if it runs as it should.
+// at extrapolates the reading to another moment.
 func (r Reading) at(moment time.Time) int64 { return r.Nanos + int64(moment.Sub(r.Moment)) }
 
 // Clock is the clock of the cluster at one node.
@@ -61,13 +60,13 @@ type Clock struct {
 	mu sync.Mutex
 	// time is the time, as the voters agreed on it last.
 	time Reading
-	// doubted is a time that is far from it, as it was told first; zero is none.
+	// doubted is the first reading of a large jump that is not yet accepted, or zero.
 	doubted Reading
 	// log is the time in the log, and behind how far it was behind the time.
 	log    Reading
 	behind time.Duration
-	// heard is what the clocks of other nodes told. Nanos are 0 for a node of a
-	// release that does not tell its clock.
+	// heard holds the other nodes' clock readings. Nanos are 0 for a release that does not report
+	// its clock.
 	heard map[string]Reading
 }
 
@@ -75,8 +74,8 @@ func New(system func() time.Time) *Clock {
 	return &Clock{System: system, Known: make(chan struct{}), heard: make(map[string]Reading)}
 }
 
-// Read gives what the clock of the machine tells, and when. A process that was stopped
-// between the two reads again.
+// Read returns a reading of the system clock. It retries if the process was paused between reading
+// the two clocks.
 func (c *Clock) Read() (told Reading) {
 	for {
 		told.Moment = time.Now()
@@ -96,7 +95,7 @@ func (c *Clock) IsKnown() bool {
 	}
 }
 
-// Real gives the time at a moment. A node that does not know it yet believes its own clock.
+// Real returns the time at a moment. A node that does not know it yet believes its own clock.
 func (c *Clock) Real(moment time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,7 +105,7 @@ func (c *Clock) Real(moment time.Time) time.Time {
 	return time.Unix(0, c.time.at(moment))
 }
 
-// Logged gives the time in the log at a moment.
+// Logged returns the time in the log at a moment.
 func (c *Clock) Logged(moment time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,22 +115,22 @@ func (c *Clock) Logged(moment time.Time) time.Time {
 	return time.Unix(0, c.logAt(moment))
 }
 
-// Now gives the time in the log.
+// Now returns the time in the log.
 func (c *Clock) Now() time.Time { return c.Logged(time.Now()) }
 
 func (c *Clock) logAt(moment time.Time) int64 {
 	return c.log.at(moment) + int64(slew(c.behind, moment.Sub(c.log.Moment)))
 }
 
-// slew gives how much of a difference a clock makes up for in the time that passed: it
+// slew returns how much of a difference a clock makes up for in the time that passed: it
 // runs at half its speed at least, and at one and a half at most.
 func slew(difference, passed time.Duration) time.Duration {
 	most := max(0, passed/2)
 	return min(max(difference, -most), most)
 }
 
-// Agreement gives the time that more than half of the voters tell, from those that told
-// one: the middle of the times that are closest to each other.
+// Agreement returns the time that a majority of the voters agree on: the middle of the closest
+// readings.
 func Agreement(told []int64, voters int) (nanos int64, ok bool) {
 	slices.Sort(told)
 	quorum := voters/2 + 1
@@ -144,8 +143,8 @@ func Agreement(told []int64, voters int) (nanos int64, ok bool) {
 	return nanos, ok
 }
 
-// Follow takes what the clocks of voters tell at a moment. The time in the log is not
-// before least, which is the newest that the node knows of.
+// Follow updates the clock from the voters' readings at a moment. The log time never falls below
+// least, the newest that the node knows.
 func (c *Clock) Follow(moment time.Time, told []int64, voters int, least int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -180,7 +179,7 @@ func (c *Clock) Follow(moment time.Time, told []int64, voters int, least int64) 
 	c.keepLog(moment, least)
 }
 
-// toldFor says for how long a time has been told that is far from the one before.
+// toldFor returns how long a large time jump has persisted.
 func (c *Clock) toldFor(nanos int64, moment time.Time) time.Duration {
 	if c.doubted.Moment.IsZero() || !near(nanos, c.doubted.at(moment)) {
 		c.doubted = Reading{nanos, moment}
@@ -196,13 +195,13 @@ func patience(voters int) time.Duration {
 	return jumpOfOne
 }
 
-// startsAtOnce says whether the only voter can believe its clock when it starts: the
+// startsAtOnce reports whether the only voter can believe its clock when it starts: the
 // cluster is new, or was not away for long.
 func startsAtOnce(nanos, least int64) bool {
 	return least == 0 || near(nanos, least) || nanos > least && nanos-least < int64(2*MaxIdle)
 }
 
-// earliest gives the first of the times that is not before least, as a time that is too
+// earliest returns the first of the times that is not before least, as a time that is too
 // late cannot be taken back. If all are before it, it gives the last.
 func earliest(told []int64, least int64) int64 {
 	slices.Sort(told)
@@ -238,13 +237,13 @@ func (c *Clock) Offset() (ahead time.Duration, ok bool) {
 	return time.Duration(own.Nanos - c.time.at(own.Moment)), true
 }
 
-// IsWrong says whether the clock of the machine does not tell the time.
+// IsWrong reports whether the system clock differs from the agreed time.
 func (c *Clock) IsWrong() bool {
 	ahead, ok := c.Offset()
 	return ok && ahead.Abs() > Slack
 }
 
-// InDoubt says whether the node does not know the time, or a clock tells another.
+// InDoubt reports whether the node does not know the time, or a clock disagrees with it.
 func (c *Clock) InDoubt() bool {
 	wrong := c.IsWrong()
 	c.mu.Lock()
@@ -273,15 +272,15 @@ func (c *Clock) OffsetOf(node string) (ahead time.Duration, ok bool) {
 	return time.Duration(told.at(moment) - c.time.at(moment)), true
 }
 
-// RecordPeer keeps what the clock of a node told.
+// RecordPeer stores a node's clock reading.
 func (c *Clock) RecordPeer(node string, told Reading) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.heard[node] = told
 }
 
-// VoterTimes gives what the clocks of the voters tell at a moment, and how many voters count.
-// Those of a release that does not tell its clock do not.
+// VoterTimes returns the voters' times at a moment, and how many voters count. Voters whose release
+// does not report its clock are excluded.
 func (c *Clock) VoterTimes(moment time.Time, self string, voters []string) (told []int64, count int) {
 	own := c.Read()
 	c.mu.Lock()

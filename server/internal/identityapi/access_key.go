@@ -17,8 +17,8 @@ import (
 	"acquired/server/signature"
 )
 
-// CreateAccessKey adds the secret to the answer: it is in no log. Who asks again, as an answer
-// was lost, gets it again.
+// CreateAccessKey adds the secret to the response, so that it is never in the log. A retry gets the
+// same secret.
 func (a *API) CreateAccessKey(ctx context.Context, req *pb.CreateAccessKeyRequest) (*pb.CreateAccessKeyResponse, error) {
 	if err := a.keyring.EnsureSeed(); err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func errSigned() error {
 	return fault.Unauthenticated.New("the signature is refused: no such access key, one that has ended, another secret, or a project that the principal is not in")
 }
 
-// LoginSigned gives a credential for who signed the request. The caller vouches for them.
+// LoginSigned issues a credential for the request's signer, for whom the caller vouches.
 func (a *API) LoginSigned(ctx context.Context, req *pb.LoginSignedRequest) (*pb.LoginSignedResponse, error) {
 	caller := call.Of(ctx).Caller
 	request := receivedOf(req.GetRequest())

@@ -70,7 +70,7 @@ func (a *API) limitCodeGuesses(ctx context.Context, req proto.Message) error {
 	return nil
 }
 
-// TakeLogin gives the credential of who approved.
+// TakeLogin returns a credential for the approver.
 func (a *API) TakeLogin(ctx context.Context, req *pb.TakeLoginRequest) (*pb.Credential, error) {
 	v, err := a.server.LatestView(ctx, command.Caller{})
 	if err != nil {
@@ -89,7 +89,7 @@ func (a *API) TakeLogin(ctx context.Context, req *pb.TakeLoginRequest) (*pb.Cred
 	case !there || subject != identity.Subject{Born: asked.Born, Epoch: asked.Epoch}:
 		return nil, fault.Denied.New("the login was revoked")
 	}
-	// Who asks again, as the answer was lost, gets another credential of the same session.
+	// A retry gets another credential for the same session.
 	session := sha256.Sum256([]byte("session " + req.Secret))
 	claims := token.Claims{
 		ID: hex.EncodeToString(session[:identity.SessionDigits/2]), Subject: string(asked.By), Method: command.ByApproval, Origin: asked.Origin,

@@ -12,7 +12,7 @@ import (
 	"acquired/server/token"
 )
 
-// jwks gives the keys by which the credentials of the cluster are verified, as a
+// jwks returns the keys by which the credentials of the cluster are verified, as a
 // JWK Set (RFC 7517).
 func (a *API) jwks(w http.ResponseWriter, r *http.Request) {
 	v := a.server.View(command.Caller{})

@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	// loginSkew is how far the clock of who logs in may be from the node's.
+	// loginSkew is how far the client's clock may be from the node's.
 	loginSkew = time.Minute
-	// loginsPerSecond bounds what anybody can make a node verify.
+	// loginsPerSecond limits the signature checks that unauthenticated callers can cause.
 	loginsPerSecond, loginBurst = 50, 100
 	// nonceBytes is the length of a nonce, maxNonces how many a node remembers.
 	nonceBytes, maxNonces = 16, 1 << 16
 )
 
-// logins remembers what was shown lately, so that it is not shown again.
+// logins remembers recent nonces, to prevent replays.
 type logins struct {
 	rate *rate.Limiter
 
@@ -45,7 +45,7 @@ func newLogins() *logins {
 	}
 }
 
-// use says whether the nonce is new, and remembers it.
+// use reports whether the nonce is new, and remembers it.
 func (l *logins) use(nonce []byte, now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,13 +73,12 @@ func (l *logins) forget(nonce []byte) {
 	delete(l.seen, string(nonce))
 }
 
-// errLogin is the one answer to who did not prove a key, whatever the reason: it
-// does not say whether there is such a principal.
+// errLogin is the error for every failed login, so it does not reveal whether the principal exists.
 func errLogin() error {
 	return fault.Unauthenticated.New("the login is refused: no such principal, not one of its keys, a bad signature, or a clock more than %s off", loginSkew)
 }
 
-// Login gives a credential to who signs with an ssh key of the principal.
+// Login issues a credential in exchange for a signature made with one of the principal's ssh keys.
 func (a *API) Login(ctx context.Context, req *pb.LoginRequest) (*pb.Credential, error) {
 	credential, err := a.loginBySignature(ctx, req)
 	if fault.KindOf(err) == fault.Unauthenticated {
@@ -123,8 +122,8 @@ func (a *API) loginBySignature(ctx context.Context, req *pb.LoginRequest) (*pb.C
 	return credential, err
 }
 
-// loginByKey gives a credential to who proved the key, if it is one of the principal's
-// in the newest state of the cluster.
+// loginByKey issues a credential for a verified key, if the principal has that key in the cluster's
+// latest state.
 func (a *API) loginByKey(ctx context.Context, principal string, key ssh.PublicKey, lifetime time.Duration) (*pb.Credential, error) {
 	v, err := a.server.LatestView(ctx, command.Caller{})
 	if err != nil {

@@ -40,7 +40,8 @@ func New(server *rpc.Server) rpc.Service {
 	}
 }
 
-// Take adds to what a worker was given what it is to run: the log has only the ids.
+// Take adds the specifications of the assigned jobs to the response, because the log has only their
+// ids.
 func (a *API) Take(ctx context.Context, req *pb.TakeJobsRequest) (*pb.TakeJobsResponse, error) {
 	res, err := rpc.Propose(ctx, a.server, job.Take, req)
 	if err != nil {

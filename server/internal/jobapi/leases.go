@@ -13,7 +13,7 @@ import (
 	"acquired/server/internal/rpc"
 )
 
-// leases has what workers told this node while it leads.
+// leases holds the heartbeats that this node received as leader.
 type leases struct {
 	mu    sync.Mutex
 	beats map[uint64][]uint64 // the tokens of each worker
@@ -24,7 +24,7 @@ type leases struct {
 // renewInterval is how often the log learns which workers are there.
 const renewInterval = 2 * time.Second
 
-// Beat hands what a worker says to the log, with that of the others.
+// Beat queues a worker's heartbeat, to be logged together with those of other workers.
 func (a *API) Beat(ctx context.Context, req *pb.BeatRequest) (*pb.BeatResponse, error) {
 	res, err := rpc.ReadLocal(ctx, a.server, job.Beat, req)
 	if err != nil {
@@ -41,7 +41,7 @@ func (a *API) Beat(ctx context.Context, req *pb.BeatRequest) (*pb.BeatResponse, 
 	return res, nil
 }
 
-// heldTokens gives each token that is not lost, once. So job.MaxRuns bounds a renewal, whatever
+// heldTokens returns each token that is not lost, once. So job.MaxRuns bounds a renewal, whatever
 // workers send.
 func heldTokens(sent, lost []uint64) (held []uint64) {
 	skip := make(map[uint64]bool, len(sent))
@@ -56,14 +56,14 @@ func heldTokens(sent, lost []uint64) (held []uint64) {
 	return held
 }
 
-// begin forgets what was told in another term.
+// begin discards the heartbeats of an earlier term.
 func (l *leases) begin() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.beats, l.sent = nil, time.Time{}
 }
 
-// renewal gives what the log is to learn now; nil is nothing.
+// renewal returns the lease renewal to propose now, or nil.
 func (l *leases) renewal(now time.Time) *statev1.RenewLeasesRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()

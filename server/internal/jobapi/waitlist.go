@@ -17,23 +17,24 @@ type workerWaitList struct {
 	mu sync.Mutex
 	// workers are in the order in which they came.
 	workers []*waitingWorker
-	// called were told of a job and have not come back, with when they are given up.
+	// called holds the workers that were offered a job and have not come back, with their
+	// deadlines.
 	called map[uint64]*waitingWorker
 	// nudge makes the lobby look again; nil when nobody looks.
 	nudge func()
-	// renewed is when the log was told last who waits.
+	// renewed is when the leases of waiting workers were last renewed.
 	renewed time.Time
 }
 
 type waitingWorker struct {
 	request *pb.WaitForJobsRequest
 	answer  chan *pb.WaitForJobsResponse
-	// given up is when the job that it was told of is offered to another.
+	// given up is when the job offered to this worker is offered to another.
 	givenUp time.Time
 }
 
 const (
-	// calledFor is how long a worker that was told of a job has to take it.
+	// calledFor is how long a worker has to take a job that it was offered.
 	calledFor = time.Second
 	// lookInterval is how often a lobby looks when nothing is written.
 	lookInterval = time.Second
@@ -42,7 +43,7 @@ const (
 	lookShare = 10
 )
 
-// wait gives the answer for a worker, or nil when ctx ends.
+// wait returns the answer for a worker, or nil when ctx ends.
 func (l *workerWaitList) wait(ctx context.Context, a *API, req *pb.WaitForJobsRequest) *pb.WaitForJobsResponse {
 	g := &waitingWorker{request: req, answer: make(chan *pb.WaitForJobsResponse, 1)}
 	l.mu.Lock()
@@ -65,7 +66,7 @@ func (l *workerWaitList) wait(ctx context.Context, a *API, req *pb.WaitForJobsRe
 	return nil
 }
 
-// watch looks after each entry of the log, as long as somebody waits.
+// watch checks the state after each log entry, while any worker is waiting.
 func (l *workerWaitList) watch(a *API) {
 	for {
 		ctx, cancel := context.WithTimeout(a.server.Life(), lookInterval)
@@ -95,7 +96,7 @@ func (l *workerWaitList) watch(a *API) {
 	}
 }
 
-// renew tells the log who waits: they need not say so themselves.
+// renew renews the leases of waiting workers, so that they need not send heartbeats.
 func (l *workerWaitList) renew(a *API, v *command.Reading) {
 	var waiting []uint64
 	for _, g := range l.workers {
@@ -114,7 +115,7 @@ func (l *workerWaitList) renew(a *API, v *command.Reading) {
 	})
 }
 
-// look answers those who are to act.
+// look wakes the workers that have a job to take or stop.
 func (l *workerWaitList) look(v *command.Reading, now time.Time) {
 	var all []job.Guest
 	for worker, g := range l.called {

@@ -15,8 +15,8 @@ import (
 	"acquired/server/internal/rpc"
 )
 
-// Document gives a document, signed by this node: the state machine holds what is
-// signed, and no key in clear.
+// Document returns a document signed by this node. The state machine holds the text, but no
+// plaintext key.
 func (a *API) Document(ctx context.Context, req *pb.DocumentRequest) (*pb.DocumentResponse, error) {
 	res, err := rpc.Read(ctx, a.server, ledger.Document, req)
 	if err != nil || res.Redacted { // which is not what was promised
@@ -52,7 +52,7 @@ func (a *API) RotateDocumentKey(ctx context.Context, req *pb.RotateDocumentKeyRe
 	return &pb.RotateDocumentKeyResponse{Index: key.ID.Index, Verifier: key.Verifier}, nil
 }
 
-// signDocument gives the note that says the text in the name of the cluster.
+// signDocument returns the note that says the text in the name of the cluster.
 func (a *API) signDocument(text string) (string, error) {
 	v := a.server.View(command.Caller{})
 	defer v.Close()
@@ -67,7 +67,7 @@ func (a *API) signDocument(text string) (string, error) {
 	return string(signed), nil
 }
 
-// documentKeys gives the keys by which documents are verified, one a line.
+// documentKeys returns the keys by which documents are verified, one a line.
 func (a *API) documentKeys(w http.ResponseWriter, _ *http.Request) {
 	v := a.server.View(command.Caller{})
 	defer v.Close()

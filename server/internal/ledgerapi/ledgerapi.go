@@ -33,7 +33,7 @@ func New(node string, server *rpc.Server, keyring *secrets.Keyring) *API {
 	return &API{node: node, server: server, keyring: keyring}
 }
 
-// Service returns what the ledger adds to a node.
+// Service returns the ledger's service.
 func (a *API) Service() rpc.Service {
 	return rpc.Service{
 		Register: func(to grpc.ServiceRegistrar) { pb.RegisterLedgerServer(to, a) },

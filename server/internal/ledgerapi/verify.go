@@ -49,12 +49,12 @@ func (a *API) Verify(req *pb.VerifyRequest, stream grpc.ServerStreamingServer[pb
 	}
 }
 
-// verification goes on by itself: a caller who is slow to take what it is sent must
-// not keep the state from being replaced.
+// verification runs independently of its stream, so that a slow caller cannot block the replacement
+// of the state.
 type verification struct {
 	progress chan *pb.VerifyResponse
 	done     chan struct{}
-	// What came of it, when it is done.
+	// The result, once it is done.
 	res *pb.VerifyResponse
 	err error
 }
@@ -68,8 +68,8 @@ func (a *API) beginVerification(ctx context.Context) *verification {
 	return v
 }
 
-// run verifies the newest state that the node has. wanted ends, besides when ctx
-// does, when the state is to be replaced.
+// run verifies the node's newest state. wanted is cancelled with ctx, or when the state must be
+// replaced.
 func (v *verification) run(ctx, wanted context.Context, a *API) {
 	view := a.server.View(call.Of(ctx).Caller)
 	defer view.Close()

@@ -42,7 +42,7 @@ func expireWithCertificate(config *tls.Config) *tls.Config {
 			return nil, err
 		}
 		chosen = chosen.Clone()
-		// The connection keeps what the function refers to, so not all of hello.
+		// The connection retains the closure's variables, so avoid capturing all of hello.
 		admit, end := chosen.VerifyConnection, hello.Conn.(*accepted).Conn.(*expiringConn).end
 		chosen.VerifyConnection = func(state tls.ConnectionState) error {
 			if err := admit(state); err != nil || len(state.PeerCertificates) == 0 {

@@ -14,8 +14,7 @@ import (
 // refused: strangers must not fill the log.
 const refusalInterval = 10 * time.Second
 
-// Refused tells of a caller whose handshake failed, such as one with the
-// certificate of another authority.
+// Refused reports a caller whose handshake failed, for example with a certificate from another CA.
 func (s *Mux) Refused(from net.Addr, err error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, context.Canceled) || errors.Is(err, syscall.ECONNRESET) {
 		return // it went away by itself

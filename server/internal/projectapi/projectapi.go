@@ -41,7 +41,7 @@ func New(cluster string, server *rpc.Server, keyring *secrets.Keyring) rpc.Servi
 	}
 }
 
-// estateIssuer gives the authority of the estate, which signs those of the projects.
+// estateIssuer returns the authority of the estate, which signs those of the projects.
 func (a *API) estateIssuer(v *command.Reading) (*pki.Issuer, error) {
 	secret, err := a.keyring.Derive(v, "acquired estate v1", pki.IssuerSecret)
 	if err != nil {
@@ -50,7 +50,7 @@ func (a *API) estateIssuer(v *command.Reading) (*pki.Issuer, error) {
 	return pki.NewIssuer("acquired estate "+a.cluster, secret, nil)
 }
 
-// issuerOf gives the authority of a project.
+// issuerOf returns the authority of a project.
 func (a *API) issuerOf(v *command.Reading, of project.Authority) (*pki.Issuer, error) {
 	estate, err := a.estateIssuer(v)
 	if err != nil {
@@ -63,8 +63,8 @@ func (a *API) issuerOf(v *command.Reading, of project.Authority) (*pki.Issuer, e
 	return pki.NewIssuer(string(of.Path), secret, estate)
 }
 
-// IssueCertificate signs after the serial is in the log: what can be found can be revoked. Who
-// asks again, as an answer was lost, gets the same certificate.
+// IssueCertificate signs only after the serial is in the log, so every certificate can be revoked.
+// A retry gets the same certificate.
 func (a *API) IssueCertificate(ctx context.Context, req *pb.IssueCertificateRequest) (*pb.IssueCertificateResponse, error) {
 	public, err := pki.PublicKeyOf(req.Request)
 	if err != nil {

@@ -60,7 +60,7 @@ func (s *batchService) Execute(ctx context.Context, req *pb.BatchRequest) (*pb.B
 	return res, nil
 }
 
-// check gives the command of a call, unless it is refused.
+// check returns the command of a call, unless it is refused.
 func (s *batchService) check(ctx context.Context, c *pb.BatchCall) (*statev1.Command, error) {
 	if err := call.CheckRequestID(c.RequestId); err != nil {
 		return nil, err

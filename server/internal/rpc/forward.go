@@ -60,7 +60,7 @@ func (s *Server) forward(ctx context.Context, c *call.Info, name string, req pro
 	return res, nil
 }
 
-// cancelOnLeaderChange gives a context that ends soon after another node leads: a leader that hangs would
+// cancelOnLeaderChange returns a context that ends soon after another node leads: a leader that hangs would
 // keep a forwarded call until its deadline. One that hands over has a heartbeat to answer.
 func (s *Server) cancelOnLeaderChange(ctx context.Context, leader string) (_ context.Context, end func()) {
 	ctx, cancel := context.WithCancel(ctx)

@@ -9,10 +9,9 @@ import (
 	"acquired/server/internal/store"
 )
 
-// principalLimiter bound how many calls in progress, streams too, are of one principal: one
-// that waits, watches or asks without end leaves the others their places. Calls
-// that another node hands on count as those of their caller. The last places are
-// for operators, who are needed most when a node is full.
+// principalLimiter limits each principal's concurrent calls and streams, so that one cannot starve
+// the others. Forwarded calls count towards their original caller. The last slots are reserved for
+// operators, who are needed most when a node is full.
 type principalLimiter struct {
 	each, notOperators int
 
@@ -28,7 +27,7 @@ func newPrincipalLimiter(limits store.Limits) *principalLimiter {
 	return &principalLimiter{each: limits.PrincipalCalls, notOperators: limits.Calls - limits.Calls/operatorsPart, of: make(map[path.Path]int)}
 }
 
-// take counts a call of the caller, and gives what ends it.
+// take acquires a slot for the caller, and returns the function that releases it.
 func (s *principalLimiter) take(caller *command.Caller) (leave func(), err error) {
 	who, operator := caller.Principal, caller.Operator
 	s.mu.Lock()

@@ -71,7 +71,7 @@ func (r registrar) RegisterService(service *grpc.ServiceDesc, implementation any
 	r.Server.RegisterService(&asStreams, implementation)
 }
 
-// genericHandler gives the method as one that the command or the query of its name answers. A
+// genericHandler returns the method as one that the command or the query of its name answers. A
 // call that goes alone, or is not of the API, is left to the Go method of the service.
 func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.MethodDesc {
 	info := &grpc.UnaryServerInfo{FullMethod: "/" + service + "/" + m.MethodName}

@@ -23,7 +23,7 @@ type Backend interface {
 	WaitFresh(context.Context) error
 	// WaitApplied waits until the state has reached the index.
 	WaitApplied(ctx context.Context, index uint64) error
-	// PinState runs a long read, whose context ends when a snapshot is to replace the state.
+	// PinState runs a long read, whose context is cancelled when a snapshot must replace the state.
 	PinState(ctx context.Context, do func(context.Context))
 	// ProposeSystem runs a command in the name of the cluster. It works on the leader only.
 	ProposeSystem(name string, req proto.Message) error
@@ -32,8 +32,8 @@ type Backend interface {
 	Clock() *clock.Clock
 }
 
-// A Service is what a domain adds to a node, as fsm.Domain is what it adds to the state machine.
-// Every field is optional.
+// A Service is a domain's contribution to a node, as fsm.Domain is to the state machine. Every
+// field is optional.
 type Service struct {
 	// Register registers the gRPC service whose calls are marked (call).alone.
 	Register func(grpc.ServiceRegistrar)

@@ -113,7 +113,7 @@ func (s *authenticatedStream) SendMsg(message any) error {
 	return fault.FromGRPC(s.ServerStream.SendMsg(message))
 }
 
-// StreamContext gives ctx for a stream, which ends when the node begins to stop:
+// StreamContext returns ctx for a stream, which ends when the node begins to stop:
 // streams have no end of their own to wait for.
 func (s *Server) StreamContext(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -121,7 +121,7 @@ func (s *Server) StreamContext(ctx context.Context) (context.Context, func()) {
 	return ctx, func() { stop(); cancel() }
 }
 
-// CheckStream says whether a stream may go on: its node serves, its caller is there,
+// CheckStream reports whether a stream may go on: its node serves, its caller is there,
 // the node that forwards it is a member, and the caller's proof has not expired.
 func (s *Server) CheckStream(ctx context.Context) error {
 	switch {

@@ -15,7 +15,7 @@ import (
 
 const purposeDocumentKey = "document key"
 
-// DocumentSigner gives the key that signs documents.
+// DocumentSigner returns the key that signs documents.
 func (k *Keyring) DocumentSigner(v *command.Reading) (note.Signer, error) {
 	stored, ok := ledger.CurrentDocumentKey(v)
 	if !ok {
@@ -42,7 +42,7 @@ func (k *Keyring) DocumentSigner(v *command.Reading) (note.Signer, error) {
 	return signer, nil
 }
 
-// CanSeal refuses what would need a secret to be sealed, if this node can not.
+// CanSeal returns an error if this node cannot encrypt secrets.
 func (k *Keyring) CanSeal() error {
 	v := k.store.View(command.Caller{})
 	defer v.Close()

@@ -28,21 +28,20 @@ import (
 const (
 	// keyPublished is how long a key is known everywhere before it signs.
 	keyPublished = time.Hour
-	// keySlack is what clocks of nodes may differ, and more.
+	// keySlack is a generous allowance for clock skew between nodes.
 	keySlack = 5 * time.Minute
 
 	purposeSigningKey = "signing key"
 	PurposeIssuer     = "issuer secret"
 )
 
-// Keyring opens what is sealed in the state. What it has opened it keeps in
-// memory.
+// Keyring decrypts the secrets in the state, and caches them in memory.
 type Keyring struct {
 	config Config
 	store  *store.Store
 	log    *slog.Logger
 
-	// making is held by who makes keys: each that is wanted is made once.
+	// making serializes key generation, so that each key is created once.
 	making sync.Mutex
 
 	mu      sync.Mutex
@@ -68,7 +67,7 @@ func New(config Config, s *store.Store, log *slog.Logger) *Keyring {
 // PublicationLead returns how long a signing key is published before it signs.
 func (k *Keyring) PublicationLead() time.Duration { return min(keyPublished, k.config.KeyRotation/2) }
 
-// RootKey gives the root key of the state.
+// RootKey returns the root key of the state.
 func (k *Keyring) RootKey(v *command.Reading) (*seal.Root, error) {
 	stored, ok := identity.CurrentRootKey(v)
 	if !ok {
@@ -87,7 +86,7 @@ func (k *Keyring) RootKey(v *command.Reading) (*seal.Root, error) {
 	return root, nil
 }
 
-// Signer gives the key that signs now.
+// Signer returns the key that signs now.
 func (k *Keyring) Signer(v *command.Reading, now time.Time) (token.SigningKey, identity.SigningKey, error) {
 	stored, ok := identity.Signer(v, now.UnixNano())
 	if !ok {
@@ -146,8 +145,8 @@ func (k *Keyring) CreateMissingKeys() error {
 	return err
 }
 
-// nextKey says whether a key is to be made, and from when on it is to sign: there
-// is to be one whose time it is, and shortly before that is over a next one.
+// nextKey reports whether a new key is needed, and when it should start signing. There must always
+// be a current key, and its successor shortly before it retires.
 func (k *Keyring) nextKey(keys []identity.SigningKey, now time.Time) (active time.Time, wanted bool) {
 	rotation := k.config.KeyRotation
 	var newest time.Time

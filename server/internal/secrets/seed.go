@@ -22,10 +22,10 @@ const (
 	accessSecretBytes = 30
 )
 
-// seedOwner is what a seed is sealed for.
+// seedOwner is the owner name under which the seed is sealed.
 func seedOwner(s identity.Seed) string { return strconv.FormatUint(s.ID, 16) }
 
-// Derive gives the bytes that follow from the seed of the cluster for a purpose.
+// Derive returns the bytes that follow from the seed of the cluster for a purpose.
 func (k *Keyring) Derive(v *command.Reading, purpose string, length int) ([]byte, error) {
 	stored, ok := identity.CurrentSeed(v)
 	if !ok {
@@ -42,7 +42,7 @@ func (k *Keyring) Derive(v *command.Reading, purpose string, length int) ([]byte
 	return hkdf.Key(sha256.New, seed, nil, purpose, length)
 }
 
-// AccessSecret gives the secret of an access key, whether there is such a key or not.
+// AccessSecret returns the secret of an access key, whether there is such a key or not.
 func (k *Keyring) AccessSecret(v *command.Reading, id string) (string, error) {
 	secret, err := k.Derive(v, "acquired access key v1 "+id, accessSecretBytes)
 	return base64.RawURLEncoding.EncodeToString(secret), err

@@ -81,8 +81,8 @@ func (b *batcher) submit(c *statev1.Command) (*Proposal, error) {
 	}
 }
 
-// Wait gives what became of the command. The error is a fault that says whether the
-// outcome is definite or unknown.
+// Wait returns the command's result. An error is a fault that says whether the outcome is definite
+// or unknown.
 func (p *Proposal) Wait(ctx context.Context) (fsm.Result, error) {
 	select {
 	case o := <-p.done:
@@ -121,7 +121,7 @@ func (b *batcher) run() {
 	}
 }
 
-// fill gives the proposals of one entry, and the one that did not fit.
+// fill returns the proposals of one entry, and the one that did not fit.
 func (b *batcher) fill(next *Proposal) (batch []*Proposal, left *Proposal) {
 	var size int64
 	for {

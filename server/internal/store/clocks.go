@@ -13,7 +13,7 @@ import (
 	"acquired/server/internal/clock"
 )
 
-// Clock tells another node the time.
+// Clock reports this node's time to another node.
 func (p *peerService) Clock(context.Context, *statev1.ClockRequest) (*statev1.ClockResponse, error) {
 	s := p.store
 	res := &statev1.ClockResponse{UnixNanos: s.clock.Read().Nanos}
@@ -50,8 +50,8 @@ func (s *Store) watchClocks() {
 	}
 }
 
-// pollClocks asks the other ones of the nodes for their clocks. What it gives waits for the
-// answers, and gives the time in the log that the leader tells; 0 is none.
+// pollClocks asks the other nodes for their clocks. The returned function waits for the responses,
+// and returns the leader's log time, or 0.
 func (s *Store) pollClocks(nodes []string) (answered func() (newest int64)) {
 	ctx, cancel := context.WithTimeout(s.life, helloTimeout)
 	answers := make(chan int64, len(nodes))
@@ -84,7 +84,7 @@ func (s *Store) pollClock(ctx context.Context, node string) (logTime int64) {
 	return res.GetLogUnixNanos()
 }
 
-// clockState is what the log says of clocks, each time that it changes.
+// clockState is the status of the clocks, which is logged whenever it changes.
 type clockState struct {
 	uncertain, wrong, split, ahead bool
 }

@@ -51,7 +51,7 @@ func (s *Store) compactLoop() {
 	}
 }
 
-// setTrailingLogs tells raft how many entries stay when it cuts the log next.
+// setTrailingLogs sets how many entries raft keeps at its next compaction.
 func (s *Store) setTrailingLogs() {
 	if s.raft.Load() == nil {
 		return // it has nothing to cut yet
@@ -73,13 +73,13 @@ func (s *Store) setTrailingLogs() {
 type logRetention struct {
 	limits Limits
 	mu     sync.Mutex
-	// marks are what had been written at some moments, oldest first.
+	// marks are samples of the amount written, oldest first.
 	marks []logstore.Stats
 	// sending are when the states that are on their way began to be sent.
 	sending map[*time.Time]struct{}
 	// until is when the nodes that got one should have caught up.
 	until time.Time
-	// free is what had been written when the log was last free to be cut.
+	// free is the amount written when the log could last be compacted.
 	free logstore.Stats
 }
 
@@ -97,7 +97,7 @@ func (t *logRetention) entries(now logstore.Stats, at time.Time) (count uint64, 
 	return t.fitting(now), gaveUp
 }
 
-// fitting gives how many of the newest entries are within the limits.
+// fitting returns how many of the newest entries are within the limits.
 func (t *logRetention) fitting(now logstore.Stats) uint64 {
 	oldest := slices.IndexFunc(t.marks, func(m logstore.Stats) bool { return now.Bytes-m.Bytes <= t.limits.SnapshotBytes })
 	if oldest == 0 {
@@ -106,7 +106,7 @@ func (t *logRetention) fitting(now logstore.Stats) uint64 {
 	return min(t.limits.TrailingEntries, max(minTrailing, now.Entries-t.marks[oldest].Entries))
 }
 
-// mark remembers what is written now, and forgets what is beyond both limits.
+// mark records the amount written so far, and drops the marks beyond both limits.
 func (t *logRetention) mark(now logstore.Stats) {
 	const parts = 64 // of a limit that a mark covers at least
 	if last := len(t.marks) - 1; last >= 0 &&

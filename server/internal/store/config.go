@@ -38,7 +38,7 @@ type Hooks struct {
 	Lead func() (tick func(context.Context))
 	// Applied gets the results of each log entry.
 	Applied func([]fsm.Result)
-	// Health is told regularly whether the node has a state that is fit to serve.
+	// Health is called regularly with whether the node's state is fit to serve.
 	Health func(serving bool)
 	// MayForward reports whether a follower may ask for the system command.
 	MayForward func(command string) bool
@@ -77,7 +77,7 @@ type Timing struct {
 	DiskStall time.Duration
 }
 
-// Limits bound what a node takes on. Zero fields have the defaults named.
+// Limits bound a node's load. Zero fields use the documented defaults.
 type Limits struct {
 	// Calls in progress at once: 4096. PrincipalCalls are those of one principal: a
 	// quarter of Calls.

@@ -12,7 +12,7 @@ import (
 // disk is the file system of the data directory, in bytes.
 type disk struct{ free, size uint64 }
 
-// diskRoom gives zeros when the system does not say.
+// diskRoom returns zeros when the system does not say.
 func (s *Store) diskRoom() disk {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(s.data.path, &stat); err != nil {

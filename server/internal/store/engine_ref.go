@@ -12,8 +12,8 @@ import (
 type engineRef struct {
 	mu     sync.RWMutex
 	engine *engine.Pebble
-	// long ends those who use the engine for hours, as does wanted: somebody waits for
-	// all of them.
+	// long cancels long-running users of the engine. So does wanted, which means that someone is
+	// waiting for all users to finish.
 	longMu sync.Mutex
 	long   map[*context.CancelFunc]struct{}
 	wanted bool
@@ -26,8 +26,8 @@ func (h *engineRef) use(do func(*engine.Pebble)) {
 	do(h.engine)
 }
 
-// useForLong is use for what may be broken off, with a context that ends when
-// the engine is wanted back.
+// useForLong is like use, for interruptible work. Its context is cancelled when the engine is
+// needed.
 func (h *engineRef) useForLong(ctx context.Context, do func(context.Context, *engine.Pebble)) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -56,7 +56,7 @@ func (h *engineRef) ended(end *context.CancelFunc) {
 	delete(h.long, end)
 }
 
-// want says whether somebody waits for the engine.
+// want sets whether someone is waiting for the engine.
 func (h *engineRef) want(wanted bool) {
 	h.longMu.Lock()
 	defer h.longMu.Unlock()

@@ -17,7 +17,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// The phases of a node say what it has on disk.
+// A node's phase describes the contents of its disk.
 const (
 	// phaseFresh: no log. With this disk the node has never been a member.
 	phaseFresh = "fresh"
@@ -53,7 +53,7 @@ func (s *Store) phase() string {
 	return phaseFresh
 }
 
-// storedTerm gives 0 for a term that was never stored.
+// storedTerm returns 0 for a term that was never stored.
 func (s *Store) storedTerm(key []byte) (uint64, error) {
 	term, err := s.logs.GetUint64(key)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
@@ -165,7 +165,7 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 	return true, term, nil
 }
 
-// describeSilence gives the reason of one of the nodes that do not answer.
+// describeSilence returns the reason of one of the nodes that do not answer.
 func describeSilence(silent map[string]error) string {
 	if len(silent) == 0 {
 		return ""

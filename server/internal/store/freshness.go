@@ -94,7 +94,7 @@ func (s *Store) openAge() error {
 	return nil
 }
 
-// watchAge keeps up how old the state is, and tells who asks for health.
+// watchAge tracks the age of the state, and updates the health status.
 func (s *Store) watchAge() {
 	interval := min(s.config.Timing.Heartbeat, maxReadyAge) / 2
 	timer := time.NewTimer(0)
@@ -128,7 +128,7 @@ type freshnessProbe struct {
 	index uint64
 }
 
-// probeFreshness gives nil when nobody confirms an index.
+// probeFreshness returns nil when nobody confirms an index.
 func (s *Store) probeFreshness() *freshnessProbe {
 	s.fresh.mu.Lock()
 	asked, epoch := time.Now(), s.fresh.epoch
@@ -140,7 +140,7 @@ func (s *Store) probeFreshness() *freshnessProbe {
 	return &freshnessProbe{asked, epoch, index}
 }
 
-// reachesIndex says whether the state is at the index, now or very soon.
+// reachesIndex reports whether the state is at the index, now or very soon.
 func (s *Store) reachesIndex(index uint64) bool {
 	ctx, cancel := context.WithTimeout(s.life, ageUnknownInterval)
 	defer cancel()
@@ -208,8 +208,7 @@ func (s *Store) ageMilliseconds() *uint64 {
 	return proto.Uint64(uint64(age.Milliseconds()))
 }
 
-// StaleReason says why the state is not what callers expect although the cluster could
-// tell the node what it lacks, or "".
+// StaleReason returns why the state is stale even though the cluster could update it, or "".
 func (s *Store) StaleReason() string {
 	age, ok := s.age()
 	switch {
@@ -236,8 +235,7 @@ func (s *Store) canServe(ctx context.Context, c *call.Info) error {
 	return nil
 }
 
-// reportHealth tells who asks by gRPC whether to send calls here. Without a leader
-// every node still answers reads.
+// reportHealth sets the gRPC health status. Without a leader, every node still answers reads.
 func (s *Store) reportHealth() {
 	s.config.Hooks.Health(s.serving.Err() == nil && s.StaleReason() == "")
 }

@@ -22,7 +22,7 @@ import (
 // the others. A node whose state differs from the one that a quorum agrees on
 // must not serve: it marks its data and ends.
 func (s *Store) compareHashes() {
-	// What happened to the data of a node happened while it was away.
+	// A node's data may have changed while it was away.
 	ticker := time.NewTicker(min(firstHashCheck, s.config.Timing.HashCheck))
 	defer ticker.Stop()
 	var checked uint64
@@ -52,7 +52,7 @@ func (s *Store) compareHashes() {
 // firstHashCheck is how soon a node that starts compares.
 const firstHashCheck = time.Second
 
-// agreedHash gives the hash that a quorum of voters has at the index. ok is false
+// agreedHash returns the hash that a quorum of voters has at the index. ok is false
 // when there is none: nodes are away, or are not so far yet.
 func (s *Store) agreedHash(index uint64) (agreed kv.Hash, ok bool) {
 	r := s.raft.Load()
@@ -149,16 +149,15 @@ func (s *Store) quarantine(reason error) {
 	s.fatal(fmt.Errorf("quarantined: %w", reason))
 }
 
-// scrub reads the whole state, slowly, so that what changed on a disk is found
-// before somebody needs it: first the blocks, by their checksums, and then the
-// records, by the state hash.
+// scrub reads the whole state slowly, to find disk corruption before the data is needed. It
+// verifies the blocks by their checksums, and then the records by the state hash.
 func (s *Store) scrub() {
 	ticker := time.NewTicker(scrubInterval)
 	defer ticker.Stop()
 	for {
 		s.engine.useForLong(s.life, func(ctx context.Context, e *engine.Pebble) {
-			// The engine ends the process when it finds damage. What it returns
-			// besides is that the node stops, or that the state is replaced.
+			// The engine exits the process when it finds corruption. Any other error means that the
+			// node is stopping or the state is being replaced.
 			if e.Verify(ctx, scrubBytesPerSecond) == nil {
 				s.sumRecords(ctx)
 			}
@@ -176,11 +175,11 @@ const (
 	scrubBytesPerSecond = 64 << 20
 )
 
-// errIndexes is that an index is not what the records make it.
+// errIndexes means that an index does not match the records.
 var errIndexes = errors.New("an index does not agree with the records")
 
-// recordBytes is what a record or an entry of an index is taken to have: those who read
-// the indexes through are not told.
+// recordBytes is the assumed size of a record or index entry, because index scans do not report
+// sizes.
 const recordBytes = 256
 
 // verifyIndexes compares all indexes with the records: the state hash does not cover
@@ -215,7 +214,8 @@ func (s *Store) sumRecords(ctx context.Context) {
 	s.log.LogAttrs(ctx, slog.LevelDebug, "state read through", slog.Uint64("index", view.Index), slog.Any("error", err))
 }
 
-// readSlowly gives what makes those who read much of the state wait, or end with ctx.
+// readSlowly returns a function that throttles large reads of the state, and fails when ctx is
+// done.
 func readSlowly(ctx context.Context) func(bytes int) error {
 	limit := rate.NewLimiter(scrubBytesPerSecond, scrubBytesPerSecond)
 	waiting := 0
@@ -237,7 +237,7 @@ func (s *Store) readKeys() {
 	})
 }
 
-// DiskStalled says whether a write to the log takes suspiciously long.
+// DiskStalled reports whether a write to the log takes suspiciously long.
 func (s *Store) DiskStalled() bool { return s.logs.Stalled(time.Now()) > s.config.Timing.DiskStall/4 }
 
 // watchDisk ends a node whose disk hangs: as a leader it would keep its

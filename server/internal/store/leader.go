@@ -32,7 +32,7 @@ func (s *Store) IsLeader() bool {
 	return r != nil && r.State() == raft.Leader
 }
 
-// LeaderID gives the id of the leader, or "" when the node knows of none.
+// LeaderID returns the id of the leader, or "" when the node knows of none.
 func (s *Store) LeaderID() string {
 	r := s.raft.Load()
 	if r == nil {
@@ -42,8 +42,8 @@ func (s *Store) LeaderID() string {
 	return string(id)
 }
 
-// watchLeadership does what a leader does, for as long as the node is one. The
-// channel keeps only the newest change: lead looks at the term by itself.
+// watchLeadership runs the leader's duties while the node leads. The channel keeps only the newest
+// change, so lead checks the term itself.
 func (s *Store) watchLeadership(notify <-chan bool) {
 	stop := func() {}
 	defer func() { stop() }()
@@ -108,8 +108,8 @@ func (s *Store) tick(ctx context.Context) {
 	}
 }
 
-// stepDownForClock hands the leadership to a node whose clock tells the time. If there is none,
-// this node leads on: the time that it puts into the log is not that of its clock.
+// stepDownForClock transfers leadership to a node whose clock is right. If there is none, this node
+// keeps leading, since the log time does not come from its own clock.
 func (s *Store) stepDownForClock(ctx context.Context) {
 	r := s.raft.Load()
 	voters, err := s.voters(r)
@@ -134,7 +134,7 @@ func (s *Store) stepDownForClock(ctx context.Context) {
 	}
 }
 
-// isTickDue says whether something waits for the log time to move on, or it is old.
+// isTickDue reports whether something waits for the log time to move on, or it is old.
 func (s *Store) isTickDue() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
@@ -168,8 +168,8 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 	}
 }
 
-// RemoveExpelledNodes takes out of the configuration what the state says is removed, and
-// tells the nodes. A leader that is removed itself hands over first.
+// RemoveExpelledNodes removes the nodes that the state marks as removed from the configuration, and
+// notifies them. A removed leader transfers leadership first.
 func (s *Store) RemoveExpelledNodes(ctx context.Context) {
 	view := s.machine.View(command.Caller{})
 	removed := system.RemovedNodes(view)
@@ -195,7 +195,7 @@ func (s *Store) RemoveExpelledNodes(ctx context.Context) {
 	}
 }
 
-// dismiss tells a node that it is no member any more; it may be dead.
+// dismiss notifies a node, which may be dead, that it is no longer a member.
 func (s *Store) dismiss(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -208,9 +208,9 @@ func (s *Store) dismiss(ctx context.Context, id string) {
 	}
 }
 
-// watchMembership looks for the cluster when no leader calls. The cluster may
-// have taken the node out, or not know it any more. A node that a leader has called
-// since it started ends as if the leader had told it.
+// watchMembership looks for the cluster when no leader calls, because the node may have been
+// removed or forgotten. If a leader has called since it started, the node then exits as if it had
+// been dismissed.
 func (s *Store) watchMembership() {
 	ticker := time.NewTicker(membershipInterval)
 	defer ticker.Stop()

@@ -19,13 +19,13 @@ import (
 	"acquired/server/pki"
 )
 
-// A certificate proves which node calls, for years. Whether that node is a member
-// is what the configuration in the log says. Who is none gets Hello and Join.
+// A certificate identifies a node for years, but only the configuration in the log says whether it
+// is a member. A node that is not a member may only call Hello and Join.
 
 // IsMember reports whether the node has joined a cluster and runs Raft.
 func (s *Store) IsMember() bool { return s.raft.Load() != nil }
 
-// members gives the nodes in the newest configuration that this node has; none
+// members returns the nodes in the newest configuration that this node has; none
 // before it has one.
 func (s *Store) members() (ids []string) {
 	r := s.raft.Load()
@@ -56,7 +56,7 @@ func (s *Store) CheckPeerIsMember(ctx context.Context, c *call.Info) error {
 	return fault.Unserved(fault.Definite, "node %s is not a member of the cluster, as far as node %s knows", c.Node, s.config.Node)
 }
 
-// requireMember gives the connection as one that ends when the node that made it is no member.
+// requireMember returns the connection as one that ends when the node that made it is no member.
 func (s *Store) requireMember(conn net.Conn) net.Conn {
 	c := &memberConn{Conn: conn, store: s}
 	if t, ok := conn.(*tls.Conn); ok {
@@ -101,7 +101,7 @@ func (c *memberConn) Read(b []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// peersConfirmMember says whether a node that the configuration does not name is a member all
+// peersConfirmMember reports whether a node that the configuration does not name is a member all
 // the same. The configuration may be old, and the node the very leader that brings
 // the new one. So the others are asked, and the one that has come furthest has the say.
 func (s *Store) peersConfirmMember(id string) bool {
@@ -123,7 +123,7 @@ func (s *Store) peersConfirmMember(id string) bool {
 	if furthest != nil {
 		return slices.Contains(furthest.Members, id)
 	}
-	// Nobody can tell: the cluster is forming, or all members that this node knows were
+	// Membership is unknown: the cluster is forming, or all members that this node knows were
 	// replaced while it was away.
 	view := s.machine.View(command.Caller{})
 	defer view.Close()

@@ -14,8 +14,8 @@ import (
 // silentAfter is how long a member has not answered when that is said.
 const silentAfter = 3 * time.Second
 
-// peerHealth is what a node knows of the other members: who answers it, and how far
-// they are. Each node knows for itself, so that what one of them cannot reach shows.
+// peerHealth tracks which members respond to this node, and their progress. Each node tracks this
+// separately, so that partial partitions are visible.
 type peerHealth struct {
 	mu      sync.Mutex
 	members map[string]*member
@@ -110,7 +110,7 @@ func (p *peerHealth) update(ids []string, answers map[string]*statev1.HelloRespo
 	return changes
 }
 
-// silent gives the members that do not answer this node, in order.
+// silent returns the members that do not answer this node, in order.
 func (p *peerHealth) silent() (ids []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

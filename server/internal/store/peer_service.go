@@ -13,7 +13,7 @@ import (
 	"acquired/server/internal/call"
 )
 
-// peerService is what nodes ask of this one.
+// peerService serves the calls of other nodes.
 type peerService struct {
 	statev1.UnimplementedPeerServer
 	store *Store

@@ -39,7 +39,7 @@ func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Messag
 	return fault.FromGRPC(err)
 }
 
-// Record is for what a node found out about a login, or about workers.
+// Record proposes a node's observation about a login or about workers.
 func (p *peerService) Record(_ context.Context, req *statev1.RecordRequest) (*statev1.RecordResponse, error) {
 	if !p.store.config.Hooks.MayForward(req.Command) {
 		return nil, fault.Denied.New("a node does not give the command %.40q on its own", req.Command)
@@ -54,7 +54,7 @@ func (p *peerService) Record(_ context.Context, req *statev1.RecordRequest) (*st
 }
 
 // Propose puts an entry into the log, with the time, waits until it is applied here,
-// and gives the results of its commands.
+// and returns the results of its commands.
 func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
 	r := s.raft.Load()
 	if r == nil || r.State() != raft.Leader {
@@ -83,8 +83,8 @@ func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
 // enqueueTimeout bounds the wait for raft's own queue.
 const enqueueTimeout = 5 * time.Second
 
-// applyError tells the errors with which raft says that the entry is not in the
-// log from those after which nobody knows.
+// applyError separates the raft errors after which the entry is definitely not in the log from
+// those with an unknown outcome.
 func (s *Store) applyError(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):

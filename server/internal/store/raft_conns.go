@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// raftTimeout is how long raft waits for an answer, and for the other node to
-	// take a piece of what is sent to it.
+	// raftTimeout is how long raft waits for a response, and for the other node to accept each
+	// piece of a request.
 	raftTimeout = 10 * time.Second
 	// raftSilence is how long a node waits for the rest of a request. Raft reads a
 	// state that is sent to it on its main loop, and gives no vote meanwhile.
 	raftSilence = 5 * time.Second
-	// maxAppendEntries go to a follower in one request. An entry can be large, and
-	// what a request brings counts only when all of it has arrived.
+	// maxAppendEntries is the most entries sent to a follower in one request. Entries can be large,
+	// and a request makes progress only when all of it has arrived.
 	maxAppendEntries = 16
 )
 
@@ -145,7 +145,7 @@ type raftStream struct {
 	node  string
 	dial  func(ctx context.Context, node string) (net.Conn, error)
 	creds *pki.Credentials
-	// hear gives a connection on which the node that calls is heard while it may be.
+	// hear returns a connection on which the node that calls is heard while it may be.
 	hear func(net.Conn) net.Conn
 }
 

@@ -13,31 +13,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftLog hands what raft says to slog. Raft tells every state change of its
-// own at info; to a node's log that is detail.
+// raftLog forwards raft's messages to slog. Raft logs every state change at info level, which is
+// only detail for a node's log.
 func raftLog(to *slog.Logger) hclog.Logger {
 	logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: "raft", Level: hclog.Info, Output: io.Discard})
 	logger.RegisterSink(&raftSink{to: to, said: make(map[string]time.Time)})
 	return logger
 }
 
-// raftSink says each message once in a while: raft repeats what it has to say of
-// a node that is down more than once a second.
+// raftSink rate-limits each message, because raft reports a node that is down more than once a
+// second.
 type raftSink struct {
 	to   *slog.Logger
 	mu   sync.Mutex
 	said map[string]time.Time // when each message was said last; raft's messages are constants
 }
 
-// absenceMessages is what raft says, again and again, while a member does not answer, and
-// when it is back and gets what it lacks. watchMembers says each of them once.
+// absenceMessages are those that raft repeats while a member is unreachable, or catching up
+// afterwards. watchMembers logs each such event once.
 var absenceMessages = []string{
 	"failed to appendEntries to", "failed to pipeline appendEntries", "failed to start pipeline replication to",
 	"failed to heartbeat to", "failed to contact", "failed to make requestVote RPC", "failed to send snapshot to",
 	"failed to get previous log", "appendEntries rejected, sending older logs", "rejecting pre-vote request since we have a leader",
 }
 
-// isDetail says whether a warning or an error of raft is part of its work: a member is
+// isDetail reports whether a warning or an error of raft is part of its work: a member is
 // away, or lacks entries that are no longer in the log, and will get the state.
 func isDetail(message string, args []any) bool {
 	switch message {

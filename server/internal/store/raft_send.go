@@ -62,7 +62,7 @@ func (s sender) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	return err
 }
 
-// onFirstRead gives a reader that calls do before it is first read.
+// onFirstRead returns a reader that calls do before it is first read.
 func onFirstRead(from io.Reader, do func()) io.Reader {
 	return &announcedReader{from, sync.OnceFunc(do)}
 }

@@ -15,7 +15,7 @@ import (
 	"acquired/server/internal/call"
 )
 
-// setLag tells the caller of an any-read how old the state may be.
+// setLag sends the maximum age of the state to the caller of an "any" read.
 func (s *Store) setLag(ctx context.Context) {
 	lag := "unknown"
 	if age, ok := s.age(); ok {
@@ -24,9 +24,8 @@ func (s *Store) setLag(ctx context.Context) {
 	_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderLag, lag))
 }
 
-// LatestView gives the newest state of the cluster, for the caller of ctx: who is
-// given a credential must be entitled to it now, not as far as this node knows.
-// The view is to be closed.
+// LatestView returns the cluster's latest state for the caller of ctx, because a credential must
+// never be issued from stale permissions. The caller must close the view.
 func (s *Store) LatestView(ctx context.Context, caller command.Caller) (*command.Reading, error) {
 	if err := s.freshen(ctx, &call.Info{Consistency: call.ReadLatest}); err != nil {
 		return nil, err
@@ -104,7 +103,7 @@ func (p *progress) wait(ctx context.Context, index uint64) error {
 	}
 }
 
-// announce tells those who wait that the state moved.
+// announce wakes the goroutines that are waiting for the state to advance.
 func (p *progress) announce() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

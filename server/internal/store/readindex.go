@@ -34,7 +34,7 @@ import (
 // readIndexTimeout bounds one round. The caller's own deadline holds besides.
 const readIndexTimeout = 3 * time.Second
 
-// readIndexer gives indexes for latest reads. Reads that arrive while a round
+// readIndexer returns indexes for latest reads. Reads that arrive while a round
 // is in progress share the next one: its question is asked after they arrived.
 type readIndexer struct {
 	store *Store
@@ -58,7 +58,7 @@ type readRound struct {
 	err   error
 }
 
-// index gives an index that holds every write that was acknowledged, and every
+// index returns an index that holds every write that was acknowledged, and every
 // state that a latest read was answered from, anywhere, before the call.
 func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	r.mu.Lock()
@@ -128,7 +128,7 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 	return res.Index, nil
 }
 
-// confirm gives the index of the newest committed command on this node, as the
+// confirm returns the index of the newest committed command on this node, as the
 // leader, once a quorum confirmed its term. The node that asks counts with the
 // term it was in.
 func (s *Store) confirm(ctx context.Context, asker string, askerTerm uint64) (*statev1.ReadIndexResponse, error) {
@@ -161,7 +161,7 @@ func (s *Store) confirm(ctx context.Context, asker string, askerTerm uint64) (*s
 	return &statev1.ReadIndexResponse{Index: index, Term: term}, nil
 }
 
-// newestCommand gives the index of the newest command at or before the committed
+// newestCommand returns the index of the newest command at or before the committed
 // one. The state comes to that index, and not to those of entries that are only
 // for raft. All commands up to the applied index are in the state.
 func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
@@ -243,7 +243,7 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 	return fault.Unserved(fault.Definite, "no quorum confirmed the leader: it may have been replaced")
 }
 
-// termOf gives the term that a node is in, or 0.
+// termOf returns the term that a node is in, or 0.
 func (s *Store) termOf(ctx context.Context, node string) uint64 {
 	client, err := s.peers.peer(node)
 	if err != nil {
@@ -256,7 +256,7 @@ func (s *Store) termOf(ctx context.Context, node string) uint64 {
 	return res.Term
 }
 
-// voters gives the ids of the voters of the newest configuration.
+// voters returns the ids of the voters of the newest configuration.
 func (s *Store) voters(rf *raft.Raft) ([]string, error) {
 	future := rf.GetConfiguration()
 	if err := future.Error(); err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // reconcileLog checks at startup that the log, the term and the state belong together. A node that
-// has lost entries or its term has forgotten what it promised, and must not vote.
+// has lost entries or its term has forgotten its promises, and must not vote.
 func (s *Store) reconcileLog() error {
 	record, _, err := s.states.record()
 	if err != nil {

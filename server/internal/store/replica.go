@@ -22,8 +22,8 @@ type replica struct {
 
 var _ raft.BatchingFSM = replica{}
 
-// A node that was killed applies again what was not flushed. The engine flushes when it has many
-// bytes, but some entries take long and write little: after so much work they are flushed too.
+// A killed node replays the entries that were not flushed. The engine flushes by size, but some
+// entries are slow and write little, so it also flushes after this much work.
 const flushAfter = 2 * time.Second
 
 // ApplyBatch applies entries in order. The response to an entry is its
@@ -53,8 +53,8 @@ func (r replica) ApplyBatch(logs []*raft.Log) []any {
 // Apply implements raft.FSM.
 func (r replica) Apply(log *raft.Log) any { return r.ApplyBatch([]*raft.Log{log})[0] }
 
-// stopOnPanic ends the process with a clear line: the machine panics on what it
-// must not guess about, and so does the store that reads damaged records.
+// stopOnPanic exits the process with a clear message. The machine panics on a broken invariant, and
+// the store on a corrupt record.
 func (r replica) stopOnPanic() {
 	if reason := recover(); reason != nil {
 		r.store.fatal(fmt.Errorf("this node cannot apply the log: %v", reason))
@@ -147,9 +147,8 @@ func (s *Store) adopt(received *receivedState) error {
 	return s.states.remove(before)
 }
 
-// prepare makes a received state complete: what its archive says must be what
-// it is, it must not be behind the index that raft takes it for, and its record
-// goes beside it.
+// prepare validates and completes a received state: it must match its archive's manifest and not be
+// behind the index that raft expects. Its snapshot record is then written beside it.
 func (s *Store) prepare(next *engine.Pebble, received *receivedState) error {
 	if err := fsm.Check(next, received.manifest.Index, received.manifest.Hash); err != nil {
 		return err

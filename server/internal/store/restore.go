@@ -20,12 +20,12 @@ import (
 	"acquired/server/engine"
 )
 
-// backup is a snapshot on its way into the cluster. Its state is opened beside the one
-// that is served, and made one of this cluster there (see fsm.Inherit): so all nodes get
-// the same, and none ever serves what it could not go on with.
+// backup is a snapshot being restored. Its state is opened beside the served one and adapted to
+// this cluster there (see fsm.Inherit), so all nodes get the same state, and none serves one that
+// it could not continue from.
 type backup struct {
 	store *Store
-	// file is what was sent, dir the state in it.
+	// file is the uploaded archive, and dir the state extracted from it.
 	file, dir string
 	manifest  archive.Manifest
 	adapt     AdaptFunc
@@ -75,7 +75,7 @@ func (b *backup) restore(ctx context.Context) error {
 	if err := b.open(ctx); err != nil {
 		return err
 	}
-	// Who is a member is in the state and in the configuration of raft: the two agree.
+	// The state and raft's configuration both record the members, and must agree.
 	s.membership.Lock()
 	defer s.membership.Unlock()
 	if err := b.inherit(ctx); err != nil {
@@ -103,8 +103,8 @@ func (b *backup) restore(ctx context.Context) error {
 	return nil
 }
 
-// restoreError says what became of a restore that raft did not finish. replaced says
-// whether this node serves the state of the snapshot.
+// restoreError describes the outcome of a restore that raft did not finish. replaced reports
+// whether this node serves the snapshot's state.
 func (s *Store) restoreError(err error, replaced bool) error {
 	switch {
 	case replaced, errors.Is(err, raft.ErrRaftShutdown):
@@ -115,8 +115,8 @@ func (s *Store) restoreError(err error, replaced bool) error {
 	return fault.Unserved(fault.Definite, "nothing was restored: %v", err)
 }
 
-// open extracts the state and reads it through. Raft ends a leader that cannot take over
-// what it was given, so an archive that does not hold what it says is refused before.
+// open extracts the state and reads all of it. Raft stops a leader that cannot install a snapshot,
+// so an archive that does not match its manifest must be refused first.
 func (b *backup) open(ctx context.Context) error {
 	file, err := os.Open(b.file)
 	if err != nil {
@@ -197,7 +197,7 @@ func tryState(ctx context.Context, dir string, manifest archive.Manifest) (err e
 	if err := fsm.Check(e, manifest.Index, manifest.Hash); err != nil {
 		return err
 	}
-	// All nodes will have this state, so none could tell that it is damaged.
+	// All nodes will have this state, so comparing hashes could not detect corruption later.
 	m := fsm.New(e)
 	defer m.Close()
 	view := m.View(command.Caller{})

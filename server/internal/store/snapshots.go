@@ -17,12 +17,10 @@ import (
 	"acquired/server/engine"
 )
 
-// snapshots is the raft.SnapshotStore of a node. Nothing is ever copied to make
-// a snapshot of the state for the node itself: the engine flushes, and the
-// record beside it says up to where the log may be cut. For a follower that is
-// too far behind, a checkpoint of the engine is streamed as an archive. It may
-// be newer than the record says; what of the log it holds already, the state
-// machine skips.
+// snapshots is a node's raft.SnapshotStore. A local snapshot copies nothing: the engine flushes,
+// and the record beside it says how far the log may be compacted. A follower that is too far behind
+// gets a checkpoint of the engine, streamed as an archive. The checkpoint may be newer than the
+// record; the state machine skips the entries that it already contains.
 type snapshots struct {
 	store *Store
 	made  atomic.Uint64 // names folders
@@ -30,7 +28,7 @@ type snapshots struct {
 
 var _ raft.SnapshotStore = (*snapshots)(nil)
 
-// List gives the one snapshot there is: what the engine holds.
+// List returns the only snapshot: the engine's contents.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	record, ok, err := s.store.states.record()
 	if err != nil || !ok {
@@ -39,7 +37,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{record.meta(s.store.states.current(), 0)}, nil
 }
 
-// Create gives the sink for a snapshot. Raft does not say whether it is one of
+// Create returns the sink for a snapshot. Raft does not say whether it is one of
 // the node itself, to which nothing will be written, or one that comes from
 // elsewhere; see sink.
 func (s *snapshots) Create(_ raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
@@ -56,7 +54,7 @@ func (s *snapshots) newName(index uint64) string {
 	return strconv.FormatUint(index, 10) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36) + "-" + strconv.FormatUint(s.made.Add(1), 10)
 }
 
-// Open gives the state of the node as a stream, or a state that a sink received.
+// Open returns the state of the node as a stream, or a state that a sink received.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if received, ok := s.store.received.Load(id); ok {
 		r := received.(*receivedState)
@@ -146,9 +144,9 @@ func (s *sink) begin() error {
 // back in time, and raft would delete the whole log with what followed that state.
 var errHeld = errors.New("the node has that state already")
 
-// hasEntriesThrough tells whether raft has all entries up to the one at the index, in the last snapshot or in
-// the log after it. Only the state may have them: one that was received can be newer than its
-// record. Then raft needs the snapshot, or nobody could ever send it what follows.
+// hasEntriesThrough reports whether raft has all entries up to the index, in the last snapshot or
+// the log after it. A received state can be newer than its record, so only the state may have them.
+// Raft then needs the snapshot, or it could never accept the following entries.
 func (s *Store) hasEntriesThrough(index, term uint64) bool {
 	record, _, err := s.states.record()
 	if err != nil || index <= record.Index {
@@ -197,7 +195,7 @@ type receivedState struct {
 func (*receivedState) Read([]byte) (int, error) { return 0, io.EOF }
 func (*receivedState) Close() error             { return nil }
 
-// OpenArchive gives the state of the node as a stream of a known size. The
+// OpenArchive returns the state of the node as a stream of a known size. The
 // checkpoint behind it goes when the stream is closed.
 func (s *Store) OpenArchive() (io.ReadCloser, int64, error) {
 	dir := filepath.Join(s.data.in(temporary), "checkpoint-"+s.snapshots.newName(0))
@@ -217,7 +215,7 @@ func (s *Store) OpenArchive() (io.ReadCloser, int64, error) {
 	return reader, size, nil
 }
 
-// checkpoint makes dir a copy of the state at one index and says what it is.
+// checkpoint copies the state at one index into dir, and returns its manifest.
 func (s *Store) checkpoint(dir string) (manifest archive.Manifest, err error) {
 	s.engine.use(func(e *engine.Pebble) {
 		e.Flush() // so that the pause is short

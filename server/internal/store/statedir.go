@@ -35,8 +35,8 @@ const (
 	firstState   = "first"
 )
 
-// snapshotRecord is the content of snapshot.json: what raft needs to know of
-// the log before the index, which the engine holds durably.
+// snapshotRecord is the content of snapshot.json: raft's metadata for the log up to the index,
+// which the engine holds durably.
 type snapshotRecord struct {
 	Index, Term        uint64
 	Configuration      []byte // as raft encodes it
@@ -70,7 +70,7 @@ func openStateDir(path string) (*stateDir, error) {
 	return s, s.clean()
 }
 
-// clean removes the states that CURRENT does not name: what a crash left.
+// clean removes the states that CURRENT does not name, which a crash left behind.
 func (s *stateDir) clean() error {
 	entries, err := os.ReadDir(s.path)
 	if err != nil {
@@ -112,7 +112,7 @@ func (s *stateDir) current() string {
 
 func (s *stateDir) engine(name string) string { return filepath.Join(s.path, name, engineFolder) }
 
-// record gives the snapshot record of the state that is served; ok is false
+// record returns the snapshot record of the state that is served; ok is false
 // when it has none.
 func (s *stateDir) record() (r snapshotRecord, ok bool, err error) {
 	b, err := os.ReadFile(filepath.Join(s.path, s.current(), snapshotFile))

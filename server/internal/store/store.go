@@ -103,7 +103,7 @@ func (s *Store) Open() error {
 	return nil
 }
 
-// ServeRaft accepts Raft connections. refused is told about those of nodes that are not members.
+// ServeRaft accepts Raft connections. refused is called for connections from non-members.
 func (s *Store) ServeRaft(listener net.Listener, refused func(net.Addr, error)) {
 	s.refused = refused
 	s.raftConns = newRaftConns(&raftStream{Listener: listener, node: s.config.Node, dial: s.dial, creds: s.config.Credentials, hear: s.requireMember})
@@ -245,7 +245,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	return nil
 }
 
-// reportRemoval tells the process that the node is no member any more.
+// reportRemoval notifies the process that the node is no longer a member.
 func (s *Store) reportRemoval(ctx context.Context, by string) {
 	s.log.LogAttrs(ctx, slog.LevelInfo, "this node was taken out of the cluster", slog.String("by", by))
 	s.leftOnce.Do(func() {

@@ -54,7 +54,7 @@ func (s *Store) watchLeader() {
 	}
 }
 
-// hasEnded says whether the system on which the node ran refuses connections to it.
+// hasEnded reports whether the system on which the node ran refuses connections to it.
 func (s *Store) hasEnded(id string) bool {
 	ctx, cancel := context.WithTimeout(s.life, s.config.Timing.Heartbeat)
 	defer cancel()
@@ -65,9 +65,10 @@ func (s *Store) hasEnded(id string) bool {
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// electionRank gives the place of this node in the order in which the voters ask for an election.
-// Those who ask at once share the votes. Who asks first gets none, as the others still believe in
-// the leader, and votes for one that asks later. So who could serve at once asks last.
+// electionRank returns this node's position in the order in which voters start elections.
+// Simultaneous candidates split the vote. The first candidate gets no votes, because the others
+// still trust the leader, and then votes for a later one. So a node that could serve immediately
+// goes last.
 func (s *Store) electionRank(r *raft.Raft, leader string) time.Duration {
 	voters, err := s.voters(r)
 	if err != nil {
@@ -92,7 +93,7 @@ func (s *Store) setFastElection(sooner bool) error {
 	return s.reloadRaftConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, election })
 }
 
-// reloadRaftConfig changes what can be changed while raft runs.
+// reloadRaftConfig updates the settings that raft can change while running.
 func (s *Store) reloadRaftConfig(change func(*raft.ReloadableConfig)) error {
 	s.tuning.Lock()
 	defer s.tuning.Unlock()

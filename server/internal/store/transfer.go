@@ -50,7 +50,7 @@ func (s *Store) transferLeadership(ctx context.Context, to string) error {
 	return err
 }
 
-// successor gives the voter that has come furthest, or "" if none is near.
+// successor returns the voter that has come furthest, or "" if none is near.
 func (s *Store) successor(ctx context.Context) (best string) {
 	var voters []string
 	for _, member := range s.raft.Load().GetConfiguration().Configuration().Servers {
@@ -70,8 +70,8 @@ func (s *Store) successor(ctx context.Context) (best string) {
 	return best
 }
 
-// awaitFuture waits for what raft says, but not for longer than ctx: raft answers
-// nothing while its main loop is busy, and not always when it is shut down.
+// awaitFuture waits for raft's result or for ctx, because raft does not respond while its main loop
+// is busy, and not always after shutdown.
 func awaitFuture(ctx context.Context, future raft.Future) error {
 	answer := make(chan error, 1)
 	go func() { answer <- future.Error() }()

@@ -46,7 +46,8 @@ func backlog(server *rpc.Server) (failed, due int64) {
 	return usage.Backlog(view)
 }
 
-// applied counts the records of a result. What rule a record breaks is for its sender.
+// applied counts the records of a result. The rule that a record breaks is reported only to its
+// sender.
 func (m usageMetrics) applied(r fsm.Result) {
 	res, ok := r.Response.(*pb.SubmitUsageResponse)
 	if !ok {
