@@ -322,7 +322,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"claims", "3a4dac74e3610ba14917a3291865530cfad511bff08070e33630079f5ef77c78", command.Caller{Principal: command.System}, claimLog},
 		{"usage", "fe0cc19f46f3f4b2e18d5d88d3cda523133474333faf6bbbe26aa060d6f7fe47", command.Caller{Principal: command.System}, usageLog},
 		{"intervals", "6f7c2e90029bfcca14c16e3bd9ea1c1c533bb9a3455786b81089df80fabff948", command.Caller{Principal: command.System}, intervalLog},
-		{"corrections", "12dacba5d0519ade876106687d9887b33d4c9ce16056ed8a9ef5aedb26df7a93", command.Caller{Principal: command.System}, correctionLog},
+		{"corrections", "f2e455d092d25652e2210ed118f08c1b3efec7ad3411a0ad7500ef59a7972446", command.Caller{Principal: command.System}, correctionLog},
 		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
 		{"workers", "efd54e4d710127e750dc3861a6d04e3067a9216914a4aa0b68c02de65977fb88", command.Caller{Principal: command.System}, workerLog},
 		{"arrays", "b0f6c7dcf08486113ba7bbd2a3c7fdceb3f57150f17ea2bafb4829b689288d59", command.Caller{Principal: command.System}, arrayLog},

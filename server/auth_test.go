@@ -269,6 +269,7 @@ func usageAccess() map[string]access {
 		pb.Usage_Report_FullMethodName:       nothing(&pb.UsageReportRequest{Project: project}),
 		pb.Usage_Bills_FullMethodName:        nothing(&pb.UsageBillsRequest{Project: project}),
 		pb.Usage_Records_FullMethodName:      nothing(&pb.UsageRecordsRequest{Project: project}),
+		pb.Usage_Statement_FullMethodName:    nothing(&pb.UsageStatementRequest{Project: project}),
 		pb.Usage_Failed_FullMethodName:       nothing(&pb.FailedUsageRequest{Resource: resource}),
 		pb.Usage_Running_FullMethodName:      nothing(&pb.RunningUsageRequest{Project: project}),
 		pb.Usage_Void_FullMethodName:         nothing(&pb.VoidUsageRequest{Resource: resource, Ids: []string{"a"}, Reason: "a"}),

@@ -34,6 +34,8 @@ type Config struct {
 	Advertise string
 	// HTTPListen is the host:port for health and metrics; empty is none.
 	HTTPListen string
+	// AuthenticateMonitoring requires a credential for health checks and metrics on every port.
+	AuthenticateMonitoring bool
 	// HTTPS serves the API as JSON, and pages; nil is none.
 	HTTPS *HTTPSConfig
 	// Gossip finds the other nodes; nil is none, and Peers must name them.

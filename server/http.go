@@ -23,14 +23,18 @@ func (n *Node) startHTTP(ctx context.Context) error {
 		return err
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", n.healthz)
-	mux.HandleFunc("GET /readyz", n.readyz)
+	mux.HandleFunc("GET /healthz", n.guardHealth(n.healthz))
+	mux.HandleFunc("GET /readyz", n.guardHealth(n.readyz))
 	for _, service := range n.services {
 		if service.Routes != nil {
 			service.Routes(mux)
 		}
 	}
-	mux.Handle("GET /metrics", n.showMetrics())
+	metrics := n.showMetrics()
+	if n.config.AuthenticateMonitoring {
+		metrics = http.HandlerFunc(n.guardedMetrics)
+	}
+	mux.Handle("GET /metrics", metrics)
 	n.http = &http.Server{
 		Handler: mux, ErrorLog: httpLog(n.log), MaxHeaderBytes: 16 << 10,
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute,

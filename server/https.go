@@ -12,14 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"acquired/fsm/command"
-	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/abacus"
 	"acquired/server/internal/limit"
 	"acquired/server/internal/proxy"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/stores"
-	"acquired/server/rest"
 	"acquired/server/web"
 )
 
@@ -112,10 +110,11 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	n.webCertificate.Store(c.Certificate)
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", byCertificate(n.rpc.REST()))
+	mux.Handle("/v1/metering/", byCertificate(abacus.Routes(n.apiAs, n.rpc.Clock().Now)))
 	mux.Handle("GET /metrics", byCertificate(http.HandlerFunc(n.guardedMetrics)))
 	mux.Handle(stores.Route, n.stores)
-	mux.HandleFunc("GET /healthz", n.healthz)
-	mux.HandleFunc("GET /readyz", n.readyz)
+	mux.HandleFunc("GET /healthz", n.guardHealth(n.healthz))
+	mux.HandleFunc("GET /readyz", n.guardHealth(n.readyz))
 	if site != nil {
 		pages, err := web.New(web.Config{URL: site, API: n.rpc.REST(), Log: n.log, Start: c.Start})
 		if err != nil {
@@ -164,20 +163,6 @@ func limitConsoleRequests(next http.Handler) http.Handler {
 		defer release()
 		next.ServeHTTP(w, r)
 	})
-}
-
-// guardedMetrics serves the metrics to callers with Read on the root.
-func (n *Node) guardedMetrics(w http.ResponseWriter, r *http.Request) {
-	caller := pb.NewAclClient(n.rpc.REST().As(r, r.Header.Get("Authorization"), ""))
-	may, err := caller.Check(r.Context(), &pb.CheckRequest{Operation: command.Read.String(), Path: "/"})
-	if err == nil && !may.Allowed {
-		err = fault.Denied.New("metrics take Read on /")
-	}
-	if err != nil {
-		rest.Refuse(w, r, err)
-		return
-	}
-	n.showMetrics().ServeHTTP(w, r)
 }
 
 // byCertificate refuses requests from web pages that authenticate with a client certificate.

@@ -45,6 +45,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	}
 	n.rpc = rpc.New(rpc.Config{
 		Node: c.Node, TLS: c.Credentials.ServerTLS(), Timing: c.Timing, Limits: c.Limits, Tracing: n.traceServed(),
+		AuthenticateHealth: c.AuthenticateMonitoring,
 	}, n.store, authenticator, lifetime)
 
 	identity := identityapi.Config{Cluster: c.Cluster, Hasher: c.Hasher}

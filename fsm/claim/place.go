@@ -171,7 +171,7 @@ func placeClaims(tx *command.Tx, req *pb.PlaceClaimsRequest) (*pb.PlaceClaimsRes
 		return nil, least.refuseSeveral(tx, &c, uint64(atLeast-len(there)), uint64(len(placed)))
 	}
 	if len(req.Pay) > 0 {
-		if _, err := ledger.DoSteps(tx, req.Pay); err != nil {
+		if err := pay(tx, req, &a, c.holder()); err != nil {
 			return nil, err
 		}
 	}

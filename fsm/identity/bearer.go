@@ -143,7 +143,7 @@ func (b Bearer) check() error {
 			return fault.Invalid.New("subject %q: a segment has one name in braces at most, or two tokens could be the same principal", b.Subject)
 		}
 	}
-	if names == 0 {
+	if names == 0 && len(b.Match) == 0 { // with a match, all tokens that it admits may share one principal
 		return fault.Invalid.New("subject %q: it is a path below %s or %s with a claim in braces, such as {sub} or {email}", b.Subject, tree.Users, tree.Workloads)
 	}
 	if _, err := ParsePrincipal(example.String()); err != nil {

@@ -92,7 +92,7 @@ func (j *record) fundAgain(tx *command.Tx) bool {
 	}
 	need, _ := t.need() // fund reports an overflow
 	forbidden := tx.Format >= 3 && need.Cmp(t.held) > 0 && !j.mayReserve(tx, tx.Time)
-	if j.unfunded = forbidden || t.fund(tx) != nil; j.unfunded {
+	if j.unfunded = forbidden || t.fund(tx, "") != nil; j.unfunded {
 		t.most = less(t.most, j.most)
 	}
 	t.settle(tx)

@@ -80,7 +80,7 @@ func (t *tab) need() (money.Amount, error) {
 }
 
 // fund sets aside what the tab needs and does not have.
-func (t *tab) fund(tx *command.Tx) error {
+func (t *tab) fund(tx *command.Tx, description string) error {
 	need, err := t.need()
 	if err != nil || need.Cmp(t.held) <= 0 {
 		return err
@@ -95,7 +95,7 @@ func (t *tab) fund(tx *command.Tx) error {
 				t.project, left.Format(t.scale), t.asset, t.limit.Format(t.scale), wanted.Format(t.scale)).With("path", string(t.project))
 		}
 	}
-	if err := ledger.Reserve(tx, t.name(), t.payer, t.payee, wanted); err != nil {
+	if err := ledger.ReserveFor(tx, t.name(), description, t.payer, t.payee, wanted); err != nil {
 		return err
 	}
 	if t.held = need; t.project != "" {
@@ -136,6 +136,7 @@ func (t *tab) pay(tx *command.Tx) {
 		t.setDue(tx, tx.Time+owingPause)
 	} else {
 		t.paid = cost
+		t.recordPayment(tx)
 		t.free(tx, money.Amount{}, less(t.held, cost))
 	}
 	tabs.Put(tx.Tx, *t)
@@ -145,9 +146,10 @@ func (t *tab) setDue(tx *command.Tx, nanos int64) { t.due = moveDue(tx, t.id, t.
 
 // bill is what jobs of one submission need from one payer.
 type bill struct {
-	payers []path.Path // that pay in turn, where one must bear all
-	tab    tab
-	jobs   []*record
+	payers  []path.Path // that pay in turn, where one must bear all
+	tab     tab
+	jobs    []*record
+	purpose purpose
 }
 
 // charge finds who pays for a job, and adds it to the bills.
@@ -177,8 +179,9 @@ func (b *bill) add(r kv.Reader, o *order, j *record, bills []*bill) (_ []*bill, 
 	if j.most, err = j.price.cost(r, o.size, o.limit, usage.Up); err != nil || j.most.IsZero() {
 		return bills, err
 	}
+	b.purpose = purposeOf(r, o, j)
 	for _, other := range bills {
-		if other.payers[0] == b.payers[0] && other.tab.project == b.tab.project && other.tab.payee == b.tab.payee {
+		if other.purpose == b.purpose && other.payers[0] == b.payers[0] && other.tab.project == b.tab.project && other.tab.payee == b.tab.payee {
 			b = other
 		}
 	}
@@ -231,7 +234,7 @@ func (b *bill) open(tx *command.Tx) (err error) {
 	b.tab.id = tx.NewID()
 	for _, payer := range b.payers {
 		b.tab.payer = payer
-		if err = b.tab.fund(tx); err == nil {
+		if err = b.tab.fund(tx, b.purpose.describe(tx.Time)); err == nil {
 			break
 		}
 	}

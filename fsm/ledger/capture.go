@@ -81,6 +81,7 @@ func (o *operation) captureHold(s *pb.CaptureHold) (result, error) {
 	if err := o.capture(debit, credit, paid, amount); err != nil {
 		return result{}, err
 	}
+	o.inheritPurpose(h.name, debit, amount, false)
 	h.take(amount, &h.captured, holdCaptured)
 	if s.Final {
 		if err := o.releaseRest(&h, debit, credit); err != nil {
@@ -89,6 +90,15 @@ func (o *operation) captureHold(s *pb.CaptureHold) (result, error) {
 	}
 	o.writeHold(&was, &h)
 	return result{amount: amount.Format(debit.section.scale)}, nil
+}
+
+// belongTo marks the entries of a step that has no description as part of a hold. Those that a
+// domain makes repeat the hold's description, which is empty before format 3.
+func (o *operation) belongTo(h *hold) {
+	o.now.hold, o.now.document = h.name, h.document
+	if o.trusted {
+		o.now.description = h.description
+	}
 }
 
 // releaseRest gives back what a final capture leaves. The hold ends as captured, if
@@ -199,7 +209,7 @@ func (o *operation) releaseHold(s *pb.ReleaseHold) (result, error) {
 		return result{}, err
 	}
 	was := h
-	o.now.hold, o.now.document = h.name, h.document
+	o.belongTo(&h)
 	if !amount.IsZero() {
 		if err := o.enter(released, debit, credit, amount); err != nil {
 			return result{}, err
@@ -240,7 +250,7 @@ func (o *operation) extendHold(s *pb.ExtendHold) (result, error) {
 	if err := o.prolong(&h, s.ExpiresUnixNanos); err != nil {
 		return result{}, err
 	}
-	o.now.hold, o.now.document = h.name, h.document
+	o.belongTo(&h)
 	if !more.IsZero() {
 		if err := o.reserve(&h, debit, credit, more); err != nil {
 			return result{}, err

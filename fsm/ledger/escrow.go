@@ -21,6 +21,11 @@ import (
 // Reserve sets an amount aside for the payee under a name. If there is money under it already,
 // it adds to that.
 func Reserve(tx *command.Tx, name string, debit, credit path.Path, amount money.Amount) error {
+	return ReserveFor(tx, name, "", debit, credit, amount)
+}
+
+// ReserveFor is Reserve with a description. The first one for a name is on all its entries.
+func ReserveFor(tx *command.Tx, name, description string, debit, credit path.Path, amount money.Amount) error {
 	if h, ok := findHold(tx, name); ok {
 		return escrow(tx, &pb.ExtendHold{Id: partOfEscrow(tx, name), Hold: name, Amount: amount.Format(mustAsset(tx, h.asset).scale)})
 	}
@@ -30,6 +35,7 @@ func Reserve(tx *command.Tx, name string, debit, credit path.Path, amount money.
 	}
 	return escrow(tx, &pb.PlaceHold{
 		Id: name, Debit: string(debit), Credit: string(credit), Amount: amount.Format(scale), ExpiresUnixNanos: tx.Time + MaxLifetime,
+		Description: fitDescription(description),
 	})
 }
 
@@ -49,7 +55,7 @@ func Capture(tx *command.Tx, name string, amount money.Amount) error {
 		return noHold(name)
 	}
 	return escrow(tx, &pb.CaptureHold{
-		Id: partOfEscrow(tx, name), Hold: name, Amount: amount.Format(mustAsset(tx, h.asset).scale), Final: true,
+		Id: partOfEscrow(tx, name), Hold: name, Amount: amount.Format(mustAsset(tx, h.asset).scale), Final: true, Description: h.description,
 	})
 }
 
@@ -57,7 +63,12 @@ func Capture(tx *command.Tx, name string, amount money.Amount) error {
 // Those that take part in nothing, or have nothing, are passed over. It gives what was paid, which
 // may be less, and nothing.
 func Pay(tx *command.Tx, name string, debits []path.Path, credit path.Path, amount money.Amount) (paid money.Amount, err error) {
-	t := &pb.Transfer{Id: name, Credit: string(credit), UpTo: true}
+	return PayFor(tx, name, "", debits, credit, amount)
+}
+
+// PayFor is Pay with a description.
+func PayFor(tx *command.Tx, name, description string, debits []path.Path, credit path.Path, amount money.Amount) (paid money.Amount, err error) {
+	t := &pb.Transfer{Id: name, Credit: string(credit), UpTo: true, Description: fitDescription(description)}
 	var scale uint8
 	for _, p := range debits {
 		a, of, err := findAccount(tx, p)
@@ -82,6 +93,38 @@ func Pay(tx *command.Tx, name string, debits []path.Path, credit path.Path, amou
 	made, _ := steps.Get(tx, kv.StringKey(name))
 	return money.Parse(made.amount, scale)
 }
+
+// fitDescription shortens an ASCII text to the limit of a description, and marks the cut.
+func fitDescription(text string) string {
+	if len(text) <= MaxDescription {
+		return text
+	}
+	return text[:MaxDescription-len("...")] + "..."
+}
+
+// Payment is an entry that moved money.
+type Payment struct {
+	Debit, Credit path.Path
+	CreditID      command.ID
+	Asset         string
+	Amount        money.Amount
+	Time          int64
+	Description   string
+}
+
+// PaymentsOf returns the entries by which the step with an id moved money.
+func PaymentsOf(r kv.Reader, id string) (all []Payment) {
+	for _, e := range entriesOf(r, id) {
+		if e.kind.posts() {
+			debit, credit := accountOf(r, e.debit), accountOf(r, e.credit)
+			all = append(all, Payment{debit.path, credit.path, e.credit, debit.asset, e.amount, e.time, e.description})
+		}
+	}
+	return all
+}
+
+// ScaleOf returns the number of decimal places of an asset that exists.
+func ScaleOf(r kv.Reader, asset string) uint8 { return mustAsset(r, asset).scale }
 
 // Receipt issues a receipt for what was paid of what was set aside under a name, and gives the id
 // of that document. There is one for each thing that the money paid for, with its description.

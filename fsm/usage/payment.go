@@ -117,7 +117,7 @@ func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
 	case left.Sign() < 0: // what was written off was never paid, so it is reduced first
 		excess := left.Neg(left)
 		cancelled := smaller(excess, orZero(b.writtenOff))
-		b.writtenOff = minus(b.writtenOff, cancelled)
+		b.addWriteOff(tx, minus(nil, cancelled))
 		b.refund(tx, all, clamped(minus(excess, cancelled)), active)
 	}
 	b.notePayments()

@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"fmt"
 	"math"
 	"math/big"
 	"slices"
@@ -277,8 +276,12 @@ func (b *bill) pay(tx *command.Tx, from, to project.Paying, amount money.Amount)
 		return money.Amount{}
 	}
 	b.steps++
-	name := fmt.Sprintf("usage#%d.%d.%s/%s/%d", b.key.project, b.key.resource, b.key.plan, calendar.Format(b.key.month)[:7], b.steps)
-	moved, err := ledger.Pay(tx, name, []path.Path{from.Path}, to.Path, amount)
+	var description string
+	if tx.Format >= 3 {
+		revenue, _ := versionsOf(tx, b.key.resource, b.key.plan).paidTo(b.payer.Asset)
+		description = b.purpose(from == revenue)
+	}
+	moved, err := ledger.PayFor(tx, b.stepName(b.steps), description, []path.Path{from.Path}, to.Path, amount)
 	if err != nil { // such as a ceiling of who is paid
 		return money.Amount{}
 	}

@@ -47,9 +47,11 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 		}
 		amount := orZero(b.writtenOff)
 		if req.Undo {
-			b.writtenOff, b.writeOffReason = nil, ""
+			b.addWriteOff(tx, minus(nil, amount))
+			b.writeOffReason = ""
 		} else if amount = b.settle(tx).Big(); amount.Sign() > 0 {
-			b.writtenOff, b.writeOffReason = plus(b.writtenOff, amount), req.Reason
+			b.writeOffReason = req.Reason
+			b.addWriteOff(tx, amount)
 		}
 		if amount.Sign() > 0 {
 			b.settle(tx)

@@ -17,6 +17,9 @@ type projectPage struct {
 	Quotas list[quota]
 	Charts []usageChart
 	Bills  list[*pb.UsageBill]
+	// Month has this month's totals, and NoMonth explains why it is empty although the user may Read them.
+	Month   []*pb.UsageAssetStatement
+	NoMonth string
 	// NoCharts explains why there are no Charts although the user may Read them.
 	NoCharts string
 }
@@ -66,6 +69,9 @@ func project(v *visit, path string) (err error) {
 	}
 	if page.Charts, err = usageCharts(v, path); err != nil && !isHidden(err) { // too much usage for one report, for example
 		page.NoCharts = err.Error()
+	}
+	if page.Month, page.NoMonth, err = monthTotals(v, path); err != nil {
+		return err
 	}
 	page.Bills, err = fetchOptionalList(v, "bills_cursor", rows, func(cursor string, limit uint32) ([]*pb.UsageBill, string, error) {
 		res, err := v.usage.Bills(v.Context(), &pb.UsageBillsRequest{Project: path, Cursor: cursor, Limit: limit})

@@ -20,6 +20,7 @@ func identityIssuerCommand(g *cli.Globals) *cobra.Command {
 	return cli.Noun("issuer", "Manage the outside issuers whose tokens (JWTs) the cluster accepts",
 		identityIssuerPutCommand(g),
 		identityIssuerTryCommand(g),
+		identityIssuerAbacusCommand(g),
 		removeIssuer.Command(g),
 		listIssuers.Command(g),
 	)

@@ -178,7 +178,8 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 			SnapshotBytes:   c.Limits.SnapshotBytes,
 			TrailingEntries: c.Limits.TrailingEntries,
 		},
-		Log: log,
+		AuthenticateMonitoring: c.AuthenticateMonitoring,
+		Log:                    log,
 		Fatal: func(err error) {
 			log.LogAttrs(context.Background(), slog.LevelError, "the node cannot go on", slog.Any("error", err))
 			os.Exit(cli.StatusFatal)

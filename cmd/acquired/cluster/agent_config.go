@@ -30,6 +30,8 @@ type AgentConfig struct {
 	HTTP   string       `yaml:"http"`
 	Gossip gossipConfig `yaml:"gossip"`
 	TLS    tlsConfig    `yaml:"tls"`
+	// AuthenticateMonitoring requires a credential for health checks and metrics on every port.
+	AuthenticateMonitoring bool `yaml:"authenticate_monitoring,omitempty"`
 	// SSH is the host:port of logins with ssh; empty is none.
 	SSH string `yaml:"ssh"`
 	// HTTPS is where the node serves the API as JSON, and pages.

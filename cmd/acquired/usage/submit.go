@@ -1,17 +1,16 @@
 package usage
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
-	"time"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -19,119 +18,151 @@ import (
 	"acquired/proto/fault"
 )
 
+// Limits of one call. A record that is too large for the cluster is still sent, to be refused there.
 const (
-	// maxRecords is how many records a call has.
-	maxRecords = 1000
-	// maxLine bounds a line of a file of records.
-	maxLine = 64 << 10
+	maxRecords   = 1000
+	maxResources = 100
+	maxCallBytes = 2 << 20
 )
 
-// record is a line of a file.
-type record struct {
-	Source   string   `json:"source"`
-	ID       string   `json:"id"`
-	Project  string   `json:"project"`
-	Resource string   `json:"resource"`
-	Plan     string   `json:"plan"`
-	Instance string   `json:"instance"`
-	Space    string   `json:"space"`
-	Consumer string   `json:"consumer"`
-	Region   string   `json:"region"`
-	Start    string   `json:"start"`
-	End      string   `json:"end"`
-	Measures measures `json:"measures"`
+func submitCommand(g *cli.Globals) *cobra.Command {
+	var to destination
+	format := ownFormat
+	cmd := &cobra.Command{
+		Use:   "submit FILE",
+		Short: "Report usage from a file with one JSON record per line",
+		Long: `submit counts the records of a file, or of standard input with "-". Each line is one record:
+
+  {"id": "e-1", "project": "/project/physics", "resource": "/resource/vm", "plan": "basic",
+   "instance": "vm-7", "end": "2027-01-31T15:04:05Z", "measures": {"gib": 2}}
+
+Optional fields are source, start, space, consumer and region. A time needs a UTC offset, or is a
+Unix time in seconds, milliseconds, microseconds or nanoseconds. It is truncated to the millisecond.
+
+A record is counted once per source and id, so it is safe to send a file again. A bad line does not
+stop the others. submit lists each line that needs attention, and exits with status 1 if any was
+refused, failed, or differs from the record that was counted under its id. Failed records are kept:
+see "acquired usage failed".`,
+		Example: "  acquired usage submit usage.jsonl",
+		Args:    cli.Arguments(1, 1, "FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return submitFile(cmd, g, args[0], format, &to)
+		},
+	}
+	cmd.Flags().Var(&cli.Choice[string]{Value: &format, Allowed: []string{ownFormat, abacusFormat}}, "format", "format of the lines: acquired, or abacus for Cloud Foundry Abacus usage documents")
+	cmd.Flags().BoolVar(&to.onlyIfFunded, "only-if-funded", false, "pay immediately, and refuse each batch of 1000 lines that cannot be paid")
+	to.register(cmd)
+	return cli.Askable(cmd)
 }
 
-// measures are an object of names and numbers. A name that is there twice stays so, and the
-// cluster refuses it.
-type measures []*pb.UsageMeasure
+// destination says how records are counted.
+type destination struct{ history, charge, onlyIfFunded bool }
 
-func (m *measures) UnmarshalJSON(b []byte) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.UseNumber()
-	if begin, err := d.Token(); err != nil || begin != json.Delim('{') {
-		return errors.New(`measures are like {"calls": 1000}`)
-	}
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return err
+func (d *destination) register(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&d.history, "history", false, "count records in their own months, even closed ones, without charging them; requires Admin on the resource")
+	cmd.Flags().BoolVar(&d.charge, "charge", false, "with --history: add the records to the bills of their months")
+	cli.Check(cmd, func(*cobra.Command, []string) error {
+		switch {
+		case d.charge && !d.history:
+			return cli.Usage("--charge requires --history: other records are always charged")
+		case d.history && d.onlyIfFunded:
+			return cli.Usage("--history cannot be combined with --only-if-funded")
 		}
-		value, err := d.Token()
-		if err != nil {
-			return err
-		}
-		switch value.(type) {
-		case json.Number, string:
-		default:
-			return fmt.Errorf("measure %v is no number", name)
-		}
-		*m = append(*m, &pb.UsageMeasure{Name: name.(string), Quantity: fmt.Sprint(value)})
-	}
-	return nil
+		return nil
+	})
 }
 
-// readLine reads the object of a line.
-func readLine(line []byte, into any) error {
-	if err := cli.CheckLine(line); err != nil {
+func (d *destination) send(ctx context.Context, c *client.Client, records []*pb.UsageRecord) (*pb.SubmitUsageResponse, error) {
+	if d.history {
+		return c.Usage.Import(ctx, &pb.ImportUsageRequest{Records: records, Charge: d.charge})
+	}
+	return c.Usage.Submit(ctx, &pb.SubmitUsageRequest{Records: records, OnlyIfFunded: d.onlyIfFunded})
+}
+
+// submitFile sends all records of a file, and prints the outcome.
+func submitFile(cmd *cobra.Command, g *cli.Globals, name, format string, to *destination) error {
+	in, title, closeInput, err := cli.OpenInput(cmd.InOrStdin(), name)
+	if err != nil {
 		return err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(into)
-	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	switch {
-	case ok:
-		return fmt.Errorf("%s cannot be a %s", wrong.Field, wrong.Value)
-	case err != nil:
-		return errors.New(strings.TrimPrefix(err.Error(), "json: "))
-	case decoder.More():
-		return errors.New("there is more than one value")
+	defer closeInput()
+	if cli.IsAsking(cmd.Context()) {
+		if in, err = checkOneCall(cmd.Context(), in, title, format); err != nil {
+			return err
+		}
 	}
-	return nil
+	done := submitted{Others: []submittedLine{}}
+	var stopped error
+	err = g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+		stopped = eachBatch(in, title, format, func(l inputLine) { done.refuse(l, l.err) }, func(batch []inputLine) error {
+			err := done.send(batch, func(records []*pb.UsageRecord) (*pb.SubmitUsageResponse, error) { return to.send(ctx, c, records) })
+			if err != nil {
+				return fmt.Errorf("%s, from line %d: %w", title, batch[0].number, cli.HintVisible(err))
+			}
+			return nil
+		})
+		if done.total() == 0 {
+			return nil, stopped
+		}
+		slices.SortFunc(done.Others, func(a, b submittedLine) int { return cmp.Compare(a.Line, b.Line) })
+		return done, nil
+	})
+	if err = cmp.Or(err, stopped); err == nil && done.Refused+done.Failed+done.differing > 0 {
+		err = fault.Invalid.New("%d of %d records were not counted: %d refused, %d failed, %d differ from an earlier record with the same id",
+			done.Refused+done.Failed+done.differing, done.total(), done.Refused, done.Failed, done.differing)
+	}
+	return err
 }
 
-func readRecord(line []byte) (*pb.UsageRecord, error) {
-	var r record
-	if err := readLine(line, &r); err != nil {
-		return nil, err
-	}
-	sent := &pb.UsageRecord{
-		Source: r.Source, Id: r.ID, Project: r.Project, Resource: r.Resource, Plan: r.Plan, Instance: r.Instance,
-		Space: r.Space, Consumer: r.Consumer, Region: r.Region, Measures: r.Measures,
-	}
-	for _, one := range [...]struct {
-		name, text string
-		nanos      *int64
-	}{{"start", r.Start, &sent.StartUnixNanos}, {"end", r.End, &sent.EndUnixNanos}} {
-		if one.text == "" {
-			continue
-		}
-		at, err := time.Parse(time.RFC3339, one.text)
-		if err != nil || at.Year() < 1970 || at.Year() > 2261 {
-			return nil, fmt.Errorf("%s %q is not a time such as 2027-01-31T15:04:05.123Z", one.name, one.text)
-		}
-		*one.nanos = at.UnixNano()
-	}
-	return sent, nil
+// checkOneCall refuses input that has a bad line or needs several calls, and returns it for reading
+// again.
+func checkOneCall(ctx context.Context, in io.Reader, title, format string) (io.Reader, error) {
+	var copied bytes.Buffer
+	var bad error
+	calls := 0
+	err := eachBatch(io.TeeReader(in, &copied), title, format,
+		func(l inputLine) { bad = cmp.Or(bad, cli.Usage("%s, line %d: %w", title, l.number, l.err)) },
+		func([]inputLine) error { calls++; return nil })
+	return &copied, cmp.Or(bad, err, cli.CheckOneWrite(ctx, calls, "split the file, and ask for each part"))
 }
 
-const (
-	ownFormat    = "acquired"
-	abacusFormat = "abacus"
-)
+// eachBatch groups the readable lines into batches that fit one call.
+func eachBatch(in io.Reader, title, format string, unreadable func(inputLine), send func([]inputLine) error) error {
+	var batch []inputLine
+	resources, size := make(map[string]bool), 0
+	flush := func() error {
+		full := batch
+		batch, size = nil, 0
+		clear(resources)
+		if len(full) == 0 {
+			return nil
+		}
+		return send(full)
+	}
+	err := eachLine(in, title, format, func(l inputLine) error {
+		if l.err != nil {
+			unreadable(l)
+			return nil
+		}
+		batch, size, resources[l.record.Resource] = append(batch, l), size+proto.Size(l.record), true
+		if len(batch) == maxRecords || len(resources) == maxResources || size > maxCallBytes {
+			return flush()
+		}
+		return nil
+	})
+	return cmp.Or(flush(), err)
+}
 
-// formats read a line of a file.
-var formats = map[string]func([]byte) (*pb.UsageRecord, error){ownFormat: readRecord, abacusFormat: readAbacus}
-
-// submitted says what became of a file.
+// submitted is the outcome of a file.
 type submitted struct {
 	Counted   int `json:"counted"`
 	Duplicate int `json:"duplicate"`
 	Failed    int `json:"failed"`
 	Refused   int `json:"refused"`
-	// Others are the lines that were neither counted nor the same as before.
+	// Others are the lines that were not counted or have a warning, except exact duplicates.
 	Others []submittedLine `json:"others" csv:"rows"`
+	// differing counts the duplicates whose content differs from the first record's.
+	differing int
 }
 
 type submittedLine struct {
@@ -147,122 +178,61 @@ func (s submitted) Table(w io.Writer) {
 	cli.Row(w, "failed", fmt.Sprint(s.Failed))
 	cli.Row(w, "refused", fmt.Sprint(s.Refused))
 	for _, l := range s.Others {
-		fmt.Fprintf(w, "line %d, %s: %s: %s\n", l.Line, cli.Printable(l.ID), l.State, cli.Printable(l.Reason))
+		fmt.Fprintf(w, "line %d, %s: %s: %s\n", l.Line, cli.OrDash(cli.Printable(l.ID)), l.State, cli.Printable(l.Reason))
 	}
 }
 
-func submitCommand(g *cli.Globals) *cobra.Command {
-	var onlyIfFunded bool
-	format := ownFormat
-	cmd := &cobra.Command{
-		Use:   "submit FILE",
-		Short: "Report usage: a record as JSON on each line",
-		Long: `submit counts the records of a file, or of standard input with "-". Each line has one:
+func (s submitted) total() int { return s.Counted + s.Duplicate + s.Failed + s.Refused }
 
-  {"id": "e-1", "project": "/project/physics", "resource": "/resource/vm", "plan": "basic",
-   "instance": "vm-7", "end": "2027-01-31T15:04:05Z", "measures": {"gib": 2}}
-
-It may also have source, start, space, consumer and region. A record is counted once: sending a
-file again changes nothing. What fails is kept: see "acquired usage failed". What breaks a rule is
-refused, and submit ends with status 1.`,
-		Example: "  acquired usage submit usage.jsonl",
-		Args:    cli.Arguments(1, 1, "FILE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			in, title, closeInput, err := cli.OpenInput(cmd.InOrStdin(), args[0])
-			if err != nil {
-				return err
+// send submits a batch. The cluster refuses a whole call for one unknown or forbidden resource, so
+// send then refuses the lines of that resource, and submits the rest again.
+func (s *submitted) send(batch []inputLine, call func([]*pb.UsageRecord) (*pb.SubmitUsageResponse, error)) error {
+	for len(batch) > 0 {
+		answer, err := call(cli.Described(batch, func(l inputLine) *pb.UsageRecord { return l.record }))
+		if err == nil {
+			for i, result := range answer.Results {
+				s.add(batch[i], result)
 			}
-			defer closeInput()
-			if cli.IsAsking(cmd.Context()) {
-				if in, err = checkOneCall(cmd.Context(), in, title, formats[format]); err != nil {
-					return err
-				}
+			return nil
+		}
+		var rest []inputLine
+		for _, l := range batch {
+			if concerns(err, l.record) {
+				s.refuse(l, err)
+			} else {
+				rest = append(rest, l)
 			}
-			done := submitted{Others: []submittedLine{}}
-			err = g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				err := eachCall(in, title, formats[format], func(first int, lines []int, all []*pb.UsageRecord) error {
-					answer, err := c.Usage.Submit(ctx, &pb.SubmitUsageRequest{Records: all, OnlyIfFunded: onlyIfFunded})
-					if err != nil {
-						return fmt.Errorf("%s, from line %d: %w", title, first, cli.HintVisible(err))
-					}
-					for i, r := range answer.Results {
-						done.add(lines[i], all[i].Id, r)
-					}
-					return nil
-				})
-				return done, err
-			})
-			if err == nil && done.Refused > 0 {
-				err = fault.Invalid.New("%d of %d records were refused", done.Refused, done.Refused+done.Counted+done.Duplicate+done.Failed)
-			}
+		}
+		if len(rest) == len(batch) {
 			return err
-		},
+		}
+		batch = rest
 	}
-	cmd.Flags().Var(&cli.Choice[string]{Value: &format, Allowed: []string{ownFormat, abacusFormat}}, "format", "what the lines are: acquired, or abacus for usage documents of Cloud Foundry Abacus")
-	cmd.Flags().BoolVar(&onlyIfFunded, "only-if-funded", false, "pay at once, and count nothing of a thousand lines that cannot be paid")
-	return cli.Askable(cmd)
+	return nil
 }
 
-// checkOneCall refuses input that has a bad line or needs several calls, and returns it for reading
-// again.
-func checkOneCall(ctx context.Context, in io.Reader, title string, read func([]byte) (*pb.UsageRecord, error)) (io.Reader, error) {
-	var copied bytes.Buffer
-	calls := 0
-	err := eachCall(io.TeeReader(in, &copied), title, read, func(int, []int, []*pb.UsageRecord) error {
-		calls++
-		return nil
-	})
-	if err != nil {
-		return nil, err
+// concerns reports whether the error of a call is a final refusal of the record.
+func concerns(err error, r *pb.UsageRecord) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		return false
 	}
-	return &copied, cli.CheckOneWrite(ctx, calls, "split the file, and ask for each part")
+	resource, _ := cli.ParsePath(r.Resource)
+	return f.Kind == fault.Insufficient || (f.Kind == fault.Denied || f.Kind == fault.NotFound) && resource != "" && f.Details["path"] == resource
 }
 
-func (s *submitted) add(line int, id string, r *pb.UsageResult) {
+func (s *submitted) refuse(l inputLine, why error) {
+	s.add(l, &pb.UsageResult{State: "refused", Reason: why.Error()})
+}
+
+func (s *submitted) add(l inputLine, r *pb.UsageResult) {
 	*map[string]*int{"counted": &s.Counted, "duplicate": &s.Duplicate, "failed": &s.Failed, "refused": &s.Refused}[r.State]++
 	reason := r.Reason
 	if r.Differs {
-		reason = fmt.Sprintf("the record that was counted at index %d says something else", r.FirstIndex)
+		s.differing++
+		reason = fmt.Sprintf("it differs from the record that was counted under this id at index %d, which stands", r.FirstIndex)
 	}
 	if reason != "" {
-		s.Others = append(s.Others, submittedLine{line, id, r.State, reason})
+		s.Others = append(s.Others, submittedLine{l.number, l.record.GetId(), r.State, reason})
 	}
-}
-
-// eachCall reads records and hands them on, as many as a call takes.
-func eachCall(in io.Reader, title string, read func([]byte) (*pb.UsageRecord, error), call func(first int, lines []int, all []*pb.UsageRecord) error) error {
-	text := bufio.NewScanner(in)
-	text.Buffer(nil, maxLine)
-	var lines []int
-	var all []*pb.UsageRecord
-	flush := func() error {
-		if len(all) == 0 {
-			return nil
-		}
-		err := call(lines[0], lines, all)
-		lines, all = lines[:0], all[:0]
-		return err
-	}
-	number := 1
-	for ; text.Scan(); number++ {
-		if len(bytes.TrimSpace(text.Bytes())) == 0 {
-			continue
-		}
-		r, err := read(text.Bytes())
-		if err != nil {
-			return errors.Join(flush(), cli.Usage("%s, line %d: %w", title, number, err))
-		}
-		if lines, all = append(lines, number), append(all, r); len(all) == maxRecords {
-			if err := flush(); err != nil {
-				return err
-			}
-		}
-	}
-	if err := text.Err(); err != nil {
-		return errors.Join(flush(), cli.Usage("%s, line %d: %w", title, number, err))
-	}
-	if number == 1 {
-		return cli.Usage("%s has no records", title)
-	}
-	return flush()
 }

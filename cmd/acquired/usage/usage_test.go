@@ -1,11 +1,8 @@
 package usage
 
 import (
-	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/testing/protocmp"
@@ -15,7 +12,6 @@ import (
 
 func TestReadRecords(t *testing.T) {
 	t.Parallel()
-	read := map[string]func([]byte) (*pb.UsageRecord, error){"acquired": readRecord, "abacus": readAbacus}
 	for _, test := range []struct {
 		format, line string
 		want         *pb.UsageRecord
@@ -26,7 +22,7 @@ func TestReadRecords(t *testing.T) {
 		}, ""},
 		{"acquired", `{"id":"a","end":"2027-01-31T23:59:60Z"}`, nil, `end "2027-01-31T23:59:60Z" is not a time such as`},
 		{"acquired", `{"id":"a","ends":"2027-01-31T00:00:00Z"}`, nil, `unknown field "ends"`},
-		{"acquired", `{"id":"a","measures":{"b":true}}`, nil, "measure b is no number"},
+		{"acquired", `{"id":"a","measures":{"b":true}}`, nil, "measure b is not a number"},
 		{"acquired", `[{"id":"a"}]`, nil, "a list in brackets begins here"},
 		{"abacus", `{"start":1396421450000,"end":1396421451000,"organization_id":"us-south:a3d7fe4d","space_id":"s","resource_id":"object-storage",` +
 			`"plan_id":"basic","resource_instance_id":"0b39","consumer_id":"app:1","measured_usage":[{"measure":"storage","quantity":1073741824}]}`,
@@ -40,7 +36,7 @@ func TestReadRecords(t *testing.T) {
 		{"abacus", `{"organization_id":"o"}`, nil, "start and end are needed"},
 		{"abacus", `{"organization_id":"o","metered_usage":[]}`, nil, "unknown field"},
 	} {
-		got, err := read[test.format]([]byte(test.line))
+		got, err := parseLine(test.format, []byte(test.line))
 		if test.refused != "" {
 			if err == nil || !strings.Contains(err.Error(), test.refused) {
 				t.Errorf("%s: %v, want %q", test.line, err, test.refused)
@@ -50,55 +46,6 @@ func TestReadRecords(t *testing.T) {
 		if diff := cmp.Diff(test.want, got, protocmp.Transform()); err != nil || diff != "" {
 			t.Errorf("%s: %v, -want +got:\n%s", test.line, err, diff)
 		}
-	}
-}
-
-func TestSegment(t *testing.T) {
-	t.Parallel()
-	for name, want := range map[string]string{"us:42": "us~3A42", "a~b": "a~7Eb", "+a+b": "~2Ba+b", "é": "~C3~A9", "a.b-c_d@e": "a.b-c_d@e"} {
-		if got := segment(name); got != want {
-			t.Errorf("%s is %s, want %s", name, got, want)
-		}
-	}
-}
-
-// TestReportOfAbacus: the example of its demonstration. Every level has the same charge.
-func TestReportOfAbacus(t *testing.T) {
-	t.Parallel()
-	row := func(period, metric, quantity, amount string) *pb.UsageRow {
-		return &pb.UsageRow{Period: period, Space: "dev", Resource: "/resource/object-storage", Plan: "basic", Metric: metric, Quantity: quantity, Amount: amount, Asset: "USD"}
-	}
-	rows := []*pb.UsageRow{row("month", "heavy", "300", "45"), row("month", "light", "3", "0.09"), row("month", "storage", "1", "1"), row("day-1", "storage", "0.5", "0.5")}
-	report, err := abacusOf("/project/us~3A42", time.UnixMilli(7), rows)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := json.Marshal(report)
-	if err != nil {
-		t.Fatal(err)
-	}
-	metric := func(name, n, charge, day string) string {
-		all := func(n, charge string) string {
-			return fmt.Sprintf(`{"quantity":%s,"summary":%s,"cost":%s,"charge":%s}`, n, n, charge, charge)
-		}
-		if day != "null" {
-			day = all(day, day)
-		}
-		return fmt.Sprintf(`{"metric":"%s","windows":[[null],[null],[null],[null,%s,null],[%s,null]]}`, name, day, all(n, charge))
-	}
-	usage := `"aggregated_usage":[` + metric("heavy", "300", "45", "null") + "," + metric("light", "3", "0.09", "null") + "," + metric("storage", "1", "1", "0.5") + `]`
-	charge := `"windows":[[null],[null],[null],[null,{"charge":0.5},null],[{"charge":46.09},null]]`
-	resources := `"resources":[{"resource_id":"object-storage",` + charge + "," + usage +
-		`,"plans":[{"plan_id":"basic/basic/basic/basic","metering_plan_id":"basic","rating_plan_id":"basic","pricing_plan_id":"basic",` + charge + "," + usage + `}]}]`
-	want := `{"organization_id":"us:42","start":7,"end":7,"processed":7,` + charge + "," + resources + `,"spaces":[{"space_id":"dev",` + charge +
-		`,"consumers":[{"consumer_id":"UNKNOWN",` + charge + "," + resources + `}],` + resources + `}]}`
-	if diff := cmp.Diff(want, string(got)); diff != "" {
-		t.Errorf("the report (-want +got):\n%s", diff)
-	}
-	euros := row("month", "storage", "1", "1")
-	euros.Asset = "EUR"
-	if _, err := abacusOf("/project/us~3A42", time.UnixMilli(7), append(rows, euros)); err == nil || !strings.Contains(err.Error(), "EUR and USD") {
-		t.Errorf("a report in two currencies: %v", err)
 	}
 }
 

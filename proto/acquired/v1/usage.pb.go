@@ -2426,7 +2426,7 @@ var File_acquired_v1_usage_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1cacquired/v1/usage_plan.proto\"\xec\x02\n" +
+	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a!acquired/v1/usage_statement.proto\"\xec\x02\n" +
 	"\vUsageRecord\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -2622,7 +2622,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05lines\x18\x03 \x01(\x04R\x05lines\x12\x1a\n" +
-	"\bfindings\x18\x04 \x03(\tR\bfindings2\xd1\r\n" +
+	"\bfindings\x18\x04 \x03(\tR\bfindings2\xac\x0e\n" +
 	"\x05Usage\x12D\n" +
 	"\aPutPlan\x12\x1b.acquired.v1.PutPlanRequest\x1a\x1c.acquired.v1.PutPlanResponse\x12K\n" +
 	"\x06Submit\x12\x1f.acquired.v1.SubmitUsageRequest\x1a .acquired.v1.SubmitUsageResponse\x12H\n" +
@@ -2641,7 +2641,8 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\aRunning\x12 .acquired.v1.RunningUsageRequest\x1a!.acquired.v1.RunningUsageResponse\"\x03\x90\x02\x01\x12C\n" +
 	"\x05Plans\x12\x19.acquired.v1.PlansRequest\x1a\x1a.acquired.v1.PlansResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\x06Report\x12\x1f.acquired.v1.UsageReportRequest\x1a .acquired.v1.UsageReportResponse\"\x03\x90\x02\x01\x12M\n" +
-	"\x05Bills\x12\x1e.acquired.v1.UsageBillsRequest\x1a\x1f.acquired.v1.UsageBillsResponse\"\x03\x90\x02\x01\x12S\n" +
+	"\x05Bills\x12\x1e.acquired.v1.UsageBillsRequest\x1a\x1f.acquired.v1.UsageBillsResponse\"\x03\x90\x02\x01\x12Y\n" +
+	"\tStatement\x12\".acquired.v1.UsageStatementRequest\x1a#.acquired.v1.UsageStatementResponse\"\x03\x90\x02\x01\x12S\n" +
 	"\aRecords\x12 .acquired.v1.UsageRecordsRequest\x1a!.acquired.v1.UsageRecordsResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\x06Failed\x12\x1f.acquired.v1.FailedUsageRequest\x1a .acquired.v1.FailedUsageResponse\"\x03\x90\x02\x01\x12M\n" +
 	"\x05Terms\x12\x1e.acquired.v1.UsageTermsRequest\x1a\x1f.acquired.v1.UsageTermsResponse\"\x03\x90\x02\x01\x12V\n" +
@@ -2661,56 +2662,58 @@ func file_acquired_v1_usage_proto_rawDescGZIP() []byte {
 
 var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_acquired_v1_usage_proto_goTypes = []any{
-	(*UsageRecord)(nil),           // 0: acquired.v1.UsageRecord
-	(*UsageMeasure)(nil),          // 1: acquired.v1.UsageMeasure
-	(*SubmitUsageRequest)(nil),    // 2: acquired.v1.SubmitUsageRequest
-	(*ImportUsageRequest)(nil),    // 3: acquired.v1.ImportUsageRequest
-	(*SubmitUsageResponse)(nil),   // 4: acquired.v1.SubmitUsageResponse
-	(*UsageResult)(nil),           // 5: acquired.v1.UsageResult
-	(*RetryUsageRequest)(nil),     // 6: acquired.v1.RetryUsageRequest
-	(*RetryUsageResponse)(nil),    // 7: acquired.v1.RetryUsageResponse
-	(*RetriedUsage)(nil),          // 8: acquired.v1.RetriedUsage
-	(*DiscardUsageRequest)(nil),   // 9: acquired.v1.DiscardUsageRequest
-	(*DiscardUsageResponse)(nil),  // 10: acquired.v1.DiscardUsageResponse
-	(*SettleUsageRequest)(nil),    // 11: acquired.v1.SettleUsageRequest
-	(*SettleUsageResponse)(nil),   // 12: acquired.v1.SettleUsageResponse
-	(*SetUsageTermsRequest)(nil),  // 13: acquired.v1.SetUsageTermsRequest
-	(*SetUsageTermsResponse)(nil), // 14: acquired.v1.SetUsageTermsResponse
-	(*UsageTermsRequest)(nil),     // 15: acquired.v1.UsageTermsRequest
-	(*UsageTermsResponse)(nil),    // 16: acquired.v1.UsageTermsResponse
-	(*UsageReportRequest)(nil),    // 17: acquired.v1.UsageReportRequest
-	(*UsageReportResponse)(nil),   // 18: acquired.v1.UsageReportResponse
-	(*UsageRow)(nil),              // 19: acquired.v1.UsageRow
-	(*UsageBillsRequest)(nil),     // 20: acquired.v1.UsageBillsRequest
-	(*UsageBillsResponse)(nil),    // 21: acquired.v1.UsageBillsResponse
-	(*UsageBill)(nil),             // 22: acquired.v1.UsageBill
-	(*UsageLine)(nil),             // 23: acquired.v1.UsageLine
-	(*UsageRecordsRequest)(nil),   // 24: acquired.v1.UsageRecordsRequest
-	(*UsageRecordsResponse)(nil),  // 25: acquired.v1.UsageRecordsResponse
-	(*CountedUsage)(nil),          // 26: acquired.v1.CountedUsage
-	(*FailedUsageRequest)(nil),    // 27: acquired.v1.FailedUsageRequest
-	(*FailedUsageResponse)(nil),   // 28: acquired.v1.FailedUsageResponse
-	(*FailedUsage)(nil),           // 29: acquired.v1.FailedUsage
-	(*VerifyUsageRequest)(nil),    // 30: acquired.v1.VerifyUsageRequest
-	(*VerifyUsageResponse)(nil),   // 31: acquired.v1.VerifyUsageResponse
-	(*PutPlanRequest)(nil),        // 32: acquired.v1.PutPlanRequest
-	(*VoidUsageRequest)(nil),      // 33: acquired.v1.VoidUsageRequest
-	(*StopUsageRequest)(nil),      // 34: acquired.v1.StopUsageRequest
-	(*WithdrawPlanRequest)(nil),   // 35: acquired.v1.WithdrawPlanRequest
-	(*CorrectPriceRequest)(nil),   // 36: acquired.v1.CorrectPriceRequest
-	(*WriteOffRequest)(nil),       // 37: acquired.v1.WriteOffRequest
-	(*HoldMonthRequest)(nil),      // 38: acquired.v1.HoldMonthRequest
-	(*RunningUsageRequest)(nil),   // 39: acquired.v1.RunningUsageRequest
-	(*PlansRequest)(nil),          // 40: acquired.v1.PlansRequest
-	(*PutPlanResponse)(nil),       // 41: acquired.v1.PutPlanResponse
-	(*VoidUsageResponse)(nil),     // 42: acquired.v1.VoidUsageResponse
-	(*StopUsageResponse)(nil),     // 43: acquired.v1.StopUsageResponse
-	(*WithdrawPlanResponse)(nil),  // 44: acquired.v1.WithdrawPlanResponse
-	(*CorrectPriceResponse)(nil),  // 45: acquired.v1.CorrectPriceResponse
-	(*WriteOffResponse)(nil),      // 46: acquired.v1.WriteOffResponse
-	(*HoldMonthResponse)(nil),     // 47: acquired.v1.HoldMonthResponse
-	(*RunningUsageResponse)(nil),  // 48: acquired.v1.RunningUsageResponse
-	(*PlansResponse)(nil),         // 49: acquired.v1.PlansResponse
+	(*UsageRecord)(nil),            // 0: acquired.v1.UsageRecord
+	(*UsageMeasure)(nil),           // 1: acquired.v1.UsageMeasure
+	(*SubmitUsageRequest)(nil),     // 2: acquired.v1.SubmitUsageRequest
+	(*ImportUsageRequest)(nil),     // 3: acquired.v1.ImportUsageRequest
+	(*SubmitUsageResponse)(nil),    // 4: acquired.v1.SubmitUsageResponse
+	(*UsageResult)(nil),            // 5: acquired.v1.UsageResult
+	(*RetryUsageRequest)(nil),      // 6: acquired.v1.RetryUsageRequest
+	(*RetryUsageResponse)(nil),     // 7: acquired.v1.RetryUsageResponse
+	(*RetriedUsage)(nil),           // 8: acquired.v1.RetriedUsage
+	(*DiscardUsageRequest)(nil),    // 9: acquired.v1.DiscardUsageRequest
+	(*DiscardUsageResponse)(nil),   // 10: acquired.v1.DiscardUsageResponse
+	(*SettleUsageRequest)(nil),     // 11: acquired.v1.SettleUsageRequest
+	(*SettleUsageResponse)(nil),    // 12: acquired.v1.SettleUsageResponse
+	(*SetUsageTermsRequest)(nil),   // 13: acquired.v1.SetUsageTermsRequest
+	(*SetUsageTermsResponse)(nil),  // 14: acquired.v1.SetUsageTermsResponse
+	(*UsageTermsRequest)(nil),      // 15: acquired.v1.UsageTermsRequest
+	(*UsageTermsResponse)(nil),     // 16: acquired.v1.UsageTermsResponse
+	(*UsageReportRequest)(nil),     // 17: acquired.v1.UsageReportRequest
+	(*UsageReportResponse)(nil),    // 18: acquired.v1.UsageReportResponse
+	(*UsageRow)(nil),               // 19: acquired.v1.UsageRow
+	(*UsageBillsRequest)(nil),      // 20: acquired.v1.UsageBillsRequest
+	(*UsageBillsResponse)(nil),     // 21: acquired.v1.UsageBillsResponse
+	(*UsageBill)(nil),              // 22: acquired.v1.UsageBill
+	(*UsageLine)(nil),              // 23: acquired.v1.UsageLine
+	(*UsageRecordsRequest)(nil),    // 24: acquired.v1.UsageRecordsRequest
+	(*UsageRecordsResponse)(nil),   // 25: acquired.v1.UsageRecordsResponse
+	(*CountedUsage)(nil),           // 26: acquired.v1.CountedUsage
+	(*FailedUsageRequest)(nil),     // 27: acquired.v1.FailedUsageRequest
+	(*FailedUsageResponse)(nil),    // 28: acquired.v1.FailedUsageResponse
+	(*FailedUsage)(nil),            // 29: acquired.v1.FailedUsage
+	(*VerifyUsageRequest)(nil),     // 30: acquired.v1.VerifyUsageRequest
+	(*VerifyUsageResponse)(nil),    // 31: acquired.v1.VerifyUsageResponse
+	(*PutPlanRequest)(nil),         // 32: acquired.v1.PutPlanRequest
+	(*VoidUsageRequest)(nil),       // 33: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),       // 34: acquired.v1.StopUsageRequest
+	(*WithdrawPlanRequest)(nil),    // 35: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),    // 36: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),        // 37: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),       // 38: acquired.v1.HoldMonthRequest
+	(*RunningUsageRequest)(nil),    // 39: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),           // 40: acquired.v1.PlansRequest
+	(*UsageStatementRequest)(nil),  // 41: acquired.v1.UsageStatementRequest
+	(*PutPlanResponse)(nil),        // 42: acquired.v1.PutPlanResponse
+	(*VoidUsageResponse)(nil),      // 43: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),      // 44: acquired.v1.StopUsageResponse
+	(*WithdrawPlanResponse)(nil),   // 45: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),   // 46: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),       // 47: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),      // 48: acquired.v1.HoldMonthResponse
+	(*RunningUsageResponse)(nil),   // 49: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),          // 50: acquired.v1.PlansResponse
+	(*UsageStatementResponse)(nil), // 51: acquired.v1.UsageStatementResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,  // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
@@ -2743,34 +2746,36 @@ var file_acquired_v1_usage_proto_depIdxs = []int32{
 	40, // 27: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
 	17, // 28: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
 	20, // 29: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	24, // 30: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	27, // 31: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	15, // 32: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	30, // 33: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	41, // 34: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,  // 35: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	7,  // 36: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	10, // 37: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	12, // 38: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	14, // 39: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	42, // 40: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
-	43, // 41: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
-	4,  // 42: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
-	44, // 43: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
-	45, // 44: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
-	46, // 45: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
-	47, // 46: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
-	45, // 47: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
-	48, // 48: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
-	49, // 49: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	18, // 50: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	21, // 51: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	25, // 52: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	28, // 53: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	16, // 54: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	31, // 55: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	34, // [34:56] is the sub-list for method output_type
-	12, // [12:34] is the sub-list for method input_type
+	41, // 30: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
+	24, // 31: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	27, // 32: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	15, // 33: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	30, // 34: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	42, // 35: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,  // 36: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	7,  // 37: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	10, // 38: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	12, // 39: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	14, // 40: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	43, // 41: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	44, // 42: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,  // 43: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	45, // 44: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	46, // 45: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	47, // 46: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	48, // 47: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	46, // 48: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	49, // 49: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	50, // 50: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	18, // 51: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	21, // 52: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	51, // 53: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
+	25, // 54: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	28, // 55: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	16, // 56: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	31, // 57: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	35, // [35:58] is the sub-list for method output_type
+	12, // [12:35] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
 	12, // [12:12] is the sub-list for extension extendee
 	0,  // [0:12] is the sub-list for field type_name
@@ -2784,6 +2789,7 @@ func file_acquired_v1_usage_proto_init() {
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_usage_correction_proto_init()
 	file_acquired_v1_usage_plan_proto_init()
+	file_acquired_v1_usage_statement_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -37,6 +37,7 @@ const (
 	Usage_Plans_FullMethodName        = "/acquired.v1.Usage/Plans"
 	Usage_Report_FullMethodName       = "/acquired.v1.Usage/Report"
 	Usage_Bills_FullMethodName        = "/acquired.v1.Usage/Bills"
+	Usage_Statement_FullMethodName    = "/acquired.v1.Usage/Statement"
 	Usage_Records_FullMethodName      = "/acquired.v1.Usage/Records"
 	Usage_Failed_FullMethodName       = "/acquired.v1.Usage/Failed"
 	Usage_Terms_FullMethodName        = "/acquired.v1.Usage/Terms"
@@ -96,6 +97,9 @@ type UsageClient interface {
 	// Bills lists a month's bills. Requires Read on the project or the resource of each bill; without
 	// a project, on `/project`.
 	Bills(ctx context.Context, in *UsageBillsRequest, opts ...grpc.CallOption) (*UsageBillsResponse, error)
+	// Statement returns a project's charges, payments and balance for a month, jobs and claims included.
+	// Requires Read on the project.
+	Statement(ctx context.Context, in *UsageStatementRequest, opts ...grpc.CallOption) (*UsageStatementResponse, error)
 	// Records lists counted or voided records, newest first. Requires Read on the project or the
 	// resource, or to have sent the record.
 	Records(ctx context.Context, in *UsageRecordsRequest, opts ...grpc.CallOption) (*UsageRecordsResponse, error)
@@ -296,6 +300,16 @@ func (c *usageClient) Bills(ctx context.Context, in *UsageBillsRequest, opts ...
 	return out, nil
 }
 
+func (c *usageClient) Statement(ctx context.Context, in *UsageStatementRequest, opts ...grpc.CallOption) (*UsageStatementResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UsageStatementResponse)
+	err := c.cc.Invoke(ctx, Usage_Statement_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *usageClient) Records(ctx context.Context, in *UsageRecordsRequest, opts ...grpc.CallOption) (*UsageRecordsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UsageRecordsResponse)
@@ -389,6 +403,9 @@ type UsageServer interface {
 	// Bills lists a month's bills. Requires Read on the project or the resource of each bill; without
 	// a project, on `/project`.
 	Bills(context.Context, *UsageBillsRequest) (*UsageBillsResponse, error)
+	// Statement returns a project's charges, payments and balance for a month, jobs and claims included.
+	// Requires Read on the project.
+	Statement(context.Context, *UsageStatementRequest) (*UsageStatementResponse, error)
 	// Records lists counted or voided records, newest first. Requires Read on the project or the
 	// resource, or to have sent the record.
 	Records(context.Context, *UsageRecordsRequest) (*UsageRecordsResponse, error)
@@ -462,6 +479,9 @@ func (UnimplementedUsageServer) Report(context.Context, *UsageReportRequest) (*U
 }
 func (UnimplementedUsageServer) Bills(context.Context, *UsageBillsRequest) (*UsageBillsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Bills not implemented")
+}
+func (UnimplementedUsageServer) Statement(context.Context, *UsageStatementRequest) (*UsageStatementResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Statement not implemented")
 }
 func (UnimplementedUsageServer) Records(context.Context, *UsageRecordsRequest) (*UsageRecordsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Records not implemented")
@@ -820,6 +840,24 @@ func _Usage_Bills_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Usage_Statement_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UsageStatementRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Statement(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Statement_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Statement(ctx, req.(*UsageStatementRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Usage_Records_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UsageRecordsRequest)
 	if err := dec(in); err != nil {
@@ -970,6 +1008,10 @@ var Usage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Bills",
 			Handler:    _Usage_Bills_Handler,
+		},
+		{
+			MethodName: "Statement",
+			Handler:    _Usage_Statement_Handler,
 		},
 		{
 			MethodName: "Records",

@@ -37,21 +37,21 @@ type method struct {
 // methodsOf reads the methods of what the server registered. What is not
 // registered cannot be called; what is not one of ours needs a caller and is
 // served here.
-func methodsOf(server *grpc.Server) map[string]method {
+func methodsOf(server *grpc.Server, authenticateHealth bool) map[string]method {
 	methods := make(map[string]method)
 	for service, info := range server.GetServiceInfo() {
 		for _, m := range info.Methods {
 			full := "/" + service + "/" + m.Name
-			methods[full] = describe(service, m)
+			methods[full] = describe(service, m, authenticateHealth)
 		}
 	}
 	return methods
 }
 
-func describe(service string, m grpc.MethodInfo) method {
+func describe(service string, m grpc.MethodInfo, authenticateHealth bool) method {
 	c, ours := api.Find("/" + service + "/" + m.Name)
 	d := method{
-		open:    c.Open || service == grpc_health_v1.Health_ServiceDesc.ServiceName,
+		open:    c.Open || service == grpc_health_v1.Health_ServiceDesc.ServiceName && !authenticateHealth,
 		peer:    service == statev1.Peer_ServiceDesc.ServiceName,
 		forward: ours && !c.Read && !c.Open && !m.IsClientStream && !m.IsServerStream,
 	}

@@ -40,6 +40,8 @@ type Config struct {
 	Limits store.Limits
 	// Tracing is added to the options of the gRPC server.
 	Tracing grpc.ServerOption
+	// AuthenticateHealth requires a credential for gRPC health checks.
+	AuthenticateHealth bool
 }
 
 // Server serves the calls of one node.
@@ -116,7 +118,7 @@ func (s *Server) Register(services []Service) {
 		maps.Copy(s.guards, service.Guards)
 	}
 	to.registerRemaining()
-	s.methods = methodsOf(s.grpc)
+	s.methods = methodsOf(s.grpc, s.config.AuthenticateHealth)
 }
 
 // Serve accepts gRPC connections in the background.

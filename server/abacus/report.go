@@ -1,10 +1,8 @@
-package usage
+package abacus
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"io"
 	"maps"
 	"math/big"
 	"net/url"
@@ -13,15 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"acquired/client"
-	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-// abacusReport is what Cloud Foundry Abacus says about an organization. What was used has a figure
+// Report is what Cloud Foundry Abacus says about an organization. What was used has a figure
 // in each window; null says that there was nothing.
-type abacusReport struct {
+type Report struct {
 	Organization string           `json:"organization_id"`
 	Start        int64            `json:"start"`
 	End          int64            `json:"end"`
@@ -86,34 +82,26 @@ func (n *number) MarshalJSON() ([]byte, error) {
 	return []byte(strings.TrimSuffix(strings.TrimRight(text, "0"), ".")), nil
 }
 
-// Table prints JSON: programs read the report.
-func (a abacusReport) Table(w io.Writer) {
-	encoder := json.NewEncoder(w)
-	encoder.SetIndent("", "  ")
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(a) // as for other tables, an error of the output is that of its flush
-}
-
-// reportAbacus asks for the report of a project at a time.
-func reportAbacus(ctx context.Context, c *client.Client, project string, at time.Time) (cli.Shape, error) {
+// FetchReport returns the report of a project at a time. A resource, unless empty, limits it.
+func FetchReport(ctx context.Context, usage pb.UsageClient, project, resource string, at time.Time) (*Report, error) {
 	req := &pb.UsageReportRequest{
-		Project: project, AtUnixNanos: at.UnixNano(), By: []string{"period", "space", "consumer", "resource", "plan", "metric"}, Limit: 1000,
+		Project: project, Resource: resource, AtUnixNanos: at.UnixNano(), By: []string{"period", "space", "consumer", "resource", "plan", "metric"}, Limit: 1000,
 	}
 	var rows []*pb.UsageRow
 	for {
-		page, err := c.Usage.Report(ctx, req)
+		page, err := usage.Report(ctx, req)
 		if err != nil {
-			return nil, cli.HintVisible(err)
+			return nil, err
 		}
 		rows = append(rows, page.Rows...)
 		if req.Cursor = page.Cursor; req.Cursor == "" {
-			return abacusOf(project, at, rows)
+			return reportOf(project, at, rows)
 		}
 	}
 }
 
-// abacusOf makes the report of the rows of one by period.
-func abacusOf(project string, at time.Time, rows []*pb.UsageRow) (cli.Shape, error) {
+// reportOf makes the report of the rows of one by period.
+func reportOf(project string, at time.Time, rows []*pb.UsageRow) (*Report, error) {
 	assets := make(map[string]bool)
 	for _, r := range rows {
 		if r.Amount != "0" {
@@ -125,8 +113,8 @@ func abacusOf(project string, at time.Time, rows []*pb.UsageRow) (cli.Shape, err
 			project, strings.Join(slices.Sorted(maps.Keys(assets)), " and "))
 	}
 	millis := at.UnixMilli()
-	return abacusReport{
-		Organization: named(strings.TrimPrefix(project, "/project/")), Start: millis, End: millis, Processed: millis,
+	return &Report{
+		Organization: idOf(strings.TrimPrefix(project, "/project/")), Start: millis, End: millis, Processed: millis,
 		Windows: charges(rows), Resources: resourcesOf(rows),
 		Spaces: grouped(rows, (*pb.UsageRow).GetSpace, func(space string, rows []*pb.UsageRow) abacusSpace {
 			return abacusSpace{cmp.Or(space, unknown), charges(rows), grouped(rows, (*pb.UsageRow).GetConsumer, func(consumer string, rows []*pb.UsageRow) abacusConsumer {
@@ -141,7 +129,7 @@ const unknown = "UNKNOWN"
 
 func resourcesOf(rows []*pb.UsageRow) []abacusResource {
 	return grouped(rows, (*pb.UsageRow).GetResource, func(resource string, rows []*pb.UsageRow) abacusResource {
-		return abacusResource{named(strings.TrimPrefix(resource, "/resource/")), charges(rows), metricsOf(rows), grouped(rows, (*pb.UsageRow).GetPlan, func(plan string, rows []*pb.UsageRow) abacusPlan {
+		return abacusResource{idOf(strings.TrimPrefix(resource, "/resource/")), charges(rows), metricsOf(rows), grouped(rows, (*pb.UsageRow).GetPlan, func(plan string, rows []*pb.UsageRow) abacusPlan {
 			return abacusPlan{strings.Join([]string{plan, plan, plan, plan}, "/"), plan, plan, plan, charges(rows), metricsOf(rows)}
 		})}
 	})
@@ -209,8 +197,8 @@ func windowsOf(rows []*pb.UsageRow, add func(f *figure, quantity, amount *big.Ra
 	return all
 }
 
-// named gives the name of Abacus that segment made a part of a path.
-func named(part string) string {
+// idOf is the inverse of segment.
+func idOf(part string) string {
 	if name, err := url.PathUnescape(strings.ReplaceAll(part, "~", "%")); err == nil {
 		return name
 	}

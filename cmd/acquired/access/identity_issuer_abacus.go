@@ -1,0 +1,171 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server"
+)
+
+// abacusClient is the principal of all tokens. It has no roles of its own: the scopes decide.
+const abacusClient = "/workload/abacus/client"
+
+// abacusOperations are the operations that the last part of a scope allows.
+var abacusOperations = [...]struct{ access, operation string }{{"write", "Meter"}, {"read", "Read"}}
+
+func identityIssuerAbacusCommand(g *cli.Globals) *cobra.Command {
+	var keyFile string
+	var resources []string
+	issuer := &pb.Issuer{Subject: abacusClient, Match: []string{"sub={client}"}, Scopes: []*pb.ScopeRoles{
+		{Scope: "abacus.usage.*.write", Roles: []string{"/role/usage/*/write"}},
+		{Scope: "abacus.usage.*.read", Roles: []string{"/role/usage/*/read"}},
+		{Scope: "abacus.usage.write", Roles: []string{"/role/abacus/write"}},
+		{Scope: "abacus.usage.read", Roles: []string{"/role/abacus/read"}},
+		{Scope: "abacus.system.read", Roles: []string{server.MonitoringRole}},
+	}}
+	cmd := &cobra.Command{
+		Use:   "abacus ISSUER",
+		Short: "Trust the token issuer of Cloud Foundry Abacus providers",
+		Long: `abacus trusts an issuer, and creates the roles and access rules for the scopes of Abacus:
+
+  abacus.usage.NAME.write, abacus.usage.NAME.read   submit and read the usage of /resource/NAME
+  abacus.usage.write, abacus.usage.read             the same for every resource that was set up
+  abacus.system.read                                read metrics, with authenticate_monitoring
+
+Clients need not be created: all tokens act as ` + abacusClient + `. To add a resource,
+run the command again. It replaces the issuer's keys and scopes, and keeps earlier resources.`,
+		Example: "  acquired identity issuer abacus https://uaa.example.org --audience abacus --algorithm RS256 --keys uaa.pem --resource /resource/object-storage",
+		Args:    cli.Arguments(1, 1, "ISSUER"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			issuer.Issuer = args[0]
+			keys, err := readIssuerKeys(cmd.InOrStdin(), keyFile, issuer.Algorithm)
+			if err != nil {
+				return err
+			}
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				changes, err := abacusChanges(ctx, c, resources)
+				if err == nil && len(changes) > 0 {
+					_, err = c.Acl.Change(ctx, changesOf(changes...))
+				}
+				if err != nil {
+					return nil, cli.HintVisible(err)
+				}
+				answer, err := c.Identity.PutIssuer(ctx, &pb.PutIssuerRequest{Issuer: issuer, Keys: keys})
+				if err != nil {
+					return nil, cli.WithHint(err, "the roles and access rules are in place: correct this and run the command again")
+				}
+				return cli.Written{Index: answer.Index}, nil
+			})
+		},
+	}
+	cmd.Flags().StringVar(&issuer.Audience, "audience", "", `required value in the "aud" claim`)
+	cmd.Flags().Var(&cli.Choice[string]{Value: &issuer.Algorithm, Allowed: issuerAlgorithms}, "algorithm", "signature algorithm: "+strings.Join(issuerAlgorithms, ", "))
+	cmd.Flags().StringVar(&keyFile, "keys", "", `file of the keys; "-" is standard input`)
+	cmd.Flags().StringArrayVar(&resources, "resource", nil, "resource that providers report usage of; may be repeated")
+	for _, name := range []string{"audience", "algorithm", "keys", "resource"} {
+		cli.RequireFlag(cmd, name)
+	}
+	return cmd
+}
+
+// abacusChanges returns the changes that the tree still needs.
+func abacusChanges(ctx context.Context, c *client.Client, resources []string) (changes []*pb.Change, err error) {
+	nodes := []string{abacusClient, server.MonitoringRole}
+	for _, text := range resources {
+		resource, err := cli.ParsePath(text)
+		if err != nil {
+			return nil, err
+		}
+		name := path.Base(resource)
+		if path.Dir(resource) != "/resource" || strings.ContainsAny(name, ".~") {
+			return nil, cli.WithHint(cli.Usage("%s does not fit the scope pattern: it must be /resource/NAME, without . or ~ in the name", resource),
+				"map its scopes with acquired identity issuer put --scope")
+		}
+		if slices.Contains(nodes, "/role/usage/"+name+"/read") {
+			continue
+		}
+		node, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: resource})
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range abacusOperations {
+			roles := []string{"/role/usage/" + name + "/" + o.access, "/role/abacus/" + o.access}
+			allowing, err := allowRoles(node, o.operation, roles)
+			if err != nil {
+				return nil, err
+			}
+			nodes, changes = append(nodes, roles...), append(changes, allowing...)
+		}
+	}
+	slices.Sort(nodes)
+	var created []*pb.Change
+	for _, p := range slices.Compact(nodes) {
+		if _, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: p}); errors.Is(err, fault.NotFound) {
+			created = append(created, createChange(p, false, true))
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return append(created, changes...), nil
+}
+
+// allowRoles returns the changes that allow the roles an operation on a node, and affect nobody else.
+// All clauses must be met, so an existing one is extended: a second would lock out its roles.
+func allowRoles(node *pb.DescribeResponse, operation string, roles []string) (changes []*pb.Change, err error) {
+	p, applies := node.Node.Path, false
+	conflict := func(at string) error {
+		return cli.WithHint(fault.Conflict.New("a clause for %s at %s keeps providers from %s, and cannot be extended safely", operation, at, p),
+			"remove it, or create %s and add them to it", strings.Join(roles, " and "))
+	}
+	for _, above := range node.Inherited {
+		if clause := above.Annotation.GetClause(); clause.GetOperation() == operation && !clause.Local {
+			if applies = true; addRoles(clause, roles) {
+				return nil, conflict(above.At)
+			}
+		}
+	}
+	for _, a := range node.Annotations {
+		clause := a.GetClause()
+		if clause.GetOperation() != operation {
+			continue
+		}
+		applies = true
+		simple := len(clause.Sets) == 1 && len(clause.Sets[0].Roles) > 0
+		if !addRoles(clause, roles) {
+			continue
+		}
+		if !simple {
+			return nil, conflict(p)
+		}
+		version := int64(a.Version)
+		a.Version = 0
+		changes = append(changes, annotateChange(p, a, version))
+	}
+	if !applies {
+		clause := &pb.Clause{Operation: operation, Sets: []*pb.RoleSet{{}}}
+		addRoles(clause, roles)
+		changes = append(changes, annotateChange(p, &pb.Annotation{Tag: clauseTag, Content: &pb.Annotation_Clause{Clause: clause}}, 0))
+	}
+	return changes, nil
+}
+
+// addRoles adds the roles to each set of a clause, and reports whether any was missing.
+func addRoles(clause *pb.Clause, roles []string) (added bool) {
+	for _, set := range clause.Sets {
+		for _, role := range roles {
+			if !slices.ContainsFunc(set.Roles, func(r *pb.RoleName) bool { return r.Path == role }) {
+				set.Roles, added = append(set.Roles, &pb.RoleName{Path: role}), true
+			}
+		}
+	}
+	return added
+}

@@ -1,0 +1,44 @@
+package usage
+
+import (
+	"fmt"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/ledger"
+)
+
+const refundPrefix = "Refund of usage"
+
+// stepName is the ledger id of one of the bill's payments and refunds, which count from 1.
+// Statements find them by it.
+func (b *bill) stepName(step uint64) string {
+	return fmt.Sprintf("usage#%d.%d.%s/%s/%d", b.key.project, b.key.resource, b.key.plan, monthName(b.key.month), step)
+}
+
+// purpose returns the description of a payment or refund of the bill.
+func (b *bill) purpose(refund bool) string {
+	what := "Usage"
+	if refund {
+		what = refundPrefix
+	}
+	return what + " in " + monthName(b.key.month) + " by " + string(b.projectPath) + " of " + string(b.resourcePath) + " (plan " + b.key.plan + ")"
+}
+
+// isRefund reports whether an entry of a bill of this plan went back to the payer.
+func (all versions) isRefund(p ledger.Payment) bool {
+	if p.Description != "" { // since format 3
+		return strings.HasPrefix(p.Description, refundPrefix)
+	}
+	return !all.earns(p.Asset, p.CreditID)
+}
+
+// earns reports whether an account is the revenue account of any version of the plan.
+func (all versions) earns(asset string, account command.ID) bool {
+	for i := range all {
+		if to, ok := all[i].PaidTo(asset); ok && to.ID == account {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,160 @@
+package usage_test
+
+import (
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/ledger"
+	"acquired/fsm/project"
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// statementIn returns the USD part of a statement.
+func (e *estate) statementIn(by *fsmtest.Client, month string) *pb.UsageAssetStatement {
+	e.t.Helper()
+	res, err := fsmtest.Ask(by, usage.Statement, &pb.UsageStatementRequest{Project: physics, MonthUnixNanos: instant(month + "-01T00:00:00Z").UnixNano()})
+	if err != nil || len(res.Assets) != 1 {
+		e.t.Fatalf("the statement of %s: %v, %v", month, res, err)
+	}
+	return res.Assets[0]
+}
+
+func centsOf(amounts ...string) int64 {
+	total := new(big.Int)
+	for _, a := range amounts {
+		n, _ := new(big.Int).SetString("0"+strings.NewReplacer(".", "", "-", "").Replace(a), 10)
+		if strings.HasPrefix(a, "-") {
+			n.Neg(n)
+		}
+		total.Add(total, n)
+	}
+	return total.Int64()
+}
+
+// TestStatementsAgreeWithTheLedger sends random usage over three months, with late records, voids,
+// price corrections, write-offs, changes of payer and an account that runs dry.
+func TestStatementsAgreeWithTheLedger(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(12) {
+		e, random := newEstate(t), rand.New(rand.NewPCG(seed, 1))
+		e.account("/account/grant", "3.00")
+		e.pays(physics, "1000", "/account/grant")
+		e.project(physics + "/lab")
+		closed := make(map[string]*pb.UsageAssetStatement)
+		var sent []*pb.UsageRecord
+		for now := instant("2026-03-05T00:00:00Z"); now.Month() < time.June; now = now.Add(time.Duration(1+random.IntN(60)) * time.Hour) {
+			e.at(now.Format(time.RFC3339))
+			end := now.Add(-time.Duration(random.IntN(40)) * time.Hour).Format(time.RFC3339)
+			r := e.record(fmt.Sprintf("store %s calls=%d", end, random.IntN(30000)-9000))
+			if random.IntN(4) == 0 {
+				r = e.record(fmt.Sprintf("vm %s gib=%d", end, random.IntN(3)))
+			} else {
+				r.Consumer = []string{"", "ada", "bo"}[random.IntN(3)]
+			}
+			r.Project += []string{"", "/lab"}[random.IntN(2)]
+			fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{r}})
+			sent = append(sent, r)
+			old := sent[random.IntN(len(sent))]
+			switch random.IntN(14) { // there may be nothing to void or write off
+			case 0:
+				e.fund("/account/grant", "9.00")
+			case 1, 2:
+				_, _ = fsmtest.Do(e.cloud, usage.Void, &pb.VoidUsageRequest{Resource: old.Resource, Ids: []string{old.Id}, Reason: "wrong"})
+			case 3, 4:
+				_, _ = fsmtest.Do(e.Operator, usage.WriteOff, &pb.WriteOffRequest{
+					Project: old.Project, Resource: old.Resource, MonthUnixNanos: old.EndUnixNanos, Reason: "no money", Undo: random.IntN(3) == 0,
+				})
+			case 5:
+				fsmtest.Must(e.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{
+					Resource: store, Name: "basic", Metric: "calls", Price: fmt.Sprint("0.0", random.IntN(9)), FromUnixNanos: monthOf(time.Unix(0, old.EndUnixNanos).UTC()).UnixNano(), Reason: "typo",
+				})
+			case 6:
+				e.pays(physics, "1000", []string{"/account/grant", "/account/physics"}[random.IntN(2)])
+			}
+			if last := now.AddDate(0, 0, -now.Day()).Format("2006-01"); now.Day() > 3 && last >= "2026-03" && closed[last] == nil {
+				closed[last] = e.statementIn(e.Operator, last)
+			}
+		}
+		journal, err := fsmtest.Ask(e.Operator, ledger.Statement, &pb.StatementRequest{Path: "/account/cloud", Limit: 1000})
+		if err != nil || journal.Cursor != "" {
+			t.Fatalf("the ledger's statement: %v, cursor %q", err, journal.GetCursor())
+		}
+		moved := make(map[string]int64)
+		for _, l := range journal.Lines {
+			moved[time.Unix(0, l.UnixNanos).UTC().Format("2006-01")] += centsOf(l.Credit) - centsOf(l.Debit)
+			if refund := centsOf(l.Debit) > 0; !strings.Contains(l.Description, " by "+physics) || strings.HasPrefix(l.Description, "Refund") != refund {
+				t.Errorf("seed %d: the entry %v has a wrong description", seed, l)
+			}
+		}
+		var balance, due int64
+		for _, month := range []string{"2026-03", "2026-04", "2026-05"} {
+			s := e.statementIn(e.Operator, month)
+			if centsOf(s.OpeningBalance) != balance || centsOf(s.Payments) != moved[month] {
+				t.Errorf("seed %d, %s: opening %s and payments %s, want %d and %d cents", seed, month, s.OpeningBalance, s.Payments, balance, moved[month])
+			}
+			if was := closed[month]; was != nil && (was.Charges != s.Charges || was.ClosingBalance != s.ClosingBalance) {
+				t.Errorf("seed %d: the statement of the closed month %s changed from %v to %v", seed, month, was, s)
+			}
+			for _, l := range s.Lines {
+				balance += centsOf(l.Amount)
+			}
+			if want := centsOf(s.OpeningBalance, s.Charges, s.Corrections) - centsOf(s.WrittenOff, s.Payments); centsOf(s.ClosingBalance) != balance || balance != want {
+				t.Errorf("seed %d, %s: closing %s; the lines give %d cents, and the totals %d", seed, month, s.ClosingBalance, balance, want)
+			}
+			for _, subtotals := range [][]*pb.UsageSubtotal{s.ByPerson, s.ByResource} {
+				rest := centsOf(s.Charges)
+				for _, one := range subtotals {
+					rest -= centsOf(one.Amount)
+				}
+				if rest != 0 {
+					t.Errorf("seed %d, %s: %v do not add up to %s", seed, month, subtotals, s.Charges)
+				}
+			}
+			bills, err := fsmtest.Ask(e.Operator, usage.Bills, &pb.UsageBillsRequest{Project: physics, MonthUnixNanos: instant(month + "-01T00:00:00Z").UnixNano()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, b := range bills.Bills {
+				due += centsOf(b.Due) - centsOf(b.RefundDue)
+			}
+		}
+		if balance != due {
+			t.Errorf("seed %d: the last closing balance is %d cents, and the bills leave %d", seed, balance, due)
+		}
+	}
+}
+
+func TestStatementByPersonAndItsReaders(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	manager := e.Principal("/user/cy")
+	fsmtest.Must(e.Operator, project.Create, &pb.CreateProjectRequest{Path: physics + "2", Manager: "/user/cy"})
+	req := &pb.SubmitUsageRequest{}
+	for _, consumer := range []string{"ada", "bo", ""} {
+		r := e.record("store 2026-03-01T10:00:00Z calls=1100")
+		r.Consumer = consumer
+		req.Records = append(req.Records, r)
+	}
+	fsmtest.Must(e.cloud, usage.Submit, req)
+	var got []string
+	for _, p := range e.statementIn(e.Operator, "2026-03").ByPerson {
+		got = append(got, p.Name+"="+p.Amount)
+	}
+	if want := "=0.06 ada=0.05 bo=0.05"; strings.Join(got, " ") != want {
+		t.Errorf("by person: %q, want %s", got, want)
+	}
+	if res, err := fsmtest.Ask(manager, usage.Statement, &pb.UsageStatementRequest{Project: physics + "2"}); err != nil || len(res.Assets) != 0 {
+		t.Errorf("a manager's own project: %v, %v; want an empty statement", res, err)
+	}
+	for _, stranger := range []*fsmtest.Client{manager, e.cloud} {
+		_, err := fsmtest.Ask(stranger, usage.Statement, &pb.UsageStatementRequest{Project: physics})
+		wantFault(t, err, fault.NotFound, physics)
+	}
+}

@@ -1,0 +1,178 @@
+package abacus
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/rest"
+)
+
+const (
+	collected = "/v1/metering/collected/usage"
+	// maxDocument is in bytes.
+	maxDocument = 64 << 10
+)
+
+// request is a request to an Abacus route. It calls the API as its sender, who is authenticated.
+type request struct {
+	*http.Request
+	w   http.ResponseWriter
+	api *rest.Caller
+	now time.Time
+}
+
+// Routes serves the provider routes of Abacus, below /v1/metering/. apiAs calls the API as the sender
+// of a request.
+func Routes(apiAs func(*http.Request) *rest.Caller, now func() time.Time) http.Handler {
+	mux := http.NewServeMux()
+	for pattern, serve := range map[string]func(*request) error{
+		"POST " + collected:                                                     submitDocument,
+		"GET " + collected + "/k/{resource}/{id}":                               showDocument,
+		"GET /v1/metering/organizations/{organization}/aggregated/usage":        showReport,
+		"GET /v1/metering/organizations/{organization}/aggregated/usage/{time}": showReport,
+	} {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			a := &request{r, w, apiAs(r), now()}
+			_, err := pb.NewIdentityClient(a.api).Whoami(r.Context(), &pb.WhoamiRequest{})
+			if err == nil {
+				err = serve(a)
+			}
+			if errors.Is(err, fault.Denied) {
+				w.Header().Set("WWW-Authenticate", `Bearer error="insufficient_scope"`)
+			}
+			if err != nil {
+				rest.Refuse(w, r, err)
+			}
+		})
+	}
+	return mux
+}
+
+// businessError is the body for a valid document that was not counted.
+type businessError struct {
+	Error  string `json:"error"`
+	Reason string `json:"reason"`
+	// NoRetry tells Abacus clients not to send the document again.
+	NoRetry bool `json:"noretry"`
+}
+
+// businessErrors are the Abacus names of the reasons why a record fails. Others keep their name.
+var businessErrors = map[string]string{"no-project": "eorgnotfound", "no-plan": "empidnotfound", "no-price": "eppidnotfound"}
+
+func submitDocument(a *request) error {
+	body, err := io.ReadAll(http.MaxBytesReader(a.w, a.Body, maxDocument))
+	if err != nil {
+		return fault.Invalid.New("cannot read the document, which may have up to %d bytes: %v", maxDocument, err)
+	}
+	record, err := ParseDocument(body)
+	if err != nil {
+		return fault.Invalid.New("%v", err)
+	}
+	res, err := pb.NewUsageClient(a.api).Submit(a.Context(), &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{record}})
+	if errors.Is(err, fault.NotFound) { // unknown and hidden resources look the same
+		return fault.Denied.New("you may not report usage of %s, or it does not exist", record.Resource)
+	}
+	if err != nil {
+		return err
+	}
+	switch result := res.Results[0]; {
+	case result.State == "refused":
+		return fault.Invalid.New("%s", result.Reason)
+	case result.State == "duplicate":
+		return a.reply(http.StatusConflict, businessError{"conflict", "the document was already counted", true})
+	case result.State == "failed" && result.Reason == "late":
+		return a.reply(http.StatusConflict, businessError{"slack", "the month of the document is closed", true})
+	case result.State == "failed":
+		a.setLocation(record)
+		return a.reply(http.StatusCreated, businessError{cmp.Or(businessErrors[result.Reason], result.Reason), "the document is kept, but not counted: " + result.Reason, true})
+	}
+	a.setLocation(record)
+	return a.reply(http.StatusCreated, struct{}{})
+}
+
+// setLocation uses an absolute URL, which Abacus clients pass to GET as it is.
+func (a *request) setLocation(r *pb.UsageRecord) {
+	scheme := "https://"
+	if a.TLS == nil {
+		scheme = "http://"
+	}
+	resource := strings.TrimPrefix(r.Resource, "/resource/")
+	a.w.Header().Set("Location", scheme+a.Host+collected+"/k/"+url.PathEscape(resource)+"/"+url.PathEscape(r.Id))
+}
+
+func showDocument(a *request) error {
+	res, err := pb.NewUsageClient(a.api).Records(a.Context(), &pb.UsageRecordsRequest{
+		Resource: "/resource/" + a.PathValue("resource"), Source: source, Id: a.PathValue("id"),
+	})
+	if err != nil {
+		return err
+	}
+	return a.reply(http.StatusOK, meteredOf(res.Records[0]))
+}
+
+func showReport(a *request) error {
+	at := a.now
+	if text := a.PathValue("time"); text != "" {
+		millis, err := strconv.ParseInt(text, 10, 64)
+		if err != nil || millis <= 0 || millis > math.MaxInt64/int64(time.Millisecond) {
+			return fault.Invalid.New("the time %.40q is not in milliseconds since 1970", text)
+		}
+		at = time.UnixMilli(millis)
+	}
+	usage, project := pb.NewUsageClient(a.api), "/project/"+segment(a.PathValue("organization"))
+	report, err := FetchReport(a.Context(), usage, project, "", at)
+	if errors.Is(err, fault.Denied) || errors.Is(err, fault.NotFound) {
+		// The caller can read none of the project's usage. Asking about a resource that it can read
+		// tells an organization without usage from an unknown one.
+		var resource string
+		if resource, err = a.readableResource(); err == nil {
+			report, err = FetchReport(a.Context(), usage, project, resource, at)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return a.reply(http.StatusOK, report)
+}
+
+func (a *request) readableResource() (string, error) {
+	req := &pb.WhatCanRequest{Operation: command.Read.String(), Under: string(tree.Resources)}
+	for {
+		res, err := pb.NewAclClient(a.api).WhatCan(a.Context(), req)
+		if err != nil {
+			return "", err
+		}
+		for _, p := range res.Paths {
+			if p != req.Under {
+				return p, nil
+			}
+		}
+		if req.Cursor = res.Cursor; req.Cursor == "" {
+			return "", fault.Denied.New("a report requires Read on the organization's project or on a resource")
+		}
+	}
+}
+
+func (a *request) reply(status int, body any) error {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	a.w.Header().Set("Content-Type", "application/json")
+	a.w.Header().Set("Cache-Control", "no-store")
+	a.w.WriteHeader(status)
+	_, _ = a.w.Write(text) // fails only if the client is gone
+	return nil
+}

@@ -1,0 +1,58 @@
+package server
+
+import (
+	"net/http"
+	"slices"
+
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/rest"
+)
+
+// MonitoringRole lets its holders read the metrics of a node with Config.AuthenticateMonitoring.
+const MonitoringRole = "/role/monitoring"
+
+// guardHealth requires a valid credential if the configuration says so.
+func (n *Node) guardHealth(next http.HandlerFunc) http.HandlerFunc {
+	if !n.config.AuthenticateMonitoring {
+		return next
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		if _, err := pb.NewIdentityClient(n.apiAs(r)).Whoami(r.Context(), &pb.WhoamiRequest{}); err != nil {
+			rest.Refuse(w, r, err)
+			return
+		}
+		next(w, r)
+	}
+}
+
+// guardedMetrics serves the metrics to callers who may read them.
+func (n *Node) guardedMetrics(w http.ResponseWriter, r *http.Request) {
+	if err := n.mayReadMetrics(r); err != nil {
+		rest.Refuse(w, r, err)
+		return
+	}
+	n.showMetrics().ServeHTTP(w, r)
+}
+
+func (n *Node) mayReadMetrics(r *http.Request) error {
+	api, needed := n.apiAs(r), "Read on /"
+	if n.config.AuthenticateMonitoring {
+		me, err := pb.NewIdentityClient(api).Whoami(r.Context(), &pb.WhoamiRequest{})
+		if err != nil || slices.ContainsFunc(me.Roles, func(role *pb.RoleName) bool { return role.Path == MonitoringRole }) {
+			return err
+		}
+		needed += ", or the role " + MonitoringRole + " and View on it"
+	}
+	may, err := pb.NewAclClient(api).Check(r.Context(), &pb.CheckRequest{Operation: command.Read.String(), Path: "/"})
+	if err == nil && !may.Allowed {
+		err = fault.Denied.New("reading metrics requires %s", needed)
+	}
+	return err
+}
+
+// apiAs calls the API as the sender of a request.
+func (n *Node) apiAs(r *http.Request) *rest.Caller {
+	return n.rpc.REST().As(r, r.Header.Get("Authorization"), "")
+}

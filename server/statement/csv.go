@@ -1,0 +1,49 @@
+// Package statement writes project statements as rows, for spreadsheets and cost tools.
+package statement
+
+import pb "acquired/proto/acquired/v1"
+
+// Rows returns a header and the lines of each asset between its opening and closing balance. The
+// amounts from the opening balance on add up to the closing balance.
+func Rows(s *pb.UsageStatementResponse) [][]string {
+	rows := [][]string{{"month", "kind", "project", "resource", "plan", "period", "metric", "quantity", "unit", "price", "person", "day", "account", "reason", "amount", "asset"}}
+	for _, a := range s.Assets {
+		add := func(l *pb.UsageStatementLine) {
+			rows = append(rows, []string{s.Month, l.Kind, l.Project, l.Resource, l.Plan, l.Period, l.Metric, l.Quantity, l.Unit, l.Price, l.Person, l.Day, l.Account, l.Reason, l.Amount, a.Asset})
+		}
+		add(&pb.UsageStatementLine{Kind: "opening-balance", Project: s.Project, Amount: a.OpeningBalance})
+		var uncharged []*pb.UsageStatementLine
+		for _, l := range a.Lines {
+			if l.Kind == "uncharged" {
+				uncharged = append(uncharged, l)
+			} else {
+				add(l)
+			}
+		}
+		add(&pb.UsageStatementLine{Kind: "closing-balance", Project: s.Project, Amount: a.ClosingBalance})
+		for _, l := range uncharged {
+			add(l)
+		}
+		for _, p := range a.ByPerson {
+			add(&pb.UsageStatementLine{Kind: "person-subtotal", Project: s.Project, Person: p.Name, Amount: p.Amount})
+		}
+	}
+	return rows
+}
+
+// Detail says in a few words what a line is for.
+func Detail(l *pb.UsageStatementLine) string {
+	switch {
+	case l.Account != "":
+		return l.Day + ", " + l.Account
+	case l.Kind == "jobs":
+		return "submitted by " + l.Person
+	case l.Kind == "claims" && l.Person != "":
+		return "held by " + l.Person
+	case l.Metric != "" && l.Unit != "":
+		return l.Metric + ": " + l.Quantity + " " + l.Unit + " at " + l.Price
+	case l.Metric != "":
+		return l.Metric + ": " + l.Quantity + " at " + l.Price
+	}
+	return l.Reason
+}
