@@ -88,5 +88,10 @@ var arrayLog = []step{
 	}}},
 	{job.Take.Name, &pb.TakeJobsRequest{Worker: 3 << 20, Free: &pb.JobSize{CoreThousandths: 1000}}},
 	{job.Cancel.Name, &pb.CancelJobsRequest{Ids: []string{"4.1:3"}}},
+	{job.Follow.Name, &pb.FollowJobRequest{Id: "4.1:1"}},
+	{job.Append.Name, &pb.AppendOutputRequest{Id: "4.2", Token: 5 << 20, Data: []byte("o")}},
+	{job.CreateQueue.Name, &pb.CreateQueueRequest{Path: "/queue/audit", Audit: true}},
+	{job.Submit.Name, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{{Queue: "/queue/audit", Payload: []byte("q")}}}},
+	{job.Answers.Name, &pb.JobAnswersRequest{Id: "10.1"}},
 	{job.Drain.Name, &pb.DrainHostRequest{Queue: "/queue/short", Host: "n1"}},
 }

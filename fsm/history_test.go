@@ -325,7 +325,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"corrections", "f2e455d092d25652e2210ed118f08c1b3efec7ad3411a0ad7500ef59a7972446", command.Caller{Principal: command.System}, correctionLog},
 		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
 		{"workers", "efd54e4d710127e750dc3861a6d04e3067a9216914a4aa0b68c02de65977fb88", command.Caller{Principal: command.System}, workerLog},
-		{"arrays", "b0f6c7dcf08486113ba7bbd2a3c7fdceb3f57150f17ea2bafb4829b689288d59", command.Caller{Principal: command.System}, arrayLog},
+		{"arrays", "3063a5fb199682dda187c74c5902102e6df779b5d3082e5a264e379e8ea35c36", command.Caller{Principal: command.System}, arrayLog},
 	} {
 		machine := fsm.New(kv.NewMemory())
 		for i, step := range test.log {

@@ -19,7 +19,7 @@ func (s *session) keepLease(ctx context.Context) {
 		s.mu.Lock()
 		if time.Since(s.heard) > s.lease { // the cluster may have failed them by now
 			for _, r := range s.runs {
-				if r.task.FailWhenLost {
+				if r.task.FailWhenLost && !s.worker.Forwards {
 					r.end(ErrLost)
 				}
 			}

@@ -39,7 +39,7 @@ func (s *session) run(ctx, working, after context.Context, t *Task) {
 	case isBroken:
 		s.setFault(broken.Err)
 		err = s.giveBack(after, t, &pb.GiveBackJobRequest{NotStarted: !broken.Started, Lost: broken.Started})
-	case !started || cause == ErrEnding && result != nil:
+	case !started || cause == ErrEnding && result != nil || s.worker.Forwards && cause != ErrLost && (result == ErrEnding || result == ErrLost):
 		err = s.giveBack(after, t, &pb.GiveBackJobRequest{NotStarted: !started})
 	case cause != ErrLost:
 		err = s.complete(after, t.completion(result, cause, took))
@@ -49,6 +49,7 @@ func (s *session) run(ctx, working, after context.Context, t *Task) {
 	}
 	s.mu.Lock()
 	delete(s.runs, t.Token)
+	delete(s.following, t.Token)
 	s.free = s.free.plus(t.Size, 1)
 	s.mu.Unlock()
 	s.wake()
@@ -71,7 +72,7 @@ func (s *session) giveBack(ctx context.Context, t *Task, req *pb.GiveBackJobRequ
 // otherwise it would stay running until its lease expires, and then run again.
 func (s *session) complete(ctx context.Context, req *pb.CompleteJobRequest) error {
 	if !s.format3.Load() {
-		req.Output = ""
+		req.Output, req.OutputBytes, req.Refused = "", 0, false
 	}
 	send := func(ctx context.Context) (*pb.CompleteJobResponse, error) { return s.client.Job.Complete(ctx, req) }
 	_, err := insist(ctx, send)
@@ -90,6 +91,7 @@ func (t *Task) completion(err, cause error, took time.Duration) *pb.CompleteJobR
 	req := &pb.CompleteJobRequest{
 		Id: t.Id, Token: t.Token, Milliseconds: uint64(max(took.Milliseconds(), 0)), Result: t.Result,
 		Log: strings.ToValidUTF8(t.LogAddress, "?"), Tail: lastBytes(t.Tail, maxTail), Output: lastBytes(t.Output, maxTail),
+		OutputBytes: uint64(t.OutputBytes),
 	}
 	if err == nil {
 		return req
@@ -100,6 +102,7 @@ func (t *Task) completion(err, cause error, took time.Duration) *pb.CompleteJobR
 	timedOut := cause == ErrTime || errors.Is(err, ErrTime)
 	if f, ok := errors.AsType[*Failure](err); ok {
 		req.Exit, req.Again, req.AfterSeconds, req.Final = cmp.Or(f.Status, 1), f.Again, uint64(f.After/time.Second), f.Final
+		req.Refused = f.Refused
 		if t.Took != 0 && t.Took < time.Duration(t.TimeLimitSeconds)*time.Second {
 			timedOut = false // it failed in time, and the worker noticed late
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,8 @@ type session struct {
 	number uint64 // of the worker
 	free   size
 	runs   map[uint64]*run // by token
+	// following has the tokens of runs whose followers are not yet confirmed to the cluster.
+	following map[uint64]bool
 	// heard is when the cluster last confirmed the runs; zero after it has dropped the worker.
 	heard time.Time
 	// fault says why the worker is out of service, and faultAt when that was last observed.
@@ -102,10 +105,11 @@ func (s *session) wake() {
 func (s *session) join(ctx context.Context) error {
 	req := &pb.JoinWorkersRequest{
 		Queues: s.worker.Queues, Size: s.all.message(), LeaseSeconds: uint64(s.lease / time.Second), Before: s.number, Host: s.worker.Host,
+		Forwards: s.worker.Forwards,
 	}
 	res, err := insist(ctx, func(ctx context.Context) (*pb.JoinWorkersResponse, error) {
 		res, err := s.client.Job.Join(ctx, req)
-		if req.Host != "" && !s.format3.Load() && refusesNewFields(err) {
+		if req.Host != "" && !req.Forwards && !s.format3.Load() && refusesNewFields(err) {
 			req.Host = ""
 			return nil, fault.Unavailable.New("the cluster does not know host names yet")
 		}
@@ -182,14 +186,15 @@ func (s *session) takeOnce(ctx, after context.Context) error {
 }
 
 // wait reports whether a job is ready, and stops runs that were cancelled. It returns early on wake.
-func (s *session) wait(ctx context.Context) (ready bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, waitFor+callFor)
+func (s *session) wait(working context.Context) (ready bool, err error) {
+	ctx, cancel := context.WithTimeout(working, waitFor+callFor)
 	defer cancel()
 	s.mu.Lock()
 	req := &pb.WaitForJobsRequest{Worker: s.number, Free: s.free.message(), Seconds: uint32(waitFor / time.Second)}
 	if s.fault != "" {
 		req.Free, req.Seconds = nil, uint32(recheckAfter/time.Second)
 	}
+	req.Streams, req.Following = s.format3.Load(), slices.Collect(maps.Keys(s.following))
 	for token, r := range s.runs {
 		if r.stopping {
 			req.Stopping = append(req.Stopping, token)
@@ -212,6 +217,7 @@ func (s *session) wait(ctx context.Context) (ready bool, err error) {
 		return false, nil
 	}
 	s.stop(res.GetStop(), ErrCancelled)
+	s.follow(working, res.GetFollow())
 	return res.GetReady(), err
 }
 
@@ -253,9 +259,13 @@ func (s *session) start(ctx, after context.Context) error {
 				earlier.end(ErrLost)
 			}
 		}
-		limited, cancel := context.WithTimeoutCause(after, time.Duration(taken.TimeLimitSeconds)*time.Second, ErrTime)
+		limit := time.Duration(taken.TimeLimitSeconds) * time.Second
+		if s.worker.Forwards {
+			limit = math.MaxInt64
+		}
+		limited, cancel := context.WithTimeoutCause(after, limit, ErrTime)
 		running, stop := context.WithCancelCause(limited)
-		r := &run{task: &Task{TakenJob: taken}, stop: stop}
+		r := &run{task: &Task{TakenJob: taken, jobs: s.client.Job, follow: make(chan struct{}, 1)}, stop: stop}
 		s.runs[taken.Token] = r
 		s.free = s.free.plus(taken.Size, -1)
 		s.running.Go(func() {

@@ -51,6 +51,10 @@ type Worker struct {
 	// which the list of workers shows; it is then called every 30 seconds until it returns nil.
 	// If Healthy is nil, only a WorkerError takes the worker out of service, until Run is restarted.
 	Healthy func() error
+	// Forwards is for a function that runs jobs in another system, and finds a job there again
+	// instead of starting it twice. Its runs have no time limit, and losing one is not held against
+	// the job. The function returns ErrEnding or ErrLost to leave a job unfinished. Requires format 3.
+	Forwards bool
 	// Log gets what the worker cannot return. Nil is slog.Default.
 	Log *slog.Logger
 }
@@ -67,6 +71,12 @@ type Task struct {
 	// Took is how long the job ran, if the function knows better than Run, for example because
 	// another system ran it. Zero is how long the function took.
 	Took time.Duration
+	// OutputBytes is the final size of the Source of Stream, if there is one.
+	OutputBytes int64
+
+	jobs pb.JobClient
+	// follow gets a value when somebody begins to follow the output.
+	follow chan struct{}
 }
 
 // A Failure says more of how a run ended than another error, which is a failure with the status 1.
@@ -78,6 +88,8 @@ type Failure struct {
 	After time.Duration
 	// Final: the job is not tried again.
 	Final bool
+	// Refused: the provider declines the job, free of charge. A brokered job moves to the next one.
+	Refused bool
 }
 
 // Error implements error.
@@ -136,7 +148,7 @@ func Run(ctx context.Context, c *client.Client, w Worker, do func(context.Contex
 	s := &session{
 		client: c, worker: w, do: do, all: size{cores: uint64(runtime.NumCPU()) * 1000}, runs: make(map[uint64]*run),
 		changed: make(chan struct{}, 1), log: cmp.Or(w.Log, slog.Default()), lease: cmp.Or(w.Lease, time.Minute),
-		number: w.Before,
+		number: w.Before, following: make(map[uint64]bool),
 	}
 	if w.Size != nil {
 		s.all = size{w.Size.CoreThousandths, w.Size.MemoryMib, uint64(w.Size.Gpus)}

@@ -44,7 +44,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
 		access.ACLCommand(g),
 		cluster.AgentCommand(),
-		ledger.AuditCommand(g),
+		withVerbs(ledger.AuditCommand(g), job.AuditCommands(g)),
 		bench.Command(g),
 		claim.Command(g),
 		cluster.Command(g),
@@ -60,4 +60,9 @@ func nouns(g *cli.Globals) []*cobra.Command {
 		cli.VersionCommand(g),
 		job.WorkerCommand(g),
 	}
+}
+
+func withVerbs(cmd *cobra.Command, verbs []*cobra.Command) *cobra.Command {
+	cmd.AddCommand(verbs...)
+	return cmd
 }

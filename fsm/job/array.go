@@ -43,14 +43,14 @@ func (a *array) fields(f kv.Fields) kv.Fields {
 	return f.Amount(&a.cost).Uint(&a.used).Int(&a.started).Text(&a.reason)
 }
 
-// taskKey finds a task by its number, or an array's unfinished tasks by whether they are held back.
-type taskKey struct {
-	array command.ID
-	n     uint64
+// numbered is a key for the things of a job that have numbers: tasks, classes of tasks, parts of output.
+type numbered struct {
+	job command.ID
+	n   uint64
 }
 
 // AppendKey implements kv.Key.
-func (k taskKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(k.array.AppendKey(b), k.n) }
+func (k numbered) AppendKey(b []byte) []byte { return kv.AppendUint64Key(k.job.AppendKey(b), k.n) }
 
 const activeTasks, heldTasks = 0, 1
 
@@ -63,19 +63,19 @@ var (
 		}
 	})
 
-	tasksByNumber = kv.NewIndex(&Schema, orders, "job/task_by_number", func(o order, add func(taskKey)) {
+	tasksByNumber = kv.NewIndex(&Schema, orders, "job/task_by_number", func(o order, add func(numbered)) {
 		if o.isTask() {
-			add(taskKey{o.array, o.task})
+			add(numbered{o.array, o.task})
 		}
 	})
 
-	unfinishedTasks = kv.NewIndex(&Schema, jobs, "job/unfinished_task", func(j record, add func(taskKey)) {
+	unfinishedTasks = kv.NewIndex(&Schema, jobs, "job/unfinished_task", func(j record, add func(numbered)) {
 		switch {
 		case !j.isTask() || j.state == ended:
 		case j.isHeld():
-			add(taskKey{j.array, heldTasks})
+			add(numbered{j.array, heldTasks})
 		default:
-			add(taskKey{j.array, activeTasks})
+			add(numbered{j.array, activeTasks})
 		}
 	})
 )
@@ -160,7 +160,7 @@ func advanceArray(tx *command.Tx, q *queue, id command.ID) {
 }
 
 func firstHeld(r kv.Reader, id command.ID) (task record, ok bool) {
-	for task := range unfinishedTasks.Scan(r, taskKey{id, heldTasks}, nil, false) {
+	for task := range unfinishedTasks.Scan(r, numbered{id, heldTasks}, nil, false) {
 		return task, true
 	}
 	return task, false
@@ -226,7 +226,7 @@ func (j *record) stopArray(tx *command.Tx, q *queue, as outcome, reason string) 
 	jobs.Put(tx.Tx, *j)
 	dropPending(tx, j.id, as, reason)
 	for _, class := range []uint64{heldTasks, activeTasks} { // ending an active task would release a held one
-		for _, task := range slices.Collect(unfinishedTasks.Scan(tx, taskKey{j.id, class}, nil, false)) {
+		for _, task := range slices.Collect(unfinishedTasks.Scan(tx, numbered{j.id, class}, nil, false)) {
 			task.stop(tx, q, reason)
 		}
 	}

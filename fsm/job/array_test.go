@@ -269,11 +269,3 @@ func TestArraysAndDependencies(t *testing.T) {
 		t.Fatalf("the payer has %s after runs for %d cents", c.money(physics), most)
 	})
 }
-
-func BenchmarkSubmitArrayOfAMillion(b *testing.B) {
-	c := newCentre(b)
-	c.fund(physics, "1000000000.00")
-	for b.Loop() {
-		c.submit(c.paul, spec(short, tiny, array("1-1000000")))
-	}
-}

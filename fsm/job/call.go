@@ -45,7 +45,9 @@ type Guest struct {
 }
 
 // Calm says that there is nothing to do for any worker.
-func Calm(r kv.Reader) bool { return clockOf(r).lanes == 0 && runsToStop.Empty(r) }
+func Calm(r kv.Reader) bool {
+	return clockOf(r).lanes == 0 && runsToStop.Empty(r) && runsToFollow.Empty(r)
+}
 
 // Call gives answers for those of the guests that are to act, the longest waiting first: as many
 // as there are jobs, so that one job does not wake all workers. The others have nil.
@@ -64,6 +66,12 @@ func Call(v *command.Reading, guests []Guest) (answers []*pb.WaitForJobsResponse
 		if stop := w.toStop(v, g.Request.Stopping); len(stop) > 0 && !g.Called {
 			answers[i] = &pb.WaitForJobsResponse{Stop: stop}
 			continue
+		}
+		if g.Request.Streams && !g.Called {
+			if follow := w.toFollow(v, g.Request.Following); len(follow) > 0 {
+				answers[i] = &pb.WaitForJobsResponse{Follow: follow}
+				continue
+			}
 		}
 		free, _ := parseSize(g.Request.Free)
 		if (free == size{}) || w.fault != "" || !left.take(w, free) || g.Called {

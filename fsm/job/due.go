@@ -94,6 +94,11 @@ func (j *record) happen(tx *command.Tx) {
 		j.endUnstarted(tx, &q)
 	case j.state == waiting:
 		j.wake(tx, &q)
+	case j.state == ready: // its provider has not started it in time; the last one may take longer
+		if o := mustOrder(tx, j.id); !j.passOn(tx, &q, o) {
+			j.due = moveDue(tx, j.id, j.due, min(j.startBy, tx.Time+max(int64(o.offer), usualOffer)*second))
+			jobs.Put(tx.Tx, *j)
+		}
 	default:
 		panic("job: nothing can be due of a job that is " + stateNames[j.state])
 	}
@@ -104,6 +109,11 @@ func (j *record) happen(tx *command.Tx) {
 func (j *record) forget(tx *command.Tx, q *queue) {
 	if j.owes(tx) || j.isArray() && hasTasks(tx, j.id) {
 		j.due = moveDue(tx, j.id, j.due, tx.Time+day)
+		jobs.Put(tx.Tx, *j)
+		return
+	}
+	if !forgetOutput(tx, j.id) {
+		j.due = moveDue(tx, j.id, j.due, tx.Time+second)
 		jobs.Put(tx.Tx, *j)
 		return
 	}

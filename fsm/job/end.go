@@ -33,6 +33,9 @@ const (
 	reasonArray = "array"
 
 	reasonDependency = "dependency"
+	// The provider declined the job, or another run would exceed its maximum cost.
+	reasonRefused = "refused"
+	reasonCost    = "cost"
 )
 
 // statusTimeout, in a final completion, reports that the run reached its time limit.
@@ -121,7 +124,22 @@ func (j *record) complete(tx *command.Tx, q *queue, o *order, req *pb.CompleteJo
 	if tx.Format >= 3 {
 		j.output = req.Output
 	}
-	milliseconds := min(req.Milliseconds, o.limit, uint64(max(tx.Time-j.started, 0))/1e6)
+	if q.audit { // its answers are read with an audit line
+		j.output = ""
+	}
+	if out, ok := outputs.Get(tx, j.id); ok {
+		out.written = req.OutputBytes
+		outputs.Put(tx.Tx, out)
+	}
+	if req.Refused {
+		j.refuse(tx, q, o, r.stopping)
+		return
+	}
+	since := j.started
+	if j.forwarded { // it may have run at the partner under an earlier token
+		since = j.submitted
+	}
+	milliseconds := min(req.Milliseconds, o.limit, uint64(max(tx.Time-since, 0))/1e6)
 	j.capped = milliseconds < req.Milliseconds
 	isFailure := req.Exit != 0 && !req.Again && !r.stopping
 	timedOut := tx.Format >= 3 && isFailure && req.Final && req.Exit == statusTimeout
@@ -135,7 +153,7 @@ func (j *record) complete(tx *command.Tx, q *queue, o *order, req *pb.CompleteJo
 		j.end(tx, q, cancelled, o.stopReason(tx))
 	case req.Again && j.again < MaxAgain:
 		j.again++
-		j.tryAgain(tx, q, cmp.Or(int64(req.AfterSeconds)*second, j.pause(j.again)))
+		j.tryAgain(tx, q, o, cmp.Or(int64(req.AfterSeconds)*second, j.pause(j.again)))
 	case req.Again:
 		j.end(tx, q, failed, reasonAgain)
 	case !isFailure:
@@ -148,12 +166,27 @@ func (j *record) complete(tx *command.Tx, q *queue, o *order, req *pb.CompleteJo
 			j.end(tx, q, failed, reasonExit)
 			return
 		}
-		j.tryAgain(tx, q, j.pause(j.failures))
+		j.tryAgain(tx, q, o, j.pause(j.failures))
+	}
+}
+
+// refuse ends a run that its provider declined, free of charge.
+func (j *record) refuse(tx *command.Tx, q *queue, o *order, stopping bool) {
+	j.lighten(tx, o, noMoney)
+	switch {
+	case stopping:
+		j.end(tx, q, cancelled, o.stopReason(tx))
+	case !j.passOn(tx, q, *o):
+		j.end(tx, q, failed, reasonRefused)
 	}
 }
 
 // tryAgain makes the job wait for its next run.
-func (j *record) tryAgain(tx *command.Tx, q *queue, pause int64) {
+func (j *record) tryAgain(tx *command.Tx, q *queue, o *order, pause int64) {
+	if j.exceedsMaxCost(tx, o) {
+		j.end(tx, q, failed, reasonCost)
+		return
+	}
 	j.extendDeadline(tx, tx.Time+pause)
 	reason := reasonRetry
 	if !j.fundAgain(tx) {

@@ -43,7 +43,11 @@ func (j *record) queueUp(tx *command.Tx, q *queue, o *order) {
 	j.become(tx, q, ready)
 	j.reason = ""
 	j.lineUp(tx, o)
-	j.due = moveDue(tx, j.id, j.due, j.startBy)
+	deadline := j.startBy
+	if o.isBrokered() {
+		deadline = min(deadline, tx.Time+int64(o.offer)*second)
+	}
+	j.due = moveDue(tx, j.id, j.due, deadline)
 	jobs.Put(tx.Tx, *j)
 }
 
@@ -143,15 +147,20 @@ func (j *record) finish(tx *command.Tx, q *queue, as outcome, reason string) {
 	j.outcome, j.reason, j.ended = as, reason, tx.Time
 	j.scheduleAfterEnd(tx, q)
 	if j.tab != (command.ID{}) && !j.isArray() {
-		t := mustTab(tx, j.tab)
-		if !j.unfunded {
-			t.most = less(t.most, j.most)
-		}
-		t.open--
-		t.settle(tx)
+		j.settleTab(tx)
 	}
 	jobs.Put(tx.Tx, *j)
 	j.notifyEnded(tx)
+}
+
+// settleTab tells the tab that the job will cost no more.
+func (j *record) settleTab(tx *command.Tx) {
+	t := mustTab(tx, j.tab)
+	if !j.unfunded {
+		t.most = less(t.most, j.most)
+	}
+	t.open--
+	t.settle(tx)
 }
 
 // account notes what a run used, which has ended. It costs money, counts for the share, and is

@@ -94,6 +94,9 @@ const (
 	// A worker has patience to stop a job that is cancelled, or that reached its time limit.
 	patience = 300 * second
 
+	// unlimited stands in for the time limit of a forwarded run, which also waits at the partner.
+	unlimited = 100 * 366 * day
+
 	firstPause = 10 * second
 	mostPause  = hour
 	// A job waits for money this long before it asks again, and a payment that was refused.

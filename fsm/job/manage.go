@@ -100,6 +100,9 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 		if err := j.checkRetryable(tx, o); err != nil {
 			return err
 		}
+		if j.exceedsMaxCost(tx, o) {
+			return fault.Conflict.New("another run of job %s could exceed its maximum cost of %s: submit a new job", j.id.String(), o.maxCost).With("job", j.id.String())
+		}
 		if _, broken := o.unmet(tx); broken != nil {
 			return fault.Conflict.New("job %s depends on job %s with the condition %q, which is not met: retry that job first",
 				j.id.String(), broken.job.String(), broken.when).With("job", j.id.String())

@@ -42,6 +42,12 @@ func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error
 		return nil, err
 	}
 	described := describe(v, acl.NamesFor(v, &v.Caller, v.Time), &j, &o, as)
+	if as.listed {
+		out := outputOf(v, j.id)
+		if described.Parts, described.OutputBytes = out.parts, out.written; out.parts > 0 {
+			described.Runs = j.runs
+		}
+	}
 	if as.whole || as.worker {
 		if o.isTask() {
 			o = mustOrder(v, o.array)
@@ -110,6 +116,9 @@ func (o *order) describe() *pb.JobSpec {
 		FailWhenLost: o.failWhenLost, Levels: o.levels.String(), Project: string(o.project), Payer: string(o.payer),
 		StartAfterUnixNanos: o.startAfter, StartByUnixNanos: o.startBy, Tags: describeTags(o.tags),
 		Array: o.indexes, After: describeDependencies(o.after), Script: o.script, Directory: o.directory, Image: o.image, Notify: o.notify,
+	}
+	if o.isBrokered() {
+		spec.Queue, spec.MaxCost, spec.OfferSeconds = "", o.maxCost, o.offer
 	}
 	for _, data := range o.uses {
 		spec.Uses = append(spec.Uses, string(data))
@@ -272,7 +281,7 @@ func listQueues(v *command.Reading, req *pb.QueuesRequest) (*pb.QueuesResponse, 
 	for _, q := range all[:min(limit, len(all))] {
 		d := &pb.QueueDescription{
 			Path: string(q.path), Plan: q.plan, MaxTimeSeconds: uint64(q.maxTime / second),
-			FreeFailures: q.freeFailures, KeepSeconds: uint64(q.keep / second), Paused: q.paused,
+			FreeFailures: q.freeFailures, KeepSeconds: uint64(q.keep / second), Paused: q.paused, Audit: q.audit,
 		}
 		if q.resource != "" {
 			d.Resource = acl.NamesFor(v, &v.Caller, v.Time).Of(q.resource)

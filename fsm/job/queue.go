@@ -35,13 +35,19 @@ type queue struct {
 	freeFailures bool
 	keep         int64
 	paused       bool
+	// audit makes its jobs audit scans.
+	audit bool
 	// jobs counts those that are kept, by state.
 	jobs [states]uint64
 }
 
 func (q *queue) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&q.number).Path(&q.path, &q.resource).Text(&q.plan).Int(&q.maxTime).Bool(&q.freeFailures)
-	return f.Int(&q.keep).Bool(&q.paused).Uint(&q.jobs[waiting], &q.jobs[ready], &q.jobs[running], &q.jobs[ended])
+	f = f.Int(&q.keep).Bool(&q.paused).Uint(&q.jobs[waiting], &q.jobs[ready], &q.jobs[running], &q.jobs[ended])
+	if f.End(!q.audit) {
+		return f
+	}
+	return f.Bool(&q.audit)
 }
 
 var (
@@ -142,7 +148,7 @@ func createQueue(tx *command.Tx, req *pb.CreateQueueRequest) (*pb.CreateQueueRes
 	}
 	c.queues++
 	c.put(tx)
-	return &pb.CreateQueueResponse{Index: tx.Index}, termsOfNew(req).apply(tx, &queue{number: tree.Find(tx, p).Born, path: p})
+	return &pb.CreateQueueResponse{Index: tx.Index}, termsOfNew(req).apply(tx, &queue{number: tree.Find(tx, p).Born, path: p, audit: req.Audit})
 }
 
 func termsOfChange(req *pb.ChangeQueueRequest) *terms {

@@ -34,6 +34,9 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 	}
 	o := mustOrder(tx, j.id)
 	left := int64(o.limit)*1e6 + patience - (tx.Time - j.started)
+	if j.forwarded {
+		left = unlimited
+	}
 	switch {
 	case j.state != ready || len(j.completed) > 0:
 		return nil, fault.Conflict.New("the run of job %s is over, and the job is %s", req.Id, stateNames[j.state]).With("job", req.Id)
@@ -47,7 +50,9 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 	c.runs++
 	c.put(tx)
 	j.become(tx, &q, running)
-	j.losses--
+	if !j.forwarded {
+		j.losses--
+	}
 	j.due = moveDue(tx, j.id, j.due, 0)
 	j.load(tx, &o)
 	jobs.Put(tx.Tx, j)

@@ -42,7 +42,7 @@ func seeRef(r kv.Reader, caller *command.Caller, now int64, text string) (j reco
 	if j, o, as, err = see(r, caller, now, ref.id); err != nil || !ref.isTask {
 		return j, o, as, err
 	}
-	for task := range tasksByNumber.Scan(r, taskKey{ref.id, ref.task}, nil, false) {
+	for task := range tasksByNumber.Scan(r, numbered{ref.id, ref.task}, nil, false) {
 		return see(r, caller, now, task.id)
 	}
 	return j, o, as, fault.NotFound.New("job %s has no task %d: an array creates its tasks shortly before they start", ref.id.String(), ref.task).With("job", text)

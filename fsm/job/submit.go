@@ -22,7 +22,7 @@ import (
 
 // Submit hands in jobs; Quote says what it would set aside.
 var (
-	Submit = command.Since(2, command.Define(&Commands, "job.submit", maySubmit, submit))
+	Submit = command.Since(2, command.WhenRefused(command.Define(&Commands, "job.submit", maySubmit, submit), noteRefusedScan))
 	Quote  = command.DefineQuery(&Commands, "job.quote",
 		func(_ kv.Reader, req *pb.QuoteJobsRequest) ([]command.Need, error) { return needsOfJobs(req.Jobs) }, quote)
 )
@@ -41,12 +41,23 @@ func maySubmit(_ kv.Reader, req *pb.SubmitJobsRequest) ([]command.Need, error) {
 	return needs, nil
 }
 
+// noteRefusedScan gives a refused audit scan a line in the audit log.
+func noteRefusedScan(tx *command.Tx, req *pb.SubmitJobsRequest, refusal *fault.Fault) *fault.Fault {
+	for _, spec := range req.Jobs {
+		if q, _ := queuesByPath.Find(tx, checked(spec.GetQueue())); q.audit {
+			tx.Note(command.NoteOn("ask for an audit scan in", string(q.path)))
+			break
+		}
+	}
+	return refusal
+}
+
 // needsOfJobs gives what submitting takes. Whether the caller is a member of a project, the body asks.
 func needsOfJobs(specs []*pb.JobSpec) (needs []command.Need, err error) {
 	if err := between("the number of jobs", uint64(len(specs)), 1, MaxSubmitted); err != nil {
 		return nil, err
 	}
-	names := make(map[string]bool)
+	names, brokered := make(map[string]bool), 0
 	add := func(o command.Operation, p path.Path) {
 		if n := (command.Need{Operation: o, Path: p}); p != "" && !slices.Contains(needs, n) {
 			needs = append(needs, n)
@@ -64,6 +75,10 @@ func needsOfJobs(specs []*pb.JobSpec) (needs []command.Need, err error) {
 			return nil, inJob(i, len(specs), err)
 		}
 		names[o.name] = true
+		if o.isBrokered() { // the body chooses among the queues that the caller may use
+			brokered++
+			add(command.Anyone, path.Root)
+		}
 		add(command.Submit, o.queue)
 		add(command.View, o.project)
 		add(command.Spend, o.payer)
@@ -71,7 +86,7 @@ func needsOfJobs(specs []*pb.JobSpec) (needs []command.Need, err error) {
 			add(command.Read, data)
 		}
 	}
-	return needs, nil
+	return needs, between("the number of jobs with a maximum cost in one call", uint64(brokered), 0, MaxBrokered)
 }
 
 // inJob says which job of several an error is about.
@@ -101,7 +116,10 @@ func parseOrder(spec *pb.JobSpec) (o order, err error) {
 	if spec != nil && spec.Priority != nil {
 		o.priority = uint8(*spec.Priority)
 	}
-	if o.queue, err = parseQueue(spec.GetQueue()); err != nil {
+	if o.brokering, err = parseBrokering(spec); err == nil && !o.isBrokered() {
+		o.queue, err = parseQueue(spec.GetQueue())
+	}
+	if err != nil {
 		return o, err
 	}
 	if o.size, err = parseSize(spec.Size); err != nil {
@@ -210,11 +228,23 @@ func prepare(r kv.Reader, now int64, caller *command.Caller, specs []*pb.JobSpec
 
 func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill) ([]*bill, error) {
 	o, j := &d.order, &d.job
+	was, exists := named(r, o)
+	if o.isBrokered() {
+		if o.queue = was.queue; !exists {
+			if err := o.mayWorkFor(r, now); err != nil {
+				return nil, err
+			}
+			offers, err := o.offers(r, now, noMoney, "")
+			if err != nil {
+				return nil, err
+			}
+			o.queue = offers[0].queue.path
+		}
+	}
 	q, err := findQueue(r, string(o.queue))
 	if err != nil {
 		return nil, err
 	}
-	was, exists := named(r, o)
 	if system.CurrentFormat(r) >= 3 {
 		o.fitDefaults(spec, &q, &was)
 	}
@@ -232,6 +262,8 @@ func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill)
 	switch {
 	case int64(o.limit)*1e6 > q.maxTime:
 		return nil, fault.Invalid.New("the job may run for %d seconds, and %s takes jobs of at most %d", o.limit/1000, q.path, q.maxTime/second).With("path", string(q.path))
+	case q.audit && o.indexes != "":
+		return nil, fault.Invalid.New("%s is an audit queue, which takes no arrays", q.path).With("path", string(q.path))
 	case j.startBy <= now:
 		return nil, fault.Conflict.New("the job is to start before it is submitted")
 	case j.startBy > now+mostStart:
@@ -303,6 +335,9 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 			d.enter(tx)
 		}
 		res.Jobs = append(res.Jobs, &pb.SubmittedJob{Id: d.order.id.String(), Existing: existing})
+		if d.order.isBrokered() {
+			res.Jobs[i].Queue = string(d.order.queue)
+		}
 	}
 	return res, nil
 }
@@ -317,6 +352,9 @@ func (d *draft) enter(tx *command.Tx) {
 	orders.Insert(tx.Tx, *o)
 	q := mustQueue(tx, j.queue)
 	q.jobs[waiting]++
+	if q.audit {
+		tx.Note(command.NoteOn("ask for audit scan "+o.id.String()+" in", string(q.path)))
+	}
 	j.id, j.submitted = o.id, tx.Time
 	j.share, _ = shareOf(tx, o)
 	if o.indexes != "" {

@@ -17,7 +17,7 @@ type bytesKey []byte
 // AppendKey implements kv.Key. The length comes first, so none is the beginning of another.
 func (k bytesKey) AppendKey(b []byte) []byte { return kv.AppendString(b, []byte(k)) }
 
-// order is what was asked for. It never changes.
+// order is what was asked for. Only the queue of a brokered job changes.
 type order struct {
 	id    command.ID
 	who   person
@@ -44,6 +44,9 @@ type order struct {
 	// script, directory and image say what runs, and where.
 	script           []byte
 	directory, image string
+	brokering
+	// tried are the queues that a brokered job has left.
+	tried []uint64
 	// notify asks for a notification when the job ends.
 	notify bool
 	// array and task are set for a task: the id of its array, and its number.
@@ -52,20 +55,21 @@ type order struct {
 }
 
 func (o *order) fields(f kv.Fields) kv.Fields {
-	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup() && !o.notify
+	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup() && !o.isBrokered() && !o.notify
 	if f = f.With(o.id.Fields, o.who.fields, o.contents); f.End(o.projectBorn == 0 && plain) {
 		return f
 	}
 	if f = f.Uint(&o.projectBorn); f.End(plain) {
 		return f
 	}
-	return f.With(o.laterContents, o.array.Fields).Uint(&o.task)
+	f = f.With(o.laterContents, o.array.Fields).Uint(&o.task)
+	return kv.List(f, &o.tried, MaxProviders, func(n *uint64, f kv.Fields) kv.Fields { return f.Uint(n) })
 }
 
 // laterContents continues contents with what format 3 added.
 func (o *order) laterContents(f kv.Fields) kv.Fields {
 	f = kv.List(f.Text(&o.indexes), &o.after, MaxDependencies, (*dependency).fields)
-	return f.Bytes(&o.script).Text(&o.directory, &o.image).Bool(&o.notify)
+	return f.Bytes(&o.script).Text(&o.directory, &o.image).Bool(&o.notify).With(o.brokering.fields)
 }
 
 // needsSetup reports whether the job asks for something that a worker of format 2 would ignore.
@@ -172,6 +176,8 @@ type record struct {
 	output string
 	// array is the id of a task's array. An array has its own id here.
 	array command.ID
+	// forwarded is set if the newest run is that of a worker that forwards its jobs.
+	forwarded bool
 }
 
 func (j *record) fields(f kv.Fields) kv.Fields {
@@ -180,13 +186,14 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
 	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
 	f = f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
-	if f.End(j.output == "" && j.array == command.ID{}) {
+	plain := j.array == command.ID{} && !j.forwarded
+	if f.End(j.output == "" && plain) {
 		return f
 	}
-	if f = f.Text(&j.output); f.End(j.array == command.ID{}) {
+	if f = f.Text(&j.output); f.End(plain) {
 		return f
 	}
-	return f.With(j.array.Fields)
+	return f.With(j.array.Fields).Bool(&j.forwarded)
 }
 
 // due is when something happens to a job or a tab.

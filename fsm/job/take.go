@@ -56,7 +56,7 @@ type found struct {
 // lanes gives the lanes of a queue with jobs for the worker, in the order in which they are served.
 func (c *chooser) lanes(q *queue) iter.Seq[found] {
 	return func(yield func(found) bool) {
-		if q.jobs[ready] == 0 || q.paused {
+		if q.jobs[ready] == 0 || q.paused || q.audit && c.isOld() {
 			return
 		}
 		if p := c.promise; p != nil && p.queue.number == q.number && p.lane.size.fits(c.free) {
@@ -211,12 +211,16 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	c.put(tx)
 	j.token, j.completed, j.worker, j.started = c.token, nil, w.who, tx.Time
 	j.runs++
+	over := c.lease + o.limit*1e6 + patience
+	if j.forwarded = w.forwards; j.forwarded {
+		over = c.lease + unlimited
+	}
 	j.due = moveDue(tx, j.id, j.due, 0)
 	j.load(tx, &o)
 	jobs.Put(tx.Tx, j)
 	runs.Insert(tx.Tx, run{
 		job: j.id, queue: q.number, token: c.token, worker: w.number, seen: tx.Time,
-		ends: c.lease + w.lease, over: c.lease + o.limit*1e6 + patience,
+		ends: c.lease + w.lease, over: over,
 	})
 	if j.isTask() {
 		advanceArray(tx, q, j.array)
@@ -232,6 +236,11 @@ func Fill(v *command.Reading, res *pb.TakeJobsResponse) {
 		j, _ := jobs.Get(v, id)
 		if !ok || j.token != t.Token || j.state == ended {
 			continue
+		}
+		q := mustQueue(v, j.queue)
+		t.Audit, t.Followed = q.audit, outputOf(v, id).followedUntil > v.Time
+		if levels := o.required(v, &q); levels != (project.Levels{}) {
+			t.Levels = levels.String()
 		}
 		if o.isTask() {
 			t.Array, t.Task, o = o.array.String(), o.task, mustOrder(v, o.array)

@@ -76,7 +76,7 @@ func (j *record) whyArray(v *command.Reading) (reason, text string) {
 	if a := mustArray(v, j.id); a.tasks[running] > 0 {
 		return "running", fmt.Sprintf("%d of its tasks are running, and %d wait", a.tasks[running], a.pending+a.tasks[waiting]+a.tasks[ready])
 	}
-	for task := range unfinishedTasks.Scan(v, taskKey{j.id, activeTasks}, nil, false) {
+	for task := range unfinishedTasks.Scan(v, numbered{j.id, activeTasks}, nil, false) {
 		o := mustOrder(v, task.id)
 		reason, text = task.why(v, &o)
 		return reason, fmt.Sprintf("task %d: %s", o.task, text)
@@ -141,6 +141,15 @@ func (j *record) whyEnded(v *command.Reading, o *order) (reason, text string) {
 			return reasonDependency, fmt.Sprintf("it was cancelled because job %s did not meet the condition %q", broken.job.String(), broken.when)
 		}
 		return reasonDependency, "it was cancelled because a job that it depends on did not meet its condition"
+	case reasonRefused:
+		if o.isBrokered() {
+			return reasonRefused, "its provider refused it, and no other is left"
+		}
+		return reasonRefused, "its provider refused it"
+	case reasonCost:
+		return reasonCost, "another run could exceed its maximum cost of " + o.maxCost
+	case reasonFunds:
+		return reasonFunds, "there was no money for the next provider"
 	case reasonExit:
 		return reasonExit, fmt.Sprintf("it failed %d times, the last with status %d", j.failures, j.exit)
 	case reasonTimeout:

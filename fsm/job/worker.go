@@ -29,18 +29,20 @@ type worker struct {
 	host  string
 	// promised is a large job for which the worker keeps room.
 	promised command.ID
+	// forwards is set if it runs its jobs elsewhere.
+	forwards bool
 }
 
 func (w *worker) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&w.number).With(w.who.fields).Paths(&w.queues, MaxWorkerQueues).With(w.size.fields)
-	plain := w.host == "" && w.promised == command.ID{}
+	plain := w.host == "" && w.promised == command.ID{} && !w.forwards
 	if f = f.Uint(&w.lease, &w.ends); f.End(w.fault == "" && plain) {
 		return f
 	}
 	if f = f.Text(&w.fault); f.End(plain) {
 		return f
 	}
-	return f.Text(&w.host).With(w.promised.Fields)
+	return f.Text(&w.host).With(w.promised.Fields).Bool(&w.forwards)
 }
 
 // run is a job that runs.
@@ -53,10 +55,16 @@ type run struct {
 	// seen is the log time at which the worker last said that it runs.
 	seen     int64
 	stopping bool
+	// followed is set from when somebody follows the output until the worker confirms that.
+	followed bool
 }
 
 func (r *run) fields(f kv.Fields) kv.Fields {
-	return f.With(r.job.Fields).Uint(&r.queue, &r.token, &r.worker, &r.ends, &r.over).Int(&r.seen).Bool(&r.stopping)
+	f = f.With(r.job.Fields).Uint(&r.queue, &r.token, &r.worker, &r.ends, &r.over).Int(&r.seen).Bool(&r.stopping)
+	if f.End(!r.followed) {
+		return f
+	}
+	return f.Bool(&r.followed)
 }
 
 var (
@@ -155,7 +163,7 @@ func join(tx *command.Tx, req *pb.JoinWorkersRequest) (*pb.JoinWorkersResponse, 
 	}
 	c.workers++
 	c.token = nextToken(tx, c.token)
-	w := worker{number: c.token, who: personOf(tx, &tx.Caller), lease: usualLease, host: req.Host}
+	w := worker{number: c.token, who: personOf(tx, &tx.Caller), lease: usualLease, host: req.Host, forwards: req.Forwards}
 	w.size, _ = parseSize(req.Size)
 	if req.LeaseSeconds != 0 {
 		w.lease = req.LeaseSeconds * second
@@ -287,9 +295,11 @@ func (r *run) lose(tx *command.Tx) {
 		j.end(tx, &q, cancelled, o.stopReason(tx))
 		return
 	}
-	j.losses++
+	if !j.forwarded {
+		j.losses++
+	}
 	j.lighten(tx, &o, j.weight(&o, noMoney, 0))
-	if o.failWhenLost || j.losses >= MaxLost {
+	if !j.forwarded && (o.failWhenLost || j.losses >= MaxLost) {
 		j.end(tx, &q, failed, reasonLost)
 		return
 	}
@@ -307,7 +317,7 @@ func (r *run) giveBack(tx *command.Tx, started bool) {
 		j.end(tx, &q, cancelled, o.stopReason(tx))
 	case !started:
 		j.queueUp(tx, &q, &o)
-	case o.failWhenLost && tx.Format >= 3:
+	case o.failWhenLost && tx.Format >= 3 && !j.forwarded:
 		j.losses++
 		j.end(tx, &q, failed, reasonLost)
 	default:

@@ -102,6 +102,7 @@ the size that they request.`,
 		Flags: map[string]string{
 			"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the name of that plan",
 			"free-failures": "do not charge for runs that exit with an error",
+			"audit":         "its jobs are audit scans, for \"audit ask\"",
 		},
 		Hint: cli.HintVisible,
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/spf13/pflag"
 	"golang.org/x/crypto/ssh"
 
 	"acquired/client"
@@ -13,6 +14,11 @@ import (
 
 // loginFlags let a worker log in by itself, again and again.
 type loginFlags struct{ key, principal string }
+
+func (l *loginFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&l.key, "key", "", "private SSH key with which the worker logs in, and renews its login (default: the context's credential)")
+	flags.StringVar(&l.principal, "principal", "", "the principal that --key belongs to")
+}
 
 // connect returns a client whose credential is renewed for as long as possible: by logging in with
 // the key, or else by reading the context again. It also returns the files that hold its secrets.

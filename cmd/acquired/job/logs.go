@@ -24,7 +24,8 @@ type jobLogs struct {
 func (l jobLogs) Table(w io.Writer) { printOutput(w, l.Stdout, l.Stderr) }
 
 func logsCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var follow bool
+	cmd := &cobra.Command{
 		Use:   "logs ID",
 		Short: "Print the end of a job's output",
 		Long: `logs prints the last 2 KiB of the standard output and of the standard error of the job's latest
@@ -38,6 +39,12 @@ which "job show" names.`,
 				return err
 			}
 			defer c.Close()
+			if follow {
+				if g.Output != cli.FormatTable {
+					return cli.Usage("--follow prints plain text: leave out --output")
+				}
+				return followLogs(cmd.Context(), c, args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
+			}
 			j, err := c.Job.Show(cmd.Context(), &pb.ShowJobRequest{Id: args[0]})
 			if err != nil {
 				return cli.HintRead(err)
@@ -46,7 +53,7 @@ which "job show" names.`,
 				return fault.Denied.New("the output of job %s is visible only to its submitter and the admins of its queue or project", j.Id)
 			}
 			if j.State != "ended" && g.Output == cli.FormatTable {
-				fmt.Fprintf(cmd.ErrOrStderr(), "job %s is %s; output appears when a run finishes\n", j.Id, j.State)
+				fmt.Fprintf(cmd.ErrOrStderr(), "job %s is %s; use --follow to see its output as it runs\n", j.Id, j.State)
 			}
 			logs := jobLogs{ID: j.Id, State: j.State, Stdout: j.Output, Stderr: j.Tail, Log: j.Log}
 			if g.Output == cli.FormatTable { // without aligning the job's tabs
@@ -56,6 +63,8 @@ which "job show" names.`,
 			return g.Output.Show(cmd.OutOrStdout(), logs)
 		},
 	}
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "print the output as the job writes it, until the job has finished")
+	return cmd
 }
 
 // printOutput prints both streams of a job, with headings if neither is empty.

@@ -22,6 +22,8 @@ type runner struct {
 	command []string
 	// logs is the directory for the output of jobs; empty writes no files.
 	logs string
+	// refuses lets the command decline a job with statusRefused.
+	refuses bool
 	// scratch is the directory for workspaces; empty is the temporary directory.
 	scratch string
 	// cgroups is zero if CPU and memory are not limited.
@@ -35,6 +37,10 @@ type runner struct {
 const (
 	// statusAgain asks for another run: it is EX_TEMPFAIL of sysexits.h.
 	statusAgain = 75
+	// statusRefused declines a job: it is EX_UNAVAILABLE.
+	statusRefused = 69
+	// maxLog bounds a run's output in its workspace, in bytes.
+	maxLog = 4 << 30
 	// statusMissing is what a shell returns for a command that cannot be run.
 	statusMissing = 127
 	// killAfter is how long a job has to exit after TERM.
@@ -79,14 +85,11 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 		return &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
 	}
 	defer w.remove()
-	var log *os.File
-	if r.logs != "" {
-		if log, err = os.Create(filepath.Join(r.logs, fmt.Sprintf("%s-%d.log", t.Id, t.Run))); err != nil {
-			return &work.WorkerError{Err: fmt.Errorf("--logs: %w", err)}
-		}
-		defer log.Close()
-		t.LogAddress = log.Name()
+	log, err := r.openLog(t, w)
+	if err != nil {
+		return &work.WorkerError{Err: err}
 	}
+	defer log.File.Close()
 	assigned := reservedVariables(t, w.scratch())
 	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })
 	if r.gpus.managed {
@@ -101,11 +104,14 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	}
 	env, notes := r.env.forJob(t, defaults, assigned, len(r.command) > 0)
 	directory := r.directoryFor(t, w)
+	finish := t.Stream(ctx, growingFile{log.File})
 	result, started, err := supervisor.Run(ctx, supervisor.Job{
 		Command: r.commandFor(t, w, directory), Dir: directory, Env: env,
 		Limits: supervisor.Limits{Cgroups: r.cgroups, CoreThousandths: t.Size.GetCoreThousandths(), MemoryMiB: t.Size.GetMemoryMib()},
 		Input:  t.Payload, User: r.user, Limit: time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
 	}, log)
+	lost := finish()
+	t.OutputBytes = growingFile{log.File}.Size()
 	switch {
 	case err != nil:
 		return &work.WorkerError{Err: err, Started: started}
@@ -119,11 +125,47 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	if result.OutOfMemory {
 		notes = append(notes, fmt.Sprintf("out of memory: the job exceeded its limit of %d MiB", t.Size.GetMemoryMib()))
 	}
+	if lost != nil {
+		notes = append(notes, "the answers are incomplete: "+lost.Error())
+	}
 	t.Took, t.Output, t.Tail = result.Took, string(result.Stdout), string(result.Stderr)
 	for _, note := range notes {
 		t.Tail = endLine(t.Tail) + "acquired: " + note + "\n"
 	}
-	return failureOf(result, context.Cause(ctx))
+	switch failure := failureOf(result, context.Cause(ctx)); {
+	case failure == nil && t.Audit && (lost != nil || result.LogError != ""):
+		return &work.Failure{Status: 1, Final: true}
+	case r.refuses && result.Status == statusRefused && !result.Stopped && !result.TimedOut:
+		return &work.Failure{Status: statusRefused, Final: true, Refused: true}
+	default:
+		return failure
+	}
+}
+
+// openLog opens the file from which a run's output is sent to followers, or its answers to the cluster.
+func (r *runner) openLog(t *work.Task, w workspace) (log supervisor.Log, err error) {
+	log.Stdout, log.Stderr = true, !t.Audit
+	if r.logs == "" || t.Audit {
+		log.Limit = maxLog
+		log.File, err = os.OpenFile(filepath.Join(w.root, "log"), os.O_RDWR|os.O_CREATE, 0o600)
+		return log, err
+	}
+	if log.File, err = os.Create(filepath.Join(r.logs, fmt.Sprintf("%s-%d.log", t.Id, t.Run))); err != nil {
+		return log, fmt.Errorf("--logs: %w", err)
+	}
+	t.LogAddress = log.File.Name()
+	return log, nil
+}
+
+// growingFile implements work.Source.
+type growingFile struct{ *os.File }
+
+func (f growingFile) Size() int64 {
+	info, err := f.Stat()
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // refusal says why the worker does not run a job, or is empty.

@@ -23,7 +23,7 @@ import (
 type specFlags struct {
 	spec        *pb.JobSpec
 	size        sizeFlags
-	time        time.Duration
+	time, offer time.Duration
 	tags, env   []string
 	payloadFile string
 	// after has the ids of dependencies, by condition.
@@ -40,6 +40,7 @@ var conditions = [...]struct{ when, flag, help string }{
 var specVerb = cli.Verb{
 	Use: "QUEUE",
 	Flags: map[string]string{
+		"max-cost":        "instead of a QUEUE: go to the cheapest one that is certified for --levels and costs at most this",
 		"name":            "a name, unique among your jobs; submitting the same job again under it returns the first",
 		"priority":        "0 to 9, highest first; it orders only your own jobs (default: 5)",
 		"tries":           "how many times to try a failing job, 1 to 25 (default: 3, or 1 with --fail-when-lost)",
@@ -60,10 +61,11 @@ var specVerb = cli.Verb{
 func specCommand(use string, do func(cmd *cobra.Command, spec *pb.JobSpec) error) *cobra.Command {
 	f := &specFlags{spec: &pb.JobSpec{}}
 	v := specVerb
-	v.Use = use + " QUEUE"
+	v.Use = use + " [QUEUE]"
 	cmd := v.Fill(f.spec.ProtoReflect(), func(cmd *cobra.Command) error { return do(cmd, f.spec) })
 	f.size.register(cmd.Flags(), "the job needs", "1")
 	cli.DurationVar(cmd.Flags(), &f.time, "time", 0, "time limit, such as 90m, 2d or 01:30:00 (default: 1h, or the queue's maximum if shorter)")
+	cli.DurationVar(cmd.Flags(), &f.offer, "offer", 0, "with --max-cost: how long a provider has to start the job before it moves on (default: 10m)")
 	cmd.Flags().StringArrayVar(&f.tags, "tag", nil, "KEY=VALUE, to find the job later; may be repeated")
 	cmd.Flags().StringArrayVar(&f.env, "env", nil, "NAME=VALUE for the environment of the command; stored in clear, so no secrets; may be repeated")
 	cmd.Flags().StringVar(&f.payloadFile, "input", "", `a file for the standard input of the command, at most 64 KiB; "-" passes on your own`)
@@ -72,22 +74,28 @@ func specCommand(use string, do func(cmd *cobra.Command, spec *pb.JobSpec) error
 	}
 	run := cmd.RunE
 	cmd.Use = use + " QUEUE [flags] {SCRIPT [ARGUMENT...] | -- COMMAND...}"
-	cmd.Args = cli.ArgumentsThenCommand(1, 1024, "QUEUE -- COMMAND...")
+	cmd.Args = cli.ArgumentsThenCommand(0, 1024, "QUEUE -- COMMAND...")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if cmd.ArgsLenAtDash() == 0 {
-			return cli.Usage("name the queue before --")
+		queues := 1
+		if cmd.Flags().Changed("max-cost") {
+			queues = 0
 		}
-		f.spec.Command = args[1:]
-		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
+		switch dash := cmd.ArgsLenAtDash(); {
+		case queues == 0 && len(args) > 0 && dash != 0 && strings.HasPrefix(args[0], "/queue/"):
+			return cli.Usage("give either a queue or --max-cost")
+		case len(args) < queues || dash >= 0 && dash < queues:
+			return cli.Usage("name the queue before --, or give --max-cost")
+		}
+		if f.spec.Command = args[queues:]; len(args) > queues && cmd.ArgsLenAtDash() != queues {
 			var err error
-			if f.spec.Script, err = readScript(args[1]); err != nil {
+			if f.spec.Script, err = readScript(args[queues]); err != nil {
 				return err
 			}
 		}
 		if err := f.fill(cmd); err != nil {
 			return err
 		}
-		return run(cmd, args[:1])
+		return run(cmd, args[:queues])
 	}
 	return cmd
 }
@@ -97,6 +105,7 @@ func (f *specFlags) fill(cmd *cobra.Command) (err error) {
 		return cli.Usage("--time %s is not a positive, whole number of seconds", f.time)
 	}
 	f.spec.TimeLimitSeconds = uint64(f.time / time.Second) // with 0, the cluster chooses
+	f.spec.OfferSeconds = uint64((f.offer + time.Second - 1) / time.Second)
 	if f.spec.Size, err = f.size.size(); err != nil {
 		return err
 	}
@@ -237,6 +246,9 @@ func (s submitted) Table(w io.Writer) { fmt.Fprint(w, s.line()) }
 
 func (s submitted) line() string {
 	line := "Submitted job " + s.Jobs[0].Id
+	if s.Jobs[0].Queue != "" {
+		line += " to " + s.Jobs[0].Queue
+	}
 	for _, h := range s.Held {
 		line += fmt.Sprintf(" and reserved %s %s from %s", h.Amount, h.Asset, h.Payer)
 	}

@@ -45,7 +45,7 @@ func lookUpUser(name string) (*syscall.Credential, map[string]string, error) {
 func checkUnreadable(ctx context.Context, as *syscall.Credential, secret string) error {
 	result, _, err := supervisor.Run(ctx, supervisor.Job{
 		Command: []string{"/bin/sh", "-c", `test ! -r "$0"`, secret}, User: as, Limit: time.Minute,
-	}, nil)
+	})
 	switch {
 	case err != nil:
 		return err

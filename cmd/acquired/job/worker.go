@@ -22,7 +22,7 @@ import (
 
 // WorkerCommand is "worker".
 func WorkerCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("worker", "Run jobs from queues", runCommand(g), drainVerb.Command(g), resumeVerb.Command(g), cli.Verb{
+	return cli.Noun("worker", "Run jobs from queues", runCommand(g), scaleCommand(g), forwardCommand(g), reconcileCommand(g), drainVerb.Command(g), resumeVerb.Command(g), cli.Verb{
 		Method:  pb.Job_Workers_FullMethodName,
 		Use:     "list QUEUE",
 		Short:   "List the workers of a queue",
@@ -40,7 +40,7 @@ type workerFlags struct {
 	lease, grace      time.Duration
 	state, logs, user string
 	host, scratch     string
-	noLimits          bool
+	noLimits, refuses bool
 	passEnv, allowEnv []string
 }
 
@@ -93,8 +93,8 @@ lease expires or, with --state, as soon as it restarts.`,
 	flags.StringVar(&f.user, "user", "", "Unix user who runs the jobs; requires root (default: the worker's user)")
 	flags.StringArrayVar(&f.passEnv, "pass-env", nil, "NAME of a variable to pass on to jobs, or NAME=VALUE to set one; may be repeated")
 	flags.StringArrayVar(&f.allowEnv, "allow-env", nil, "NAME of a variable that jobs may set for COMMAND; may be repeated")
-	flags.StringVar(&f.login.key, "key", "", "private SSH key with which the worker logs in, and renews its login (default: the context's credential)")
-	flags.StringVar(&f.login.principal, "principal", "", "the principal that --key belongs to")
+	flags.BoolVar(&f.refuses, "may-refuse", false, "COMMAND declines a job, free of charge, by exiting with 69; a brokered job then moves on")
+	f.login.register(flags)
 	return cmd
 }
 
@@ -149,7 +149,10 @@ func (f *workerFlags) newRunner(command []string) (r *runner, err error) {
 	if len(f.allowEnv) > 0 && len(command) == 0 {
 		return nil, cli.Usage("--allow-env requires a COMMAND: without one, jobs may set any variable")
 	}
-	r = &runner{command: command, env: environment{allowed: f.allowEnv}}
+	if f.refuses && len(command) == 0 {
+		return nil, cli.Usage("--may-refuse requires a COMMAND: without one, any job could make itself free")
+	}
+	r = &runner{command: command, refuses: f.refuses, env: environment{allowed: f.allowEnv}}
 	var ofUser map[string]string
 	if f.user != "" {
 		if r.user, ofUser, err = lookUpUser(f.user); err != nil {

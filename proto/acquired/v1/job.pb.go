@@ -71,7 +71,12 @@ type JobSpec struct {
 	// The absolute path of the directory in which the job starts, on a shared file system.
 	Directory string `protobuf:"bytes,22,opt,name=directory,proto3" json:"directory,omitempty"`
 	// The Apptainer image in which the job runs: an absolute path on the worker.
-	Image         string `protobuf:"bytes,23,opt,name=image,proto3" json:"image,omitempty"`
+	Image string `protobuf:"bytes,23,opt,name=image,proto3" json:"image,omitempty"`
+	// Instead of a queue: the most that the job may cost, in its payer's asset. It goes to the cheapest
+	// queue that is certified for its levels, and on to the next if that provider refuses or is silent.
+	MaxCost string `protobuf:"bytes,24,opt,name=max_cost,json=maxCost,proto3" json:"max_cost,omitempty"`
+	// With max_cost: how long a provider has to start the job; 0 is 10 minutes.
+	OfferSeconds  uint64 `protobuf:"varint,25,opt,name=offer_seconds,json=offerSeconds,proto3" json:"offer_seconds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -267,6 +272,20 @@ func (x *JobSpec) GetImage() string {
 	return ""
 }
 
+func (x *JobSpec) GetMaxCost() string {
+	if x != nil {
+		return x.MaxCost
+	}
+	return ""
+}
+
+func (x *JobSpec) GetOfferSeconds() uint64 {
+	if x != nil {
+		return x.OfferSeconds
+	}
+	return 0
+}
+
 // JobDependency makes a job wait for another one. If the condition can no longer be met, the waiting
 // job is cancelled.
 type JobDependency struct {
@@ -343,7 +362,10 @@ type CreateQueueRequest struct {
 	// Do not charge for runs in which the job itself fails.
 	FreeFailures bool `protobuf:"varint,5,opt,name=free_failures,json=freeFailures,proto3" json:"free_failures,omitempty"`
 	// How long ended jobs are kept; 0 means 30 days.
-	KeepSeconds   uint64 `protobuf:"varint,6,opt,name=keep_seconds,json=keepSeconds,proto3" json:"keep_seconds,omitempty"`
+	KeepSeconds uint64 `protobuf:"varint,6,opt,name=keep_seconds,json=keepSeconds,proto3" json:"keep_seconds,omitempty"`
+	// Its jobs are audit scans: their standard output is stored as answers, and asking and reading are
+	// audited. This cannot be changed later.
+	Audit         bool `protobuf:"varint,7,opt,name=audit,proto3" json:"audit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -418,6 +440,13 @@ func (x *CreateQueueRequest) GetKeepSeconds() uint64 {
 		return x.KeepSeconds
 	}
 	return 0
+}
+
+func (x *CreateQueueRequest) GetAudit() bool {
+	if x != nil {
+		return x.Audit
+	}
+	return false
 }
 
 type CreateQueueResponse struct {
@@ -896,7 +925,9 @@ type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A job with this name was already submitted.
-	Existing      bool `protobuf:"varint,2,opt,name=existing,proto3" json:"existing,omitempty"`
+	Existing bool `protobuf:"varint,2,opt,name=existing,proto3" json:"existing,omitempty"`
+	// The queue that was chosen for a job with max_cost.
+	Queue         string `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -943,6 +974,13 @@ func (x *SubmittedJob) GetExisting() bool {
 		return x.Existing
 	}
 	return false
+}
+
+func (x *SubmittedJob) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
 }
 
 // HeldForJobs is the maximum total cost of a submission.
@@ -1550,7 +1588,12 @@ type JobDescription struct {
 	// For a task: the id of its array and its number, as in "81234.2:17". Calls accept this as its id too.
 	Task string `protobuf:"bytes,27,opt,name=task,proto3" json:"task,omitempty"`
 	// For an array: its tasks by state and outcome. Its cost and time are those of all tasks.
-	Tasks         *JobTasks `protobuf:"bytes,28,opt,name=tasks,proto3" json:"tasks,omitempty"`
+	Tasks *JobTasks `protobuf:"bytes,28,opt,name=tasks,proto3" json:"tasks,omitempty"`
+	// The number of the newest part of its output or answers and, if there is one, how many runs have started.
+	Parts uint64 `protobuf:"varint,29,opt,name=parts,proto3" json:"parts,omitempty"`
+	Runs  uint32 `protobuf:"varint,30,opt,name=runs,proto3" json:"runs,omitempty"`
+	// How much output its last finished run wrote, if anybody followed the job.
+	OutputBytes   uint64 `protobuf:"varint,31,opt,name=output_bytes,json=outputBytes,proto3" json:"output_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1779,6 +1822,27 @@ func (x *JobDescription) GetTasks() *JobTasks {
 		return x.Tasks
 	}
 	return nil
+}
+
+func (x *JobDescription) GetParts() uint64 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
+}
+
+func (x *JobDescription) GetRuns() uint32 {
+	if x != nil {
+		return x.Runs
+	}
+	return 0
+}
+
+func (x *JobDescription) GetOutputBytes() uint64 {
+	if x != nil {
+		return x.OutputBytes
+	}
+	return 0
 }
 
 // JobTasks counts the tasks of an array.
@@ -2283,7 +2347,9 @@ type QueueDescription struct {
 	// Ended jobs that are still stored.
 	Ended uint64 `protobuf:"varint,11,opt,name=ended,proto3" json:"ended,omitempty"`
 	// The caller may not Read the queue, so the four counts are left out.
-	CountsHidden  bool `protobuf:"varint,12,opt,name=counts_hidden,json=countsHidden,proto3" json:"counts_hidden,omitempty"`
+	CountsHidden bool `protobuf:"varint,12,opt,name=counts_hidden,json=countsHidden,proto3" json:"counts_hidden,omitempty"`
+	// Its jobs are audit scans.
+	Audit         bool `protobuf:"varint,13,opt,name=audit,proto3" json:"audit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2402,11 +2468,381 @@ func (x *QueueDescription) GetCountsHidden() bool {
 	return false
 }
 
+func (x *QueueDescription) GetAudit() bool {
+	if x != nil {
+		return x.Audit
+	}
+	return false
+}
+
+type FollowJobRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowJobRequest) Reset() {
+	*x = FollowJobRequest{}
+	mi := &file_acquired_v1_job_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowJobRequest) ProtoMessage() {}
+
+func (x *FollowJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowJobRequest.ProtoReflect.Descriptor instead.
+func (*FollowJobRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *FollowJobRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type FollowJobResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowJobResponse) Reset() {
+	*x = FollowJobResponse{}
+	mi := &file_acquired_v1_job_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowJobResponse) ProtoMessage() {}
+
+func (x *FollowJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowJobResponse.ProtoReflect.Descriptor instead.
+func (*FollowJobResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *FollowJobResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// JobOutputPart is up to 64 KiB of a run's output.
+type JobOutputPart struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Counts the parts of the job, from 1.
+	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Run    uint32 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`
+	// Where the data starts in the output of the run. A follower may miss bytes between two parts.
+	Offset        uint64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	Data          []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobOutputPart) Reset() {
+	*x = JobOutputPart{}
+	mi := &file_acquired_v1_job_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobOutputPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobOutputPart) ProtoMessage() {}
+
+func (x *JobOutputPart) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobOutputPart.ProtoReflect.Descriptor instead.
+func (*JobOutputPart) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *JobOutputPart) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *JobOutputPart) GetRun() uint32 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *JobOutputPart) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *JobOutputPart) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type JobOutputRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Only the parts with greater numbers.
+	After         uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobOutputRequest) Reset() {
+	*x = JobOutputRequest{}
+	mi := &file_acquired_v1_job_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobOutputRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobOutputRequest) ProtoMessage() {}
+
+func (x *JobOutputRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobOutputRequest.ProtoReflect.Descriptor instead.
+func (*JobOutputRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *JobOutputRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *JobOutputRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+type JobOutputResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// About 256 KiB at most: ask again for the rest.
+	Parts         []*JobOutputPart `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobOutputResponse) Reset() {
+	*x = JobOutputResponse{}
+	mi := &file_acquired_v1_job_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobOutputResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobOutputResponse) ProtoMessage() {}
+
+func (x *JobOutputResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobOutputResponse.ProtoReflect.Descriptor instead.
+func (*JobOutputResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *JobOutputResponse) GetParts() []*JobOutputPart {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+type JobAnswersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Only the parts with greater numbers.
+	After         uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobAnswersRequest) Reset() {
+	*x = JobAnswersRequest{}
+	mi := &file_acquired_v1_job_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobAnswersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobAnswersRequest) ProtoMessage() {}
+
+func (x *JobAnswersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobAnswersRequest.ProtoReflect.Descriptor instead.
+func (*JobAnswersRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *JobAnswersRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *JobAnswersRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+type JobAnswersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// About 256 KiB at most: ask again for the rest.
+	Parts         []*JobOutputPart `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	Index         uint64           `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobAnswersResponse) Reset() {
+	*x = JobAnswersResponse{}
+	mi := &file_acquired_v1_job_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobAnswersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobAnswersResponse) ProtoMessage() {}
+
+func (x *JobAnswersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobAnswersResponse.ProtoReflect.Descriptor instead.
+func (*JobAnswersResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *JobAnswersResponse) GetParts() []*JobOutputPart {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *JobAnswersResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 var File_acquired_v1_job_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\x9f\x06\n" +
+	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\xeb\x06\n" +
 	"\aJobSpec\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2431,19 +2867,22 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x05after\x18\x14 \x03(\v2\x1a.acquired.v1.JobDependencyB\x04\x80\xa6&\x01R\x05after\x12\x1c\n" +
 	"\x06script\x18\x15 \x01(\fB\x04\x80\xa6&\x01R\x06script\x12\"\n" +
 	"\tdirectory\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\tdirectory\x12\x1a\n" +
-	"\x05image\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x05imageB\v\n" +
+	"\x05image\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x05image\x12\x1f\n" +
+	"\bmax_cost\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\amaxCost\x12)\n" +
+	"\roffer_seconds\x18\x19 \x01(\x04B\x04\x80\xa6&\x01R\fofferSecondsB\v\n" +
 	"\t_priority\"W\n" +
 	"\rJobDependency\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +
 	"\bposition\x18\x02 \x01(\rB\x04\x80\xa6&\x01R\bposition\x12\x12\n" +
-	"\x04when\x18\x03 \x01(\tR\x04when\"\xca\x01\n" +
+	"\x04when\x18\x03 \x01(\tR\x04when\"\xe0\x01\n" +
 	"\x12CreateQueueRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
 	"\x04plan\x18\x03 \x01(\tR\x04plan\x12(\n" +
 	"\x10max_time_seconds\x18\x04 \x01(\x04R\x0emaxTimeSeconds\x12#\n" +
 	"\rfree_failures\x18\x05 \x01(\bR\ffreeFailures\x12!\n" +
-	"\fkeep_seconds\x18\x06 \x01(\x04R\vkeepSeconds\"+\n" +
+	"\fkeep_seconds\x18\x06 \x01(\x04R\vkeepSeconds\x12\x14\n" +
+	"\x05audit\x18\a \x01(\bR\x05audit\"+\n" +
 	"\x13CreateQueueResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"\xd9\x02\n" +
 	"\x12ChangeQueueRequest\x12\x12\n" +
@@ -2476,10 +2915,11 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x12SubmitJobsResponse\x12-\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x19.acquired.v1.SubmittedJobR\x04jobs\x12,\n" +
 	"\x04held\x18\x02 \x03(\v2\x18.acquired.v1.HeldForJobsR\x04held\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"@\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\\\n" +
 	"\fSubmittedJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
-	"\bexisting\x18\x02 \x01(\bB\x04\x80\xa6&\x01R\bexisting\"g\n" +
+	"\bexisting\x18\x02 \x01(\bB\x04\x80\xa6&\x01R\bexisting\x12\x1a\n" +
+	"\x05queue\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\x05queue\"g\n" +
 	"\vHeldForJobs\x12\x16\n" +
 	"\x06amount\x18\x01 \x01(\tR\x06amount\x12\x14\n" +
 	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x14\n" +
@@ -2507,7 +2947,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\bdocument\x18\x01 \x01(\tR\bdocument\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\" \n" +
 	"\x0eShowJobRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xaf\x06\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x8e\a\n" +
 	"\x0eJobDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2537,7 +2977,10 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x04tail\x18\x19 \x01(\tB\x04\x80\xa6&\x01R\x04tail\x12\x1c\n" +
 	"\x06output\x18\x1a \x01(\tB\x04\x80\xa6&\x01R\x06output\x12\x18\n" +
 	"\x04task\x18\x1b \x01(\tB\x04\x80\xa6&\x01R\x04task\x121\n" +
-	"\x05tasks\x18\x1c \x01(\v2\x15.acquired.v1.JobTasksB\x04\x80\xa6&\x01R\x05tasks\"\xc2\x01\n" +
+	"\x05tasks\x18\x1c \x01(\v2\x15.acquired.v1.JobTasksB\x04\x80\xa6&\x01R\x05tasks\x12\x1a\n" +
+	"\x05parts\x18\x1d \x01(\x04B\x04\x80\xa6&\x01R\x05parts\x12\x18\n" +
+	"\x04runs\x18\x1e \x01(\rB\x04\x80\xa6&\x01R\x04runs\x12'\n" +
+	"\foutput_bytes\x18\x1f \x01(\x04B\x04\x80\xa6&\x01R\voutputBytes\"\xc2\x01\n" +
 	"\bJobTasks\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\x04R\awaiting\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +
@@ -2573,7 +3016,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"_\n" +
 	"\x0eQueuesResponse\x125\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1d.acquired.v1.QueueDescriptionR\x06queues\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xeb\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x87\x03\n" +
 	"\x10QueueDescription\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -2587,7 +3030,28 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\arunning\x18\n" +
 	" \x01(\x04R\arunning\x12\x14\n" +
 	"\x05ended\x18\v \x01(\x04R\x05ended\x12)\n" +
-	"\rcounts_hidden\x18\f \x01(\bB\x04\x80\xa6&\x01R\fcountsHidden2\xfd\x0e\n" +
+	"\rcounts_hidden\x18\f \x01(\bB\x04\x80\xa6&\x01R\fcountsHidden\x12\x1a\n" +
+	"\x05audit\x18\r \x01(\bB\x04\x80\xa6&\x01R\x05audit\"\"\n" +
+	"\x10FollowJobRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\")\n" +
+	"\x11FollowJobResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"e\n" +
+	"\rJobOutputPart\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x10\n" +
+	"\x03run\x18\x02 \x01(\rR\x03run\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x04R\x06offset\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"8\n" +
+	"\x10JobOutputRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\"E\n" +
+	"\x11JobOutputResponse\x120\n" +
+	"\x05parts\x18\x01 \x03(\v2\x1a.acquired.v1.JobOutputPartR\x05parts\"9\n" +
+	"\x11JobAnswersRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\"\\\n" +
+	"\x12JobAnswersResponse\x120\n" +
+	"\x05parts\x18\x01 \x03(\v2\x1a.acquired.v1.JobOutputPartR\x05parts\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index2\xaf\x11\n" +
 	"\x03Job\x12P\n" +
 	"\vCreateQueue\x12\x1f.acquired.v1.CreateQueueRequest\x1a .acquired.v1.CreateQueueResponse\x12P\n" +
 	"\vChangeQueue\x12\x1f.acquired.v1.ChangeQueueRequest\x1a .acquired.v1.ChangeQueueResponse\x12P\n" +
@@ -2597,7 +3061,11 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06Cancel\x12\x1e.acquired.v1.CancelJobsRequest\x1a\x1f.acquired.v1.CancelJobsResponse\x12F\n" +
 	"\x05Retry\x12\x1d.acquired.v1.RetryJobsRequest\x1a\x1e.acquired.v1.RetryJobsResponse\x12L\n" +
 	"\aRequeue\x12\x1f.acquired.v1.RequeueJobsRequest\x1a .acquired.v1.RequeueJobsResponse\x12J\n" +
-	"\aReceipt\x12\x1e.acquired.v1.JobReceiptRequest\x1a\x1f.acquired.v1.JobReceiptResponse\x12F\n" +
+	"\aReceipt\x12\x1e.acquired.v1.JobReceiptRequest\x1a\x1f.acquired.v1.JobReceiptResponse\x12G\n" +
+	"\x06Follow\x12\x1d.acquired.v1.FollowJobRequest\x1a\x1e.acquired.v1.FollowJobResponse\x12L\n" +
+	"\x06Output\x12\x1d.acquired.v1.JobOutputRequest\x1a\x1e.acquired.v1.JobOutputResponse\"\x03\x90\x02\x01\x12J\n" +
+	"\aAnswers\x12\x1e.acquired.v1.JobAnswersRequest\x1a\x1f.acquired.v1.JobAnswersResponse\x12M\n" +
+	"\x06Append\x12 .acquired.v1.AppendOutputRequest\x1a!.acquired.v1.AppendOutputResponse\x12F\n" +
 	"\x05Drain\x12\x1d.acquired.v1.DrainHostRequest\x1a\x1e.acquired.v1.DrainHostResponse\x12I\n" +
 	"\x04Join\x12\x1f.acquired.v1.JoinWorkersRequest\x1a .acquired.v1.JoinWorkersResponse\x12K\n" +
 	"\x04Take\x12\x1c.acquired.v1.TakeJobsRequest\x1a\x1d.acquired.v1.TakeJobsResponse\"\x06\xfa\xa5&\x02\b\x01\x12M\n" +
@@ -2627,7 +3095,7 @@ func file_acquired_v1_job_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_job_proto_rawDescData
 }
 
-var file_acquired_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_acquired_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_acquired_v1_job_proto_goTypes = []any{
 	(*JobSpec)(nil),                   // 0: acquired.v1.JobSpec
 	(*JobDependency)(nil),             // 1: acquired.v1.JobDependency
@@ -2663,35 +3131,44 @@ var file_acquired_v1_job_proto_goTypes = []any{
 	(*QueuesRequest)(nil),             // 31: acquired.v1.QueuesRequest
 	(*QueuesResponse)(nil),            // 32: acquired.v1.QueuesResponse
 	(*QueueDescription)(nil),          // 33: acquired.v1.QueueDescription
-	(*Metadatum)(nil),                 // 34: acquired.v1.Metadatum
-	(*JobSize)(nil),                   // 35: acquired.v1.JobSize
-	(*DrainHostRequest)(nil),          // 36: acquired.v1.DrainHostRequest
-	(*JoinWorkersRequest)(nil),        // 37: acquired.v1.JoinWorkersRequest
-	(*TakeJobsRequest)(nil),           // 38: acquired.v1.TakeJobsRequest
-	(*CompleteJobRequest)(nil),        // 39: acquired.v1.CompleteJobRequest
-	(*GiveBackJobRequest)(nil),        // 40: acquired.v1.GiveBackJobRequest
-	(*ReclaimJobRequest)(nil),         // 41: acquired.v1.ReclaimJobRequest
-	(*ReportWorkerFaultRequest)(nil),  // 42: acquired.v1.ReportWorkerFaultRequest
-	(*LeaveWorkersRequest)(nil),       // 43: acquired.v1.LeaveWorkersRequest
-	(*BeatRequest)(nil),               // 44: acquired.v1.BeatRequest
-	(*WaitForJobsRequest)(nil),        // 45: acquired.v1.WaitForJobsRequest
-	(*WorkersRequest)(nil),            // 46: acquired.v1.WorkersRequest
-	(*DrainHostResponse)(nil),         // 47: acquired.v1.DrainHostResponse
-	(*JoinWorkersResponse)(nil),       // 48: acquired.v1.JoinWorkersResponse
-	(*TakeJobsResponse)(nil),          // 49: acquired.v1.TakeJobsResponse
-	(*CompleteJobResponse)(nil),       // 50: acquired.v1.CompleteJobResponse
-	(*GiveBackJobResponse)(nil),       // 51: acquired.v1.GiveBackJobResponse
-	(*ReclaimJobResponse)(nil),        // 52: acquired.v1.ReclaimJobResponse
-	(*ReportWorkerFaultResponse)(nil), // 53: acquired.v1.ReportWorkerFaultResponse
-	(*LeaveWorkersResponse)(nil),      // 54: acquired.v1.LeaveWorkersResponse
-	(*BeatResponse)(nil),              // 55: acquired.v1.BeatResponse
-	(*WaitForJobsResponse)(nil),       // 56: acquired.v1.WaitForJobsResponse
-	(*WorkersResponse)(nil),           // 57: acquired.v1.WorkersResponse
+	(*FollowJobRequest)(nil),          // 34: acquired.v1.FollowJobRequest
+	(*FollowJobResponse)(nil),         // 35: acquired.v1.FollowJobResponse
+	(*JobOutputPart)(nil),             // 36: acquired.v1.JobOutputPart
+	(*JobOutputRequest)(nil),          // 37: acquired.v1.JobOutputRequest
+	(*JobOutputResponse)(nil),         // 38: acquired.v1.JobOutputResponse
+	(*JobAnswersRequest)(nil),         // 39: acquired.v1.JobAnswersRequest
+	(*JobAnswersResponse)(nil),        // 40: acquired.v1.JobAnswersResponse
+	(*Metadatum)(nil),                 // 41: acquired.v1.Metadatum
+	(*JobSize)(nil),                   // 42: acquired.v1.JobSize
+	(*AppendOutputRequest)(nil),       // 43: acquired.v1.AppendOutputRequest
+	(*DrainHostRequest)(nil),          // 44: acquired.v1.DrainHostRequest
+	(*JoinWorkersRequest)(nil),        // 45: acquired.v1.JoinWorkersRequest
+	(*TakeJobsRequest)(nil),           // 46: acquired.v1.TakeJobsRequest
+	(*CompleteJobRequest)(nil),        // 47: acquired.v1.CompleteJobRequest
+	(*GiveBackJobRequest)(nil),        // 48: acquired.v1.GiveBackJobRequest
+	(*ReclaimJobRequest)(nil),         // 49: acquired.v1.ReclaimJobRequest
+	(*ReportWorkerFaultRequest)(nil),  // 50: acquired.v1.ReportWorkerFaultRequest
+	(*LeaveWorkersRequest)(nil),       // 51: acquired.v1.LeaveWorkersRequest
+	(*BeatRequest)(nil),               // 52: acquired.v1.BeatRequest
+	(*WaitForJobsRequest)(nil),        // 53: acquired.v1.WaitForJobsRequest
+	(*WorkersRequest)(nil),            // 54: acquired.v1.WorkersRequest
+	(*AppendOutputResponse)(nil),      // 55: acquired.v1.AppendOutputResponse
+	(*DrainHostResponse)(nil),         // 56: acquired.v1.DrainHostResponse
+	(*JoinWorkersResponse)(nil),       // 57: acquired.v1.JoinWorkersResponse
+	(*TakeJobsResponse)(nil),          // 58: acquired.v1.TakeJobsResponse
+	(*CompleteJobResponse)(nil),       // 59: acquired.v1.CompleteJobResponse
+	(*GiveBackJobResponse)(nil),       // 60: acquired.v1.GiveBackJobResponse
+	(*ReclaimJobResponse)(nil),        // 61: acquired.v1.ReclaimJobResponse
+	(*ReportWorkerFaultResponse)(nil), // 62: acquired.v1.ReportWorkerFaultResponse
+	(*LeaveWorkersResponse)(nil),      // 63: acquired.v1.LeaveWorkersResponse
+	(*BeatResponse)(nil),              // 64: acquired.v1.BeatResponse
+	(*WaitForJobsResponse)(nil),       // 65: acquired.v1.WaitForJobsResponse
+	(*WorkersResponse)(nil),           // 66: acquired.v1.WorkersResponse
 }
 var file_acquired_v1_job_proto_depIdxs = []int32{
-	34, // 0: acquired.v1.JobSpec.environment:type_name -> acquired.v1.Metadatum
-	35, // 1: acquired.v1.JobSpec.size:type_name -> acquired.v1.JobSize
-	34, // 2: acquired.v1.JobSpec.tags:type_name -> acquired.v1.Metadatum
+	41, // 0: acquired.v1.JobSpec.environment:type_name -> acquired.v1.Metadatum
+	42, // 1: acquired.v1.JobSpec.size:type_name -> acquired.v1.JobSize
+	41, // 2: acquired.v1.JobSpec.tags:type_name -> acquired.v1.Metadatum
 	1,  // 3: acquired.v1.JobSpec.after:type_name -> acquired.v1.JobDependency
 	0,  // 4: acquired.v1.SubmitJobsRequest.jobs:type_name -> acquired.v1.JobSpec
 	12, // 5: acquired.v1.SubmitJobsResponse.jobs:type_name -> acquired.v1.SubmittedJob
@@ -2702,61 +3179,71 @@ var file_acquired_v1_job_proto_depIdxs = []int32{
 	26, // 10: acquired.v1.JobDescription.tasks:type_name -> acquired.v1.JobTasks
 	25, // 11: acquired.v1.JobsResponse.jobs:type_name -> acquired.v1.JobDescription
 	33, // 12: acquired.v1.QueuesResponse.queues:type_name -> acquired.v1.QueueDescription
-	2,  // 13: acquired.v1.Job.CreateQueue:input_type -> acquired.v1.CreateQueueRequest
-	4,  // 14: acquired.v1.Job.ChangeQueue:input_type -> acquired.v1.ChangeQueueRequest
-	6,  // 15: acquired.v1.Job.RemoveQueue:input_type -> acquired.v1.RemoveQueueRequest
-	8,  // 16: acquired.v1.Job.SetShare:input_type -> acquired.v1.SetShareRequest
-	10, // 17: acquired.v1.Job.Submit:input_type -> acquired.v1.SubmitJobsRequest
-	16, // 18: acquired.v1.Job.Cancel:input_type -> acquired.v1.CancelJobsRequest
-	18, // 19: acquired.v1.Job.Retry:input_type -> acquired.v1.RetryJobsRequest
-	20, // 20: acquired.v1.Job.Requeue:input_type -> acquired.v1.RequeueJobsRequest
-	22, // 21: acquired.v1.Job.Receipt:input_type -> acquired.v1.JobReceiptRequest
-	36, // 22: acquired.v1.Job.Drain:input_type -> acquired.v1.DrainHostRequest
-	37, // 23: acquired.v1.Job.Join:input_type -> acquired.v1.JoinWorkersRequest
-	38, // 24: acquired.v1.Job.Take:input_type -> acquired.v1.TakeJobsRequest
-	39, // 25: acquired.v1.Job.Complete:input_type -> acquired.v1.CompleteJobRequest
-	40, // 26: acquired.v1.Job.GiveBack:input_type -> acquired.v1.GiveBackJobRequest
-	41, // 27: acquired.v1.Job.Reclaim:input_type -> acquired.v1.ReclaimJobRequest
-	42, // 28: acquired.v1.Job.ReportFault:input_type -> acquired.v1.ReportWorkerFaultRequest
-	43, // 29: acquired.v1.Job.Leave:input_type -> acquired.v1.LeaveWorkersRequest
-	44, // 30: acquired.v1.Job.Beat:input_type -> acquired.v1.BeatRequest
-	45, // 31: acquired.v1.Job.Wait:input_type -> acquired.v1.WaitForJobsRequest
-	14, // 32: acquired.v1.Job.Quote:input_type -> acquired.v1.QuoteJobsRequest
-	24, // 33: acquired.v1.Job.Show:input_type -> acquired.v1.ShowJobRequest
-	27, // 34: acquired.v1.Job.List:input_type -> acquired.v1.JobsRequest
-	29, // 35: acquired.v1.Job.Why:input_type -> acquired.v1.WhyJobRequest
-	31, // 36: acquired.v1.Job.Queues:input_type -> acquired.v1.QueuesRequest
-	46, // 37: acquired.v1.Job.Workers:input_type -> acquired.v1.WorkersRequest
-	3,  // 38: acquired.v1.Job.CreateQueue:output_type -> acquired.v1.CreateQueueResponse
-	5,  // 39: acquired.v1.Job.ChangeQueue:output_type -> acquired.v1.ChangeQueueResponse
-	7,  // 40: acquired.v1.Job.RemoveQueue:output_type -> acquired.v1.RemoveQueueResponse
-	9,  // 41: acquired.v1.Job.SetShare:output_type -> acquired.v1.SetShareResponse
-	11, // 42: acquired.v1.Job.Submit:output_type -> acquired.v1.SubmitJobsResponse
-	17, // 43: acquired.v1.Job.Cancel:output_type -> acquired.v1.CancelJobsResponse
-	19, // 44: acquired.v1.Job.Retry:output_type -> acquired.v1.RetryJobsResponse
-	21, // 45: acquired.v1.Job.Requeue:output_type -> acquired.v1.RequeueJobsResponse
-	23, // 46: acquired.v1.Job.Receipt:output_type -> acquired.v1.JobReceiptResponse
-	47, // 47: acquired.v1.Job.Drain:output_type -> acquired.v1.DrainHostResponse
-	48, // 48: acquired.v1.Job.Join:output_type -> acquired.v1.JoinWorkersResponse
-	49, // 49: acquired.v1.Job.Take:output_type -> acquired.v1.TakeJobsResponse
-	50, // 50: acquired.v1.Job.Complete:output_type -> acquired.v1.CompleteJobResponse
-	51, // 51: acquired.v1.Job.GiveBack:output_type -> acquired.v1.GiveBackJobResponse
-	52, // 52: acquired.v1.Job.Reclaim:output_type -> acquired.v1.ReclaimJobResponse
-	53, // 53: acquired.v1.Job.ReportFault:output_type -> acquired.v1.ReportWorkerFaultResponse
-	54, // 54: acquired.v1.Job.Leave:output_type -> acquired.v1.LeaveWorkersResponse
-	55, // 55: acquired.v1.Job.Beat:output_type -> acquired.v1.BeatResponse
-	56, // 56: acquired.v1.Job.Wait:output_type -> acquired.v1.WaitForJobsResponse
-	15, // 57: acquired.v1.Job.Quote:output_type -> acquired.v1.QuoteJobsResponse
-	25, // 58: acquired.v1.Job.Show:output_type -> acquired.v1.JobDescription
-	28, // 59: acquired.v1.Job.List:output_type -> acquired.v1.JobsResponse
-	30, // 60: acquired.v1.Job.Why:output_type -> acquired.v1.WhyJobResponse
-	32, // 61: acquired.v1.Job.Queues:output_type -> acquired.v1.QueuesResponse
-	57, // 62: acquired.v1.Job.Workers:output_type -> acquired.v1.WorkersResponse
-	38, // [38:63] is the sub-list for method output_type
-	13, // [13:38] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	36, // 13: acquired.v1.JobOutputResponse.parts:type_name -> acquired.v1.JobOutputPart
+	36, // 14: acquired.v1.JobAnswersResponse.parts:type_name -> acquired.v1.JobOutputPart
+	2,  // 15: acquired.v1.Job.CreateQueue:input_type -> acquired.v1.CreateQueueRequest
+	4,  // 16: acquired.v1.Job.ChangeQueue:input_type -> acquired.v1.ChangeQueueRequest
+	6,  // 17: acquired.v1.Job.RemoveQueue:input_type -> acquired.v1.RemoveQueueRequest
+	8,  // 18: acquired.v1.Job.SetShare:input_type -> acquired.v1.SetShareRequest
+	10, // 19: acquired.v1.Job.Submit:input_type -> acquired.v1.SubmitJobsRequest
+	16, // 20: acquired.v1.Job.Cancel:input_type -> acquired.v1.CancelJobsRequest
+	18, // 21: acquired.v1.Job.Retry:input_type -> acquired.v1.RetryJobsRequest
+	20, // 22: acquired.v1.Job.Requeue:input_type -> acquired.v1.RequeueJobsRequest
+	22, // 23: acquired.v1.Job.Receipt:input_type -> acquired.v1.JobReceiptRequest
+	34, // 24: acquired.v1.Job.Follow:input_type -> acquired.v1.FollowJobRequest
+	37, // 25: acquired.v1.Job.Output:input_type -> acquired.v1.JobOutputRequest
+	39, // 26: acquired.v1.Job.Answers:input_type -> acquired.v1.JobAnswersRequest
+	43, // 27: acquired.v1.Job.Append:input_type -> acquired.v1.AppendOutputRequest
+	44, // 28: acquired.v1.Job.Drain:input_type -> acquired.v1.DrainHostRequest
+	45, // 29: acquired.v1.Job.Join:input_type -> acquired.v1.JoinWorkersRequest
+	46, // 30: acquired.v1.Job.Take:input_type -> acquired.v1.TakeJobsRequest
+	47, // 31: acquired.v1.Job.Complete:input_type -> acquired.v1.CompleteJobRequest
+	48, // 32: acquired.v1.Job.GiveBack:input_type -> acquired.v1.GiveBackJobRequest
+	49, // 33: acquired.v1.Job.Reclaim:input_type -> acquired.v1.ReclaimJobRequest
+	50, // 34: acquired.v1.Job.ReportFault:input_type -> acquired.v1.ReportWorkerFaultRequest
+	51, // 35: acquired.v1.Job.Leave:input_type -> acquired.v1.LeaveWorkersRequest
+	52, // 36: acquired.v1.Job.Beat:input_type -> acquired.v1.BeatRequest
+	53, // 37: acquired.v1.Job.Wait:input_type -> acquired.v1.WaitForJobsRequest
+	14, // 38: acquired.v1.Job.Quote:input_type -> acquired.v1.QuoteJobsRequest
+	24, // 39: acquired.v1.Job.Show:input_type -> acquired.v1.ShowJobRequest
+	27, // 40: acquired.v1.Job.List:input_type -> acquired.v1.JobsRequest
+	29, // 41: acquired.v1.Job.Why:input_type -> acquired.v1.WhyJobRequest
+	31, // 42: acquired.v1.Job.Queues:input_type -> acquired.v1.QueuesRequest
+	54, // 43: acquired.v1.Job.Workers:input_type -> acquired.v1.WorkersRequest
+	3,  // 44: acquired.v1.Job.CreateQueue:output_type -> acquired.v1.CreateQueueResponse
+	5,  // 45: acquired.v1.Job.ChangeQueue:output_type -> acquired.v1.ChangeQueueResponse
+	7,  // 46: acquired.v1.Job.RemoveQueue:output_type -> acquired.v1.RemoveQueueResponse
+	9,  // 47: acquired.v1.Job.SetShare:output_type -> acquired.v1.SetShareResponse
+	11, // 48: acquired.v1.Job.Submit:output_type -> acquired.v1.SubmitJobsResponse
+	17, // 49: acquired.v1.Job.Cancel:output_type -> acquired.v1.CancelJobsResponse
+	19, // 50: acquired.v1.Job.Retry:output_type -> acquired.v1.RetryJobsResponse
+	21, // 51: acquired.v1.Job.Requeue:output_type -> acquired.v1.RequeueJobsResponse
+	23, // 52: acquired.v1.Job.Receipt:output_type -> acquired.v1.JobReceiptResponse
+	35, // 53: acquired.v1.Job.Follow:output_type -> acquired.v1.FollowJobResponse
+	38, // 54: acquired.v1.Job.Output:output_type -> acquired.v1.JobOutputResponse
+	40, // 55: acquired.v1.Job.Answers:output_type -> acquired.v1.JobAnswersResponse
+	55, // 56: acquired.v1.Job.Append:output_type -> acquired.v1.AppendOutputResponse
+	56, // 57: acquired.v1.Job.Drain:output_type -> acquired.v1.DrainHostResponse
+	57, // 58: acquired.v1.Job.Join:output_type -> acquired.v1.JoinWorkersResponse
+	58, // 59: acquired.v1.Job.Take:output_type -> acquired.v1.TakeJobsResponse
+	59, // 60: acquired.v1.Job.Complete:output_type -> acquired.v1.CompleteJobResponse
+	60, // 61: acquired.v1.Job.GiveBack:output_type -> acquired.v1.GiveBackJobResponse
+	61, // 62: acquired.v1.Job.Reclaim:output_type -> acquired.v1.ReclaimJobResponse
+	62, // 63: acquired.v1.Job.ReportFault:output_type -> acquired.v1.ReportWorkerFaultResponse
+	63, // 64: acquired.v1.Job.Leave:output_type -> acquired.v1.LeaveWorkersResponse
+	64, // 65: acquired.v1.Job.Beat:output_type -> acquired.v1.BeatResponse
+	65, // 66: acquired.v1.Job.Wait:output_type -> acquired.v1.WaitForJobsResponse
+	15, // 67: acquired.v1.Job.Quote:output_type -> acquired.v1.QuoteJobsResponse
+	25, // 68: acquired.v1.Job.Show:output_type -> acquired.v1.JobDescription
+	28, // 69: acquired.v1.Job.List:output_type -> acquired.v1.JobsResponse
+	30, // 70: acquired.v1.Job.Why:output_type -> acquired.v1.WhyJobResponse
+	32, // 71: acquired.v1.Job.Queues:output_type -> acquired.v1.QueuesResponse
+	66, // 72: acquired.v1.Job.Workers:output_type -> acquired.v1.WorkersResponse
+	44, // [44:73] is the sub-list for method output_type
+	15, // [15:44] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_job_proto_init() }
@@ -2775,7 +3262,7 @@ func file_acquired_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_job_proto_rawDesc), len(file_acquired_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

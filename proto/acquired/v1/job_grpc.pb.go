@@ -28,6 +28,10 @@ const (
 	Job_Retry_FullMethodName       = "/acquired.v1.Job/Retry"
 	Job_Requeue_FullMethodName     = "/acquired.v1.Job/Requeue"
 	Job_Receipt_FullMethodName     = "/acquired.v1.Job/Receipt"
+	Job_Follow_FullMethodName      = "/acquired.v1.Job/Follow"
+	Job_Output_FullMethodName      = "/acquired.v1.Job/Output"
+	Job_Answers_FullMethodName     = "/acquired.v1.Job/Answers"
+	Job_Append_FullMethodName      = "/acquired.v1.Job/Append"
 	Job_Drain_FullMethodName       = "/acquired.v1.Job/Drain"
 	Job_Join_FullMethodName        = "/acquired.v1.Job/Join"
 	Job_Take_FullMethodName        = "/acquired.v1.Job/Take"
@@ -84,6 +88,17 @@ type JobClient interface {
 	// Receipt issues a ledger receipt for a paid job. Allowed for the submitter, and with Admin on
 	// the queue or project or Read on the paying or receiving account.
 	Receipt(ctx context.Context, in *JobReceiptRequest, opts ...grpc.CallOption) (*JobReceiptResponse, error)
+	// Follow asks a job's worker to send its output for the next two minutes, which Output returns.
+	// Allowed for the submitter, and with Admin on the queue or project.
+	Follow(ctx context.Context, in *FollowJobRequest, opts ...grpc.CallOption) (*FollowJobResponse, error)
+	// Output returns what was sent of a followed job's output, of which the last MiB is kept. Allowed
+	// like Follow.
+	Output(ctx context.Context, in *JobOutputRequest, opts ...grpc.CallOption) (*JobOutputResponse, error)
+	// Answers returns the answers of an audit scan, and writes an audit line. Requires Read on the
+	// queue or, for the asker, Submit.
+	Answers(ctx context.Context, in *JobAnswersRequest, opts ...grpc.CallOption) (*JobAnswersResponse, error)
+	// Append adds a part to the output of a run. Requires Work on the queue.
+	Append(ctx context.Context, in *AppendOutputRequest, opts ...grpc.CallOption) (*AppendOutputResponse, error)
 	// Drain stops a queue from starting jobs on a host, or resumes. Running jobs continue. Requires
 	// Admin on the queue.
 	Drain(ctx context.Context, in *DrainHostRequest, opts ...grpc.CallOption) (*DrainHostResponse, error)
@@ -219,6 +234,46 @@ func (c *jobClient) Receipt(ctx context.Context, in *JobReceiptRequest, opts ...
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(JobReceiptResponse)
 	err := c.cc.Invoke(ctx, Job_Receipt_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobClient) Follow(ctx context.Context, in *FollowJobRequest, opts ...grpc.CallOption) (*FollowJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FollowJobResponse)
+	err := c.cc.Invoke(ctx, Job_Follow_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobClient) Output(ctx context.Context, in *JobOutputRequest, opts ...grpc.CallOption) (*JobOutputResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(JobOutputResponse)
+	err := c.cc.Invoke(ctx, Job_Output_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobClient) Answers(ctx context.Context, in *JobAnswersRequest, opts ...grpc.CallOption) (*JobAnswersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(JobAnswersResponse)
+	err := c.cc.Invoke(ctx, Job_Answers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobClient) Append(ctx context.Context, in *AppendOutputRequest, opts ...grpc.CallOption) (*AppendOutputResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AppendOutputResponse)
+	err := c.cc.Invoke(ctx, Job_Append_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -423,6 +478,17 @@ type JobServer interface {
 	// Receipt issues a ledger receipt for a paid job. Allowed for the submitter, and with Admin on
 	// the queue or project or Read on the paying or receiving account.
 	Receipt(context.Context, *JobReceiptRequest) (*JobReceiptResponse, error)
+	// Follow asks a job's worker to send its output for the next two minutes, which Output returns.
+	// Allowed for the submitter, and with Admin on the queue or project.
+	Follow(context.Context, *FollowJobRequest) (*FollowJobResponse, error)
+	// Output returns what was sent of a followed job's output, of which the last MiB is kept. Allowed
+	// like Follow.
+	Output(context.Context, *JobOutputRequest) (*JobOutputResponse, error)
+	// Answers returns the answers of an audit scan, and writes an audit line. Requires Read on the
+	// queue or, for the asker, Submit.
+	Answers(context.Context, *JobAnswersRequest) (*JobAnswersResponse, error)
+	// Append adds a part to the output of a run. Requires Work on the queue.
+	Append(context.Context, *AppendOutputRequest) (*AppendOutputResponse, error)
 	// Drain stops a queue from starting jobs on a host, or resumes. Running jobs continue. Requires
 	// Admin on the queue.
 	Drain(context.Context, *DrainHostRequest) (*DrainHostResponse, error)
@@ -500,6 +566,18 @@ func (UnimplementedJobServer) Requeue(context.Context, *RequeueJobsRequest) (*Re
 }
 func (UnimplementedJobServer) Receipt(context.Context, *JobReceiptRequest) (*JobReceiptResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Receipt not implemented")
+}
+func (UnimplementedJobServer) Follow(context.Context, *FollowJobRequest) (*FollowJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Follow not implemented")
+}
+func (UnimplementedJobServer) Output(context.Context, *JobOutputRequest) (*JobOutputResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Output not implemented")
+}
+func (UnimplementedJobServer) Answers(context.Context, *JobAnswersRequest) (*JobAnswersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Answers not implemented")
+}
+func (UnimplementedJobServer) Append(context.Context, *AppendOutputRequest) (*AppendOutputResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Append not implemented")
 }
 func (UnimplementedJobServer) Drain(context.Context, *DrainHostRequest) (*DrainHostResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
@@ -728,6 +806,78 @@ func _Job_Receipt_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(JobServer).Receipt(ctx, req.(*JobReceiptRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Job_Follow_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FollowJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServer).Follow(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Job_Follow_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServer).Follow(ctx, req.(*FollowJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Job_Output_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(JobOutputRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServer).Output(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Job_Output_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServer).Output(ctx, req.(*JobOutputRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Job_Answers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(JobAnswersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServer).Answers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Job_Answers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServer).Answers(ctx, req.(*JobAnswersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Job_Append_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppendOutputRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServer).Append(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Job_Append_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServer).Append(ctx, req.(*AppendOutputRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1062,6 +1212,22 @@ var Job_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Receipt",
 			Handler:    _Job_Receipt_Handler,
+		},
+		{
+			MethodName: "Follow",
+			Handler:    _Job_Follow_Handler,
+		},
+		{
+			MethodName: "Output",
+			Handler:    _Job_Output_Handler,
+		},
+		{
+			MethodName: "Answers",
+			Handler:    _Job_Answers_Handler,
+		},
+		{
+			MethodName: "Append",
+			Handler:    _Job_Append_Handler,
 		},
 		{
 			MethodName: "Drain",

@@ -96,7 +96,10 @@ type JoinWorkersRequest struct {
 	// someone else.
 	Before uint64 `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
 	// The name of its machine, at most 255 bytes. Requires format 3.
-	Host          string `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`
+	Host string `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`
+	// The worker runs its jobs elsewhere, and finds them again there. Its runs have no time limit
+	// here, and losing one counts neither as a loss nor against fail_when_lost. Requires format 3.
+	Forwards      bool `protobuf:"varint,6,opt,name=forwards,proto3" json:"forwards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -164,6 +167,13 @@ func (x *JoinWorkersRequest) GetHost() string {
 		return x.Host
 	}
 	return ""
+}
+
+func (x *JoinWorkersRequest) GetForwards() bool {
+	if x != nil {
+		return x.Forwards
+	}
+	return false
 }
 
 type JoinWorkersResponse struct {
@@ -363,9 +373,15 @@ type TakenJob struct {
 	Array string `protobuf:"bytes,12,opt,name=array,proto3" json:"array,omitempty"`
 	Task  uint64 `protobuf:"varint,13,opt,name=task,proto3" json:"task,omitempty"`
 	// As in JobSpec.
-	Script        []byte `protobuf:"bytes,14,opt,name=script,proto3" json:"script,omitempty"`
-	Directory     string `protobuf:"bytes,15,opt,name=directory,proto3" json:"directory,omitempty"`
-	Image         string `protobuf:"bytes,16,opt,name=image,proto3" json:"image,omitempty"`
+	Script    []byte `protobuf:"bytes,14,opt,name=script,proto3" json:"script,omitempty"`
+	Directory string `protobuf:"bytes,15,opt,name=directory,proto3" json:"directory,omitempty"`
+	Image     string `protobuf:"bytes,16,opt,name=image,proto3" json:"image,omitempty"`
+	// The levels that the job requires, with those of its queue, project and data.
+	Levels string `protobuf:"bytes,17,opt,name=levels,proto3" json:"levels,omitempty"`
+	// Send the standard output with Append: it is the answers of an audit scan.
+	Audit bool `protobuf:"varint,18,opt,name=audit,proto3" json:"audit,omitempty"`
+	// Somebody already follows the job's output.
+	Followed      bool `protobuf:"varint,19,opt,name=followed,proto3" json:"followed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -512,6 +528,27 @@ func (x *TakenJob) GetImage() string {
 	return ""
 }
 
+func (x *TakenJob) GetLevels() string {
+	if x != nil {
+		return x.Levels
+	}
+	return ""
+}
+
+func (x *TakenJob) GetAudit() bool {
+	if x != nil {
+		return x.Audit
+	}
+	return false
+}
+
+func (x *TakenJob) GetFollowed() bool {
+	if x != nil {
+		return x.Followed
+	}
+	return false
+}
+
 type CompleteJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -531,7 +568,12 @@ type CompleteJobRequest struct {
 	Log  string `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
 	Tail string `protobuf:"bytes,10,opt,name=tail,proto3" json:"tail,omitempty"`
 	// The tail of its standard output, at most 2 KiB. Requires format 3.
-	Output        string `protobuf:"bytes,11,opt,name=output,proto3" json:"output,omitempty"`
+	Output string `protobuf:"bytes,11,opt,name=output,proto3" json:"output,omitempty"`
+	// The provider declines the job, free of charge. A job with max_cost moves to the next provider,
+	// and any other fails. Requires format 3.
+	Refused bool `protobuf:"varint,12,opt,name=refused,proto3" json:"refused,omitempty"`
+	// How much output the run wrote, so that a follower can tell whether it missed the end. Requires format 3.
+	OutputBytes   uint64 `protobuf:"varint,13,opt,name=output_bytes,json=outputBytes,proto3" json:"output_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -641,6 +683,20 @@ func (x *CompleteJobRequest) GetOutput() string {
 		return x.Output
 	}
 	return ""
+}
+
+func (x *CompleteJobRequest) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
+}
+
+func (x *CompleteJobRequest) GetOutputBytes() uint64 {
+	if x != nil {
+		return x.OutputBytes
+	}
+	return 0
 }
 
 type CompleteJobResponse struct {
@@ -1242,7 +1298,11 @@ type WaitForJobsRequest struct {
 	// The tokens of runs that it is already stopping.
 	Stopping []uint64 `protobuf:"varint,3,rep,packed,name=stopping,proto3" json:"stopping,omitempty"`
 	// The timeout, at most 240.
-	Seconds       uint32 `protobuf:"varint,4,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	Seconds uint32 `protobuf:"varint,4,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	// The worker can send output, and already knows that the runs with these tokens are followed.
+	// Requires format 3.
+	Streams       bool     `protobuf:"varint,5,opt,name=streams,proto3" json:"streams,omitempty"`
+	Following     []uint64 `protobuf:"varint,6,rep,packed,name=following,proto3" json:"following,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1305,12 +1365,28 @@ func (x *WaitForJobsRequest) GetSeconds() uint32 {
 	return 0
 }
 
+func (x *WaitForJobsRequest) GetStreams() bool {
+	if x != nil {
+		return x.Streams
+	}
+	return false
+}
+
+func (x *WaitForJobsRequest) GetFollowing() []uint64 {
+	if x != nil {
+		return x.Following
+	}
+	return nil
+}
+
 type WaitForJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// There is a job for it.
 	Ready bool `protobuf:"varint,1,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Runs that it must stop.
-	Stop          []uint64 `protobuf:"varint,2,rep,packed,name=stop,proto3" json:"stop,omitempty"`
+	Stop []uint64 `protobuf:"varint,2,rep,packed,name=stop,proto3" json:"stop,omitempty"`
+	// Runs that somebody follows: call Append for each.
+	Follow        []uint64 `protobuf:"varint,3,rep,packed,name=follow,proto3" json:"follow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1355,6 +1431,13 @@ func (x *WaitForJobsResponse) GetReady() bool {
 func (x *WaitForJobsResponse) GetStop() []uint64 {
 	if x != nil {
 		return x.Stop
+	}
+	return nil
+}
+
+func (x *WaitForJobsResponse) GetFollow() []uint64 {
+	if x != nil {
+		return x.Follow
 	}
 	return nil
 }
@@ -1715,6 +1798,129 @@ func (x *DrainHostResponse) GetRunning() uint32 {
 	return 0
 }
 
+type AppendOutputRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Token uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	// Where the data starts in the output of the run. Data that was appended before is ignored.
+	Offset uint64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	// At most 64 KiB. Empty only confirms that the worker knows of a follower.
+	Data          []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendOutputRequest) Reset() {
+	*x = AppendOutputRequest{}
+	mi := &file_acquired_v1_job_work_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendOutputRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendOutputRequest) ProtoMessage() {}
+
+func (x *AppendOutputRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_work_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendOutputRequest.ProtoReflect.Descriptor instead.
+func (*AppendOutputRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_work_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *AppendOutputRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AppendOutputRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *AppendOutputRequest) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *AppendOutputRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type AppendOutputResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// If false, the data was dropped, and the worker sends no more until Wait tells it to.
+	Followed      bool `protobuf:"varint,2,opt,name=followed,proto3" json:"followed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendOutputResponse) Reset() {
+	*x = AppendOutputResponse{}
+	mi := &file_acquired_v1_job_work_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendOutputResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendOutputResponse) ProtoMessage() {}
+
+func (x *AppendOutputResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_work_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendOutputResponse.ProtoReflect.Descriptor instead.
+func (*AppendOutputResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_work_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *AppendOutputResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *AppendOutputResponse) GetFollowed() bool {
+	if x != nil {
+		return x.Followed
+	}
+	return false
+}
+
 var File_acquired_v1_job_work_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_work_proto_rawDesc = "" +
@@ -1724,13 +1930,14 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x10core_thousandths\x18\x01 \x01(\x04R\x0fcoreThousandths\x12\x1d\n" +
 	"\n" +
 	"memory_mib\x18\x02 \x01(\x04R\tmemoryMib\x12\x12\n" +
-	"\x04gpus\x18\x03 \x01(\rR\x04gpus\"\xa7\x01\n" +
+	"\x04gpus\x18\x03 \x01(\rR\x04gpus\"\xc3\x01\n" +
 	"\x12JoinWorkersRequest\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12(\n" +
 	"\x04size\x18\x02 \x01(\v2\x14.acquired.v1.JobSizeR\x04size\x12#\n" +
 	"\rlease_seconds\x18\x03 \x01(\x04R\fleaseSeconds\x12\x16\n" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12\x12\n" +
-	"\x04host\x18\x05 \x01(\tR\x04host\"C\n" +
+	"\x04host\x18\x05 \x01(\tR\x04host\x12\x1a\n" +
+	"\bforwards\x18\x06 \x01(\bR\bforwards\"C\n" +
 	"\x13JoinWorkersResponse\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\x04R\x06worker\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"e\n" +
@@ -1741,7 +1948,7 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x10TakeJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.acquired.v1.TakenJobR\x04jobs\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06format\x18\x03 \x01(\rR\x06format\"\xf6\x03\n" +
+	"\x06format\x18\x03 \x01(\rR\x06format\"\xd2\x04\n" +
 	"\bTakenJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x10\n" +
@@ -1759,7 +1966,10 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x04task\x18\r \x01(\x04B\x04\x80\xa6&\x01R\x04task\x12\x1c\n" +
 	"\x06script\x18\x0e \x01(\fB\x04\x80\xa6&\x01R\x06script\x12\"\n" +
 	"\tdirectory\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\tdirectory\x12\x1a\n" +
-	"\x05image\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x05image\"\x99\x02\n" +
+	"\x05image\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x05image\x12\x1c\n" +
+	"\x06levels\x18\x11 \x01(\tB\x04\x80\xa6&\x01R\x06levels\x12\x1a\n" +
+	"\x05audit\x18\x12 \x01(\bB\x04\x80\xa6&\x01R\x05audit\x12 \n" +
+	"\bfollowed\x18\x13 \x01(\bB\x04\x80\xa6&\x01R\bfollowed\"\xd6\x02\n" +
 	"\x12CompleteJobRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
@@ -1772,7 +1982,9 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x03log\x18\t \x01(\tR\x03log\x12\x12\n" +
 	"\x04tail\x18\n" +
 	" \x01(\tR\x04tail\x12\x16\n" +
-	"\x06output\x18\v \x01(\tR\x06output\"\x9b\x01\n" +
+	"\x06output\x18\v \x01(\tR\x06output\x12\x18\n" +
+	"\arefused\x18\f \x01(\bR\arefused\x12!\n" +
+	"\foutput_bytes\x18\r \x01(\x04R\voutputBytes\"\x9b\x01\n" +
 	"\x13CompleteJobResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x18\n" +
@@ -1807,15 +2019,18 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x06tokens\x18\x02 \x03(\x04R\x06tokens\"6\n" +
 	"\fBeatResponse\x12\x12\n" +
 	"\x04lost\x18\x01 \x03(\x04R\x04lost\x12\x12\n" +
-	"\x04stop\x18\x02 \x03(\x04R\x04stop\"\x8c\x01\n" +
+	"\x04stop\x18\x02 \x03(\x04R\x04stop\"\xc4\x01\n" +
 	"\x12WaitForJobsRequest\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\x04R\x06worker\x12(\n" +
 	"\x04free\x18\x02 \x01(\v2\x14.acquired.v1.JobSizeR\x04free\x12\x1a\n" +
 	"\bstopping\x18\x03 \x03(\x04R\bstopping\x12\x18\n" +
-	"\aseconds\x18\x04 \x01(\rR\aseconds\"?\n" +
+	"\aseconds\x18\x04 \x01(\rR\aseconds\x12\x18\n" +
+	"\astreams\x18\x05 \x01(\bR\astreams\x12\x1c\n" +
+	"\tfollowing\x18\x06 \x03(\x04R\tfollowing\"]\n" +
 	"\x13WaitForJobsResponse\x12\x14\n" +
 	"\x05ready\x18\x01 \x01(\bR\x05ready\x12\x12\n" +
-	"\x04stop\x18\x02 \x03(\x04R\x04stop\"T\n" +
+	"\x04stop\x18\x02 \x03(\x04R\x04stop\x12\x1c\n" +
+	"\x06follow\x18\x03 \x03(\x04B\x04\x80\xa6&\x01R\x06follow\"T\n" +
 	"\x0eWorkersRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
@@ -1841,7 +2056,15 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x11DrainHostResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\aworkers\x18\x02 \x01(\rR\aworkers\x12\x18\n" +
-	"\arunning\x18\x03 \x01(\rR\arunningB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\arunning\x18\x03 \x01(\rR\arunning\"g\n" +
+	"\x13AppendOutputRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x04R\x06offset\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"H\n" +
+	"\x14AppendOutputResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
+	"\bfollowed\x18\x02 \x01(\bR\bfollowedB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_job_work_proto_rawDescOnce sync.Once
@@ -1855,7 +2078,7 @@ func file_acquired_v1_job_work_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_job_work_proto_rawDescData
 }
 
-var file_acquired_v1_job_work_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_acquired_v1_job_work_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_acquired_v1_job_work_proto_goTypes = []any{
 	(*JobSize)(nil),                   // 0: acquired.v1.JobSize
 	(*JoinWorkersRequest)(nil),        // 1: acquired.v1.JoinWorkersRequest
@@ -1882,14 +2105,16 @@ var file_acquired_v1_job_work_proto_goTypes = []any{
 	(*WorkerDescription)(nil),         // 22: acquired.v1.WorkerDescription
 	(*DrainHostRequest)(nil),          // 23: acquired.v1.DrainHostRequest
 	(*DrainHostResponse)(nil),         // 24: acquired.v1.DrainHostResponse
-	(*Metadatum)(nil),                 // 25: acquired.v1.Metadatum
+	(*AppendOutputRequest)(nil),       // 25: acquired.v1.AppendOutputRequest
+	(*AppendOutputResponse)(nil),      // 26: acquired.v1.AppendOutputResponse
+	(*Metadatum)(nil),                 // 27: acquired.v1.Metadatum
 }
 var file_acquired_v1_job_work_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.JoinWorkersRequest.size:type_name -> acquired.v1.JobSize
 	0,  // 1: acquired.v1.TakeJobsRequest.free:type_name -> acquired.v1.JobSize
 	5,  // 2: acquired.v1.TakeJobsResponse.jobs:type_name -> acquired.v1.TakenJob
 	0,  // 3: acquired.v1.TakenJob.size:type_name -> acquired.v1.JobSize
-	25, // 4: acquired.v1.TakenJob.environment:type_name -> acquired.v1.Metadatum
+	27, // 4: acquired.v1.TakenJob.environment:type_name -> acquired.v1.Metadatum
 	0,  // 5: acquired.v1.WaitForJobsRequest.free:type_name -> acquired.v1.JobSize
 	22, // 6: acquired.v1.WorkersResponse.workers:type_name -> acquired.v1.WorkerDescription
 	0,  // 7: acquired.v1.WorkerDescription.size:type_name -> acquired.v1.JobSize
@@ -1913,7 +2138,7 @@ func file_acquired_v1_job_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_job_work_proto_rawDesc), len(file_acquired_v1_job_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

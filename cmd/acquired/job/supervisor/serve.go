@@ -38,12 +38,12 @@ func serve() error {
 	if err := gob.NewDecoder(control).Decode(&req); err != nil {
 		return err
 	}
-	var log *os.File
-	if req.HasLog {
-		syscall.CloseOnExec(logDescriptor)
-		log = os.NewFile(logDescriptor, "log")
+	var logs []*logWriter
+	for i, selection := range req.Logs {
+		syscall.CloseOnExec(firstLog + i)
+		logs = append(logs, &logWriter{Log: Log{os.NewFile(uintptr(firstLog+i), "log"), selection}})
 	}
-	streams, err := openStreams(&req.Job, log)
+	streams, err := openStreams(&req.Job, logs)
 	if err != nil {
 		return err
 	}

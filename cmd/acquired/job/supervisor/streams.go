@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"sync"
@@ -16,14 +17,11 @@ type streams struct {
 	jobEnds, ownEnds []*os.File
 	copying          sync.WaitGroup
 	stdout, stderr   tail
-
-	mu     sync.Mutex
-	log    *os.File
-	logErr error
+	logs             []*logWriter
 }
 
-func openStreams(job *Job, log *os.File) (*streams, error) {
-	s := &streams{log: log}
+func openStreams(job *Job, logs []*logWriter) (*streams, error) {
+	s := &streams{logs: logs}
 	for descriptor := range 3 {
 		own, theirs, err := os.Pipe()
 		if err != nil {
@@ -41,17 +39,37 @@ func openStreams(job *Job, log *os.File) (*streams, error) {
 		_, _ = s.ownEnds[0].Write(job.Input) // the job need not read it
 		s.ownEnds[0].Close()
 	}()
-	s.copying.Go(func() { _, _ = io.Copy(io.MultiWriter(&s.stdout, s), s.ownEnds[1]) })
-	s.copying.Go(func() { _, _ = io.Copy(io.MultiWriter(&s.stderr, s), s.ownEnds[2]) })
+	stdout, stderr := []io.Writer{&s.stdout}, []io.Writer{&s.stderr}
+	for _, log := range logs {
+		if log.Stdout {
+			stdout = append(stdout, log)
+		}
+		if log.Stderr {
+			stderr = append(stderr, log)
+		}
+	}
+	s.copying.Go(func() { _, _ = io.Copy(io.MultiWriter(stdout...), s.ownEnds[1]) })
+	s.copying.Go(func() { _, _ = io.Copy(io.MultiWriter(stderr...), s.ownEnds[2]) })
 	return s, nil
 }
 
-// Write writes to the log. It never fails: a job whose output is no longer read would hang.
-func (s *streams) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.log != nil && s.logErr == nil {
-		_, s.logErr = s.log.Write(p)
+type logWriter struct {
+	Log
+	mu      sync.Mutex
+	written int64
+	err     error
+}
+
+// Write never fails: a job whose output is no longer read would hang.
+func (w *logWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch w.written += int64(len(p)); {
+	case w.err != nil:
+	case w.Limit != 0 && w.written > w.Limit:
+		w.err = fmt.Errorf("the output exceeds the limit of %d MiB", w.Limit>>20)
+	default:
+		_, w.err = w.File.Write(p)
 	}
 	return len(p), nil
 }
@@ -64,8 +82,10 @@ func (s *streams) finish(result *Result) {
 	}
 	s.copying.Wait()
 	result.Stdout, result.Stderr = s.stdout, s.stderr
-	if s.logErr != nil {
-		result.LogError = s.logErr.Error()
+	for _, log := range s.logs {
+		if log.err != nil {
+			result.LogError = log.err.Error()
+		}
 	}
 }
 

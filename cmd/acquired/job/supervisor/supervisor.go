@@ -58,7 +58,7 @@ type Result struct {
 	Took time.Duration
 	// Stdout and Stderr are the last TailSize bytes of each.
 	Stdout, Stderr []byte
-	// LogError says why the log is incomplete.
+	// LogError says why a log is incomplete.
 	LogError string
 }
 
@@ -69,22 +69,34 @@ const TailSize = 4 << 10
 const (
 	// argument makes the executable a supervisor.
 	argument = "--supervise-job"
-	// logDescriptor is where the supervisor finds the log file, if there is one.
-	logDescriptor = 3
+	// firstLog is the descriptor at which the supervisor finds the first log file.
+	firstLog = 3
 	// killTimeout is how long processes may take to die after KILL.
 	killTimeout = time.Minute
 )
 
 // request is what the worker sends first. Any byte after it stops the job.
 type request struct {
-	Job    Job
-	HasLog bool
+	Job  Job
+	Logs []Selection
 }
 
-// Run runs a job until it ends, and stops it when ctx does. Its output is copied to log unless
-// that is nil. An error is a failure of the supervisor, and started then reports whether the job
+// A Log is a file that gets a copy of a job's output.
+type Log struct {
+	File *os.File
+	Selection
+}
+
+// Selection says which streams a Log gets, and how many bytes at most; 0 is no limit.
+type Selection struct {
+	Stdout, Stderr bool
+	Limit          int64
+}
+
+// Run runs a job until it ends, and stops it when ctx does. Its output is copied to the logs.
+// An error is a failure of the supervisor, and started then reports whether the job
 // may have begun. The program's main function must call Serve.
-func Run(ctx context.Context, job Job, log *os.File) (result Result, started bool, err error) {
+func Run(ctx context.Context, job Job, logs ...Log) (result Result, started bool, err error) {
 	self, err := executable()
 	if err != nil {
 		return result, false, err
@@ -97,8 +109,9 @@ func Run(ctx context.Context, job Job, log *os.File) (result Result, started boo
 	cmd.Stdout, cmd.Stderr = &out, os.Stderr
 	// In its own session, it gets no signals from the worker's terminal.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if log != nil {
-		cmd.ExtraFiles = []*os.File{log}
+	req := request{Job: job}
+	for _, log := range logs {
+		cmd.ExtraFiles, req.Logs = append(cmd.ExtraFiles, log.File), append(req.Logs, log.Selection)
 	}
 	control, err := cmd.StdinPipe()
 	if err != nil {
@@ -119,7 +132,7 @@ func Run(ctx context.Context, job Job, log *os.File) (result Result, started boo
 		}
 		return result, false, fmt.Errorf("start the job's supervisor: %w", err)
 	}
-	_ = gob.NewEncoder(control).Encode(request{job, log != nil}) // it fails if the supervisor died, which Wait reports
+	_ = gob.NewEncoder(control).Encode(req) // it fails if the supervisor died, which Wait reports
 	close(sent)
 	waitErr := cmd.Wait()
 	started = len(out.Next(1)) == 1

@@ -20,7 +20,7 @@ const workerArgument = "--worker"
 func TestMain(m *testing.M) {
 	Serve()
 	if len(os.Args) == 3 && os.Args[1] == workerArgument {
-		_, _, _ = Run(context.Background(), script(os.Args[2]), os.Stdout)
+		_, _, _ = Run(context.Background(), script(os.Args[2]), both(os.Stdout))
 		return
 	}
 	os.Exit(m.Run())
@@ -60,7 +60,7 @@ func runAndAct(t *testing.T, job Job, act func(number int, stop func())) (Result
 			act(number, stop)
 		}
 	}()
-	result, started, err := Run(ctx, job, jobEnd)
+	result, started, err := Run(ctx, job, both(jobEnd))
 	jobEnd.Close()
 	<-acted
 	return result, started, err
@@ -113,7 +113,7 @@ func TestTimeLimit(t *testing.T) {
 	startsProcesses(t)
 	job := script("exec sleep 1000")
 	job.Limit = 20 * time.Millisecond
-	if result, _, err := Run(t.Context(), job, nil); err != nil || !result.TimedOut || result.Took < job.Limit {
+	if result, _, err := Run(t.Context(), job); err != nil || !result.TimedOut || result.Took < job.Limit {
 		t.Errorf("got %+v, %v; want a timeout", result, err)
 	}
 }
@@ -179,7 +179,7 @@ func TestAFullLogDoesNotBlockTheJob(t *testing.T) {
 		t.Skip(err)
 	}
 	defer full.Close()
-	result, _, err := Run(t.Context(), script("seq 100000; seq 100000 >&2"), full)
+	result, _, err := Run(t.Context(), script("seq 100000; seq 100000 >&2"), both(full))
 	if err != nil || result.Status != 0 || !strings.Contains(result.LogError, "no space") {
 		t.Errorf("got status %d, log error %q, %v", result.Status, result.LogError, err)
 	}
@@ -189,3 +189,5 @@ func TestAFullLogDoesNotBlockTheJob(t *testing.T) {
 		}
 	}
 }
+
+func both(file *os.File) Log { return Log{file, Selection{Stdout: true, Stderr: true}} }

@@ -1,0 +1,100 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// pollInterval is the pause between two looks for more output.
+	pollInterval = 300 * time.Millisecond
+	// followInterval is how often a follower renews its interest, which lasts two minutes.
+	followInterval = 30 * time.Second
+)
+
+// readParts passes on the parts of a job's output after a number, until the job has ended or, without
+// wait, until there are no more. It calls read only when the job has new parts, and before each look
+// it calls look, unless that is nil.
+func readParts(ctx context.Context, c *client.Client, id string, after uint64, wait bool,
+	look func() error, read func(after uint64) ([]*pb.JobOutputPart, error), got func(*pb.JobOutputPart),
+) (*pb.JobDescription, error) {
+	round := func() (j *pb.JobDescription, err error) {
+		if look != nil {
+			if err := look(); err != nil {
+				return nil, err
+			}
+		}
+		if j, err = c.Job.Show(ctx, &pb.ShowJobRequest{Id: id}); err != nil {
+			return nil, err
+		}
+		for after < j.Parts {
+			parts, err := read(after)
+			if err != nil || len(parts) == 0 {
+				return j, err
+			}
+			for _, p := range parts {
+				got(p)
+				after = p.Number
+			}
+		}
+		return j, nil
+	}
+	for {
+		j, err := round()
+		if !wait || err == nil && j.State == "ended" || err != nil && !errors.Is(err, fault.Unavailable) {
+			return j, err
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// followLogs prints a job's output until the job has ended. Notes on gaps and new runs go to notes.
+func followLogs(ctx context.Context, c *client.Client, id string, out, notes io.Writer) error {
+	var renewed time.Time
+	var run uint32
+	var end uint64
+	j, err := readParts(ctx, c, id, 0, true, func() (err error) {
+		if time.Since(renewed) > followInterval {
+			if _, err = c.Job.Follow(ctx, &pb.FollowJobRequest{Id: id}); err == nil {
+				renewed = time.Now()
+			}
+		}
+		return err
+	}, func(after uint64) ([]*pb.JobOutputPart, error) {
+		res, err := c.Job.Output(ctx, &pb.JobOutputRequest{Id: id, After: after})
+		return res.GetParts(), err
+	}, func(p *pb.JobOutputPart) {
+		if p.Run != run {
+			if run, end = p.Run, 0; run > 1 {
+				fmt.Fprintf(notes, "==> run %d <==\n", run)
+			}
+		}
+		if p.Offset > end {
+			fmt.Fprintf(notes, "[... %d bytes omitted]\n", p.Offset-end)
+		}
+		_, _ = out.Write(p.Data) // a closed pipe ends the program
+		end = p.Offset + uint64(len(p.Data))
+	})
+	if err != nil {
+		return err
+	}
+	switch {
+	case run == 0: // it ended before its worker knew of a follower
+		printOutput(out, j.Output, j.Tail)
+	case run != j.Runs || end < j.OutputBytes:
+		fmt.Fprintln(notes, "[... the job ended before all output was sent; this is the end of it]")
+		printOutput(out, j.Output, j.Tail)
+	}
+	return nil
+}

@@ -1,0 +1,204 @@
+// Package forward runs the jobs of a local queue at a partner cluster, and compares both sets of books.
+//
+// It keeps no state of its own. A job's name at the partner follows from the local job, so submitting
+// it again after any failure finds the first submission. The local job's result has the partner's
+// receipt, and says how many attempts have been paid.
+package forward
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"acquired/client"
+	"acquired/client/work"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// The tags of a job at the partner: the local queue, and the local job.
+const queueTag, jobTag = "forwarded-from", "forwarded-job"
+
+const firstPoll, lastPoll = 100 * time.Millisecond, 5 * time.Second
+
+// Forwarder connects a queue of the local cluster to one of the partner.
+type Forwarder struct {
+	Local, Partner *client.Client
+	// Queue, Payer and Project are the partner's.
+	Queue, Payer, Project string
+}
+
+// result is stored as the result of the local job.
+type result struct {
+	// Attempt counts the runs that the partner has ended and the local cluster has been told of.
+	Attempt    int    `json:"attempt"`
+	PartnerJob string `json:"partner_job,omitempty"`
+	// Receipt is the partner's signed receipt for the last of them, if that cost anything.
+	Receipt string `json:"receipt,omitempty"`
+}
+
+func resultOf(j *pb.JobDescription) (r result) {
+	_ = json.Unmarshal(j.Result, &r) // without one, no attempt has ended
+	return r
+}
+
+// retry repeats a call while its cluster is unavailable.
+func retry[Req, Res any](ctx context.Context, call func(context.Context, Req, ...grpc.CallOption) (Res, error), req Req) (Res, error) {
+	for {
+		res, err := call(ctx, req)
+		if !errors.Is(err, fault.Unavailable) || !sleep(ctx, time.Second) {
+			return res, err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Healthy reports whether the partner would take a job.
+func (f *Forwarder) Healthy(ctx context.Context) error {
+	_, err := f.Partner.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{{Queue: f.Queue, Payer: f.Payer, Project: f.Project}}})
+	if err != nil {
+		return fmt.Errorf("partner: %w", err)
+	}
+	return nil
+}
+
+// Run runs a task at the partner. The partner's job outlasts a forwarder that stops, and is cancelled
+// only with the local job. life ends when the forwarder does.
+func (f *Forwarder) Run(life, ctx context.Context, t *work.Task) error {
+	// A cancelled job still has to be found at the partner, stopped and paid.
+	calls, end := context.WithCancel(life)
+	defer end()
+	defer context.AfterFunc(ctx, func() {
+		if context.Cause(ctx) != work.ErrCancelled {
+			end()
+		}
+	})()
+	err := f.run(calls, ctx, t)
+	if _, finished := errors.AsType[*work.Failure](err); err == nil || finished {
+		return err
+	}
+	if calls.Err() != nil {
+		return work.ErrEnding
+	}
+	return &work.WorkerError{Err: err}
+}
+
+func (f *Forwarder) run(ctx, task context.Context, t *work.Task) error {
+	local, err := retry(ctx, f.Local.Job.Show, &pb.ShowJobRequest{Id: t.Id})
+	if err != nil {
+		return err
+	}
+	if local.Spec == nil { // the run was taken back meanwhile
+		return work.ErrLost
+	}
+	r := result{Attempt: resultOf(local).Attempt + 1}
+	t.Took = time.Nanosecond // until the partner says how long it ran
+	submitted, err := retry(ctx, f.Partner.Job.Submit, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{f.specFor(t, local, r.Attempt)}})
+	switch {
+	case errors.Is(err, fault.Invalid), errors.Is(err, fault.Insufficient):
+		t.Result, t.Tail = local.Result, "the partner refused the job: "+err.Error()
+		return &work.Failure{Status: 1, Refused: true}
+	case err != nil:
+		return fmt.Errorf("partner: %w", err)
+	}
+	r.PartnerJob = submitted.Jobs[0].Id
+	remote, err := f.await(ctx, task, r.PartnerJob)
+	if err == nil {
+		r.Receipt, err = f.receipt(ctx, remote)
+	}
+	if err != nil {
+		return fmt.Errorf("partner: %w", err)
+	}
+	if t.Result, err = json.Marshal(r); err != nil {
+		return err
+	}
+	t.Took += time.Duration(remote.Milliseconds) * time.Millisecond
+	t.Output, t.Tail = remote.Output, remote.Tail
+	return failureOf(t, remote)
+}
+
+func (f *Forwarder) specFor(t *work.Task, local *pb.JobDescription, attempt int) *pb.JobSpec {
+	environment := slices.Clone(t.Environment)
+	if t.Array != "" {
+		environment = append(environment, &pb.Metadatum{Key: "ACQUIRED_TASK", Value: strconv.FormatUint(t.Task, 10)})
+	}
+	return &pb.JobSpec{
+		Queue: f.Queue, Payer: f.Payer, Project: f.Project,
+		// The time of submission tells apart the jobs of two clusters, and of a restored one.
+		Name: fmt.Sprintf("forwarded-%d-%s-%d", local.SubmittedUnixNanos, t.Id, attempt),
+		Tags: []*pb.Metadatum{{Key: queueTag, Value: tagValue(t.Queue)}, {Key: jobTag, Value: t.Id}},
+		// The local cluster decides whether to try again.
+		Tries: 1, FailWhenLost: t.FailWhenLost, Size: t.Size, TimeLimitSeconds: t.TimeLimitSeconds, Levels: t.Levels,
+		Command: t.Command, Environment: environment, Payload: t.Payload, Script: t.Script, Directory: t.Directory, Image: t.Image,
+	}
+}
+
+// tagValue returns as much of the end of a queue's path as fits in a tag.
+func tagValue(queue string) string { return queue[max(0, len(queue)-128):] }
+
+// await returns the partner's job once it has ended, and cancels it if the task is cancelled.
+func (f *Forwarder) await(ctx, task context.Context, id string) (*pb.JobDescription, error) {
+	stop := task.Done()
+	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
+		j, err := retry(ctx, f.Partner.Job.Show, &pb.ShowJobRequest{Id: id})
+		if err != nil || j.State == "ended" {
+			return j, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-stop:
+			if stop, pause = nil, firstPoll; context.Cause(task) != work.ErrCancelled {
+				return nil, task.Err()
+			}
+			if _, err := retry(ctx, f.Partner.Job.Cancel, &pb.CancelJobsRequest{Ids: []string{id}}); err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// receipt returns the signed receipt of a job at the partner, or "" if nothing was paid.
+func (f *Forwarder) receipt(ctx context.Context, j *pb.JobDescription) (string, error) {
+	if j.Payer == "" {
+		return "", nil
+	}
+	issued, err := retry(ctx, f.Partner.Job.Receipt, &pb.JobReceiptRequest{Id: j.Id})
+	if refusal, ok := errors.AsType[*fault.Fault](err); ok && refusal.Kind == fault.Conflict && refusal.Details["job"] == "" {
+		return "", nil // the ledger has no payment: it cost less than a cent
+	}
+	if err != nil {
+		return "", err
+	}
+	document, err := retry(ctx, f.Partner.Ledger.Document, &pb.DocumentRequest{Id: issued.Document})
+	return document.GetNote(), err
+}
+
+// failureOf returns how the local run ended. A job that the partner did not run counts as refused, and is free.
+func failureOf(t *work.Task, remote *pb.JobDescription) error {
+	switch {
+	case remote.Outcome == "succeeded":
+		return nil
+	case remote.Reason == "timeout":
+		return &work.Failure{Status: work.StatusTime, Final: true}
+	case remote.Reason == "exit":
+		return &work.Failure{Status: remote.Exit}
+	}
+	t.Tail += fmt.Sprintf("\nthe partner's job %s %s (%s)\n", remote.Id, remote.Outcome, remote.Reason)
+	return &work.Failure{Status: 1, Final: true, Refused: remote.Milliseconds == 0 && remote.Exit == 0}
+}

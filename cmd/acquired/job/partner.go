@@ -1,0 +1,142 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/client/work"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/job/forward"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// partnerFlag names the context of a partner cluster.
+type partnerFlag string
+
+func (p *partnerFlag) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar((*string)(p), "partner", "", "name or file of the context for the partner cluster")
+	cli.RequireFlag(cmd, "partner")
+}
+
+func (p partnerFlag) connect(ctx context.Context, g *cli.Globals, log *slog.Logger) (*client.Client, error) {
+	there := *g
+	there.Context, there.As = string(p), ""
+	c, _, err := loginFlags{}.connect(ctx, &there, log)
+	if err != nil {
+		return nil, fmt.Errorf("partner: %w", err)
+	}
+	return c, nil
+}
+
+func forwardCommand(g *cli.Globals) *cobra.Command {
+	var f forward.Forwarder
+	var partner partnerFlag
+	var login loginFlags
+	var cores uint32
+	w := work.Worker{Forwards: true}
+	cmd := &cobra.Command{
+		Use:   "forward QUEUE --partner CONTEXT --to QUEUE",
+		Short: "Run a queue's jobs at a partner cluster",
+		Long: `forward takes the jobs of a queue and submits them to another acquired cluster, which charges your
+account there. Each job runs once and is paid once on each side, whatever fails, and keeps the
+partner's signed receipt as its result. The queue must have no other kind of worker.
+
+When forward is interrupted, its jobs keep running at the partner, and the next forwarder picks them up.`,
+		Example: "  acquired worker forward /queue/partner --partner north --to /queue/guests --payer /account/south",
+		Args:    cli.Arguments(1, 1, "QUEUE"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			life := cmd.Context()
+			w.Queues, w.Log = args, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+			// Only the cores bound how much is forwarded: the partner decides what fits.
+			w.Size = &pb.JobSize{CoreThousandths: 1000 * uint64(cores), MemoryMib: 1 << 40, Gpus: 1_000_000}
+			if f.Local, _, err = login.connect(life, g, w.Log); err != nil {
+				return err
+			}
+			defer f.Local.Close()
+			if f.Partner, err = partner.connect(life, g, w.Log); err != nil {
+				return err
+			}
+			defer f.Partner.Close()
+			w.Healthy = func() error { return f.Healthy(life) }
+			if err := w.Healthy(); err != nil {
+				return err
+			}
+			return cli.HintVisible(work.Run(life, f.Local, w, func(ctx context.Context, t *work.Task) error { return f.Run(life, ctx, t) }))
+		},
+	}
+	flags := cmd.Flags()
+	partner.register(cmd)
+	flags.StringVar(&f.Queue, "to", "", "the partner's queue")
+	cli.RequireFlag(cmd, "to")
+	flags.StringVar(&f.Payer, "payer", "", "your account at the partner")
+	flags.StringVar(&f.Project, "project", "", "your project at the partner, instead of --payer")
+	flags.Uint32Var(&cores, "cores", 1000, "how many cores the forwarded jobs may request together")
+	flags.StringVar(&w.Host, "host", "", "the name under which the forwarder is listed and drained (default: the host name)")
+	cli.DurationVar(flags, &w.Lease, "lease", time.Minute, "how long the forwarder may be unreachable before another picks up its jobs, 15s to 7d")
+	login.register(flags)
+	return cmd
+}
+
+type reconciled struct{ *forward.Report }
+
+// Table implements cli.Shape.
+func (r reconciled) Table(w io.Writer) {
+	cli.Row(w, "jobs", fmt.Sprintf("%d compared, %d unfinished", r.Jobs, r.Unfinished))
+	cli.Row(w, "here", fmt.Sprintf("%d ms", r.LocalMilliseconds), cli.OrDash(r.LocalCost.String()))
+	cli.Row(w, "partner", fmt.Sprintf("%d ms", r.PartnerMilliseconds), cli.OrDash(r.PartnerCost.String()))
+	cli.Row(w, "receipts", "", cli.OrDash(r.Receipts.String()))
+	for _, line := range r.Differences {
+		fmt.Fprintln(w, cli.Printable(line))
+	}
+	if len(r.Differences) == 0 {
+		fmt.Fprintln(w, "The books agree.")
+	}
+}
+
+func reconcileCommand(g *cli.Globals) *cobra.Command {
+	var partner partnerFlag
+	var from string
+	cmd := &cobra.Command{
+		Use:   "reconcile QUEUE --partner CONTEXT",
+		Short: "Compare a forwarded queue's books with the partner's",
+		Long: `reconcile checks that each finished job ran as often and as long at the partner as it was charged here,
+and that its receipt is signed by the partner and matches the partner's cost. It lists the jobs that
+differ, and then exits with 1. It requires Admin on the queue.`,
+		Example: "  acquired worker reconcile /queue/partner --partner north --from -7d",
+		Args:    cli.Arguments(1, 1, "QUEUE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			since, err := cli.ParseInstant("from", from, time.Now())
+			if err != nil {
+				return err
+			}
+			queue, err := cli.ParsePath(args[0])
+			if err != nil {
+				return err
+			}
+			var report *forward.Report
+			err = g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				there, err := partner.connect(ctx, g, slog.New(slog.DiscardHandler))
+				if err != nil {
+					return nil, err
+				}
+				defer there.Close()
+				report, err = forward.Reconcile(ctx, c, there, queue, since)
+				return reconciled{report}, err
+			})
+			if err == nil && len(report.Differences) > 0 {
+				return fault.Conflict.New("the books differ on %s", cli.Count(len(report.Differences), "job"))
+			}
+			return err
+		},
+	}
+	partner.register(cmd)
+	cmd.Flags().StringVar(&from, "from", "-28d", "only jobs submitted since this time; both clusters must still keep them")
+	return cmd
+}

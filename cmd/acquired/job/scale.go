@@ -1,0 +1,72 @@
+package job
+
+import (
+	"cmp"
+	"log/slog"
+	"os"
+	"path"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/job/scaler"
+)
+
+func scaleCommand(g *cli.Globals) *cobra.Command {
+	var config scaler.Config
+	var login loginFlags
+	cmd := &cobra.Command{
+		Use:   "scale QUEUE --start CMD --stop CMD --max N",
+		Short: "Start machines while jobs wait, and stop idle ones (autoscaling)",
+		Long: `scale keeps between 0 and --max machines running for a queue, until it is interrupted. It requires Read
+and Admin on the queue.
+
+Both commands are run by sh, with the machine's name in $ACQUIRED_MACHINE and the queue in $ACQUIRED_QUEUE.
+The start command must bring up a worker with --host "$ACQUIRED_MACHINE". The stop command must
+succeed for a machine that does not exist: it is also run after a failed start.
+
+Machines keep running when scale exits. Start it again with the same --state file to take them over.`,
+		Example: "  acquired worker scale /queue/cloud --start ./start.sh --stop ./stop.sh --max 20 --idle 5m",
+		Args:    cli.Arguments(1, 1, "QUEUE"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if config.Queue, err = cli.ParsePath(args[0]); err != nil {
+				return err
+			}
+			config.Name = cmp.Or(config.Name, path.Base(config.Queue))
+			if err := config.Check(); err != nil {
+				return cli.Usage("%w", err)
+			}
+			if config.State == "" {
+				contexts, err := cli.OpenContexts()
+				if err != nil {
+					return err
+				}
+				config.State = filepath.Join(contexts.Home, "scale-"+config.Name+".json")
+			}
+			config.Log, config.Output = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)), os.Stderr
+			c, _, err := login.connect(cmd.Context(), g, config.Log)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			return cli.HintVisible(scaler.Run(cmd.Context(), c, config))
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&config.Start, "start", "", "shell command that starts a machine")
+	flags.StringVar(&config.Stop, "stop", "", "shell command that stops a machine")
+	flags.IntVar(&config.Max, "max", 0, "the most machines at once")
+	flags.IntVar(&config.JobsPerMachine, "jobs-per-machine", 1, "how many waiting jobs justify one more machine")
+	cli.DurationVar(flags, &config.Idle, "idle", 5*time.Minute, "stop a machine that has run no job for this long")
+	cli.DurationVar(flags, &config.Boot, "boot", 10*time.Minute, "stop a machine whose worker has been absent for this long")
+	cli.DurationVar(flags, &config.Interval, "interval", 5*time.Second, "how often to look at the queue")
+	flags.StringVar(&config.Name, "name", "", "machines are named NAME-1, NAME-2 and so on (default: the last part of the queue's path)")
+	flags.StringVar(&config.State, "state", "", "file that lists the machines (default: scale-NAME.json beside your contexts)")
+	login.register(flags)
+	for _, name := range []string{"start", "stop", "max"} {
+		cli.RequireFlag(cmd, name)
+	}
+	return cmd
+}

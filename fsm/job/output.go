@@ -1,0 +1,243 @@
+package job
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A running job's output reaches the cluster in numbered parts. For an ordinary job this happens
+// only while somebody follows it, and the oldest parts are dropped. The parts of an audit scan are
+// its answers: all are kept, and every read is audited.
+var (
+	Follow = command.Since(3, command.Define(&Commands, "job.follow", mayNameJob[*pb.FollowJobRequest], follow))
+	Append = command.Since(3, command.Define(&Commands, "job.append", mayAppend, appendPart))
+	Output = command.DefineQuery(&Commands, "job.output", mayNameJob[*pb.JobOutputRequest], readOutput)
+	// Answers is a command only because it writes an audit line.
+	Answers = command.Since(3, command.WhenRefused(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers),
+		func(tx *command.Tx, req *pb.JobAnswersRequest, refusal *fault.Fault) *fault.Fault {
+			tx.Note(&command.Note{What: "read the answers of audit scan " + fault.Quote(req.Id)})
+			return refusal
+		}))
+)
+
+const (
+	// MaxPart is in bytes, and so are the following three.
+	MaxPart = 64 << 10
+	// MaxAnswers is for all parts of an audit scan, and maxFollowed for those kept of another job.
+	MaxAnswers  = 64 << 20
+	maxFollowed = 1 << 20
+	pageBytes   = 256 << 10
+	// MaxAnswerParts and maxFollowedParts limit their numbers.
+	MaxAnswerParts   = 100_000
+	maxFollowedParts = 256
+	// followFor is how long one Follow lasts.
+	followFor = 120 * second
+)
+
+// output counts the parts of a job.
+type output struct {
+	job command.ID
+	// dropped parts come before the kept ones, and parts counts both.
+	dropped, parts, bytes uint64
+	// run and end say where the newest part ended.
+	run           uint32
+	end           uint64
+	followedUntil int64
+	// written is the size of the output of the last finished run.
+	written uint64
+}
+
+func (o *output) fields(f kv.Fields) kv.Fields {
+	return f.With(o.job.Fields).Uint(&o.dropped, &o.parts, &o.bytes, &o.end, &o.written).Uint32(&o.run).Int(&o.followedUntil)
+}
+
+type part struct {
+	numbered // the job, and the part's number from 1
+	run      uint32
+	offset   uint64
+	data     []byte
+}
+
+func (p *part) fields(f kv.Fields) kv.Fields {
+	return f.With(p.job.Fields).Uint(&p.n, &p.offset).Uint32(&p.run).Bytes(&p.data)
+}
+
+var (
+	outputs     = kv.NewTable(&Schema, "job/output", (*output).fields, func(o output) command.ID { return o.job }, 0)
+	outputParts = kv.NewTable(&Schema, "job/output_part", (*part).fields, func(p part) numbered { return p.numbered }, 0)
+
+	// runsToFollow have a follower that their workers do not know of yet.
+	runsToFollow = kv.NewIndex(&Schema, runs, "job/run_to_follow", func(r run, add func(number)) {
+		if r.followed {
+			add(number(r.worker))
+		}
+	})
+)
+
+func outputOf(r kv.Reader, id command.ID) output {
+	o, _ := outputs.Get(r, id)
+	o.job = id
+	return o
+}
+
+func mayNameJob[Req interface {
+	proto.Message
+	GetId() string
+}](_ kv.Reader, req Req) ([]command.Need, error) {
+	if _, err := parseJobRef(req.GetId()); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+// seeOutput returns a job whose output the caller may read.
+func seeOutput(r kv.Reader, caller *command.Caller, now int64, id string) (record, error) {
+	j, _, as, err := seeRef(r, caller, now, id)
+	switch {
+	case err != nil:
+		return j, err
+	case !as.whole:
+		return j, fault.Denied.New("the output of job %s is visible only to its submitter and the admins of its queue or project", id).With("job", id)
+	case j.isArray():
+		return j, fault.Conflict.New("job %s is an array: name one of its tasks, as in %s:1", id, id).With("job", id)
+	case mustQueue(r, j.queue).audit:
+		return j, fault.Conflict.New("job %s is an audit scan: read its answers instead", id).With("job", id)
+	}
+	return j, nil
+}
+
+func follow(tx *command.Tx, req *pb.FollowJobRequest) (*pb.FollowJobResponse, error) {
+	j, err := seeOutput(tx, &tx.Caller, tx.Time, req.Id)
+	if err != nil {
+		return nil, err
+	}
+	o := outputOf(tx, j.id)
+	if r, ok := runs.Get(tx, j.id); ok && o.followedUntil <= tx.Time {
+		r.followed = true
+		runs.Put(tx.Tx, r)
+	}
+	o.followedUntil = tx.Time + followFor
+	outputs.Put(tx.Tx, o)
+	return &pb.FollowJobResponse{Index: tx.Index}, nil
+}
+
+func mayAppend(_ kv.Reader, req *pb.AppendOutputRequest) ([]command.Need, error) {
+	if err := atMost("a part of the output", len(req.Data), MaxPart); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+func appendPart(tx *command.Tx, req *pb.AppendOutputRequest) (*pb.AppendOutputResponse, error) {
+	j, q, err := findRun(tx, req.Id, req.Token)
+	if err != nil {
+		return nil, err
+	}
+	if j.state == ended {
+		return nil, fault.Conflict.New("job %s has ended", req.Id).With("job", req.Id)
+	}
+	if r, ok := runs.Get(tx, j.id); ok && r.followed {
+		r.followed = false
+		runs.Put(tx.Tx, r)
+	}
+	o, size := outputOf(tx, j.id), uint64(len(req.Data))
+	res := &pb.AppendOutputResponse{Index: tx.Index, Followed: q.audit || o.followedUntil > tx.Time}
+	switch {
+	case size == 0, o.run == j.runs && req.Offset < o.end, !res.Followed: // nothing, a repeat, or for nobody
+		return res, nil
+	case q.audit && (o.bytes+size > MaxAnswers || o.parts >= MaxAnswerParts):
+		return nil, fault.Invalid.New("the answers of an audit scan are limited to %d bytes in %d parts", MaxAnswers, MaxAnswerParts)
+	}
+	o.parts, o.bytes, o.run, o.end = o.parts+1, o.bytes+size, j.runs, req.Offset+size
+	outputParts.Insert(tx.Tx, part{numbered{j.id, o.parts}, j.runs, req.Offset, req.Data})
+	for !q.audit && (o.bytes > maxFollowed || o.parts-o.dropped > maxFollowedParts) {
+		o.dropOldest(tx)
+	}
+	outputs.Put(tx.Tx, o)
+	return res, nil
+}
+
+func (o *output) dropOldest(tx *command.Tx) {
+	o.dropped++
+	p, _ := outputParts.Get(tx, numbered{o.job, o.dropped})
+	o.bytes -= uint64(len(p.data))
+	outputParts.Delete(tx.Tx, p.numbered)
+}
+
+// forgetOutput deletes a batch of a job's parts, and reports whether none is left.
+func forgetOutput(tx *command.Tx, id command.ID) bool {
+	o, ok := outputs.Get(tx, id)
+	if !ok {
+		return true
+	}
+	for range min(o.parts-o.dropped, maxFollowedParts) {
+		o.dropOldest(tx)
+	}
+	if o.dropped < o.parts {
+		outputs.Put(tx.Tx, o)
+		return false
+	}
+	outputs.Delete(tx.Tx, id)
+	return true
+}
+
+// partsAfter returns a page of the parts whose numbers are greater than after.
+func partsAfter(r kv.Reader, id command.ID, after uint64) (page []*pb.JobOutputPart) {
+	o, bytes := outputOf(r, id), 0
+	if after >= o.parts {
+		return nil
+	}
+	for p := range outputParts.Between(r, numbered{id, max(after, o.dropped) + 1}, numbered{id, o.parts + 1}) {
+		page = append(page, &pb.JobOutputPart{Number: p.n, Run: p.run, Offset: p.offset, Data: p.data})
+		if bytes += len(p.data); bytes >= pageBytes || len(page) == command.MaxLines {
+			break
+		}
+	}
+	return page
+}
+
+func readOutput(v *command.Reading, req *pb.JobOutputRequest) (*pb.JobOutputResponse, error) {
+	j, err := seeOutput(v, &v.Caller, v.Time, req.Id)
+	if err != nil {
+		return nil, err
+	}
+	return &pb.JobOutputResponse{Parts: partsAfter(v, j.id, req.After)}, nil
+}
+
+func readAnswers(tx *command.Tx, req *pb.JobAnswersRequest) (*pb.JobAnswersResponse, error) {
+	j, o, _, err := seeRef(tx, &tx.Caller, tx.Time, req.Id)
+	if err != nil {
+		return nil, err
+	}
+	q := mustQueue(tx, j.queue)
+	if !q.audit {
+		return nil, fault.Conflict.New("job %s is not an audit scan", req.Id).With("job", req.Id)
+	}
+	// Findings say how to break in, so an asker who has lost Submit no longer reads them.
+	needs := []command.Need{{Operation: command.Read, Path: q.path}}
+	if o.who.is(tx, &tx.Caller) {
+		needs = append(needs, command.Need{Operation: command.Submit, Path: q.path})
+	}
+	if err := acl.Any(tx, &tx.Caller, tx.Time, needs...); err != nil {
+		return nil, err
+	}
+	tx.Note(command.NoteOn("read the answers of audit scan "+j.id.String()+" in", string(q.path)))
+	return &pb.JobAnswersResponse{Index: tx.Index, Parts: partsAfter(tx, j.id, req.After)}, nil
+}
+
+// toFollow returns the runs whose output the worker is to start sending.
+func (w *worker) toFollow(r kv.Reader, known []uint64) (tokens []uint64) {
+	for one := range runsToFollow.Scan(r, number(w.number), nil, false) {
+		if !slices.Contains(known, one.token) {
+			tokens = append(tokens, one.token)
+		}
+	}
+	return tokens
+}
