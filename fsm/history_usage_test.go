@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"slices"
 
+	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
@@ -48,6 +49,16 @@ var intervalLog = slices.Concat(usageLog, []step{
 })
 
 const day = 24 * 3600e9
+
+// allocationLog has the commands of allocations.
+var allocationLog = slices.Concat(correctionLog, []step{
+	{ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: "/account/pool", Asset: "USD", Overdraft: ledger.Unlimited}},
+	{usage.GrantAllocation.Name, &pb.GrantAllocationRequest{Project: "/project/physics", Amount: "2", Source: "/account/pool", EndUnixNanos: day, AtEnd: "carry-over"}},
+	{usage.GrantAllocation.Name, &pb.GrantAllocationRequest{Project: "/project/physics", Amount: "3", Source: "/account/pool", EndUnixNanos: 40 * day}},
+	{usage.Submit.Name, &pb.SubmitUsageRequest{OnlyIfFunded: true, Records: []*pb.UsageRecord{used("j", "basic", 8e6, "calls", "4")}}},
+	{usage.ChangeAllocation.Name, &pb.ChangeAllocationRequest{Allocation: "1", Add: "1"}},
+	{usage.CancelAllocation.Name, &pb.CancelAllocationRequest{Allocation: "2"}},
+})
 
 // correctionLog has the corrections of format 3.
 var correctionLog = slices.Concat(intervalLog, []step{

@@ -253,6 +253,9 @@ func usageAccess() map[string]access {
 	nothing := func(request proto.Message) access {
 		return access{request: fixed(request), granted: answer{fault.NotFound, "nothing at /"}}
 	}
+	noAllocation := func(request proto.Message) access {
+		return access{request: fixed(request), granted: answer{fault.NotFound, "no allocation 1"}}
+	}
 	const project, resource = "/project/none", "/resource/none"
 	plan := &pb.UsagePlan{Resource: resource, Name: "a", Metrics: []*pb.UsageMetric{{Name: "a", Function: "sum"}}, WithoutPrice: "free"}
 	record := &pb.UsageRecord{
@@ -279,6 +282,10 @@ func usageAccess() map[string]access {
 		pb.Usage_CorrectPrice_FullMethodName: nothing(price),
 		pb.Usage_PreviewPrice_FullMethodName: nothing(price),
 		pb.Usage_WriteOff_FullMethodName:     nothing(&pb.WriteOffRequest{Project: project, Resource: resource, Reason: "a"}),
+		pb.Allocation_Grant_FullMethodName:   nothing(&pb.GrantAllocationRequest{Project: project, Amount: "1", Source: "/account/none", EndUnixNanos: 8e18}),
+		pb.Allocation_Change_FullMethodName:  noAllocation(&pb.ChangeAllocationRequest{Allocation: "1", Add: "1"}),
+		pb.Allocation_Cancel_FullMethodName:  noAllocation(&pb.CancelAllocationRequest{Allocation: "1"}),
+		pb.Allocation_List_FullMethodName:    nothing(&pb.ListAllocationsRequest{Project: project}),
 		pb.Usage_HoldMonth_FullMethodName: {
 			request: fixed(&pb.HoldMonthRequest{}), operation: "Admin", path: "/resource", granted: answer{fault.NotFound, "is not held open"},
 		},
@@ -841,7 +848,7 @@ func TestHealthIsOpenReflectionIsNot(t *testing.T) {
 }
 
 var knownServices = []string{
-	"acquired.state.v1.Peer", "acquired.v1.Acl", "acquired.v1.Batch", "acquired.v1.Claim", "acquired.v1.Cluster", "acquired.v1.Identity", "acquired.v1.Job",
+	"acquired.state.v1.Peer", "acquired.v1.Acl", "acquired.v1.Allocation", "acquired.v1.Batch", "acquired.v1.Claim", "acquired.v1.Cluster", "acquired.v1.Identity", "acquired.v1.Job",
 	"acquired.v1.Ledger", "acquired.v1.Notify", "acquired.v1.Project", "acquired.v1.Request", "acquired.v1.Usage",
 	"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection",
 }

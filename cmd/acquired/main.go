@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/access"
+	"acquired/cmd/acquired/allocation"
 	"acquired/cmd/acquired/bench"
 	"acquired/cmd/acquired/books"
 	"acquired/cmd/acquired/bucket"
@@ -44,6 +45,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
 		access.ACLCommand(g),
 		cluster.AgentCommand(),
+		allocation.Command(g),
 		withVerbs(ledger.AuditCommand(g), job.AuditCommands(g)),
 		bench.Command(g),
 		claim.Command(g),

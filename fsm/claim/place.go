@@ -170,6 +170,11 @@ func placeClaims(tx *command.Tx, req *pb.PlaceClaimsRequest) (*pb.PlaceClaimsRes
 	if len(there)+len(placed) < atLeast {
 		return nil, least.refuseSeveral(tx, &c, uint64(atLeast-len(there)), uint64(len(placed)))
 	}
+	if req.Plan != "" {
+		if err := a.chargeFees(tx, req.Plan, placed); err != nil {
+			return nil, err
+		}
+	}
 	if len(req.Pay) > 0 {
 		if err := pay(tx, req, &a, c.holder()); err != nil {
 			return nil, err

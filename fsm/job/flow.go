@@ -106,11 +106,14 @@ func (j *record) fundAgain(tx *command.Tx) bool {
 // mayReserve reports whether the submitter could still submit the job at its payer's expense.
 func (j *record) mayReserve(r kv.Reader, now int64) bool {
 	o, q := mustOrder(r, j.id), mustQueue(r, j.queue)
-	q.resource = j.price.resource // the queue may have another by now
+	q.resource, q.plan = j.price.resource, j.price.plan.Name // the queue may have others by now
 	if !o.who.stands(r) || o.mayWorkFor(r, now) != nil {
 		return false
 	}
 	b, err := billFor(r, now, &q, &o)
+	if t, _ := tabs.Get(r, j.tab); err == nil && t.isAllocated() {
+		return b.tab.project == t.project
+	}
 	return err == nil && slices.Contains(b.payers, j.payer)
 }
 

@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
+	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -36,15 +37,15 @@ func (p purpose) describe(now int64) string {
 	return text + " on " + string(p.resource)
 }
 
-// recordPayment puts what the tab paid on the statement of its jobs' project.
-func (t *tab) recordPayment(tx *command.Tx) {
-	if tx.Format < 3 || t.paid.IsZero() {
+// recordPayment puts what an account paid on the statement of the jobs' project.
+func (t *tab) recordPayment(tx *command.Tx, account path.Path, amount money.Amount) {
+	if tx.Format < 3 || amount.IsZero() {
 		return
 	}
 	for j := range jobsByTab.Scan(tx, t.id, nil, false) {
 		if o := mustOrder(tx, j.id); o.hasProject(tx) {
 			p := ledger.Purpose{Kind: "jobs", Project: tree.RefTo(tx, o.project), Person: o.who.ref(), Resource: j.price.resource, Plan: j.price.plan.Name}
-			ledger.Expense{Purpose: p, Account: t.payer, Asset: t.asset, Amount: t.paid}.Record(tx)
+			ledger.Expense{Purpose: p, Account: account, Asset: t.asset, Amount: amount}.Record(tx)
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -65,7 +66,7 @@ type terms struct {
 }
 
 // check refuses what is wrong in any state, and gives what the terms need.
-func (t *terms) check() (needs []command.Need, err error) {
+func (t *terms) check(r kv.Reader) (needs []command.Need, err error) {
 	if t.maxTime != nil {
 		if err := between("the longest time in seconds", *t.maxTime, 1, MaxTime/second); err != nil {
 			return nil, err
@@ -83,6 +84,9 @@ func (t *terms) check() (needs []command.Need, err error) {
 		return nil, nil
 	}
 	p, err := path.ParseBelow(tree.Resources, "resource", *t.resource)
+	if system.CurrentFormat(r) >= 3 { // apply requires Meter or Admin
+		return []command.Need{{Operation: command.View, Path: p}}, err
+	}
 	return []command.Need{{Operation: command.Meter, Path: p}}, err
 }
 
@@ -91,6 +95,12 @@ func (t *terms) apply(tx *command.Tx, q *queue) error {
 	if t.resource != nil {
 		q.resource, q.plan = checked(*t.resource), *t.plan
 		if q.resource != "" {
+			needs := []command.Need{{Operation: command.Meter, Path: q.resource}, {Operation: command.Admin, Path: q.resource}}
+			if tx.Format >= 3 {
+				if err := acl.Any(tx, &tx.Caller, tx.Time, needs...); err != nil {
+					return err
+				}
+			}
 			if _, err := usage.FindPlan(tx, q.resource, q.plan, tx.Time); err != nil {
 				return err
 			}
@@ -124,7 +134,7 @@ func mayCreateQueue(r kv.Reader, req *pb.CreateQueueRequest) ([]command.Need, er
 	if err != nil {
 		return nil, err
 	}
-	needs, err := termsOfNew(req).check()
+	needs, err := termsOfNew(req).check(r)
 	if tree.Find(r, p) != nil {
 		needs = append(needs, command.Need{Operation: command.View, Path: p})
 	}
@@ -158,12 +168,12 @@ func termsOfChange(req *pb.ChangeQueueRequest) *terms {
 	}
 }
 
-func mayChangeQueue(_ kv.Reader, req *pb.ChangeQueueRequest) ([]command.Need, error) {
+func mayChangeQueue(r kv.Reader, req *pb.ChangeQueueRequest) ([]command.Need, error) {
 	p, err := parseQueue(req.Path)
 	if err != nil {
 		return nil, err
 	}
-	needs, err := termsOfChange(req).check()
+	needs, err := termsOfChange(req).check(r)
 	return append(needs, command.Need{Operation: command.Admin, Path: p}), err
 }
 
@@ -195,7 +205,7 @@ func mustQueue(r kv.Reader, n uint64) queue {
 	return q
 }
 
-func mayRemoveQueue(_ kv.Reader, req *pb.RemoveQueueRequest) ([]command.Need, error) {
+func mayRemoveQueue(r kv.Reader, req *pb.RemoveQueueRequest) ([]command.Need, error) {
 	p, err := parseQueue(req.Path)
 	return []command.Need{{Operation: command.Write, Path: p.Parent()}, {Operation: command.Admin, Path: p}}, err
 }

@@ -34,12 +34,20 @@ type tab struct {
 	project path.Path
 	opened  int64
 	limit   money.Amount
+	// A tab that allocations pay has a plan. Its money is then in reserved, and payer is only the
+	// first of its accounts.
+	resource path.Path
+	plan     string
+	reserved usage.Reservation
 }
 
 func (t *tab) fields(f kv.Fields) kv.Fields {
 	f = f.With(t.id.Fields).Path(&t.payer, &t.payee).Text(&t.asset).Uint8(&t.scale).Uint(&t.open)
 	f = f.Amount(&t.used, &t.most, &t.held, &t.paid).Bool(&t.owing).Int(&t.due).Path(&t.project).Int(&t.opened)
-	return f.Amount(&t.limit)
+	if f = f.Amount(&t.limit); f.End(!t.isAllocated()) {
+		return f
+	}
+	return f.Path(&t.resource).Text(&t.plan).With(t.reserved.Fields)
 }
 
 var tabs = kv.NewTable(&Schema, "job/tab", (*tab).fields, func(t tab) command.ID { return t.id }, 0)
@@ -86,9 +94,12 @@ func (t *tab) fund(tx *command.Tx, description string) error {
 		return err
 	}
 	wanted := less(need, t.held)
+	if t.isAllocated() {
+		return t.reserveFunds(tx, wanted, description)
+	}
 	if t.project != "" {
-		if budget, ok := project.BudgetOf(tx, t.project, t.asset, tx.Time); ok && tx.Format >= 3 {
-			t.limit = budget
+		if payer, ok := project.OwnPayer(tx, t.project, tx.Time); ok && payer.Asset == t.asset && tx.Format >= 3 {
+			t.limit = payer.Most
 		}
 		if left := usage.Left(tx, t.project, &project.Payer{Most: t.limit}, t.opened); wanted.Cmp(left) > 0 {
 			return fault.Insufficient.New("the payer of %s pays %s %s more in this month, of %s, and %s is asked for",
@@ -119,7 +130,12 @@ func (t *tab) settle(tx *command.Tx) {
 		return
 	}
 	need, err := t.need()
-	if err == nil && need.Cmp(t.held) < 0 && ledger.Release(tx, t.name(), less(t.held, need)) == nil {
+	switch {
+	case err != nil || need.Cmp(t.held) >= 0:
+	case t.isAllocated():
+		t.reserved.Shrink(tx, less(t.held, need))
+		t.held = need
+	case ledger.Release(tx, t.name(), less(t.held, need)) == nil:
 		t.free(tx, need, less(t.held, need))
 	}
 	tabs.Put(tx.Tx, *t)
@@ -127,6 +143,10 @@ func (t *tab) settle(tx *command.Tx) {
 
 func (t *tab) pay(tx *command.Tx) {
 	cost := wholes(t.used, usage.Down)
+	if t.isAllocated() {
+		t.captureFunds(tx, cost)
+		return
+	}
 	err := ledger.Capture(tx, t.name(), cost)
 	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["state"] != "" {
 		err, cost = nil, money.Amount{} // the money is not held any more: nothing can be paid
@@ -136,7 +156,7 @@ func (t *tab) pay(tx *command.Tx) {
 		t.setDue(tx, tx.Time+owingPause)
 	} else {
 		t.paid = cost
-		t.recordPayment(tx)
+		t.recordPayment(tx, t.payer, cost)
 		t.free(tx, money.Amount{}, less(t.held, cost))
 	}
 	tabs.Put(tx.Tx, *t)
@@ -210,6 +230,9 @@ func billFor(r kv.Reader, now int64, q *queue, o *order) (*bill, error) {
 	case o.project == "":
 		return nil, fault.Invalid.New("jobs in %s cost money: name an account that pays, or a project", q.path)
 	default:
+		if f, ok := usage.FundsOf(r, o.project, q.resource, q.plan, now); ok && !f.PayerOnly() {
+			return allocatedBill(r, q, &f)
+		}
 		of, payer, ok := project.PayerOf(r, o.project, q.resource, now)
 		if !ok {
 			return nil, fault.Conflict.New("nobody pays for what %s uses of %s", o.project, q.resource).With("path", string(o.project))
@@ -234,7 +257,7 @@ func (b *bill) open(tx *command.Tx) (err error) {
 	b.tab.id = tx.NewID()
 	for _, payer := range b.payers {
 		b.tab.payer = payer
-		if err = b.tab.fund(tx, b.purpose.describe(tx.Time)); err == nil {
+		if err = b.tab.fund(tx, b.purpose.describe(tx.Time)); err == nil || b.tab.isAllocated() {
 			break
 		}
 	}

@@ -237,15 +237,15 @@ func (p *payersOf) replace(next Payer, now int64) (from int64, ok bool) {
 	return from, true
 }
 
-// BudgetOf returns the monthly budget in an asset that a project's own payer has at a time.
-func BudgetOf(r kv.Reader, project path.Path, asset string, at int64) (budget money.Amount, ok bool) {
+// OwnPayer returns the payer that the project itself has at a time.
+func OwnPayer(r kv.Reader, project path.Path, at int64) (payer Payer, ok bool) {
 	of, _ := payers.Get(r, project)
 	for _, one := range of.all {
-		if one.at(at) && one.Asset == asset {
-			return one.Most, true
+		if one.at(at) {
+			return one, true
 		}
 	}
-	return budget, false
+	return payer, false
 }
 
 // put is replace for formats before 3. It has the payer count from this month on, or from the next if somebody pays for this one.

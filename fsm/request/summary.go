@@ -94,6 +94,10 @@ var phrases = map[protoreflect.Name]string{
 	"WriteOffRequest":      "write off the bills of {project} for {resource}",
 	"HoldMonthRequest":     "change when a month closes for usage records",
 
+	"GrantAllocationRequest":  "allocate {amount} from {source} to {project} until {end_unix_nanos}",
+	"ChangeAllocationRequest": "change allocation {allocation}",
+	"CancelAllocationRequest": "cancel allocation {allocation}",
+
 	"CreateQueueRequest": "create queue {path}",
 	"ChangeQueueRequest": "change queue {path}",
 	"RemoveQueueRequest": "remove queue {path}",

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"iter"
 	"math/big"
 	"slices"
@@ -93,7 +94,9 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	}
 	if plan.FailWithoutPrice && !how.paid {
 		if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); ok && !plan.HasPrice(payer.Asset) {
-			return noPrice
+			if f, _ := fundsInMonth(c.tx, s.project, s.resource, all, s.end); !plan.HasPrice(f.Asset) {
+				return noPrice
+			}
 		}
 	}
 	measures, ok := s.scaled(plan.digits)
@@ -162,11 +165,14 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 func (c *counting) apply(s *series, plan *Plan, r *record) {
 	records.Insert(c.tx.Tx, *r)
 	month, _ := calendar.Month(r.key.end)
+	cut, isSplit := splits.Get(c.tx, billKey{cmp.Or(r.month, month), s.planOf()})
 	for i := range plan.metrics {
 		switch m, q := &plan.metrics[i], r.quantities[i]; {
 		case r.backdated && q.Sign() == 0:
 		case m.function == sum || m.function == maximum:
-			c.add(s, m, q, month, r.month, r.paid)
+			if more := c.add(s, m, q, month, r.month, r.paid); isSplit {
+				cut.add(c.tx, r, m, more)
+			}
 			if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
 				c.stale = append(c.stale, staleTotal{s, m, month})
 			}
@@ -216,7 +222,8 @@ func (c *counting) begin(s *series) {
 func (s *series) planOf() planOf { return planOf{s.project, s.resource, s.plan} }
 
 // add counts a quantity of a sum or a max in its month; or in another, when that was closed.
-func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, paid bool) {
+// It returns by how much the total grew.
+func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, paid bool) *big.Int {
 	key := totalIn(s, m, month, booked)
 	was, ok := totals.Get(c.tx, key)
 	if !ok {
@@ -234,7 +241,7 @@ func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, pa
 		}
 	}
 	if ok && more.Sign() == 0 {
-		return
+		return more
 	}
 	totals.Put(c.tx.Tx, total{key: key, n: new(big.Int).Add(was.n, more)})
 	l := c.line(s, lineKey{s.planOf(), m.name, key.month, m.revision, key.late, paid})
@@ -243,6 +250,7 @@ func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, pa
 	if !paid {
 		c.touch(s, key.month)
 	}
+	return more
 }
 
 // line gives that of a metric which is no gauge.

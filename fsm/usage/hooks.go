@@ -91,11 +91,14 @@ func (s *sent) predatesRemoval(r kv.Reader) bool {
 	return s.start < x.when
 }
 
-// onRemove keeps the next project at the path from inheriting this month's spending or late records.
+// onRemove cancels a project's allocations, and keeps the next project at its path from inheriting
+// this month's spending or late records.
 func onRemove(tx *command.Tx, p path.Path) {
 	if tx.Format >= 3 && tree.IsProject(p) {
 		month, _ := calendar.Month(tx.Time)
 		allSpent.Delete(tx.Tx, spentKey{month, p})
+		budgetWarnings.Delete(tx.Tx, p)
+		cancelAllocations(tx, tree.Find(tx, p).Born)
 		removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -68,8 +67,8 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 	c.bookCorrections()
 	for _, key := range c.bills {
 		b, _ := bills.Get(tx, key)
-		if of, payer, ok := project.PayerOf(tx, b.projectPath, b.resourcePath, tx.Time); ok && req.Charge && !b.hasPayer() {
-			b.setPayer(of, payer)
+		if f, ok := fundsInMonth(tx, b.projectPath, b.resourcePath, c.versions(key.resource, key.plan), tx.Time); ok && req.Charge && !b.hasPayer() {
+			b.setPayer(f.Of, f.billPayer())
 			bills.Put(tx.Tx, b)
 		}
 	}

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
 
@@ -19,7 +20,7 @@ import (
 // payment is what one account paid on a bill, less refunds.
 type payment struct {
 	account project.Paying
-	// of is the project whose budget the payment counted against.
+	// of is the project whose budget the payment counted against. It is empty for an allocation.
 	of     path.Path
 	amount money.Amount
 }
@@ -31,7 +32,8 @@ func (p *payment) fields(f kv.Fields) kv.Fields {
 // maxPayments is how many accounts can pay one bill, over all changes of its payer.
 const maxPayments = 1024
 
-func (b *bill) hasPayer() bool { return len(b.payer.Accounts) > 0 }
+// hasPayer reports whether the bill is charged. If only allocations pay it, its payer has no accounts.
+func (b *bill) hasPayer() bool { return b.payer.Asset != "" }
 
 // notePayments moves what the present payer has paid into the list of payments, newest last.
 func (b *bill) notePayments() {
@@ -54,25 +56,37 @@ func (b *bill) setPayer(of path.Path, payer project.Payer) {
 	b.of, b.payer, b.moved = of, payer, make([]money.Amount, len(payer.Accounts))
 }
 
-// assignPayer hands the bill to the project's current payer, and reports whether there is one that
-// can pay it. A month in which the project had no payer stays free.
+// assignPayer hands the bill to the project's current payer, and reports whether that payer or an
+// allocation can pay it. A month in which the project had no funds stays free.
 func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
-	if !isAt(r, b.projectPath, b.key.project) || !isAt(r, b.resourcePath, b.key.resource) { // a namesake's payer owes nothing
-		return false
-	}
+	own, funded := b.ownFunds(r, all)
 	if !b.hasPayer() {
-		of, payer, ok := project.PayerOf(r, b.projectPath, b.resourcePath, b.key.month)
-		if !ok {
+		inTime := func(a allocation) bool { return a.created <= closesAt(r, b.key.month) }
+		if !funded || own.payer.Asset == "" && !slices.ContainsFunc(own.allocations, inTime) {
 			return false
 		}
-		b.setPayer(of, payer)
+		b.setPayer(own.Of, own.billPayer())
 	}
-	of, payer, ok := project.PayerOf(r, b.projectPath, b.resourcePath, now)
-	if !ok || payer.Asset != b.payer.Asset && !b.canConvert(r, all, payer.Asset) {
+	if !isAt(r, b.projectPath, b.key.project) || !isAt(r, b.resourcePath, b.key.resource) {
 		return false
 	}
-	b.setPayer(of, payer)
-	return len(b.payments)+len(payer.Accounts) <= maxPayments
+	current, _ := fundsInMonth(r, b.projectPath, b.resourcePath, all, now)
+	asset := cmp.Or(current.payer.Asset, b.payer.Asset)
+	if slices.ContainsFunc(own.allocations, func(a allocation) bool { return a.end > b.key.month }) {
+		asset = own.Asset
+	}
+	if asset != b.payer.Asset && b.canConvert(r, all, asset) {
+		b.payer.Asset = asset
+	}
+	switch allocated := own.allocationsIn(b.payer.Asset); {
+	case current.payer.Asset == b.payer.Asset:
+		b.setPayer(current.Of, current.payer)
+	case len(allocated) > 0:
+		b.setPayer(own.Of, project.Payer{Asset: allocated[0].asset, Scale: allocated[0].scale})
+	default:
+		return false
+	}
+	return len(b.payments)+len(b.payer.Accounts) <= maxPayments
 }
 
 // canConvert reports whether the bill can be priced in another asset: no amount has been booked in
@@ -111,9 +125,11 @@ func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
 		b.passCredit(tx, all, new(big.Int).Neg(payable))
 		payable = b.payable(tx, all, tx.Time)
 	}
+	b.notePayments()
+	b.refundAllocations(tx, all)
 	switch left := b.outstanding(payable); {
 	case left.Sign() > 0 && active:
-		b.collect(tx, all, clamped(left))
+		b.collect(tx, all, b.collectFromAllocations(tx, all, clamped(left)))
 	case left.Sign() < 0: // what was written off was never paid, so it is reduced first
 		excess := left.Neg(left)
 		cancelled := smaller(excess, orZero(b.writtenOff))
@@ -169,13 +185,19 @@ func (b *bill) refund(tx *command.Tx, all versions, amount money.Amount, active 
 		if part.IsZero() {
 			continue
 		}
-		if !isOpen(tx, to) && heir >= 0 {
+		switch a, isAllocation := allocationsByAccount.Find(tx, to.ID); {
+		case isOpen(tx, to):
+		case isAllocation:
+			to = a.source
+		case heir >= 0:
 			to = b.payer.Accounts[heir]
 		}
 		moved := b.pay(tx, from, to, part)
 		amount, _ = amount.Sub(moved)
 		p.amount, _ = p.amount.Sub(moved)
-		if isAt(tx, b.projectPath, b.key.project) {
+		if p.of == "" {
+			updateAllocationOf(tx, p.account)
+		} else if isAt(tx, b.projectPath, b.key.project) {
 			Unspend(tx, p.of, b.key.month, moved)
 		}
 	}

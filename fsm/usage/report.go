@@ -13,7 +13,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -388,8 +387,8 @@ func (b *reporting) asset(s *series, m *metric, month int64) string {
 	if !ok {
 		of, _ := bills.Get(b.v, key)
 		if asset = of.payer.Asset; asset == "" && isAt(b.v, s.projectPath, s.project) {
-			_, payer, _ := project.PayerOf(b.v, s.projectPath, s.resourcePath, month)
-			asset = payer.Asset
+			f, _ := fundsInMonth(b.v, s.projectPath, s.resourcePath, b.versions(s), month)
+			asset = f.Asset
 		}
 		b.assets[key] = asset
 	}

@@ -52,7 +52,7 @@ func settleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 		if b.key.project != of.Born {
 			break
 		}
-		if b.next != 0 || tx.Format >= 3 && b.hasOldCredit(tx) {
+		if b.next != 0 || tx.Format >= 3 && (b.hasOldCredit(tx) || !b.hasPayer() && tx.Time <= closesAt(tx, b.key.month)) {
 			keys = append(keys, b.key)
 		}
 	}
@@ -100,11 +100,14 @@ func payLast(tx *command.Tx, p path.Path) error {
 	return err
 }
 
-// Due gives the log time at which the next bill is settled, or old records are deleted.
+// Due gives the log time at which the next bill is settled, an allocation ends, or old records are deleted.
 func Due(r kv.Reader, _ int64) (nanos int64, ok bool) {
 	for d := range dues.All(r) {
 		nanos, ok = d.when, true
 		break
+	}
+	if d, found := firstAllocationDue(r); found && (!ok || d.when < nanos) {
+		nanos, ok = d.when, true
 	}
 	for _, table := range recordTables {
 		for old := range table.All(r) {
@@ -117,7 +120,7 @@ func Due(r kv.Reader, _ int64) (nanos int64, ok bool) {
 	return nanos, ok
 }
 
-// Expire settles bills and deletes old records. Callers need not wait for that, so all is true:
+// Expire settles bills, ends allocations and deletes old records. Callers need not wait for that, so all is true:
 // what is more than an entry bears is done with the next.
 func Expire(tx *command.Tx) (all bool) {
 	var late []due
@@ -134,6 +137,7 @@ func Expire(tx *command.Tx) (all bool) {
 		b, _ := bills.Get(tx, d.bill)
 		b.settle(tx)
 	}
+	expireAllocations(tx)
 	forget(tx)
 	return true
 }
@@ -171,6 +175,7 @@ func (b *bill) settle(tx *command.Tx) (left money.Amount) {
 			b.schedule(tx, next)
 			return money.Amount{}
 		}
+		b.warnIfUnpaid(tx, left)
 	} else if b.findPayer(tx) {
 		owed := owed(b.shares(tx, all, tx.Time), b.payer.Asset)
 		if more, ok := owed.Sub(b.paid()); ok {
@@ -188,7 +193,7 @@ func (b *bill) settle(tx *command.Tx) (left money.Amount) {
 		next = tx.Time + hour
 	case !even:
 		next = tx.Time + calendar.Day
-	case tx.Time < over && (runs || len(b.payer.Accounts) == 0):
+	case tx.Time < over && (runs || !b.hasPayer()):
 		next = min(tx.Time+calendar.Day, over)
 	}
 	b.schedule(tx, next)
@@ -399,6 +404,9 @@ func Spend(tx *command.Tx, of path.Path, at int64, amount money.Amount) {
 		sum, _ := was.Add(amount)
 		return sum
 	})
+	if !amount.IsZero() {
+		warnOfBudget(tx, of)
+	}
 }
 
 // Unspend takes back what was promised and not paid, or paid back.

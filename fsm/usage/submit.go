@@ -118,7 +118,7 @@ func (c *counting) mustBePaid() error {
 		b, _ := bills.Get(c.tx, key)
 		left := b.settle(c.tx)
 		switch {
-		case len(b.payer.Accounts) == 0:
+		case !b.hasPayer():
 			return fault.Insufficient.New("nobody pays for what %s uses of %s", b.projectPath, b.resourcePath).
 				With("project", string(b.projectPath)).With("resource", string(b.resourcePath))
 		case !left.IsZero():

@@ -260,16 +260,21 @@ type bill struct {
 	// in writtenOff.
 	credit, writtenOff *big.Int
 	writeOffReason     string
+	// warned says that the manager was told that the bill cannot be paid.
+	warned bool
 }
 
 func (b *bill) fields(f kv.Fields) kv.Fields {
 	f = f.With(b.key.fields).Path(&b.projectPath, &b.resourcePath).Int(&b.next).With(b.payer.Fields).Path(&b.of)
 	f = kv.List(f, &b.moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
-	if f = f.Uint(&b.steps); f.End(len(b.payments) == 0 && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0) {
+	if f = f.Uint(&b.steps); f.End(len(b.payments) == 0 && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0 && !b.warned) {
 		return f
 	}
 	f = kv.List(f, &b.payments, maxPayments, (*payment).fields)
-	return bigField(&b.writtenOff, bigField(&b.credit, f)).Text(&b.writeOffReason)
+	if f = bigField(&b.writtenOff, bigField(&b.credit, f)).Text(&b.writeOffReason); f.End(!b.warned) {
+		return f
+	}
+	return f.Bool(&b.warned)
 }
 
 type billKey struct {

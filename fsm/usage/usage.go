@@ -10,12 +10,9 @@
 //	plan := keptID.Find(tx)                                                // when it has run
 //	cost, err := plan.Cost("USD", measures, usage.Down)                    // in 10^-9 cents
 //
-//	left := usage.Left(tx, of, payer, tx.Time)                             // of the most in a month
-//	usage.Spend(tx, of, tx.Time, amount)                                   // what is set aside counts
+//	funds, ok := usage.FundsOf(tx, of, resource, "basic", tx.Time)         // allocations and payer
+//	reservation.Grow(tx, &funds, amount, description)                      // and later Capture
 //	(&usage.Paid{...}).Record(tx)                                          // so that reports have it
-//
-// project.PayerOf says who pays, of which project that is, and in which asset; Plan.PaidTo, who is
-// paid.
 package usage
 
 import (

@@ -150,6 +150,7 @@ func (c *counting) uncount(list []record) error {
 		s := allSeries.Ref(c.tx, r.series)
 		plan := &c.versions(s.resource, s.plan)[r.version-1]
 		month, _ := calendar.Month(r.key.end)
+		splits.Delete(c.tx.Tx, billKey{cmp.Or(r.month, month), s.planOf()}) // so that it is rebuilt
 		for i := range plan.metrics {
 			switch m, q := &plan.metrics[i], r.quantities[i]; {
 			case m.function == sum:

@@ -26,6 +26,8 @@ var topics = []topic{
 	{"token", []string{"identity login", "identity access-key", "identity inspect"}},
 	{"api-key apikey", []string{"identity access-key"}},
 	{"unlock", []string{"identity enable"}},
+	{"award core-hours", []string{"allocation grant", "allocation list"}},
+	{"refund credit undo", []string{"usage void", "usage write-off", "ledger refund"}},
 	{"bill billing cost", []string{"usage bills", "usage report"}},
 	{"price pricing rate", []string{"usage plan"}},
 	{"pay deposit fund", []string{"ledger transfer"}},

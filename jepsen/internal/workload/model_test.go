@@ -184,11 +184,31 @@ func TestInboxFindsMissingAndUnexpectedMessages(t *testing.T) {
 	}
 }
 
+func allocationSteps() []step {
+	charge := &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{Measures: []*pb.UsageMeasure{{Quantity: "3"}}}}}
+	accounts := func(pool, revenue string) answer {
+		return ok(&pb.AccountsResponse{Accounts: []*pb.AccountResponse{
+			{Path: allocationPool, Balance: &pb.BalanceResponse{Balance: pool}}, {Path: allocationRevenue, Balance: &pb.BalanceResponse{Balance: revenue}},
+		}})
+	}
+	ended := func(used, left string) answer {
+		return ok(&pb.ListAllocationsResponse{Allocations: []*pb.ProjectAllocation{{State: "ended", AtEnd: "return", Granted: "10", Used: used, Left: left}}})
+	}
+	return []step{
+		{"", transfers(pay(source, allocationPool, "50")), accepted, insufficient},
+		{"", &pb.GrantAllocationRequest{Amount: "10"}, accepted, conflict},
+		{"", charge, accepted, conflict},
+		{"", &pb.AccountsRequest{}, accounts("47", "3"), accounts("40", "3")},
+		{"", &pb.AccountsRequest{}, accounts("47", "3"), accounts("44", "6")},
+		{"", &pb.ListAllocationsRequest{}, ended("3", "0"), ended("3", "7")},
+	}
+}
+
 func TestModels(t *testing.T) {
 	histories := map[string][]step{
 		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(),
 		"claims": claimSteps(), "usage": usageSteps(), "jobs": jobSteps(), "requests": requestSteps(),
-		"notifications": notificationSteps(),
+		"notifications": notificationSteps(), "allocations": allocationSteps(),
 	}
 	for i, w := range All() {
 		if len(histories[w.Name]) == 0 {

@@ -407,7 +407,10 @@ type PlaceClaimsRequest struct {
 	// The minimum security levels, such as "high/moderate/low". See SetLevelsRequest.
 	Levels string `protobuf:"bytes,10,opt,name=levels,proto3" json:"levels,omitempty"`
 	// An action that the principal must be allowed in the project, such as "ec2/RunInstances".
-	Action        string `protobuf:"bytes,11,opt,name=action,proto3" json:"action,omitempty"`
+	Action string `protobuf:"bytes,11,opt,name=action,proto3" json:"action,omitempty"`
+	// Charges the project a one-time fee for each resource of a new claim, at the price of this plan of
+	// the resource, with the measure "amount". If its allocations and payer cannot pay, nothing is placed.
+	Plan          string `protobuf:"bytes,12,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -515,6 +518,13 @@ func (x *PlaceClaimsRequest) GetLevels() string {
 func (x *PlaceClaimsRequest) GetAction() string {
 	if x != nil {
 		return x.Action
+	}
+	return ""
+}
+
+func (x *PlaceClaimsRequest) GetPlan() string {
+	if x != nil {
+		return x.Plan
 	}
 	return ""
 }
@@ -2174,7 +2184,7 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\alargest\x18\x06 \x01(\tR\alargest\x12\x1c\n" +
 	"\tprincipal\x18\a \x01(\tR\tprincipal\"(\n" +
 	"\x10SetLimitResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\xed\x02\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x81\x03\n" +
 	"\x12PlaceClaimsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x10\n" +
@@ -2187,7 +2197,8 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x03pay\x18\t \x03(\v2\x11.acquired.v1.StepR\x03pay\x12\x16\n" +
 	"\x06levels\x18\n" +
 	" \x01(\tR\x06levels\x12\x16\n" +
-	"\x06action\x18\v \x01(\tR\x06action\"\x9b\x01\n" +
+	"\x06action\x18\v \x01(\tR\x06action\x12\x12\n" +
+	"\x04plan\x18\f \x01(\tR\x04plan\"\x9b\x01\n" +
 	"\x13PlaceClaimsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x120\n" +
 	"\x06claims\x18\x02 \x03(\v2\x18.acquired.v1.PlacedClaimR\x06claims\x122\n" +

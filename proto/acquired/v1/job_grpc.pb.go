@@ -62,9 +62,9 @@ const (
 // The cluster chooses job ids, such as "81234.2". Times are nanoseconds since 1970; 0 means unset.
 type JobClient interface {
 	// CreateQueue creates a queue. Requires Write on the nearest existing parent directory and, with
-	// a plan, Meter on its resource.
+	// a plan, Meter or Admin on its resource.
 	CreateQueue(ctx context.Context, in *CreateQueueRequest, opts ...grpc.CallOption) (*CreateQueueResponse, error)
-	// ChangeQueue updates the given fields. Requires Admin on the queue and, with a plan, Meter on
+	// ChangeQueue updates the given fields. Requires Admin on the queue and, with a plan, Meter or Admin on
 	// its resource.
 	ChangeQueue(ctx context.Context, in *ChangeQueueRequest, opts ...grpc.CallOption) (*ChangeQueueResponse, error)
 	// RemoveQueue removes a queue that has no stored jobs. Requires Admin on the queue and Write on
@@ -452,9 +452,9 @@ func (c *jobClient) Workers(ctx context.Context, in *WorkersRequest, opts ...grp
 // The cluster chooses job ids, such as "81234.2". Times are nanoseconds since 1970; 0 means unset.
 type JobServer interface {
 	// CreateQueue creates a queue. Requires Write on the nearest existing parent directory and, with
-	// a plan, Meter on its resource.
+	// a plan, Meter or Admin on its resource.
 	CreateQueue(context.Context, *CreateQueueRequest) (*CreateQueueResponse, error)
-	// ChangeQueue updates the given fields. Requires Admin on the queue and, with a plan, Meter on
+	// ChangeQueue updates the given fields. Requires Admin on the queue and, with a plan, Meter or Admin on
 	// its resource.
 	ChangeQueue(context.Context, *ChangeQueueRequest) (*ChangeQueueResponse, error)
 	// RemoveQueue removes a queue that has no stored jobs. Requires Admin on the queue and Write on

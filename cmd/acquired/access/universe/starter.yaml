@@ -72,6 +72,11 @@ nodes:
     clauses:
       - {allow: [Write, Admin], to: /role/admin}
       - {allow: Read, to: /role/admin, local: true}
+  # The exception: the centre's own accounts, which issue money, fund allocations
+  # and receive revenue.
+  /account/centre/:
+    clauses:
+      - {allow: [Read, Spend], to: /role/admin}
 
   # Queues. Admins make them. Who may submit jobs and who may work on them is said
   # on each queue: {allow: Submit, to: /role/member}.

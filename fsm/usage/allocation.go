@@ -1,0 +1,302 @@
+package usage
+
+import (
+	"math/big"
+	"slices"
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+)
+
+// An allocation is an account with a period. The ledger holds its money, and the record only tracks
+// what moved between it, its source and other allocations. What is missing otherwise was used.
+//
+// The remainder leaves as soon as the allocation ends. Usage that is reported late takes back what
+// it needs, up to the amount that left.
+
+const (
+	// maxAllocations is how many allocations a project can have, including ended ones.
+	maxAllocations = 1000
+	// lateWindow is for how long an ended allocation pays for late usage, or waits for a successor.
+	lateWindow = 90 * calendar.Day
+	// maxEnded is of how many projects one log entry ends the allocations. The others follow with the next.
+	maxEnded = 20
+	// rateWindow is how often the usage is sampled for the forecast.
+	rateWindow = 15 * calendar.Day
+)
+
+type allocation struct {
+	id              uint64
+	project         tree.Ref
+	account, source project.Paying
+	asset           string
+	scale           uint8
+	// resources is empty for all resources.
+	resources           []tree.Ref
+	description         string
+	created, start, end int64
+	carryOver           bool
+	cancelled           bool
+
+	granted, carriedIn, carriedOut, returned money.Amount
+	// successor receives the remainder. Only an ended allocation has one, and chooses one that has
+	// not ended, so there are no cycles.
+	successor uint64
+	// transfers numbers the ledger steps.
+	transfers uint64
+	// due is when update runs next, or 0.
+	due int64
+	// warnedPercent and warnedEnd are the subjects of the last notifications.
+	warnedPercent uint8
+	warnedEnd     int64
+	older, newer  usageSample
+}
+
+func (a *allocation) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&a.id).With(a.project.Fields, a.account.Fields, a.source.Fields).Text(&a.asset).Uint8(&a.scale)
+	f = kv.List(f, &a.resources, project.MaxPaidFor, (*tree.Ref).Fields).Text(&a.description)
+	f = f.Int(&a.created, &a.start, &a.end).Bool(&a.carryOver).Bool(&a.cancelled)
+	f = f.Amount(&a.granted, &a.carriedIn, &a.carriedOut, &a.returned).Uint(&a.successor, &a.transfers)
+	return f.Int(&a.due).Uint8(&a.warnedPercent).Int(&a.warnedEnd).With(a.older.fields, a.newer.fields)
+}
+
+// usageSample is how much of an allocation was used at a time.
+type usageSample struct {
+	at   int64
+	used money.Amount
+}
+
+func (s *usageSample) fields(f kv.Fields) kv.Fields { return f.Int(&s.at).Amount(&s.used) }
+
+type allocationDue struct {
+	when int64
+	id   uint64
+}
+
+func (d *allocationDue) fields(f kv.Fields) kv.Fields { return f.Int(&d.when).Uint(&d.id) }
+
+// AppendKey implements kv.Key.
+func (d allocationDue) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(d.when)), d.id)
+}
+
+var (
+	// The key is the complement of the id, so that the first row has the highest id.
+	allocations = kv.NewTable(&Schema, "usage/allocation", (*allocation).fields, func(a allocation) number { return number(^a.id) }, 0)
+
+	allocationsByProject = kv.NewIndex(&Schema, allocations, "usage/allocation_by_project",
+		func(a allocation, add func(number)) { add(number(a.project.Born)) })
+
+	allocationsByAccount = kv.NewUnique(&Schema, allocations, "usage/allocation_by_account", func(a allocation) command.ID { return a.account.ID })
+
+	allocationDues = kv.NewTable(&Schema, "usage/allocation_due", (*allocationDue).fields, func(d allocationDue) allocationDue { return d }, 0)
+)
+
+func (a *allocation) name() string { return strconv.FormatUint(a.id, 10) }
+
+func (a *allocation) format(amount money.Amount) string {
+	return amount.Format(a.scale) + " " + a.asset
+}
+
+func (a *allocation) isActive(now int64) bool { return a.start <= now && now < a.end }
+
+func (a *allocation) covers(r kv.Reader, resource path.Path) bool {
+	return len(a.resources) == 0 || slices.ContainsFunc(a.resources, func(ref tree.Ref) bool {
+		n := ref.Find(r)
+		return n != nil && n.Path.Covers(resource)
+	})
+}
+
+func amountsOf(r kv.Reader, account project.Paying, now int64) ledger.Amounts {
+	return ledger.AmountsOf(r, account.Path, account.ID, now)
+}
+
+// balance returns the amounts in the allocation's account, and how much it has paid.
+func (a *allocation) balance(r kv.Reader, now int64) (in ledger.Amounts, used money.Amount) {
+	in = amountsOf(r, a.account, now)
+	return in, reduced(added(a.granted, a.carriedIn), added(in.Free, in.Reserved, a.returned, a.carriedOut))
+}
+
+// transfer moves up to an amount between two accounts, and returns how much moved.
+func (a *allocation) transfer(tx *command.Tx, what string, from, to project.Paying, amount money.Amount) money.Amount {
+	if amount.IsZero() || !isOpen(tx, from) || !isOpen(tx, to) {
+		return money.Amount{}
+	}
+	a.transfers++
+	step := "allocation#" + a.name() + "/" + strconv.FormatUint(a.transfers, 10)
+	moved, _ := ledger.PayFor(tx, step, what+" allocation "+a.name()+" of "+string(a.project.Path), []path.Path{from.Path}, to.Path, amount)
+	return moved
+}
+
+// update passes on the remainder of an ended allocation, sends the notifications of an active one,
+// and stores it. Every change to an allocation or its account ends with it.
+func (a *allocation) update(tx *command.Tx) {
+	next := a.end
+	if tx.Time >= a.end {
+		next = a.passRemainder(tx)
+	} else {
+		in, used := a.balance(tx, tx.Time)
+		if tx.Time-a.newer.at >= rateWindow {
+			a.older, a.newer = a.newer, usageSample{tx.Time, used}
+		}
+		if a.warn(tx, in, used); a.warnedEnd != a.end {
+			next = a.warnEndAt()
+		}
+	}
+	if a.due != 0 && a.due != next {
+		allocationDues.Delete(tx.Tx, allocationDue{a.due, a.id})
+	}
+	if next != 0 && a.due != next {
+		allocationDues.Put(tx.Tx, allocationDue{next, a.id})
+	}
+	a.due = next
+	allocations.Put(tx.Tx, *a)
+}
+
+// updateAllocationOf updates the allocation that owns an account, if there is one.
+func updateAllocationOf(tx *command.Tx, account project.Paying) {
+	if a, ok := allocationsByAccount.Find(tx, account.ID); ok {
+		a.update(tx)
+	}
+}
+
+// passRemainder returns or carries over what is not reserved, and returns when to try again, or 0.
+func (a *allocation) passRemainder(tx *command.Tx) (retry int64) {
+	rest := amountsOf(tx, a.account, tx.Time).Free
+	if rest.IsZero() {
+		return 0
+	}
+	var moved money.Amount
+	if a.carryOver && !a.cancelled && tx.Time < a.end+lateWindow && a.project.Find(tx) != nil {
+		next, ok := a.findSuccessor(tx)
+		if !ok {
+			return a.end + lateWindow
+		}
+		moved = a.transfer(tx, "Carried over from", a.account, next.account, rest)
+		a.successor, a.carriedOut, next.carriedIn = next.id, added(a.carriedOut, moved), added(next.carriedIn, moved)
+		next.update(tx)
+	} else {
+		moved = a.transfer(tx, "Remainder of", a.account, a.source, rest)
+		a.returned = added(a.returned, moved)
+	}
+	if moved != rest && isOpen(tx, a.source) { // an account is frozen, or has a ceiling
+		return tx.Time + hour
+	}
+	return 0
+}
+
+// findSuccessor returns the successor, or the allocation with the same source and resources that ends next.
+func (a *allocation) findSuccessor(tx *command.Tx) (next allocation, ok bool) {
+	if a.successor != 0 {
+		return allocations.Get(tx, number(^a.successor))
+	}
+	for other := range allocationsByProject.Scan(tx, number(a.project.Born), nil, true) {
+		if other.id != a.id && other.end > tx.Time && other.source == a.source && slices.Equal(other.resources, a.resources) && (!ok || other.end < next.end) {
+			next, ok = other, true
+		}
+	}
+	return next, ok
+}
+
+// reclaim takes back as much of the remainder as is needed to have an amount in the account. The
+// caller must call update.
+func (a *allocation) reclaim(tx *command.Tx, amount money.Amount) {
+	if tx.Time < a.end || tx.Time >= a.end+lateWindow {
+		return
+	}
+	need := reduced(amount, amountsOf(tx, a.account, tx.Time).Free)
+	moved := a.transfer(tx, "Late usage of", a.source, a.account, least(need, a.returned))
+	a.returned, need = reduced(a.returned, moved), reduced(need, moved)
+	next, _ := allocations.Get(tx, number(^a.successor))
+	if need = least(need, a.carriedOut, next.carriedIn); need.IsZero() {
+		return
+	}
+	next.reclaim(tx, need)
+	moved = a.transfer(tx, "Late usage of", next.account, a.account, need)
+	a.carriedOut, next.carriedIn = reduced(a.carriedOut, moved), reduced(next.carriedIn, moved)
+	next.update(tx)
+}
+
+// updateAllocations updates a project's allocations that have something scheduled. It first settles
+// the project's bills, so that debts are paid before any remainder leaves.
+func updateAllocations(tx *command.Tx, of tree.Ref) {
+	if n := of.Find(tx); n != nil {
+		_, _, _ = settleAll(tx, n) // if there are too many, they are settled within an hour
+	}
+	for _, old := range slices.Collect(allocationsByProject.Scan(tx, number(of.Born), nil, true)) {
+		if old.due != 0 {
+			updateAllocationOf(tx, old.account)
+		}
+	}
+}
+
+// expireAllocations updates the allocations that are due.
+func expireAllocations(tx *command.Tx) {
+	for range maxEnded {
+		d, ok := firstAllocationDue(tx)
+		if !ok || d.when > tx.Time {
+			return
+		}
+		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
+		updateAllocations(tx, allocations.Ref(tx, number(^d.id)).project)
+	}
+}
+
+func firstAllocationDue(r kv.Reader) (d allocationDue, ok bool) {
+	for d := range allocationDues.All(r) {
+		return d, true
+	}
+	return d, false
+}
+
+func (a *allocation) cancel(tx *command.Tx) {
+	a.cancelled, a.end = true, min(a.end, tx.Time)
+	a.update(tx)
+}
+
+// cancelAllocations returns the money of a project that is being removed.
+func cancelAllocations(tx *command.Tx, born uint64) {
+	for _, a := range slices.Collect(allocationsByProject.Scan(tx, number(born), nil, true)) {
+		if a.due != 0 {
+			a.cancel(tx)
+		}
+	}
+}
+
+// runsOut returns when an amount is used up at the rate since the older sample, or 0.
+func (a *allocation) runsOut(left, used money.Amount, now int64) int64 {
+	recent := reduced(used, a.older.used)
+	if !a.isActive(now) || left.IsZero() || recent.IsZero() {
+		return 0
+	}
+	at := new(big.Int).Mul(left.Big(), big.NewInt(max(0, now-max(a.older.at, a.start))))
+	if at.Div(at, recent.Big()).Add(at, big.NewInt(now)); !at.IsInt64() {
+		return 0
+	}
+	return at.Int64() - at.Int64()%calendar.Second
+}
+
+// added returns the sum of a few ledger amounts, which cannot overflow.
+func added(amounts ...money.Amount) (sum money.Amount) {
+	for _, a := range amounts {
+		sum, _ = sum.Add(a)
+	}
+	return sum
+}
+
+// reduced returns a - b, or 0 if b is larger.
+func reduced(a, b money.Amount) money.Amount {
+	if rest, ok := a.Sub(b); ok {
+		return rest
+	}
+	return money.Amount{}
+}
+
+func least(amounts ...money.Amount) money.Amount { return slices.MinFunc(amounts, money.Amount.Cmp) }

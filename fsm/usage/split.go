@@ -1,0 +1,206 @@
+package usage
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+)
+
+// A bill covers a month, but an allocation pays only for usage in its own period. If an allocation
+// starts or ends within the month, the bill's quantities are therefore split at those times. The
+// split is computed from the records when the bill is first settled, and then updated as they arrive.
+
+// split lists the times, in order, at which a bill's quantities are split.
+type split struct {
+	bill billKey
+	cuts []int64
+}
+
+func (s *split) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.With(s.bill.fields), &s.cuts, 2*maxAllocations, func(t *int64, f kv.Fields) kv.Fields { return f.Int(t) })
+}
+
+// span is the start and the end of some usage, each rounded down to a cut. That is all that is needed
+// to tell which allocations it overlaps.
+type span struct{ from, until int64 }
+
+func (s *split) spanOf(start, end int64) span {
+	floor := func(t int64) int64 {
+		if i, _ := slices.BinarySearch(s.cuts, t+1); i > 0 {
+			return s.cuts[i-1]
+		}
+		return 0
+	}
+	// An allocation that is valid when the month begins may also pay for its late usage.
+	return span{floor(start), max(floor(end), s.bill.month)}
+}
+
+// splitPart is the quantity of a sum or a max in one span.
+type splitPart struct {
+	key splitKey
+	n   *big.Int
+}
+
+func (p *splitPart) fields(f kv.Fields) kv.Fields {
+	f = f.With(p.key.bill.fields).Text(&p.key.metric).Uint32(&p.key.revision).Int(&p.key.late, &p.key.from, &p.key.until)
+	return bigField(&p.n, f)
+}
+
+type splitKey struct {
+	bill billKey
+	lineOnBill
+	span
+}
+
+// AppendKey implements kv.Key.
+func (k splitKey) AppendKey(b []byte) []byte {
+	b = kv.AppendUint32Key(kv.StringKey(k.metric).AppendKey(k.bill.AppendKey(b)), k.revision)
+	return kv.AppendUint64Key(kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.late)), uint64(k.from)), uint64(k.until))
+}
+
+var (
+	splits     = kv.NewTable(&Schema, "usage/split", (*split).fields, func(s split) billKey { return s.bill }, 0).Filtered()
+	splitParts = kv.NewTable(&Schema, "usage/split_part", (*splitPart).fields, func(p splitPart) splitKey { return p.key }, 0)
+)
+
+func partsOf(r kv.Reader, key billKey) (parts []splitPart) {
+	for p := range splitParts.From(r, splitKey{bill: key}) {
+		if p.key.bill != key {
+			break
+		}
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+// add notes by how much a record raised a sum or a max.
+func (s *split) add(tx *command.Tx, r *record, m *metric, by *big.Int) {
+	if by.Sign() == 0 || r.paid || isLateMax(m, r.month) {
+		return
+	}
+	key := splitKey{s.bill, lineOnBill{m.name, m.revision, 0}, s.spanOf(r.start, r.key.end)}
+	if r.month != 0 {
+		key.late, _ = calendar.Month(r.key.end)
+	}
+	was, _ := splitParts.Get(tx, key)
+	splitParts.Put(tx.Tx, splitPart{key, plus(was.n, by)})
+}
+
+// rebuild computes the parts from the records that end at or after a time. Usage whose records are
+// gone, or beyond maxRecords, stays unsplit.
+func (s *split) rebuild(tx *command.Tx, all versions, since int64) {
+	for _, p := range partsOf(tx, s.bill) {
+		splitParts.Delete(tx.Tx, p.key)
+	}
+	splits.Put(tx.Tx, *s)
+	_, over := calendar.Month(s.bill.month)
+	var billed []record
+	for r := range recordsByProject.Scan(tx, number(s.bill.project), recordKey{end: since}, false) {
+		if r.key.end >= over || len(billed) == maxRecords {
+			break
+		}
+		month, _ := calendar.Month(r.key.end)
+		if r.seen.resource == s.bill.resource && cmp.Or(r.month, month) == s.bill.month && allSeries.Ref(tx, r.series).plan == s.bill.plan {
+			billed = append(billed, r)
+		}
+	}
+	greatest := make(map[totalKey]*big.Int)
+	for _, r := range billed {
+		for i := range all[r.version-1].metrics {
+			m, q := &all[r.version-1].metrics[i], r.quantities[i]
+			key := totalKey{series: r.series, metric: m.name, revision: m.revision, late: r.month}
+			if m.function == sum {
+				s.add(tx, &r, m, q)
+			} else if m.function == maximum && q.Cmp(valueAt(greatest, key)) > 0 {
+				s.add(tx, &r, m, minus(q, greatest[key]))
+				greatest[key] = q
+			}
+		}
+	}
+}
+
+// gaugeParts splits the line of a gauge.
+func (s *split) gaugeParts(tx *command.Tx, all versions, of *share) (parts []splitPart) {
+	w := all.windowOf(&of.key)
+	bounds := []int64{w.from}
+	for _, cut := range s.cuts {
+		if w.from < cut && cut < min(w.to, tx.Time) {
+			bounds = append(bounds, cut)
+		}
+	}
+	var group []series
+	if len(bounds) > 1 {
+		group = slices.DeleteFunc(slices.Collect(seriesByProject.Scan(tx, number(s.bill.project), nil, false)),
+			func(one series) bool { return one.planOf() != s.bill.planOf })
+	}
+	rest := of.n
+	for i, from := range bounds {
+		n := rest
+		if i+1 < len(bounds) {
+			n = new(big.Int)
+			for _, one := range group {
+				n.Add(n, ran(tx, pointKey{one.id, of.key.metric, bounds[i+1]}, from))
+			}
+		}
+		rest, parts = minus(rest, n), append(parts, splitPart{splitKey{s.bill, of.onBill(), s.spanOf(from, from)}, n})
+	}
+	return parts
+}
+
+// periodCost is the cost of the usage in a span, in minor units.
+type periodCost struct {
+	span
+	amount *big.Int
+}
+
+// costsByPeriod splits the bill at the starts and ends of allocations. The result is ordered by until.
+func (b *bill) costsByPeriod(tx *command.Tx, all versions, list []allocation) (costs []periodCost) {
+	_, over := calendar.Month(b.key.month)
+	s, shares, since := split{bill: b.key}, b.shares(tx, all, tx.Time), b.key.month
+	for _, a := range list {
+		if a.start > b.key.month {
+			s.cuts = append(s.cuts, a.start)
+		}
+		if a.end < over {
+			s.cuts = append(s.cuts, a.end)
+		}
+	}
+	s.cuts = slices.Compact(slices.Sorted(slices.Values(s.cuts)))
+	for _, one := range shares {
+		since = min(since, usageMonth(one.key.month, one.key.late))
+	}
+	var parts []splitPart
+	if len(s.cuts) > 0 {
+		if was, _ := splits.Get(tx, b.key); !slices.Equal(was.cuts, s.cuts) {
+			s.rebuild(tx, all, since)
+		}
+		parts = partsOf(tx, b.key)
+	}
+	// What cannot be dated, such as an interval, may be paid by any allocation of its month.
+	latest := min(tx.Time, over-1)
+	for _, one := range shares {
+		rest, own := one.amount(b.payer.Asset), parts
+		if one.metric.function == gauge {
+			own = s.gaugeParts(tx, all, &one)
+		}
+		for _, p := range own {
+			if p.key.lineOnBill == one.onBill() {
+				one.n = p.n
+				costs = append(costs, periodCost{p.key.span, one.amount(b.payer.Asset)})
+				rest = minus(rest, costs[len(costs)-1].amount)
+			}
+		}
+		costs = append(costs, periodCost{span{usageMonth(one.key.month, one.key.late), latest}, rest})
+	}
+	for c := range correctionsByBill.Scan(tx, b.key, nil, false) {
+		if c.amount.Sign() > 0 {
+			costs = append(costs, periodCost{span{c.key.corrected.month, latest}, c.amount})
+		}
+	}
+	slices.SortStableFunc(costs, func(a, b periodCost) int { return cmp.Compare(a.until, b.until) })
+	return costs
+}
