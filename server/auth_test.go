@@ -77,6 +77,7 @@ type access struct {
 // accessOf has an entry for every method of the API.
 func accessOf() map[string]access {
 	all := notifyAccess()
+	maps.Copy(all, oauthAccess())
 	for _, some := range []map[string]access{ledgerAccess(), aclAccess(), identityAccess(), clusterAccess(), projectAccess(), claimAccess(), usageAccess(), jobAccess(), bucketAccess(), requestAccess()} {
 		maps.Copy(all, some)
 	}
@@ -848,8 +849,8 @@ func TestHealthIsOpenReflectionIsNot(t *testing.T) {
 }
 
 var knownServices = []string{
-	"acquired.state.v1.Peer", "acquired.v1.Acl", "acquired.v1.Allocation", "acquired.v1.Batch", "acquired.v1.Claim", "acquired.v1.Cluster", "acquired.v1.Identity", "acquired.v1.Job",
-	"acquired.v1.Ledger", "acquired.v1.Notify", "acquired.v1.Project", "acquired.v1.Request", "acquired.v1.Usage",
+	"acquired.state.v1.Peer", "acquired.v1.Acl", "acquired.v1.Allocation", "acquired.v1.Batch", "acquired.v1.Bucket", "acquired.v1.Claim", "acquired.v1.Cluster", "acquired.v1.Identity", "acquired.v1.Job",
+	"acquired.v1.Ledger", "acquired.v1.Notify", "acquired.v1.Oauth", "acquired.v1.Project", "acquired.v1.Request", "acquired.v1.Usage",
 	"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection",
 }
 

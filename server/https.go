@@ -116,11 +116,16 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux.HandleFunc("GET /healthz", n.guardHealth(n.healthz))
 	mux.HandleFunc("GET /readyz", n.guardHealth(n.readyz))
 	if site != nil {
-		pages, err := web.New(web.Config{URL: site, API: n.rpc.REST(), Log: n.log, Start: c.Start})
+		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Start: c.Start})
 		if err != nil {
 			return err
 		}
-		mux.Handle("/", limitConsoleRequests(pages))
+		console := http.NewServeMux()
+		console.Handle("/", pages)
+		for pattern, endpoint := range n.provider.Routes() {
+			console.Handle(pattern, endpoint)
+		}
+		mux.Handle("/", limitConsoleRequests(console))
 	}
 	listener, err := n.config.ListenFunc(ctx, c.Listen)
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 
 	"acquired/server/internal/ledgerapi"
 	"acquired/server/internal/mux"
+	"acquired/server/internal/oauthapi"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 	"acquired/server/internal/store"
@@ -38,6 +39,7 @@ type Node struct {
 	keyring  *secrets.Keyring
 	rpc      *rpc.Server
 	ledger   *ledgerapi.API
+	provider *oauthapi.Provider
 	stores   *stores.Registry
 	services []rpc.Service
 	registry *prometheus.Registry

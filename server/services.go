@@ -16,6 +16,7 @@ import (
 	"acquired/server/internal/jobapi"
 	"acquired/server/internal/ledgerapi"
 	"acquired/server/internal/notifyapi"
+	"acquired/server/internal/oauthapi"
 	"acquired/server/internal/projectapi"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
@@ -53,6 +54,9 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		identity.ConsoleURL = c.HTTPS.URL
 	}
 	logins = identityapi.New(identity, n.rpc, n.keyring, authenticator)
+	if n.provider, err = oauthapi.New(c.Cluster, identity.ConsoleURL, n.rpc, n.keyring, authenticator); err != nil {
+		return nil, err
+	}
 	n.ledger = ledgerapi.New(c.Node, n.rpc, n.keyring)
 	n.stores = stores.New(stores.Config{Cluster: c.Cluster, Folder: c.filesFolder(), URL: n.filesURL}, n.rpc, n.keyring)
 	// A domain whose calls are all plain commands and queries needs no line here.
@@ -65,6 +69,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		bucketapi.New(n.rpc, n.keyring, n.stores),
 		jobapi.New(n.rpc),
 		notifyapi.New(n.rpc, n.keyring),
+		n.provider.Service(),
 		n.clusterService(),
 	}
 	n.rpc.Register(n.services)

@@ -58,6 +58,8 @@ const (
 	// ByApproval is a credential of the cluster for who asked for a login that the principal
 	// approved elsewhere.
 	ByApproval = "approval"
+	// ByOAuth is the access token of an OpenID client. Session is the id of its grant.
+	ByOAuth = "oauth"
 	// ByAccessKey is the secret of an access key, which Key names.
 	ByAccessKey = "access-key"
 	// ByIssuer is a token of an outside issuer.

@@ -40,14 +40,20 @@ type AskedLogin struct {
 	// set since format 3.
 	Expires int64
 	Origin  string
+	// Client is the OpenID client that asks, if any. It gets a grant with the Scopes instead of a credential.
+	Client string
+	Scopes []string
 }
 
 func (a *AskedLogin) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&a.Code).Bytes(&a.Secret).Text(&a.Label, &a.Source).Int(&a.Asked).Path(&a.By).Uint(&a.Born, &a.Epoch)
-	if f = f.Bool(&a.Denied); f.End(a.Expires == 0 && a.Origin == "") {
+	if f = f.Bool(&a.Denied); f.End(a.Expires == 0 && a.Origin == "" && a.Client == "") {
 		return f
 	}
-	return f.Int(&a.Expires).Text(&a.Origin)
+	if f = f.Int(&a.Expires).Text(&a.Origin); f.End(a.Client == "") {
+		return f
+	}
+	return f.Text(&a.Client).Texts(&a.Scopes, MaxScopes)
 }
 
 // Limits of logins that are asked for.
@@ -86,7 +92,9 @@ func recordAskedLogin(tx *command.Tx, req *statev1.RecordAskedLoginRequest) (*st
 	case waiting >= MaxAskedLogins:
 		return nil, fault.Unserved(fault.Definite, "%d logins wait to be approved, which is the most", waiting)
 	}
-	askedLogins.Put(tx.Tx, AskedLogin{Code: req.Code, Secret: req.Secret, Label: req.Label, Source: req.Source, Asked: tx.Time})
+	askedLogins.Put(tx.Tx, AskedLogin{
+		Code: req.Code, Secret: req.Secret, Label: req.Label, Source: req.Source, Asked: tx.Time, Client: req.Client, Scopes: slices.Clone(req.Scopes),
+	})
 	return &statev1.RecordAskedLoginResponse{}, nil
 }
 
@@ -129,6 +137,9 @@ func answerLogin(tx *command.Tx, req *pb.AnswerLoginRequest) (*pb.AnswerLoginRes
 		if tx.Caller.Expires != 0 {
 			a.Expires = min(a.Expires, tx.Caller.Expires)
 		}
+		if slices.Contains(a.Scopes, ScopeOffline) {
+			a.Expires = GrantLimit(&tx.Caller, tx.Time)
+		}
 	}
 	askedLogins.Put(tx.Tx, a)
 	return &pb.AnswerLoginResponse{Index: tx.Index}, nil
@@ -139,7 +150,9 @@ func showAskedLogin(v *command.Reading, req *pb.AskedLoginRequest) (*pb.AskedLog
 	if err != nil {
 		return nil, err
 	}
-	return &pb.AskedLoginResponse{Label: a.Label, Source: a.Source, AskedUnixNanos: a.Asked, ExpiresUnixNanos: a.Asked + AskedNanos}, nil
+	return &pb.AskedLoginResponse{
+		Label: a.Label, Source: a.Source, AskedUnixNanos: a.Asked, ExpiresUnixNanos: a.Asked + AskedNanos, Client: a.Client, Scopes: a.Scopes,
+	}, nil
 }
 
 // AskedLoginOf gives the login that who has the secret asked for. The secret begins with the code.

@@ -42,6 +42,8 @@ func issueLimit(tx *command.Tx, p path.Path) (limit int64, what string) {
 		return caller.Expires, "a device login"
 	case own && caller.Method == command.ByVouching:
 		return caller.Expires, "a vouched credential"
+	case caller.Method == command.ByOAuth:
+		return caller.Expires, "the token of an OpenID client"
 	case own && caller.Method == command.ByIssuer:
 		return caller.Expires, "a token of an outside issuer"
 	// Services that provision others run unattended, so only people need a recent login for that.
@@ -75,6 +77,9 @@ func refuseProgram(tx *command.Tx, action string) error {
 	if _, ok := callerKey(tx); ok {
 		return fault.Denied.New("an access key cannot %s: log in with a password or an ssh key", action)
 	}
+	if tx.Caller.Method == command.ByOAuth {
+		return fault.Denied.New("the token of an OpenID client cannot %s: log in with a password or an ssh key", action)
+	}
 	if tx.Caller.Method == command.ByIssuer {
 		return fault.Denied.New("a token of an outside issuer cannot %s: log in with a password or an ssh key", action)
 	}
@@ -95,7 +100,7 @@ func MayAddSSHKey(tx *command.Tx, p path.Path, expires int64) error {
 
 func checkNewAccessKey(tx *command.Tx, p, project path.Path, expires int64) error {
 	if tx.Format >= 3 && p == tx.Caller.Principal {
-		if tx.Caller.Method == command.ByIssuer { // the key could vouch, and would survive the removal of the issuer
+		if tx.Caller.Method == command.ByIssuer || tx.Caller.Method == command.ByOAuth { // the key could vouch, and would outlive the issuer or grant
 			return refuseProgram(tx, "create an access key for its own principal")
 		}
 		if own, _ := callerKey(tx); own.Project != "" && own.Project != project {
@@ -152,7 +157,7 @@ func checkApproveLogin(tx *command.Tx) error {
 	if tx.Caller.Session != "" && !isRecent(tx) {
 		return errNotRecent("approving a device login")
 	}
-	if tx.Caller.Method == command.ByIssuer { // the login could vouch, and would survive the removal of the issuer
+	if tx.Caller.Method == command.ByIssuer || tx.Caller.Method == command.ByOAuth { // the login could vouch, and would outlive the issuer or grant
 		return refuseProgram(tx, "approve a device login")
 	}
 	return nil

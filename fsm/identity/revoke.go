@@ -102,6 +102,7 @@ func revoke(tx *command.Tx, req *pb.RevokeRequest) (*pb.RevokeResponse, error) {
 		return nil, err
 	}
 	sessions.Put(tx.Tx, session{key, tx.Time + MaxSessionNanos})
+	revokeGrant(tx, p, req.Session)
 	return res, nil
 }
 

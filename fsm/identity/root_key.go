@@ -119,6 +119,7 @@ func Inherit(tx *command.Tx, cluster kv.Reader, same bool, sealed Secrets) (remo
 	inheritAccessKeys(tx, cluster)
 	inheritPasswords(tx, cluster)
 	inheritDisabled(tx, cluster)
+	inheritClients(tx, cluster, same)
 	return sealIssuers(tx, root.ID, sealed.Issuers)
 }
 

@@ -71,6 +71,8 @@ func proofStands(r kv.Reader, caller *command.Caller, now int64) error {
 		return actorStands(r, &command.Actor{
 			Principal: caller.Principal, Born: caller.Born, Epoch: caller.Epoch, Session: caller.Session,
 		}, now)
+	case command.ByOAuth:
+		return grantStands(r, caller, now)
 	case command.ByIssuer:
 		if !issuerStands(r, caller) {
 			return ended("the issuer of the token is not trusted, or not as it was when the token was checked")

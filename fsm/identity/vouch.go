@@ -55,6 +55,8 @@ func checkVouch(r kv.Reader, caller *command.Caller, req *pb.VouchRequest) (*pb.
 		return nil, fault.Conflict.New("%s is disabled", p).With("path", string(p))
 	case caller.Method == command.ByIssuer:
 		return nil, fault.Denied.New("a token of an outside issuer is not enough to vouch: show a credential of the cluster or a certificate")
+	case caller.Method == command.ByOAuth:
+		return nil, fault.Denied.New("the token of an OpenID client cannot vouch: use a login, an access key or a certificate")
 	case len(caller.Actors) >= MaxActors:
 		return nil, fault.Denied.New("%d principals have vouched for one another already, which is the most", len(caller.Actors))
 	}

@@ -59,7 +59,7 @@ func refuseKind(name string) error {
 // personalCommands act on the caller's own login or worker. Approving one would act on the
 // approver's: an approved login would let the asker in as the approver.
 var personalCommands = []string{
-	"identity.answer_login", "job.join", "job.leave", "job.complete", "job.give_back", "job.reclaim", "job.report_fault",
+	"identity.answer_login", "oauth.revoke_consent", "job.join", "job.leave", "job.complete", "job.give_back", "job.reclaim", "job.report_fault",
 	"job.append", "job.follow", "job.answers",
 }
 

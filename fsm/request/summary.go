@@ -30,6 +30,8 @@ var phrases = map[protoreflect.Name]string{
 	"RevokeSigningKeyRequest": "revoke signing key {id}",
 	"RemovePasswordRequest":   "remove the password of {principal}",
 
+	"RemoveClientRequest":       "remove the OpenID client {id}",
+	"RevokeConsentRequest":      "revoke the access of {client}",
 	"SetContactRequest":         "change the contact details of {principal}",
 	"RemoveDestinationRequest":  "remove the notification destination {name}",
 	"RetryNotificationsRequest": "retry the failed notifications of {name}",

@@ -14,6 +14,8 @@ type devicePage struct {
 	*pb.AskedLoginResponse
 	// Answered is "approved" or "denied", once it is.
 	Answered string
+	// Access explains the scopes that an OpenID client asks for.
+	Access []string
 }
 
 func device(v *visit) error {
@@ -26,6 +28,7 @@ func device(v *visit) error {
 		if page.AskedLoginResponse, err = v.identity.AskedLogin(v.Context(), &pb.AskedLoginRequest{Code: page.Code}); err != nil {
 			return err
 		}
+		page.Access = explainScopes(page.Scopes)
 	}
 	return v.show("device", "Approve a login", "", page)
 }

@@ -14,6 +14,7 @@ import (
 type mePage struct {
 	*pb.PasswordResponse
 	AccessKeys []*pb.AccessKey
+	Consents   []*pb.Consent
 }
 
 func me(v *visit) error {
@@ -24,6 +25,9 @@ func me(v *visit) error {
 	}
 	if keys, err := v.identity.AccessKeys(v.Context(), &pb.AccessKeysRequest{Principal: v.Me.Principal}); err == nil {
 		page.AccessKeys = keys.Keys
+	}
+	if consents, err := pb.NewOauthClient(v.Caller).Consents(v.Context(), &pb.ConsentsRequest{}); err == nil {
+		page.Consents = consents.Consents
 	}
 	return v.show("me", v.Me.Principal, "acquired identity whoami", page)
 }

@@ -150,7 +150,7 @@ func (s *site) logout(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.setCookie(w, sessionCookie, "", -1)
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
+	http.Redirect(w, r, s.afterLogout(r), http.StatusSeeOther)
 }
 
 // start logs the browser in that opened the address which the node printed.

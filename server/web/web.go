@@ -19,6 +19,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/oauthapi"
 	"acquired/server/rest"
 )
 
@@ -29,6 +30,8 @@ type Config struct {
 	// API serves the calls that pages make.
 	API *rest.Handler
 	Log *slog.Logger
+	// Provider logs people in to other applications. Nil disables its pages.
+	Provider *oauthapi.Provider
 	// Start, for development mode, returns the credential with which /start/KEY logs the browser in.
 	// Nil disables that page.
 	Start func(ctx context.Context, key string) (credential string, err error)
@@ -99,6 +102,9 @@ func New(config Config) (http.Handler, error) {
 		mux.HandleFunc(pattern, s.page(page))
 	}
 	protection := http.NewCrossOriginProtection()
+	if config.Provider != nil {
+		s.handleProvider(mux, protection)
+	}
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, fault.Denied.New("the form was submitted from another site"))
 	}))
@@ -129,6 +135,7 @@ func (s *site) guard(next http.Handler) http.Handler {
 			s.refuse(w, r, err)
 			return
 		}
+		relaxForClients(h, r)
 		next.ServeHTTP(w, r)
 	})
 }
@@ -151,7 +158,7 @@ func parseInput(r *http.Request) error {
 		return fault.Invalid.New("the address or the form is malformed, or over %d bytes: %v", maxFormBytes, err)
 	}
 	for name, values := range r.URL.Query() {
-		if len(values) > 1 {
+		if len(values) > 1 && r.URL.Path != oauthapi.AuthorizePath { // which tells the client instead
 			return fault.Invalid.New("the parameter %.60q is given %d times", name, len(values))
 		}
 	}

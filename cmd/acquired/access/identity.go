@@ -43,6 +43,7 @@ func IdentityCommand(g *cli.Globals) *cobra.Command {
 		identityInspectCommand(g),
 		identityRevokeCommand(g),
 		identityIssuerCommand(g),
+		identityClientCommand(g),
 		keys,
 	)
 }

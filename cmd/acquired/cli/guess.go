@@ -21,6 +21,8 @@ var topics = []topic{
 	{"role", []string{"acl grant", "acl revoke", "project role"}},
 	{"permission policy rule rbac access", []string{"acl clause", "acl grant", "acl explain"}},
 	{"login signin auth sso", []string{"identity login"}},
+	{"oidc openid oauth oauth2", []string{"identity client put"}},
+	{"mail email e-mail smtp webhook notification", []string{"notify put-mail", "notify put-webhook", "identity set-contact"}},
 	{"logout", []string{"identity revoke"}},
 	{"2fa mfa totp otp two-factor passwd", []string{"identity password"}},
 	{"token", []string{"identity login", "identity access-key", "identity inspect"}},

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -114,6 +115,9 @@ func (in *inbox) noteCancelled(name string) {
 
 // audit waits until the webhook's messages match the jobs that have ended.
 func (in *inbox) audit(ctx context.Context, p *Process) error {
+	if !in.subscribed.Load() {
+		return errors.New("the webhook could never be configured")
+	}
 	var ended []string
 	c := pb.NewJobClient(p.load.conns[operator][p.node])
 	for req := (&pb.JobsRequest{Queue: notifyingQueue, State: "ended", Limit: 1000}); ; {

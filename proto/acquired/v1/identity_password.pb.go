@@ -887,8 +887,11 @@ type AskedLoginResponse struct {
 	Source           string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	AskedUnixNanos   int64  `protobuf:"varint,3,opt,name=asked_unix_nanos,json=askedUnixNanos,proto3" json:"asked_unix_nanos,omitempty"`
 	ExpiresUnixNanos int64  `protobuf:"varint,4,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The OpenID client that asks, if any. It gets only these scopes.
+	Client        string   `protobuf:"bytes,5,opt,name=client,proto3" json:"client,omitempty"`
+	Scopes        []string `protobuf:"bytes,6,rep,name=scopes,proto3" json:"scopes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AskedLoginResponse) Reset() {
@@ -947,6 +950,20 @@ func (x *AskedLoginResponse) GetExpiresUnixNanos() int64 {
 		return x.ExpiresUnixNanos
 	}
 	return 0
+}
+
+func (x *AskedLoginResponse) GetClient() string {
+	if x != nil {
+		return x.Client
+	}
+	return ""
+}
+
+func (x *AskedLoginResponse) GetScopes() []string {
+	if x != nil {
+		return x.Scopes
+	}
+	return nil
 }
 
 type AnswerLoginRequest struct {
@@ -1146,12 +1163,14 @@ const file_acquired_v1_identity_password_proto_rawDesc = "" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\x12,\n" +
 	"\x12expires_unix_nanos\x18\x04 \x01(\x03R\x10expiresUnixNanos\"'\n" +
 	"\x11AskedLoginRequest\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\"\x9a\x01\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\"\xd6\x01\n" +
 	"\x12AskedLoginResponse\x12\x14\n" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12(\n" +
 	"\x10asked_unix_nanos\x18\x03 \x01(\x03R\x0easkedUnixNanos\x12,\n" +
-	"\x12expires_unix_nanos\x18\x04 \x01(\x03R\x10expiresUnixNanos\"<\n" +
+	"\x12expires_unix_nanos\x18\x04 \x01(\x03R\x10expiresUnixNanos\x12\x1c\n" +
+	"\x06client\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\x06client\x12\x1c\n" +
+	"\x06scopes\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\x06scopes\"<\n" +
 	"\x12AnswerLoginRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04deny\x18\x02 \x01(\bR\x04deny\"+\n" +

@@ -75,6 +75,8 @@ func NamesNewer(v *command.Reading, caller *command.Caller) bool {
 	case command.ByCertificate, command.ByIssuer:
 		_, there := identity.SubjectOf(v, caller.Principal)
 		return !there && !caller.Operator && !revokedSince(v, caller)
+	case command.ByOAuth:
+		return !identity.IsGrant(v, caller.Session) || !knowsKey(v, caller.Key)
 	case command.ByAccessKey:
 		_, known := identity.AccessKeyNamed(v, caller.Key)
 		return !known

@@ -19,30 +19,12 @@ import (
 	"acquired/server/token"
 )
 
-// loginLetters are those of codes that people compare: no vowels, so no words, and none that look
-// alike.
-const loginLetters = "BCDFGHJKLMNPQRSTVWXZ"
-
-func newLoginCode() string {
-	var random [8]byte
-	_, _ = rand.Read(random[:]) // ends the process rather than fail
-	for i, b := range random {
-		for int(b) >= 256/len(loginLetters)*len(loginLetters) { // all letters are as likely
-			var again [1]byte
-			_, _ = rand.Read(again[:])
-			b = again[0]
-		}
-		random[i] = loginLetters[int(b)%len(loginLetters)]
-	}
-	return string(random[:4]) + "-" + string(random[4:])
-}
-
 // AskLogin keeps the question where every node finds it.
 func (a *API) AskLogin(ctx context.Context, req *pb.AskLoginRequest) (*pb.AskLoginResponse, error) {
 	if n := len(req.Label); n < 1 || n > identity.MaxLoginLabel {
 		return nil, fault.Invalid.New("the label of a login has 1 to %d bytes, not %d", identity.MaxLoginLabel, n)
 	}
-	code := newLoginCode()
+	code := token.NewUserCode()
 	secret := code + "." + rand.Text()
 	hash := sha256.Sum256([]byte(secret))
 	err := a.server.ForwardSystem(ctx, identity.RecordAskedLogin.Name, &statev1.RecordAskedLoginRequest{

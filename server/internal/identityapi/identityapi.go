@@ -152,7 +152,7 @@ func (a *API) Inspect(ctx context.Context, req *pb.InspectRequest) (*pb.InspectR
 // checkCredentialStanding is identity.Standing of a credential. A delegated one has the method of
 // the proof that it was given for, and counts as a credential whatever that was.
 func (a *API) checkCredentialStanding(v *command.Reading, caller command.Caller, delegated bool) error {
-	if delegated && caller.Method != command.ByPassword {
+	if delegated && caller.Method != command.ByPassword && caller.Method != command.ByOAuth {
 		caller.Method = command.ByVouching
 	}
 	return identity.Standing(v, &caller, v.Time)

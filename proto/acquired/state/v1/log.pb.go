@@ -1798,9 +1798,12 @@ type RecordAskedLoginRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Code  string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	// The SHA-256 of the secret.
-	Secret        []byte `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	Label         string `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
-	Source        string `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`
+	Secret []byte `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	Label  string `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Source string `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`
+	// The OpenID client that asks, if any, and its scopes.
+	Client        string   `protobuf:"bytes,5,opt,name=client,proto3" json:"client,omitempty"`
+	Scopes        []string `protobuf:"bytes,6,rep,name=scopes,proto3" json:"scopes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1861,6 +1864,20 @@ func (x *RecordAskedLoginRequest) GetSource() string {
 		return x.Source
 	}
 	return ""
+}
+
+func (x *RecordAskedLoginRequest) GetClient() string {
+	if x != nil {
+		return x.Client
+	}
+	return ""
+}
+
+func (x *RecordAskedLoginRequest) GetScopes() []string {
+	if x != nil {
+		return x.Scopes
+	}
+	return nil
 }
 
 type RecordAskedLoginResponse struct {
@@ -2161,12 +2178,14 @@ const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"remembered\x12\x18\n" +
 	"\afailure\x18\x03 \x01(\tR\afailure\x12\x16\n" +
 	"\x06source\x18\x04 \x01(\tR\x06source\"\x15\n" +
-	"\x13RecordLoginResponse\"s\n" +
+	"\x13RecordLoginResponse\"\xa3\x01\n" +
 	"\x17RecordAskedLoginRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x14\n" +
 	"\x05label\x18\x03 \x01(\tR\x05label\x12\x16\n" +
-	"\x06source\x18\x04 \x01(\tR\x06source\"\x1a\n" +
+	"\x06source\x18\x04 \x01(\tR\x06source\x12\x16\n" +
+	"\x06client\x18\x05 \x01(\tR\x06client\x12\x16\n" +
+	"\x06scopes\x18\x06 \x03(\tR\x06scopes\"\x1a\n" +
 	"\x18RecordAskedLoginResponse\"n\n" +
 	"\x12RenewLeasesRequest\x12#\n" +
 	"\relapsed_nanos\x18\x01 \x01(\x04R\felapsedNanos\x123\n" +

@@ -1,0 +1,149 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+func identityClientCommand(g *cli.Globals) *cobra.Command {
+	return cli.Noun("client", "Manage the applications that log people in through acquired (OpenID Connect)",
+		append([]*cobra.Command{putClientCommand(g)}, cli.Commands(g, clientVerbs)...)...)
+}
+
+var putClient = cli.Verb{
+	Use:   "put ID",
+	Short: "Register an application as an OpenID client, and print its settings",
+	Long: `put registers the workload ID as a client, and creates the workload if it is missing. It requires Admin on /.
+Running it again replaces all settings, and prints the same secret unless you give --new-secret.`,
+	Example: "  acquired identity client put /workload/wiki --redirect https://wiki.example.org/private/back --groups /role/in",
+	Flags: map[string]string{
+		"redirect=redirects":               "a URL that may receive authorization codes; may be repeated",
+		"logout-redirect=logout_redirects": "a URL that a logout may return to; may be repeated",
+		"groups":                           "report the roles at or below this path in the claim groups, such as /role/in for all projects; may be repeated",
+		"trusted":                          "do not ask users for consent",
+		"public":                           "the client has no secret, and must use PKCE",
+		"device":                           "allow the device flow",
+		"api":                              "allow the scope acquired, with which the client calls the API as the user",
+		"algorithm":                        "the algorithm of --keys: RS256, ES256 or EdDSA",
+	},
+}
+
+func putClientCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.PutClientRequest{Client: &pb.ClientSettings{}}
+	once := cli.RequestFlag{Alone: true}
+	var keysFile string
+	cmd := putClient.Fill(req.Client.ProtoReflect(), func(cmd *cobra.Command) error {
+		if keysFile != "" {
+			keys, err := cli.ReadInput(cmd.InOrStdin(), keysFile)
+			if err != nil {
+				return err
+			}
+			req.Client.Keys = string(keys)
+		}
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			res, err := putClientAndWorkload(ctx, c, req, once.Resolve())
+			printSettings := func(w io.Writer, _ proto.Message) { printClientSettings(w, req.Client, res) }
+			return cli.Answer{Message: res.ProtoReflect(), Print: printSettings}, once.Explain(err)
+		})
+	})
+	cmd.Flags().StringVar(&keysFile, "keys", "", "a file of public keys (PEM or JWK Set) with which the client authenticates instead of a secret")
+	cmd.Flags().BoolVar(&req.NewSecret, "new-secret", false, "replace the secret, and revoke all tokens of the client")
+	once.Register(cmd.Flags())
+	return cmd
+}
+
+// putClientAndWorkload creates the workload if the cluster refuses the request for lack of it.
+func putClientAndWorkload(ctx context.Context, c *client.Client, req *pb.PutClientRequest, requestID string) (*pb.PutClientResponse, error) {
+	res, err := c.Oauth.PutClient(client.WithRequestID(ctx, requestID), req)
+	if f, ok := errors.AsType[*fault.Fault](err); !ok || f.Kind != fault.NotFound || !strings.HasPrefix(f.Details["path"], "/workload") {
+		return res, err
+	}
+	if _, err := c.Acl.Change(ctx, changesOf(createChange(req.Client.Id, false, true))); err != nil && !errors.Is(err, fault.Exists) {
+		return nil, err
+	}
+	// The first id now stands for the refusal.
+	return c.Oauth.PutClient(client.WithRequestID(ctx, fmt.Sprintf("%.60s.2", requestID)), req)
+}
+
+func printClientSettings(w io.Writer, c *pb.ClientSettings, res *pb.PutClientResponse) {
+	fmt.Fprintf(w, "Saved client %s\n\n", res.ClientId)
+	cli.Row(w, "issuer", cli.OrDash(res.Issuer))
+	cli.Row(w, "client id", res.ClientId)
+	cli.Row(w, "client secret", cli.OrDash(res.ClientSecret))
+	if res.Issuer == "" {
+		fmt.Fprintln(w, "\nNobody can log in yet: set https.url in agent.yaml on every node.")
+		return
+	}
+	if res.ClientSecret == "" || len(c.Redirects) == 0 {
+		return
+	}
+	scope := "openid email profile"
+	if len(c.Groups) > 0 {
+		scope += " groups"
+	}
+	// oauth2-proxy has a conventional path, and Apache has none.
+	isProxy := func(address string) bool { return strings.HasSuffix(address, "/oauth2/callback") }
+	forApache := c.Redirects[max(0, slices.IndexFunc(c.Redirects, func(address string) bool { return !isProxy(address) }))]
+	forProxy := c.Redirects[max(0, slices.IndexFunc(c.Redirects, isProxy))]
+	fmt.Fprintf(w, `
+Apache mod_auth_openidc:
+  OIDCProviderMetadataURL %[1]s/.well-known/openid-configuration
+  OIDCClientID %[2]s
+  OIDCClientSecret %[3]s
+  OIDCRedirectURI %[5]s
+  OIDCScope %[4]q
+
+oauth2-proxy:
+  provider = "oidc"
+  oidc_issuer_url = %[1]q
+  client_id = %[2]q
+  client_secret = %[3]q
+  redirect_url = %[6]q
+  scope = %[4]q
+`, res.Issuer, res.ClientId, res.ClientSecret, scope, forApache, forProxy)
+}
+
+var clientVerbs = []cli.Verb{
+	{
+		Method:  pb.Oauth_Clients_FullMethodName,
+		Use:     "list",
+		Short:   "List the OpenID clients",
+		Example: "  acquired identity client list",
+		Shows:   "id redirects groups trusted public device api",
+	},
+	{
+		Method:  pb.Oauth_RemoveClient_FullMethodName,
+		Use:     "rm ID",
+		Short:   "Unregister a client and revoke its tokens, keeping its workload",
+		Example: "  acquired identity client rm /workload/wiki",
+		Says:    "Removed client {id}",
+		Hint:    cli.HintList("acquired identity client list"),
+	},
+	{
+		Method:  pb.Oauth_Consents_FullMethodName,
+		Use:     "consents [PRINCIPAL]",
+		Short:   "List the clients that you, or another principal, have logged in to",
+		Example: "  acquired identity client consents",
+		Hint:    cli.HintVisible,
+	},
+	{
+		Method:  pb.Oauth_RevokeConsent_FullMethodName,
+		Use:     "revoke CLIENT [PRINCIPAL]",
+		Short:   "Revoke a client's tokens and consent for you, or for another principal",
+		Example: "  acquired identity client revoke /workload/wiki /user/rosa",
+		Says:    "Revoked the access of {client}[ to {principal}]",
+		Hint:    cli.HintList("acquired identity client consents"),
+	},
+}

@@ -1,0 +1,30 @@
+package acl
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Clients lists the OpenID clients whose workloads the caller may View.
+var Clients = command.DefineQuery(&Commands, "oauth.clients", mayListClients, listClients)
+
+func mayListClients(kv.Reader, *pb.ClientsRequest) ([]command.Need, error) {
+	return []command.Need{{Operation: command.Read, Path: path.Root}}, nil
+}
+
+func listClients(v *command.Reading, _ *pb.ClientsRequest) (*pb.ClientsResponse, error) {
+	names, res := NamesFor(v, &v.Caller, v.Time), &pb.ClientsResponse{}
+	for _, c := range identity.AllClients(v) {
+		if names.Known(c.Workload.Path) {
+			described := c.Describe()
+			for i, role := range c.Groups {
+				described.Groups[i] = names.Of(role)
+			}
+			res.Clients = append(res.Clients, described)
+		}
+	}
+	return res, nil
+}

@@ -1,0 +1,234 @@
+package identity
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// PutClient registers a workload as a client of the OpenID provider, and RemoveClient undoes that.
+// The server validates URLs and keys first.
+var (
+	PutClient    = command.Since(3, command.Audited(command.Define(&Commands, "oauth.put_client", mayPutClient, putClient), notePutClient))
+	RemoveClient = command.Since(3, command.Audited(command.Define(&Commands, "oauth.remove_client", mayRemoveClient, removeClient), noteRemoveClient))
+)
+
+// Limits of clients.
+const (
+	maxClients   = 1000
+	maxRedirects = 16
+	maxGroups    = 64
+)
+
+// A Client is an application that logs people in through the cluster. See pb.ClientSettings.
+type Client struct {
+	// Workload has the current path, which is the client's id.
+	Workload tree.Ref
+	// Generation is the log time at which its secret was set. Nodes derive the secret from it, and
+	// grants of other generations are revoked.
+	Generation int64
+	// SecretIndex is the log index at which that happened.
+	SecretIndex uint64
+
+	Redirects, LogoutRedirects   []string
+	Groups                       []path.Path
+	Trusted, Public, Device, API bool
+	Keys, Algorithm              string
+
+	// registered is the log time at which the workload became a client. Consents belong to that.
+	registered int64
+	// epoch is the workload's. Revoking the workload therefore revokes the secret.
+	epoch uint64
+}
+
+func (c *Client) fields(f kv.Fields) kv.Fields {
+	f = f.With(c.Workload.Fields).Int(&c.Generation, &c.registered).Uint(&c.SecretIndex, &c.epoch).Text(&c.Keys, &c.Algorithm)
+	f = f.Texts(&c.Redirects, maxRedirects).Texts(&c.LogoutRedirects, maxRedirects).Paths(&c.Groups, maxGroups)
+	return f.Bool(&c.Trusted).Bool(&c.Public).Bool(&c.Device).Bool(&c.API)
+}
+
+var clients = kv.NewTable(&Schema, "identity/client", (*Client).fields,
+	func(c Client) kv.Uint64Key { return kv.Uint64Key(c.Workload.Born) }, kv.Resident)
+
+// HasSecret reports whether the client authenticates with a secret.
+func (c *Client) HasSecret() bool { return !c.Public && c.Keys == "" }
+
+// Describe returns the client's settings.
+func (c *Client) Describe() *pb.ClientSettings {
+	described := &pb.ClientSettings{
+		Id: string(c.Workload.Path), Redirects: c.Redirects, LogoutRedirects: c.LogoutRedirects,
+		Trusted: c.Trusted, Public: c.Public, Device: c.Device, Api: c.API, Keys: c.Keys, Algorithm: c.Algorithm,
+	}
+	for _, role := range c.Groups {
+		described.Groups = append(described.Groups, string(role))
+	}
+	return described
+}
+
+// AllClients returns the registered clients, including those that are disabled or revoked.
+func AllClients(r kv.Reader) []Client {
+	all := slices.Collect(clients.All(r))
+	for i := range all {
+		all[i].Workload.Path = all[i].Workload.Current(r)
+	}
+	return all
+}
+
+// HasClients reports whether any client is registered.
+func HasClients(r kv.Reader) bool {
+	for range clients.All(r) {
+		return true
+	}
+	return false
+}
+
+// RegisteredClient returns the client with the id, even if its workload is disabled or revoked.
+func RegisteredClient(r kv.Reader, id string) (Client, bool) {
+	p, err := path.Parse(id)
+	if err != nil {
+		return Client{}, false
+	}
+	return clientBorn(r, tree.RefTo(r, p).Born)
+}
+
+func clientBorn(r kv.Reader, born uint64) (Client, bool) {
+	c, ok := clients.Get(r, kv.Uint64Key(born))
+	c.Workload.Path = c.Workload.Current(r)
+	return c, ok
+}
+
+// IsActive reports whether the client's workload is neither disabled nor revoked since it got its secret.
+func (c *Client) IsActive(r kv.Reader) bool {
+	return !Disabled(r, c.Workload.Path) && recordOf(r, c.Workload.Path).epoch == c.epoch
+}
+
+// mayPutClient requires Admin on the root, because a client learns the identity and roles of anyone
+// who logs in to it, whoever administers them.
+func mayPutClient(_ kv.Reader, req *pb.PutClientRequest) ([]command.Need, error) {
+	c, err := parseClient(req.GetClient())
+	needs := []command.Need{{Operation: command.Admin, Path: path.Root}}
+	for _, role := range c.namedRoles() {
+		needs = append(needs, command.Need{Operation: command.View, Path: role})
+	}
+	return append(needs, command.Need{Operation: command.Admin, Path: c.Workload.Path}), err
+}
+
+// namedRoles returns the groups that must exist. The directory of project roles appears with the first project.
+func (c *Client) namedRoles() []path.Path {
+	return slices.DeleteFunc(slices.Clone(c.Groups), func(role path.Path) bool { return role.Covers(tree.ProjectRoles) })
+}
+
+func parseClient(in *pb.ClientSettings) (c Client, err error) {
+	if c.Workload.Path, err = path.ParseBelow(tree.Workloads, "client", in.GetId()); err != nil {
+		return c, err
+	}
+	switch {
+	case max(len(in.Redirects), len(in.LogoutRedirects)) > maxRedirects || len(in.Groups) > maxGroups:
+		return c, fault.Invalid.New("a client may have at most %d redirect URLs, %d logout URLs and %d groups", maxRedirects, maxRedirects, maxGroups)
+	case in.Public && in.Keys != "":
+		return c, fault.Invalid.New("a public client cannot have keys")
+	case in.Public && !in.Device && len(in.Redirects) == 0:
+		return c, fault.Invalid.New("a public client requires a redirect URL or the device flow")
+	}
+	for _, name := range in.Groups {
+		role, err := path.Parse(name)
+		if err != nil || !tree.Roles.Covers(role) {
+			return c, fault.Invalid.New("groups %s: name a role or a directory of roles, such as %s for all projects", fault.Quote(name), tree.ProjectRoles)
+		}
+		c.Groups = append(c.Groups, role)
+	}
+	c.Redirects, c.LogoutRedirects, c.Keys, c.Algorithm = slices.Clone(in.Redirects), slices.Clone(in.LogoutRedirects), in.Keys, in.Algorithm
+	c.Trusted, c.Public, c.Device, c.API = in.Trusted, in.Public, in.Device, in.Api
+	return c, nil
+}
+
+func putClient(tx *command.Tx, req *pb.PutClientRequest) (*pb.PutClientResponse, error) {
+	c, _ := parseClient(req.Client)
+	for _, role := range c.namedRoles() {
+		if tree.Find(tx, role) == nil {
+			return nil, command.NotFound(role)
+		}
+	}
+	p, err := findPrincipal(tx, req.Client.Id)
+	if err != nil {
+		return nil, err
+	}
+	if err := MayIssue(tx, p, 0); err != nil { // the secret is a credential of the workload that never expires
+		return nil, err
+	}
+	c.Workload, c.epoch = tree.RefTo(tx, p), recordOf(tx, p).epoch
+	old, exists := clientBorn(tx, c.Workload.Born)
+	c.registered, c.Generation, c.SecretIndex = old.registered, old.Generation, old.SecretIndex
+	if !exists {
+		if len(AllClients(tx)) >= maxClients {
+			return nil, fault.Exhausted.New("there are %d clients, which is the limit", maxClients)
+		}
+		c.registered = tx.Time
+	}
+	if !exists || req.NewSecret || c.epoch != old.epoch || c.Public != old.Public || c.HasSecret() != old.HasSecret() {
+		c.Generation, c.SecretIndex = max(tx.Time, old.Generation+1), tx.Index
+	}
+	clients.Put(tx.Tx, c)
+	return &pb.PutClientResponse{ClientId: string(p), Index: tx.Index}, nil
+}
+
+func mayRemoveClient(_ kv.Reader, req *pb.RemoveClientRequest) ([]command.Need, error) {
+	return adminOf(req.Id)
+}
+
+func removeClient(tx *command.Tx, req *pb.RemoveClientRequest) (*pb.RemoveClientResponse, error) {
+	c, ok := RegisteredClient(tx, req.Id)
+	if !ok {
+		return nil, fault.NotFound.New("%s is not an OpenID client", req.Id)
+	}
+	clients.Delete(tx.Tx, kv.Uint64Key(c.Workload.Born))
+	return &pb.RemoveClientResponse{Index: tx.Index}, nil
+}
+
+// dropClientRecords deletes the registration and the consents of a principal that is removed.
+func dropClientRecords(tx *command.Tx, p path.Path) {
+	if tx.Format >= 3 {
+		born := kv.Uint64Key(tree.RefTo(tx, p).Born)
+		clients.Delete(tx.Tx, born)
+		consents.Delete(tx.Tx, born)
+	}
+}
+
+// inheritClients keeps a restore from reviving replaced secrets and revoked tokens.
+func inheritClients(tx *command.Tx, cluster kv.Reader, same bool) {
+	for _, c := range slices.Collect(clients.All(tx)) {
+		if newer, ok := clients.Get(cluster, kv.Uint64Key(c.Workload.Born)); same && ok && newer.registered == c.registered {
+			newer.SecretIndex = 0 // an index of another log
+			clients.Put(tx.Tx, newer)
+		}
+	}
+	for _, g := range slices.Collect(grants.All(tx)) {
+		g.delete(tx)
+	}
+}
+
+func notePutClient(req *pb.PutClientRequest) *command.Note {
+	c := req.GetClient()
+	note := command.NoteOn("put client", c.GetId())
+	details := slices.Concat(c.GetRedirects(), c.GetGroups())
+	for _, option := range []struct {
+		name string
+		set  bool
+	}{{"trusted", c.GetTrusted()}, {"public", c.GetPublic()}, {"device", c.GetDevice()}, {"api", c.GetApi()}, {"keys", c.GetKeys() != ""}, {"new secret", req.NewSecret}} {
+		if option.set {
+			details = append(details, option.name)
+		}
+	}
+	note.Details = strings.Join(details, ", ")
+	return note
+}
+
+func noteRemoveClient(req *pb.RemoveClientRequest) *command.Note {
+	return command.NoteOn("remove client", req.Id)
+}

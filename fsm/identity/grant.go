@@ -1,0 +1,246 @@
+package identity
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// The commands with which nodes keep grants. They make a code or a refresh token good only once in
+// the whole cluster: StartGrant returns fault.Exists, and RefreshGrant fault.Conflict, for a reuse.
+var (
+	StartGrant   = command.Since(3, command.Define(&Commands, "oauth.start_grant", command.Internal, startGrant))
+	RefreshGrant = command.Since(3, command.Define(&Commands, "oauth.refresh_grant", command.Internal, refreshGrant))
+	EndGrant     = command.Since(3, command.Define(&Commands, "oauth.end_grant", command.Internal, endGrant))
+)
+
+// The scopes that the state machine interprets.
+const (
+	// ScopeAPI makes access tokens credentials of the principal.
+	ScopeAPI = "acquired"
+	// ScopeOffline lets a grant outlive the login that gave it, for OfflineNanos.
+	ScopeOffline = "offline_access"
+)
+
+const (
+	// OfflineNanos is the lifetime of a grant with ScopeOffline: 30 days.
+	OfflineNanos = 30 * 24 * 3600 * second
+	// RetryNanos is how long a client may repeat a refresh or a device poll whose response was lost.
+	RetryNanos = 60 * second
+	// maxGrants is per principal. One more displaces the grant that expires first.
+	maxGrants = 1000
+)
+
+// A Grant is a client's session for a principal. All its tokens are revoked with it.
+type Grant struct {
+	// ID has the form of a session id, and is no secret.
+	ID        string
+	Principal tree.Ref
+	Scopes    []string
+	// Authenticated is the log time of the principal's login. Started and Expires are the grant's.
+	Authenticated, Started, Expires int64
+	// Refreshes counts the refresh tokens that were spent.
+	Refreshes uint64
+	// Origin is that of the login: see Caller.Origin.
+	Origin string
+
+	clientBorn       uint64
+	clientGeneration int64
+	epoch            uint64
+	// loginSession, if set, takes the grant along when it is revoked.
+	loginSession string
+	refreshed    int64
+	// An ended grant is kept until it expires, so that its code cannot start another.
+	ended bool
+}
+
+func (g *Grant) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&g.ID, &g.Origin, &g.loginSession).With(g.Principal.Fields).Texts(&g.Scopes, MaxScopes).Bool(&g.ended)
+	return f.Int(&g.Authenticated, &g.Started, &g.Expires, &g.clientGeneration, &g.refreshed).Uint(&g.Refreshes, &g.clientBorn, &g.epoch)
+}
+
+// grantExpiry orders grants by expiry. Each has two: under its principal, and under the owner 0.
+type grantExpiry struct {
+	owner   uint64
+	expires int64
+	id      string
+}
+
+func (e *grantExpiry) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&e.owner).Int(&e.expires).Text(&e.id)
+}
+
+// AppendKey implements kv.Key.
+func (e grantExpiry) AppendKey(b []byte) []byte {
+	return kv.StringKey(e.id).AppendKey(kv.AppendUint64Key(kv.AppendUint64Key(b, e.owner), uint64(e.expires)))
+}
+
+var (
+	grants        = kv.NewTable(&Schema, "identity/grant", (*Grant).fields, func(g Grant) kv.StringKey { return kv.StringKey(g.ID) }, 0)
+	grantExpiries = kv.NewTable(&Schema, "identity/grant_expiry", (*grantExpiry).fields, func(e grantExpiry) grantExpiry { return e }, 0)
+)
+
+func expiriesOf(r kv.Reader, owner uint64, limit int) (found []grantExpiry) {
+	for e := range grantExpiries.Between(r, grantExpiry{owner: owner}, grantExpiry{owner: owner + 1}) {
+		if found = append(found, e); len(found) == limit {
+			break
+		}
+	}
+	return found
+}
+
+func (g *Grant) delete(tx *command.Tx) {
+	grants.Delete(tx.Tx, kv.StringKey(g.ID))
+	grantExpiries.Delete(tx.Tx, grantExpiry{0, g.Expires, g.ID})
+	grantExpiries.Delete(tx.Tx, grantExpiry{g.Principal.Born, g.Expires, g.ID})
+}
+
+// ActiveGrant returns a grant and its client, or a fault.Unauthenticated that says why the grant is
+// no longer valid at the log time.
+func ActiveGrant(r kv.Reader, id string, now int64) (Grant, Client, error) {
+	g, ok := grants.Get(r, kv.StringKey(id))
+	if !ok {
+		return g, Client{}, ended("the authorization has expired")
+	}
+	c, err := g.check(r, now)
+	return g, c, err
+}
+
+func (g *Grant) check(r kv.Reader, now int64) (Client, error) {
+	c, registered := clientBorn(r, g.clientBorn)
+	p := g.Principal.Path
+	switch {
+	case g.Expires <= now:
+		return c, ended("the authorization has expired")
+	case g.ended:
+		return c, ended("the authorization was revoked")
+	case !registered || c.Generation != g.clientGeneration || !c.IsActive(r):
+		return c, ended("the client was removed, disabled or given a new secret")
+	case slices.Contains(g.Scopes, ScopeAPI) && !c.API && g.Principal.Born != g.clientBorn:
+		return c, ended("the client may no longer call the API")
+	case Disabled(r, p):
+		return c, ended("the user is disabled")
+	}
+	if err := actorStands(r, &command.Actor{Principal: p, Born: g.Principal.Born, Epoch: g.epoch, Session: g.loginSession}, now); err != nil {
+		return c, err
+	}
+	return c, originStands(r, &command.Caller{Principal: p, Origin: g.Origin}, now)
+}
+
+// grantStands is proofStands for an access token with ScopeAPI.
+func grantStands(r kv.Reader, caller *command.Caller, now int64) error {
+	if !keyStands(r, caller.Key, now) {
+		return ended("the key that signed the credential is not in use any more")
+	}
+	g, _, err := ActiveGrant(r, caller.Session, now)
+	if err == nil && g.Principal.Path != caller.Principal {
+		return ended("the credential names nobody")
+	}
+	return err
+}
+
+// IsGrant reports whether the state has a grant with the id, valid or not.
+func IsGrant(r kv.Reader, id string) bool {
+	_, ok := grants.Get(r, kv.StringKey(id))
+	return ok
+}
+
+// GrantLimit returns the log time beyond which a grant from the caller's login must not last. Only a
+// login that the principal could repeat at will gives grants that outlive it.
+func GrantLimit(caller *command.Caller, now int64) int64 {
+	limit := now + OfflineNanos
+	if caller.Method == command.ByVouching || caller.Method == command.ByApproval {
+		return min(limit, caller.Expires)
+	}
+	if expires := sshKeyExpiry(caller.Origin); expires != 0 {
+		return min(limit, expires)
+	}
+	return limit
+}
+
+func startGrant(tx *command.Tx, req *statev1.StartGrantRequest) (*statev1.OauthResponse, error) {
+	if IsGrant(tx, req.Id) {
+		return nil, fault.Exists.New("the code was used before")
+	}
+	g := Grant{
+		ID: req.Id, Principal: tree.Ref{Path: path.Path(req.Principal), Born: req.Born}, Scopes: slices.Clone(req.Scopes), Origin: req.Origin,
+		Authenticated: req.AuthenticatedUnixNanos, Started: tx.Time, Expires: req.ExpiresUnixNanos,
+		clientBorn: req.ClientBorn, clientGeneration: req.ClientGeneration, epoch: req.Epoch, loginSession: req.LoginSession,
+	}
+	c, err := g.check(tx, tx.Time)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(g.Scopes, ScopeOffline) { // the login only had to last until now
+		g.loginSession = ""
+	}
+	makeRoomForGrant(tx, g.Principal.Born)
+	grants.Insert(tx.Tx, g)
+	grantExpiries.Insert(tx.Tx, grantExpiry{0, g.Expires, g.ID})
+	grantExpiries.Insert(tx.Tx, grantExpiry{g.Principal.Born, g.Expires, g.ID})
+	if g.Principal.Born != g.clientBorn {
+		recordConsent(tx, g.Principal.Born, &c, g.Scopes)
+	}
+	g.note(tx, "client login", strings.Join(g.Scopes, " "))
+	return &statev1.OauthResponse{}, nil
+}
+
+// makeRoomForGrant enforces maxGrants, and deletes expired grants faster than new ones start.
+func makeRoomForGrant(tx *command.Tx, born uint64) {
+	doomed := slices.DeleteFunc(expiriesOf(tx, 0, 4), func(e grantExpiry) bool { return e.expires > tx.Time })
+	if own := expiriesOf(tx, born, maxGrants); len(own) == maxGrants {
+		doomed = append(doomed, own[0])
+	}
+	for _, e := range doomed {
+		if g, ok := grants.Get(tx, kv.StringKey(e.id)); ok {
+			g.delete(tx)
+		}
+	}
+}
+
+func refreshGrant(tx *command.Tx, req *statev1.RefreshGrantRequest) (*statev1.OauthResponse, error) {
+	g, _, err := ActiveGrant(tx, req.Id, tx.Time)
+	switch {
+	case err != nil:
+		return nil, err
+	case req.Refreshes == g.Refreshes:
+		g.Refreshes, g.refreshed = g.Refreshes+1, tx.Time
+		grants.Put(tx.Tx, g)
+	case req.Refreshes+1 != g.Refreshes || tx.Time > g.refreshed+RetryNanos:
+		return nil, fault.Conflict.New("the refresh token was used before")
+	}
+	return &statev1.OauthResponse{}, nil
+}
+
+func endGrant(tx *command.Tx, req *statev1.EndGrantRequest) (*statev1.OauthResponse, error) {
+	if g, ok := grants.Get(tx, kv.StringKey(req.Id)); ok && !g.ended {
+		g.end(tx)
+		g.note(tx, "client logout", req.Reason)
+	}
+	return &statev1.OauthResponse{}, nil
+}
+
+func (g Grant) end(tx *command.Tx) {
+	g.ended = true
+	grants.Put(tx.Tx, g)
+}
+
+// revokeGrant ends the principal's grant with the id, if there is one.
+func revokeGrant(tx *command.Tx, p path.Path, id string) {
+	if g, ok := grants.Get(tx, kv.StringKey(id)); ok && g.Principal.Path == p {
+		g.end(tx)
+	}
+}
+
+func (g *Grant) note(tx *command.Tx, what, details string) {
+	c, _ := clientBorn(tx, g.clientBorn)
+	note := command.NoteOn(what, string(g.Principal.Path))
+	note.Details = string(c.Workload.Path) + ", session " + g.ID + ": " + details
+	tx.Note(note)
+}

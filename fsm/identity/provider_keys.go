@@ -1,0 +1,88 @@
+package identity
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// PutIDTokenKey stores the key that signs ID tokens alongside a signing key, unless it has one.
+var PutIDTokenKey = command.Since(3, command.Define(&Commands, "oauth.put_id_token_key", command.Internal, putIDTokenKey))
+
+// SpendAssertion refuses a client's signed assertion that was used before.
+var SpendAssertion = command.Since(3, command.Define(&Commands, "oauth.spend_assertion", command.Internal, spendAssertion))
+
+// idTokenKey is rotated and revoked with its signing key. It is a separate key so that an ID token
+// can never pass for a credential, and because many clients only accept RSA.
+type idTokenKey struct {
+	signingKey string
+	// seed is the id of the seed under which the private key is sealed.
+	seed   uint64
+	sealed []byte
+}
+
+func (k *idTokenKey) fields(f kv.Fields) kv.Fields {
+	return f.Text(&k.signingKey).Uint(&k.seed).Bytes(&k.sealed)
+}
+
+var idTokenKeys = kv.NewTable(&Schema, "identity/id_token_key", (*idTokenKey).fields,
+	func(k idTokenKey) kv.StringKey { return kv.StringKey(k.signingKey) }, kv.Resident)
+
+// IDTokenKey returns the sealed private key that goes with a signing key, if the current seed opens it.
+func IDTokenKey(r kv.Reader, signingKey string) (sealed []byte, ok bool) {
+	k, ok := idTokenKeys.Get(r, kv.StringKey(signingKey))
+	seed, _ := CurrentSeed(r)
+	return k.sealed, ok && k.seed == seed.ID
+}
+
+func putIDTokenKey(tx *command.Tx, req *statev1.PutIDTokenKeyRequest) (*statev1.OauthResponse, error) {
+	for _, k := range slices.Collect(idTokenKeys.All(tx)) {
+		if !keyStands(tx, k.signingKey, tx.Time) {
+			idTokenKeys.Delete(tx.Tx, kv.StringKey(k.signingKey))
+		}
+	}
+	if _, exists := IDTokenKey(tx, req.SigningKey); !exists {
+		idTokenKeys.Put(tx.Tx, idTokenKey{req.SigningKey, req.Seed, req.Sealed})
+	}
+	return &statev1.OauthResponse{}, nil
+}
+
+// spentAssertion is kept until the assertion expires.
+type spentAssertion struct {
+	expires int64
+	digest  string
+}
+
+func (a *spentAssertion) fields(f kv.Fields) kv.Fields { return f.Int(&a.expires).Text(&a.digest) }
+
+// AppendKey implements kv.Key.
+func (a spentAssertion) AppendKey(b []byte) []byte {
+	return kv.StringKey(a.digest).AppendKey(kv.AppendUint64Key(b, uint64(a.expires)))
+}
+
+var spentAssertions = kv.NewTable(&Schema, "identity/spent_assertion", (*spentAssertion).fields, func(a spentAssertion) spentAssertion { return a }, 0)
+
+// assertionSlack keeps a record beyond its expiry, which is by a clock and not in log time.
+const assertionSlack = 3600 * second
+
+func spendAssertion(tx *command.Tx, req *statev1.SpendAssertionRequest) (*statev1.OauthResponse, error) {
+	spent := spentAssertion{req.ExpiresUnixNanos, req.Digest}
+	if _, ok := spentAssertions.Get(tx, spent); ok || spent.expires+assertionSlack <= tx.Time {
+		return nil, fault.Exists.New("the assertion was used before")
+	}
+	var expired []spentAssertion
+	for a := range spentAssertions.All(tx) {
+		if a.expires+assertionSlack > tx.Time || len(expired) == 4 {
+			break
+		}
+		expired = append(expired, a)
+	}
+	for _, a := range expired {
+		spentAssertions.Delete(tx.Tx, a)
+	}
+	spentAssertions.Insert(tx.Tx, spent)
+	return &statev1.OauthResponse{}, nil
+}

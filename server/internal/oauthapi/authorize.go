@@ -1,0 +1,246 @@
+package oauthapi
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/authn"
+	"acquired/server/token"
+)
+
+// AuthorizePath is where clients send browsers.
+const AuthorizePath = "/oauth/authorize"
+
+// Limits of parameters, in bytes.
+const (
+	maxState = 2048
+	maxNonce = 512
+)
+
+// loginAfter is our parameter that replaces prompt=login and max_age once the user is sent to log in,
+// so that the request is not sent there again. It is in Unix seconds. A user who removes it gains
+// nothing, because the client checks auth_time.
+const loginAfter = "login_after"
+
+// An Answer is what the user has chosen on the consent page.
+type Answer int
+
+// The answers.
+const (
+	NotAsked Answer = iota
+	Allowed
+	Denied
+)
+
+// A Step is what the browser must do next. One of Redirect, Login and Consent is set.
+type Step struct {
+	// Redirect is the client's URL, with a code or an error.
+	Redirect string
+	// Login is the page to continue at once the user has logged in.
+	Login string
+	// Consent is the question for the user.
+	Consent *Question
+	// Principal is who is logged in, if anyone.
+	Principal string
+}
+
+// A Question asks a user whether a client may have the scopes.
+type Question struct {
+	Client string
+	// Destination is the host that receives the code.
+	Destination string
+	Scopes      []string
+}
+
+// authorization is a request whose client and redirect URL are valid.
+type authorization struct {
+	query    url.Values
+	client   identity.Client
+	scopes   []string
+	prompt   []string
+	loggedIn int64 // the earliest acceptable login, in Unix seconds
+}
+
+// Authorize handles an authorization request from a browser that has the console's credential, or
+// none. It returns an error only if that must be shown to the user instead of sent to the client.
+func (p *Provider) Authorize(ctx context.Context, query url.Values, credential string, answer Answer) (step Step, err error) {
+	err = p.read(ctx, func(v *command.Reading, now int64) error {
+		a := authorization{query: query}
+		var ok bool
+		if a.client, ok = activeClient(v, query.Get("client_id")); !ok || len(query["client_id"]) > 1 {
+			return fault.Invalid.New("the application that sent you here is not registered, or is disabled: its client_id is %s", fault.Quote(query.Get("client_id")))
+		}
+		if len(query["redirect_uri"]) != 1 || !isRegistered(a.client.Redirects, query.Get("redirect_uri")) {
+			return fault.Invalid.New("the redirect_uri %s is not registered for %s", fault.Quote(query.Get("redirect_uri")), a.client.Workload.Path)
+		}
+		err := a.parse(now)
+		if err == nil {
+			step, err = p.decide(v, now, &a, credential, answer)
+		}
+		if e, ok := errors.AsType[*protocolError](err); ok {
+			step, err = p.respond(&a, url.Values{"error": {e.code}, "error_description": {e.description}}), nil
+		}
+		return err
+	})
+	return step, err
+}
+
+func (a *authorization) parse(now int64) (err error) {
+	q := a.query
+	a.prompt = strings.Fields(q.Get("prompt"))
+	challenge, challengeErr := base64.RawURLEncoding.Strict().DecodeString(q.Get("code_challenge"))
+	maxAge, maxAgeErr := strconv.ParseUint(q.Get("max_age"), 10, 32)
+	switch pkce := q.Get("code_challenge")+q.Get("code_challenge_method") != ""; {
+	case hasRepeats(q):
+		return refuse("invalid_request", "a parameter is repeated")
+	case q.Has("request"):
+		return refuse("request_not_supported", "request objects are not supported")
+	case q.Has("request_uri"):
+		return refuse("request_uri_not_supported", "request objects are not supported")
+	case q.Get("response_type") == "":
+		return refuse("invalid_request", "response_type is missing")
+	case q.Get("response_type") != "code":
+		return refuse("unsupported_response_type", "response_type must be code")
+	case q.Get("response_mode") != "" && q.Get("response_mode") != "query":
+		return refuse("invalid_request", "response_mode must be query")
+	case len(q.Get("state")) > maxState || len(q.Get("nonce")) > maxNonce || !utf8.ValidString(q.Get("nonce")):
+		return refuse("invalid_request", "state may have at most 2048 bytes, and nonce 512 bytes of UTF-8")
+	case a.client.Public && !pkce:
+		return refuse("invalid_request", "a public client must use PKCE")
+	case pkce && (q.Get("code_challenge_method") != "S256" || challengeErr != nil || len(challenge) != sha256.Size):
+		return refuse("invalid_request", "PKCE requires code_challenge_method S256 and a code_challenge of 43 characters")
+	case len(a.prompt) > 1 && slices.Contains(a.prompt, "none"):
+		return refuse("invalid_request", "prompt none cannot be combined with other values")
+	case q.Get("max_age") != "" && maxAgeErr != nil:
+		return refuse("invalid_request", "max_age must be a number of seconds")
+	}
+	a.loggedIn, _ = strconv.ParseInt(q.Get(loginAfter), 10, 64)
+	if maxAgeErr == nil {
+		a.loggedIn = max(a.loggedIn, now/1e9-int64(maxAge))
+	}
+	a.scopes, err = parseScopes(&a.client, q.Get("scope"))
+	return err
+}
+
+// decide has the user log in and consent, as far as that is needed, and then issues a code.
+func (p *Provider) decide(v *command.Reading, now int64, a *authorization, credential string, answer Answer) (Step, error) {
+	user, ok := p.user(v, now, credential)
+	silent, api := slices.Contains(a.prompt, "none"), slices.Contains(a.scopes, identity.ScopeAPI)
+	consented := a.client.Trusted || a.client.HasConsent(v, user.Born, a.scopes)
+	ask := !consented || slices.Contains(a.prompt, "consent")
+	if api && !consented { // an open browser must not be enough to hand over the user's permissions
+		a.loggedIn = max(a.loggedIn, (now-identity.RecentNanos)/1e9)
+	}
+	stale := user.Issued/1e9 < a.loggedIn || slices.Contains(a.prompt, "login") || slices.Contains(a.prompt, "select_account")
+	switch {
+	case answer == Denied:
+		return Step{}, refuse("access_denied", "the user denied the request")
+	case (!ok || stale) && silent:
+		return Step{}, refuse("login_required", "the user must log in")
+	case !ok || stale:
+		return Step{Login: a.afterLogin(now), Principal: string(user.Principal)}, nil
+	case api && len(user.Actors) > 0: // the token would not show who vouched
+		return Step{}, refuse("access_denied", "a vouched login cannot grant the scope acquired")
+	case ask && silent:
+		return Step{}, refuse("consent_required", "the user must consent")
+	case ask && answer == NotAsked:
+		to, _ := url.Parse(a.query.Get("redirect_uri"))
+		question := &Question{Client: string(a.client.Workload.Path), Destination: cmp.Or(to.Host, to.Scheme), Scopes: a.scopes}
+		return Step{Consent: question, Principal: string(user.Principal)}, nil
+	}
+	code, err := p.seal(v, kindCode, &statev1.AuthorizationCode{
+		Grant: a.grant(v, now, &user), ExpiresUnixNanos: now + int64(codeLifetime),
+		Redirect: a.query.Get("redirect_uri"), Challenge: a.query.Get("code_challenge"), Nonce: a.query.Get("nonce"),
+	})
+	return p.respond(a, url.Values{"code": {code}}), err
+}
+
+// user returns who is logged in with the credential. A client's access token is not a login.
+func (p *Provider) user(v *command.Reading, now int64, credential string) (command.Caller, bool) {
+	claims, err := p.authn.VerifyCredential(v, credential)
+	if err != nil || claims.Delegated || claims.Method == command.ByOAuth {
+		return command.Caller{}, false
+	}
+	user, err := authn.CallerOfClaims(claims)
+	if err != nil || identity.Standing(v, &user, now) != nil {
+		return command.Caller{}, false
+	}
+	return user, true
+}
+
+// afterLogin returns the address of the request, changed so that any login from now on satisfies it.
+func (a *authorization) afterLogin(now int64) string {
+	query := maps.Clone(a.query)
+	query.Del("max_age")
+	query.Del("prompt")
+	if slices.Contains(a.prompt, "consent") {
+		query.Set("prompt", "consent")
+	}
+	query.Set(loginAfter, strconv.FormatInt(now/1e9-1, 10)) // another node's clock may be slightly behind
+	return AuthorizePath + "?" + query.Encode()
+}
+
+func (a *authorization) grant(v *command.Reading, now int64, user *command.Caller) *statev1.StartGrantRequest {
+	g := newGrant(token.NewID(), &a.client, a.scopes)
+	g.Principal, g.Born, g.Epoch = string(user.Principal), user.Born, user.Epoch
+	g.AuthenticatedUnixNanos, g.LoginSession = user.Issued, user.Session
+	g.ExpiresUnixNanos = min(now+int64(codeLifetime+tokenLifetime), user.Expires)
+	if len(user.Actors) > 0 { // a grant cannot follow what happens to those who vouched, so it is short
+		return g
+	}
+	g.Origin = identity.Origin(v, user)
+	if slices.Contains(a.scopes, identity.ScopeOffline) {
+		g.ExpiresUnixNanos = identity.GrantLimit(user, now)
+	}
+	return g
+}
+
+func newGrant(id string, c *identity.Client, scopes []string) *statev1.StartGrantRequest {
+	return &statev1.StartGrantRequest{Id: id, ClientBorn: c.Workload.Born, ClientGeneration: c.Generation, Scopes: scopes}
+}
+
+// respond sends the browser back to the client.
+func (p *Provider) respond(a *authorization, values url.Values) Step {
+	values.Set("iss", p.issuer)
+	return Step{Redirect: withQuery(a.query.Get("redirect_uri"), values, a.query.Get("state"))}
+}
+
+// withQuery adds the values and the client's state to a registered URL, which keeps its own query.
+func withQuery(address string, values url.Values, state string) string {
+	if state != "" && len(state) <= maxState {
+		values.Set("state", state)
+	}
+	switch {
+	case len(values) == 0:
+		return address
+	case strings.Contains(address, "?"):
+		return address + "&" + values.Encode()
+	}
+	return address + "?" + values.Encode()
+}
+
+// AfterLogout returns the client's URL that a logout request asks to return to, or "" if that is not
+// registered. The hint is not verified, because it only selects whose URLs are allowed.
+func (p *Provider) AfterLogout(query url.Values) string {
+	hint, _ := token.ReadClaims(query.Get("id_token_hint"), []string{"aud"})
+	v := p.server.View(command.Caller{})
+	defer v.Close()
+	address := query.Get("post_logout_redirect_uri")
+	if c, ok := activeClient(v, cmp.Or(query.Get("client_id"), hint["aud"])); !ok || !isRegistered(c.LogoutRedirects, address) {
+		return ""
+	}
+	return withQuery(address, url.Values{}, query.Get("state"))
+}

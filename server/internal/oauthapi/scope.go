@@ -1,0 +1,74 @@
+package oauthapi
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/notify"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+const (
+	scopeOpenID  = "openid"
+	scopeProfile = "profile"
+	scopeEmail   = "email"
+	scopeGroups  = "groups"
+)
+
+var scopes = []string{scopeOpenID, scopeProfile, scopeEmail, scopeGroups, identity.ScopeOffline, identity.ScopeAPI}
+
+// parseScopes returns the scopes that a user can grant the client. OpenID Connect wants unknown
+// scopes ignored, but one that seems to restrict the API is refused.
+func parseScopes(c *identity.Client, text string) ([]string, error) {
+	asked := strings.Fields(text)
+	known := slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return !slices.Contains(asked, s) })
+	switch {
+	case slices.ContainsFunc(asked, func(s string) bool { return strings.HasPrefix(s, identity.ScopeAPI+".") }):
+		return nil, refuse("invalid_scope", "the scope acquired has no narrower forms")
+	case slices.Contains(known, identity.ScopeAPI) && !c.API:
+		return nil, refuse("invalid_scope", "the client is not registered for the scope acquired")
+	case !slices.Contains(known, scopeOpenID) && !slices.Contains(known, identity.ScopeAPI):
+		return nil, refuse("invalid_scope", "the scope must include openid or acquired")
+	}
+	return known, nil
+}
+
+// subject identifies a principal to clients. Unlike a path, it survives renames and is never reused.
+func subject(g *identity.Grant) string { return strconv.FormatUint(g.Principal.Born, 10) }
+
+// userClaims returns what the grant lets its client know of the principal now.
+func userClaims(v *command.Reading, now int64, g *identity.Grant, c *identity.Client) object {
+	claims := object{"sub": subject(g), "preferred_username": g.Principal.Path}
+	name, email := notify.ContactOf(v, g.Principal.Path, now)
+	if name != "" && slices.Contains(g.Scopes, scopeProfile) {
+		claims["name"] = name
+	}
+	if notify.CheckEmail(email) == nil && slices.Contains(g.Scopes, scopeEmail) {
+		claims["email"] = email
+	}
+	if slices.Contains(g.Scopes, scopeGroups) {
+		claims["groups"] = groups(identity.HeldRoles(v, g.Principal.Path, now), c.Groups)
+	}
+	return claims
+}
+
+// groups returns the held roles that are under the reported ones, and the names of their projects for
+// those that make a member. Roles begin with a slash and projects do not, so neither passes for the other.
+func groups(held, reported []path.Path) []string {
+	names := []string{}
+	for _, role := range held {
+		if !slices.ContainsFunc(reported, role.Under) {
+			continue
+		}
+		names = append(names, string(role))
+		if role.Under(tree.ProjectRoles) && role.Base() == tree.MemberRole {
+			names = append(names, strings.TrimPrefix(string(tree.ProjectOf(role)), string(tree.Projects)+"/"))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
