@@ -144,6 +144,7 @@ func runSite(t fsmtest.T, seed uint64) *site {
 		s.grant, s.setPayer, s.submitJob, s.submitJob, s.cancelJobs, s.makeRequest, s.issueCertificate, s.placeClaim, s.releaseClaims,
 		s.setQuota, s.reportUsage, s.reportUsage, s.stopUsage, s.leaveAuditLine, s.changeGuardedNodeAlone,
 	}
+	s.removeProjectWithDrive()
 	s.placeAndRemoveDataset()
 	s.placeAndRemoveDataset()
 	for i := 0; i < siteSteps && s.violation == ""; i++ {

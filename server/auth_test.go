@@ -78,7 +78,7 @@ type access struct {
 func accessOf() map[string]access {
 	all := notifyAccess()
 	maps.Copy(all, oauthAccess())
-	for _, some := range []map[string]access{ledgerAccess(), aclAccess(), identityAccess(), clusterAccess(), projectAccess(), claimAccess(), usageAccess(), jobAccess(), bucketAccess(), requestAccess()} {
+	for _, some := range []map[string]access{ledgerAccess(), aclAccess(), identityAccess(), clusterAccess(), projectAccess(), claimAccess(), usageAccess(), jobAccess(), bucketAccess(), driveAccess(), requestAccess()} {
 		maps.Copy(all, some)
 	}
 	return all

@@ -27,6 +27,9 @@ type Config struct {
 	// FilesFolder holds the directories of folder stores, and must be shared by all nodes that
 	// have one. Empty is files in DataDir.
 	FilesFolder string
+	// DemoProject is for trying things out: an operator's first drive in /drive/demo creates
+	// /project/demo, managed by /user/admin.
+	DemoProject bool
 	// Listen is the host:port for gRPC and raft; port 0 is any. Required.
 	Listen string
 	// Advertise is the host:port at which other nodes reach this one; empty is

@@ -115,6 +115,8 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux.Handle(stores.Route, n.stores)
 	mux.HandleFunc("GET /healthz", n.guardHealth(n.healthz))
 	mux.HandleFunc("GET /readyz", n.guardHealth(n.readyz))
+	mux.Handle("/drive/", byCertificate(n.drives.Files()))
+	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
 		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Start: c.Start})
 		if err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"acquired/server/internal/driveapi"
 	"acquired/server/internal/ledgerapi"
 	"acquired/server/internal/mux"
 	"acquired/server/internal/oauthapi"
@@ -41,6 +42,7 @@ type Node struct {
 	ledger   *ledgerapi.API
 	provider *oauthapi.Provider
 	stores   *stores.Registry
+	drives   *driveapi.API
 	services []rpc.Service
 	registry *prometheus.Registry
 

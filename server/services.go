@@ -12,6 +12,7 @@ import (
 	"acquired/server/internal/authn"
 	"acquired/server/internal/bucketapi"
 	"acquired/server/internal/call"
+	"acquired/server/internal/driveapi"
 	"acquired/server/internal/identityapi"
 	"acquired/server/internal/jobapi"
 	"acquired/server/internal/ledgerapi"
@@ -59,6 +60,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	}
 	n.ledger = ledgerapi.New(c.Node, n.rpc, n.keyring)
 	n.stores = stores.New(stores.Config{Cluster: c.Cluster, Folder: c.filesFolder(), URL: n.filesURL}, n.rpc, n.keyring)
+	n.drives = driveapi.New(driveapi.Config{URL: n.filesURL, DemoProject: c.DemoProject}, n.rpc, n.keyring, n.stores)
 	// A domain whose calls are all plain commands and queries needs no line here.
 	n.services = []rpc.Service{
 		aclapi.New(n.rpc),
@@ -67,6 +69,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		projectapi.New(c.Cluster, n.rpc, n.keyring),
 		usageapi.New(n.rpc),
 		bucketapi.New(n.rpc, n.keyring, n.stores),
+		n.drives.Service(),
 		jobapi.New(n.rpc),
 		notifyapi.New(n.rpc, n.keyring),
 		n.provider.Service(),

@@ -26,6 +26,12 @@ func TestBrowser(t *testing.T) {
 	}
 }
 
+// TestBrowserOpensLinks: a picture behind a public link is shown, and no uploaded script runs.
+func TestBrowserOpensLinks(t *testing.T) {
+	t.Parallel()
+	browse(t, "link.js", "")
+}
+
 // TestScreens draws all pages.
 func TestScreens(t *testing.T) {
 	if *screens == "" {

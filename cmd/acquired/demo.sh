@@ -58,3 +58,11 @@ say acl test "$docs/sample-assertions.txt"
 about "A project has a manager and members."
 say project create /project/lhc --manager /user/physics/marie --member /user/physics/paul
 say --as /user/physics/paul project list
+about "The project stores a picture, and publishes it. While the node runs, a browser shows it at this link."
+say --as /user/physics/marie drive create /drive/lhc/run7
+say --as /user/physics/paul drive put "$docs/sample-plot.png" /drive/lhc/run7
+say --as /user/physics/marie drive link /drive/lhc/run7/sample-plot.png
+if [ -t 0 ] && [ -t 1 ]; then
+	printf '\nOpen the link, then press Enter to stop the node. '
+	read -r _
+fi

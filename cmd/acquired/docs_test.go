@@ -63,6 +63,7 @@ func TestDocumentScripts(t *testing.T) {
 			"answers":    answers,
 			"metrics":    metrics,
 			"asitbegan":  asItBegan,
+			"capture":    captureOutput,
 			"shape":      shapeOfOutput,
 			"shown":      shownOutput,
 			"sshkeys":    sshKeys,
@@ -262,6 +263,19 @@ func shownOutput(ts *testscript.TestScript, neg bool, args []string) {
 	if got := ts.ReadFile("stdout") + ts.ReadFile("stderr"); got != want {
 		ts.Fatalf("%s: got\n%s%s shows\n%s", args[1], got, args[0], want)
 	}
+}
+
+// captureOutput is "capture VARIABLE REGEXP": it sets the variable to the first group of the match in
+// the last standard output.
+func captureOutput(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: capture variable regexp")
+	}
+	match := regexp.MustCompile(args[1]).FindStringSubmatch(ts.ReadFile("stdout"))
+	if len(match) < 2 {
+		ts.Fatalf("no match for %s", args[1])
+	}
+	ts.Setenv(args[0], match[1])
 }
 
 // shapeOfOutput is "shape COMMAND": standard output must have the names of the

@@ -20,6 +20,7 @@ import (
 	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/job"
 	"acquired/cmd/acquired/job/supervisor"
 	"acquired/cmd/acquired/ledger"
@@ -51,7 +52,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 		claim.Command(g),
 		cluster.Command(g),
 		cli.ContextCommand(g),
-		cli.Noun("drive", "Manage stores and datasets in S3 buckets", bucket.Commands(g)...),
+		drive.Command(g, bucket.Commands(g)...),
 		access.IdentityCommand(g),
 		job.Command(g),
 		ledger.Command(g, books.ExportCommand(g), books.ImportCommand(g), books.ImportLogCommand(g)),

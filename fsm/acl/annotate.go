@@ -91,7 +91,7 @@ func about(p path.Path, tag string, unique uint64, err error) error {
 }
 
 func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVersion int64) (tree.Header, error) {
-	clause, err := parseClause(in)
+	clause, err := parseClause(c.tx, in)
 	if err != nil {
 		return header, err
 	}
@@ -120,8 +120,8 @@ func (c *changer) findClause(p path.Path, unique uint64) (tree.Clause, bool) {
 	return tree.Clause{}, false
 }
 
-func parseClause(in *pb.Clause) (tree.Clause, error) {
-	o, err := command.ParseOperation(in.Operation)
+func parseClause(tx *command.Tx, in *pb.Clause) (tree.Clause, error) {
+	o, err := tx.ParseOperation(in.Operation)
 	if err != nil {
 		return tree.Clause{}, err
 	}

@@ -35,6 +35,10 @@ const (
 	Work
 	// Meter is to report usage.
 	Meter
+	// Share is to pass on one's own access to a drive to named principals and roles.
+	Share
+	// Publish is to pass on one's own access to a drive to everybody who has a link.
+	Publish
 
 	// operationsEnd is behind the last that a clause can name.
 	operationsEnd
@@ -55,7 +59,7 @@ const OperationCount = int(operationsEnd)
 // operationNames are stored: never change one.
 var operationNames = [OperationCount]string{
 	View: "View", Read: "Read", Write: "Write", Admin: "Admin", UseRole: "UseRole", ApplyRole: "ApplyRole",
-	VouchFor: "VouchFor", Spend: "Spend", Submit: "Submit", Work: "Work", Meter: "Meter",
+	VouchFor: "VouchFor", Spend: "Spend", Submit: "Submit", Work: "Work", Meter: "Meter", Share: "Share", Publish: "Publish",
 }
 
 // Operations lists the operations that clauses name, in order.
@@ -82,11 +86,21 @@ func (o Operation) String() string {
 
 // ParseOperation gives the operation of a name that clauses can name, in capital
 // or small letters. The error is a fault.Invalid.
-func ParseOperation(name string) (Operation, error) {
-	for o := View; o < operationsEnd; o++ {
+func ParseOperation(name string) (Operation, error) { return parseOperation(name, operationsEnd) }
+
+// ParseOperation is the function of that name for the operations of the format in force.
+func (tx *Tx) ParseOperation(name string) (Operation, error) {
+	if tx.Format < 3 {
+		return parseOperation(name, Share)
+	}
+	return ParseOperation(name)
+}
+
+func parseOperation(name string, end Operation) (Operation, error) {
+	for o := View; o < end; o++ {
 		if operationNames[o] == name || len(name) == len(operationNames[o]) && strings.EqualFold(operationNames[o], name) {
 			return o, nil
 		}
 	}
-	return 0, fault.Invalid.New("no operation %q: it is one of %s", name[:min(len(name), 20)], strings.Join(operationNames[1:], ", "))
+	return 0, fault.Invalid.New("no operation %q: it is one of %s", name[:min(len(name), 20)], strings.Join(operationNames[1:end], ", "))
 }

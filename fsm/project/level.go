@@ -143,8 +143,8 @@ func maySetLevels(r kv.Reader, req *pb.SetLevelsRequest) ([]command.Need, error)
 	}
 	switch {
 	case isCertified(p):
-	case !p.Under(tree.Projects) && !p.Under(tree.Queues) && !p.Under(tree.Data):
-		return nil, fault.Invalid.New("%s: projects, queues and data require levels, and resources and workloads are certified for them", p)
+	case !p.Under(tree.Projects) && !p.Under(tree.Queues) && !p.Under(tree.Data) && !p.Under(tree.Drives):
+		return nil, fault.Invalid.New("%s: projects, queues, drives and data require levels, and resources and workloads are certified for them", p)
 	case req.ExpiresUnixNanos != 0 || req.Evidence != "":
 		return nil, fault.Invalid.New("%s requires levels: only certificates have an end and evidence", p)
 	}

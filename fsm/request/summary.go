@@ -70,6 +70,17 @@ var phrases = map[protoreflect.Name]string{
 	"SetLevelsRequest":          "set the security levels of {path} to {levels}",
 	"RevokeCertificatesRequest": "revoke certificates of {project}",
 
+	"CreateDriveRequest":    "create drive {path}",
+	"ChangeDriveRequest":    "change the settings of drive {path}",
+	"RemoveDriveRequest":    "remove drive {path}",
+	"EmptyTrashRequest":     "delete the trash of {path}",
+	"DestroyFileRequest":    "destroy {path}",
+	"AbandonUploadsRequest": "abandon uploads {ids}",
+	"CreateShareRequest":    "share {path} in the approver's name",
+	"AdoptShareRequest":     "back share {id} with the approver's permissions",
+	"RenewShareRequest":     "revoke the URL of link {id}, and create another",
+	"EndShareRequest":       "delete share {id}",
+
 	"RemoveStoreRequest":    "remove store {name}",
 	"PlaceDatasetRequest":   "place {path} in bucket {bucket} of store {store}",
 	"UnplaceDatasetRequest": "unplace {path}",
@@ -158,6 +169,14 @@ func phraseFor(m proto.Message) string {
 	case *pb.Transfer:
 		if len(m.Shares) > 0 && m.Credit == "" {
 			return "transfer {amount} from {debit} to {shares}"
+		}
+	case *pb.DestroyFileRequest:
+		if m.Id != "" {
+			return "destroy entry {id} in the trash of {path}"
+		}
+	case *pb.CreateShareRequest:
+		if m.Link {
+			return "publish {path} for everybody who has its link, in the approver's name"
 		}
 	case *pb.RemovePasswordRequest:
 		if m.Device != "" {

@@ -81,6 +81,7 @@ const (
 	Queues    path.Path = "/queue"
 	Projects  path.Path = "/project"
 	Resources path.Path = "/resource"
+	Drives    path.Path = "/drive"
 )
 
 // ProjectRoles holds the roles of projects: those of /project/a are below /role/in/a.
@@ -99,15 +100,20 @@ func topsSince(format uint32) []path.Path {
 	if format < 2 {
 		return tops
 	}
-	return []path.Path{Accounts, Data, Projects, Queues, Resources, Roles, Users, Workloads}
+	if format < 3 {
+		return []path.Path{Accounts, Data, Projects, Queues, Resources, Roles, Users, Workloads}
+	}
+	return []path.Path{Accounts, Data, Drives, Projects, Queues, Resources, Roles, Users, Workloads}
 }
 
 // Keeper says what the kept nodes at a path are, such as "projects"; ok is false where everybody
 // may make nodes who has Write.
 func Keeper(p path.Path) (what string, ok bool) {
 	switch {
-	case p == Projects || p == Resources:
+	case p == Projects || p == Resources || p == Drives:
 		return "", false
+	case Drives.Covers(p):
+		return "drives", true
 	case Projects.Covers(p):
 		return "projects", true
 	case Resources.Covers(p):

@@ -21,6 +21,14 @@ type Paid struct {
 // Record counts the usage for reports, and for no bill. There is nothing to do for a project that
 // has gone.
 func (p *Paid) Record(tx *command.Tx) {
+	s := p.sent()
+	key := seen(p.Plan.Resource, s.source, s.id)
+	if _, ok := recordsSeen.Find(tx, key); !ok {
+		newCounting(tx).count(&s, key, how{paid: true, version: p.Plan.Version})
+	}
+}
+
+func (p *Paid) sent() sent {
 	s := sent{
 		source: p.Source, id: p.ID, project: p.Project, resource: p.Resource, plan: p.Plan.Name,
 		instance: p.Instance, space: p.Space, consumer: p.Consumer,
@@ -29,8 +37,5 @@ func (p *Paid) Record(tx *command.Tx) {
 	for _, m := range p.Measures {
 		s.measures = append(s.measures, sentMeasure{m.Name, m.Quantity.String()})
 	}
-	key := seen(p.Plan.Resource, s.source, s.id)
-	if _, ok := recordsSeen.Find(tx, key); !ok {
-		newCounting(tx).count(&s, key, how{paid: true, version: p.Plan.Version})
-	}
+	return s
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"acquired/jepsen/internal/history"
@@ -29,6 +30,7 @@ func experiment(o *options) (history.Result, error) {
 	if o.upgrades() {
 		config.Program = o.previous
 	}
+	config.SharedFiles = slices.ContainsFunc(o.workloads, func(w workload.Workload) bool { return w.Name == "drives" })
 	cluster, err := testbed.Start(config)
 	if err != nil {
 		return "", err

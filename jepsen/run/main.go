@@ -119,6 +119,13 @@ func parseFlags() (o *options, err error) {
 	if o.faults, err = choose("fault", *faults, nemesis.All(), func(f nemesis.Fault) string { return f.Name }); err != nil {
 		return nil, err
 	}
+	if o.upgrades() {
+		asked := len(o.workloads)
+		o.workloads = slices.DeleteFunc(o.workloads, func(w workload.Workload) bool { return w.Unreleased })
+		if *workloads != "all" && len(o.workloads) < asked {
+			return nil, errors.New("the previous release cannot run all of these workloads: leave out the fault upgrade")
+		}
+	}
 	o.seed = cmp.Or(o.seed, 1+rand.Uint64N(1e9))
 	o.command = fmt.Sprintf("make jepsen TIME=%s SEED=%d NODES=%d RATE=%g WORKLOADS=%s FAULTS=%s", o.duration, o.seed, o.nodes, o.rate, *workloads, *faults)
 	o.dir, err = filepath.Abs(cmp.Or(o.dir, filepath.Join("dist", "jepsen", strconv.FormatUint(o.seed, 10))))

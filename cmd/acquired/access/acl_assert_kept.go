@@ -5,16 +5,19 @@ import (
 
 	"acquired/cmd/acquired/access/universe"
 	"acquired/fsm/acl"
+	"acquired/fsm/bucket"
 	"acquired/fsm/claim"
+	"acquired/fsm/drive"
 	"acquired/fsm/job"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-// keptNodes are the projects and resources of a universe, which no change of a tree makes.
+// keptNodes are the projects, resources and drives of a universe, which no change of a tree makes.
 type keptNodes struct {
 	// universe has them alone, in order.
 	universe universe.Universe
@@ -58,6 +61,9 @@ func (k *keptNodes) load(m *trialMachine) error {
 			return err
 		}
 	}
+	if err := k.createDrives(m); err != nil {
+		return err
+	}
 	existing, err := m.export("/")
 	if err != nil {
 		return err
@@ -67,6 +73,22 @@ func (k *keptNodes) load(m *trialMachine) error {
 		return err
 	}
 	return applyTrial(m, acl.Change, &pb.ChangeRequest{Changes: plan.Changes, Force: true})
+}
+
+// createDrives creates the drives of the universe, and with them the directories of their projects.
+func (k *keptNodes) createDrives(m *trialMachine) error {
+	for _, n := range k.universe.Nodes {
+		if !tree.Drives.Covers(n.Path) || k.people[tree.Projects+n.Path[len(tree.Drives):]] != nil {
+			continue
+		}
+		if err := applyTrial(m, bucket.RecordStore, &statev1.RecordStoreRequest{Store: &pb.StoreSettings{Name: "trial", Folder: true}}); err != nil {
+			return err
+		}
+		if err := applyTrial(m, drive.Create, &pb.CreateDriveRequest{Path: string(n.Path)}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // createQueues creates the queues of the universe. They come before other nodes, which can be below them.

@@ -23,6 +23,7 @@ var topics = []topic{
 	{"login signin auth sso", []string{"identity login"}},
 	{"oidc openid oauth oauth2", []string{"identity client put"}},
 	{"mail email e-mail smtp webhook notification", []string{"notify put-mail", "notify put-webhook", "identity set-contact"}},
+	{"file upload download storage", []string{"drive put", "drive get", "drive ls"}},
 	{"logout", []string{"identity revoke"}},
 	{"2fa mfa totp otp two-factor passwd", []string{"identity password"}},
 	{"token", []string{"identity login", "identity access-key", "identity inspect"}},

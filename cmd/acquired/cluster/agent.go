@@ -163,6 +163,7 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 		Cluster:          c.Cluster,
 		DataDir:          c.Path(c.Data),
 		FilesFolder:      files,
+		DemoProject:      c.dev,
 		Listen:           c.Listen,
 		Advertise:        c.Advertise,
 		HTTPListen:       c.HTTP,

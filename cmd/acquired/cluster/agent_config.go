@@ -52,6 +52,8 @@ type AgentConfig struct {
 	folder string
 	// start is server.HTTPSConfig.Start.
 	start func(ctx context.Context, key string) (credential string, err error)
+	// dev is set by agent --dev.
+	dev bool
 }
 
 type filesConfig struct {

@@ -62,6 +62,7 @@ func (d devFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	config.dev = true
 	shown := &example{key: rand.Text(), operator: operator}
 	if config.HTTPS.Listen != "" && config.HTTPS.URL == "" {
 		_, port, err := net.SplitHostPort(config.HTTPS.Listen)

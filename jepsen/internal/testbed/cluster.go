@@ -28,6 +28,8 @@ type Config struct {
 	Seed  uint64
 	// Program creates the cluster, and is the first that its nodes run.
 	Program string
+	// SharedFiles gives the nodes one directory for folder stores, which no fault touches.
+	SharedFiles bool
 	// Dir gets the logs of the nodes.
 	Dir string
 	// Now is the clock of the run.
@@ -69,10 +71,11 @@ type Cluster struct {
 	Nodes   []*Node
 	Network *Network
 
-	program string
-	scratch string // in memory, and visible only in this mount namespace
-	now     func() time.Duration
-	crashed func(error)
+	program     string
+	sharedFiles bool
+	scratch     string // in memory, and visible only in this mount namespace
+	now         func() time.Duration
+	crashed     func(error)
 
 	mu          sync.Mutex
 	transitions []Transition
@@ -85,7 +88,7 @@ func Start(config Config) (*Cluster, error) {
 	}
 	c := &Cluster{
 		Network: newNetwork(config.Seed), program: config.Program, scratch: filepath.Join(config.Dir, "scratch"),
-		now: config.Now, crashed: config.Crashed,
+		sharedFiles: config.SharedFiles, now: config.Now, crashed: config.Crashed,
 	}
 	if err := os.MkdirAll(c.scratch, 0o700); err != nil {
 		return nil, err
@@ -153,6 +156,10 @@ func (n *Node) configure() error {
 		return err
 	}
 	config["data"] = n.Disk.path("data")
+	if n.cluster.sharedFiles {
+		config["files"] = map[string]string{"folder": n.cluster.Path("files")}
+		config["https"] = map[string]string{"listen": hostAddress(n.Number) + ":7404"}
+	}
 	config["limits"] = map[string]int{"snapshot_bytes": 32 << 10, "trailing_entries": 32}
 	if b, err = yaml.Marshal(config); err != nil {
 		return err

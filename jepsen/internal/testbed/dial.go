@@ -5,14 +5,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
+
+	"acquired/client/contextfile"
 )
 
 // Conns has a plain gRPC connection to each node, in the order of Cluster.Nodes. Unlike the Go
@@ -38,14 +38,16 @@ func (c *Cluster) DialPrincipal(ctx context.Context, principal string) (Conns, e
 	return c.dial(file, true)
 }
 
+// Authority returns the name of the cluster and its CA certificate.
+func (c *Cluster) Authority() (cluster string, ca []byte) {
+	file, _ := contextfile.Read(c.Path("cluster", "operator.context")) // DialOperator has read it
+	return file.Cluster, []byte(file.CA)
+}
+
 func (c *Cluster) dial(contextFile string, withCertificate bool) (conns Conns, err error) {
-	b, err := os.ReadFile(contextFile)
+	file, err := contextfile.Read(contextFile)
 	if err != nil {
 		return nil, err
-	}
-	var file struct{ Cluster, CA, Certificate, Key string }
-	if err := yaml.Unmarshal(b, &file); err != nil {
-		return nil, fmt.Errorf("%s: %w", contextFile, err)
 	}
 	config := &tls.Config{ServerName: "node." + file.Cluster + ".acquired.internal", RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM([]byte(file.CA))

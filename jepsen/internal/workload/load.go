@@ -24,6 +24,8 @@ type Workload struct {
 	Name string
 	// Model is the state after Setup.
 	Model history.Model
+	// Unreleased is set if the previous release lacks the domain, so that a run cannot begin with an upgrade.
+	Unreleased bool
 	// Principals are created before Setup, and Process.As can call as them.
 	Principals []string
 	// Setup creates what the workload needs.
@@ -37,7 +39,7 @@ type Workload struct {
 
 // All returns a new instance of every workload.
 func All() []Workload {
-	return []Workload{ledger(), access(), identity(), projects(), claims(), usage(), jobs(), requests(), notifications(), allocations()}
+	return []Workload{ledger(), access(), identity(), projects(), claims(), usage(), jobs(), requests(), notifications(), allocations(), drives()}
 }
 
 // Each workload has this many processes. Readers are separate, so that reads continue while writers

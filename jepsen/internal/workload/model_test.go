@@ -171,6 +171,27 @@ func notificationSteps() []step {
 	}
 }
 
+func driveSteps() []step {
+	op := func(s *pb.FileStep) *pb.DriveOpRequest { return &pb.DriveOpRequest{Steps: []*pb.FileStep{s}} }
+	put := op(&pb.FileStep{Step: &pb.FileStep_Put{Put: &pb.PutFile{Upload: "u"}}})
+	restore := op(&pb.FileStep{Step: &pb.FileStep_Restore{Restore: &pb.RestoreFile{Path: "b"}}})
+	signed := func(sha256 string) answer {
+		return ok(&pb.SignDownloadResponse{Downloads: []*pb.DriveDownload{{File: &pb.DriveFile{Sha256: sha256}}}})
+	}
+	notFound := answer{refusal: fault.NotFound}
+	return []step{
+		{"", put, notFound, accepted},
+		{"", &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{{Path: "a", Sha256: "1"}}}, ok(&pb.BeginUploadsResponse{Uploads: []*pb.BegunUpload{{Id: "u"}}}), denied},
+		{"", put, accepted, conflict},
+		{"", op(&pb.FileStep{Step: &pb.FileStep_Move{Move: &pb.MoveFile{From: "a", To: "b"}}}), accepted, notFound},
+		{"", restore, notFound, accepted},
+		{"", op(&pb.FileStep{Step: &pb.FileStep_Remove{Remove: "b"}}), accepted, notFound},
+		{"", restore, accepted, notFound},
+		{"", &pb.ListFilesRequest{}, ok(&pb.ListFilesResponse{Files: []*pb.DriveFile{{Path: "b", Sha256: "1"}}}), accepted},
+		{"", &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{{Path: "b"}}}, signed("1"), signed("2")},
+	}
+}
+
 func TestInboxFindsMissingAndUnexpectedMessages(t *testing.T) {
 	in := inbox{received: map[string]int{"a": 2, "b": 1}, cancelled: map[string]bool{"a": true, "b": true}}
 	if err := in.check([]string{"a"}); err != nil {
@@ -208,7 +229,7 @@ func TestModels(t *testing.T) {
 	histories := map[string][]step{
 		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(),
 		"claims": claimSteps(), "usage": usageSteps(), "jobs": jobSteps(), "requests": requestSteps(),
-		"notifications": notificationSteps(), "allocations": allocationSteps(),
+		"notifications": notificationSteps(), "allocations": allocationSteps(), "drives": driveSteps(),
 	}
 	for i, w := range All() {
 		if len(histories[w.Name]) == 0 {

@@ -62,7 +62,8 @@ func (n *Node) checkKind(parent bool) error {
 	case n.Kind == Account && !accountFolder.Covers(n.Path):
 		return fault.Invalid.New("accounts are below %s", accountFolder)
 	case n.Kind == Kept && defaultKind(n.Path, false) != Kept && !tree.Queues.Covers(n.Path):
-		return fault.Invalid.New("the kind kept is only for nodes below %s, %s, %s and %s", tree.Projects, tree.Queues, tree.Resources, tree.ProjectRoles)
+		return fault.Invalid.New("the kind kept is only for nodes below %s, %s, %s, %s and %s",
+			tree.Drives, tree.Projects, tree.Queues, tree.Resources, tree.ProjectRoles)
 	}
 	return nil
 }

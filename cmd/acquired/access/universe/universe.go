@@ -123,7 +123,7 @@ const (
 	roleFolder    path.Path = "/role"
 )
 
-var tops = []path.Path{accountFolder, "/data", tree.Projects, "/queue", tree.Resources, roleFolder, "/user", "/workload"}
+var tops = []path.Path{accountFolder, "/data", tree.Drives, tree.Projects, "/queue", tree.Resources, roleFolder, "/user", "/workload"}
 
 // fixed says whether p is the root or at the top: such nodes are not created
 // twice and not removed.

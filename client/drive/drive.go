@@ -1,0 +1,280 @@
+// Package drive uploads and downloads the files of drives.
+//
+//	files := drive.New(c.Drive, drive.Options{})
+//	defer files.Close()
+//	_, err := files.Put(ctx, drive.Each(drive.Upload{Source: "a.csv", Path: "/drive/physics/run7/a.csv"}))
+//
+// Transfers run in parallel, verify checksums, retry what may be temporary, and use a constant amount
+// of memory. Repeating an interrupted call transfers only what is missing.
+package drive
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"io"
+	"iter"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Options configure a Client.
+type Options struct {
+	// Parallel is the number of HTTP requests at a time. 0 is 16.
+	Parallel int
+	// Progress is told, from any goroutine, of bytes that were transferred or did not need to be. A
+	// negative number takes back those of a failed attempt. Nil is nobody.
+	Progress func(bytes int64)
+	// StallTimeout ends a request that makes no progress, which is then retried. 0 is two minutes.
+	StallTimeout time.Duration
+	// Cluster and CA are those of client.Config. With them, a node that has no certificate for browsers
+	// is trusted too.
+	Cluster string
+	CA      []byte
+	// Transport sends the signed requests. Nil is a default that trusts the system's certificates and CA.
+	Transport http.RoundTripper
+}
+
+// A Client transfers files. It may be used from any goroutine.
+type Client struct {
+	api      pb.DriveClient
+	http     *http.Client
+	progress func(bytes int64)
+	stall    time.Duration
+	// slots limits the requests in progress.
+	slots chan struct{}
+}
+
+// New returns a client that calls the API as api does.
+func New(api pb.DriveClient, options Options) *Client {
+	options.StallTimeout = cmp.Or(options.StallTimeout, 2*time.Minute)
+	c := &Client{api: api, stall: options.StallTimeout, progress: options.Progress, slots: make(chan struct{}, cmp.Or(max(options.Parallel, 0), 16))}
+	if c.progress == nil {
+		c.progress = func(int64) {}
+	}
+	if options.Transport == nil {
+		// HTTP/1.1, because parallel connections are faster than streams of one connection.
+		options.Transport = &http.Transport{
+			Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: cap(c.slots), IdleConnTimeout: time.Minute, DisableCompression: true,
+			DialTLSContext: options.dialTLS,
+		}
+	}
+	c.http = &http.Client{Transport: options.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return c
+}
+
+// dialTLS connects to a server that the system trusts, or else to a node of the cluster.
+func (o Options) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.StallTimeout)
+	defer cancel()
+	conn, err := new(tls.Dialer).DialContext(ctx, network, address)
+	roots := x509.NewCertPool()
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); !untrusted || !roots.AppendCertsFromPEM(o.CA) {
+		return conn, err
+	}
+	node := tls.Dialer{Config: &tls.Config{ServerName: "node." + o.Cluster + ".acquired.internal", RootCAs: roots}}
+	if conn, errNode := node.DialContext(ctx, network, address); errNode == nil {
+		return conn, nil
+	}
+	return nil, err
+}
+
+// Close closes idle connections.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// Each turns a few uploads or downloads into the argument of Put or Get.
+func Each[T Upload | Download](all ...T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for _, one := range all {
+			if !yield(one, nil) {
+				return
+			}
+		}
+	}
+}
+
+// Summary counts what a call has done, also if it failed later.
+type Summary struct {
+	// Files were transferred, and Unchanged ones had the right content already.
+	Files, Unchanged int
+	// Bytes is the size of the transferred files.
+	Bytes uint64
+	// Version is that of one of the transferred files.
+	Version string
+}
+
+// tally is a Summary that several goroutines add to.
+type tally struct {
+	mu sync.Mutex
+	Summary
+}
+
+func (t *tally) add(more Summary) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.Summary = Summary{t.Files + more.Files, t.Unchanged + more.Unchanged, t.Bytes + more.Bytes, cmp.Or(more.Version, t.Version)}
+}
+
+const (
+	// maxBatch is the API's limit on the files of a call.
+	maxBatch = 1000
+	// overlappingBatches keeps the connections busy while a batch waits for the cluster.
+	overlappingBatches = 2
+	attempts           = 6
+	firstBackoff       = 100 * time.Millisecond
+	blockSize          = 1 << 20
+)
+
+var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
+
+// each calls do for the numbers below n, in parallel, and stops at the first error.
+func (c *Client) each(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	group, inner := errgroup.WithContext(ctx)
+	group.SetLimit(cap(c.slots))
+	for i := 0; i < n && inner.Err() == nil; i++ {
+		group.Go(func() error { return do(inner, i) })
+	}
+	return cmp.Or(group.Wait(), ctx.Err())
+}
+
+// A transfer is one HTTP request for a range of a file.
+type transfer struct {
+	// path names the file in errors.
+	path string
+	// sign returns a request. It is called again for each retry, because requests expire.
+	sign func(ctx context.Context, retry bool) (*pb.DriveTransfer, error)
+	// send makes one attempt. It passes the bytes through the meter.
+	send func(ctx context.Context, signed *pb.DriveTransfer, m *meter) error
+}
+
+// run retries a transfer that fails as unavailable.
+func (c *Client) run(ctx context.Context, t transfer) error {
+	select {
+	case c.slots <- struct{}{}:
+		defer func() { <-c.slots }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for attempt := 0; ; attempt++ {
+		signed, err := t.sign(ctx, attempt > 0)
+		if err != nil {
+			return err
+		}
+		once, cancel := context.WithCancel(ctx)
+		m := &meter{client: c, stall: time.AfterFunc(c.stall, cancel)}
+		err = t.send(once, signed, m)
+		m.stop(err != nil)
+		cancel()
+		if !errors.Is(err, fault.Unavailable) || attempt == attempts-1 {
+			return fault.In(t.path, err)
+		}
+		if err := sleep(ctx, firstBackoff<<attempt); err != nil {
+			return err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// meter reports the progress of one attempt. The transport may still read after the attempt has ended.
+type meter struct {
+	client  *Client
+	stall   *time.Timer
+	mu      sync.Mutex
+	bytes   int64
+	stopped bool
+}
+
+func (m *meter) Write(p []byte) (int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.stopped {
+		m.bytes += int64(len(p))
+		m.client.progress(int64(len(p)))
+		m.stall.Reset(m.client.stall)
+	}
+	return len(p), nil
+}
+
+func (m *meter) stop(failed bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stopped = true
+	m.stall.Stop()
+	if failed {
+		m.client.progress(-m.bytes)
+	}
+}
+
+func newRequest(ctx context.Context, method string, signed *pb.DriveTransfer, body io.Reader) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, method, signed.GetUrl(), body)
+	if err != nil {
+		return nil, fault.Internal.New("the cluster signed a malformed URL")
+	}
+	for _, h := range signed.Headers {
+		req.Header.Set(h.Key, h.Value)
+	}
+	return req, nil
+}
+
+// do returns a successful response, or a fault that does not contain the signed URL.
+func (c *Client) do(req *http.Request) (*http.Response, error) {
+	res, err := c.http.Do(req)
+	if err != nil {
+		return nil, interrupted(req.URL.Host, err)
+	}
+	if res.StatusCode/100 == 2 {
+		return res, nil
+	}
+	defer res.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(res.Body, 4096))
+	return nil, refusal(req.URL.Host, res, body)
+}
+
+func interrupted(host string, err error) error {
+	if withURL, ok := errors.AsType[*url.Error](err); ok {
+		err = withURL.Err
+	}
+	return fault.Unserved(fault.Definite, "the transfer with %s failed: %v", host, err)
+}
+
+// refusal reads the error of a node or of an S3 server.
+func refusal(host string, res *http.Response, body []byte) error {
+	var problem struct {
+		Detail  string `json:"detail"`
+		Message string `xml:"Message"`
+	}
+	_, _ = json.Unmarshal(body, &problem), xml.Unmarshal(body, &problem) // either may match
+	reason := strings.TrimSuffix(res.Status+": "+cmp.Or(problem.Detail, problem.Message), ": ")
+	switch res.StatusCode {
+	case http.StatusNotFound, http.StatusRequestedRangeNotSatisfiable:
+		if res.Request.Method == http.MethodGet {
+			return fault.Conflict.New("it is damaged: its bytes are missing from %s (%s)", host, reason).With("damaged", "missing")
+		}
+		return fault.Conflict.New("%s has lost the upload (%s): start it again", host, reason)
+	case http.StatusInsufficientStorage, http.StatusRequestEntityTooLarge:
+		return fault.Exhausted.New("%s has no space for it (%s)", host, reason)
+	}
+	// An expired signature or bytes damaged on the way look like a refusal, so those are retried too.
+	return fault.Unserved(fault.Definite, "%s refused the transfer (%s)", host, reason)
+}

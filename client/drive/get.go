@@ -1,0 +1,379 @@
+package drive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"io/fs"
+	"iter"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Download is a file of a drive and where to save it.
+type Download struct {
+	// Path is in a drive or a share, or it is a version.
+	Path string
+	// Version is empty for the current version, or the one that an interrupted download began with.
+	Version string
+	// Target is the local file. Missing directories are created.
+	Target string
+	// Overwrite replaces a target with other content.
+	Overwrite bool
+	// Wait retrieves the file from a cold tier, and waits for that.
+	Wait bool
+}
+
+const (
+	// rangeSize is what one request downloads, and at most what an interruption loses of each.
+	rangeSize = 16 << 20
+	// downloadBatch is small enough for most signed requests to be used before they expire.
+	downloadBatch = 250
+	maxFailures   = 10
+	coldPoll      = 30 * time.Second
+)
+
+// Get downloads files. Each is written beside its target, and gets its name once its SHA-256 is right.
+// A file that is missing, damaged, cold or in the way does not stop the others: Get returns the first
+// ten such errors at the end.
+func (c *Client) Get(ctx context.Context, downloads iter.Seq2[Download, error]) (Summary, error) {
+	group, inner := errgroup.WithContext(ctx)
+	group.SetLimit(overlappingBatches)
+	run := &getter{Client: c}
+	var batch []*fetch
+	flush := func() {
+		if files := batch; len(files) > 0 {
+			group.Go(func() error { return run.batch(inner, files) })
+		}
+		batch = nil
+	}
+	for d, err := range downloads {
+		if err != nil || inner.Err() != nil {
+			batch = nil
+			group.Go(func() error { return err })
+			break
+		}
+		if batch = append(batch, &fetch{Download: d}); len(batch) == downloadBatch {
+			flush()
+		}
+	}
+	flush()
+	err := cmp.Or(group.Wait(), ctx.Err())
+	if run.failed > maxFailures {
+		run.failures = append(run.failures, fmt.Errorf("and %d more files failed", run.failed-maxFailures))
+	}
+	return run.done.Summary, errors.Join(append([]error{err}, run.failures...)...)
+}
+
+// getter is one call of Get.
+type getter struct {
+	*Client
+	done tally
+
+	mu       sync.Mutex
+	failures []error
+	failed   int
+}
+
+// fetch is a file that is being downloaded.
+type fetch struct {
+	Download
+	// resumed is the version of an interrupted download, of which the partial file has the first bytes.
+	resumed string
+	have    int64
+	file    *pb.DriveFile
+
+	mu     sync.Mutex
+	signed *pb.DriveTransfer
+}
+
+func concernsOneFile(err error) bool {
+	return errors.Is(err, fault.NotFound) || errors.Is(err, fault.Conflict) || errors.Is(err, fault.Exists)
+}
+
+func (g *getter) batch(ctx context.Context, files []*fetch) error {
+	req := &pb.SignDownloadRequest{}
+	for _, f := range files {
+		f.readCheckpoint()
+		req.Files = append(req.Files, f.request())
+	}
+	res, err := g.api.Sign(ctx, req)
+	if err != nil && !concernsOneFile(err) {
+		return err
+	}
+	for i, d := range res.GetDownloads() {
+		files[i].file, files[i].signed = d.File, d.Request
+	}
+	for _, f := range files {
+		if f.Wait && f.file == nil { // all at once, because each may take hours; open reports the errors
+			_, _ = g.api.Warm(ctx, &pb.WarmFileRequest{Path: f.Path, Version: f.Version})
+		}
+	}
+	return g.each(ctx, len(files), func(ctx context.Context, i int) error {
+		err := g.save(ctx, files[i])
+		if !concernsOneFile(err) {
+			return err
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.failed++; g.failed <= maxFailures {
+			g.failures = append(g.failures, err)
+		}
+		return nil
+	})
+}
+
+func (f *fetch) request() *pb.StatFileRequest {
+	return &pb.StatFileRequest{Path: f.Path, Version: cmp.Or(f.resumed, f.Version)}
+}
+
+// open signs the download on its own, unless that was done with its batch.
+func (c *Client) open(ctx context.Context, f *fetch) error {
+	for f.file == nil {
+		res, err := c.api.Sign(ctx, &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{f.request()}})
+		refused, _ := errors.AsType[*fault.Fault](err)
+		switch {
+		case err == nil:
+			f.file, f.signed = res.Downloads[0].File, res.Downloads[0].Request
+		case f.resumed != "" && errors.Is(err, fault.NotFound): // that version is gone
+			f.resumed, f.have = "", 0
+		case f.Wait && refused != nil && refused.Details["cold"] != "":
+			if _, err := c.api.Warm(ctx, &pb.WarmFileRequest{Path: f.Path, Version: f.request().Version}); err != nil {
+				return err
+			}
+			if err := sleep(ctx, coldPoll); err != nil {
+				return err
+			}
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// partial returns the name of the file while it is incomplete. It is short whatever the target's is.
+func (f *fetch) partial() string {
+	sum := sha256.Sum256([]byte(f.Path + "\x00" + filepath.Base(f.Target)))
+	return filepath.Join(filepath.Dir(f.Target), ".acquired-"+hex.EncodeToString(sum[:8])+".partial")
+}
+
+// checkpoint is a file beside a large partial one, with its version and how much of it is complete.
+func (f *fetch) checkpoint() string { return f.partial() + ".state" }
+
+func (f *fetch) readCheckpoint() {
+	text, err := os.ReadFile(f.checkpoint())
+	if err != nil {
+		return
+	}
+	var version string
+	var have int64
+	_, err = fmt.Sscan(string(text), &version, &have)
+	wellFormed := err == nil && strings.Trim(version, "0123456789") == "." && have > 0
+	if info, err := os.Stat(f.partial()); wellFormed && err == nil && info.Size() >= have && cmp.Or(f.Version, version) == version {
+		f.resumed, f.have = version, have
+	}
+}
+
+func (g *getter) save(ctx context.Context, f *fetch) error {
+	if err := g.open(ctx, f); err != nil {
+		return err
+	}
+	replaces, same, err := f.compareTarget()
+	switch {
+	case err != nil:
+		return err
+	case same:
+		g.progress(int64(f.file.Size))
+		g.done.add(Summary{Unchanged: 1})
+		return nil
+	case replaces && !f.Overwrite:
+		return fault.Exists.New("%s exists and differs from %s", f.Target, f.Path).With("target", f.Target)
+	}
+	if err := os.MkdirAll(filepath.Dir(f.Target), 0o777); err != nil {
+		return err
+	}
+	out, err := os.OpenFile(f.partial(), os.O_RDWR|os.O_CREATE, 0o666)
+	if err != nil {
+		return err
+	}
+	err = g.fill(ctx, f, out)
+	if err == nil && replaces {
+		err = out.Sync() // a crash must not leave an empty file in place of the old one
+	}
+	if err = cmp.Or(err, out.Close()); err == nil {
+		err = cmp.Or(os.Chtimes(f.partial(), time.Time{}, time.Unix(0, f.file.ModifiedUnixNanos)), os.Rename(f.partial(), f.Target))
+	}
+	if resumable := f.have > 0 && err != nil && !errors.Is(err, fault.Conflict); !resumable && (err != nil || f.file.Size > rangeSize) {
+		_, _ = os.Remove(f.partial()), os.Remove(f.checkpoint()) // they may not exist
+	}
+	if err == nil {
+		g.done.add(Summary{Files: 1, Bytes: f.file.Size, Version: f.file.Version})
+	}
+	return err
+}
+
+// compareTarget reports whether the target exists, and whether it has the content of the file.
+func (f *fetch) compareTarget() (exists, same bool, err error) {
+	info, err := os.Lstat(f.Target)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return false, false, nil
+	case err != nil:
+		return false, false, err
+	case info.IsDir():
+		return true, false, fault.Conflict.New("%s is a directory, and %s is a file", f.Target, f.Path)
+	case !info.Mode().IsRegular() || uint64(info.Size()) != f.file.Size:
+		return true, false, nil
+	}
+	target, err := os.Open(f.Target)
+	if err != nil {
+		return true, false, err
+	}
+	defer target.Close()
+	sum := sha256.New()
+	err = hashRange(sum, target, 0, info.Size())
+	return true, hex.EncodeToString(sum.Sum(nil)) == f.file.Sha256, err
+}
+
+func hashRange(sum hash.Hash, file *os.File, offset, length int64) error {
+	buffer := blocks.Get().(*[blockSize]byte)
+	defer blocks.Put(buffer)
+	_, err := io.CopyBuffer(sum, io.NewSectionReader(file, offset, length), buffer[:])
+	return err
+}
+
+// fill downloads ranges in parallel. It hashes them in order, and records how far it has come.
+func (c *Client) fill(ctx context.Context, f *fetch, out *os.File) error {
+	size, sum := int64(f.file.Size), sha256.New()
+	f.have = min(f.have, size)
+	if err := cmp.Or(out.Truncate(f.have), hashRange(sum, out, 0, f.have)); err != nil {
+		return err
+	}
+	c.progress(f.have)
+	start := f.have
+	arrived := make([]bool, (size-start+rangeSize-1)/rangeSize)
+	var hashing sync.Mutex
+	err := c.each(ctx, len(arrived), func(ctx context.Context, i int) error {
+		offset := start + int64(i)*rangeSize
+		if err := c.fetchRange(ctx, f, offset, min(rangeSize, size-offset), func() io.Writer { return io.NewOffsetWriter(out, offset) }); err != nil {
+			return err
+		}
+		hashing.Lock()
+		defer hashing.Unlock()
+		for arrived[i] = true; f.have < size && arrived[(f.have-start)/rangeSize]; {
+			length := min(rangeSize, size-f.have)
+			if err := hashRange(sum, out, f.have, length); err != nil {
+				return err
+			}
+			if f.have += length; f.have < size {
+				if err := os.WriteFile(f.checkpoint(), fmt.Appendln(nil, f.file.Version, f.have), 0o666); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+	return cmp.Or(err, f.verify(sum))
+}
+
+func (f *fetch) verify(sum hash.Hash) error {
+	if got := hex.EncodeToString(sum.Sum(nil)); got != f.file.Sha256 {
+		return fault.Conflict.New("version %s of %s is damaged: its SHA-256 is %s instead of %s", f.file.Version, f.Path, got, f.file.Sha256).With("damaged", "checksum")
+	}
+	return nil
+}
+
+// fetchRange copies a range to a writer, which it asks for anew with each attempt.
+func (c *Client) fetchRange(ctx context.Context, f *fetch, offset, length int64, to func() io.Writer) error {
+	return c.run(ctx, transfer{
+		path: f.Path,
+		sign: func(ctx context.Context, retry bool) (*pb.DriveTransfer, error) {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if !retry {
+				return f.signed, nil
+			}
+			again := &pb.StatFileRequest{Path: f.Path, Version: f.file.Version}
+			if !strings.HasPrefix(f.Path, "share:") {
+				again.Path = f.file.Version // the file may have been renamed
+			}
+			res, err := c.api.Sign(ctx, &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{again}})
+			if err == nil {
+				f.signed = res.Downloads[0].Request
+			}
+			return f.signed, err
+		},
+		send: func(ctx context.Context, signed *pb.DriveTransfer, m *meter) error {
+			req, err := newRequest(ctx, http.MethodGet, signed, nil)
+			if err != nil {
+				return err
+			}
+			if uint64(length) < f.file.Size {
+				req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+length-1))
+			}
+			res, err := c.do(req)
+			if err != nil {
+				return err
+			}
+			defer res.Body.Close()
+			if res.ContentLength >= 0 && res.ContentLength != length {
+				return fault.Conflict.New("it is damaged: the store has %d bytes where %d were expected", res.ContentLength, length).With("damaged", "size")
+			}
+			return copyBody(io.MultiWriter(to(), m), res, length)
+		},
+	})
+}
+
+// copyBody tells errors of the network, which are worth a retry, from those of the local disk.
+func copyBody(to io.Writer, res *http.Response, length int64) error {
+	buffer := blocks.Get().(*[blockSize]byte)
+	defer blocks.Put(buffer)
+	for length > 0 {
+		n, err := res.Body.Read(buffer[:min(blockSize, length)])
+		if _, err := to.Write(buffer[:n]); err != nil {
+			return err
+		}
+		if length -= int64(n); err != nil && length > 0 {
+			return interrupted(res.Request.URL.Host, err)
+		}
+	}
+	return nil
+}
+
+// Stream writes one file to w, in order; d.Target is not used. The SHA-256 is known only at the end,
+// so discard what was written if it returns an error.
+func (c *Client) Stream(ctx context.Context, d Download, w io.Writer) error {
+	f, sum := &fetch{Download: d}, sha256.New()
+	if err := c.open(ctx, f); err != nil {
+		return err
+	}
+	var buffer bytes.Buffer
+	for offset, size := int64(0), int64(f.file.Size); offset < size; offset += rangeSize {
+		err := c.fetchRange(ctx, f, offset, min(rangeSize, size-offset), func() io.Writer {
+			buffer.Reset()
+			return &buffer
+		})
+		if err != nil {
+			return err
+		}
+		if _, err := buffer.WriteTo(io.MultiWriter(sum, w)); err != nil {
+			return err
+		}
+	}
+	return f.verify(sum)
+}

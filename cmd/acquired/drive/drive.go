@@ -1,0 +1,279 @@
+// Package drive has the verbs of "acquired drive".
+package drive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/text/unicode/norm"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Command returns "acquired drive", with the verbs of other packages added.
+func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
+	verbs := slices.Concat(cli.Commands(g, driveVerbs), fileCommands(g), shareCommands(g), []*cobra.Command{
+		createCommand(g), changeCommand(g), abandonCommand(g), putCommand(g), getCommand(g),
+	})
+	for _, verb := range verbs {
+		normalizeArguments(verb)
+	}
+	noun := cli.Noun("drive", "Store, version and share files, and lend keys for S3 data", append(verbs, more...)...)
+	noun.Long = `A drive holds the files of a project, with their older versions and a trash. Name a file by
+its path, such as /drive/physics/run7/a.csv, or through a share, such as share:81240.1/a.csv.`
+	return noun
+}
+
+func isRemote(s string) bool {
+	return strings.HasPrefix(s, "/drive/") || strings.HasPrefix(s, "share:")
+}
+
+// normalizeArguments converts paths in drives to Unicode NFC, so that a name typed on macOS and on
+// Linux is the same file. Only put and get have local paths, which they leave alone.
+func normalizeArguments(cmd *cobra.Command) {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		for i, arg := range args {
+			local := cmd.Name() == "put" && i < len(args)-1 || cmd.Name() == "get" && i > 0
+			switch {
+			case local:
+			case !utf8.ValidString(arg):
+				return fault.Invalid.New("%s is not valid UTF-8", fault.Quote(arg))
+			case isRemote(arg):
+				args[i] = norm.NFC.String(arg)
+			}
+		}
+		return run(cmd, args)
+	}
+}
+
+var driveVerbs = []cli.Verb{
+	{
+		Method: pb.Drive_Drives_FullMethodName, Use: "list [PATH]", Short: "List the drives that you can see",
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.DrivesResponse)
+			cli.Row(w, "DRIVE", "TIER", "FILES", "USED")
+			for _, d := range res.Drives {
+				if d.Settings == nil {
+					cli.Row(w, d.Path, "-", "-", "-")
+					continue
+				}
+				cli.Row(w, d.Path, d.Tier, fmt.Sprint(d.Files), formatSize(used(d)))
+			}
+			cli.RowCursor(w, res.Cursor)
+		},
+	},
+	{Method: pb.Drive_Describe_FullMethodName, Use: "show PATH", Short: "Show the settings of a drive and the space that it uses", Print: printDrive},
+	{
+		Method: pb.Drive_Remove_FullMethodName, Use: "remove PATH", Short: "Remove a whole drive", Says: "Removed drive {path}",
+		Flags: map[string]string{"purge": "delete its files and its trash too; this cannot be undone"},
+	},
+	{
+		Method: pb.Drive_Trash_FullMethodName, Use: "trash PATH", Short: "List the trash of a drive",
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.DriveTrashResponse)
+			cli.Row(w, "ID", "PATH", "SIZE", "REMOVED", "BY", "EXPIRES")
+			for _, e := range res.Entries {
+				cli.Row(w, e.Id, cli.Printable(e.Path), formatSize(e.Size), formatTime(e.RemovedUnixNanos), e.By, formatTime(e.ExpiresUnixNanos))
+			}
+			cli.RowCursor(w, res.Cursor)
+		},
+	},
+	{Method: pb.Drive_EmptyTrash_FullMethodName, Use: "empty-trash PATH", Short: "Delete everything in the trash of a drive", Says: "Emptied the trash of {path}"},
+	{
+		Method: pb.Drive_Destroy_FullMethodName, Use: "destroy PATH", Short: "Delete a file or folder at once, with all its versions",
+		Long: `Deletes a file or folder that should never have been stored. It skips the trash and the grace
+period of the store, so not even a backup of the cluster brings it back. Copies keep their bytes.`,
+		Flags: map[string]string{"id": "destroy this entry of the trash; PATH is then the drive"}, Says: "Destroyed [{id} in ]{path}",
+	},
+	{Method: pb.Drive_Uploads_FullMethodName, Use: "uploads PATH", Short: "List the unfinished uploads and tier moves of a drive"},
+	{
+		Method: pb.Drive_Warm_FullMethodName, Use: "warm PATH", Short: "Retrieve a file from a cold tier", Says: "{path} can be read from about {ready}",
+		Flags: map[string]string{"version": "an older version", "days": "how long it stays readable (default 7)"},
+	},
+	{
+		Method: pb.Drive_Verify_FullMethodName, Use: "verify PATH", Short: "Check the counters and versions of a drive",
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.VerifyDriveResponse)
+			for _, problem := range res.Problems {
+				fmt.Fprintln(w, cli.Printable(problem))
+			}
+			fmt.Fprintf(w, "Checked %s and %s: %s\n", cli.Count(res.Files, "file"), cli.Count(res.Versions, "version"), cli.Count(len(res.Problems), "problem"))
+		},
+		Verify: func(answer proto.Message) error {
+			if len(answer.(*pb.VerifyDriveResponse).Problems) > 0 {
+				return fault.Conflict.New("the drive has problems")
+			}
+			return nil
+		},
+	},
+}
+
+func used(d *pb.DriveInfo) uint64 {
+	return d.CurrentBytes + d.OlderBytes + d.TrashBytes + d.UploadBytes
+}
+
+func printDrive(w io.Writer, answer proto.Message) {
+	d := answer.(*pb.DriveInfo)
+	s, space, age := d.Settings, formatSize(used(d)), "with no time limit"
+	if s.GetSizeBytes() > 0 {
+		space += " of " + formatSize(s.GetSizeBytes())
+	}
+	if s.GetVersionDays() > 0 {
+		age = "for " + cli.Count(s.GetVersionDays(), "day")
+	}
+	cli.Row(w, "drive", d.Path)
+	cli.Row(w, "project", d.Project)
+	cli.Row(w, "tier", d.Tier)
+	cli.Row(w, "security levels", d.Levels)
+	cli.Row(w, "used", space)
+	cli.Row(w, "files", fmt.Sprintf("%s in %s", formatSize(d.CurrentBytes), cli.Count(d.Files, "file")))
+	cli.Row(w, "older versions", fmt.Sprintf("%s; up to %d of a file are kept %s", formatSize(d.OlderBytes), s.GetVersions(), age))
+	cli.Row(w, "trash", fmt.Sprintf("%s; kept for %s", formatSize(d.TrashBytes), cli.Count(s.GetTrashDays(), "day")))
+	cli.Row(w, "uploads", formatSize(d.UploadBytes))
+	if s.GetRelay() {
+		cli.Row(w, "transfers", "through the nodes")
+	}
+	if s.GetPayer() != "" {
+		cli.Row(w, "prepaid", fmt.Sprintf("until %s by %s", formatTime(s.PaidUntilUnixNanos), s.Payer))
+	}
+	if d.ReadOnly {
+		cli.Row(w, "read-only", "a storage bill is more than 30 days overdue")
+	}
+}
+
+// formatSize rounds to one decimal; JSON has exact sizes.
+func formatSize(bytes uint64) string {
+	if bytes < 1024 {
+		return fmt.Sprintf("%d B", bytes)
+	}
+	size, unit := float64(bytes)/1024, 0
+	for ; size >= 1024; unit++ {
+		size /= 1024
+	}
+	return fmt.Sprintf("%.1f %ciB", size, "KMGTPE"[unit])
+}
+
+func formatTime(nanos int64) string {
+	if nanos == 0 {
+		return "-"
+	}
+	return time.Unix(0, nanos).UTC().Format(time.RFC3339)
+}
+
+// settingsFlags fill pb.DriveSettings from the flags that were given.
+type settingsFlags struct {
+	size, paidUntil, payer           string
+	versions, versionDays, trashDays uint32
+	relay                            bool
+}
+
+func (f *settingsFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.size, "size", "", "fixed size, such as 2TiB, which is reserved and billed in full; 0B grows as needed")
+	flags.Uint32Var(&f.versions, "versions", 0, "how many older versions of a file to keep (100 in a new drive)")
+	flags.Uint32Var(&f.versionDays, "version-days", 0, "for how many days to keep them; 0 is no limit (30 in a new drive)")
+	flags.Uint32Var(&f.trashDays, "trash-days", 0, "for how many days to keep removed files (30 in a new drive)")
+	flags.BoolVar(&f.relay, "relay", false, "pass all bytes through the nodes, so that a revoked permission stops running transfers")
+	flags.StringVar(&f.paidUntil, "paid-until", "", "prepay --size until this date, at today's price")
+	flags.StringVar(&f.payer, "payer", "", "the account that prepays")
+}
+
+func (f *settingsFlags) parse(cmd *cobra.Command) (s *pb.DriveSettings, err error) {
+	s = &pb.DriveSettings{
+		Versions: ifGiven(cmd, "versions", f.versions), VersionDays: ifGiven(cmd, "version-days", f.versionDays),
+		TrashDays: ifGiven(cmd, "trash-days", f.trashDays), Relay: ifGiven(cmd, "relay", f.relay), Payer: f.payer,
+	}
+	if f.size != "" {
+		size, err := cli.ParseSize("size", f.size)
+		if err != nil {
+			return nil, err
+		}
+		s.SizeBytes = &size
+	}
+	if f.paidUntil != "" {
+		s.PaidUntilUnixNanos, err = cli.ParseInstant("paid-until", f.paidUntil, time.Now())
+	}
+	return s, err
+}
+
+func ifGiven[T uint32 | bool](cmd *cobra.Command, flag string, value T) *T {
+	if !cmd.Flags().Changed(flag) {
+		return nil
+	}
+	return &value
+}
+
+// withSettings adds the flags of the settings to a verb whose request has them.
+func withSettings(cmd *cobra.Command, settings **pb.DriveSettings) *cobra.Command {
+	var f settingsFlags
+	f.register(cmd)
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if *settings, err = f.parse(cmd); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+func createCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.CreateDriveRequest{}
+	return withSettings(cli.Verb{
+		Method: pb.Drive_Create_FullMethodName, Use: "create PATH", Short: "Create a drive", Says: "Created drive {path}",
+		Long: `Creates the drive /drive/PROJECT/NAME. The members of the project can read, write and share its
+files; its managers also administer it and create public links.
+
+A drive at the top of another drive inherits its access rules, which you can then narrow. If a
+folder has that name, it becomes the new drive.`,
+		Example: "  acquired drive create /drive/physics/run7",
+		Flags:   map[string]string{"tier": "the storage tier of new files (default: the cluster's first tier)"},
+		Hint:    cli.HintList("a drive is /drive/PROJECT/NAME; see acquired project list"),
+	}.With(g, req), &req.Settings)
+}
+
+func changeCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.ChangeDriveRequest{}
+	return withSettings(cli.Verb{
+		Method: pb.Drive_Change_FullMethodName, Use: "change PATH", Short: "Change the settings of a drive", Says: "Changed drive {path}",
+		Example: "  acquired drive change /drive/physics/run7 --versions 20 --trash-days 90",
+	}.With(g, req), &req.Settings)
+}
+
+// write runs a verb that makes one write, with --request-id.
+func write(g *cli.Globals, cmd *cobra.Command, do func(ctx context.Context, once context.Context, c *client.Client, args []string) (cli.Shape, error)) *cobra.Command {
+	id := cli.RequestFlag{Alone: true}
+	id.Register(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			shape, err := do(ctx, client.WithRequestID(ctx, id.Resolve()), c, args)
+			return shape, id.Explain(err)
+		})
+	}
+	return cmd
+}
+
+func answer(m proto.Message) cli.Answer { return cli.Answer{Message: m.ProtoReflect()} }
+
+func abandonCommand(g *cli.Globals) *cobra.Command {
+	return write(g, &cobra.Command{
+		Use: "abandon ID...", Short: "Cancel unfinished uploads, and free their space", Args: cli.Arguments(1, maxBatch, "1 to 1000 ids"),
+	}, func(_, once context.Context, c *client.Client, ids []string) (cli.Shape, error) {
+		res, err := c.Drive.Abandon(once, &pb.AbandonUploadsRequest{Ids: ids})
+		return cli.Say(answer(res), "Abandoned %s", cli.Count(len(ids), "upload")), err
+	})
+}
+
+// maxBatch is the API's limit on the steps of a call.
+const maxBatch = 1000

@@ -1,0 +1,232 @@
+package drive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"path"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/text/unicode/norm"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+func fileCommands(g *cli.Globals) []*cobra.Command {
+	return []*cobra.Command{
+		lsCommand(g), mkdirCommand(g), rmCommand(g), restoreCommand(g), tierCommand(g),
+		cli.Verb{
+			Method: pb.Drive_Stat_FullMethodName, Use: "stat PATH", Short: "Show a file, a version or a folder",
+			Flags: map[string]string{"version": "an older version"}, Shows: "path size version sha256 tier by created_unix_nanos modified_unix_nanos",
+		}.Command(g),
+		cli.Verb{Method: pb.Drive_Versions_FullMethodName, Use: "versions PATH", Short: "List the versions of a file, oldest first", Print: printVersions}.Command(g),
+		relocateCommand(g, "mv", "Move or rename files and folders, also between drives", "Moved", func(m *pb.MoveFile) *pb.FileStep {
+			return &pb.FileStep{Step: &pb.FileStep_Move{Move: m}}
+		}),
+		relocateCommand(g, "cp", "Copy files without transferring their bytes", "Copied", func(m *pb.MoveFile) *pb.FileStep {
+			return &pb.FileStep{Step: &pb.FileStep_Copy{Copy: m}}
+		}),
+	}
+}
+
+func lsCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.ListFilesRequest{}
+	cmd := cli.Verb{
+		Method: pb.Drive_List_FullMethodName, Use: "ls PATH", Short: "List a folder",
+		Long: "Lists the files and folders at PATH. The size of a folder is that of all files below it.\nDrives inside a drive are listed by acquired drive list.",
+		Hint: cli.HintList("acquired drive list shows your drives"),
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.ListFilesResponse)
+			cli.Row(w, "NAME", "SIZE", "MODIFIED", "VERSION", "TIER")
+			for _, f := range res.Files {
+				name := cli.Printable(strings.TrimPrefix(f.Path, asFolder(req.Path)))
+				cli.Row(w, name, formatSize(f.Size), formatTime(f.ModifiedUnixNanos), cli.OrDash(f.Version), cli.OrDash(f.Tier))
+			}
+			cli.RowCursor(w, res.Cursor)
+		},
+	}.With(g, req)
+	cmd.Flags().BoolVarP(&req.Recursive, "recursive", "r", false, "list everything below the folder")
+	return cmd
+}
+
+func printVersions(w io.Writer, answer proto.Message) {
+	res := answer.(*pb.ListFilesResponse)
+	cli.Row(w, "VERSION", "SIZE", "CREATED", "BY", "REPLACED")
+	for _, f := range res.Files {
+		replaced := "current"
+		if f.ReplacedUnixNanos != 0 {
+			replaced = formatTime(f.ReplacedUnixNanos)
+		}
+		cli.Row(w, f.Version, formatSize(f.Size), formatTime(f.CreatedUnixNanos), f.By, replaced)
+	}
+	cli.RowCursor(w, res.Cursor)
+}
+
+func asFolder(p string) string { return strings.TrimSuffix(p, "/") + "/" }
+
+// isFolder reports whether files go into the path, and do not take it as their name. Somebody who
+// cannot read it says so with a trailing slash.
+func isFolder(ctx context.Context, c *client.Client, p string) (bool, error) {
+	if strings.HasSuffix(p, "/") {
+		return true, nil
+	}
+	file, err := c.Drive.Stat(ctx, &pb.StatFileRequest{Path: p})
+	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) {
+		return false, nil
+	}
+	return file.GetFolder(), err
+}
+
+// below lists everything below a folder, a page at a time.
+func below(ctx context.Context, c *client.Client, folder string) iter.Seq2[*pb.DriveFile, error] {
+	return func(yield func(*pb.DriveFile, error) bool) {
+		for req := (&pb.ListFilesRequest{Path: folder, Recursive: true, Limit: maxBatch}); ; {
+			page, err := c.Drive.List(ctx, req)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, f := range page.Files {
+				if !yield(f, nil) {
+					return
+				}
+			}
+			if req.Cursor = page.Cursor; req.Cursor == "" {
+				return
+			}
+		}
+	}
+}
+
+func op(ctx context.Context, c *client.Client, steps ...*pb.FileStep) (*pb.DriveOpResponse, error) {
+	return c.Drive.Op(ctx, &pb.DriveOpRequest{Steps: steps})
+}
+
+// some names one path, or counts several.
+func some(paths []string) string {
+	if len(paths) == 1 {
+		return cli.Printable(paths[0])
+	}
+	return cli.Count(len(paths), "path")
+}
+
+func mkdirCommand(g *cli.Globals) *cobra.Command {
+	return write(g, &cobra.Command{
+		Use: "mkdir PATH...", Short: "Create folders and their parents", Args: cli.Arguments(1, maxBatch, "1 to 1000 paths"),
+	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
+		res, err := op(once, c, cli.Described(paths, func(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Mkdir{Mkdir: p}} })...)
+		return cli.Say(answer(res), "Created %s", some(paths)), err
+	})
+}
+
+func rmCommand(g *cli.Globals) *cobra.Command {
+	return write(g, &cobra.Command{
+		Use: "rm PATH...", Short: "Move files and folders to the trash", Args: cli.Arguments(1, maxBatch, "1 to 1000 paths"),
+	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
+		res, err := op(once, c, cli.Described(paths, func(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Remove{Remove: p}} })...)
+		return cli.Say(answer(res), "Moved %s to the trash; acquired drive restore undoes this", some(paths)), err
+	})
+}
+
+func relocateCommand(g *cli.Globals, name, short, done string, step func(*pb.MoveFile) *pb.FileStep) *cobra.Command {
+	return write(g, &cobra.Command{
+		Use: name + " FROM... TO", Short: short, Args: cli.Arguments(2, maxBatch+1, "1 to 1000 sources and a destination"),
+		Long: short + ".\nIf TO is a folder or ends with a slash, the sources go into it. Nothing is overwritten.",
+	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+		sources, to := args[:len(args)-1], args[len(args)-1]
+		into, err := isFolder(ctx, c, to)
+		if err != nil {
+			return nil, err
+		}
+		res, err := op(once, c, cli.Described(sources, func(from string) *pb.FileStep {
+			if into || len(sources) > 1 {
+				return step(&pb.MoveFile{From: from, To: asFolder(to) + path.Base(from)})
+			}
+			return step(&pb.MoveFile{From: from, To: to})
+		})...)
+		return cli.Say(answer(res), "%s %s to %s", done, some(sources), cli.Printable(to)), err
+	})
+}
+
+func restoreCommand(g *cli.Globals) *cobra.Command {
+	var version, id, to string
+	cmd := write(g, &cobra.Command{
+		Use: "restore PATH", Short: "Bring back a removed file or folder, or an older version", Args: cli.Arguments(1, 1, "PATH"),
+		Example: `  acquired drive restore /drive/physics/run7/plots
+  acquired drive restore /drive/physics/run7/a.csv --version 81234.2`,
+	}, func(_, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+		if version != "" {
+			res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Revert{Revert: &pb.StatFileRequest{Path: args[0], Version: version}}})
+			return cli.Say(answer(res), "Version %s of %s is current again", version, some(args)), err
+		}
+		res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Restore{Restore: &pb.RestoreFile{Path: args[0], Id: id, To: norm.NFC.String(to)}}})
+		if errors.Is(err, fault.Exists) {
+			err = cli.WithHint(err, "restore it under another name with --to PATH")
+		}
+		return cli.Say(answer(res), "Restored %s", cli.Printable(cmp.Or(to, id, args[0]))), err
+	})
+	cmd.Flags().StringVar(&version, "version", "", "make this older version the current one")
+	cmd.Flags().StringVar(&id, "id", "", "the entry of the trash (default: the last one removed from PATH)")
+	cmd.Flags().StringVar(&to, "to", "", "where to put it (default: where it was)")
+	cmd.MarkFlagsMutuallyExclusive("version", "id")
+	cmd.MarkFlagsMutuallyExclusive("version", "to")
+	return cmd
+}
+
+// queued is the result of "drive tier".
+type queued struct {
+	Files int    `json:"files"`
+	Tier  string `json:"tier"`
+}
+
+func (q queued) Table(w io.Writer) {
+	fmt.Fprintf(w, "Moving %s to tier %s; acquired drive uploads lists the pending moves\n", cli.Count(q.Files, "file"), q.Tier)
+}
+
+func tierCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use: "tier PATH TIER", Short: "Move a file, or all files below a folder, to another storage tier", Args: cli.Arguments(2, 2, "PATH TIER"),
+		Long: `Reserves space in TIER for the current versions, which the cluster then copies in the background.
+The files stay readable meanwhile. Naming a file's present tier cancels its pending move.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				return moveToTier(ctx, c, args[0], args[1])
+			})
+		},
+	}
+}
+
+func moveToTier(ctx context.Context, c *client.Client, at, tier string) (queued, error) {
+	result := queued{Tier: tier}
+	var steps []*pb.FileStep
+	flush := func() (err error) {
+		if len(steps) > 0 {
+			_, err = op(ctx, c, steps...)
+		}
+		steps = nil
+		return err
+	}
+	for f, err := range below(ctx, c, at) {
+		if err == nil && len(steps) == maxBatch {
+			err = flush()
+		}
+		if err != nil {
+			return result, err
+		}
+		if f.Folder {
+			continue
+		}
+		if steps = append(steps, &pb.FileStep{Step: &pb.FileStep_Tier{Tier: &pb.SetFileTier{Path: f.Path, Tier: tier}}}); f.Tier != tier {
+			result.Files++
+		}
+	}
+	return result, flush()
+}

@@ -1,0 +1,127 @@
+package drive
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/client/drive"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+type getFlags struct {
+	transferFlags
+	drive.Download
+}
+
+func getCommand(g *cli.Globals) *cobra.Command {
+	var f getFlags
+	cmd := &cobra.Command{
+		Use: "get PATH [LOCAL]", Short: "Download a file or folder", Args: cli.Arguments(1, 2, "PATH, or PATH LOCAL"),
+		Long: `Downloads a file, a folder, or a version such as 81234.2 into the directory LOCAL, and verifies
+checksums. As with rsync, a folder with a trailing slash stands for its contents, and a file takes
+LOCAL as its name unless that is a directory or ends with a slash. The default is the current
+directory, and - is the standard output.
+
+Files with the right content are skipped, and others are replaced only with --force. If the
+command is interrupted, run it again: it continues with the version that it began with.`,
+		Example: `  acquired drive get /drive/physics/run7/results
+  acquired drive get /drive/physics/run7/a.csv old.csv --version 81234.2`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.Path, f.Target = args[0], append(args, ".")[1]
+			if f.Target == "-" {
+				return f.stream(cmd, g)
+			}
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return f.get(ctx, cmd, c) })
+		},
+	}
+	f.register(g, cmd)
+	cmd.Flags().StringVar(&f.Version, "version", "", "an older version of the file")
+	cmd.Flags().BoolVar(&f.Overwrite, "force", false, "replace local files that differ")
+	cmd.Flags().BoolVar(&f.Wait, "wait", false, "retrieve files from a cold tier, and wait for them")
+	return cmd
+}
+
+func (f *getFlags) stream(cmd *cobra.Command, g *cli.Globals) error {
+	c, err := g.Connect(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	files := f.client(cmd, c, nil)
+	defer files.Close()
+	return files.Stream(cmd.Context(), f.Download, cmd.OutOrStdout())
+}
+
+func (f *getFlags) get(ctx context.Context, cmd *cobra.Command, c *client.Client) (cli.Shape, error) {
+	top, err := c.Drive.Stat(ctx, &pb.StatFileRequest{Path: f.Path, Version: f.Version})
+	if err != nil {
+		return nil, err
+	}
+	info, err := os.Stat(f.Target)
+	into := top.Folder || err == nil && info.IsDir() || os.IsPathSeparator(f.Target[len(f.Target)-1])
+	if into && !strings.HasSuffix(f.Path, "/") {
+		if f.Target, err = localPath(f.Target, top.Name); err != nil {
+			return nil, err
+		}
+	}
+	downloads := drive.Each(f.Download)
+	if top.Folder {
+		downloads = f.folder(ctx, c, top.Path)
+	}
+	files, stop := f.start(cmd, c, top.Size)
+	summary, err := files.Get(ctx, downloads)
+	stop()
+	switch refused, _ := errors.AsType[*fault.Fault](err); {
+	case errors.Is(err, fault.Exists):
+		err = cli.WithHint(err, "--force replaces local files")
+	case refused != nil && refused.Details["cold"] != "":
+		err = cli.WithHint(err, "--wait retrieves it, and waits")
+	case summary.Files > 0 || errors.Is(err, fault.Unavailable) || ctx.Err() != nil:
+		err = cli.WithHint(err, "downloaded so far: %s; run the command again to resume", cli.Count(summary.Files, "file"))
+	}
+	return resultOf("Downloaded", f.Target, summary), err
+}
+
+// folder lists the downloads below a folder, and creates its directories on the way.
+func (f *getFlags) folder(ctx context.Context, c *client.Client, top string) iter.Seq2[drive.Download, error] {
+	return func(yield func(drive.Download, error) bool) {
+		if err := os.MkdirAll(f.Target, 0o777); err != nil {
+			yield(drive.Download{}, err)
+			return
+		}
+		for file, err := range below(ctx, c, top) {
+			d := f.Download
+			if err == nil {
+				d.Path = file.Path
+				d.Target, err = localPath(f.Target, strings.TrimPrefix(file.Path, top))
+			}
+			if err == nil && file.Folder {
+				if err = os.MkdirAll(d.Target, 0o777); err == nil {
+					continue
+				}
+			}
+			if !yield(d, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// localPath refuses a path from the cluster that would lead out of the directory.
+func localPath(directory, relative string) (string, error) {
+	local, err := filepath.Localize(path.Clean(relative))
+	if err != nil {
+		return "", fault.Invalid.New("%q is not a valid name on this system", relative)
+	}
+	return filepath.Join(directory, local), nil
+}

@@ -1,0 +1,136 @@
+package drive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+const (
+	versionHelp = "share only this version, and keep it as long as the share exists"
+	expiresHelp = "when it expires, such as +30d or 2027-06-30 (default: never)"
+)
+
+func shareCommands(g *cli.Globals) []*cobra.Command {
+	return append(cli.Commands(g, []cli.Verb{
+		{
+			Method: pb.Drive_Shares_FullMethodName, Use: "shares [PATH]", Short: "List the shares and links of a drive, or what is shared with you",
+			Flags: map[string]string{"inactive=only_inactive": "list only those that do not work now"}, Print: printShares,
+		},
+		{
+			Method: pb.Drive_AdoptShare_FullMethodName, Use: "adopt ID", Short: "Back a share or link with your own permissions", Says: "You now back share {id}",
+			Long: `A share works only while one of its backers has the permissions that it passes on. Adopt it to
+keep it working, at the same address, after its creator has left.`,
+		},
+		{Method: pb.Drive_EndShare_FullMethodName, Use: "unshare ID", Short: "Delete a share or link", Says: "Deleted share {id}"},
+	}), shareCommand(g), linkCommand(g), urlCommand(g), renewCommand(g))
+}
+
+func printShares(w io.Writer, answer proto.Message) {
+	res := answer.(*pb.DriveSharesResponse)
+	cli.Row(w, "ID", "NAME", "PATH", "ALLOWS", "WITH", "BACKERS", "EXPIRES", "STATE")
+	for _, s := range res.Shares {
+		with, state := strings.Join(s.With, ","), "active"
+		if s.Link {
+			with = "link"
+		}
+		if s.Inactive != "" {
+			state = "inactive: " + s.Inactive
+		}
+		cli.Row(w, s.Id, cli.OrDash(cli.Printable(s.Name)), cli.Printable(s.Path), strings.Join(s.Permissions, ","), cli.OrDash(with),
+			strings.Join(s.Backers, ","), formatTime(s.ExpiresUnixNanos), state)
+	}
+	cli.RowCursor(w, res.Cursor)
+}
+
+// permissionFlags adds --write and --drop, which set the permissions of the request before the verb runs.
+func permissionFlags(cmd *cobra.Command, req *pb.CreateShareRequest) *cobra.Command {
+	write := cmd.Flags().Bool("write", false, "allow changes too")
+	drop := cmd.Flags().Bool("drop", false, "allow only adding files to the folder, and not seeing them")
+	cmd.MarkFlagsMutuallyExclusive("write", "drop")
+	cmd.PreRun = func(*cobra.Command, []string) {
+		switch {
+		case *write:
+			req.Permissions = []string{"Read", "Write"}
+		case *drop:
+			req.Permissions = []string{"Write"}
+		}
+	}
+	return cmd
+}
+
+func shareCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.CreateShareRequest{}
+	return permissionFlags(cli.Verb{
+		Method: pb.Drive_Share_FullMethodName, Use: "share PATH --with WHO", Short: "Share a file or folder with users or groups",
+		Example: "  acquired drive share /drive/physics/run7/a.csv --with /user/bo --expires +30d",
+		Flags: map[string]string{
+			"with": "a principal, a directory of principals, or a role; can be repeated", "version": versionHelp, "expires": expiresHelp,
+		},
+		Says: "Shared {path} with {with} as share:{id}[ until {expires}]",
+	}.With(g, req), req)
+}
+
+// link prints as its URL alone, so that scripts can capture it.
+type link struct {
+	ID  string `json:"id"`
+	URL string `json:"url"`
+}
+
+func (l link) Table(w io.Writer) { fmt.Fprintln(w, l.URL) }
+
+func urlOf(ctx context.Context, c *client.Client, id string) (link, error) {
+	res, err := c.Drive.Link(ctx, &pb.DriveLinkRequest{Id: id})
+	return link{id, res.GetUrl()}, err
+}
+
+func linkCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.CreateShareRequest{Link: true}
+	var id cli.RequestFlag
+	cmd := cli.Verb{
+		Use: "link PATH", Short: "Create a public link to a file or folder, and print its URL",
+		Long:    "Anybody who has the URL can use the link, without an account. It requires Publish on the drive.",
+		Example: "  acquired drive link /drive/physics/run7/plot.png --expires +30d",
+		Flags:   map[string]string{"version": versionHelp, "expires": expiresHelp},
+	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			share, err := c.Drive.Share(client.WithRequestID(ctx, id.Resolve()), req)
+			if err != nil {
+				return nil, id.Explain(err)
+			}
+			l, err := urlOf(ctx, c, share.Id)
+			return l, cli.WithHint(err, "the link was created; print its URL with acquired drive url %s", share.Id)
+		})
+	})
+	id.Register(cmd.Flags())
+	return permissionFlags(cmd, req)
+}
+
+func urlCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use: "url ID", Short: "Print the URL of a link again", Args: cli.Arguments(1, 1, "ID"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return urlOf(ctx, c, args[0]) })
+		},
+	}
+}
+
+func renewCommand(g *cli.Globals) *cobra.Command {
+	return write(g, &cobra.Command{
+		Use: "renew ID", Short: "Revoke the URL of a link, and print a new one", Args: cli.Arguments(1, 1, "ID"),
+	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+		if _, err := c.Drive.RenewShare(once, &pb.RenewShareRequest{Id: args[0]}); err != nil {
+			return nil, err
+		}
+		l, err := urlOf(ctx, c, args[0])
+		return l, cli.WithHint(err, "the old URL is revoked")
+	})
+}

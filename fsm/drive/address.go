@@ -1,0 +1,93 @@
+package drive
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// Limits of a name, and of a path within a drive.
+const (
+	maxName       = 255
+	maxDepth      = 64
+	maxPathLength = 1024
+)
+
+const sharePrefix = "share:"
+
+// address is a parsed path below /drive or below a share.
+type address struct {
+	text  string
+	share command.ID
+	names []string
+	// folder is set by a trailing slash.
+	folder bool
+}
+
+func parseAddress(s string) (a address, err error) {
+	a.text = s
+	if len(s) > path.MaxLength+maxPathLength+2 {
+		return a, fault.Invalid.New("path %s has %d bytes: a path within a drive has at most %d", fault.Quote(s), len(s), maxPathLength)
+	}
+	s, a.folder = strings.CutSuffix(s, "/")
+	rest, ok := strings.CutPrefix(s, string(tree.Drives)+"/")
+	if shared, isShare := strings.CutPrefix(s, sharePrefix); isShare {
+		var id string
+		id, rest, ok = strings.Cut(shared, "/")
+		if a.share, err = parseID("share", id); err != nil || !ok {
+			return a, err
+		}
+	}
+	if !ok {
+		return a, fault.Invalid.New("path %s is neither in a drive, such as /drive/PROJECT/DRIVE/FILE, nor in a share, such as share:81240.1/FILE", fault.Quote(a.text))
+	}
+	a.names = strings.Split(rest, "/")
+	for _, name := range a.names {
+		if err := checkName(name); err != nil {
+			return a, fault.In("path "+fault.Quote(a.text), err)
+		}
+	}
+	return a, nil
+}
+
+// checkAddresses refuses the first path that is malformed.
+func checkAddresses(paths ...string) error {
+	for _, s := range paths {
+		if _, err := parseAddress(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkName(name string) error {
+	switch {
+	case name == "" || len(name) > maxName:
+		return fault.Invalid.New("a name has 1 to %d bytes, not %d", maxName, len(name))
+	case name == "." || name == "..":
+		return fault.Invalid.New(`the names "." and ".." are not allowed`)
+	case !utf8.ValidString(name):
+		return fault.Invalid.New("a name must be valid UTF-8")
+	case strings.ContainsFunc(name, unicode.IsControl):
+		return fault.Invalid.New("a name cannot contain control characters")
+	}
+	return nil
+}
+
+func notFound(text string) error { return command.NotFound(path.Path(text)) }
+
+func exists(text string) error { return fault.Exists.New("%s exists", text).With("path", text) }
+
+// numbered puts an id before the extension of a name, which is shortened if it would be too long.
+func numbered(name string, id command.ID) string {
+	stem, suffix := name, " ("+id.String()+")"
+	if dot := strings.LastIndexByte(name, '.'); dot > 0 && len(name)-dot <= 16 {
+		stem, suffix = name[:dot], suffix+name[dot:]
+	}
+	return strings.ToValidUTF8(stem[:min(len(stem), maxName-len(suffix))], "") + suffix
+}

@@ -1,0 +1,256 @@
+package drive
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"iter"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/bucket"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// ObjectState says what an object is for. The numbers are stored.
+type ObjectState uint8
+
+const (
+	// Incoming objects belong to an upload or a move. The store may not have them yet.
+	Incoming ObjectState = iota
+	// Live objects have the bytes of at least one version.
+	Live
+	// Condemned objects wait to be deleted. The store may not have them.
+	Condemned
+)
+
+// Object is the record of an object in a store.
+type Object struct {
+	Number uint64
+	Tier   string
+	Size   uint64
+	// SHA256 is zero while the object is incoming.
+	SHA256 [sha256.Size]byte
+	State  ObjectState
+	// DeleteAt is when a condemned object is due.
+	DeleteAt int64
+	// Damage is what a scrub found wrong; empty is nothing.
+	Damage string
+}
+
+func (o *Object) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&o.Number).Text(&o.Tier).Uint(&o.Size).Array(o.SHA256[:]).Uint8((*uint8)(&o.State)).Int(&o.DeleteAt).Text(&o.Damage)
+}
+
+// Garbage is something that is to be deleted from a store.
+type Garbage struct {
+	Due    int64
+	Object uint64
+	Tier   string
+	// Parts is set if only the parts of unfinished uploads are to be deleted, and not the object.
+	Parts bool
+}
+
+func (g *Garbage) fields(f kv.Fields) kv.Fields {
+	return f.Int(&g.Due).Uint(&g.Object).Text(&g.Tier).Bool(&g.Parts)
+}
+
+type garbageKey struct {
+	due    int64
+	object uint64
+}
+
+// AppendKey implements kv.Key.
+func (k garbageKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.due)), k.object)
+}
+
+// tierUse counts the drives and objects of a tier.
+type tierUse struct {
+	tier string
+	n    int64
+}
+
+func (u *tierUse) fields(f kv.Fields) kv.Fields { return f.Text(&u.tier).Int(&u.n) }
+
+var (
+	objects  = kv.NewTable(&Schema, "drive/object", (*Object).fields, func(o Object) kv.Uint64Key { return kv.Uint64Key(o.Number) }, 0)
+	garbage  = kv.NewTable(&Schema, "drive/garbage", (*Garbage).fields, func(g Garbage) garbageKey { return garbageKey{g.Due, g.Object} }, 0)
+	tierUses = kv.NewTable(&Schema, "drive/tier_use", (*tierUse).fields, func(u tierUse) kv.StringKey { return kv.StringKey(u.tier) }, kv.Resident)
+)
+
+func countTier(tx *command.Tx, tier string, change int64) {
+	u, _ := tierUses.Get(tx, kv.StringKey(tier))
+	if u.n+change == 0 {
+		tierUses.Delete(tx.Tx, kv.StringKey(tier))
+		return
+	}
+	tierUses.Put(tx.Tx, tierUse{tier, u.n + change})
+}
+
+func tierInUse(r kv.Reader, tier string) bool { return tierUses.Ref(r, kv.StringKey(tier)) != nil }
+
+// ObjectPrefix starts the keys of all objects.
+const ObjectPrefix = "o/"
+
+// ObjectKey returns the key of an object in its store. Keys sort as the numbers do, and the objects of
+// about four minutes share a directory.
+func ObjectKey(number uint64) string {
+	return fmt.Sprintf("%s%09x/%07x", ObjectPrefix, number>>28, number&(1<<28-1))
+}
+
+// ParseObjectKey is the inverse of ObjectKey.
+func ParseObjectKey(key string) (number uint64, ok bool) {
+	number, err := strconv.ParseUint(strings.Replace(strings.TrimPrefix(key, ObjectPrefix), "/", "", 1), 16, 64)
+	return number, err == nil && ObjectKey(number) == key
+}
+
+// newObject numbers objects by the log time. Log indexes repeat after an old backup is restored to a
+// new cluster, which would overwrite the objects written since the backup.
+func newObject(tx *command.Tx, tier string, size uint64) uint64 {
+	g := globalsOf(tx)
+	g.lastObject = max(g.lastObject+1, uint64(tx.Time/calendar.Second)<<20)
+	globalTable.Put(tx.Tx, g)
+	objects.Insert(tx.Tx, Object{Number: g.lastObject, Tier: tier, Size: size})
+	countTier(tx, tier, 1)
+	return g.lastObject
+}
+
+func mustObject(r kv.Reader, number uint64) Object {
+	o, ok := objects.Get(r, kv.Uint64Key(number))
+	if !ok {
+		panic("drive: no object " + ObjectKey(number))
+	}
+	return o
+}
+
+// useObject marks the object of a version as live.
+func useObject(tx *command.Tx, v *version) {
+	objects.Put(tx.Tx, Object{Number: v.object, Tier: v.tier, Size: v.size, SHA256: v.sha256, State: Live})
+}
+
+// releaseObject condemns an object unless a version uses it.
+func releaseObject(tx *command.Tx, number uint64, destroy bool) {
+	for range versionsByObject.Scan(tx, kv.Uint64Key(number), nil, false) {
+		return
+	}
+	o := mustObject(tx, number)
+	delay := int64(0)
+	if store, _, _ := bucket.TierNamed(tx, o.Tier); !destroy {
+		delay = store.Grace
+	}
+	o.condemn(tx, delay)
+}
+
+func (o *Object) condemn(tx *command.Tx, delay int64) {
+	o.State, o.DeleteAt = Condemned, tx.Time+delay
+	objects.Put(tx.Tx, *o)
+	garbage.Put(tx.Tx, Garbage{Due: o.DeleteAt, Object: o.Number, Tier: o.Tier})
+}
+
+// lateUploads is longer than a signed request, which is valid when an upload ends, may take to arrive.
+const lateUploads = 3600 * calendar.Second
+
+// discardIncoming condemns the object of an upload that did not become a file. The object gets the
+// grace period, because after a restore it may be a file that the backup does not know.
+func discardIncoming(tx *command.Tx, number uint64, hasParts bool) {
+	o := mustObject(tx, number)
+	store, _, _ := bucket.TierNamed(tx, o.Tier)
+	o.condemn(tx, max(store.Grace, lateUploads+1))
+	if hasParts {
+		for _, due := range []int64{tx.Time, tx.Time + lateUploads} {
+			garbage.Put(tx.Tx, Garbage{Due: due, Object: number, Tier: o.Tier, Parts: true})
+		}
+	}
+}
+
+// DueGarbage returns what may be deleted at a log time, oldest first. Report it with Swept.
+func DueGarbage(r kv.Reader, now int64) iter.Seq[Garbage] {
+	return garbage.Between(r, garbageKey{}, garbageKey{due: now + 1})
+}
+
+// Objects returns the objects of all tiers in the order of their keys, starting at a number.
+func Objects(r kv.Reader, from uint64) iter.Seq[Object] { return objects.From(r, kv.Uint64Key(from)) }
+
+// FilesOf returns the path and version of each file that uses an object.
+func FilesOf(r kv.Reader, object uint64) iter.Seq2[string, command.ID] {
+	return func(yield func(string, command.ID) bool) {
+		for v := range versionsByObject.Scan(r, kv.Uint64Key(object), nil, false) {
+			if _, c, d, ok := findVersion(r, v.id); ok && !yield(d.pathOf(c), v.id) {
+				return
+			}
+		}
+	}
+}
+
+func (d *drive) pathOf(c chain) string { return string(d.path) + "/" + c.relative() }
+
+// The cluster's commands for garbage collection and scrubbing. All are idempotent.
+var (
+	// Swept forgets garbage that was deleted.
+	Swept = command.Since(3, command.Define(&Commands, "drive.swept", command.Internal, swept))
+	// Checked records the damage of live objects.
+	Checked = command.Since(3, command.Define(&Commands, "drive.checked", command.Internal, checked))
+	// Salvage makes a file of an object that is unknown or condemned.
+	Salvage = command.Since(3, command.Audited(command.Define(&Commands, "drive.salvage", command.Internal, salvage),
+		func(req *statev1.SalvageObjectRequest) *command.Note { return noteOn("salvage", req.Path) }))
+)
+
+func swept(tx *command.Tx, req *statev1.ObjectsSweptRequest) (*statev1.DriveDone, error) {
+	for _, one := range req.Objects {
+		key := garbageKey{one.DueUnixNanos, one.Object}
+		g, ok := garbage.Get(tx, key)
+		garbage.Delete(tx.Tx, key)
+		if ok && !g.Parts {
+			objects.Delete(tx.Tx, kv.Uint64Key(g.Object))
+			countTier(tx, g.Tier, -1)
+		}
+	}
+	return &statev1.DriveDone{}, nil
+}
+
+func checked(tx *command.Tx, req *statev1.ObjectsCheckedRequest) (*statev1.DriveDone, error) {
+	for _, one := range req.Objects {
+		if o, ok := objects.Get(tx, kv.Uint64Key(one.Object)); ok && o.State == Live {
+			o.Damage = one.Damage
+			objects.Put(tx.Tx, o)
+		}
+	}
+	return &statev1.DriveDone{}, nil
+}
+
+func salvage(tx *command.Tx, req *statev1.SalvageObjectRequest) (*statev1.DriveDone, error) {
+	if _, _, ok := bucket.TierNamed(tx, req.Tier); !ok || len(req.Sha256) != sha256.Size {
+		return nil, fault.Invalid.New("salvaging an object requires an existing tier and a SHA-256")
+	}
+	switch o, known := objects.Get(tx, kv.Uint64Key(req.Object)); {
+	case !known:
+		countTier(tx, req.Tier, 1)
+		g := globalsOf(tx)
+		g.lastObject = max(g.lastObject, req.Object)
+		globalTable.Put(tx.Tx, g)
+	case o.State != Condemned || o.Tier != req.Tier:
+		return nil, fault.Exists.New("object %s is in use", ObjectKey(req.Object))
+	case o.DeleteAt <= tx.Time:
+		return nil, fault.Conflict.New("object %s is being deleted", ObjectKey(req.Object))
+	default:
+		garbage.Delete(tx.Tx, garbageKey{o.DeleteAt, o.Number})
+	}
+	e := newEdit(tx)
+	to, err := e.locate(req.Path, command.Write)
+	if err != nil {
+		return nil, err
+	}
+	v := version{
+		id: tx.NewID(), object: req.Object, tier: req.Tier, size: req.Size, sha256: [sha256.Size]byte(req.Sha256),
+		by: e.author(), created: tx.Time, modified: tx.Time,
+	}
+	useObject(tx, &v)
+	if err := e.putBeside(&to, v); err != nil {
+		return nil, err
+	}
+	return &statev1.DriveDone{}, e.finish()
+}

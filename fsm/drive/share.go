@@ -1,0 +1,398 @@
+package drive
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// share gives others access to an item with the permissions that one of its backers has at the time.
+type share struct {
+	id, drive, item command.ID
+	// version is set if only that version is shared.
+	version     command.ID
+	read, write bool
+	// with is empty for a link.
+	with             []tree.Ref
+	backers          []backer
+	created, expires int64
+	// secret is the log time from which the URL of a link is derived.
+	secret int64
+}
+
+func (s *share) fields(f kv.Fields) kv.Fields {
+	f = f.With(s.id.Fields, s.drive.Fields, s.item.Fields, s.version.Fields).Bool(&s.read).Bool(&s.write)
+	f = kv.List(kv.List(f, &s.with, maxGrantees, (*tree.Ref).Fields), &s.backers, maxBackers, (*backer).fields)
+	return f.Int(&s.created, &s.expires, &s.secret)
+}
+
+// backer is a principal that lends its permissions to a share. Revoking its credentials ends that,
+// because a thief may have made the share.
+type backer struct {
+	who      tree.Ref
+	since    int64
+	operator bool
+}
+
+func (b *backer) fields(f kv.Fields) kv.Fields {
+	return f.With(b.who.Fields).Int(&b.since).Bool(&b.operator)
+}
+
+func (b *backer) may(r kv.Reader, now int64, at path.Path, operations ...command.Operation) bool {
+	p := b.who.Current(r)
+	if b.who.Born != 0 && b.who.Find(r) == nil || identity.RevokedAt(r, p) >= b.since || identity.Disabled(r, p) {
+		return false
+	}
+	return b.operator || !slices.ContainsFunc(operations, func(o command.Operation) bool { return !acl.Permits(r, now, p, o, at) })
+}
+
+var (
+	shares        = kv.NewTable(&Schema, "drive/share", (*share).fields, func(s share) command.ID { return s.id }, 0)
+	sharesByDrive = kv.NewIndex(&Schema, shares, "drive/share_by_drive", func(s share, add func(command.ID)) { add(s.drive) })
+
+	sharesByTarget = kv.NewIndex(&Schema, shares, "drive/share_by_target", func(s share, add func(command.ID)) {
+		if add(s.item); s.version != none {
+			add(s.version)
+		}
+	})
+
+	sharesByRecipient = kv.NewIndex(&Schema, shares, "drive/share_by_recipient", func(s share, add func(kv.Uint64Key)) {
+		for _, ref := range s.with {
+			add(kv.Uint64Key(ref.Born))
+		}
+	})
+)
+
+func isShared(r kv.Reader, target command.ID) bool {
+	return len(first(sharesByTarget.Scan(r, target, nil, false), 1)) > 0
+}
+
+func (s *share) isLink() bool { return len(s.with) == 0 }
+
+// permissions returns what the share passes on.
+func (s *share) permissions() (all []command.Operation) {
+	if s.read {
+		all = append(all, command.Read)
+	}
+	if s.write {
+		all = append(all, command.Write)
+	}
+	return all
+}
+
+// passingOn returns the permission that a backer needs besides those that it passes on.
+func (s *share) passingOn() command.Operation {
+	if s.isLink() {
+		return command.Publish
+	}
+	return command.Share
+}
+
+func (s *share) allows(r kv.Reader, now int64, d *drive, o command.Operation) bool {
+	return slices.Contains(s.permissions(), o) &&
+		slices.ContainsFunc(s.backers, func(b backer) bool { return b.may(r, now, d.path, o, s.passingOn()) })
+}
+
+// maxModerateLink is the lifetime of links to drives of moderate confidentiality.
+const maxModerateLink = 30 * calendar.Day
+
+// resolve returns what is shared, and why the share does not work, if it does not.
+func (s *share) resolve(r kv.Reader, now int64) (c chain, d drive, inactive string) {
+	c = chainOf(r, mustItem(r, s.item))
+	d, ok := c.driveOf(r)
+	switch {
+	case !ok:
+		inactive = "its file was deleted"
+	case s.expires != 0 && s.expires <= now:
+		inactive = "it has expired"
+	case c.inTrash():
+		inactive = "its file is in the trash"
+	case s.isLink() && (d.confidentiality(r) == high || d.confidentiality(r) == moderate && now >= s.created+maxModerateLink):
+		inactive = "the drive's confidentiality level forbids it"
+	case !s.allows(r, now, &d, command.Read) && !s.allows(r, now, &d, command.Write):
+		inactive = "no backer has the permissions"
+	}
+	return c, d, inactive
+}
+
+// recipientIDs returns the nodes that a share may name to include the caller.
+func (a *Access) recipientIDs() (born []uint64) {
+	for _, p := range append(identity.CallerRoles(a.r, a.caller, a.now), a.caller.Principal) {
+		for at := range p.Ancestors() {
+			if n := tree.Find(a.r, at); n != nil && (at == p || identity.IsPrincipalPath(p)) {
+				born = append(born, n.Born)
+			}
+		}
+	}
+	return born
+}
+
+func (a *Access) isRecipient(s *share) bool {
+	if a.link != none || s.isLink() {
+		return a.link == s.id
+	}
+	mine := a.recipientIDs()
+	return slices.ContainsFunc(s.with, func(ref tree.Ref) bool { return slices.Contains(mine, ref.Born) })
+}
+
+func (a *Access) backs(s *share) bool {
+	return slices.ContainsFunc(s.backers, func(b backer) bool { return a.is(b.who) })
+}
+
+// The commands of shares.
+var (
+	Share      = command.Since(3, command.Audited(command.Define(&Commands, "drive.share", mayShare, createShare), noteShare))
+	AdoptShare = command.Since(3, command.Audited(command.Define(&Commands, "drive.adopt_share", mayNameShare, adoptShare), noteAboutShare[*pb.AdoptShareRequest]("adopt")))
+	RenewShare = command.Since(3, command.Audited(command.Define(&Commands, "drive.renew_share", mayNameShare, renewShare), noteAboutShare[*pb.RenewShareRequest]("renew")))
+	EndShare   = command.Since(3, command.Audited(command.Define(&Commands, "drive.end_share", mayNameShare, endShare), noteAboutShare[*pb.EndShareRequest]("end")))
+)
+
+func noteShare(req *pb.CreateShareRequest) *command.Note {
+	n := noteOn("share", req.Path)
+	n.Details = cmp.Or(strings.Join(req.Permissions, " and "), "Read") + " for " + cmp.Or(strings.Join(req.With, ", "), "everybody with the link")
+	if req.ExpiresUnixNanos > 0 {
+		n.Details += " until " + calendar.Format(req.ExpiresUnixNanos)
+	}
+	return n
+}
+
+type shareRequest interface {
+	proto.Message
+	GetId() string
+}
+
+func noteAboutShare[Req shareRequest](verb string) func(Req) *command.Note {
+	return func(req Req) *command.Note { return &command.Note{What: verb + " share " + req.GetId()} }
+}
+
+// parseShare returns the share that a request describes, without its references.
+func parseShare(req *pb.CreateShareRequest) (s share, with []path.Path, err error) {
+	for _, name := range req.Permissions {
+		o, _ := command.ParseOperation(name)
+		if o != command.Read && o != command.Write {
+			return s, nil, fault.Invalid.New("a share gives Read, Write or both, not %s", fault.Quote(name))
+		}
+		s.read, s.write = s.read || o == command.Read, s.write || o == command.Write
+	}
+	s.read, s.expires = s.read || !s.write, req.ExpiresUnixNanos
+	switch {
+	case req.Link == (len(req.With) > 0) || len(req.With) > maxGrantees:
+		return s, nil, fault.Invalid.New("a share is either a link, or for 1 to %d principals and roles", maxGrantees)
+	case req.Version != "" && s.write:
+		return s, nil, fault.Invalid.New("a single version can only be shared for reading")
+	}
+	for _, name := range req.With {
+		p, err := path.Parse(name)
+		if err != nil {
+			return s, nil, err
+		}
+		if !p.Under(tree.Users) && !p.Under(tree.Workloads) && !p.Under(tree.Roles) {
+			return s, nil, fault.Invalid.New("%s is not a principal, a directory of principals or a role", p)
+		}
+		with = append(with, p)
+	}
+	slices.Sort(with)
+	s.version, err = parseOptionalID("version", req.Version)
+	return s, slices.Compact(with), cmp.Or(err, checkAddresses(req.Path))
+}
+
+func mayShare(_ kv.Reader, req *pb.CreateShareRequest) ([]command.Need, error) {
+	_, with, err := parseShare(req)
+	needs, _ := command.Public(nil, req)
+	for _, p := range with {
+		needs = append(needs, command.Need{Operation: command.View, Path: p})
+	}
+	return needs, err
+}
+
+func createShare(tx *command.Tx, req *pb.CreateShareRequest) (*pb.DriveShare, error) {
+	s, with, _ := parseShare(req)
+	for _, at := range with {
+		n := tree.Find(tx, at)
+		if n == nil {
+			return nil, command.NotFound(at)
+		}
+		if at.Under(tree.Roles) && !tree.IsRole(n) {
+			return nil, fault.Conflict.New("%s is a directory of roles: name the roles themselves", at).With("path", string(at))
+		}
+		s.with = append(s.with, tree.RefTo(tx, at))
+	}
+	e := newEdit(tx)
+	p, err := e.locate(req.Path)
+	if err != nil {
+		return nil, err
+	}
+	if p.via != nil {
+		return nil, errNotThroughShare("sharing a file")
+	}
+	if err := e.back(&s, &p.drive); err != nil {
+		return nil, err
+	}
+	c, err := p.find(tx)
+	if err != nil {
+		return nil, err
+	}
+	if v, ok := versions.Get(tx, s.version); s.version != none && (!ok || v.file != c.last().id) {
+		return nil, noVersion(req.Path, s.version)
+	}
+	s.id, s.drive, s.item, s.created, s.secret = tx.NewID(), p.drive.root, c.last().id, tx.Time, tx.Time
+	if err := cmp.Or(s.checkTerms(tx, &p.drive, c.last()), countShare(tx, s.drive, 1)); err != nil {
+		return nil, err
+	}
+	reschedule(tx, shareDue, s.id, 0, s.expires)
+	shares.Insert(tx.Tx, s)
+	return e.describeShare(&s, true), nil
+}
+
+func (s *share) checkTerms(tx *command.Tx, d *drive, shared *item) error {
+	switch level := d.confidentiality(tx); {
+	case s.expires != 0 && s.expires <= tx.Time:
+		return fault.Invalid.New("the share would expire before it is created")
+	case !shared.folder && !s.read:
+		return fault.Invalid.New("Write without Read collects new files, so it requires a folder")
+	case s.isLink() && level == high:
+		return fault.Denied.New("%s has high confidentiality, which forbids links", d.path).With("path", string(d.path))
+	case s.isLink() && level == moderate && (s.expires == 0 || s.expires > tx.Time+maxModerateLink):
+		return fault.Denied.New("%s has moderate confidentiality, so a link must expire within 30 days", d.path).With("path", string(d.path))
+	}
+	return nil
+}
+
+func countShare(tx *command.Tx, id command.ID, change int) error {
+	d, ok := drives.Get(tx, id)
+	if d.shares += uint64(change); change > 0 && d.shares > maxShares {
+		return fault.Exhausted.New("%s has %d shares, which is the limit", d.path, maxShares).With("path", string(d.path))
+	}
+	if ok {
+		drives.Put(tx.Tx, d)
+	}
+	return nil
+}
+
+// mayBack requires the permissions that a share passes on.
+func (a *Access) mayBack(s *share, d *drive) error {
+	return a.require(&place{drive: *d}, append(s.permissions(), s.passingOn())...)
+}
+
+// back adds the caller to the backers. If there is no room, it replaces one who has lost the permissions.
+func (e *edit) back(s *share, d *drive) error {
+	if err := e.mayBack(s, d); err != nil {
+		return err
+	}
+	needs := append(s.permissions(), s.passingOn())
+	me := backer{e.author(), e.now, e.caller.Operator}
+	if !me.may(e.tx, e.now, d.path, needs...) {
+		return fault.Denied.New("%s has these permissions only through the scopes of a token, which cannot back a share", e.caller.Principal)
+	}
+	s.backers = slices.DeleteFunc(slices.Clone(s.backers), func(b backer) bool { return e.is(b.who) })
+	if len(s.backers) == maxBackers {
+		i := slices.IndexFunc(s.backers, func(b backer) bool { return !b.may(e.tx, e.now, d.path, needs...) })
+		if i < 0 {
+			return fault.Exhausted.New("share %s has %d backers, which is the limit", s.id, maxBackers)
+		}
+		s.backers = slices.Delete(s.backers, i, i+1)
+	}
+	s.backers = append(s.backers, me)
+	return nil
+}
+
+func mayNameShare[Req shareRequest](_ kv.Reader, req Req) ([]command.Need, error) {
+	_, err := parseID("share", strings.TrimPrefix(req.GetId(), sharePrefix))
+	needs, _ := command.Public(nil, req)
+	return needs, err
+}
+
+// findShare returns a share that the caller backs, or whose drive the caller may View.
+func (a *Access) findShare(text string) (s share, d drive, err error) {
+	id, err := parseID("share", strings.TrimPrefix(text, sharePrefix))
+	if err != nil {
+		return s, d, err
+	}
+	s, _ = shares.Get(a.r, id)
+	d, ok := drives.Get(a.r, s.drive)
+	if !ok || !a.backs(&s) && a.allow(command.View, d.path) != nil {
+		return s, d, fault.NotFound.New("no share %s", id).With("id", id.String())
+	}
+	return s, d, nil
+}
+
+// findManagedShare is findShare for backers and admins.
+func (e *edit) findManagedShare(text string) (share, error) {
+	s, d, err := e.findShare(text)
+	if err == nil && !e.backs(&s) {
+		err = e.allow(command.Admin, d.path)
+	}
+	return s, err
+}
+
+func adoptShare(tx *command.Tx, req *pb.AdoptShareRequest) (*pb.DriveShare, error) {
+	e := newEdit(tx)
+	s, d, err := e.findShare(req.Id)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.back(&s, &d); err != nil {
+		return nil, err
+	}
+	shares.Put(tx.Tx, s)
+	return e.describeShare(&s, true), nil
+}
+
+func renewShare(tx *command.Tx, req *pb.RenewShareRequest) (*pb.DriveShare, error) {
+	e := newEdit(tx)
+	s, err := e.findManagedShare(req.Id)
+	if err != nil {
+		return nil, err
+	}
+	if !s.isLink() {
+		return nil, errNoLink(s.id)
+	}
+	s.secret = max(s.secret+1, tx.Time)
+	shares.Put(tx.Tx, s)
+	return e.describeShare(&s, true), nil
+}
+
+func endShare(tx *command.Tx, req *pb.EndShareRequest) (*pb.DriveWriteResponse, error) {
+	s, err := newEdit(tx).findManagedShare(req.Id)
+	if err != nil {
+		return nil, err
+	}
+	s.delete(tx)
+	return &pb.DriveWriteResponse{Index: tx.Index}, nil
+}
+
+func (s *share) delete(tx *command.Tx) {
+	reschedule(tx, shareDue, s.id, s.expires, 0)
+	shares.Delete(tx.Tx, s.id)
+	_ = countShare(tx, s.drive, -1) // only counting up can fail
+}
+
+// rehomeShares lets shares follow their files into other drives, whose admins then manage them.
+func (e *edit) rehomeShares() error {
+	for _, from := range slices.Compact(e.leftDrives) {
+		for _, s := range first(sharesByDrive.Scan(e.tx, from, nil, false), maxShares) {
+			d, ok := chainOf(e.tx, mustItem(e.tx, s.item)).driveOf(e.tx)
+			if !ok || d.root == from {
+				continue
+			}
+			if err := cmp.Or(countShare(e.tx, from, -1), countShare(e.tx, d.root, 1)); err != nil {
+				return err
+			}
+			s.drive = d.root
+			shares.Put(e.tx.Tx, s)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,16 @@
+package ledger
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/money"
+	pb "acquired/proto/acquired/v1"
+)
+
+// CapturePart pays an amount of what Reserve has reserved, and keeps the rest reserved.
+func CapturePart(tx *command.Tx, name string, amount money.Amount) error {
+	h, ok := findHold(tx, name)
+	if !ok {
+		return noHold(name)
+	}
+	return escrow(tx, &pb.CaptureHold{Id: partOfEscrow(tx, name), Hold: name, Amount: amount.Format(mustAsset(tx, h.asset).scale)})
+}

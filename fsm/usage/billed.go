@@ -1,0 +1,42 @@
+package usage
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Bill is Record for usage that the project's bill is to charge for, at the price in force at its
+// end. Usage of a closed month goes on the first open bill. If it cannot be counted, it is kept as a
+// failed record.
+func (p *Paid) Bill(tx *command.Tx) error {
+	s := p.sent()
+	_, err := newCounting(tx).take(&s, how{intoOpen: true})
+	return err
+}
+
+// Overdue returns a month that ended before a time, and whose bill for a project's use of a resource
+// is still unpaid. A priced bill that never had a payer counts until the project has one.
+func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
+	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
+	last, _ := calendar.Month(endedBefore)
+	for b := range bills.Between(r, billKey{planOf: planOf{project: p.Born}}, billKey{last, planOf{project: p.Born}}) {
+		if b.key.resource != used.Born || b.hasPayer() && b.next == 0 { // a bill is settled until it is even
+			continue
+		}
+		all := versionsOf(r, used.Born, b.key.plan)
+		if b.hasPayer() {
+			if b.outstanding(clamped(b.payable(r, all, now)).Big()).Sign() > 0 {
+				return b.key.month, true
+			}
+			continue
+		}
+		_, over := calendar.Month(b.key.month)
+		if _, funded := FundsOf(r, of, resource, b.key.plan, now); !funded && all.at(over-1) != nil && len(all.at(over-1).revenue) > 0 {
+			return b.key.month, true
+		}
+	}
+	return 0, false
+}

@@ -1,0 +1,178 @@
+// Package driveapi connects drives to their stores: it signs transfers, completes uploads, and serves
+// files and links over HTTP.
+package driveapi
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm"
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	"acquired/fsm/identity"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+	"acquired/server/internal/secrets"
+	"acquired/server/internal/stores"
+)
+
+// Config configures the service.
+type Config struct {
+	// URL returns the address of this node's HTTPS port, or "" if it has none.
+	URL func() string
+	// DemoProject creates /project/demo when an operator first creates a drive in it.
+	DemoProject bool
+}
+
+// API implements the calls that need a store or a secret.
+type API struct {
+	pb.UnimplementedDriveServer
+	config  Config
+	server  *rpc.Server
+	keyring *secrets.Keyring
+	stores  *stores.Registry
+}
+
+// New returns the API of drives, and lets it authorize the registry's transfers.
+func New(config Config, server *rpc.Server, keyring *secrets.Keyring, registry *stores.Registry) *API {
+	a := &API{config: config, server: server, keyring: keyring, stores: registry}
+	registry.Authorize = a.authorize
+	return a
+}
+
+// Service returns what the node registers.
+func (a *API) Service() rpc.Service {
+	s := rpc.Service{
+		Register:       func(to grpc.ServiceRegistrar) { pb.RegisterDriveServer(to, a) },
+		SystemCommands: []string{drive.Arrived.Name, drive.LinkUpload.Name},
+	}
+	if a.config.DemoProject {
+		s.Guards = map[string]rpc.Guard{drive.Create.Name: a.createDemoProject}
+	}
+	return s
+}
+
+// createDemoProject waits for the first drive, because a project would get in the way of loading
+// another access tree into a new cluster.
+func (a *API) createDemoProject(ctx context.Context, req proto.Message) error {
+	const demo = tree.Projects + "/demo"
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	if !call.Of(ctx).Caller.Operator || path.Path(req.(*pb.CreateDriveRequest).Path).Parent() != tree.Drives+"/demo" || tree.Find(v, demo) != nil {
+		return nil
+	}
+	return a.server.ProposeSystem(project.Create.Name, &pb.CreateProjectRequest{Path: string(demo), Manager: "/user/admin"})
+}
+
+// latest returns the newest state for a caller whose credential is valid in it. Signed URLs are
+// credentials, so none may be issued from a state in which a revoked permission still exists.
+func (a *API) latest(ctx context.Context, caller command.Caller) (*command.Reading, error) {
+	v, err := a.server.LatestView(ctx, caller)
+	if err != nil {
+		return nil, err
+	}
+	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+		v.Close()
+		return nil, err
+	}
+	return v, nil
+}
+
+// tiers opens each tier once for a call.
+type tiers struct {
+	registry *stores.Registry
+	view     *command.Reading
+	open     map[string]*stores.Tier
+}
+
+func (a *API) tiers(v *command.Reading) *tiers {
+	return &tiers{a.stores, v, make(map[string]*stores.Tier)}
+}
+
+func (t *tiers) get(name string) (tier *stores.Tier, err error) {
+	if tier = t.open[name]; tier == nil {
+		if tier, err = t.registry.Tier(t.view, name); err == nil {
+			t.open[name] = tier
+		}
+	}
+	return tier, err
+}
+
+func (t *tiers) writable(ctx context.Context, name string) (*stores.Tier, error) {
+	tier, err := t.get(name)
+	if err != nil {
+		return nil, err
+	}
+	return tier, tier.Writable(ctx)
+}
+
+// maxStoreRequests is how many requests one call sends to stores at a time.
+const maxStoreRequests = 16
+
+// inParallel runs all tasks, also after one has failed, and returns the first error.
+func inParallel(tasks []func() error) error {
+	var group errgroup.Group
+	group.SetLimit(maxStoreRequests)
+	for _, task := range tasks {
+		group.Go(task)
+	}
+	return group.Wait()
+}
+
+func checkBatch(what string, n int) error {
+	if n < 1 || n > drive.MaxBatch {
+		return fault.Invalid.New("%d %s: a call takes 1 to %d", n, what, drive.MaxBatch)
+	}
+	return nil
+}
+
+func transferOf(signed blob.Request) *pb.DriveTransfer {
+	t := &pb.DriveTransfer{Url: signed.URL, ExpiresUnixNanos: signed.Expires.UnixNano()}
+	for key := range signed.Header {
+		t.Headers = append(t.Headers, &pb.DriveHeader{Key: key, Value: signed.Header.Get(key)})
+	}
+	return t
+}
+
+func encodeGrant(v *command.Reading, grant *statev1.DriveGrant) []byte {
+	grant.Caller = fsm.EncodeCaller(&v.Caller)
+	b, _ := proto.Marshal(grant) // all its strings came from messages
+	return b
+}
+
+// authorize checks that the caller for whom a URL was signed could still get it.
+func (a *API) authorize(ctx context.Context, encoded []byte) error {
+	var grant statev1.DriveGrant
+	if err := proto.Unmarshal(encoded, &grant); err != nil {
+		return err
+	}
+	v, err := a.latest(ctx, fsm.CallerOf(grant.Caller))
+	if err == nil {
+		defer v.Close()
+		err = checkGrant(drive.AccessOf(v), &grant)
+	}
+	if err != nil && fault.KindOf(err) != fault.Unavailable {
+		return fault.Denied.New("this URL is no longer valid")
+	}
+	return err
+}
+
+func checkGrant(access *drive.Access, grant *statev1.DriveGrant) error {
+	if grant.Upload != "" {
+		_, _, err := access.Upload(grant.Upload, "")
+		return err
+	}
+	version, _ := command.ParseID(grant.Version)
+	share, _ := command.ParseID(grant.Share)
+	return access.MayStillRead(version, share)
+}

@@ -1,0 +1,156 @@
+package driveapi
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/call"
+	"acquired/server/rest"
+)
+
+// handler gives every response the headers that keep it from running scripts on the console's origin,
+// and from passing its URL on.
+type handler func(http.ResponseWriter, *http.Request) error
+
+func (serve handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Content-Security-Policy", "sandbox allow-downloads; default-src 'none'; style-src 'unsafe-inline'")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("X-Robots-Tag", "noindex")
+	h.Set("Cache-Control", "private, no-cache")
+	if err := serve(w, r); err != nil {
+		h.Del("ETag")
+		h.Del("Repr-Digest")
+		rest.Refuse(w, r, err)
+	}
+}
+
+func refuseMethod(w http.ResponseWriter, allowed string) error {
+	w.Header().Set("Allow", allowed)
+	w.WriteHeader(http.StatusMethodNotAllowed)
+	return nil
+}
+
+// Files returns the handler of /drive/. It calls the API with the request's credential, and never
+// redirects, because a client could send that credential on to the store.
+func (a *API) Files() http.Handler { return handler(a.serveFile) }
+
+func (a *API) serveFile(w http.ResponseWriter, r *http.Request) error {
+	api := pb.NewDriveClient(a.server.REST().As(r, r.Header.Get("Authorization"), ""))
+	switch r.Method {
+	case http.MethodGet, http.MethodHead:
+		return a.getFile(w, r, api)
+	case http.MethodPut:
+		return a.putFile(w, r, api)
+	case http.MethodDelete:
+		if r.URL.RawQuery != "" || r.Header.Get("If-Match") != "" {
+			return fault.Invalid.New("DELETE moves the whole file to the trash: it takes no query and no If-Match")
+		}
+		_, err := api.Op(r.Context(), &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Remove{Remove: r.URL.Path}}}})
+		if err == nil {
+			w.WriteHeader(http.StatusNoContent)
+		}
+		return err
+	}
+	return refuseMethod(w, "GET, HEAD, PUT, DELETE")
+}
+
+func (a *API) getFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient) error {
+	// A PUT to another node must be visible, and HTTP clients do not pass an index along.
+	if err := a.inLatest(r.Context(), func(*command.Reading) error { return nil }); err != nil {
+		return err
+	}
+	asked := &pb.StatFileRequest{Path: r.URL.Path, Version: r.URL.Query().Get("version")}
+	file, err := api.Stat(r.Context(), asked)
+	switch {
+	case err != nil:
+		return err
+	case file.Folder:
+		page, err := api.List(r.Context(), listRequest(r, asked.Path))
+		if err != nil {
+			return err
+		}
+		return writeListing(w, r, file, page)
+	case r.Method == http.MethodHead:
+		writeHead(w, file)
+		return nil
+	}
+	signed, err := api.Sign(r.Context(), &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{asked}, Relay: true})
+	if err != nil {
+		return err
+	}
+	describeFile(w, signed.Downloads[0].File)
+	r.SetPathValue("token", path.Base(signed.Downloads[0].Request.Url))
+	a.stores.ServeHTTP(w, r)
+	return nil
+}
+
+func describeFile(w http.ResponseWriter, file *pb.DriveFile) {
+	sum, _ := hex.DecodeString(file.Sha256)
+	w.Header().Set("ETag", strconv.Quote(file.Version))
+	w.Header().Set("Repr-Digest", digestOf(sum))
+}
+
+func digestOf(sha256 []byte) string {
+	return "sha-256=:" + base64.StdEncoding.EncodeToString(sha256) + ":"
+}
+
+// writeHead answers a HEAD request without asking the store.
+func writeHead(w http.ResponseWriter, file *pb.DriveFile) {
+	describeFile(w, file)
+	contentType, disposition := presentation(file.Name)
+	h := w.Header()
+	h.Set("Content-Type", contentType)
+	h.Set("Content-Disposition", disposition)
+	h.Set("Content-Length", strconv.FormatUint(file.Size, 10))
+	h.Set("Accept-Ranges", "bytes")
+}
+
+func (a *API) putFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient) error {
+	put := &pb.PutFile{New: r.Header.Get("If-None-Match") != "", IfVersion: strings.Trim(r.Header.Get("If-Match"), `"`)}
+	if put.New && r.Header.Get("If-None-Match") != "*" {
+		return fault.Invalid.New("the If-None-Match of a PUT can only be *")
+	}
+	asked, err := newUpload(r, r.URL.Path)
+	if err != nil {
+		return err
+	}
+	begun, err := api.Begin(r.Context(), &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{asked}})
+	if err != nil {
+		return err
+	}
+	put.Upload = begun.Uploads[0].Id
+	err = a.receive(w, r, func(v *command.Reading) (drive.Upload, bool) { return drive.FindUpload(v, put.Upload) })
+	if err == nil {
+		_, err = api.Op(r.Context(), &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Put{Put: put}}}})
+	}
+	if err == nil {
+		w.Header().Set("ETag", strconv.Quote(put.Upload))
+		w.WriteHeader(http.StatusCreated)
+		return nil
+	}
+	ctx, cancel := cleanupContext(r)
+	defer cancel()
+	_, _ = api.Abandon(ctx, &pb.AbandonUploadsRequest{Ids: []string{put.Upload}}) // or else it expires
+	if put.New && errors.Is(err, fault.Exists) || put.IfVersion != "" && errors.Is(err, fault.Conflict) {
+		http.Error(w, err.Error(), http.StatusPreconditionFailed)
+		return nil
+	}
+	return err
+}
+
+// cleanupContext outlives a request whose client has gone.
+func cleanupContext(r *http.Request) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(r.Context()), call.DefaultTimeout)
+}

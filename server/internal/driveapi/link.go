@@ -1,0 +1,211 @@
+package driveapi
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"encoding/base32"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/call"
+	"acquired/server/internal/stores"
+)
+
+const linkPrefix = "/s/"
+
+// linkToken returns the part of a link's URL that grants access: its id and a secret of 160 bits.
+func (a *API) linkToken(v *command.Reading, l drive.Link) (string, error) {
+	secret, err := a.keyring.Derive(v, fmt.Sprintf("acquired link v1 %s %d", l.ID, l.Secret), 20)
+	return l.ID.String() + "-" + strings.ToLower(base32.StdEncoding.EncodeToString(secret)), err
+}
+
+// Link returns the URL of a link.
+func (a *API) Link(ctx context.Context, req *pb.DriveLinkRequest) (*pb.DriveLinkResponse, error) {
+	v, err := a.latest(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	call.SetIndex(ctx, v.Index)
+	l, err := drive.AccessOf(v).Link(req.Id)
+	if err != nil {
+		return nil, err
+	}
+	if a.config.URL() == "" {
+		return nil, fault.Conflict.New("link %s has no URL, because this node has no HTTPS port: set https.listen", l.ID)
+	}
+	token, err := a.linkToken(v, l)
+	return &pb.DriveLinkResponse{Url: a.config.URL() + linkPrefix + token + "/" + url.PathEscape(l.File)}, err
+}
+
+// errNoLink is all that the holder of a wrong, revoked or inactive link is told.
+var errNoLink = fault.NotFound.New("there is nothing at this address")
+
+// Links returns the handler of /s/.
+func (a *API) Links() http.Handler { return handler(a.serveLink) }
+
+func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
+	token, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, linkPrefix), "/")
+	var l drive.Link
+	err := a.inLatest(r.Context(), func(v *command.Reading) (err error) {
+		l, err = a.checkToken(v, token)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	target := l.Root() // the name after a link to a file is decoration, so renaming does not break it
+	if l.File == "" {
+		target += "/" + rest
+	}
+	switch r.Method {
+	case http.MethodGet, http.MethodHead:
+		err = a.getByLink(w, r, l, target)
+	case http.MethodPut:
+		err = a.putByLink(w, r, l, target)
+	default:
+		return refuseMethod(w, "GET, HEAD, PUT")
+	}
+	if errors.Is(err, fault.NotFound) || r.Method != http.MethodPut && (errors.Is(err, fault.Invalid) || errors.Is(err, fault.Denied)) {
+		return errNoLink
+	}
+	return err
+}
+
+// inLatest reads the newest state, and does not keep it open during the transfer that follows.
+func (a *API) inLatest(ctx context.Context, read func(*command.Reading) error) error {
+	ctx, cancel := context.WithTimeout(ctx, call.DefaultTimeout)
+	defer cancel()
+	v, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	return read(v)
+}
+
+func (a *API) checkToken(v *command.Reading, token string) (drive.Link, error) {
+	text, _, _ := strings.Cut(token, "-")
+	id, _ := command.ParseID(text)
+	l, ok := drive.FindLink(v, id)
+	if !ok {
+		return l, errNoLink
+	}
+	want, err := a.linkToken(v, l)
+	if err == nil && subtle.ConstantTimeCompare([]byte(token), []byte(want)) != 1 {
+		err = errNoLink
+	}
+	return l, err
+}
+
+func (a *API) asLink(ctx context.Context, l drive.Link, read func(*command.Reading, *drive.Access) error) error {
+	return a.inLatest(ctx, func(v *command.Reading) error {
+		access, err := drive.AccessByLink(v, v.Time, l)
+		if err != nil {
+			return err
+		}
+		return read(v, access)
+	})
+}
+
+func (a *API) getByLink(w http.ResponseWriter, r *http.Request, l drive.Link, target string) error {
+	var respond func() error
+	err := a.asLink(r.Context(), l, func(v *command.Reading, access *drive.Access) error {
+		file, err := access.Stat(&pb.StatFileRequest{Path: target})
+		if err != nil {
+			return err
+		}
+		if file.Folder {
+			page, err := access.List(listRequest(r, target))
+			respond = func() error { return writeListing(w, r, file, page) }
+			return err
+		}
+		c, err := access.Content(&pb.StatFileRequest{Path: target})
+		if err != nil {
+			return err
+		}
+		tier, err := a.stores.Tier(v, c.Object.Tier)
+		respond = func() error { return a.sendByLink(w, r, l, tier, &c) }
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return respond()
+}
+
+func (a *API) sendByLink(w http.ResponseWriter, r *http.Request, l drive.Link, tier *stores.Tier, c *drive.Content) error {
+	if r.Method == http.MethodHead {
+		writeHead(w, c.File)
+		return nil
+	}
+	if err := checkWarm(r.Context(), tier, c); err != nil {
+		return err
+	}
+	if tier.S3 != nil && !c.Relay {
+		signed, err := tier.SignGet(r.Context(), downloadOf(c))
+		if err == nil {
+			http.Redirect(w, r, signed.URL, http.StatusFound)
+		}
+		return err
+	}
+	describeFile(w, c.File)
+	version, _ := command.ParseID(c.File.Version)
+	return explainMissing(c, tier.Send(w, r, downloadOf(c), func() error {
+		err := a.asLink(r.Context(), l, func(_ *command.Reading, access *drive.Access) error { return access.MayStillRead(version, l.ID) })
+		if errors.Is(err, fault.NotFound) {
+			return fault.Denied.New("the link is no longer valid")
+		}
+		return err
+	}))
+}
+
+func (a *API) putByLink(w http.ResponseWriter, r *http.Request, l drive.Link, target string) error {
+	if r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
+		return fault.Invalid.New("a PUT through a link cannot be conditional")
+	}
+	asked, err := newUpload(r, target)
+	if err != nil {
+		return err
+	}
+	nonce := []byte(rand.Text())
+	propose := func(ctx context.Context, req *statev1.LinkUploadRequest) error {
+		req.Share, req.SecretUnixNanos, req.Nonce = l.ID.String(), l.Secret, nonce
+		return hideDrive(a.server.ForwardSystem(ctx, drive.LinkUpload.Name, req))
+	}
+	if err := propose(r.Context(), &statev1.LinkUploadRequest{Stage: &statev1.LinkUploadRequest_Begin{Begin: asked}}); err != nil {
+		return err
+	}
+	err = a.receive(w, r, func(v *command.Reading) (drive.Upload, bool) { return drive.FindLinkUpload(v, nonce) })
+	if err == nil {
+		err = propose(r.Context(), &statev1.LinkUploadRequest{Stage: &statev1.LinkUploadRequest_Commit{Commit: true}})
+	}
+	if err != nil {
+		ctx, cancel := cleanupContext(r)
+		defer cancel()
+		_ = propose(ctx, &statev1.LinkUploadRequest{Stage: &statev1.LinkUploadRequest_Commit{}}) // or else it expires
+		return err
+	}
+	w.WriteHeader(http.StatusCreated)
+	return nil
+}
+
+// hideDrive replaces the refusals that name the drive, its project or its quotas.
+func hideDrive(err error) error {
+	switch kind := fault.KindOf(err); kind {
+	case fault.Insufficient, fault.Exhausted:
+		return kind.New("there is no space for this file")
+	case fault.Denied:
+		return kind.New("this link does not accept files")
+	}
+	return err
+}

@@ -1,0 +1,64 @@
+package driveapi
+
+import (
+	"encoding/json"
+	"html/template"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+)
+
+func listRequest(r *http.Request, folder string) *pb.ListFilesRequest {
+	return &pb.ListFilesRequest{Path: strings.TrimSuffix(folder, "/") + "/", Cursor: r.URL.Query().Get("cursor"), Limit: command.MaxLines}
+}
+
+// listing is a page of a folder. It has only names, so that a link reveals nothing above the folder.
+type listing struct {
+	Files  []listed `json:"files"`
+	Cursor string   `json:"cursor,omitempty"`
+}
+
+type listed struct {
+	Name   string `json:"name"`
+	Size   uint64 `json:"size"`
+	SHA256 string `json:"sha256,omitempty"`
+	URL    string `json:"url"`
+}
+
+var listingPage = template.Must(template.New("").Parse(`<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Files</title>
+<style>body { font-family: system-ui, sans-serif; margin: 2em } th, td { padding: .2em 1em .2em 0; text-align: left } td + td { text-align: right }</style>
+<h1>Files</h1>
+{{if .Files}}<table>
+<tr><th>Name</th><th>Bytes</th></tr>
+{{range .Files}}<tr><td><a href="{{.URL}}">{{.Name}}</a></td><td>{{.Size}}</td></tr>
+{{end}}</table>
+{{else}}<p>This folder is empty.</p>
+{{end}}{{with .Cursor}}<p><a href="?cursor={{.}}">Next page</a></p>
+{{end}}</html>
+`))
+
+// writeListing sends a page to browsers, and JSON to all others.
+func writeListing(w http.ResponseWriter, r *http.Request, folder *pb.DriveFile, page *pb.ListFilesResponse) error {
+	l, base := listing{Files: []listed{}, Cursor: page.Cursor}, strings.TrimSuffix(r.URL.EscapedPath(), "/")+"/"
+	for _, f := range page.Files {
+		name := strings.TrimPrefix(f.Path, folder.Path)
+		l.Files = append(l.Files, listed{name, f.Size, f.Sha256, base + strings.ReplaceAll(url.PathEscape(name), "%2F", "/")})
+	}
+	w.Header().Set("Vary", "Accept")
+	// Writing fails only if the client has gone.
+	if strings.Contains(r.Header.Get("Accept"), "text/html") {
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		_ = listingPage.Execute(w, l)
+	} else {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(l)
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package driveapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"io"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+	"acquired/server/internal/stores"
+)
+
+// newUpload describes the body of a PUT.
+func newUpload(r *http.Request, target string) (*pb.NewUpload, error) {
+	switch {
+	case !utf8.ValidString(target):
+		return nil, fault.Invalid.New("path %s is not valid UTF-8", fault.Quote(target))
+	case r.ContentLength < 0:
+		return nil, fault.Invalid.New("a PUT requires Content-Length, so that its space can be reserved")
+	case r.Header.Get("Content-Range") != "" || r.Header.Get("Content-Encoding") != "":
+		return nil, fault.Invalid.New("a PUT sends a whole file as it is: Content-Range and Content-Encoding are not supported")
+	}
+	return &pb.NewUpload{Path: target, Size: uint64(r.ContentLength)}, nil
+}
+
+// receive writes the body of a PUT to the object of an upload, and reports its hash to the cluster.
+// Permissions were checked when the upload began, and are checked again when it is committed.
+func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command.Reading) (drive.Upload, bool)) error {
+	var u drive.Upload
+	var tier *stores.Tier
+	stillOpen := func() error {
+		return a.inLatest(r.Context(), func(v *command.Reading) (err error) {
+			found, ok := find(v)
+			if !ok {
+				return fault.Conflict.New("the upload was abandoned")
+			}
+			if tier == nil {
+				u = found
+				tier, err = a.stores.Tier(v, u.Tier)
+			}
+			return err
+		})
+	}
+	transfer, err := a.stores.BeginTransfer(w, stillOpen)
+	if err != nil {
+		return err
+	}
+	defer transfer.End()
+	if err := tier.Writable(r.Context()); err != nil {
+		return err
+	}
+	hash := sha256.New()
+	if err := store(r.Context(), tier, &u, io.TeeReader(transfer.Reader(r.Body), hash)); err != nil {
+		return err
+	}
+	sum := hash.Sum(nil)
+	for _, name := range []string{"Repr-Digest", "Content-Digest"} {
+		if declared := r.Header.Get(name); declared != "" && !strings.Contains(declared, digestOf(sum)) {
+			return fault.Invalid.New("the body has the digest %s, which is not in its %s header", digestOf(sum), name)
+		}
+	}
+	return a.server.ForwardSystem(r.Context(), drive.Arrived.Name,
+		&statev1.UploadsArrivedRequest{Uploads: []*statev1.ArrivedUpload{{Upload: u.ID.String(), Sha256: sum}}})
+}
+
+// store streams an object. If it fails, ending the upload deletes the parts.
+func store(ctx context.Context, tier *stores.Tier, u *drive.Upload, body io.Reader) error {
+	key, options := drive.ObjectKey(u.Object), blob.Options{Label: label(u.Path), Class: tier.Class}
+	if u.Parts() == 1 {
+		return tier.Put(ctx, key, body, blob.Content{Size: int64(u.Size)}, options)
+	}
+	id, err := tier.BeginUpload(ctx, key, options)
+	if err != nil {
+		return err
+	}
+	for number := 1; number <= u.Parts(); number++ {
+		size := int64(u.SizeOfPart(number))
+		if err := tier.PutPart(ctx, key, id, number, io.LimitReader(body, size), blob.Content{Size: size}); err != nil {
+			return err
+		}
+	}
+	parts, err := tier.Parts(ctx, key, id)
+	if err != nil {
+		return err
+	}
+	return tier.Complete(ctx, key, id, parts)
+}

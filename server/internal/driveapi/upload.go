@@ -1,0 +1,244 @@
+package driveapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/drive"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+	"acquired/server/internal/stores"
+)
+
+// Begin adds to the response of the command what the store already has of each upload.
+func (a *API) Begin(ctx context.Context, req *pb.BeginUploadsRequest) (*pb.BeginUploadsResponse, error) {
+	if err := a.checkWritable(ctx, req); err != nil {
+		return nil, err
+	}
+	res, err := rpc.Propose(ctx, a.server, drive.Begin, req)
+	if err != nil {
+		return nil, err
+	}
+	res = proto.CloneOf(res)
+	if err := a.prepareUploads(ctx, res); err != nil {
+		if f, ok := errors.AsType[*fault.Fault](err); ok && f.Kind == fault.Unavailable {
+			err = f.With("outcome", string(fault.Unknown)) // the uploads exist, and a retry resumes them
+		}
+		return nil, err
+	}
+	return res, nil
+}
+
+// checkWritable refuses to reserve space in a store that is down. Other refusals are the command's.
+func (a *API) checkWritable(ctx context.Context, req *pb.BeginUploadsRequest) error {
+	v := a.server.View(call.Of(ctx).Caller)
+	defer v.Close()
+	access, open := drive.AccessOf(v), a.tiers(v)
+	for _, u := range req.Uploads[:min(len(req.Uploads), drive.MaxBatch)] {
+		if name, ok := access.UploadTier(u.GetPath()); ok {
+			if _, err := open.writable(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// prepareUploads opens multipart uploads, and looks for the bytes of resumed ones.
+func (a *API) prepareUploads(ctx context.Context, res *pb.BeginUploadsResponse) error {
+	v := a.server.View(call.Of(ctx).Caller)
+	defer v.Close()
+	open, opened := a.tiers(v), make([]*statev1.OpenedUpload, len(res.Uploads))
+	var tasks []func() error
+	for i, begun := range res.Uploads {
+		u, ok := drive.FindUpload(v, begun.Id)
+		if isNew := u.ID.Index == res.Index; !ok || u.Arrived || u.SHA256 == nil || isNew && u.Parts() == 1 {
+			continue
+		}
+		tier, err := open.get(u.Tier)
+		if err != nil {
+			return err
+		}
+		tasks = append(tasks, func() (err error) {
+			opened[i], err = prepareUpload(ctx, tier, &u, begun)
+			return err
+		})
+	}
+	err := inParallel(tasks)
+	if opened = slices.DeleteFunc(opened, func(o *statev1.OpenedUpload) bool { return o == nil }); len(opened) > 0 {
+		err = cmp.Or(err, a.server.ProposeSystem(drive.Opened.Name, &statev1.UploadsOpenedRequest{Uploads: opened}))
+	}
+	return err
+}
+
+// prepareUpload returns the multipart upload that it had to open, if any.
+func prepareUpload(ctx context.Context, tier *stores.Tier, u *drive.Upload, begun *pb.BegunUpload) (*statev1.OpenedUpload, error) {
+	key := drive.ObjectKey(u.Object)
+	if u.Multipart != "" {
+		parts, err := storedParts(ctx, tier, u)
+		for _, part := range parts {
+			begun.StoredParts = append(begun.StoredParts, uint32(part.Number))
+		}
+		if !errors.Is(err, fault.NotFound) {
+			return nil, err
+		}
+	}
+	var err error
+	if begun.Complete, err = isStored(ctx, tier, u); err != nil || begun.Complete || u.Parts() == 1 {
+		return nil, err
+	}
+	id, err := tier.BeginUpload(ctx, key, blob.Options{Label: label(u.Path), Class: tier.Class})
+	if err != nil {
+		return nil, err
+	}
+	return &statev1.OpenedUpload{Upload: begun.Id, Multipart: id, Replaces: u.Multipart}, nil
+}
+
+// label returns what is stored with an object so that it can be salvaged without the state.
+func label(path string) string {
+	const maxLabel = 1400
+	if len(path) > maxLabel {
+		return ""
+	}
+	return path
+}
+
+// storedParts returns the parts that the store has with the right size.
+func storedParts(ctx context.Context, tier *stores.Tier, u *drive.Upload) ([]blob.Part, error) {
+	parts, err := tier.Parts(ctx, drive.ObjectKey(u.Object), u.Multipart)
+	return slices.DeleteFunc(parts, func(p blob.Part) bool { return p.Number > u.Parts() || uint64(p.Size) != u.SizeOfPart(p.Number) }), err
+}
+
+func isStored(ctx context.Context, tier *stores.Tier, u *drive.Upload) (bool, error) {
+	object, err := tier.Stat(ctx, drive.ObjectKey(u.Object))
+	if errors.Is(err, fault.NotFound) {
+		return false, nil
+	}
+	return err == nil && uint64(object.Size) == u.Size, err
+}
+
+// SignUpload signs a PUT for exactly the bytes of each part.
+func (a *API) SignUpload(ctx context.Context, req *pb.SignUploadRequest) (*pb.SignUploadResponse, error) {
+	if err := checkBatch("parts", len(req.Parts)); err != nil {
+		return nil, err
+	}
+	v, err := a.latest(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	call.SetIndex(ctx, v.Index)
+	access, open, res := drive.AccessOf(v), a.tiers(v), &pb.SignUploadResponse{}
+	for _, part := range req.Parts {
+		u, relay, err := access.Upload(part.GetUpload(), "")
+		if err != nil {
+			return nil, err
+		}
+		content, err := contentOf(&u, part)
+		if err != nil {
+			return nil, err
+		}
+		tier, err := open.writable(ctx, u.Tier)
+		if err != nil {
+			return nil, err
+		}
+		put := stores.Upload{
+			Key: drive.ObjectKey(u.Object), Content: content, Label: label(u.Target), Relay: relay,
+			Grant: encodeGrant(v, &statev1.DriveGrant{Upload: part.Upload}),
+		}
+		if u.Parts() > 1 {
+			put.UploadID, put.Part = u.Multipart, int(part.Number)
+		}
+		signed, err := tier.SignPut(ctx, put)
+		if err != nil {
+			return nil, err
+		}
+		res.Requests = append(res.Requests, transferOf(signed))
+	}
+	return res, nil
+}
+
+// contentOf checks a part against its upload. A single part must have the hash that the upload began
+// with, so that no signed request can change an object.
+func contentOf(u *drive.Upload, part *pb.UploadPart) (blob.Content, error) {
+	strong, errStrong := hex.DecodeString(part.Sha256)
+	weak, errWeak := hex.DecodeString(part.Md5)
+	switch {
+	case errStrong != nil || errWeak != nil:
+		return blob.Content{}, fault.Invalid.New("upload %s: checksums must be hexadecimal", u.ID)
+	case part.Number < 1 || int(part.Number) > u.Parts():
+		return blob.Content{}, fault.Invalid.New("upload %s has the parts 1 to %d, not %d", u.ID, u.Parts(), part.Number)
+	case u.SHA256 == nil || u.Parts() == 1 && !bytes.Equal(strong, u.SHA256):
+		return blob.Content{}, fault.Conflict.New("upload %s did not begin with this SHA-256", u.ID)
+	case u.Parts() > 1 && u.Multipart == "":
+		return blob.Content{}, fault.Conflict.New("upload %s is not open in its store: begin it again", u.ID)
+	}
+	return blob.Content{Size: int64(u.SizeOfPart(int(part.Number))), SHA256: strong, MD5: weak}, nil
+}
+
+// Op first asks the stores which of the uploads are complete. That is a command of its own, so that a
+// retried request is the same request whatever the store answers.
+func (a *API) Op(ctx context.Context, req *pb.DriveOpRequest) (*pb.DriveOpResponse, error) {
+	if len(req.Steps) <= drive.MaxBatch && slices.ContainsFunc(req.Steps, func(s *pb.FileStep) bool { return s.GetPut() != nil }) {
+		if err := a.completeUploads(ctx, req.Steps); err != nil {
+			return nil, err
+		}
+	}
+	return rpc.Propose(ctx, a.server, drive.Op, req)
+}
+
+func (a *API) completeUploads(ctx context.Context, steps []*pb.FileStep) error {
+	v, err := a.latest(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	access, open, arrived := drive.AccessOf(v), a.tiers(v), make([]*statev1.ArrivedUpload, len(steps))
+	var tasks []func() error
+	for i, step := range steps {
+		u, _, err := access.Upload(step.GetPut().GetUpload(), step.GetPut().GetPath())
+		if err != nil || u.Arrived || u.SHA256 == nil {
+			continue // the command refuses it, or has stored its response
+		}
+		tier, err := open.writable(ctx, u.Tier)
+		if err != nil {
+			return err
+		}
+		tasks = append(tasks, func() error {
+			complete, err := completeUpload(ctx, tier, &u)
+			if complete {
+				arrived[i] = &statev1.ArrivedUpload{Upload: u.ID.String()}
+			}
+			return err
+		})
+	}
+	err = inParallel(tasks)
+	if arrived = slices.DeleteFunc(arrived, func(u *statev1.ArrivedUpload) bool { return u == nil }); len(arrived) > 0 {
+		err = cmp.Or(err, a.server.ProposeSystem(drive.Arrived.Name, &statev1.UploadsArrivedRequest{Uploads: arrived}))
+	}
+	return err
+}
+
+// completeUpload joins the parts if they are all there, and reports whether the store has the object.
+func completeUpload(ctx context.Context, tier *stores.Tier, u *drive.Upload) (bool, error) {
+	if u.Multipart != "" {
+		parts, err := storedParts(ctx, tier, u)
+		if err == nil && len(parts) == u.Parts() {
+			err = tier.Complete(ctx, drive.ObjectKey(u.Object), u.Multipart, parts)
+		}
+		if err != nil && !errors.Is(err, fault.NotFound) { // an earlier attempt may have joined them
+			return false, err
+		}
+	}
+	return isStored(ctx, tier, u)
+}
