@@ -50,6 +50,19 @@ var intervalLog = slices.Concat(usageLog, []step{
 
 const day = 24 * 3600e9
 
+// allowanceLog has the commands of a scheduler's connector.
+var allowanceLog = slices.Concat(allocationLog, []step{
+	{usage.Allow.Name, &pb.AllowRequest{
+		Resource: "/resource/cores", Plan: "basic", Measure: "calls", Connector: "a", Position: &pb.ConnectorPosition{SinceUnixNanos: 1},
+		Aliases: []*pb.ProjectAliases{{Project: "/project/physics", Names: []string{"physics"}}},
+		Sizes:   []*pb.AllowanceSize{{Project: "/project/physics", Want: 20, WaitingJobs: 1, Jobs: []*pb.WaitingJob{{Id: "1", Project: "/project/physics"}}}},
+	}},
+	{usage.Allow.Name, &pb.AllowRequest{
+		Resource: "/resource/cores", Plan: "basic", Measure: "calls", Connector: "a", Records: []*pb.UsageRecord{used("k", "basic", 9e6, "calls", "4")},
+	}},
+	{usage.DropAllowances.Name, &pb.DropAllowancesRequest{Resource: "/resource/cores"}},
+})
+
 // allocationLog has the commands of allocations.
 var allocationLog = slices.Concat(correctionLog, []step{
 	{ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: "/account/pool", Asset: "USD", Overdraft: ledger.Unlimited}},

@@ -53,6 +53,7 @@ func TestDocumentScripts(t *testing.T) {
 			env.Setenv("MAILPIT", "127.0.0.1:"+strconv.Itoa(port+6))
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)
+			env.Values[scriptTest{}] = env.T()
 			return err
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
@@ -67,6 +68,7 @@ func TestDocumentScripts(t *testing.T) {
 			"shape":      shapeOfOutput,
 			"shown":      shownOutput,
 			"sshkeys":    sshKeys,
+			"slurm":      startSlurm,
 			"expiring":   expiringCertificates,
 		},
 	})
@@ -394,7 +396,8 @@ var (
 	scriptPrefix     = regexp.MustCompile(`^(\[\S+\] )*(! )?(exec |eventually |status \d+ )`)
 	scriptBackground = regexp.MustCompile(` &(\w+&)?$`)
 	// scriptWords are what a person types for what a script has.
-	scriptWords = strings.NewReplacer(" --base-port $BASE_PORT", "", "$WORK", "$PWD", "$HTTP", "http://127.0.0.1:7402", "${:}", ":")
+	scriptWords = strings.NewReplacer("$UNIX_USER", "rosa", " --interval 1s", "",
+		" --base-port $BASE_PORT", "", "$WORK", "$PWD", "$HTTP", "http://127.0.0.1:7402", "${:}", ":")
 )
 
 // scriptCommands gives the commands of a script as people would type them.

@@ -27,6 +27,7 @@ import (
 	"acquired/cmd/acquired/notify"
 	"acquired/cmd/acquired/project"
 	"acquired/cmd/acquired/request"
+	"acquired/cmd/acquired/slurm"
 	"acquired/cmd/acquired/usage"
 	"acquired/server/password"
 )
@@ -59,6 +60,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 		notify.Command(g),
 		project.Command(g),
 		request.Command(g),
+		slurm.Command(g),
 		usage.Command(g),
 		cli.VersionCommand(g),
 		job.WorkerCommand(g),

@@ -67,7 +67,7 @@ func (o *operation) captureHold(s *pb.CaptureHold) (result, error) {
 	if err := mustBeOpenHold(&h); err != nil {
 		return result{}, err
 	}
-	if err := mustBeOpen(append([]*page{debit, credit}, paid.pages...)...); err != nil {
+	if err := o.mustBeOpenToCapture(debit, append([]*page{credit}, paid.pages...)...); err != nil {
 		return result{}, err
 	}
 	if err := o.effectiveAt(s.EffectiveUnixNanos); err != nil {

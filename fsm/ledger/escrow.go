@@ -146,9 +146,13 @@ func partOfEscrow(tx *command.Tx, name string) string {
 func escrow(tx *command.Tx, body identified) error { return escrowFor(tx, body, "") }
 
 func escrowFor(tx *command.Tx, body identified, paidFor string) error {
+	return escrowAs(tx, body, paidFor, false)
+}
+
+func escrowAs(tx *command.Tx, body identified, paidFor string, delivered bool) error {
 	s := stepWith(body)
 	o := &operation{book: openBook(tx, 1), steps: []*pb.Step{s}, bodies: []string{canonical(body.ProtoReflect())}}
-	o.trusted, o.paidFor = true, paidFor
+	o.trusted, o.paidFor, o.delivered = true, paidFor, delivered
 	err := tx.Step(func() error {
 		if _, err := o.make(0, s); err != nil {
 			return err

@@ -30,6 +30,8 @@ type operation struct {
 	receipted int
 	// paidFor is the description in a receipt that a domain issues.
 	paidFor string
+	// delivered is set by CaptureDelivered.
+	delivered bool
 }
 
 // result is what a step gives beside its entries.

@@ -72,11 +72,13 @@ func (b *bill) collectFromAllocations(tx *command.Tx, all versions, amount money
 		if part.IsZero() || i < 0 && len(b.payments)+len(b.payer.Accounts) >= maxPayments {
 			continue
 		}
+		captured := b.captureFromAllocation(tx, a.account, part)
+		part = reduced(part, captured)
 		a.reclaim(tx, part)
 		if part = least(part, amountsOf(tx, a.account, tx.Time).Reservable); !part.IsZero() {
 			part = b.pay(tx, a.account, to, part)
 		}
-		if i >= 0 {
+		if part = added(part, captured); i >= 0 {
 			b.payments[i].amount = added(paid, part)
 		} else if !part.IsZero() {
 			b.payments = append(b.payments, payment{account: a.account, amount: part})

@@ -15,6 +15,9 @@ import (
 var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
+	if err := checkNoJobsRun(tx, p); err != nil {
+		return err
+	}
 	switch {
 	case tree.IsProject(p):
 		if err := payLast(tx, p); err != nil || tx.Format < 3 {
@@ -94,6 +97,7 @@ func (s *sent) predatesRemoval(r kv.Reader) bool {
 // onRemove cancels a project's allocations, and keeps the next project at its path from inheriting
 // this month's spending or late records.
 func onRemove(tx *command.Tx, p path.Path) {
+	removeAllowances(tx, p)
 	if tx.Format >= 3 && tree.IsProject(p) {
 		month, _ := calendar.Month(tx.Time)
 		allSpent.Delete(tx.Tx, spentKey{month, p})

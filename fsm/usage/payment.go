@@ -129,7 +129,9 @@ func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
 	b.refundAllocations(tx, all)
 	switch left := b.outstanding(payable); {
 	case left.Sign() > 0 && active:
-		b.collect(tx, all, b.collectFromAllocations(tx, all, clamped(left)))
+		b.collect(tx, all, b.captureFromPayers(tx, b.collectFromAllocations(tx, all, clamped(left))))
+	case left.Sign() > 0:
+		b.captureFromPayers(tx, clamped(left))
 	case left.Sign() < 0: // what was written off was never paid, so it is reduced first
 		excess := left.Neg(left)
 		cancelled := smaller(excess, orZero(b.writtenOff))

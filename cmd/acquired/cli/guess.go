@@ -36,6 +36,7 @@ var topics = []topic{
 	{"pay deposit fund", []string{"ledger transfer"}},
 	{"reserve reservation", []string{"ledger hold", "claim place"}},
 	{"resource", []string{"claim put-resource", "claim resources"}},
+	{"sbatch sacct sacctmgr sbank allowance connector", []string{"slurm run", "slurm balance"}},
 	{"queue", []string{"job create-queue", "job queues"}},
 	{"fairshare fair-share", []string{"job set-share"}},
 	{"backup", []string{"cluster snapshot save"}},

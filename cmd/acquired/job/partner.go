@@ -28,7 +28,7 @@ func (p *partnerFlag) register(cmd *cobra.Command) {
 func (p partnerFlag) connect(ctx context.Context, g *cli.Globals, log *slog.Logger) (*client.Client, error) {
 	there := *g
 	there.Context, there.As = string(p), ""
-	c, _, err := loginFlags{}.connect(ctx, &there, log)
+	c, _, err := new(cli.ServiceLogin).Connect(ctx, &there, log)
 	if err != nil {
 		return nil, fmt.Errorf("partner: %w", err)
 	}
@@ -38,7 +38,7 @@ func (p partnerFlag) connect(ctx context.Context, g *cli.Globals, log *slog.Logg
 func forwardCommand(g *cli.Globals) *cobra.Command {
 	var f forward.Forwarder
 	var partner partnerFlag
-	var login loginFlags
+	var login cli.ServiceLogin
 	var cores uint32
 	w := work.Worker{Forwards: true}
 	cmd := &cobra.Command{
@@ -56,7 +56,7 @@ When forward is interrupted, its jobs keep running at the partner, and the next 
 			w.Queues, w.Log = args, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			// Only the cores bound how much is forwarded: the partner decides what fits.
 			w.Size = &pb.JobSize{CoreThousandths: 1000 * uint64(cores), MemoryMib: 1 << 40, Gpus: 1_000_000}
-			if f.Local, _, err = login.connect(life, g, w.Log); err != nil {
+			if f.Local, _, err = login.Connect(life, g, w.Log); err != nil {
 				return err
 			}
 			defer f.Local.Close()
@@ -80,7 +80,7 @@ When forward is interrupted, its jobs keep running at the partner, and the next 
 	flags.Uint32Var(&cores, "cores", 1000, "how many cores the forwarded jobs may request together")
 	flags.StringVar(&w.Host, "host", "", "the name under which the forwarder is listed and drained (default: the host name)")
 	cli.DurationVar(flags, &w.Lease, "lease", time.Minute, "how long the forwarder may be unreachable before another picks up its jobs, 15s to 7d")
-	login.register(flags)
+	login.Register(flags, "worker")
 	return cmd
 }
 

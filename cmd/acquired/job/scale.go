@@ -16,7 +16,7 @@ import (
 
 func scaleCommand(g *cli.Globals) *cobra.Command {
 	var config scaler.Config
-	var login loginFlags
+	var login cli.ServiceLogin
 	cmd := &cobra.Command{
 		Use:   "scale QUEUE --start CMD --stop CMD --max N",
 		Short: "Start machines while jobs wait, and stop idle ones (autoscaling)",
@@ -46,7 +46,7 @@ Machines keep running when scale exits. Start it again with the same --state fil
 				config.State = filepath.Join(contexts.Home, "scale-"+config.Name+".json")
 			}
 			config.Log, config.Output = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)), os.Stderr
-			c, _, err := login.connect(cmd.Context(), g, config.Log)
+			c, _, err := login.Connect(cmd.Context(), g, config.Log)
 			if err != nil {
 				return err
 			}
@@ -64,7 +64,7 @@ Machines keep running when scale exits. Start it again with the same --state fil
 	cli.DurationVar(flags, &config.Interval, "interval", 5*time.Second, "how often to look at the queue")
 	flags.StringVar(&config.Name, "name", "", "machines are named NAME-1, NAME-2 and so on (default: the last part of the queue's path)")
 	flags.StringVar(&config.State, "state", "", "file that lists the machines (default: scale-NAME.json beside your contexts)")
-	login.register(flags)
+	login.Register(flags, "worker")
 	for _, name := range []string{"start", "stop", "max"} {
 		cli.RequireFlag(cmd, name)
 	}

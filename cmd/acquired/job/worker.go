@@ -36,7 +36,7 @@ func WorkerCommand(g *cli.Globals) *cobra.Command {
 // workerFlags are those of "worker run".
 type workerFlags struct {
 	size              sizeFlags
-	login             loginFlags
+	login             cli.ServiceLogin
 	lease, grace      time.Duration
 	state, logs, user string
 	host, scratch     string
@@ -94,7 +94,7 @@ lease expires or, with --state, as soon as it restarts.`,
 	flags.StringArrayVar(&f.passEnv, "pass-env", nil, "NAME of a variable to pass on to jobs, or NAME=VALUE to set one; may be repeated")
 	flags.StringArrayVar(&f.allowEnv, "allow-env", nil, "NAME of a variable that jobs may set for COMMAND; may be repeated")
 	flags.BoolVar(&f.refuses, "may-refuse", false, "COMMAND declines a job, free of charge, by exiting with 69; a brokered job then moves on")
-	f.login.register(flags)
+	f.login.Register(flags, "worker")
 	return cmd
 }
 
@@ -120,7 +120,7 @@ func (f *workerFlags) run(ctx context.Context, g *cli.Globals, log *slog.Logger,
 			}
 		}
 	}
-	c, secrets, err := f.login.connect(ctx, g, log)
+	c, secrets, err := f.login.Connect(ctx, g, log)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ scripts:
 contents:
   - {src: bin/acquired, dst: /usr/bin/acquired}
   - {src: packaging/acquired@.service, dst: /usr/lib/systemd/system/acquired@.service}
+  - {src: packaging/acquired-slurm.service, dst: /usr/lib/systemd/system/acquired-slurm.service}
   - {src: man/acquired.1.gz, dst: /usr/share/man/man1/acquired.1.gz}
   - {src: completions/acquired.bash, dst: /usr/share/bash-completion/completions/acquired}
   - {src: completions/acquired.fish, dst: /usr/share/fish/vendor_completions.d/acquired.fish}

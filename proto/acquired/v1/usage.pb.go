@@ -451,6 +451,181 @@ func (x *UsageResult) GetFirstIndex() uint64 {
 	return 0
 }
 
+type AllowRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	Plan     string                 `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`
+	// The only measure that the plan may charge for.
+	Measure string `protobuf:"bytes,3,opt,name=measure,proto3" json:"measure,omitempty"`
+	// Names the connector's process, in 1 to 255 bytes.
+	Connector string `protobuf:"bytes,4,opt,name=connector,proto3" json:"connector,omitempty"`
+	// A connector that is known to have exited, and need not be waited for.
+	Replaces string `protobuf:"bytes,5,opt,name=replaces,proto3" json:"replaces,omitempty"`
+	// At most 1000 of each. The records must be of the resource.
+	Records []*UsageRecord    `protobuf:"bytes,6,rep,name=records,proto3" json:"records,omitempty"`
+	Sizes   []*AllowanceSize  `protobuf:"bytes,7,rep,name=sizes,proto3" json:"sizes,omitempty"`
+	Aliases []*ProjectAliases `protobuf:"bytes,8,rep,name=aliases,proto3" json:"aliases,omitempty"`
+	// If set, it replaces the stored position.
+	Position      *ConnectorPosition `protobuf:"bytes,9,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowRequest) Reset() {
+	*x = AllowRequest{}
+	mi := &file_acquired_v1_usage_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowRequest) ProtoMessage() {}
+
+func (x *AllowRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowRequest.ProtoReflect.Descriptor instead.
+func (*AllowRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *AllowRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *AllowRequest) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
+}
+
+func (x *AllowRequest) GetMeasure() string {
+	if x != nil {
+		return x.Measure
+	}
+	return ""
+}
+
+func (x *AllowRequest) GetConnector() string {
+	if x != nil {
+		return x.Connector
+	}
+	return ""
+}
+
+func (x *AllowRequest) GetReplaces() string {
+	if x != nil {
+		return x.Replaces
+	}
+	return ""
+}
+
+func (x *AllowRequest) GetRecords() []*UsageRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *AllowRequest) GetSizes() []*AllowanceSize {
+	if x != nil {
+		return x.Sizes
+	}
+	return nil
+}
+
+func (x *AllowRequest) GetAliases() []*ProjectAliases {
+	if x != nil {
+		return x.Aliases
+	}
+	return nil
+}
+
+func (x *AllowRequest) GetPosition() *ConnectorPosition {
+	if x != nil {
+		return x.Position
+	}
+	return nil
+}
+
+type AllowResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// One for each record, in order.
+	Results []*UsageResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
+	// One for each size, in order.
+	Allowances    []*AllowanceState `protobuf:"bytes,3,rep,name=allowances,proto3" json:"allowances,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowResponse) Reset() {
+	*x = AllowResponse{}
+	mi := &file_acquired_v1_usage_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowResponse) ProtoMessage() {}
+
+func (x *AllowResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowResponse.ProtoReflect.Descriptor instead.
+func (*AllowResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *AllowResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *AllowResponse) GetResults() []*UsageResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *AllowResponse) GetAllowances() []*AllowanceState {
+	if x != nil {
+		return x.Allowances
+	}
+	return nil
+}
+
 type RetryUsageRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
@@ -467,7 +642,7 @@ type RetryUsageRequest struct {
 
 func (x *RetryUsageRequest) Reset() {
 	*x = RetryUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -479,7 +654,7 @@ func (x *RetryUsageRequest) String() string {
 func (*RetryUsageRequest) ProtoMessage() {}
 
 func (x *RetryUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -492,7 +667,7 @@ func (x *RetryUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryUsageRequest.ProtoReflect.Descriptor instead.
 func (*RetryUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RetryUsageRequest) GetResource() string {
@@ -542,7 +717,7 @@ type RetryUsageResponse struct {
 
 func (x *RetryUsageResponse) Reset() {
 	*x = RetryUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -554,7 +729,7 @@ func (x *RetryUsageResponse) String() string {
 func (*RetryUsageResponse) ProtoMessage() {}
 
 func (x *RetryUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -567,7 +742,7 @@ func (x *RetryUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryUsageResponse.ProtoReflect.Descriptor instead.
 func (*RetryUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RetryUsageResponse) GetResults() []*RetriedUsage {
@@ -604,7 +779,7 @@ type RetriedUsage struct {
 
 func (x *RetriedUsage) Reset() {
 	*x = RetriedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[8]
+	mi := &file_acquired_v1_usage_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -616,7 +791,7 @@ func (x *RetriedUsage) String() string {
 func (*RetriedUsage) ProtoMessage() {}
 
 func (x *RetriedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[8]
+	mi := &file_acquired_v1_usage_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -629,7 +804,7 @@ func (x *RetriedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedUsage.ProtoReflect.Descriptor instead.
 func (*RetriedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RetriedUsage) GetSource() string {
@@ -674,7 +849,7 @@ type DiscardUsageRequest struct {
 
 func (x *DiscardUsageRequest) Reset() {
 	*x = DiscardUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[9]
+	mi := &file_acquired_v1_usage_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -686,7 +861,7 @@ func (x *DiscardUsageRequest) String() string {
 func (*DiscardUsageRequest) ProtoMessage() {}
 
 func (x *DiscardUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[9]
+	mi := &file_acquired_v1_usage_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -699,7 +874,7 @@ func (x *DiscardUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardUsageRequest.ProtoReflect.Descriptor instead.
 func (*DiscardUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DiscardUsageRequest) GetResource() string {
@@ -740,7 +915,7 @@ type DiscardUsageResponse struct {
 
 func (x *DiscardUsageResponse) Reset() {
 	*x = DiscardUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[10]
+	mi := &file_acquired_v1_usage_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -752,7 +927,7 @@ func (x *DiscardUsageResponse) String() string {
 func (*DiscardUsageResponse) ProtoMessage() {}
 
 func (x *DiscardUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[10]
+	mi := &file_acquired_v1_usage_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -765,7 +940,7 @@ func (x *DiscardUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardUsageResponse.ProtoReflect.Descriptor instead.
 func (*DiscardUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DiscardUsageResponse) GetIndex() uint64 {
@@ -791,7 +966,7 @@ type SettleUsageRequest struct {
 
 func (x *SettleUsageRequest) Reset() {
 	*x = SettleUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[11]
+	mi := &file_acquired_v1_usage_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -803,7 +978,7 @@ func (x *SettleUsageRequest) String() string {
 func (*SettleUsageRequest) ProtoMessage() {}
 
 func (x *SettleUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[11]
+	mi := &file_acquired_v1_usage_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -816,7 +991,7 @@ func (x *SettleUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleUsageRequest.ProtoReflect.Descriptor instead.
 func (*SettleUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SettleUsageRequest) GetProject() string {
@@ -838,7 +1013,7 @@ type SettleUsageResponse struct {
 
 func (x *SettleUsageResponse) Reset() {
 	*x = SettleUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[12]
+	mi := &file_acquired_v1_usage_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -850,7 +1025,7 @@ func (x *SettleUsageResponse) String() string {
 func (*SettleUsageResponse) ProtoMessage() {}
 
 func (x *SettleUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[12]
+	mi := &file_acquired_v1_usage_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -863,7 +1038,7 @@ func (x *SettleUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleUsageResponse.ProtoReflect.Descriptor instead.
 func (*SettleUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SettleUsageResponse) GetIndex() uint64 {
@@ -901,7 +1076,7 @@ type SetUsageTermsRequest struct {
 
 func (x *SetUsageTermsRequest) Reset() {
 	*x = SetUsageTermsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[13]
+	mi := &file_acquired_v1_usage_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1088,7 @@ func (x *SetUsageTermsRequest) String() string {
 func (*SetUsageTermsRequest) ProtoMessage() {}
 
 func (x *SetUsageTermsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[13]
+	mi := &file_acquired_v1_usage_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1101,7 @@ func (x *SetUsageTermsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUsageTermsRequest.ProtoReflect.Descriptor instead.
 func (*SetUsageTermsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetUsageTermsRequest) GetSlackDays() uint32 {
@@ -952,7 +1127,7 @@ type SetUsageTermsResponse struct {
 
 func (x *SetUsageTermsResponse) Reset() {
 	*x = SetUsageTermsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[14]
+	mi := &file_acquired_v1_usage_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -964,7 +1139,7 @@ func (x *SetUsageTermsResponse) String() string {
 func (*SetUsageTermsResponse) ProtoMessage() {}
 
 func (x *SetUsageTermsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[14]
+	mi := &file_acquired_v1_usage_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -977,7 +1152,7 @@ func (x *SetUsageTermsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUsageTermsResponse.ProtoReflect.Descriptor instead.
 func (*SetUsageTermsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetUsageTermsResponse) GetIndex() uint64 {
@@ -995,7 +1170,7 @@ type UsageTermsRequest struct {
 
 func (x *UsageTermsRequest) Reset() {
 	*x = UsageTermsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[15]
+	mi := &file_acquired_v1_usage_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1182,7 @@ func (x *UsageTermsRequest) String() string {
 func (*UsageTermsRequest) ProtoMessage() {}
 
 func (x *UsageTermsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[15]
+	mi := &file_acquired_v1_usage_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1195,7 @@ func (x *UsageTermsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageTermsRequest.ProtoReflect.Descriptor instead.
 func (*UsageTermsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{17}
 }
 
 type UsageTermsResponse struct {
@@ -1036,7 +1211,7 @@ type UsageTermsResponse struct {
 
 func (x *UsageTermsResponse) Reset() {
 	*x = UsageTermsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[16]
+	mi := &file_acquired_v1_usage_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1048,7 +1223,7 @@ func (x *UsageTermsResponse) String() string {
 func (*UsageTermsResponse) ProtoMessage() {}
 
 func (x *UsageTermsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[16]
+	mi := &file_acquired_v1_usage_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1061,7 +1236,7 @@ func (x *UsageTermsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageTermsResponse.ProtoReflect.Descriptor instead.
 func (*UsageTermsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UsageTermsResponse) GetSlackDays() uint32 {
@@ -1120,7 +1295,7 @@ type UsageReportRequest struct {
 
 func (x *UsageReportRequest) Reset() {
 	*x = UsageReportRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[17]
+	mi := &file_acquired_v1_usage_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1307,7 @@ func (x *UsageReportRequest) String() string {
 func (*UsageReportRequest) ProtoMessage() {}
 
 func (x *UsageReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[17]
+	mi := &file_acquired_v1_usage_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1320,7 @@ func (x *UsageReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReportRequest.ProtoReflect.Descriptor instead.
 func (*UsageReportRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UsageReportRequest) GetProject() string {
@@ -1215,7 +1390,7 @@ type UsageReportResponse struct {
 
 func (x *UsageReportResponse) Reset() {
 	*x = UsageReportResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[18]
+	mi := &file_acquired_v1_usage_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1227,7 +1402,7 @@ func (x *UsageReportResponse) String() string {
 func (*UsageReportResponse) ProtoMessage() {}
 
 func (x *UsageReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[18]
+	mi := &file_acquired_v1_usage_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1240,7 +1415,7 @@ func (x *UsageReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReportResponse.ProtoReflect.Descriptor instead.
 func (*UsageReportResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UsageReportResponse) GetRows() []*UsageRow {
@@ -1283,7 +1458,7 @@ type UsageRow struct {
 
 func (x *UsageRow) Reset() {
 	*x = UsageRow{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[19]
+	mi := &file_acquired_v1_usage_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1470,7 @@ func (x *UsageRow) String() string {
 func (*UsageRow) ProtoMessage() {}
 
 func (x *UsageRow) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[19]
+	mi := &file_acquired_v1_usage_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1483,7 @@ func (x *UsageRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRow.ProtoReflect.Descriptor instead.
 func (*UsageRow) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UsageRow) GetMonth() string {
@@ -1432,7 +1607,7 @@ type UsageBillsRequest struct {
 
 func (x *UsageBillsRequest) Reset() {
 	*x = UsageBillsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[20]
+	mi := &file_acquired_v1_usage_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1619,7 @@ func (x *UsageBillsRequest) String() string {
 func (*UsageBillsRequest) ProtoMessage() {}
 
 func (x *UsageBillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[20]
+	mi := &file_acquired_v1_usage_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1632,7 @@ func (x *UsageBillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBillsRequest.ProtoReflect.Descriptor instead.
 func (*UsageBillsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UsageBillsRequest) GetProject() string {
@@ -1499,7 +1674,7 @@ type UsageBillsResponse struct {
 
 func (x *UsageBillsResponse) Reset() {
 	*x = UsageBillsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[21]
+	mi := &file_acquired_v1_usage_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1686,7 @@ func (x *UsageBillsResponse) String() string {
 func (*UsageBillsResponse) ProtoMessage() {}
 
 func (x *UsageBillsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[21]
+	mi := &file_acquired_v1_usage_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1699,7 @@ func (x *UsageBillsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBillsResponse.ProtoReflect.Descriptor instead.
 func (*UsageBillsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UsageBillsResponse) GetBills() []*UsageBill {
@@ -1570,7 +1745,7 @@ type UsageBill struct {
 
 func (x *UsageBill) Reset() {
 	*x = UsageBill{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	mi := &file_acquired_v1_usage_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1582,7 +1757,7 @@ func (x *UsageBill) String() string {
 func (*UsageBill) ProtoMessage() {}
 
 func (x *UsageBill) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	mi := &file_acquired_v1_usage_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1595,7 +1770,7 @@ func (x *UsageBill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBill.ProtoReflect.Descriptor instead.
 func (*UsageBill) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UsageBill) GetProject() string {
@@ -1713,7 +1888,7 @@ type UsageLine struct {
 
 func (x *UsageLine) Reset() {
 	*x = UsageLine{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[23]
+	mi := &file_acquired_v1_usage_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1900,7 @@ func (x *UsageLine) String() string {
 func (*UsageLine) ProtoMessage() {}
 
 func (x *UsageLine) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[23]
+	mi := &file_acquired_v1_usage_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,7 +1913,7 @@ func (x *UsageLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageLine.ProtoReflect.Descriptor instead.
 func (*UsageLine) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UsageLine) GetMetric() string {
@@ -1812,7 +1987,7 @@ type UsageRecordsRequest struct {
 
 func (x *UsageRecordsRequest) Reset() {
 	*x = UsageRecordsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[24]
+	mi := &file_acquired_v1_usage_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +1999,7 @@ func (x *UsageRecordsRequest) String() string {
 func (*UsageRecordsRequest) ProtoMessage() {}
 
 func (x *UsageRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[24]
+	mi := &file_acquired_v1_usage_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +2012,7 @@ func (x *UsageRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRecordsRequest.ProtoReflect.Descriptor instead.
 func (*UsageRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UsageRecordsRequest) GetProject() string {
@@ -1907,7 +2082,7 @@ type UsageRecordsResponse struct {
 
 func (x *UsageRecordsResponse) Reset() {
 	*x = UsageRecordsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[25]
+	mi := &file_acquired_v1_usage_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1919,7 +2094,7 @@ func (x *UsageRecordsResponse) String() string {
 func (*UsageRecordsResponse) ProtoMessage() {}
 
 func (x *UsageRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[25]
+	mi := &file_acquired_v1_usage_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1932,7 +2107,7 @@ func (x *UsageRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRecordsResponse.ProtoReflect.Descriptor instead.
 func (*UsageRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UsageRecordsResponse) GetRecords() []*CountedUsage {
@@ -1980,7 +2155,7 @@ type CountedUsage struct {
 
 func (x *CountedUsage) Reset() {
 	*x = CountedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[26]
+	mi := &file_acquired_v1_usage_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2167,7 @@ func (x *CountedUsage) String() string {
 func (*CountedUsage) ProtoMessage() {}
 
 func (x *CountedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[26]
+	mi := &file_acquired_v1_usage_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2180,7 @@ func (x *CountedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountedUsage.ProtoReflect.Descriptor instead.
 func (*CountedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CountedUsage) GetSource() string {
@@ -2154,7 +2329,7 @@ type FailedUsageRequest struct {
 
 func (x *FailedUsageRequest) Reset() {
 	*x = FailedUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[27]
+	mi := &file_acquired_v1_usage_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +2341,7 @@ func (x *FailedUsageRequest) String() string {
 func (*FailedUsageRequest) ProtoMessage() {}
 
 func (x *FailedUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[27]
+	mi := &file_acquired_v1_usage_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +2354,7 @@ func (x *FailedUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsageRequest.ProtoReflect.Descriptor instead.
 func (*FailedUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FailedUsageRequest) GetResource() string {
@@ -2214,7 +2389,7 @@ type FailedUsageResponse struct {
 
 func (x *FailedUsageResponse) Reset() {
 	*x = FailedUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[28]
+	mi := &file_acquired_v1_usage_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2226,7 +2401,7 @@ func (x *FailedUsageResponse) String() string {
 func (*FailedUsageResponse) ProtoMessage() {}
 
 func (x *FailedUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[28]
+	mi := &file_acquired_v1_usage_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2239,7 +2414,7 @@ func (x *FailedUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsageResponse.ProtoReflect.Descriptor instead.
 func (*FailedUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FailedUsageResponse) GetFailed() []*FailedUsage {
@@ -2268,7 +2443,7 @@ type FailedUsage struct {
 
 func (x *FailedUsage) Reset() {
 	*x = FailedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[29]
+	mi := &file_acquired_v1_usage_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2280,7 +2455,7 @@ func (x *FailedUsage) String() string {
 func (*FailedUsage) ProtoMessage() {}
 
 func (x *FailedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[29]
+	mi := &file_acquired_v1_usage_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2293,7 +2468,7 @@ func (x *FailedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsage.ProtoReflect.Descriptor instead.
 func (*FailedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FailedUsage) GetRecord() *UsageRecord {
@@ -2325,7 +2500,7 @@ type VerifyUsageRequest struct {
 
 func (x *VerifyUsageRequest) Reset() {
 	*x = VerifyUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[30]
+	mi := &file_acquired_v1_usage_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2512,7 @@ func (x *VerifyUsageRequest) String() string {
 func (*VerifyUsageRequest) ProtoMessage() {}
 
 func (x *VerifyUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[30]
+	mi := &file_acquired_v1_usage_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2525,7 @@ func (x *VerifyUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyUsageRequest.ProtoReflect.Descriptor instead.
 func (*VerifyUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{32}
 }
 
 type VerifyUsageResponse struct {
@@ -2366,7 +2541,7 @@ type VerifyUsageResponse struct {
 
 func (x *VerifyUsageResponse) Reset() {
 	*x = VerifyUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[31]
+	mi := &file_acquired_v1_usage_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2378,7 +2553,7 @@ func (x *VerifyUsageResponse) String() string {
 func (*VerifyUsageResponse) ProtoMessage() {}
 
 func (x *VerifyUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[31]
+	mi := &file_acquired_v1_usage_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2391,7 +2566,7 @@ func (x *VerifyUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyUsageResponse.ProtoReflect.Descriptor instead.
 func (*VerifyUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *VerifyUsageResponse) GetIndex() uint64 {
@@ -2426,7 +2601,7 @@ var File_acquired_v1_usage_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a!acquired/v1/usage_statement.proto\"\xec\x02\n" +
+	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_allowance.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a!acquired/v1/usage_statement.proto\"\xec\x02\n" +
 	"\vUsageRecord\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -2458,7 +2633,23 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\x06reason\x12\x1e\n" +
 	"\adiffers\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\adiffers\x12%\n" +
 	"\vfirst_index\x18\x04 \x01(\x04B\x04\x80\xa6&\x01R\n" +
-	"firstIndex\"\x8c\x01\n" +
+	"firstIndex\"\xeb\x02\n" +
+	"\fAllowRequest\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
+	"\x04plan\x18\x02 \x01(\tR\x04plan\x12\x18\n" +
+	"\ameasure\x18\x03 \x01(\tR\ameasure\x12\x1c\n" +
+	"\tconnector\x18\x04 \x01(\tR\tconnector\x12\x1a\n" +
+	"\breplaces\x18\x05 \x01(\tR\breplaces\x122\n" +
+	"\arecords\x18\x06 \x03(\v2\x18.acquired.v1.UsageRecordR\arecords\x120\n" +
+	"\x05sizes\x18\a \x03(\v2\x1a.acquired.v1.AllowanceSizeR\x05sizes\x125\n" +
+	"\aaliases\x18\b \x03(\v2\x1b.acquired.v1.ProjectAliasesR\aaliases\x12:\n" +
+	"\bposition\x18\t \x01(\v2\x1e.acquired.v1.ConnectorPositionR\bposition\"\x96\x01\n" +
+	"\rAllowResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x122\n" +
+	"\aresults\x18\x02 \x03(\v2\x18.acquired.v1.UsageResultR\aresults\x12;\n" +
+	"\n" +
+	"allowances\x18\x03 \x03(\v2\x1b.acquired.v1.AllowanceStateR\n" +
+	"allowances\"\x8c\x01\n" +
 	"\x11RetryUsageRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x10\n" +
@@ -2622,7 +2813,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05lines\x18\x03 \x01(\x04R\x05lines\x12\x1a\n" +
-	"\bfindings\x18\x04 \x03(\tR\bfindings2\xac\x0e\n" +
+	"\bfindings\x18\x04 \x03(\tR\bfindings2\xe3\x10\n" +
 	"\x05Usage\x12D\n" +
 	"\aPutPlan\x12\x1b.acquired.v1.PutPlanRequest\x1a\x1c.acquired.v1.PutPlanResponse\x12K\n" +
 	"\x06Submit\x12\x1f.acquired.v1.SubmitUsageRequest\x1a .acquired.v1.SubmitUsageResponse\x12H\n" +
@@ -2646,7 +2837,12 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\aRecords\x12 .acquired.v1.UsageRecordsRequest\x1a!.acquired.v1.UsageRecordsResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\x06Failed\x12\x1f.acquired.v1.FailedUsageRequest\x1a .acquired.v1.FailedUsageResponse\"\x03\x90\x02\x01\x12M\n" +
 	"\x05Terms\x12\x1e.acquired.v1.UsageTermsRequest\x1a\x1f.acquired.v1.UsageTermsResponse\"\x03\x90\x02\x01\x12V\n" +
-	"\x06Verify\x12\x1f.acquired.v1.VerifyUsageRequest\x1a .acquired.v1.VerifyUsageResponse\"\t\xfa\xa5&\x02\x10\x01\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\x06Verify\x12\x1f.acquired.v1.VerifyUsageRequest\x1a .acquired.v1.VerifyUsageResponse\"\t\xfa\xa5&\x02\x10\x01\x90\x02\x01\x12>\n" +
+	"\x05Allow\x12\x19.acquired.v1.AllowRequest\x1a\x1a.acquired.v1.AllowResponse\x12Y\n" +
+	"\x0eDropAllowances\x12\".acquired.v1.DropAllowancesRequest\x1a#.acquired.v1.DropAllowancesResponse\x12F\n" +
+	"\x06Roster\x12\x1a.acquired.v1.RosterRequest\x1a\x1b.acquired.v1.RosterResponse\"\x03\x90\x02\x01\x12R\n" +
+	"\n" +
+	"Allowances\x12\x1e.acquired.v1.AllowancesRequest\x1a\x1f.acquired.v1.AllowancesResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_proto_rawDescOnce sync.Once
@@ -2660,7 +2856,7 @@ func file_acquired_v1_usage_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_proto_rawDescData
 }
 
-var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_acquired_v1_usage_proto_goTypes = []any{
 	(*UsageRecord)(nil),            // 0: acquired.v1.UsageRecord
 	(*UsageMeasure)(nil),           // 1: acquired.v1.UsageMeasure
@@ -2668,117 +2864,143 @@ var file_acquired_v1_usage_proto_goTypes = []any{
 	(*ImportUsageRequest)(nil),     // 3: acquired.v1.ImportUsageRequest
 	(*SubmitUsageResponse)(nil),    // 4: acquired.v1.SubmitUsageResponse
 	(*UsageResult)(nil),            // 5: acquired.v1.UsageResult
-	(*RetryUsageRequest)(nil),      // 6: acquired.v1.RetryUsageRequest
-	(*RetryUsageResponse)(nil),     // 7: acquired.v1.RetryUsageResponse
-	(*RetriedUsage)(nil),           // 8: acquired.v1.RetriedUsage
-	(*DiscardUsageRequest)(nil),    // 9: acquired.v1.DiscardUsageRequest
-	(*DiscardUsageResponse)(nil),   // 10: acquired.v1.DiscardUsageResponse
-	(*SettleUsageRequest)(nil),     // 11: acquired.v1.SettleUsageRequest
-	(*SettleUsageResponse)(nil),    // 12: acquired.v1.SettleUsageResponse
-	(*SetUsageTermsRequest)(nil),   // 13: acquired.v1.SetUsageTermsRequest
-	(*SetUsageTermsResponse)(nil),  // 14: acquired.v1.SetUsageTermsResponse
-	(*UsageTermsRequest)(nil),      // 15: acquired.v1.UsageTermsRequest
-	(*UsageTermsResponse)(nil),     // 16: acquired.v1.UsageTermsResponse
-	(*UsageReportRequest)(nil),     // 17: acquired.v1.UsageReportRequest
-	(*UsageReportResponse)(nil),    // 18: acquired.v1.UsageReportResponse
-	(*UsageRow)(nil),               // 19: acquired.v1.UsageRow
-	(*UsageBillsRequest)(nil),      // 20: acquired.v1.UsageBillsRequest
-	(*UsageBillsResponse)(nil),     // 21: acquired.v1.UsageBillsResponse
-	(*UsageBill)(nil),              // 22: acquired.v1.UsageBill
-	(*UsageLine)(nil),              // 23: acquired.v1.UsageLine
-	(*UsageRecordsRequest)(nil),    // 24: acquired.v1.UsageRecordsRequest
-	(*UsageRecordsResponse)(nil),   // 25: acquired.v1.UsageRecordsResponse
-	(*CountedUsage)(nil),           // 26: acquired.v1.CountedUsage
-	(*FailedUsageRequest)(nil),     // 27: acquired.v1.FailedUsageRequest
-	(*FailedUsageResponse)(nil),    // 28: acquired.v1.FailedUsageResponse
-	(*FailedUsage)(nil),            // 29: acquired.v1.FailedUsage
-	(*VerifyUsageRequest)(nil),     // 30: acquired.v1.VerifyUsageRequest
-	(*VerifyUsageResponse)(nil),    // 31: acquired.v1.VerifyUsageResponse
-	(*PutPlanRequest)(nil),         // 32: acquired.v1.PutPlanRequest
-	(*VoidUsageRequest)(nil),       // 33: acquired.v1.VoidUsageRequest
-	(*StopUsageRequest)(nil),       // 34: acquired.v1.StopUsageRequest
-	(*WithdrawPlanRequest)(nil),    // 35: acquired.v1.WithdrawPlanRequest
-	(*CorrectPriceRequest)(nil),    // 36: acquired.v1.CorrectPriceRequest
-	(*WriteOffRequest)(nil),        // 37: acquired.v1.WriteOffRequest
-	(*HoldMonthRequest)(nil),       // 38: acquired.v1.HoldMonthRequest
-	(*RunningUsageRequest)(nil),    // 39: acquired.v1.RunningUsageRequest
-	(*PlansRequest)(nil),           // 40: acquired.v1.PlansRequest
-	(*UsageStatementRequest)(nil),  // 41: acquired.v1.UsageStatementRequest
-	(*PutPlanResponse)(nil),        // 42: acquired.v1.PutPlanResponse
-	(*VoidUsageResponse)(nil),      // 43: acquired.v1.VoidUsageResponse
-	(*StopUsageResponse)(nil),      // 44: acquired.v1.StopUsageResponse
-	(*WithdrawPlanResponse)(nil),   // 45: acquired.v1.WithdrawPlanResponse
-	(*CorrectPriceResponse)(nil),   // 46: acquired.v1.CorrectPriceResponse
-	(*WriteOffResponse)(nil),       // 47: acquired.v1.WriteOffResponse
-	(*HoldMonthResponse)(nil),      // 48: acquired.v1.HoldMonthResponse
-	(*RunningUsageResponse)(nil),   // 49: acquired.v1.RunningUsageResponse
-	(*PlansResponse)(nil),          // 50: acquired.v1.PlansResponse
-	(*UsageStatementResponse)(nil), // 51: acquired.v1.UsageStatementResponse
+	(*AllowRequest)(nil),           // 6: acquired.v1.AllowRequest
+	(*AllowResponse)(nil),          // 7: acquired.v1.AllowResponse
+	(*RetryUsageRequest)(nil),      // 8: acquired.v1.RetryUsageRequest
+	(*RetryUsageResponse)(nil),     // 9: acquired.v1.RetryUsageResponse
+	(*RetriedUsage)(nil),           // 10: acquired.v1.RetriedUsage
+	(*DiscardUsageRequest)(nil),    // 11: acquired.v1.DiscardUsageRequest
+	(*DiscardUsageResponse)(nil),   // 12: acquired.v1.DiscardUsageResponse
+	(*SettleUsageRequest)(nil),     // 13: acquired.v1.SettleUsageRequest
+	(*SettleUsageResponse)(nil),    // 14: acquired.v1.SettleUsageResponse
+	(*SetUsageTermsRequest)(nil),   // 15: acquired.v1.SetUsageTermsRequest
+	(*SetUsageTermsResponse)(nil),  // 16: acquired.v1.SetUsageTermsResponse
+	(*UsageTermsRequest)(nil),      // 17: acquired.v1.UsageTermsRequest
+	(*UsageTermsResponse)(nil),     // 18: acquired.v1.UsageTermsResponse
+	(*UsageReportRequest)(nil),     // 19: acquired.v1.UsageReportRequest
+	(*UsageReportResponse)(nil),    // 20: acquired.v1.UsageReportResponse
+	(*UsageRow)(nil),               // 21: acquired.v1.UsageRow
+	(*UsageBillsRequest)(nil),      // 22: acquired.v1.UsageBillsRequest
+	(*UsageBillsResponse)(nil),     // 23: acquired.v1.UsageBillsResponse
+	(*UsageBill)(nil),              // 24: acquired.v1.UsageBill
+	(*UsageLine)(nil),              // 25: acquired.v1.UsageLine
+	(*UsageRecordsRequest)(nil),    // 26: acquired.v1.UsageRecordsRequest
+	(*UsageRecordsResponse)(nil),   // 27: acquired.v1.UsageRecordsResponse
+	(*CountedUsage)(nil),           // 28: acquired.v1.CountedUsage
+	(*FailedUsageRequest)(nil),     // 29: acquired.v1.FailedUsageRequest
+	(*FailedUsageResponse)(nil),    // 30: acquired.v1.FailedUsageResponse
+	(*FailedUsage)(nil),            // 31: acquired.v1.FailedUsage
+	(*VerifyUsageRequest)(nil),     // 32: acquired.v1.VerifyUsageRequest
+	(*VerifyUsageResponse)(nil),    // 33: acquired.v1.VerifyUsageResponse
+	(*AllowanceSize)(nil),          // 34: acquired.v1.AllowanceSize
+	(*ProjectAliases)(nil),         // 35: acquired.v1.ProjectAliases
+	(*ConnectorPosition)(nil),      // 36: acquired.v1.ConnectorPosition
+	(*AllowanceState)(nil),         // 37: acquired.v1.AllowanceState
+	(*PutPlanRequest)(nil),         // 38: acquired.v1.PutPlanRequest
+	(*VoidUsageRequest)(nil),       // 39: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),       // 40: acquired.v1.StopUsageRequest
+	(*WithdrawPlanRequest)(nil),    // 41: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),    // 42: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),        // 43: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),       // 44: acquired.v1.HoldMonthRequest
+	(*RunningUsageRequest)(nil),    // 45: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),           // 46: acquired.v1.PlansRequest
+	(*UsageStatementRequest)(nil),  // 47: acquired.v1.UsageStatementRequest
+	(*DropAllowancesRequest)(nil),  // 48: acquired.v1.DropAllowancesRequest
+	(*RosterRequest)(nil),          // 49: acquired.v1.RosterRequest
+	(*AllowancesRequest)(nil),      // 50: acquired.v1.AllowancesRequest
+	(*PutPlanResponse)(nil),        // 51: acquired.v1.PutPlanResponse
+	(*VoidUsageResponse)(nil),      // 52: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),      // 53: acquired.v1.StopUsageResponse
+	(*WithdrawPlanResponse)(nil),   // 54: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),   // 55: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),       // 56: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),      // 57: acquired.v1.HoldMonthResponse
+	(*RunningUsageResponse)(nil),   // 58: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),          // 59: acquired.v1.PlansResponse
+	(*UsageStatementResponse)(nil), // 60: acquired.v1.UsageStatementResponse
+	(*DropAllowancesResponse)(nil), // 61: acquired.v1.DropAllowancesResponse
+	(*RosterResponse)(nil),         // 62: acquired.v1.RosterResponse
+	(*AllowancesResponse)(nil),     // 63: acquired.v1.AllowancesResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,  // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
 	0,  // 1: acquired.v1.SubmitUsageRequest.records:type_name -> acquired.v1.UsageRecord
 	0,  // 2: acquired.v1.ImportUsageRequest.records:type_name -> acquired.v1.UsageRecord
 	5,  // 3: acquired.v1.SubmitUsageResponse.results:type_name -> acquired.v1.UsageResult
-	8,  // 4: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
-	19, // 5: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
-	22, // 6: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
-	23, // 7: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
-	26, // 8: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
-	1,  // 9: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
-	29, // 10: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
-	0,  // 11: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
-	32, // 12: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
-	2,  // 13: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
-	6,  // 14: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
-	9,  // 15: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
-	11, // 16: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
-	13, // 17: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	33, // 18: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
-	34, // 19: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
-	3,  // 20: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
-	35, // 21: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
-	36, // 22: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
-	37, // 23: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
-	38, // 24: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
-	36, // 25: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
-	39, // 26: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
-	40, // 27: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
-	17, // 28: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	20, // 29: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	41, // 30: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
-	24, // 31: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	27, // 32: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	15, // 33: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	30, // 34: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	42, // 35: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,  // 36: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	7,  // 37: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	10, // 38: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	12, // 39: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	14, // 40: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	43, // 41: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
-	44, // 42: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
-	4,  // 43: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
-	45, // 44: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
-	46, // 45: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
-	47, // 46: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
-	48, // 47: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
-	46, // 48: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
-	49, // 49: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
-	50, // 50: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	18, // 51: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	21, // 52: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	51, // 53: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
-	25, // 54: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	28, // 55: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	16, // 56: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	31, // 57: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	35, // [35:58] is the sub-list for method output_type
-	12, // [12:35] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	0,  // 4: acquired.v1.AllowRequest.records:type_name -> acquired.v1.UsageRecord
+	34, // 5: acquired.v1.AllowRequest.sizes:type_name -> acquired.v1.AllowanceSize
+	35, // 6: acquired.v1.AllowRequest.aliases:type_name -> acquired.v1.ProjectAliases
+	36, // 7: acquired.v1.AllowRequest.position:type_name -> acquired.v1.ConnectorPosition
+	5,  // 8: acquired.v1.AllowResponse.results:type_name -> acquired.v1.UsageResult
+	37, // 9: acquired.v1.AllowResponse.allowances:type_name -> acquired.v1.AllowanceState
+	10, // 10: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
+	21, // 11: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
+	24, // 12: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
+	25, // 13: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
+	28, // 14: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
+	1,  // 15: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
+	31, // 16: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
+	0,  // 17: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
+	38, // 18: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
+	2,  // 19: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
+	8,  // 20: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
+	11, // 21: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
+	13, // 22: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
+	15, // 23: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
+	39, // 24: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
+	40, // 25: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
+	3,  // 26: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
+	41, // 27: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
+	42, // 28: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
+	43, // 29: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
+	44, // 30: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
+	42, // 31: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
+	45, // 32: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
+	46, // 33: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	19, // 34: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
+	22, // 35: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	47, // 36: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
+	26, // 37: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	29, // 38: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	17, // 39: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	32, // 40: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	6,  // 41: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
+	48, // 42: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
+	49, // 43: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
+	50, // 44: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
+	51, // 45: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,  // 46: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	9,  // 47: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	12, // 48: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	14, // 49: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	16, // 50: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	52, // 51: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	53, // 52: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,  // 53: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	54, // 54: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	55, // 55: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	56, // 56: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	57, // 57: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	55, // 58: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	58, // 59: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	59, // 60: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	20, // 61: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	23, // 62: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	60, // 63: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
+	27, // 64: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	30, // 65: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	18, // 66: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	33, // 67: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	7,  // 68: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
+	61, // 69: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
+	62, // 70: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
+	63, // 71: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
+	45, // [45:72] is the sub-list for method output_type
+	18, // [18:45] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_proto_init() }
@@ -2787,6 +3009,7 @@ func file_acquired_v1_usage_proto_init() {
 		return
 	}
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_usage_allowance_proto_init()
 	file_acquired_v1_usage_correction_proto_init()
 	file_acquired_v1_usage_plan_proto_init()
 	file_acquired_v1_usage_statement_proto_init()
@@ -2796,7 +3019,7 @@ func file_acquired_v1_usage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_proto_rawDesc), len(file_acquired_v1_usage_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,29 +19,33 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Usage_PutPlan_FullMethodName      = "/acquired.v1.Usage/PutPlan"
-	Usage_Submit_FullMethodName       = "/acquired.v1.Usage/Submit"
-	Usage_Retry_FullMethodName        = "/acquired.v1.Usage/Retry"
-	Usage_Discard_FullMethodName      = "/acquired.v1.Usage/Discard"
-	Usage_Settle_FullMethodName       = "/acquired.v1.Usage/Settle"
-	Usage_SetTerms_FullMethodName     = "/acquired.v1.Usage/SetTerms"
-	Usage_Void_FullMethodName         = "/acquired.v1.Usage/Void"
-	Usage_Stop_FullMethodName         = "/acquired.v1.Usage/Stop"
-	Usage_Import_FullMethodName       = "/acquired.v1.Usage/Import"
-	Usage_WithdrawPlan_FullMethodName = "/acquired.v1.Usage/WithdrawPlan"
-	Usage_CorrectPrice_FullMethodName = "/acquired.v1.Usage/CorrectPrice"
-	Usage_WriteOff_FullMethodName     = "/acquired.v1.Usage/WriteOff"
-	Usage_HoldMonth_FullMethodName    = "/acquired.v1.Usage/HoldMonth"
-	Usage_PreviewPrice_FullMethodName = "/acquired.v1.Usage/PreviewPrice"
-	Usage_Running_FullMethodName      = "/acquired.v1.Usage/Running"
-	Usage_Plans_FullMethodName        = "/acquired.v1.Usage/Plans"
-	Usage_Report_FullMethodName       = "/acquired.v1.Usage/Report"
-	Usage_Bills_FullMethodName        = "/acquired.v1.Usage/Bills"
-	Usage_Statement_FullMethodName    = "/acquired.v1.Usage/Statement"
-	Usage_Records_FullMethodName      = "/acquired.v1.Usage/Records"
-	Usage_Failed_FullMethodName       = "/acquired.v1.Usage/Failed"
-	Usage_Terms_FullMethodName        = "/acquired.v1.Usage/Terms"
-	Usage_Verify_FullMethodName       = "/acquired.v1.Usage/Verify"
+	Usage_PutPlan_FullMethodName        = "/acquired.v1.Usage/PutPlan"
+	Usage_Submit_FullMethodName         = "/acquired.v1.Usage/Submit"
+	Usage_Retry_FullMethodName          = "/acquired.v1.Usage/Retry"
+	Usage_Discard_FullMethodName        = "/acquired.v1.Usage/Discard"
+	Usage_Settle_FullMethodName         = "/acquired.v1.Usage/Settle"
+	Usage_SetTerms_FullMethodName       = "/acquired.v1.Usage/SetTerms"
+	Usage_Void_FullMethodName           = "/acquired.v1.Usage/Void"
+	Usage_Stop_FullMethodName           = "/acquired.v1.Usage/Stop"
+	Usage_Import_FullMethodName         = "/acquired.v1.Usage/Import"
+	Usage_WithdrawPlan_FullMethodName   = "/acquired.v1.Usage/WithdrawPlan"
+	Usage_CorrectPrice_FullMethodName   = "/acquired.v1.Usage/CorrectPrice"
+	Usage_WriteOff_FullMethodName       = "/acquired.v1.Usage/WriteOff"
+	Usage_HoldMonth_FullMethodName      = "/acquired.v1.Usage/HoldMonth"
+	Usage_PreviewPrice_FullMethodName   = "/acquired.v1.Usage/PreviewPrice"
+	Usage_Running_FullMethodName        = "/acquired.v1.Usage/Running"
+	Usage_Plans_FullMethodName          = "/acquired.v1.Usage/Plans"
+	Usage_Report_FullMethodName         = "/acquired.v1.Usage/Report"
+	Usage_Bills_FullMethodName          = "/acquired.v1.Usage/Bills"
+	Usage_Statement_FullMethodName      = "/acquired.v1.Usage/Statement"
+	Usage_Records_FullMethodName        = "/acquired.v1.Usage/Records"
+	Usage_Failed_FullMethodName         = "/acquired.v1.Usage/Failed"
+	Usage_Terms_FullMethodName          = "/acquired.v1.Usage/Terms"
+	Usage_Verify_FullMethodName         = "/acquired.v1.Usage/Verify"
+	Usage_Allow_FullMethodName          = "/acquired.v1.Usage/Allow"
+	Usage_DropAllowances_FullMethodName = "/acquired.v1.Usage/DropAllowances"
+	Usage_Roster_FullMethodName         = "/acquired.v1.Usage/Roster"
+	Usage_Allowances_FullMethodName     = "/acquired.v1.Usage/Allowances"
 )
 
 // UsageClient is the client API for Usage service.
@@ -110,6 +114,18 @@ type UsageClient interface {
 	// Verify recomputes totals, gauges and lines from the records, and reports differences. Requires
 	// Read on `/project`.
 	Verify(ctx context.Context, in *VerifyUsageRequest, opts ...grpc.CallOption) (*VerifyUsageResponse, error)
+	// Allow counts and pays the records of a scheduler's connector, then resizes allowances. A
+	// resource has one connector: another is refused until it has been silent for 2 minutes. Requires
+	// Meter on the resource, and ignores sizes and aliases of projects that the caller may not Read.
+	Allow(ctx context.Context, in *AllowRequest, opts ...grpc.CallOption) (*AllowResponse, error)
+	// DropAllowances releases the money that is reserved for a resource. Requires Admin on the resource.
+	DropAllowances(ctx context.Context, in *DropAllowancesRequest, opts ...grpc.CallOption) (*DropAllowancesResponse, error)
+	// Roster lists projects with their members and funds, for a connector. Requires Meter on the
+	// resource, and lists the projects that the caller may Read.
+	Roster(ctx context.Context, in *RosterRequest, opts ...grpc.CallOption) (*RosterResponse, error)
+	// Allowances lists allowances, with the jobs that wait for money. It lists those whose project or
+	// resource the caller may Read.
+	Allowances(ctx context.Context, in *AllowancesRequest, opts ...grpc.CallOption) (*AllowancesResponse, error)
 }
 
 type usageClient struct {
@@ -350,6 +366,46 @@ func (c *usageClient) Verify(ctx context.Context, in *VerifyUsageRequest, opts .
 	return out, nil
 }
 
+func (c *usageClient) Allow(ctx context.Context, in *AllowRequest, opts ...grpc.CallOption) (*AllowResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AllowResponse)
+	err := c.cc.Invoke(ctx, Usage_Allow_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) DropAllowances(ctx context.Context, in *DropAllowancesRequest, opts ...grpc.CallOption) (*DropAllowancesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DropAllowancesResponse)
+	err := c.cc.Invoke(ctx, Usage_DropAllowances_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Roster(ctx context.Context, in *RosterRequest, opts ...grpc.CallOption) (*RosterResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RosterResponse)
+	err := c.cc.Invoke(ctx, Usage_Roster_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Allowances(ctx context.Context, in *AllowancesRequest, opts ...grpc.CallOption) (*AllowancesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AllowancesResponse)
+	err := c.cc.Invoke(ctx, Usage_Allowances_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // UsageServer is the server API for Usage service.
 // All implementations must embed UnimplementedUsageServer
 // for forward compatibility.
@@ -416,6 +472,18 @@ type UsageServer interface {
 	// Verify recomputes totals, gauges and lines from the records, and reports differences. Requires
 	// Read on `/project`.
 	Verify(context.Context, *VerifyUsageRequest) (*VerifyUsageResponse, error)
+	// Allow counts and pays the records of a scheduler's connector, then resizes allowances. A
+	// resource has one connector: another is refused until it has been silent for 2 minutes. Requires
+	// Meter on the resource, and ignores sizes and aliases of projects that the caller may not Read.
+	Allow(context.Context, *AllowRequest) (*AllowResponse, error)
+	// DropAllowances releases the money that is reserved for a resource. Requires Admin on the resource.
+	DropAllowances(context.Context, *DropAllowancesRequest) (*DropAllowancesResponse, error)
+	// Roster lists projects with their members and funds, for a connector. Requires Meter on the
+	// resource, and lists the projects that the caller may Read.
+	Roster(context.Context, *RosterRequest) (*RosterResponse, error)
+	// Allowances lists allowances, with the jobs that wait for money. It lists those whose project or
+	// resource the caller may Read.
+	Allowances(context.Context, *AllowancesRequest) (*AllowancesResponse, error)
 	mustEmbedUnimplementedUsageServer()
 }
 
@@ -494,6 +562,18 @@ func (UnimplementedUsageServer) Terms(context.Context, *UsageTermsRequest) (*Usa
 }
 func (UnimplementedUsageServer) Verify(context.Context, *VerifyUsageRequest) (*VerifyUsageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Verify not implemented")
+}
+func (UnimplementedUsageServer) Allow(context.Context, *AllowRequest) (*AllowResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Allow not implemented")
+}
+func (UnimplementedUsageServer) DropAllowances(context.Context, *DropAllowancesRequest) (*DropAllowancesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DropAllowances not implemented")
+}
+func (UnimplementedUsageServer) Roster(context.Context, *RosterRequest) (*RosterResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Roster not implemented")
+}
+func (UnimplementedUsageServer) Allowances(context.Context, *AllowancesRequest) (*AllowancesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Allowances not implemented")
 }
 func (UnimplementedUsageServer) mustEmbedUnimplementedUsageServer() {}
 func (UnimplementedUsageServer) testEmbeddedByValue()               {}
@@ -930,6 +1010,78 @@ func _Usage_Verify_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Usage_Allow_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AllowRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Allow(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Allow_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Allow(ctx, req.(*AllowRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_DropAllowances_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DropAllowancesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).DropAllowances(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_DropAllowances_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).DropAllowances(ctx, req.(*DropAllowancesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Roster_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RosterRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Roster(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Roster_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Roster(ctx, req.(*RosterRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Allowances_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AllowancesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Allowances(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Allowances_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Allowances(ctx, req.(*AllowancesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Usage_ServiceDesc is the grpc.ServiceDesc for Usage service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1028,6 +1180,22 @@ var Usage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Verify",
 			Handler:    _Usage_Verify_Handler,
+		},
+		{
+			MethodName: "Allow",
+			Handler:    _Usage_Allow_Handler,
+		},
+		{
+			MethodName: "DropAllowances",
+			Handler:    _Usage_DropAllowances_Handler,
+		},
+		{
+			MethodName: "Roster",
+			Handler:    _Usage_Roster_Handler,
+		},
+		{
+			MethodName: "Allowances",
+			Handler:    _Usage_Allowances_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

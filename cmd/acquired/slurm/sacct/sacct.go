@@ -102,13 +102,17 @@ func (r *Run) setID(job string, submits []time.Time) {
 	r.ID = ID(job, submits[0].Unix())
 }
 
-// BillingSeconds returns what the run is charged for, rounded down. It is capped at the time limit,
-// which Slurm enforces late. Runs that a node failure ended are free. usageFactor is that of the
+// freeOverrun is how many seconds beyond the time limit are free, because Slurm enforces limits late.
+// It is bounded because users can lower the limit of a job that has already run for days.
+const freeOverrun = 120
+
+// BillingSeconds returns what the run is charged for, rounded down. A short overrun of the time limit
+// is free. Runs that a node failure ended are free. usageFactor is that of the
 // run's QOS, which Slurm counts against limits but sacct leaves out; nil is 1.
 func (r *Run) BillingSeconds(usageFactor *big.Rat) *big.Int {
 	seconds := r.Elapsed
 	if r.Limit > 0 {
-		seconds = min(seconds, r.Limit)
+		seconds = min(seconds, max(r.Limit, seconds-freeOverrun))
 	}
 	if r.State == "NODE_FAIL" || r.State == "BOOT_FAIL" {
 		seconds = 0

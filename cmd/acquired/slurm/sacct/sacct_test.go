@@ -32,6 +32,7 @@ func TestRecord(t *testing.T) {
 		{"", nil, "8375 67 102912 134"},
 		{"timelimitraw=1 state=TIMEOUT", nil, "7500 67 102912 134"},
 		{"timelimitraw=Partition_Limit", big.NewRat(1, 2), "4187 67 102912 134"},
+		{"timelimitraw=1 elapsedraw=1120 alloctres=billing=1", nil, "1000 0 0 0"},
 		{"state=NODE_FAIL", nil, "0 67 102912 134"},
 		{"elapsedraw= elapsed=1-00:00:01 timelimitraw= timelimit=2-00:00:00 alloctres= ncpus=2", nil, "172802 172802 0 0"},
 		{"elapsedraw= alloctres=cpu=1,gres/gpu:a=1,gres/gpu:b=2", nil, "0 67 0 201"},

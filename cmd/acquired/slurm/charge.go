@@ -1,0 +1,162 @@
+package slurm
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/slurm/sacct"
+	pb "acquired/proto/acquired/v1"
+)
+
+const (
+	// overlap is how far before its position a round reads, and rescanDepth how far a rescan does.
+	overlap     = time.Hour
+	rescanDepth = 40 * 24 * time.Hour
+	// window is the longest period that one sacct reads, which bounds memory.
+	window = 24 * time.Hour
+	// batchSize is how many records or sizes one call has. Other writes wait while it is applied.
+	batchSize = 250
+)
+
+// No project's name starts with "+", so records of these fail as no-project, and are kept.
+const (
+	unknownAccounts = "/project/+unknown-account"
+	unreadableRows  = "/project/+unreadable-row"
+)
+
+// sacctFields has no free text, such as the job's name, which could contain the separator.
+var sacctFields = []string{"jobidraw", "submit", "start", "end", "elapsedraw", "timelimitraw", "state", "account", "user", "partition", "qos", "alloctres"}
+
+// readRuns returns the rows of the runs that ended in a period. Without --state, sacct leaves out a job
+// whose owner held it while it ran; without --duplicates, the earlier runs of a requeued job.
+func readRuns(ctx context.Context, from, to time.Time) ([][]string, error) {
+	const layout = "2006-01-02T15:04:05"
+	return readTable(ctx, len(sacctFields), "sacct", "--allusers", "--allocations", "--duplicates", "--local", "-nP",
+		"--state=CD,F,CA,TO,NF,PR,OOM,DL,BF,RQ,RS", "--format="+strings.Join(sacctFields, ","),
+		"--starttime="+from.UTC().Format(layout), "--endtime="+to.UTC().Format(layout))
+}
+
+// reported is a record that the cluster has answered.
+type reported struct {
+	project string
+	end     int64
+}
+
+// chargeRecent charges the runs that ended since the position, and advances it.
+func (r *round) chargeRecent(ctx context.Context) error {
+	// Slurm's clock may be a little behind this round's later reads, so the last period is open-ended.
+	r.recent = later(time.Unix(0, r.position.UntilUnixNanos).Add(-overlap), time.Unix(0, r.position.SinceUnixNanos))
+	maps.DeleteFunc(r.reported, func(_ string, was reported) bool { return was.end < r.recent.UnixNano() })
+	for from := r.recent; from.Before(r.at.Add(overlap)); from = from.Add(window) {
+		to := from.Add(window)
+		if err := r.charge(ctx, from, to); err != nil {
+			return err
+		}
+		if !r.backlog {
+			r.position.UntilUnixNanos = min(to.UnixNano(), r.at.UnixNano())
+		}
+	}
+	return nil
+}
+
+// rescan looks for runs that reached Slurm's database late. It continues in the next round if it
+// takes longer than the interval.
+func (r *round) rescan(ctx context.Context) error {
+	if r.rescanAt.IsZero() {
+		if r.backlog || r.at.Sub(time.Unix(0, r.position.RescannedUnixNanos)) < r.rescanEvery {
+			return nil
+		}
+		r.rescanAt = later(r.at.Add(-rescanDepth), time.Unix(0, r.position.SinceUnixNanos))
+	}
+	for begun := time.Now(); r.rescanAt.Before(r.recent); r.rescanAt = r.rescanAt.Add(window) {
+		if time.Since(begun) > r.interval {
+			return nil
+		}
+		if err := r.charge(ctx, r.rescanAt, r.rescanAt.Add(window)); err != nil {
+			return err
+		}
+	}
+	r.rescanAt, r.position.RescannedUnixNanos = time.Time{}, r.at.UnixNano()
+	return nil
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// charge reports the runs that ended in a period.
+func (r *round) charge(ctx context.Context, from, to time.Time) error {
+	rows, err := readRuns(ctx, from, to)
+	if err != nil {
+		return err
+	}
+	var records []*pb.UsageRecord
+	for _, row := range rows {
+		if record := r.recordOf(row); record != nil && r.reported[record.Id].project != record.Project {
+			records = append(records, record)
+		}
+	}
+	for batch := range slices.Chunk(records, batchSize) {
+		res, err := r.allow(ctx, &pb.AllowRequest{Records: batch})
+		if err != nil {
+			return err
+		}
+		for i, result := range res.Results {
+			record := batch[i]
+			if record.EndUnixNanos >= r.recent.UnixNano() {
+				r.reported[record.Id] = reported{record.Project, record.EndUnixNanos}
+			}
+			r.metrics.records.WithLabelValues(result.State).Inc()
+			switch result.State {
+			case "counted":
+				r.charged++
+			case "failed", "refused":
+				r.log.WarnContext(ctx, "a job was not charged: see acquired usage failed", "id", record.Id, "account", record.Space, "project", record.Project, "reason", result.Reason)
+			}
+		}
+	}
+	return r.renewLease(ctx)
+}
+
+// recordOf returns the record of a row, or nil if there is nothing to charge. It notes in the round
+// that the run has ended.
+func (r *round) recordOf(row []string) *pb.UsageRecord {
+	run, err := sacct.Parse(func(field string) string {
+		if i := slices.Index(sacctFields, field); i >= 0 {
+			return row[i]
+		}
+		return ""
+	}, time.UTC)
+	run.Cluster = r.cluster
+	switch {
+	case errors.Is(err, sacct.ErrNotStarted) || errors.Is(err, sacct.ErrNotEnded) || errors.Is(err, sacct.ErrStep):
+		return nil
+	case err != nil:
+		run = sacct.Run{ID: row[0] + "-" + row[1], Cluster: r.cluster, User: run.User, Start: r.at, End: r.at}
+		record := run.Record(unreadableRows, r.resource, r.plan, nil)
+		record.Space = cli.OneLine(err.Error())
+		return record
+	}
+	factor := r.qos[run.QOS].usageFactor
+	if !run.End.Before(r.recent) && run.State != "RESIZING" {
+		r.lastEnd[row[0]] = max(r.lastEnd[row[0]], run.End.Unix())
+	}
+	if run.End.After(r.at.Add(-2 * time.Second)) { // slurmctld may have counted its whole time
+		unused := maxCost(run.Billing, run.Limit, factor) - maxCost(run.Billing, max(1, run.Elapsed), factor)
+		r.refunds[run.Account] = add(r.refunds[run.Account], max(0, unused))
+	}
+	if p := r.layout.chargedFor(run.Account); p != nil {
+		return run.Record(p.Path, r.resource, r.plan, factor)
+	}
+	record := run.Record(unknownAccounts, r.resource, r.plan, factor)
+	record.Space = run.Account
+	return record
+}

@@ -1,0 +1,79 @@
+package slurm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+)
+
+// config is the running configuration of slurmctld.
+type config map[string]string
+
+func readConfig(ctx context.Context) (config, error) {
+	output, err := runTool(ctx, "", "scontrol", "show", "config")
+	if err != nil {
+		return nil, err
+	}
+	c := config{}
+	for line := range strings.Lines(output) {
+		if name, value, ok := strings.Cut(line, "="); ok {
+			c[strings.TrimSpace(name)] = strings.TrimSpace(value)
+		}
+	}
+	if c.cluster() == "" {
+		return nil, errors.New("scontrol show config printed no ClusterName")
+	}
+	return c, nil
+}
+
+func (c config) cluster() string { return strings.ToLower(c["ClusterName"]) }
+
+func (c config) enforces(option string) bool {
+	return slices.Contains(strings.Split(c["AccountingStorageEnforce"], ","), option)
+}
+
+// readPartitions returns the settings of each partition.
+func readPartitions(ctx context.Context) (partitions []map[string]string, err error) {
+	output, err := runTool(ctx, "", "scontrol", "--all", "--oneliner", "show", "partition")
+	for line := range strings.Lines(output) {
+		settings := pairs(strings.Fields(line))
+		if settings["PartitionName"] != "" {
+			partitions = append(partitions, settings)
+		}
+	}
+	return partitions, err
+}
+
+// pairs indexes items of the form NAME=VALUE.
+func pairs(items []string) map[string]string {
+	values := make(map[string]string, len(items))
+	for _, item := range items {
+		name, value, _ := strings.Cut(item, "=")
+		values[name] = value
+	}
+	return values
+}
+
+// qos is a quality of service.
+type qos struct {
+	usageFactor *big.Rat
+	flags       string
+	// hasLimit: it has a billing limit of its own, which Slurm applies instead of the account's.
+	hasLimit bool
+}
+
+func readQOS(ctx context.Context) (map[string]qos, error) {
+	rows, err := readTable(ctx, 4, "sacctmgr", "-nP", "show", "qos", "format=Name,UsageFactor,Flags,GrpTRESMins")
+	all := make(map[string]qos)
+	for _, row := range rows {
+		factor, ok := new(big.Rat).SetString(row[1])
+		if row[1] != "" && (!ok || factor.Sign() < 0) {
+			return nil, fmt.Errorf("QOS %s has the UsageFactor %q", row[0], row[1])
+		}
+		all[row[0]] = qos{factor, row[2], billingIn(row[3]) != unset}
+	}
+	return all, err
+}

@@ -1,0 +1,80 @@
+// Package slurm is the Slurm connector, and the other verbs of acquired slurm. It uses Slurm's own
+// commands and needs no plugin or hook, so no job start waits for acquired.
+package slurm
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Command is "slurm".
+func Command(g *cli.Globals) *cobra.Command {
+	return cli.Noun("slurm", "Charge the jobs of a Slurm cluster, and limit them to the projects' funds",
+		append(cli.Commands(g, verbs), checkCommand(g), initCommand(g), importCommand(g), runCommand(g))...)
+}
+
+var verbs = []cli.Verb{{
+	Method: pb.Usage_Allowances_FullMethodName,
+	Use:    "balance [PROJECT]",
+	Short:  "Show what projects have left for jobs, and which jobs wait for money",
+	Long: `balance shows, for each paying project, what it paid this month, the most that its running jobs can
+cost, and what is left for further jobs. Jobs are as of the connector's last round.`,
+	Example: "  acquired slurm balance\n  acquired slurm balance /project/physics",
+	Flags:   map[string]string{"resource": "only this cluster"},
+	Print:   printBalance,
+	Hint:    cli.HintVisible,
+}, {
+	Method: pb.Usage_DropAllowances_FullMethodName,
+	Use:    "release RESOURCE [PROJECT]",
+	Short:  "Release the money that is reserved for a cluster",
+	Long: `release returns reserved money to the projects, after you have stopped the connector for good. It does
+not change Slurm's limits. A running connector reserves the money again.`,
+	Example: "  acquired slurm release /resource/hpc",
+	Print: func(w io.Writer, answer proto.Message) {
+		res := answer.(*pb.DropAllowancesResponse)
+		fmt.Fprintf(w, "Released the reservations of %s\n", cli.Count(res.Dropped, "project"))
+		if res.More {
+			fmt.Fprintln(w, "More are left: run the command again")
+		}
+	},
+	Hint: cli.HintVisible,
+}}
+
+func printBalance(w io.Writer, answer proto.Message) {
+	res := answer.(*pb.AllowancesResponse)
+	cli.Row(w, "PROJECT", "RESOURCE", "PAID", "RUNNING", "LEFT", "ASSET")
+	for _, a := range res.Allowances {
+		cli.Row(w, a.Project, a.Resource, cli.OrDash(a.Paid), cli.OrDash(a.Running), cli.OrDash(a.Left), cli.OrDash(a.Asset))
+	}
+	for _, a := range res.Allowances {
+		if a.Reason != "" {
+			fmt.Fprintf(w, "%s: %s\n", a.Project, cli.Printable(a.Reason))
+		}
+		for _, j := range a.Jobs {
+			needs := "money"
+			if j.Needs != "" {
+				needs = j.Needs + " " + a.Asset
+			}
+			fmt.Fprintf(w, "Job %s of %s in %s waits for %s\n", cli.Printable(j.Id), cli.Printable(j.User), j.Project, needs)
+		}
+		if a.WaitingJobs > uint64(len(a.Jobs)) {
+			fmt.Fprintf(w, "In all, %d jobs of %s wait for money\n", a.WaitingJobs, a.Project)
+		}
+	}
+	cli.RowCursor(w, res.Cursor)
+}
+
+func parseUsers(directory string) (string, error) {
+	p, err := cli.ParsePath(directory)
+	if err == nil && !strings.HasPrefix(p+"/", "/user/") {
+		err = cli.Usage("--users %s: it must be /user or a directory below it", p)
+	}
+	return p, err
+}

@@ -1,0 +1,85 @@
+package slurm
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/cmd/acquired/cli"
+)
+
+// toolTimeout limits one run of a Slurm command.
+const toolTimeout = 90 * time.Second
+
+// runTool runs a Slurm command and returns its output. Slurm's commands can report an error and
+// still exit with 0 and partial output, so that is an error too.
+func runTool(ctx context.Context, input, name string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
+	defer cancel()
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = toolEnvironment(), strings.NewReader(input), &stdout, &stderr
+	cmd.WaitDelay = time.Second
+	err := cmd.Run()
+	switch {
+	case errors.Is(err, exec.ErrNotFound):
+		return "", cli.WithHint(err, "run this on a host with Slurm's commands in PATH")
+	case ctx.Err() != nil:
+		return "", fmt.Errorf("%s: %w", name, ctx.Err())
+	case err == nil && !reportsError(stderr.String()):
+		return stdout.String(), nil
+	}
+	said := stderr.String()
+	if said == "" { // sacctmgr explains some refusals on standard output
+		said = fmt.Sprintf("%s (%v)", stdout.Bytes()[max(0, stdout.Len()-200):], err)
+	}
+	return "", fmt.Errorf("%s failed: %.500s", name, strings.Join(strings.Fields(said), " "))
+}
+
+// configWarning matches what every command says about harmless lines of slurm.conf, as an error.
+var configWarning = regexp.MustCompile(`(?i)more than once|ignor|obsolete|defunct|deprecated`)
+
+func reportsError(stderr string) bool {
+	for line := range strings.Lines(stderr) {
+		if strings.Contains(line, "error:") && !configWarning.MatchString(line) {
+			return true
+		}
+	}
+	return false
+}
+
+// toolEnvironment leaves out the variables that filter or reformat output, such as SQUEUE_USERS.
+// Times are in seconds, because a local time can occur twice.
+func toolEnvironment() []string {
+	env := slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		prefix, _, _ := strings.Cut(variable, "_")
+		return slices.Contains([]string{"SACCT", "SQUEUE", "SCANCEL", "SCONTROL", "SSHARE"}, prefix) || strings.HasPrefix(variable, "SLURM_CLUSTERS=")
+	})
+	return append(env, "TZ=UTC", "LC_ALL=C", "SLURM_TIME_FORMAT=%s", "SLURM_BITSTR_LEN=0")
+}
+
+// readTable runs a Slurm command that prints rows of so many fields, separated by "|".
+func readTable(ctx context.Context, fields int, name string, args ...string) (rows [][]string, err error) {
+	output, err := runTool(ctx, "", name, args...)
+	for line := range strings.Lines(output) {
+		row := strings.SplitN(strings.TrimSpace(line), "|", fields)
+		if len(row) != fields {
+			return nil, fmt.Errorf("%s printed %q: expected %d fields", name, line, fields)
+		}
+		rows = append(rows, row)
+	}
+	return rows, err
+}
+
+// sacctmgr makes one change in Slurm's database.
+func sacctmgr(ctx context.Context, args ...string) error {
+	_, err := runTool(ctx, "", "sacctmgr", append([]string{"--immediate", "--quiet"}, args...)...)
+	return err
+}

@@ -1,0 +1,36 @@
+package ledger
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+)
+
+// CaptureDelivered pays an amount of a domain's hold in a step with the given id, and keeps the rest
+// reserved. It works on a frozen account too: the payee has already delivered on the hold.
+func CaptureDelivered(tx *command.Tx, step, name, description string, amount money.Amount) error {
+	h, ok := findHold(tx, name)
+	if !ok {
+		return noHold(name)
+	}
+	body := &pb.CaptureHold{Id: step, Hold: name, Amount: amount.Format(mustAsset(tx, h.asset).scale), Description: fitDescription(description)}
+	return escrowAs(tx, body, "", true)
+}
+
+// mustBeOpenToCapture exempts the frozen payer of CaptureDelivered.
+func (o *operation) mustBeOpenToCapture(debit *page, payees ...*page) error {
+	if o.delivered && !debit.gone && debit.state == frozen {
+		return mustBeOpen(payees...)
+	}
+	return mustBeOpen(slices.Insert(payees, 0, debit)...)
+}
+
+// IsFrozen reports whether there is a frozen account at a path.
+func IsFrozen(r kv.Reader, p path.Path) bool {
+	a, ok := accountsByPath.Find(r, p)
+	return ok && a.state == frozen
+}

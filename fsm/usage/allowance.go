@@ -1,0 +1,400 @@
+package usage
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// An allowance is money that a paying project reserves for one resource, so that an external
+// scheduler can start jobs without asking. It never expires, because the scheduler's limit does not.
+// Bills of the resource are paid from it first.
+
+const (
+	// maxAllowed caps the quantities of an allowance.
+	maxAllowed = 1 << 53
+	// maxWaiting is how many waiting jobs an allowance lists.
+	maxWaiting = 20
+	// maxAliases is how many names a project can have in a scheduler.
+	maxAliases = 8
+)
+
+type allowance struct {
+	key allowanceKey
+	where
+	asset       string
+	scale       uint8
+	reservation Reservation
+	// running, waitingJobs, waiting and jobs are as the connector last reported them.
+	running, waitingJobs, waiting uint64
+	jobs                          []waitingJob
+}
+
+func (a *allowance) fields(f kv.Fields) kv.Fields {
+	f = f.With(a.key.fields).Path(&a.projectPath, &a.resourcePath).Text(&a.asset).Uint8(&a.scale).With(a.reservation.Fields)
+	return kv.List(f.Uint(&a.running, &a.waitingJobs, &a.waiting), &a.jobs, maxWaiting, (*waitingJob).fields)
+}
+
+type waitingJob struct {
+	id, user string
+	project  tree.Ref
+	quantity uint64
+}
+
+func (j *waitingJob) fields(f kv.Fields) kv.Fields {
+	return f.Text(&j.id, &j.user).With(j.project.Fields).Uint(&j.quantity)
+}
+
+type allowanceKey struct{ project, resource uint64 }
+
+func (k *allowanceKey) fields(f kv.Fields) kv.Fields { return f.Uint(&k.project, &k.resource) }
+
+// AppendKey implements kv.Key.
+func (k allowanceKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, k.project), k.resource)
+}
+
+// connector is the process that manages the allowances of a resource.
+type connector struct {
+	resource            uint64
+	name, plan, measure string
+	// seen is the log time of its last call. The others are its position.
+	seen, since, until, rescanned int64
+}
+
+func (c *connector) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&c.resource).Text(&c.name, &c.plan, &c.measure).Int(&c.seen, &c.since, &c.until, &c.rescanned)
+}
+
+// aliases are the names of a project in the scheduler of a resource.
+type aliases struct {
+	key   allowanceKey
+	names []string
+}
+
+func (a *aliases) fields(f kv.Fields) kv.Fields {
+	return f.With(a.key.fields).Texts(&a.names, maxAliases)
+}
+
+var (
+	allowances = kv.NewTable(&Schema, "usage/allowance", (*allowance).fields, func(a allowance) allowanceKey { return a.key }, 0)
+
+	allowancesByResource = kv.NewIndex(&Schema, allowances, "usage/allowance_by_resource",
+		func(a allowance, add func(number)) { add(number(a.key.resource)) })
+
+	connectors = kv.NewTable(&Schema, "usage/connector", (*connector).fields, func(c connector) number { return number(c.resource) }, 0)
+
+	allAliases = kv.NewTable(&Schema, "usage/aliases", (*aliases).fields, func(a aliases) allowanceKey { return a.key }, 0)
+)
+
+// captureAllowance pays up to an amount of the bill from the allowance's holds that match. It calls
+// paid for each payment, and returns the rest.
+func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches func(*reservedPart) bool, paid func(*reservedPart, money.Amount)) money.Amount {
+	a, ok := allowances.Get(tx, allowanceKey{tree.RefTo(tx, b.of).Born, b.key.resource})
+	if !ok || a.asset != b.payer.Asset || !isAt(tx, b.projectPath, b.key.project) {
+		return amount
+	}
+	holds := slices.Clone(a.reservation.holds)
+	for i := range holds {
+		p := &holds[i]
+		part := least(amount, p.amount)
+		if part.IsZero() || !matches(p) || ledger.CaptureDelivered(tx, b.stepName(b.steps+1), p.hold, b.purpose(false), part) != nil {
+			continue
+		}
+		b.steps++
+		p.amount, amount = reduced(p.amount, part), reduced(amount, part)
+		paid(p, part)
+	}
+	a.reservation.holds = slices.DeleteFunc(holds, func(p reservedPart) bool { return p.amount.IsZero() })
+	allowances.Put(tx.Tx, a)
+	return amount
+}
+
+// captureFromAllocation pays up to an amount from what the allowance holds of an allocation, and
+// returns how much that was.
+func (b *bill) captureFromAllocation(tx *command.Tx, account project.Paying, amount money.Amount) money.Amount {
+	return reduced(amount, b.captureAllowance(tx, amount, func(p *reservedPart) bool { return p.account == account }, func(*reservedPart, money.Amount) {}))
+}
+
+// captureFromPayers pays up to an amount from what the allowance holds of payers' accounts, and returns
+// the rest. These need not be the present payer's: jobs were started on their promise.
+func (b *bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amount {
+	matches := func(p *reservedPart) bool {
+		return p.budget.payer != "" && len(b.payments)+len(b.payer.Accounts) < maxPayments
+	}
+	return b.captureAllowance(tx, amount, matches, func(p *reservedPart, part money.Amount) {
+		Unspend(tx, p.budget.payer, p.budget.month, part)
+		Spend(tx, p.budget.payer, b.key.month, part)
+		b.payments = slices.Clone(b.payments)
+		i := slices.IndexFunc(b.payments, func(old payment) bool { return old.account == p.account && old.of == p.budget.payer })
+		if i < 0 {
+			i, b.payments = len(b.payments), append(b.payments, payment{account: p.account, of: p.budget.payer})
+		}
+		b.payments[i].amount = added(b.payments[i].amount, part)
+	})
+}
+
+// funding is an allowance with the funds behind it, at one time.
+type funding struct {
+	allowance
+	// stored is false for an allowance that does not exist yet, and pays for a project whose usage
+	// others pay, or nobody.
+	stored, pays bool
+	funds        Funds
+	// price is that of one unit of the measure, in minor units of the asset. It is nil if there is none.
+	price *big.Rat
+	// due is what the project's bills lack, and paid what it paid for the resource in this month.
+	due, paid money.Amount
+	// unpaid are the resource's bills with something due.
+	unpaid []billKey
+	now    int64
+}
+
+func fundingOf(r kv.Reader, of, resource *tree.Node, plan, measure string, now int64) *funding {
+	f := &funding{now: now}
+	key := allowanceKey{of.Born, resource.Born}
+	if f.allowance, f.stored = allowances.Get(r, key); !f.stored {
+		f.allowance = allowance{key: key, where: where{of.Path, resource.Path}}
+	}
+	if funds, ok := FundsOf(r, of.Path, resource.Path, plan, now); ok && funds.Of == of.Path {
+		f.funds, f.pays = funds, true
+		if f.reservation.Held().IsZero() {
+			f.asset, f.scale = funds.Asset, funds.Scale
+		}
+	}
+	f.price = highestPrice(versionsOf(r, resource.Born, plan), measure, f.asset, now)
+	f.addUpBills(r)
+	return f
+}
+
+// highestPrice returns what one unit of a measure can cost from now on, in minor units. It returns nil
+// if a version of the plan has no price in the asset, or charges for anything else.
+func highestPrice(all versions, measure, asset string, now int64) *big.Rat {
+	var highest *big.Rat
+	for i := range all {
+		if i+1 < len(all) && all[i+1].From <= now {
+			continue
+		}
+		p, price := &all[i], new(big.Rat)
+		if !p.HasPrice(asset) || p.revenueIn(asset) < 0 || !p.chargesOnlyFor(measure) {
+			return nil
+		}
+		for j := range p.metrics {
+			m := &p.metrics[j]
+			price.Add(price, p.price(m, asset, m.quantity([]Measure{{measure, tenTo(int(p.digits))}}, p.digits)))
+		}
+		if price = p.minor(asset, price); highest == nil || price.Cmp(highest) > 0 {
+			highest = price
+		}
+	}
+	return highest
+}
+
+// chargesOnlyFor reports whether the cost of a record is proportional to one measure.
+func (p *Plan) chargesOnlyFor(measure string) bool {
+	return !slices.ContainsFunc(p.metrics, func(m metric) bool {
+		return len(m.prices) > 0 && (m.function != sum || slices.ContainsFunc(m.terms, func(t term) bool {
+			return t.factor < 0 || len(t.measures) != 1 || t.measures[0] != measure
+		}))
+	})
+}
+
+func (f *funding) addUpBills(r kv.Reader) {
+	month, _ := calendar.Month(f.now)
+	for n := range tree.Subtree(r, f.projectPath, "") {
+		for b := range bills.Between(r, billKey{planOf: planOf{project: n.Born}}, billKey{planOf: planOf{project: n.Born + 1}}) {
+			var due money.Amount
+			if b.next != 0 {
+				all := versionsOf(r, b.key.resource, b.key.plan)
+				if b.assignPayer(r, all, f.now); b.of == f.projectPath && b.payer.Asset == f.asset {
+					due = clamped(b.outstanding(b.payable(r, all, f.now)))
+				}
+			}
+			if f.due = least(added(f.due, due), money.Max); b.key.resource != f.key.resource {
+				continue
+			}
+			if !due.IsZero() {
+				f.unpaid = append(f.unpaid, b.key)
+			}
+			if b.key.month == month && b.of == f.projectPath && b.payer.Asset == f.asset {
+				f.paid = least(added(f.paid, b.paid()), money.Max)
+			}
+		}
+	}
+}
+
+// cost returns the price of a quantity, rounded up.
+func (f *funding) cost(quantity uint64) money.Amount {
+	if f.price == nil {
+		return money.Amount{}
+	}
+	return clamped(rounded(new(big.Rat).Mul(f.price, new(big.Rat).SetUint64(quantity)), Up))
+}
+
+// quantity returns how much an amount buys, rounded down.
+func (f *funding) quantity(amount money.Amount) uint64 {
+	switch {
+	case f.price == nil || !f.pays && amount.IsZero():
+		return 0
+	case f.price.Sign() == 0:
+		return maxAllowed
+	}
+	return smaller(rounded(new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), f.price), Down), big.NewInt(maxAllowed)).Uint64()
+}
+
+// isCurrent reports whether new jobs may rely on a hold.
+func (f *funding) isCurrent(r kv.Reader, p *reservedPart) bool {
+	return slices.Contains(f.funds.accounts(), p.account) && !ledger.IsFrozen(r, p.account.Path)
+}
+
+// usable returns the current holds, less what exceeds a lowered budget.
+func (f *funding) usable(r kv.Reader) money.Amount {
+	var allocated, budgeted money.Amount
+	month, _ := calendar.Month(f.now)
+	used, _ := allSpent.Get(r, spentKey{month, f.projectPath})
+	for _, p := range f.reservation.holds {
+		switch {
+		case !f.isCurrent(r, &p):
+		case p.budget.payer == "":
+			allocated = added(allocated, p.amount)
+		default:
+			if budgeted = added(budgeted, p.amount); p.budget.month != month {
+				used.amount = added(used.amount, p.amount)
+			}
+		}
+	}
+	return added(allocated, reduced(budgeted, reduced(used.amount, f.funds.payer.Most)))
+}
+
+// available returns how much more could be reserved, if nothing were due.
+func (f *funding) available(r kv.Reader) money.Amount {
+	if f.funds.Asset != f.asset || !f.payeeIsOpen(r) {
+		return money.Amount{}
+	}
+	funds := f.funds
+	for _, p := range f.reservation.holds {
+		if f.isFromEarlierMonth(r, &p) {
+			funds.payer.Most = reduced(funds.payer.Most, p.amount)
+		}
+	}
+	return funds.Available(r, f.now)
+}
+
+func (f *funding) payeeIsOpen(r kv.Reader) bool {
+	_, _, _, err := ledger.AccountAt(r, f.funds.Payee)
+	return err == nil && !ledger.IsFrozen(r, f.funds.Payee)
+}
+
+// total returns what the project's jobs can use, the running ones included.
+func (f *funding) total(r kv.Reader) money.Amount {
+	return reduced(added(f.usable(r), f.available(r)), f.due)
+}
+
+// isFromEarlierMonth reports whether a current hold still counts against an earlier budget.
+func (f *funding) isFromEarlierMonth(r kv.Reader, p *reservedPart) bool {
+	return f.isCurrent(r, p) && p.budget != f.funds.budgetOf(p.account, f.now)
+}
+
+// resize reserves want as far as the funds go, and releases what exceeds both want and keep.
+func (f *funding) resize(tx *command.Tx, want, keep uint64) {
+	if f.price == nil && keep > 0 {
+		return // without a price, nobody can tell what keep is worth
+	}
+	res := &f.reservation
+	res.holds = slices.Clone(res.holds)
+	for i := range res.holds {
+		if p := &res.holds[i]; f.isFromEarlierMonth(tx, p) {
+			Unspend(tx, p.budget.payer, p.budget.month, p.amount)
+			p.budget = f.funds.budgetOf(p.account, f.now)
+			Spend(tx, p.budget.payer, p.budget.month, p.amount)
+		}
+	}
+	if more := least(reduced(f.cost(want), f.usable(tx)), reduced(f.available(tx), f.due)); !more.IsZero() {
+		res.Grow(tx, &f.funds, more, "Allowance of "+string(f.projectPath)+" for "+string(f.resourcePath))
+	}
+	needed := least(f.cost(want), f.usable(tx))
+	excess := func() money.Amount { return least(reduced(res.Held(), needed), reduced(res.Held(), f.cost(keep))) }
+	res.releaseWhere(tx, excess(), func(p *reservedPart) bool { return !f.isCurrent(tx, p) })
+	res.Shrink(tx, excess())
+}
+
+// reason says what limits the funds, other than their size, or returns "".
+func (f *funding) reason(r kv.Reader) string {
+	accounts := f.funds.accounts()
+	switch {
+	case !f.pays:
+		return "it has no allocation and no payer"
+	case len(accounts) == 0:
+		return "it has no active allocation"
+	case f.price == nil:
+		return "the plan does not price these jobs in " + f.asset
+	case !f.payeeIsOpen(r):
+		return "the revenue account of the plan is frozen or closed"
+	case slices.ContainsFunc(accounts, func(a project.Paying) bool { return ledger.IsFrozen(r, a.Path) }):
+		return "an account that pays for it is frozen"
+	case !f.due.IsZero():
+		return "its bills have " + f.due.Format(f.scale) + " " + f.asset + " due"
+	}
+	var reservable money.Amount
+	for _, account := range f.funds.payer.Accounts {
+		reservable = least(added(reservable, amountsOf(r, account, f.now).Reservable), money.Max)
+	}
+	if f.funds.payer.Most != money.Max && Left(r, f.projectPath, &f.funds.payer, f.now).Cmp(reservable) < 0 {
+		return "its monthly budget is " + f.funds.payer.Most.Format(f.scale) + " " + f.asset
+	}
+	return ""
+}
+
+// allowancesAt returns the allowances of a project or of a resource.
+func allowancesAt(r kv.Reader, p path.Path) []allowance {
+	born := tree.RefTo(r, p).Born
+	switch {
+	case tree.IsProject(p):
+		return slices.Collect(allowances.Between(r, allowanceKey{project: born}, allowanceKey{project: born + 1}))
+	case tree.IsResource(p):
+		return slices.Collect(allowancesByResource.Scan(r, number(born), nil, true))
+	}
+	return nil
+}
+
+func (a *allowance) drop(tx *command.Tx) {
+	allowances.Delete(tx.Tx, a.key)
+	a.reservation.Release(tx)
+}
+
+// checkNoJobsRun refuses to remove a project or resource while a scheduler runs jobs on its allowance.
+func checkNoJobsRun(tx *command.Tx, p path.Path) error {
+	for _, a := range allowancesAt(tx, p) {
+		if a.running > 0 {
+			return fault.Conflict.New("%s has running jobs on %s: wait for them, or see acquired slurm release", a.projectPath, a.resourcePath).With("path", string(p))
+		}
+	}
+	return nil
+}
+
+// removeAllowances releases the allowances of a project or resource that is being removed.
+func removeAllowances(tx *command.Tx, p path.Path) {
+	for _, a := range allowancesAt(tx, p) {
+		a.drop(tx)
+	}
+	born := tree.RefTo(tx, p).Born
+	var names []aliases
+	if tree.IsProject(p) {
+		names = slices.Collect(allAliases.Between(tx, allowanceKey{project: born}, allowanceKey{project: born + 1}))
+	} else if connectors.Ref(tx, number(born)) != nil {
+		connectors.Delete(tx.Tx, number(born))
+		names = slices.DeleteFunc(slices.Collect(allAliases.All(tx)), func(a aliases) bool { return a.key.resource != born })
+	}
+	for _, a := range names {
+		allAliases.Delete(tx.Tx, a.key)
+	}
+}

@@ -1,0 +1,148 @@
+package usage
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	// Roster lists projects with their members and funds, for a connector.
+	Roster = command.DefineQuery(&Commands, "usage.roster", maySeeRoster, listRoster)
+	// Allowances lists allowances in money, for people.
+	Allowances = command.DefineQuery(&Commands, "usage.allowances", maySeeAllowances, listAllowances)
+)
+
+// rosterMembers is the number of members after which a page of the roster ends.
+const rosterMembers = 20_000
+
+func maySeeRoster(_ kv.Reader, req *pb.RosterRequest) ([]command.Need, error) {
+	if _, err := command.Lines(req.Limit); err != nil {
+		return nil, err
+	}
+	if _, err := parseProject(req.Cursor); err != nil && req.Cursor != "" {
+		return nil, command.BadCursor(req.Cursor)
+	}
+	return mayConnect(req.Resource, req.Plan, req.Measure)
+}
+
+func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, error) {
+	resource, err := findConnected(v, req.Resource, req.Plan)
+	if err != nil {
+		return nil, err
+	}
+	c, _ := connectors.Get(v, number(resource.Born))
+	res := &pb.RosterResponse{
+		Connector: c.name,
+		Position:  &pb.ConnectorPosition{SinceUnixNanos: c.since, UntilUnixNanos: c.until, RescannedUnixNanos: c.rescanned},
+	}
+	most, _ := command.Lines(req.Limit)
+	reads, sees, members := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.MayOne(v, &v.Caller, v.Time, command.View), 0
+	for n := range tree.Descendants(v, tree.Projects, path.Path(req.Cursor)) {
+		if n.Kind != tree.Kept || !reads(n.Path) {
+			continue
+		}
+		if len(res.Projects) == most || members >= rosterMembers {
+			res.Cursor = res.Projects[len(res.Projects)-1].Path
+			break
+		}
+		key := allowanceKey{n.Born, resource.Born}
+		names, _ := allAliases.Get(v, key)
+		p := &pb.RosterProject{Path: string(n.Path), Serial: n.Born, Aliases: slices.Clone(names.names)}
+		for member := range project.MembersOf(v, n.Path) {
+			if members++; !sees(member) {
+				p.HiddenMembers++
+			} else if !identity.Disabled(v, member) {
+				p.Members = append(p.Members, string(member))
+			}
+		}
+		for _, text := range tree.Texts(v, n.Path) {
+			if text.Tag == req.Tag && text.InForce(v.Time) {
+				p.Annotation = text.Text
+			}
+		}
+		if funds, ok := FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && reads(funds.Of) {
+			p.Payer = string(funds.Of)
+		}
+		if p.Payer == p.Path || allowances.Ref(v, key) != nil {
+			p.Allowance = fundingOf(v, n, resource, req.Plan, req.Measure, v.Time).state(v)
+		}
+		res.Projects = append(res.Projects, p)
+	}
+	return res, nil
+}
+
+func maySeeAllowances(_ kv.Reader, req *pb.AllowancesRequest) ([]command.Need, error) {
+	needs, _ := command.Public(nil, req)
+	_, err := command.Lines(req.Limit)
+	_, badCursor := keyAt(req.Cursor, (*allowanceKey).fields)
+	if req.Project != "" {
+		p, invalid := parseProject(req.Project)
+		needs, err = append(needs, command.Need{Operation: command.View, Path: p}), cmp.Or(err, invalid)
+	}
+	if req.Resource != "" {
+		p, invalid := parseResource(req.Resource)
+		needs, err = append(needs, command.Need{Operation: command.View, Path: p}), cmp.Or(err, invalid)
+	}
+	return needs, cmp.Or(err, badCursor)
+}
+
+func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.AllowancesResponse, error) {
+	in, _ := scopeOf(req.Project, req.Resource)
+	if err := in.find(v); err != nil {
+		return nil, err
+	}
+	most, _ := command.Lines(req.Limit)
+	after, _ := keyAt(req.Cursor, (*allowanceKey).fields)
+	res, last := &pb.AllowancesResponse{}, after
+	reads, told := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.NamesFor(v, &v.Caller, v.Time)
+	for a := range allowances.From(v, allowanceKey{after.project, after.resource + 1}) {
+		if in.project != "" && !in.project.Covers(a.projectPath) && !a.projectPath.Covers(in.project) || in.resource != "" && !in.resource.Covers(a.resourcePath) {
+			continue
+		}
+		whole := reads(a.projectPath) || reads(a.resourcePath)
+		if !whole {
+			a.jobs = slices.DeleteFunc(slices.Clone(a.jobs), func(j waitingJob) bool { return j.project.Find(v) == nil || !reads(j.project.Path) })
+			if len(a.jobs) == 0 {
+				continue
+			}
+		}
+		if len(res.Allowances) == most {
+			res.Cursor = cursorAt(last.fields)
+			break
+		}
+		last, res.Allowances = a.key, append(res.Allowances, a.describe(v, told, whole))
+	}
+	return res, nil
+}
+
+func (a *allowance) describe(v *command.Reading, told *acl.Names, withAmounts bool) *pb.Allowance {
+	c, _ := connectors.Get(v, number(a.key.resource))
+	f := fundingOf(v, tree.Find(v, a.projectPath), tree.Find(v, a.resourcePath), c.plan, c.measure, v.Time)
+	shown := &pb.Allowance{
+		Project: told.Of(a.projectPath), Resource: told.Of(a.resourcePath), Asset: f.asset, WaitingJobs: uint64(len(a.jobs)), UpdatedUnixNanos: c.seen,
+	}
+	for _, j := range a.jobs {
+		job := &pb.UnfundedJob{Id: j.id, User: j.user, Project: told.Of(j.project.Path)}
+		if f.price != nil {
+			job.Needs = f.cost(j.quantity).Format(f.scale)
+		}
+		shown.Jobs = append(shown.Jobs, job)
+	}
+	if withAmounts {
+		shown.Reason, shown.WaitingJobs = f.reason(v), a.waitingJobs
+	}
+	if running := f.cost(a.running); withAmounts && f.asset != "" {
+		shown.Paid, shown.Running = f.paid.Format(f.scale), running.Format(f.scale)
+		shown.Left, shown.Held = reduced(f.total(v), running).Format(f.scale), a.reservation.Held().Format(f.scale)
+	}
+	return shown
+}
