@@ -21,6 +21,7 @@ func bucketAccess() map[string]access {
 		pb.Bucket_RemoveStore_FullMethodName: storage(&pb.RemoveStoreRequest{Name: "none"}, noStore),
 		pb.Bucket_Stores_FullMethodName:      storage(&pb.StoresRequest{}, served),
 		pb.Bucket_RotateKey_FullMethodName:   storage(&pb.RotateFileKeyRequest{}, served),
+		pb.Bucket_Scrub_FullMethodName:       storage(&pb.ScrubStoreRequest{Store: "none"}, noStore),
 		pb.Bucket_Place_FullMethodName: {
 			request:   fixed(&pb.PlaceDatasetRequest{Path: data, Store: "none", Bucket: "sky"}),
 			operation: "Admin", path: data, granted: noStore,

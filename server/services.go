@@ -23,6 +23,7 @@ import (
 	"acquired/server/internal/secrets"
 	"acquired/server/internal/store"
 	"acquired/server/internal/stores"
+	"acquired/server/internal/upkeep"
 	"acquired/server/internal/usageapi"
 )
 
@@ -61,6 +62,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	n.ledger = ledgerapi.New(c.Node, n.rpc, n.keyring)
 	n.stores = stores.New(stores.Config{Cluster: c.Cluster, Folder: c.filesFolder(), URL: n.filesURL}, n.rpc, n.keyring)
 	n.drives = driveapi.New(driveapi.Config{URL: n.filesURL, DemoProject: c.DemoProject}, n.rpc, n.keyring, n.stores)
+	keeper := upkeep.New(n.rpc, n.stores, lifetime)
 	// A domain whose calls are all plain commands and queries needs no line here.
 	n.services = []rpc.Service{
 		aclapi.New(n.rpc),
@@ -68,8 +70,9 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		n.ledger.Service(),
 		projectapi.New(c.Cluster, n.rpc, n.keyring),
 		usageapi.New(n.rpc),
-		bucketapi.New(n.rpc, n.keyring, n.stores),
 		n.drives.Service(),
+		bucketapi.New(n.rpc, n.keyring, n.stores, keeper),
+		keeper.Service(),
 		jobapi.New(n.rpc),
 		notifyapi.New(n.rpc, n.keyring),
 		n.provider.Service(),

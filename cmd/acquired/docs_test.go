@@ -43,7 +43,7 @@ func TestDocumentScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		UpdateScripts:       *update,
 		Setup: func(env *testscript.Env) error {
-			port := clitest.FreePorts(t, 7)
+			port := clitest.FreePorts(t, 8)
 			env.Setenv("ACQUIRED_HOME", filepath.Join(env.WorkDir, "home"))
 			env.Setenv("ACQUIRED_CONTEXT", "")
 			env.Setenv("BASE_PORT", strconv.Itoa(port))
@@ -51,6 +51,7 @@ func TestDocumentScripts(t *testing.T) {
 			env.Setenv("HTTP", "http://"+net.JoinHostPort("127.0.0.1", strconv.Itoa(port+2)))
 			env.Setenv("SMTP", "127.0.0.1:"+strconv.Itoa(port+5))
 			env.Setenv("MAILPIT", "127.0.0.1:"+strconv.Itoa(port+6))
+			env.Setenv("MINIO", "127.0.0.1:"+strconv.Itoa(port+7))
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)
 			env.Values[scriptTest{}] = env.T()

@@ -6,7 +6,9 @@ package bucket
 import (
 	"slices"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -32,8 +34,16 @@ const (
 	day    = 24 * hour
 )
 
-// AdminNeeds returns the permission that managing stores requires.
-func AdminNeeds(r kv.Reader) []command.Need {
+// RequireAdmin checks that the caller of v may manage stores.
+func RequireAdmin(v *command.Reading) error {
+	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+		return err
+	}
+	return acl.Allow(v, &v.Caller, v.Time, adminNeeds(v))
+}
+
+// adminNeeds returns the permission that managing stores requires.
+func adminNeeds(r kv.Reader) []command.Need {
 	return []command.Need{{Operation: command.Admin, Path: tree.Nearest(r, Resource).Path}}
 }
 

@@ -39,7 +39,7 @@ func FileKeys(r kv.Reader) []FileKey {
 
 // RecordKey adds a file key that the leader has generated.
 var RecordKey = command.Since(3, command.Audited(command.Define(&Commands, "bucket.record_key",
-	func(r kv.Reader, _ *statev1.RecordFileKeyRequest) ([]command.Need, error) { return AdminNeeds(r), nil }, recordKey),
+	func(r kv.Reader, _ *statev1.RecordFileKeyRequest) ([]command.Need, error) { return adminNeeds(r), nil }, recordKey),
 	func(*statev1.RecordFileKeyRequest) *command.Note { return storageNote("create a file encryption key") }))
 
 func recordKey(tx *command.Tx, req *statev1.RecordFileKeyRequest) (*pb.RotateFileKeyResponse, error) {

@@ -117,7 +117,7 @@ func mayPlace(r kv.Reader, req *pb.PlaceDatasetRequest) ([]command.Need, error) 
 	if err := checkName("store", req.Store); err != nil {
 		return nil, err
 	}
-	return append([]command.Need{{Operation: command.Admin, Path: p}}, AdminNeeds(r)...), checkLocation(req.Bucket, req.Prefix)
+	return append([]command.Need{{Operation: command.Admin, Path: p}}, adminNeeds(r)...), checkLocation(req.Bucket, req.Prefix)
 }
 
 func place(tx *command.Tx, req *pb.PlaceDatasetRequest) (*pb.PlaceDatasetResponse, error) {

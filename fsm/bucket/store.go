@@ -142,7 +142,7 @@ func storageNote(what string) *command.Note {
 
 func mayRecordStore(r kv.Reader, req *statev1.RecordStoreRequest) ([]command.Need, error) {
 	_, err := ParseStore(req.Store)
-	return AdminNeeds(r), err
+	return adminNeeds(r), err
 }
 
 func recordStore(tx *command.Tx, req *statev1.RecordStoreRequest) (*pb.PutStoreResponse, error) {
@@ -201,7 +201,7 @@ var RemoveStore = command.Since(3, command.Audited(command.Define(&Commands, "bu
 	func(req *pb.RemoveStoreRequest) *command.Note { return storageNote("remove store " + req.Name) }))
 
 func mayRemoveStore(r kv.Reader, req *pb.RemoveStoreRequest) ([]command.Need, error) {
-	return AdminNeeds(r), checkName("store", req.Name)
+	return adminNeeds(r), checkName("store", req.Name)
 }
 
 func removeStore(tx *command.Tx, req *pb.RemoveStoreRequest) (*pb.RemoveStoreResponse, error) {
@@ -222,7 +222,7 @@ func noStore(name string) error { return fault.NotFound.New("there is no store %
 
 // ListStores lists the stores.
 var ListStores = command.DefineQuery(&Commands, "bucket.stores",
-	func(r kv.Reader, _ *pb.StoresRequest) ([]command.Need, error) { return AdminNeeds(r), nil },
+	func(r kv.Reader, _ *pb.StoresRequest) ([]command.Need, error) { return adminNeeds(r), nil },
 	func(v *command.Reading, _ *pb.StoresRequest) (*pb.StoresResponse, error) {
 		res := &pb.StoresResponse{}
 		for s := range stores.All(v) {

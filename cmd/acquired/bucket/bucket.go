@@ -12,7 +12,7 @@ import (
 
 // Commands returns the verbs.
 func Commands(g *cli.Globals) []*cobra.Command {
-	return append(cli.Commands(g, verbs), storeCommand(g), lendCommand(g), signCommand(g))
+	return append(cli.Commands(g, verbs), storeCommand(g), lendCommand(g), signCommand(g), scrubCommand(g), salvageCommand(g))
 }
 
 var verbs = []cli.Verb{{

@@ -9,8 +9,8 @@ import (
 
 // These match the settings of AWS, rclone, s3cmd, MinIO and Ceph, in INI, shell or JSON syntax.
 var (
-	namedKeyID  = regexp.MustCompile(`(?i)(?:\b|_)access_?key(?:_?id)?["']?\s*[=:]\s*["']?([^\s"',]+)`)
-	namedSecret = regexp.MustCompile(`(?i)secret_?(?:access_?)?key["']?\s*[=:]\s*["']?([^\s"',]+)`)
+	namedKeyID  = regexp.MustCompile(`(?i)(?:\b|_)access_?key(?:_?id)?["']?\s*[=:]\s*["']?([^\s"',{]+)`)
+	namedSecret = regexp.MustCompile(`(?i)secret_?(?:access_?)?key["']?\s*[=:]\s*["']?([^\s"',{]+)`)
 )
 
 func readKeyFile(name string) (id, secret string, err error) {

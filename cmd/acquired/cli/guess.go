@@ -28,6 +28,7 @@ var topics = []topic{
 	{"2fa mfa totp otp two-factor passwd", []string{"identity password"}},
 	{"token", []string{"identity login", "identity access-key", "identity inspect"}},
 	{"api-key apikey", []string{"identity access-key"}},
+	{"s3 bucket dataset sts minio", []string{"drive lend", "drive place", "drive store"}},
 	{"unlock", []string{"identity enable"}},
 	{"award core-hours", []string{"allocation grant", "allocation list"}},
 	{"refund credit undo", []string{"usage void", "usage write-off", "ledger refund"}},

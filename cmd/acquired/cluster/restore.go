@@ -65,7 +65,7 @@ restore it, give that cluster's sealing.key with --sealing-key, or drop them wit
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "sealing.key file of the cluster that saved the snapshot")
-	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the outside issuers, access keys and project certificates whose secrets cannot be decrypted")
+	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the outside issuers, access keys, project certificates and keys of encrypted folders whose secrets cannot be decrypted")
 	return cmd
 }
 

@@ -768,6 +768,237 @@ func (x *RotateFileKeyResponse) GetKey() string {
 	return ""
 }
 
+type ScrubStoreRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Store string                 `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
+	// Also read every object that is not archived, and compare its SHA-256.
+	Read bool `protobuf:"varint,2,opt,name=read,proto3" json:"read,omitempty"`
+	// Delete the unknown objects that are older than this. 0 deletes none.
+	DeleteUnknownSeconds int64 `protobuf:"varint,3,opt,name=delete_unknown_seconds,json=deleteUnknownSeconds,proto3" json:"delete_unknown_seconds,omitempty"`
+	// Turn unknown objects, and those of uploads that never finished, into files at the paths that they were
+	// uploaded to.
+	Salvage bool `protobuf:"varint,4,opt,name=salvage,proto3" json:"salvage,omitempty"`
+	// A folder of a drive for salvaged objects whose path is unknown or cannot be used. Only operators may set it.
+	SalvageTo     string `protobuf:"bytes,5,opt,name=salvage_to,json=salvageTo,proto3" json:"salvage_to,omitempty"`
+	Cursor        string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScrubStoreRequest) Reset() {
+	*x = ScrubStoreRequest{}
+	mi := &file_acquired_v1_bucket_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScrubStoreRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScrubStoreRequest) ProtoMessage() {}
+
+func (x *ScrubStoreRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_bucket_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScrubStoreRequest.ProtoReflect.Descriptor instead.
+func (*ScrubStoreRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ScrubStoreRequest) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *ScrubStoreRequest) GetRead() bool {
+	if x != nil {
+		return x.Read
+	}
+	return false
+}
+
+func (x *ScrubStoreRequest) GetDeleteUnknownSeconds() int64 {
+	if x != nil {
+		return x.DeleteUnknownSeconds
+	}
+	return 0
+}
+
+func (x *ScrubStoreRequest) GetSalvage() bool {
+	if x != nil {
+		return x.Salvage
+	}
+	return false
+}
+
+func (x *ScrubStoreRequest) GetSalvageTo() string {
+	if x != nil {
+		return x.SalvageTo
+	}
+	return ""
+}
+
+func (x *ScrubStoreRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type ScrubStoreResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many objects of files this call checked.
+	Checked  uint64          `protobuf:"varint,1,opt,name=checked,proto3" json:"checked,omitempty"`
+	Findings []*ScrubFinding `protobuf:"bytes,2,rep,name=findings,proto3" json:"findings,omitempty"`
+	// The cursor for the next call, or empty at the end.
+	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScrubStoreResponse) Reset() {
+	*x = ScrubStoreResponse{}
+	mi := &file_acquired_v1_bucket_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScrubStoreResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScrubStoreResponse) ProtoMessage() {}
+
+func (x *ScrubStoreResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_bucket_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScrubStoreResponse.ProtoReflect.Descriptor instead.
+func (*ScrubStoreResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ScrubStoreResponse) GetChecked() uint64 {
+	if x != nil {
+		return x.Checked
+	}
+	return 0
+}
+
+func (x *ScrubStoreResponse) GetFindings() []*ScrubFinding {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
+}
+
+func (x *ScrubStoreResponse) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type ScrubFinding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key of the object, relative to the store.
+	Object string `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`
+	// damaged, unknown, deleted or salvaged.
+	State  string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	Detail string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	Size   int64  `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
+	// The files that use the object, at most 16, or the path that it was uploaded to. A file in a drive that
+	// the caller may not Read is named by its version.
+	Files         []string `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScrubFinding) Reset() {
+	*x = ScrubFinding{}
+	mi := &file_acquired_v1_bucket_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScrubFinding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScrubFinding) ProtoMessage() {}
+
+func (x *ScrubFinding) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_bucket_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScrubFinding.ProtoReflect.Descriptor instead.
+func (*ScrubFinding) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ScrubFinding) GetObject() string {
+	if x != nil {
+		return x.Object
+	}
+	return ""
+}
+
+func (x *ScrubFinding) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ScrubFinding) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *ScrubFinding) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *ScrubFinding) GetFiles() []string {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
 type PlaceDatasetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A leaf below /data.
@@ -782,7 +1013,7 @@ type PlaceDatasetRequest struct {
 
 func (x *PlaceDatasetRequest) Reset() {
 	*x = PlaceDatasetRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[12]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +1025,7 @@ func (x *PlaceDatasetRequest) String() string {
 func (*PlaceDatasetRequest) ProtoMessage() {}
 
 func (x *PlaceDatasetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[12]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +1038,7 @@ func (x *PlaceDatasetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlaceDatasetRequest.ProtoReflect.Descriptor instead.
 func (*PlaceDatasetRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PlaceDatasetRequest) GetPath() string {
@@ -847,7 +1078,7 @@ type PlaceDatasetResponse struct {
 
 func (x *PlaceDatasetResponse) Reset() {
 	*x = PlaceDatasetResponse{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[13]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -859,7 +1090,7 @@ func (x *PlaceDatasetResponse) String() string {
 func (*PlaceDatasetResponse) ProtoMessage() {}
 
 func (x *PlaceDatasetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[13]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -872,7 +1103,7 @@ func (x *PlaceDatasetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlaceDatasetResponse.ProtoReflect.Descriptor instead.
 func (*PlaceDatasetResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PlaceDatasetResponse) GetIndex() uint64 {
@@ -891,7 +1122,7 @@ type UnplaceDatasetRequest struct {
 
 func (x *UnplaceDatasetRequest) Reset() {
 	*x = UnplaceDatasetRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[14]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +1134,7 @@ func (x *UnplaceDatasetRequest) String() string {
 func (*UnplaceDatasetRequest) ProtoMessage() {}
 
 func (x *UnplaceDatasetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[14]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +1147,7 @@ func (x *UnplaceDatasetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnplaceDatasetRequest.ProtoReflect.Descriptor instead.
 func (*UnplaceDatasetRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UnplaceDatasetRequest) GetPath() string {
@@ -936,7 +1167,7 @@ type PlacementsRequest struct {
 
 func (x *PlacementsRequest) Reset() {
 	*x = PlacementsRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[15]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +1179,7 @@ func (x *PlacementsRequest) String() string {
 func (*PlacementsRequest) ProtoMessage() {}
 
 func (x *PlacementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[15]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +1192,7 @@ func (x *PlacementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementsRequest.ProtoReflect.Descriptor instead.
 func (*PlacementsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PlacementsRequest) GetLimit() uint32 {
@@ -989,7 +1220,7 @@ type PlacementsResponse struct {
 
 func (x *PlacementsResponse) Reset() {
 	*x = PlacementsResponse{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[16]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1232,7 @@ func (x *PlacementsResponse) String() string {
 func (*PlacementsResponse) ProtoMessage() {}
 
 func (x *PlacementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[16]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1245,7 @@ func (x *PlacementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementsResponse.ProtoReflect.Descriptor instead.
 func (*PlacementsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PlacementsResponse) GetPlacements() []*DatasetPlacement {
@@ -1043,7 +1274,7 @@ type DatasetPlacement struct {
 
 func (x *DatasetPlacement) Reset() {
 	*x = DatasetPlacement{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[17]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1286,7 @@ func (x *DatasetPlacement) String() string {
 func (*DatasetPlacement) ProtoMessage() {}
 
 func (x *DatasetPlacement) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[17]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1299,7 @@ func (x *DatasetPlacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetPlacement.ProtoReflect.Descriptor instead.
 func (*DatasetPlacement) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DatasetPlacement) GetPath() string {
@@ -1113,7 +1344,7 @@ type LendRequest struct {
 
 func (x *LendRequest) Reset() {
 	*x = LendRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[18]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1356,7 @@ func (x *LendRequest) String() string {
 func (*LendRequest) ProtoMessage() {}
 
 func (x *LendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[18]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1369,7 @@ func (x *LendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LendRequest.ProtoReflect.Descriptor instead.
 func (*LendRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LendRequest) GetPath() string {
@@ -1178,7 +1409,7 @@ type LendResponse struct {
 
 func (x *LendResponse) Reset() {
 	*x = LendResponse{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[19]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1190,7 +1421,7 @@ func (x *LendResponse) String() string {
 func (*LendResponse) ProtoMessage() {}
 
 func (x *LendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[19]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1203,7 +1434,7 @@ func (x *LendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LendResponse.ProtoReflect.Descriptor instead.
 func (*LendResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LendResponse) GetEndpoint() string {
@@ -1277,7 +1508,7 @@ type SignObjectsRequest struct {
 
 func (x *SignObjectsRequest) Reset() {
 	*x = SignObjectsRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[20]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1520,7 @@ func (x *SignObjectsRequest) String() string {
 func (*SignObjectsRequest) ProtoMessage() {}
 
 func (x *SignObjectsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[20]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1533,7 @@ func (x *SignObjectsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignObjectsRequest.ProtoReflect.Descriptor instead.
 func (*SignObjectsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SignObjectsRequest) GetPath() string {
@@ -1344,7 +1575,7 @@ type SignObjectsResponse struct {
 
 func (x *SignObjectsResponse) Reset() {
 	*x = SignObjectsResponse{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[21]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1356,7 +1587,7 @@ func (x *SignObjectsResponse) String() string {
 func (*SignObjectsResponse) ProtoMessage() {}
 
 func (x *SignObjectsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[21]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1369,7 +1600,7 @@ func (x *SignObjectsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignObjectsResponse.ProtoReflect.Descriptor instead.
 func (*SignObjectsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SignObjectsResponse) GetUrls() []string {
@@ -1399,7 +1630,7 @@ type DatasetObjectsRequest struct {
 
 func (x *DatasetObjectsRequest) Reset() {
 	*x = DatasetObjectsRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[22]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1411,7 +1642,7 @@ func (x *DatasetObjectsRequest) String() string {
 func (*DatasetObjectsRequest) ProtoMessage() {}
 
 func (x *DatasetObjectsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[22]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1424,7 +1655,7 @@ func (x *DatasetObjectsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetObjectsRequest.ProtoReflect.Descriptor instead.
 func (*DatasetObjectsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DatasetObjectsRequest) GetPath() string {
@@ -1466,7 +1697,7 @@ type DatasetObjectsResponse struct {
 
 func (x *DatasetObjectsResponse) Reset() {
 	*x = DatasetObjectsResponse{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[23]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1709,7 @@ func (x *DatasetObjectsResponse) String() string {
 func (*DatasetObjectsResponse) ProtoMessage() {}
 
 func (x *DatasetObjectsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[23]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1722,7 @@ func (x *DatasetObjectsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetObjectsResponse.ProtoReflect.Descriptor instead.
 func (*DatasetObjectsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DatasetObjectsResponse) GetObjects() []*DatasetObject {
@@ -1520,7 +1751,7 @@ type DatasetObject struct {
 
 func (x *DatasetObject) Reset() {
 	*x = DatasetObject{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[24]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1532,7 +1763,7 @@ func (x *DatasetObject) String() string {
 func (*DatasetObject) ProtoMessage() {}
 
 func (x *DatasetObject) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[24]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1545,7 +1776,7 @@ func (x *DatasetObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetObject.ProtoReflect.Descriptor instead.
 func (*DatasetObject) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DatasetObject) GetName() string {
@@ -1580,7 +1811,7 @@ type LentRequest struct {
 
 func (x *LentRequest) Reset() {
 	*x = LentRequest{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[25]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1823,7 @@ func (x *LentRequest) String() string {
 func (*LentRequest) ProtoMessage() {}
 
 func (x *LentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[25]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1836,7 @@ func (x *LentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LentRequest.ProtoReflect.Descriptor instead.
 func (*LentRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LentRequest) GetPath() string {
@@ -1640,7 +1871,7 @@ type LentResponse struct {
 
 func (x *LentResponse) Reset() {
 	*x = LentResponse{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[26]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1652,7 +1883,7 @@ func (x *LentResponse) String() string {
 func (*LentResponse) ProtoMessage() {}
 
 func (x *LentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[26]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1665,7 +1896,7 @@ func (x *LentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LentResponse.ProtoReflect.Descriptor instead.
 func (*LentResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LentResponse) GetLoans() []*DatasetLoan {
@@ -1697,7 +1928,7 @@ type DatasetLoan struct {
 
 func (x *DatasetLoan) Reset() {
 	*x = DatasetLoan{}
-	mi := &file_acquired_v1_bucket_proto_msgTypes[27]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +1940,7 @@ func (x *DatasetLoan) String() string {
 func (*DatasetLoan) ProtoMessage() {}
 
 func (x *DatasetLoan) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_bucket_proto_msgTypes[27]
+	mi := &file_acquired_v1_bucket_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +1953,7 @@ func (x *DatasetLoan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetLoan.ProtoReflect.Descriptor instead.
 func (*DatasetLoan) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_bucket_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DatasetLoan) GetPrincipal() string {
@@ -1821,7 +2052,25 @@ const file_acquired_v1_bucket_proto_rawDesc = "" +
 	"\x14RotateFileKeyRequest\"?\n" +
 	"\x15RotateFileKeyResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"o\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\xc4\x01\n" +
+	"\x11ScrubStoreRequest\x12\x14\n" +
+	"\x05store\x18\x01 \x01(\tR\x05store\x12\x12\n" +
+	"\x04read\x18\x02 \x01(\bR\x04read\x124\n" +
+	"\x16delete_unknown_seconds\x18\x03 \x01(\x03R\x14deleteUnknownSeconds\x12\x18\n" +
+	"\asalvage\x18\x04 \x01(\bR\asalvage\x12\x1d\n" +
+	"\n" +
+	"salvage_to\x18\x05 \x01(\tR\tsalvageTo\x12\x16\n" +
+	"\x06cursor\x18\x06 \x01(\tR\x06cursor\"}\n" +
+	"\x12ScrubStoreResponse\x12\x18\n" +
+	"\achecked\x18\x01 \x01(\x04R\achecked\x125\n" +
+	"\bfindings\x18\x02 \x03(\v2\x19.acquired.v1.ScrubFindingR\bfindings\x12\x16\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"~\n" +
+	"\fScrubFinding\x12\x16\n" +
+	"\x06object\x18\x01 \x01(\tR\x06object\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x03R\x04size\x12\x14\n" +
+	"\x05files\x18\x05 \x03(\tR\x05files\"o\n" +
 	"\x13PlaceDatasetRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05store\x18\x02 \x01(\tR\x05store\x12\x16\n" +
@@ -1894,19 +2143,20 @@ const file_acquired_v1_bucket_proto_rawDesc = "" +
 	"\raccess_key_id\x18\x03 \x01(\tR\vaccessKeyId\x12\x12\n" +
 	"\x04urls\x18\x04 \x01(\rR\x04urls\x12*\n" +
 	"\x11issued_unix_nanos\x18\x05 \x01(\x03R\x0fissuedUnixNanos\x12,\n" +
-	"\x12expires_unix_nanos\x18\x06 \x01(\x03R\x10expiresUnixNanos2\xd3\a\n" +
-	"\x06Bucket\x12d\n" +
-	"\bPutStore\x12\x1c.acquired.v1.PutStoreRequest\x1a\x1d.acquired.v1.PutStoreResponse\"\x1b\xfa\xa5&\x17\b\x01\x1a\x13bucket.record_store\x12P\n" +
+	"\x12expires_unix_nanos\x18\x06 \x01(\x03R\x10expiresUnixNanos2\xaf\b\n" +
+	"\x06Bucket\x12f\n" +
+	"\bPutStore\x12\x1c.acquired.v1.PutStoreRequest\x1a\x1d.acquired.v1.PutStoreResponse\"\x1d\xfa\xa5&\x19\b\x01\x10\x01\x1a\x13bucket.record_store\x12P\n" +
 	"\vRemoveStore\x12\x1f.acquired.v1.RemoveStoreRequest\x1a .acquired.v1.RemoveStoreResponse\x12F\n" +
 	"\x06Stores\x12\x1a.acquired.v1.StoresRequest\x1a\x1b.acquired.v1.StoresResponse\"\x03\x90\x02\x01\x12m\n" +
-	"\tRotateKey\x12!.acquired.v1.RotateFileKeyRequest\x1a\".acquired.v1.RotateFileKeyResponse\"\x19\xfa\xa5&\x15\b\x01\x1a\x11bucket.record_key\x12L\n" +
+	"\tRotateKey\x12!.acquired.v1.RotateFileKeyRequest\x1a\".acquired.v1.RotateFileKeyResponse\"\x19\xfa\xa5&\x15\b\x01\x1a\x11bucket.record_key\x12R\n" +
+	"\x05Scrub\x12\x1e.acquired.v1.ScrubStoreRequest\x1a\x1f.acquired.v1.ScrubStoreResponse\"\b\xfa\xa5&\x04\b\x01\x10\x01\x12L\n" +
 	"\x05Place\x12 .acquired.v1.PlaceDatasetRequest\x1a!.acquired.v1.PlaceDatasetResponse\x12P\n" +
 	"\aUnplace\x12\".acquired.v1.UnplaceDatasetRequest\x1a!.acquired.v1.PlaceDatasetResponse\x12R\n" +
 	"\n" +
-	"Placements\x12\x1e.acquired.v1.PlacementsRequest\x1a\x1f.acquired.v1.PlacementsResponse\"\x03\x90\x02\x01\x12W\n" +
-	"\x04Lend\x12\x18.acquired.v1.LendRequest\x1a\x19.acquired.v1.LendResponse\"\x1a\xfa\xa5&\x16\b\x01\x1a\x12bucket.record_loan\x12l\n" +
-	"\vSignObjects\x12\x1f.acquired.v1.SignObjectsRequest\x1a .acquired.v1.SignObjectsResponse\"\x1a\xfa\xa5&\x16\b\x01\x1a\x12bucket.record_loan\x12]\n" +
-	"\aObjects\x12\".acquired.v1.DatasetObjectsRequest\x1a#.acquired.v1.DatasetObjectsResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12@\n" +
+	"Placements\x12\x1e.acquired.v1.PlacementsRequest\x1a\x1f.acquired.v1.PlacementsResponse\"\x03\x90\x02\x01\x12Y\n" +
+	"\x04Lend\x12\x18.acquired.v1.LendRequest\x1a\x19.acquired.v1.LendResponse\"\x1c\xfa\xa5&\x18\b\x01\x10\x01\x1a\x12bucket.record_loan\x12n\n" +
+	"\vSignObjects\x12\x1f.acquired.v1.SignObjectsRequest\x1a .acquired.v1.SignObjectsResponse\"\x1c\xfa\xa5&\x18\b\x01\x10\x01\x1a\x12bucket.record_loan\x12_\n" +
+	"\aObjects\x12\".acquired.v1.DatasetObjectsRequest\x1a#.acquired.v1.DatasetObjectsResponse\"\v\xfa\xa5&\x04\b\x01\x10\x01\x90\x02\x01\x12@\n" +
 	"\x04Lent\x12\x18.acquired.v1.LentRequest\x1a\x19.acquired.v1.LentResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
@@ -1921,7 +2171,7 @@ func file_acquired_v1_bucket_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_bucket_proto_rawDescData
 }
 
-var file_acquired_v1_bucket_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_acquired_v1_bucket_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_acquired_v1_bucket_proto_goTypes = []any{
 	(*StoreSettings)(nil),          // 0: acquired.v1.StoreSettings
 	(*StorageTier)(nil),            // 1: acquired.v1.StorageTier
@@ -1935,22 +2185,25 @@ var file_acquired_v1_bucket_proto_goTypes = []any{
 	(*RegisteredStore)(nil),        // 9: acquired.v1.RegisteredStore
 	(*RotateFileKeyRequest)(nil),   // 10: acquired.v1.RotateFileKeyRequest
 	(*RotateFileKeyResponse)(nil),  // 11: acquired.v1.RotateFileKeyResponse
-	(*PlaceDatasetRequest)(nil),    // 12: acquired.v1.PlaceDatasetRequest
-	(*PlaceDatasetResponse)(nil),   // 13: acquired.v1.PlaceDatasetResponse
-	(*UnplaceDatasetRequest)(nil),  // 14: acquired.v1.UnplaceDatasetRequest
-	(*PlacementsRequest)(nil),      // 15: acquired.v1.PlacementsRequest
-	(*PlacementsResponse)(nil),     // 16: acquired.v1.PlacementsResponse
-	(*DatasetPlacement)(nil),       // 17: acquired.v1.DatasetPlacement
-	(*LendRequest)(nil),            // 18: acquired.v1.LendRequest
-	(*LendResponse)(nil),           // 19: acquired.v1.LendResponse
-	(*SignObjectsRequest)(nil),     // 20: acquired.v1.SignObjectsRequest
-	(*SignObjectsResponse)(nil),    // 21: acquired.v1.SignObjectsResponse
-	(*DatasetObjectsRequest)(nil),  // 22: acquired.v1.DatasetObjectsRequest
-	(*DatasetObjectsResponse)(nil), // 23: acquired.v1.DatasetObjectsResponse
-	(*DatasetObject)(nil),          // 24: acquired.v1.DatasetObject
-	(*LentRequest)(nil),            // 25: acquired.v1.LentRequest
-	(*LentResponse)(nil),           // 26: acquired.v1.LentResponse
-	(*DatasetLoan)(nil),            // 27: acquired.v1.DatasetLoan
+	(*ScrubStoreRequest)(nil),      // 12: acquired.v1.ScrubStoreRequest
+	(*ScrubStoreResponse)(nil),     // 13: acquired.v1.ScrubStoreResponse
+	(*ScrubFinding)(nil),           // 14: acquired.v1.ScrubFinding
+	(*PlaceDatasetRequest)(nil),    // 15: acquired.v1.PlaceDatasetRequest
+	(*PlaceDatasetResponse)(nil),   // 16: acquired.v1.PlaceDatasetResponse
+	(*UnplaceDatasetRequest)(nil),  // 17: acquired.v1.UnplaceDatasetRequest
+	(*PlacementsRequest)(nil),      // 18: acquired.v1.PlacementsRequest
+	(*PlacementsResponse)(nil),     // 19: acquired.v1.PlacementsResponse
+	(*DatasetPlacement)(nil),       // 20: acquired.v1.DatasetPlacement
+	(*LendRequest)(nil),            // 21: acquired.v1.LendRequest
+	(*LendResponse)(nil),           // 22: acquired.v1.LendResponse
+	(*SignObjectsRequest)(nil),     // 23: acquired.v1.SignObjectsRequest
+	(*SignObjectsResponse)(nil),    // 24: acquired.v1.SignObjectsResponse
+	(*DatasetObjectsRequest)(nil),  // 25: acquired.v1.DatasetObjectsRequest
+	(*DatasetObjectsResponse)(nil), // 26: acquired.v1.DatasetObjectsResponse
+	(*DatasetObject)(nil),          // 27: acquired.v1.DatasetObject
+	(*LentRequest)(nil),            // 28: acquired.v1.LentRequest
+	(*LentResponse)(nil),           // 29: acquired.v1.LentResponse
+	(*DatasetLoan)(nil),            // 30: acquired.v1.DatasetLoan
 }
 var file_acquired_v1_bucket_proto_depIdxs = []int32{
 	1,  // 0: acquired.v1.StoreSettings.tiers:type_name -> acquired.v1.StorageTier
@@ -1960,36 +2213,39 @@ var file_acquired_v1_bucket_proto_depIdxs = []int32{
 	9,  // 4: acquired.v1.StoresResponse.stores:type_name -> acquired.v1.RegisteredStore
 	0,  // 5: acquired.v1.RegisteredStore.store:type_name -> acquired.v1.StoreSettings
 	2,  // 6: acquired.v1.RegisteredStore.features:type_name -> acquired.v1.StoreFeatures
-	17, // 7: acquired.v1.PlacementsResponse.placements:type_name -> acquired.v1.DatasetPlacement
-	24, // 8: acquired.v1.DatasetObjectsResponse.objects:type_name -> acquired.v1.DatasetObject
-	27, // 9: acquired.v1.LentResponse.loans:type_name -> acquired.v1.DatasetLoan
-	3,  // 10: acquired.v1.Bucket.PutStore:input_type -> acquired.v1.PutStoreRequest
-	5,  // 11: acquired.v1.Bucket.RemoveStore:input_type -> acquired.v1.RemoveStoreRequest
-	7,  // 12: acquired.v1.Bucket.Stores:input_type -> acquired.v1.StoresRequest
-	10, // 13: acquired.v1.Bucket.RotateKey:input_type -> acquired.v1.RotateFileKeyRequest
-	12, // 14: acquired.v1.Bucket.Place:input_type -> acquired.v1.PlaceDatasetRequest
-	14, // 15: acquired.v1.Bucket.Unplace:input_type -> acquired.v1.UnplaceDatasetRequest
-	15, // 16: acquired.v1.Bucket.Placements:input_type -> acquired.v1.PlacementsRequest
-	18, // 17: acquired.v1.Bucket.Lend:input_type -> acquired.v1.LendRequest
-	20, // 18: acquired.v1.Bucket.SignObjects:input_type -> acquired.v1.SignObjectsRequest
-	22, // 19: acquired.v1.Bucket.Objects:input_type -> acquired.v1.DatasetObjectsRequest
-	25, // 20: acquired.v1.Bucket.Lent:input_type -> acquired.v1.LentRequest
-	4,  // 21: acquired.v1.Bucket.PutStore:output_type -> acquired.v1.PutStoreResponse
-	6,  // 22: acquired.v1.Bucket.RemoveStore:output_type -> acquired.v1.RemoveStoreResponse
-	8,  // 23: acquired.v1.Bucket.Stores:output_type -> acquired.v1.StoresResponse
-	11, // 24: acquired.v1.Bucket.RotateKey:output_type -> acquired.v1.RotateFileKeyResponse
-	13, // 25: acquired.v1.Bucket.Place:output_type -> acquired.v1.PlaceDatasetResponse
-	13, // 26: acquired.v1.Bucket.Unplace:output_type -> acquired.v1.PlaceDatasetResponse
-	16, // 27: acquired.v1.Bucket.Placements:output_type -> acquired.v1.PlacementsResponse
-	19, // 28: acquired.v1.Bucket.Lend:output_type -> acquired.v1.LendResponse
-	21, // 29: acquired.v1.Bucket.SignObjects:output_type -> acquired.v1.SignObjectsResponse
-	23, // 30: acquired.v1.Bucket.Objects:output_type -> acquired.v1.DatasetObjectsResponse
-	26, // 31: acquired.v1.Bucket.Lent:output_type -> acquired.v1.LentResponse
-	21, // [21:32] is the sub-list for method output_type
-	10, // [10:21] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	14, // 7: acquired.v1.ScrubStoreResponse.findings:type_name -> acquired.v1.ScrubFinding
+	20, // 8: acquired.v1.PlacementsResponse.placements:type_name -> acquired.v1.DatasetPlacement
+	27, // 9: acquired.v1.DatasetObjectsResponse.objects:type_name -> acquired.v1.DatasetObject
+	30, // 10: acquired.v1.LentResponse.loans:type_name -> acquired.v1.DatasetLoan
+	3,  // 11: acquired.v1.Bucket.PutStore:input_type -> acquired.v1.PutStoreRequest
+	5,  // 12: acquired.v1.Bucket.RemoveStore:input_type -> acquired.v1.RemoveStoreRequest
+	7,  // 13: acquired.v1.Bucket.Stores:input_type -> acquired.v1.StoresRequest
+	10, // 14: acquired.v1.Bucket.RotateKey:input_type -> acquired.v1.RotateFileKeyRequest
+	12, // 15: acquired.v1.Bucket.Scrub:input_type -> acquired.v1.ScrubStoreRequest
+	15, // 16: acquired.v1.Bucket.Place:input_type -> acquired.v1.PlaceDatasetRequest
+	17, // 17: acquired.v1.Bucket.Unplace:input_type -> acquired.v1.UnplaceDatasetRequest
+	18, // 18: acquired.v1.Bucket.Placements:input_type -> acquired.v1.PlacementsRequest
+	21, // 19: acquired.v1.Bucket.Lend:input_type -> acquired.v1.LendRequest
+	23, // 20: acquired.v1.Bucket.SignObjects:input_type -> acquired.v1.SignObjectsRequest
+	25, // 21: acquired.v1.Bucket.Objects:input_type -> acquired.v1.DatasetObjectsRequest
+	28, // 22: acquired.v1.Bucket.Lent:input_type -> acquired.v1.LentRequest
+	4,  // 23: acquired.v1.Bucket.PutStore:output_type -> acquired.v1.PutStoreResponse
+	6,  // 24: acquired.v1.Bucket.RemoveStore:output_type -> acquired.v1.RemoveStoreResponse
+	8,  // 25: acquired.v1.Bucket.Stores:output_type -> acquired.v1.StoresResponse
+	11, // 26: acquired.v1.Bucket.RotateKey:output_type -> acquired.v1.RotateFileKeyResponse
+	13, // 27: acquired.v1.Bucket.Scrub:output_type -> acquired.v1.ScrubStoreResponse
+	16, // 28: acquired.v1.Bucket.Place:output_type -> acquired.v1.PlaceDatasetResponse
+	16, // 29: acquired.v1.Bucket.Unplace:output_type -> acquired.v1.PlaceDatasetResponse
+	19, // 30: acquired.v1.Bucket.Placements:output_type -> acquired.v1.PlacementsResponse
+	22, // 31: acquired.v1.Bucket.Lend:output_type -> acquired.v1.LendResponse
+	24, // 32: acquired.v1.Bucket.SignObjects:output_type -> acquired.v1.SignObjectsResponse
+	26, // 33: acquired.v1.Bucket.Objects:output_type -> acquired.v1.DatasetObjectsResponse
+	29, // 34: acquired.v1.Bucket.Lent:output_type -> acquired.v1.LentResponse
+	23, // [23:35] is the sub-list for method output_type
+	11, // [11:23] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_bucket_proto_init() }
@@ -2004,7 +2260,7 @@ func file_acquired_v1_bucket_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_bucket_proto_rawDesc), len(file_acquired_v1_bucket_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

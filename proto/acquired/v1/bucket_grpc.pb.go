@@ -23,6 +23,7 @@ const (
 	Bucket_RemoveStore_FullMethodName = "/acquired.v1.Bucket/RemoveStore"
 	Bucket_Stores_FullMethodName      = "/acquired.v1.Bucket/Stores"
 	Bucket_RotateKey_FullMethodName   = "/acquired.v1.Bucket/RotateKey"
+	Bucket_Scrub_FullMethodName       = "/acquired.v1.Bucket/Scrub"
 	Bucket_Place_FullMethodName       = "/acquired.v1.Bucket/Place"
 	Bucket_Unplace_FullMethodName     = "/acquired.v1.Bucket/Unplace"
 	Bucket_Placements_FullMethodName  = "/acquired.v1.Bucket/Placements"
@@ -49,6 +50,9 @@ type BucketClient interface {
 	Stores(ctx context.Context, in *StoresRequest, opts ...grpc.CallOption) (*StoresResponse, error)
 	// RotateKey creates a new key for encrypted folder stores. It requires storage admin.
 	RotateKey(ctx context.Context, in *RotateFileKeyRequest, opts ...grpc.CallOption) (*RotateFileKeyResponse, error)
+	// Scrub compares a store with the records of its files, for a few seconds at a time: repeat it with
+	// the cursor until that is empty. It requires storage admin.
+	Scrub(ctx context.Context, in *ScrubStoreRequest, opts ...grpc.CallOption) (*ScrubStoreResponse, error)
 	// Place maps a dataset to a prefix of a bucket. It requires Admin on the dataset, and storage admin.
 	Place(ctx context.Context, in *PlaceDatasetRequest, opts ...grpc.CallOption) (*PlaceDatasetResponse, error)
 	// Unplace removes the mapping. It requires Admin on the dataset.
@@ -109,6 +113,16 @@ func (c *bucketClient) RotateKey(ctx context.Context, in *RotateFileKeyRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RotateFileKeyResponse)
 	err := c.cc.Invoke(ctx, Bucket_RotateKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *bucketClient) Scrub(ctx context.Context, in *ScrubStoreRequest, opts ...grpc.CallOption) (*ScrubStoreResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ScrubStoreResponse)
+	err := c.cc.Invoke(ctx, Bucket_Scrub_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -202,6 +216,9 @@ type BucketServer interface {
 	Stores(context.Context, *StoresRequest) (*StoresResponse, error)
 	// RotateKey creates a new key for encrypted folder stores. It requires storage admin.
 	RotateKey(context.Context, *RotateFileKeyRequest) (*RotateFileKeyResponse, error)
+	// Scrub compares a store with the records of its files, for a few seconds at a time: repeat it with
+	// the cursor until that is empty. It requires storage admin.
+	Scrub(context.Context, *ScrubStoreRequest) (*ScrubStoreResponse, error)
 	// Place maps a dataset to a prefix of a bucket. It requires Admin on the dataset, and storage admin.
 	Place(context.Context, *PlaceDatasetRequest) (*PlaceDatasetResponse, error)
 	// Unplace removes the mapping. It requires Admin on the dataset.
@@ -239,6 +256,9 @@ func (UnimplementedBucketServer) Stores(context.Context, *StoresRequest) (*Store
 }
 func (UnimplementedBucketServer) RotateKey(context.Context, *RotateFileKeyRequest) (*RotateFileKeyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RotateKey not implemented")
+}
+func (UnimplementedBucketServer) Scrub(context.Context, *ScrubStoreRequest) (*ScrubStoreResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Scrub not implemented")
 }
 func (UnimplementedBucketServer) Place(context.Context, *PlaceDatasetRequest) (*PlaceDatasetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Place not implemented")
@@ -350,6 +370,24 @@ func _Bucket_RotateKey_Handler(srv interface{}, ctx context.Context, dec func(in
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(BucketServer).RotateKey(ctx, req.(*RotateFileKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Bucket_Scrub_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ScrubStoreRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BucketServer).Scrub(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Bucket_Scrub_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BucketServer).Scrub(ctx, req.(*ScrubStoreRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -502,6 +540,10 @@ var Bucket_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RotateKey",
 			Handler:    _Bucket_RotateKey_Handler,
+		},
+		{
+			MethodName: "Scrub",
+			Handler:    _Bucket_Scrub_Handler,
 		},
 		{
 			MethodName: "Place",

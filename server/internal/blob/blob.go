@@ -7,6 +7,7 @@ package blob
 
 import (
 	"context"
+	"errors"
 	"io"
 	"iter"
 	"time"
@@ -63,10 +64,10 @@ type Options struct {
 
 // Object describes a stored object.
 type Object struct {
-	Key      string
-	Size     int64
-	Modified time.Time
-	Label    string
+	Key          string
+	Size         int64
+	Modified     time.Time
+	Label, Class string
 	// Archived is set if the object cannot be read until it has been restored.
 	Archived bool
 }
@@ -78,41 +79,14 @@ type Part struct {
 	ETag   string
 }
 
-// copyPartSize is the smallest part that Copy sends.
-const copyPartSize = 64 << 20
+// IsDamaged reports whether an error says that an object does not have the content that was stored.
+func IsDamaged(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details["damaged"] != ""
+}
 
-// Copy streams an object to another key or store, with its label. It does not verify the copy. After
-// an error, call Abort on the new key.
-func Copy(ctx context.Context, from Store, fromKey string, to Store, toKey, class string) error {
-	source, err := from.Stat(ctx, fromKey)
-	if err != nil {
-		return err
-	}
-	body, err := from.Get(ctx, fromKey, 0, -1)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	options := Options{Label: source.Label, Class: class}
-	if source.Size <= copyPartSize {
-		return to.Put(ctx, toKey, io.LimitReader(body, source.Size), Content{Size: source.Size}, options)
-	}
-	id, err := to.BeginUpload(ctx, toKey, options)
-	if err != nil {
-		return err
-	}
-	partSize := max(copyPartSize, source.Size/MaxParts+1)
-	for number, left := 1, source.Size; left > 0; number, left = number+1, left-partSize {
-		size := min(partSize, left)
-		if err := to.PutPart(ctx, toKey, id, number, io.LimitReader(body, size), Content{Size: size}); err != nil {
-			return err
-		}
-	}
-	parts, err := to.Parts(ctx, toKey, id)
-	if err != nil {
-		return err
-	}
-	return to.Complete(ctx, toKey, id, parts)
+func damaged(format string, args ...any) error {
+	return fault.Conflict.New(format, args...).With("damaged", "true")
 }
 
 func unavailable(store string, reason error) error {

@@ -172,8 +172,13 @@ func testParts(t *testing.T, s Store) {
 		}
 	}
 	other := encryptedFolder(t)
-	wantKind(t, "copy out", Copy(ctx, s, "o/big", other, "copy", ""), "")
-	wantKind(t, "copy back", Copy(ctx, other, "copy", s, "copy", ""), "")
+	wantKind(t, "copy out", Copy(ctx, s, "o/big", other, "copy", "", ContentOf(body)), "")
+	wantKind(t, "copy back", Copy(ctx, other, "copy", s, "copy", "", ContentOf(body)), "")
+	if err := Copy(ctx, other, "copy", s, "wrong", "", ContentOf(make([]byte, len(body)))); !IsDamaged(err) {
+		t.Errorf("copy with another checksum: got %v, want damage", err)
+	}
+	_, err = s.Stat(ctx, "wrong")
+	wantKind(t, "stat of the refused copy", err, fault.NotFound)
 	wantContent(t, s, "copy", body)
 	if got := must(s.Stat(ctx, "copy")).Label; got != "big" {
 		t.Errorf("the copy has the label %q, want big", got)
@@ -204,7 +209,7 @@ func testPresigned(t *testing.T, s *S3) {
 		if must(s.send(ctx, s.withCopySource(request, "copy"), nil)) == http.StatusOK {
 			t.Errorf("%s: the upload can be turned into a copy", u.Key)
 		}
-		for i, body := range [][]byte{b, a, a, b} {
+		for i, body := range [][]byte{b, a, b, a} {
 			if got, want := must(s.send(ctx, request, body)) == http.StatusOK, bytes.Equal(body, a); got != want {
 				t.Errorf("%s, request %d: accepted is %t, want %t", u.Key, i, got, want)
 			}

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"crypto/hkdf"
 	"crypto/rand"
@@ -12,8 +13,6 @@ import (
 	"os"
 
 	"github.com/minio/sio"
-
-	"acquired/proto/fault"
 )
 
 // An encrypted file is a header, followed by the content in DARE 2.0: AES-256-GCM in packages of 64 KiB,
@@ -109,15 +108,9 @@ func (k *Keys) plainSize(fileSize int64) int64 {
 	return int64(size)
 }
 
-// IsDamaged reports whether a read failed because an encrypted file was modified.
-func IsDamaged(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && f.Details["damaged"] != ""
-}
-
 func damagedIfUnauthentic(store, key string, err error) error {
 	if _, ok := errors.AsType[sio.Error](err); ok {
-		return fault.Conflict.New("object %s of store %s is damaged: it fails authentication", key, store).With("damaged", "true")
+		return damaged("object %s of store %s is damaged: it fails authentication", key, store)
 	}
 	return err
 }
@@ -144,7 +137,7 @@ func (f *Folder) Reencrypt(ctx context.Context, key string) (err error) {
 				return err
 			}
 		}
-		if err := errors.Join(ctx.Err(), f.rewrite(key, s)); err != nil {
+		if err := cmp.Or(f.rewrite(key, s), ctx.Err()); err != nil {
 			return damagedIfUnauthentic(f.Name, key, err)
 		}
 	}

@@ -46,9 +46,7 @@ func (s *S3) PresignUpload(ctx context.Context, u Upload, lifetime time.Duration
 	}
 	if s.config.BlockCopies { // an upload ignores these, and no source satisfies them
 		header.Set(copySource+"-If-Match", `"none"`)
-		if u.UploadID != "" {
-			header.Set(copySource+"-Range", "bytes=9000000000000000-9000000000000000")
-		}
+		header.Set(copySource+"-Range", "bytes=9000000000000000-9000000000000000")
 	}
 	return s.presign(ctx, http.MethodPut, u.Key, query, header, lifetime)
 }

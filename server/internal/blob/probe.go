@@ -148,7 +148,7 @@ func (s *S3) confinesUploads(ctx context.Context, source string) (confined bool,
 		return false, err
 	}
 	defer func() { err = cmp.Or(err, s.Abort(ctx, key)) }()
-	for _, u := range []Upload{{Key: key}, {Key: key, UploadID: id, Part: 1}} {
+	for _, u := range []Upload{{Key: key, UploadID: id, Part: 1}, {Key: key}} { // in Garage, a PUT ends uploads to its key
 		u.Content = ContentOf(signed)
 		upload, err := s.PresignUpload(ctx, u, time.Minute)
 		if err != nil {

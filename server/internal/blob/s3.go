@@ -149,7 +149,7 @@ func (s *S3) Stat(ctx context.Context, key string) (Object, error) {
 	label, _ := base64.RawURLEncoding.DecodeString(info.UserMetadata[labelMetadata])
 	class := info.Metadata.Get("X-Amz-Storage-Class")
 	archived := (class == "GLACIER" || class == "DEEP_ARCHIVE") && (info.Restore == nil || info.Restore.OngoingRestore)
-	return Object{Key: key, Size: info.Size, Modified: info.LastModified, Label: string(label), Archived: archived}, nil
+	return Object{Key: key, Size: info.Size, Modified: info.LastModified, Label: string(label), Class: class, Archived: archived}, nil
 }
 
 // List implements Store.

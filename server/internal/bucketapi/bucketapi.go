@@ -15,6 +15,7 @@ import (
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 	"acquired/server/internal/stores"
+	"acquired/server/internal/upkeep"
 )
 
 type api struct {
@@ -22,11 +23,12 @@ type api struct {
 	server  *rpc.Server
 	keyring *secrets.Keyring
 	stores  *stores.Registry
+	upkeep  *upkeep.Keeper
 }
 
 // New returns the service of stores and datasets.
-func New(server *rpc.Server, keyring *secrets.Keyring, registry *stores.Registry) rpc.Service {
-	a := &api{server: server, keyring: keyring, stores: registry}
+func New(server *rpc.Server, keyring *secrets.Keyring, registry *stores.Registry, keeper *upkeep.Keeper) rpc.Service {
+	a := &api{server: server, keyring: keyring, stores: registry, upkeep: keeper}
 	return rpc.Service{
 		Register: func(to grpc.ServiceRegistrar) { pb.RegisterBucketServer(to, a) },
 		Lead:     func() func(context.Context) { return a.keepSeed },
@@ -46,7 +48,7 @@ func (a *api) keepSeed(ctx context.Context) {
 	}
 }
 
-// withOwnRequestID is for a command that differs each time its call is retried, because it names a new key.
+// withOwnRequestID is for a command that must run again when its call is retried, such as one that names a new key.
 func withOwnRequestID(ctx context.Context) context.Context {
 	info := *call.Of(ctx)
 	info.RequestID = rand.Text()

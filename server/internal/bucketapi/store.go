@@ -58,10 +58,7 @@ func (a *api) prepareKeys(ctx context.Context, s *bucket.Store) error {
 		return err
 	}
 	defer v.Close()
-	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
-		return err
-	}
-	if err := acl.Allow(v, &v.Caller, v.Time, bucket.AdminNeeds(v)); err != nil {
+	if err := bucket.RequireAdmin(v); err != nil {
 		return err
 	}
 	if err := a.server.CheckFormat(v, bucket.RecordStore.Definition, &statev1.RecordStoreRequest{}); err != nil {

@@ -1,0 +1,201 @@
+package buckets_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"acquired/jepsen/cluster"
+	"acquired/jepsen/estate"
+)
+
+// On sky, everyone has Read, paul also has Write, and ada has Admin. On patients, only rosa has Read.
+const (
+	sky, patients = "/data/physics/telescope", "/data/biology/patients"
+
+	ada, paul   = "/user/ada", "/user/physics/paul"
+	rosa, tomas = "/user/biology/rosa", "/user/biology/tomas"
+)
+
+type key struct {
+	AccessKeyID     string `json:"access_key_id"`
+	SecretAccessKey string `json:"secret_access_key"`
+	SessionToken    string `json:"session_token"`
+	Expires         time.Time
+}
+
+func (s *site) lend(as string, args ...string) (k key, c *minio.Client) {
+	s.t.Helper()
+	s.check(json.Unmarshal([]byte(s.Run(append([]string{"--as", as, "-o", "json", "drive", "lend"}, args...)...)), &k))
+	return k, s.client(k.AccessKeyID, k.SecretAccessKey, k.SessionToken)
+}
+
+func (s *site) wantAllowed(what string, err error, want bool) {
+	s.t.Helper()
+	if denied := minio.ToErrorResponse(err).StatusCode == http.StatusForbidden; want && err != nil || !want && !denied {
+		s.t.Errorf("%s: got %v, want allowed to be %t", what, err, want)
+	}
+}
+
+func (s *site) get(c *minio.Client, key string) error {
+	_, err := c.StatObject(s.t.Context(), "sky", key, minio.StatObjectOptions{})
+	return err
+}
+
+func TestDatasets(t *testing.T) {
+	estate.Need(t, "aws", "rclone", "s3cmd")
+	estate.EachStore(t, func(t *testing.T, kind string, store *estate.Server) {
+		s := newSite(t, store, cluster.Options{}, "sky")
+		for _, name := range []string{"survey/a", "survey2/b", "é+x/c", "é x/d"} {
+			s.check(s.upload(s.s3, "sky", name, []byte("content of "+name)))
+		}
+		answers := s.Run(s.putStore("lab", "--role-arn", store.Getenv("ROLE"))...)
+		s.Run("drive", "place", sky, "--store", "lab", "--bucket", "sky", "--prefix", "survey/")
+		s.Run("drive", "place", patients, "--store", "lab", "--bucket", "sky", "--prefix", "é+x/")
+		s.testSignedURLs()
+		if kind == "garage" {
+			s.wantContains(answers, "no keys, signed URLs only")
+			s.wantRefused("drive sign", "--as", tomas, "drive", "lend", sky)
+		} else {
+			s.testPermissions()
+			s.testClients()
+			s.testLostPermission()
+		}
+		s.wantNoSecret(answers + s.Run("drive", "store", "list", "-o", "json") + s.Run("audit", "-o", "json"))
+
+		before := s.Run("drive", "lent", sky)
+		store.Stop()
+		s.wantRefused("store lab is unavailable", "--as", tomas, "drive", "objects", sky)
+		if kind != "garage" {
+			s.wantRefused("store lab is unavailable", "--as", tomas, "drive", "lend", sky)
+		}
+		if after := s.Run("drive", "lent", sky); after != before {
+			t.Errorf("with the store down, the loans changed from\n%s\nto\n%s", before, after)
+		}
+	})
+}
+
+func (s *site) testPermissions() {
+	big := make([]byte, 6<<20)
+	for _, borrower := range []struct {
+		name, operations string
+		write, remove    bool
+	}{{tomas, "Read", false, false}, {paul, "Read,Write", true, false}, {ada, "Read,Admin", false, true}} {
+		_, c := s.lend(borrower.name, sky, "--operation", borrower.operations)
+		s.wantAllowed("get", s.get(c, "survey/a"), true)
+		s.wantAllowed("get beside the prefix", s.get(c, "survey2/b"), false)
+		if keys, err := s.list(c, "sky", "survey/"); !slices.Contains(keys, "survey/a") {
+			s.t.Errorf("list: got %q and %v", keys, err)
+		}
+		for _, prefix := range []string{"", "survey", "survey2/", "survey/../"} {
+			if keys, _ := s.list(c, "sky", prefix); slices.Contains(keys, "survey2/b") {
+				s.t.Errorf("list of %q: got %q", prefix, keys)
+			}
+		}
+		s.wantAllowed("put", s.upload(c, "sky", "survey/small", []byte("x")), borrower.write)
+		s.wantAllowed("put in parts", s.upload(c, "sky", "survey/big", big), borrower.write)
+		s.wantAllowed("put beside the prefix", s.upload(c, "sky", "survey2/new", []byte("x")), false)
+		s.wantAllowed("delete", c.RemoveObject(s.t.Context(), "sky", "survey/big", minio.RemoveObjectOptions{}), borrower.remove)
+	}
+	s.wantRefused("may not Write", "--as", tomas, "drive", "lend", sky, "--operation", "Write")
+
+	_, c := s.lend(rosa, patients)
+	s.wantAllowed("get under é+x/", s.get(c, "é+x/c"), true)
+	s.wantAllowed("get under é x/", s.get(c, "é x/d"), false)
+	if keys, err := s.list(c, "sky", "é+x/"); !slices.Equal(keys, []string{"é+x/c"}) {
+		s.t.Errorf("list of é+x/: got %q and %v", keys, err)
+	}
+}
+
+// testClients reads with each client. All but s3cmd get their own key through the profile.
+func (s *site) testClients() {
+	s.output(s.isolated(s.Command(s.t.Context(), "--as", tomas, "drive", "lend", sky, "--profile", "sky")))
+	k, _ := s.lend(tomas, sky)
+	host := strings.TrimPrefix(s.store.Getenv("S3"), "http://")
+	for _, args := range [][]string{
+		{"aws", "--profile", "sky", "s3", "cp", "s3://sky/survey/a", "-"},
+		{"rclone", "cat", ":s3,provider=Other,env_auth,profile=sky,endpoint='http://" + host + "':sky/survey/a"},
+		{"/usr/bin/python3", "-c", `import boto3; print(boto3.Session(profile_name="sky").client("s3", endpoint_url="http://` + host +
+			`").get_object(Bucket="sky", Key="survey/a")["Body"].read())`},
+		{"s3cmd", "--no-ssl", "--host", host, "--host-bucket", host, "--region", "us-east-1", "--access_key", k.AccessKeyID,
+			"--secret_key", k.SecretAccessKey, "--access_token", k.SessionToken, "get", "s3://sky/survey/a", "-"},
+	} {
+		s.wantContains(s.output(s.isolated(exec.Command(args[0], args[1:]...))), "content of survey/a")
+	}
+}
+
+func (s *site) testLostPermission() {
+	s.Run("acl", "grant", "/role/patient-data", tomas, "--end", "+40m")
+	k, c := s.lend(tomas, patients, "--lifetime", "1h")
+	if left := time.Until(k.Expires); left > 40*time.Minute || left < 35*time.Minute {
+		s.t.Errorf("with a role for 40 minutes, the key lasts %s", left)
+	}
+	s.Run("acl", "revoke", "/role/patient-data", tomas)
+	for node := range s.Nodes() {
+		s.wantRefused("may not Read", "--context", s.ContextVia(node), "--as", tomas, "drive", "lend", patients)
+	}
+	s.wantAllowed("get with the old key", s.get(c, "é+x/c"), true)
+	s.wantContains(s.Run("--as", ada, "drive", "lent", patients), k.AccessKeyID)
+
+	s.Run("acl", "grant", "/role/patient-data", tomas, "--end", "+10m")
+	s.wantRefused("drive sign", "--as", tomas, "drive", "lend", patients)
+	s.wantContains(s.Run("--as", tomas, "drive", "sign", patients, "c", "--lifetime", "1h"), "X-Amz-Expires=5")
+}
+
+func (s *site) request(method, url, body string, header ...string) (status int, answer string) {
+	req, err := http.NewRequest(method, strings.TrimSpace(url), strings.NewReader(body))
+	s.check(err)
+	if len(header) > 0 {
+		req.Header.Set(header[0], header[1])
+	}
+	res, err := http.DefaultClient.Do(req)
+	s.check(err)
+	defer res.Body.Close()
+	content, err := io.ReadAll(res.Body)
+	s.check(err)
+	return res.StatusCode, string(content)
+}
+
+func (s *site) testSignedURLs() {
+	upload := s.Run("--as", paul, "drive", "sign", sky, "new é", "--method", "PUT")
+	if status, answer := s.request("PUT", upload, "uploaded"); status != http.StatusOK {
+		s.t.Errorf("PUT: got %d %s", status, answer)
+	}
+	s.request("PUT", upload, "", "X-Amz-Copy-Source", "/sky/survey2/b")
+	if _, got := s.request("GET", s.Run("--as", tomas, "drive", "sign", sky, "new é"), ""); got != "uploaded" {
+		s.t.Errorf("GET after a PUT with a copy source: got %q, want uploaded", got)
+	}
+	if got := s.Run("--as", tomas, "drive", "objects", sky, "-o", "csv"); strings.Count(got, "\n") != 3 || !strings.Contains(got, "new é") {
+		s.t.Errorf("objects: got %s", got)
+	}
+	s.wantRefused(`".."`, "--as", tomas, "drive", "sign", sky, "../survey2/b")
+	s.wantRefused("may not Admin", "--as", paul, "drive", "sign", sky, "a", "--method", "DELETE")
+}
+
+// wantNoSecret searches the answers, and the logs and data of all nodes.
+func (s *site) wantNoSecret(answers string) {
+	secret := []byte(s.store.Getenv("AWS_SECRET_ACCESS_KEY"))
+	texts := [][]byte{[]byte(answers)}
+	for _, node := range s.Nodes() {
+		texts = append(texts, node.Log())
+		s.check(filepath.WalkDir(node.DataDir(), func(name string, _ fs.DirEntry, _ error) error {
+			content, _ := os.ReadFile(name)
+			texts = append(texts, content)
+			return nil
+		}))
+	}
+	if slices.ContainsFunc(texts, func(text []byte) bool { return bytes.Contains(text, secret) }) {
+		s.t.Error("the store's secret is in an answer, a log or the data of a node")
+	}
+}

@@ -1,0 +1,40 @@
+package bucketapi
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"acquired/fsm/bucket"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+)
+
+// Scrub runs on the leader, which alone deletes objects.
+func (a *api) Scrub(ctx context.Context, req *pb.ScrubStoreRequest) (*pb.ScrubStoreResponse, error) {
+	caller := call.Of(ctx).Caller
+	switch age := req.DeleteUnknownSeconds; {
+	case age < 0 || age > math.MaxInt64/int64(time.Second):
+		return nil, fault.Invalid.New("an age of %d seconds is out of range", age)
+	case req.Salvage && age != 0, !req.Salvage && req.SalvageTo != "":
+		return nil, fault.Invalid.New("a scrub either salvages unknown objects or deletes them, and only a salvage has a destination")
+	case req.SalvageTo != "" && !caller.Operator:
+		return nil, fault.Denied.New("only operators may salvage into another folder, because that reveals the files")
+	}
+	v, err := a.server.LatestView(ctx, caller)
+	if err != nil {
+		return nil, err
+	}
+	err = bucket.RequireAdmin(v)
+	v.Close()
+	if err == nil && (req.Salvage || req.DeleteUnknownSeconds != 0) {
+		audited := &pb.ScrubStoreRequest{Store: req.Store, Salvage: req.Salvage, DeleteUnknownSeconds: req.DeleteUnknownSeconds}
+		_, err = rpc.Propose(withOwnRequestID(ctx), a.server, bucket.Scrub, audited)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.upkeep.Scrub(ctx, caller, req)
+}

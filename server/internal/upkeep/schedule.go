@@ -1,0 +1,89 @@
+package upkeep
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"time"
+
+	"acquired/fsm/bucket"
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/blob"
+)
+
+const (
+	scrubInterval = 7 * 24 * time.Hour
+	// readInterval applies to folders only: reading a bucket may cost money.
+	readInterval = 28 * 24 * time.Hour
+	// schedulePoll is how often the leader looks whether a scrub is due.
+	schedulePoll = 10 * time.Minute
+	// scheduleKey is the object that holds a store's schedule, so that the next leader can continue a scrub.
+	scheduleKey = "scrub.json"
+)
+
+// schedule has the times at which the latest scrub and the latest reading scrub started.
+type schedule struct {
+	Scrubbed, Read time.Time
+	// Cursor is set while that scrub is in progress.
+	Cursor string
+}
+
+func (k *Keeper) newScheduledScrub() *task {
+	polled := time.Now()
+	return &task{
+		name: "the scheduled scrub",
+		due:  func(*command.Reading) bool { return time.Since(polled) >= schedulePoll },
+		round: func(ctx context.Context) (more bool, err error) {
+			polled = time.Now()
+			v := k.backend.View(command.Caller{})
+			all := bucket.Stores(v)
+			v.Close()
+			for _, s := range all {
+				if len(s.Tiers) > 0 {
+					unfinished, failure := k.continueScrub(ctx, s)
+					more, err = more || unfinished, cmp.Or(err, failure)
+				}
+			}
+			return more, err
+		},
+	}
+}
+
+// continueScrub does the next part of a store's scrub, if one is due.
+func (k *Keeper) continueScrub(ctx context.Context, s bucket.Store) (unfinished bool, err error) {
+	tier, err := k.writableTier(ctx, s.Tiers[0].Name)
+	if err != nil {
+		return false, err
+	}
+	var plan schedule
+	content, err := blob.ReadRange(ctx, tier, scheduleKey, 0, -1)
+	if err != nil && !errors.Is(err, fault.NotFound) && !blob.IsDamaged(err) {
+		return false, err
+	}
+	_ = json.Unmarshal(content, &plan) // without a schedule, everything is due
+	if now := k.backend.Clock().Now(); plan.Cursor == "" {
+		if now.Sub(plan.Scrubbed) < scrubInterval {
+			return false, nil
+		}
+		if plan.Scrubbed = now; s.Folder && now.Sub(plan.Read) >= readInterval {
+			plan.Read = now
+		}
+	}
+	res, err := k.Scrub(ctx, command.Caller{}, &pb.ScrubStoreRequest{Store: s.Name, Read: plan.Read.Equal(plan.Scrubbed), Cursor: plan.Cursor})
+	if err != nil {
+		return false, err
+	}
+	if len(res.Findings) > 0 {
+		k.node.Log.LogAttrs(ctx, slog.LevelWarn, "a store has damaged or unknown objects: run `acquired drive scrub`",
+			slog.String("store", s.Name), slog.Int("objects", len(res.Findings)))
+	}
+	plan.Cursor = res.Cursor
+	content, _ = json.Marshal(plan) // cannot fail
+	err = tier.Put(ctx, scheduleKey, bytes.NewReader(content), blob.ContentOf(content), blob.Options{})
+	return err == nil && plan.Cursor != "", err
+}

@@ -1,0 +1,138 @@
+// Package upkeep is the leader's background work on the objects of drives: it deletes garbage, moves files
+// between tiers, and compares stores with the state.
+//
+// Every task changes the store first and records that afterwards, and can be repeated. So a crash or a new
+// leader leaves work to do, never garbage or a file without its bytes.
+package upkeep
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+	"acquired/server/internal/stores"
+)
+
+// retryDelay is the pause after a failure.
+const retryDelay = 5 * time.Second
+
+// Keeper does the work on one node.
+type Keeper struct {
+	backend rpc.Backend
+	stores  *stores.Registry
+	node    call.Lifetime
+	objects *prometheus.CounterVec
+	// deleting is held while objects are deleted, so that none is salvaged or rewritten at the same time.
+	deleting sync.Mutex
+}
+
+// New returns the keeper of a node.
+func New(backend rpc.Backend, registry *stores.Registry, node call.Lifetime) *Keeper {
+	return &Keeper{backend: backend, stores: registry, node: node, objects: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "acquired_store_objects_total", Help: "Objects that this node deleted, moved or found damaged, or failed to process.",
+	}, []string{"result"})}
+}
+
+// Service returns the tasks of the leader.
+func (k *Keeper) Service() rpc.Service {
+	for _, result := range []string{"deleted", "moved", "damaged", "failed"} {
+		k.objects.WithLabelValues(result)
+	}
+	return rpc.Service{Lead: k.lead, Collectors: []prometheus.Collector{k.objects}}
+}
+
+// A task runs in its own goroutine, one round at a time.
+type task struct {
+	name string
+	// due reports quickly whether there may be work.
+	due func(v *command.Reading) bool
+	// round does some of the work, and reports whether to continue at once.
+	round func(context.Context) (more bool, err error)
+
+	running   atomic.Bool
+	notBefore time.Time // only used by who has set running
+}
+
+func (k *Keeper) lead() func(context.Context) {
+	tasks := []*task{k.newSweeper(), k.newMover(), k.newScheduledScrub()}
+	return func(ctx context.Context) {
+		v := k.backend.View(command.Caller{})
+		defer v.Close()
+		for _, t := range tasks {
+			if !t.running.Load() && time.Now().After(t.notBefore) && t.due(v) {
+				t.running.Store(true)
+				k.node.Running.Go(func() { k.run(ctx, t) })
+			}
+		}
+	}
+}
+
+func (k *Keeper) run(ctx context.Context, t *task) {
+	defer t.running.Store(false)
+	for more := true; more && ctx.Err() == nil; {
+		var err error
+		if more, err = t.round(ctx); err != nil && ctx.Err() == nil {
+			t.notBefore = time.Now().Add(retryDelay)
+			k.objects.WithLabelValues("failed").Inc()
+			k.node.Log.LogAttrs(ctx, slog.LevelWarn, t.name+" failed and will be retried", slog.Any("error", err))
+		}
+	}
+}
+
+// latest runs read on a state that a majority has confirmed. Do not contact a store in it: an open view
+// delays a restore.
+func (k *Keeper) latest(ctx context.Context, caller command.Caller, read func(v *command.Reading) error) error {
+	v, err := k.backend.LatestView(ctx, caller)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	return read(v)
+}
+
+// writableTier opens a tier that this cluster may change.
+func (k *Keeper) writableTier(ctx context.Context, name string) (*stores.Tier, error) {
+	tier, err := k.tier(name)
+	if err == nil {
+		err = tier.Writable(ctx)
+	}
+	return tier, err
+}
+
+func (k *Keeper) tier(name string) (*stores.Tier, error) {
+	v := k.backend.View(command.Caller{})
+	defer v.Close()
+	return k.stores.Tier(v, name)
+}
+
+func findObject(v *command.Reading, number uint64) (drive.Object, bool) {
+	for o := range drive.Objects(v, number) {
+		return o, o.Number == number
+	}
+	return drive.Object{}, false
+}
+
+// What can be wrong with an object.
+const (
+	missing       = "missing from the store"
+	wrongSize     = "the size in the store is wrong"
+	wrongChecksum = "the content in the store does not match its checksum"
+)
+
+// recordDamage marks an object as damaged, or as intact if damage is empty.
+func (k *Keeper) recordDamage(ctx context.Context, object uint64, damage string) error {
+	if damage != "" {
+		k.objects.WithLabelValues("damaged").Inc()
+		k.node.Log.LogAttrs(ctx, slog.LevelError, "a file is damaged", slog.String("object", drive.ObjectKey(object)), slog.String("damage", damage))
+	}
+	return k.backend.ProposeSystem(drive.Checked.Name, &statev1.ObjectsCheckedRequest{Objects: []*statev1.CheckedObject{{Object: object, Damage: damage}}})
+}
