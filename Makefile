@@ -74,9 +74,12 @@ vet: ## vet and staticcheck
 	$(TOOL) go run -exec "env \"GOFLAGS=$$GOFLAGS $(RACE)\"" honnef.co/go/tools/cmd/staticcheck ./...
 	cd jepsen/versus && $(TOOL) go vet $(RACE) ./...
 
-python: ## lint and type-check the Python client, with flake8 and mypy
+python: ## lint, type-check and build the Python client, with flake8, mypy and setuptools
 	@if command -v flake8 >/dev/null && command -v mypy >/dev/null; then cd client/python && flake8 && mypy; \
 	else echo "SKIP the checks of client/python: flake8 or mypy is not installed"; fi
+	@if /usr/bin/python3 -c 'import build, setuptools, wheel' 2>/dev/null; then dir=$$(mktemp -d) && cp -r client/python/. $$dir && \
+		/usr/bin/python3 -m build --no-isolation $$dir >/dev/null && ls $$dir/dist && rm -r $$dir; \
+	else echo "SKIP the build of client/python: python3-build, -setuptools or -wheel is not installed"; fi
 
 apidiff: tools ## fail if an exported Go name of the last release was changed or removed
 	sh .ci/apidiff $(RELEASED)
@@ -86,8 +89,8 @@ generate: ## generate the protobuf code, and the API and command references
 	go test -count 1 -vet=off ./cmd/acquired -run '^TestHelp$$' -update
 
 generated: generate ## fail if the committed generated files are not up to date
-	git diff --exit-code -- proto docs/reference
-	@! git ls-files --others --exclude-standard -- proto docs/reference | grep .
+	git diff --exit-code -- proto docs/reference client/python
+	@! git ls-files --others --exclude-standard -- proto docs/reference client/python | grep .
 
 lint: vet ## the same as vet
 

@@ -38,6 +38,8 @@ type HTTPSConfig struct {
 	// ProxyProtocol requires a PROXY protocol header on connections from TrustedProxies. Otherwise
 	// they report the client in X-Forwarded-For.
 	ProxyProtocol bool
+	// AllowedOrigins are the web sites, as https://HOST, whose pages may call the REST API. Empty is none.
+	AllowedOrigins []string
 	// Start is for trying things out: the page /start/KEY logs the browser in with the credential
 	// that it gives. Nil is no such page.
 	Start func(ctx context.Context, key string) (credential string, err error)
@@ -107,9 +109,13 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	crossOrigin, err := c.crossOrigin()
+	if err != nil {
+		return err
+	}
 	n.webCertificate.Store(c.Certificate)
 	mux := http.NewServeMux()
-	mux.Handle("/v1/", byCertificate(n.rpc.REST()))
+	mux.Handle("/v1/", crossOrigin(byCertificate(n.rpc.REST())))
 	mux.Handle("/v1/metering/", byCertificate(abacus.Routes(n.apiAs, n.rpc.Clock().Now)))
 	mux.Handle("GET /metrics", byCertificate(http.HandlerFunc(n.guardedMetrics)))
 	mux.Handle(stores.Route, n.stores)

@@ -32,7 +32,7 @@ const (
 )
 
 // samples are the files that the documents name by their paths in the repository.
-var samples = []string{"cmd/acquired/books/swf/testdata/small.swf", "docs/sample-*", "client/python/backend.py", "client/python/acquired/__init__.py", "cmd/acquired/demo.sh"}
+var samples = []string{"cmd/acquired/books/swf/testdata/small.swf", "docs/sample-*", "client/python/*/*.py", "cmd/acquired/demo.sh"}
 
 // TestDocumentScripts runs the commands of the documents, with real agents.
 func TestDocumentScripts(t *testing.T) {

@@ -56,6 +56,9 @@ func run(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", plugin, err)
 		}
 	}
+	if err := writePython(files); err != nil {
+		return err
+	}
 	return writeReference(files)
 }
 

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"io/fs"
 	"maps"
@@ -27,9 +28,13 @@ type describer struct {
 // describe gives the OpenAPI document of the calls.
 func (h *Handler) describe() []byte {
 	d := describer{says: comments(sources.Files), schemas: object{}}
-	paths := object{}
+	paths, services := object{}, make(map[string]bool)
 	for _, path := range slices.Sorted(maps.Keys(h.calls)) {
-		paths[path] = d.path(h.calls[path])
+		paths[path], services[string(h.calls[path].method.Parent().Name())] = d.path(h.calls[path]), true
+	}
+	var tags []object
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		tags = append(tags, object{"name": name, "description": cmp.Or(d.says[name], name)})
 	}
 	d.schemas["Problem"] = object{
 		"type": "object", "description": "A refusal, as in RFC 9457.",
@@ -44,7 +49,10 @@ func (h *Handler) describe() []byte {
 	}
 	b, err := json.Marshal(object{
 		"openapi": "3.0.3",
-		"info":    object{"title": "acquired", "version": "v1", "description": "The calls of acquired as JSON over HTTP."},
+		"info":    object{"title": "acquired", "version": "v1", "description": "The calls of acquired as JSON over HTTP.",
+			"license": object{"name": "Apache 2.0", "url": "https://www.apache.org/licenses/LICENSE-2.0"}},
+		"servers": []object{{"url": "/", "description": "The node that serves this document."}},
+		"tags": tags,
 		"paths":   paths,
 		"components": object{
 			"schemas": d.schemas,
@@ -55,7 +63,7 @@ func (h *Handler) describe() []byte {
 			"parameters": object{
 				"read":    header("Acquired-Read", "How new the state must be: seen, latest or any.", object{"type": "string", "enum": []string{"seen", "latest", "any"}}),
 				"seen":    header("Acquired-Seen", "The newest Acquired-Index that the caller has seen.", number("uint64")),
-				"key":     header("Idempotency-Key", "Names the request: who sends it again gets the same answer.", object{"type": "string", "minLength": 1, "maxLength": 64}),
+				"key":     header("Idempotency-Key", "Identifies a write, so that a retry returns the same response and changes nothing.", object{"type": "string", "minLength": 1, "maxLength": 64}),
 				"timeout": header("Acquired-Timeout", "How many seconds the call may take.", object{"type": "integer", "minimum": 1, "maximum": int(h.Limits.Timeout.Seconds())}),
 			},
 			"responses": object{
@@ -102,9 +110,10 @@ func (d *describer) operation(c *call, verb string) object {
 	}
 	operation := object{
 		"operationId": strings.ToLower(verb) + service + string(c.method.Name()), "tags": []string{service},
+		"summary": summaryOf(c.method.Name(), d.says[service+"."+string(c.method.Name())]),
 		"responses": object{
 			"200":     object{"description": "The answer.", "content": object{kind: object{"schema": schema}}},
-			"default": reference("responses", "refused"),
+			"4XX": reference("responses", "refused"), "default": reference("responses", "refused"),
 		},
 	}
 	if says := d.says[service+"."+string(c.method.Name())]; says != "" {
@@ -129,7 +138,8 @@ func (d *describer) query(m protoreflect.MessageDescriptor) (all []object) {
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
 		p := object{"name": string(f.Name()), "in": "query", "schema": d.field(f)}
-		if says := d.says[nested(m)+"."+string(f.Name())]; says != "" {
+		says := d.says[nested(f)]
+		if p["required"] = isRequired(f, says); says != "" {
 			p["description"] = says
 		}
 		all = append(all, p)
@@ -157,8 +167,13 @@ func (d *describer) message(m protoreflect.MessageDescriptor) object {
 	if says := d.says[name]; says != "" {
 		schema["description"] = says
 	}
+	var required []protoreflect.Name
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
+		if isAlwaysSent(f) || isRequired(f, d.says[nested(f)]) {
+			required = append(required, f.Name())
+			schema["required"] = required
+		}
 		property := d.field(f)
 		if says := d.says[name+"."+string(f.Name())]; says != "" {
 			if _, refers := property["$ref"]; refers { // beside which nothing else counts
@@ -186,6 +201,12 @@ func (d *describer) value(f protoreflect.FieldDescriptor) object {
 	switch f.Kind() {
 	case protoreflect.MessageKind:
 		return d.message(f.Message())
+	case protoreflect.StringKind:
+		if values, ok := enums[nested(f)]; ok {
+			value["enum"] = strings.Split(values, " ")
+		} else if example := cmp.Or(examples[nested(f)], examples[string(f.Name())]); example != "" {
+			value["example"] = example
+		}
 	case protoreflect.BoolKind:
 		value["type"] = "boolean"
 	case protoreflect.BytesKind:

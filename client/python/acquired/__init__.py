@@ -2,92 +2,49 @@
 
     import acquired
 
-    cluster = acquired.Client("https://acquired.example.org", access_key=("ID", "SECRET"))
-    print(cluster.balance("/account/physics"))
-    cluster.transfer("/account/physics", "/account/shop", "12.50", id="order-77")
+    with acquired.Client("https://acquired.example.org", access_key=("ID", "SECRET")) as cluster:
+        print(cluster.balance("/account/physics"))
+        for member in cluster.project.iter_members(path="/project/lhc"):
+            print(member.principal)
 
-Amounts are decimal.Decimal, so they are exact. Client.call makes any other call:
-
-    cluster.call("project/members", project="/project/lhc")
+Every call of the API is a typed method, such as cluster.ledger.open_account, whose messages are in
+acquired.types. Amounts are decimal.Decimal, so they are exact.
 """
 
 from __future__ import annotations
 
 import base64
 import decimal
-import http.client
-import json
 import os
+import pathlib
 import socket
-import ssl
-import threading
 import time
-import urllib.parse
+import unicodedata
 import uuid
 from typing import Any, Iterator, Sequence
 
-__all__ = ["Client", "Fault", "login"]
+from . import _files, types
+from ._messages import decode
+from ._transport import Fault, Transport
+from .services import Services
+
+__all__ = ["Client", "Fault", "login", "types"]
 
 
-class Fault(Exception):
-    """An error from the API. Branch on kind, such as "insufficient"; status is the HTTP status, or 0."""
+class Client(Services):
+    """A client of a cluster. Threads may share it.
 
-    def __init__(self, kind: str, message: str, details: dict[str, str] | None = None, status: int = 0) -> None:
-        super().__init__(message)
-        self.kind = kind
-        self.details = details or {}
-        self.status = status
-
-
-class _Connection(http.client.HTTPConnection):
-    """An HTTP or HTTPS connection that can verify a name other than the host's.
-
-    http.client calls connect again whenever the server has closed the connection, so TLS must be set up there.
-    """
-
-    def __init__(self, host: str, port: int, tls: ssl.SSLContext | None, server_name: str) -> None:
-        super().__init__(host, port)
-        self._tls = tls
-        self._server_name = server_name
-        self.default_port = 443 if tls else 80
-
-    def connect(self) -> None:
-        sock = socket.create_connection((self.host, self.port), self.timeout)
-        try:
-            # Headers and body are separate writes. With Nagle's algorithm the body waits for a delayed ACK.
-            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self.sock = self._tls.wrap_socket(sock, server_hostname=self._server_name) if self._tls else sock
-        except BaseException:
-            sock.close()
-            raise
-
-    def post(self, path: str, body: bytes, headers: dict[str, str], timeout: float) -> tuple[http.client.HTTPResponse, bytes]:
-        self.timeout = timeout
-        if self.sock:
-            self.sock.settimeout(timeout)
-        try:
-            self.request("POST", path, body, headers)
-            response = self.getresponse()
-            return response, response.read()
-        except BaseException:
-            self.close()
-            raise
-
-
-class Client:
-    """A connection to one node. Threads may share it; their calls run one at a time.
-
-    url           the node's HTTPS address; default $ACQUIRED_URL
+    url           the HTTPS address of a node, or several to fail over between; default $ACQUIRED_URL, with commas
     token         a credential; default $ACQUIRED_TOKEN
     access_key    (id, secret), instead of a token; default $ACQUIRED_ACCESS_KEY, which is "id:secret"
     ca            the file of the certificate authority, if it is not a public one
-    server_name   the name in the node's certificate, if it differs from the host in url
+    server_name   the name in the nodes' certificates, if it differs from the host in url
     timeout       seconds for a call, including retries
     """
 
     def __init__(
         self,
-        url: str | None = None,
+        url: str | Sequence[str] | None = None,
         token: str | None = None,
         access_key: Sequence[str] | None = None,
         ca: str | os.PathLike[str] | None = None,
@@ -95,21 +52,30 @@ class Client:
         timeout: float = 30,
     ) -> None:
         url = url or os.environ.get("ACQUIRED_URL") or ""
-        parts = urllib.parse.urlsplit(url)
-        if parts.scheme not in ("http", "https") or not parts.hostname:
-            raise ValueError("url %r is not https://HOST: pass one, or set ACQUIRED_URL" % url)
+        urls = [one.strip() for one in url.split(",")] if isinstance(url, str) else url
+        self._transport = Transport(urls, os.fspath(ca) if ca else None, server_name, timeout)
+        super().__init__(self._transport)
         if not token and not access_key:
             token, access_key = _credentials_from_environment()
-        self._headers = {"Content-Type": "application/json"}
         if token:
-            self._headers["Authorization"] = "Bearer " + token
+            self._transport.authorization = "Bearer " + token
         elif access_key:
-            self._headers["Authorization"] = "Basic " + base64.b64encode(":".join(access_key).encode()).decode()
-        tls = ssl.create_default_context(cafile=ca) if parts.scheme == "https" else None
-        self._connection = _Connection(parts.hostname, parts.port or (443 if tls else 80), tls, server_name or parts.hostname)
-        self.timeout = timeout
-        self._lock = threading.Lock()
-        self._seen = 0
+            self._transport.authorization = "Basic " + base64.b64encode(":".join(access_key).encode()).decode()
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def timeout(self) -> float:
+        """The seconds for a call that has no timeout of its own."""
+        return self._transport.timeout
+
+    @timeout.setter
+    def timeout(self, seconds: float) -> None:
+        self._transport.timeout = seconds
 
     def balance(self, path: str) -> decimal.Decimal:
         """Returns the balance of an account, which is negative if it is overdrawn."""
@@ -134,13 +100,36 @@ class Client:
         """
         return str(self.call("job/submit", jobs=[dict(spec, queue=queue, command=command)])["jobs"][0]["id"])
 
-    def wait(self, job: str, pause: float = 2) -> dict[str, Any]:
-        """Polls every pause seconds until a job has finished, and returns its description: outcome, exit, cost and so on."""
+    def wait(self, job: str, pause: float = 2, timeout: float | None = None) -> dict[str, Any]:
+        """Polls every pause seconds until a job has finished, and returns its description as JSON: outcome, exit, cost and so on.
+
+        It raises TimeoutError after timeout seconds, if that is given. The job then goes on.
+        """
+        deadline = None if timeout is None else time.monotonic() + timeout
         while True:
             found = self.call("job/show", id=job)
             if found["state"] == "ended":
                 return found
-            time.sleep(pause)
+            left = pause if deadline is None else deadline - time.monotonic()
+            if deadline is not None and left <= 0:
+                raise TimeoutError("job %s is still %s" % (job, found["state"]))
+            time.sleep(min(pause, left))
+
+    def finished(self, job: str, pause: float = 2, timeout: float | None = None) -> types.JobDescription:
+        """Is wait with a typed result."""
+        found: types.JobDescription = decode(types.JobDescription, self.wait(job, pause, timeout))
+        return found
+
+    def upload(self, source: str | os.PathLike[str], path: str) -> list[str]:
+        """Uploads a file or directory to a drive, and returns the paths of the files. A path that ends in / gets the source's name."""
+        local = pathlib.Path(source)
+        if path.endswith("/"):
+            path += unicodedata.normalize("NFC", local.resolve().name)
+        return _files.upload(self._transport, self.drive, local, path)
+
+    def download(self, path: str, target: str | os.PathLike[str]) -> list[pathlib.Path]:
+        """Saves a file or folder of a drive as target, and returns the local files. A file is replaced only once its checksum is right."""
+        return _files.download(self._transport, self.drive, path, pathlib.Path(target))
 
     def pages(self, call: str, field: str, **request: object) -> Iterator[Any]:
         """Yields every item of a paginated list: pages("ledger/accounts", "accounts")."""
@@ -152,51 +141,15 @@ class Client:
             request["cursor"] = response["cursor"]
 
     def call(self, call: str, **request: object) -> dict[str, Any]:
-        """Makes any call, such as "ledger/open-account", and returns the response as a dict.
+        """Makes any call, such as "ledger/open-account", with the request and the response as JSON.
 
-        While the node is unavailable, it retries until the timeout. All attempts share one
-        idempotency key, so a write is applied at most once.
+        While no node is available, it retries until the timeout. A write is applied at most once.
         """
-        headers = dict(self._headers, **{"Idempotency-Key": uuid.uuid4().hex})
-        body = json.dumps(request).encode()
-        deadline = time.monotonic() + self.timeout
-        backoff = 0.05
-        while True:
-            try:
-                return self._attempt("/v1/" + call, body, headers, deadline)
-            except ssl.SSLCertVerificationError:
-                raise
-            except (OSError, http.client.HTTPException) as error:
-                fault = Fault("unavailable", "no answer from %s:%d: %s" % (self._connection.host, self._connection.port, error))
-            except Fault as refusal:
-                fault = refusal
-            if fault.kind != "unavailable" or time.monotonic() + backoff >= deadline:
-                raise fault
-            time.sleep(backoff)
-            backoff = min(2 * backoff, 2)
+        return self._transport.call(call, request)
 
     def close(self) -> None:
-        """Closes the connection. The next call opens a new one."""
-        with self._lock:
-            self._connection.close()
-
-    def _attempt(self, path: str, body: bytes, headers: dict[str, str], deadline: float) -> dict[str, Any]:
-        with self._lock:
-            if self._seen:
-                headers["Acquired-Seen"] = str(self._seen)
-            left = max(deadline - time.monotonic(), 0.1)
-            headers["Acquired-Timeout"] = str(min(max(int(left), 1), 300))
-            response, content = self._connection.post(path, body, headers, left)
-            self._seen = max(self._seen, int(response.headers.get("Acquired-Index") or 0))
-        try:
-            result: dict[str, Any] = json.loads(content)
-            if response.status == 200:
-                return result
-            raise Fault(result["title"], result["detail"], result.get("details"), response.status)
-        except (ValueError, KeyError, TypeError):  # the error page of a proxy, for example
-            kind = "invalid" if response.status == 413 else "unavailable"
-            message = "%s returned %d %s, which is not a response of acquired" % (self._connection.host, response.status, response.reason)
-            raise Fault(kind, message, status=response.status) from None
+        """Closes idle connections. The next call opens a new one."""
+        self._transport.close()
 
 
 def _credentials_from_environment() -> tuple[str | None, list[str] | None]:
@@ -206,13 +159,13 @@ def _credentials_from_environment() -> tuple[str | None, list[str] | None]:
     return None if token.isdigit() else token, key.split(":", 1) if ":" in key else None
 
 
-def login(url: str | None = None, label: str | None = None, **options: Any) -> Client:
+def login(url: str | Sequence[str] | None = None, label: str | None = None, **options: Any) -> Client:
     """Starts a device login, and returns a Client once you have approved it in a browser on any machine.
 
     It prints the address to open and the code to compare. The options are those of Client.
     """
     anonymous = Client(url, **options)
-    anonymous._headers.pop("Authorization", None)
+    anonymous._transport.authorization = ""
     asked = anonymous.call("identity/ask-login", label=label or "Python on " + socket.gethostname()[:60])
     print("Open %s and compare the code: %s" % (asked["address"] or "the console", asked["code"]), flush=True)
     while True:

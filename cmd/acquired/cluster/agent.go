@@ -215,7 +215,7 @@ func (c AgentConfig) https() (*server.HTTPSConfig, error) {
 	certificate, err := c.webCertificate()
 	return &server.HTTPSConfig{
 		Listen: c.HTTPS.Listen, URL: c.HTTPS.URL, Certificate: certificate, Start: c.start,
-		TrustedProxies: c.HTTPS.TrustedProxies, ProxyProtocol: c.HTTPS.ProxyProtocol,
+		TrustedProxies: c.HTTPS.TrustedProxies, ProxyProtocol: c.HTTPS.ProxyProtocol, AllowedOrigins: c.HTTPS.AllowedOrigins,
 	}, err
 }
 

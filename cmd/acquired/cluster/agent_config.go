@@ -73,6 +73,8 @@ type httpsConfig struct {
 	TrustedProxies []string `yaml:"trusted_proxies,omitempty"`
 	// ProxyProtocol requires a PROXY protocol header from them.
 	ProxyProtocol bool `yaml:"proxy_protocol,omitempty"`
+	// AllowedOrigins are the web sites whose pages may call the REST API.
+	AllowedOrigins []string `yaml:"allowed_origins,omitempty"`
 }
 
 type gossipConfig struct {

@@ -1,0 +1,119 @@
+"""Conversion between the message classes and JSON, for the generated calls."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import decimal
+import functools
+import json
+import os
+import typing
+from typing import Any, BinaryIO, Iterator, Mapping, TypeVar
+
+from ._transport import Fault, Transport
+
+T = TypeVar("T")
+
+# An idle stream sends an empty line every 15 seconds.
+_STREAM_SILENCE = 45
+
+
+def encode(value: object) -> Any:
+    """Returns a message or value as the API's JSON has it."""
+    if isinstance(value, float):
+        raise TypeError("%r is a float, which is not exact: use an int, a str or a decimal.Decimal" % value)
+    if isinstance(value, decimal.Decimal):
+        return format(value, "f")
+    if isinstance(value, bytes):
+        return base64.b64encode(value).decode()
+    if isinstance(value, int) and not isinstance(value, bool):
+        return str(value)  # valid for a number of any size, and for an amount
+    if isinstance(value, (list, tuple)):
+        return [encode(item) for item in value]
+    if isinstance(value, Mapping):
+        return {name: encode(item) for name, item in value.items() if item is not None}
+    if dataclasses.is_dataclass(value):
+        return {f.name.rstrip("_"): encode(getattr(value, f.name)) for f in dataclasses.fields(value) if not _is_unset(value, f)}
+    return value
+
+
+def _is_unset(message: object, field: dataclasses.Field[object]) -> bool:
+    value = getattr(message, field.name)
+    return value is None or value == field.default or value in ([], {})
+
+
+@functools.lru_cache(maxsize=None)
+def _field_types(message: Any) -> dict[str, Any]:
+    return typing.get_type_hints(message)
+
+
+def decode(kind: Any, value: Any) -> Any:
+    """Returns JSON as a value of the type. Fields that a newer cluster adds are left out."""
+    origin, arguments = typing.get_origin(kind), typing.get_args(kind)
+    if origin is typing.Union:
+        return None if value is None or value == "" and arguments[0] is decimal.Decimal else decode(arguments[0], value)
+    if origin is list:
+        return [decode(arguments[0], item) for item in value]
+    if origin is dict:
+        return {name: decode(arguments[1], item) for name, item in value.items()}
+    if dataclasses.is_dataclass(kind):
+        fields = _field_types(kind).items()
+        return kind(**{name: decode(field, value[name.rstrip("_")]) for name, field in fields if name.rstrip("_") in value})
+    if kind is bytes:
+        return base64.b64decode(value)
+    return kind(value) if kind in (int, decimal.Decimal) else value
+
+
+class Service:
+    """The base of the generated services."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def _call(self, response: type[T], call: str, request: Mapping[str, object], timeout: float | None, key: str = "") -> T:
+        result: T = decode(response, self._transport.call(call, _encode_request(request), timeout, key))
+        return result
+
+    def _pages(self, item: type[T], field: str, call: str, request: Mapping[str, object], timeout: float | None) -> Iterator[T]:
+        sent = _encode_request(request)
+        while True:
+            page = self._transport.call(call, sent, timeout)
+            yield from (decode(item, one) for one in page[field])
+            if not page["cursor"]:
+                return
+            sent["cursor"] = page["cursor"]
+
+    def _open(self, call: str, request: Mapping[str, object], timeout: float | None) -> typing.ContextManager[typing.IO[bytes]]:
+        body, headers = json.dumps(_encode_request(request)).encode(), {"Content-Type": "application/json"}
+        return self._transport.open("POST", "/v1/" + call, body, headers, timeout or max(self._transport.timeout, _STREAM_SILENCE))
+
+    def _stream(self, response: type[T], call: str, request: Mapping[str, object], timeout: float | None) -> Iterator[T]:
+        with self._open(call, request, timeout) as lines:
+            for line in lines:
+                if not line.endswith(b"\n") or not line.strip():
+                    continue
+                message = json.loads(line)
+                if message == {"end": True}:
+                    return
+                if list(message) == ["fault"]:
+                    raise Fault(message["fault"]["kind"], message["fault"]["message"], message["fault"]["details"])
+                yield decode(response, message)
+        raise Fault("unavailable", "the stream of %s was interrupted" % call)
+
+    def _chunks(self, size: int, call: str, request: Mapping[str, object], timeout: float | None) -> Iterator[bytes]:
+        with self._open(call, request, timeout) as body:
+            yield from iter(lambda: body.read(size), b"")
+
+    def _send(self, response: type[T], call: str, data: BinaryIO, timeout: float | None) -> T:
+        start = data.tell()
+        headers = {"Content-Type": "application/octet-stream", "Content-Length": str(data.seek(0, os.SEEK_END) - start)}
+        data.seek(start)
+        with self._transport.open("POST", "/v1/" + call, data, headers, timeout) as answer:
+            result: T = decode(response, json.load(answer))
+        return result
+
+
+def _encode_request(request: Mapping[str, object]) -> dict[str, Any]:
+    """Leaves out what is None or an empty list. A cluster of an earlier release refuses fields that it does not know."""
+    return {name: encode(value) for name, value in request.items() if value is not None and value != () and value != []}

@@ -1,0 +1,206 @@
+"""HTTP requests to the nodes of a cluster, with retries and failover."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import socket
+import ssl
+import threading
+import time
+import urllib.parse
+import uuid
+from typing import Any, BinaryIO, Callable, Iterator, Mapping, Sequence, TypeVar
+
+T = TypeVar("T")
+
+# The most seconds that a node lets a call take.
+_MAX_TIMEOUT = 300
+
+
+class Fault(Exception):
+    """An error from the API. Branch on kind, such as "insufficient"; status is the HTTP status, or 0."""
+
+    def __init__(self, kind: str, message: str, details: dict[str, str] | None = None, status: int = 0) -> None:
+        super().__init__(message)
+        self.kind = kind
+        self.details = details or {}
+        self.status = status
+
+    def __reduce__(self) -> tuple[type[Fault], tuple[str, str, dict[str, str], int]]:
+        return type(self), (self.kind, str(self), self.details, self.status)
+
+
+class _Connection(http.client.HTTPConnection):
+    """An HTTP or HTTPS connection that can verify a name other than the host's.
+
+    http.client calls connect again whenever the server has closed the connection, so TLS must be set up there.
+    """
+
+    def __init__(self, url: urllib.parse.SplitResult, tls: ssl.SSLContext | None, server_name: str | None) -> None:
+        self._tls = tls if url.scheme == "https" else None
+        default_port = 443 if self._tls else 80
+        super().__init__(url.hostname or "", url.port or default_port, blocksize=1 << 16)
+        self._server_name = server_name or url.hostname
+        self.default_port = default_port
+
+    def connect(self) -> None:
+        sock = socket.create_connection((self.host, self.port), self.timeout)
+        try:
+            # Headers and body are separate writes. With Nagle's algorithm the body waits for a delayed ACK.
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self.sock = self._tls.wrap_socket(sock, server_hostname=self._server_name) if self._tls else sock
+        except BaseException:
+            sock.close()
+            raise
+
+    def exchange(
+        self, method: str, path: str, body: bytes | BinaryIO | None, headers: Mapping[str, str], timeout: float
+    ) -> http.client.HTTPResponse:
+        """Sends a request, and returns its response unless that is an error."""
+        self.timeout = timeout
+        if self.sock:
+            self.sock.settimeout(timeout)
+        try:
+            self.request(method, path, body, headers)
+        except (BrokenPipeError, ConnectionResetError):
+            if not self.sock:
+                raise
+            # A node that refuses an upload answers before it has read all of it.
+        response = self.getresponse()
+        if 200 <= response.status < 300:
+            return response
+        try:
+            problem = json.loads(response.read())
+            raise Fault(problem["title"], problem["detail"], problem.get("details"), response.status)
+        except (ValueError, KeyError, TypeError):
+            raise self.foreign(response) from None
+
+    def foreign(self, response: http.client.HTTPResponse) -> Fault:
+        """Returns the error for a response that no node wrote, such as the error page of a proxy."""
+        message = "%s returned %d %s, which is not a response of acquired" % (self.host, response.status, response.reason)
+        return Fault("invalid" if response.status == 413 else "unavailable", message, status=response.status)
+
+
+class Transport:
+    """Sends requests to one node, and to the next when that one is unavailable. Threads may share it."""
+
+    def __init__(self, urls: Sequence[str], ca: str | None, server_name: str | None, timeout: float) -> None:
+        self._urls = [urllib.parse.urlsplit(url) for url in urls]
+        for url in self._urls:
+            if url.scheme not in ("http", "https") or not url.hostname:
+                raise ValueError("url %r is not https://HOST: pass one, or set ACQUIRED_URL" % url.geturl())
+        self._tls = ssl.create_default_context(cafile=ca) if any(url.scheme == "https" for url in self._urls) else None
+        self._server_name = server_name
+        self.timeout = timeout
+        self.authorization = ""
+        self._lock = threading.Lock()
+        self._node = 0
+        self._idle: list[_Connection] = []
+        self._seen = 0
+
+    def call(self, call: str, request: Mapping[str, object], timeout: float | None = None, key: str = "") -> dict[str, Any]:
+        """Makes a call. All attempts share one idempotency key, so a write is applied at most once."""
+        body, key = json.dumps(request).encode(), key or uuid.uuid4().hex
+
+        def attempt(connection: _Connection, left: float) -> dict[str, Any]:
+            # A node that hangs must leave time for the others.
+            left = max(left / len(self._urls), min(left, 2))
+            headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+            headers["Acquired-Timeout"] = str(min(max(int(left), 1), _MAX_TIMEOUT))
+            response = self._exchange(connection, "POST", "/v1/" + call, body, headers, left)
+            try:
+                result: dict[str, Any] = json.loads(response.read())
+            except ValueError:
+                raise connection.foreign(response) from None
+            return result
+
+        return self._retry(attempt, timeout, keep=True)
+
+    @contextlib.contextmanager
+    def open(
+        self, method: str, path: str, body: bytes | BinaryIO | None, headers: Mapping[str, str], timeout: float | None
+    ) -> Iterator[http.client.HTTPResponse]:
+        """Makes a request on a connection of its own, for a long body in either direction.
+
+        The timeout applies to the start, and then to each silence. A file is sent from its current position.
+        """
+        start = 0 if body is None or isinstance(body, bytes) else body.tell()
+
+        def attempt(connection: _Connection, _: float) -> tuple[_Connection, http.client.HTTPResponse]:
+            if body is not None and not isinstance(body, bytes):
+                body.seek(start)
+            return connection, self._exchange(connection, method, path, body, headers, timeout or self.timeout)
+
+        connection, response = self._retry(attempt, timeout, keep=False)
+        try:
+            yield response
+        except (ConnectionError, socket.timeout, ssl.SSLError, http.client.HTTPException) as error:
+            raise Fault("unavailable", "the response of %s was interrupted: %r" % (connection.host, error)) from error
+        finally:
+            response.close()
+            connection.close()
+
+    def close(self) -> None:
+        with self._lock:
+            idle, self._idle = self._idle, []
+        for connection in idle:
+            connection.close()
+
+    def _exchange(
+        self, connection: _Connection, method: str, path: str, body: bytes | BinaryIO | None, headers: Mapping[str, str], timeout: float
+    ) -> http.client.HTTPResponse:
+        sent = dict(headers)
+        if self.authorization:
+            sent["Authorization"] = self.authorization
+        if self._seen:
+            sent["Acquired-Seen"] = str(self._seen)
+        response = connection.exchange(method, path, body, sent, timeout)
+        with self._lock:
+            self._seen = max(self._seen, int(response.headers.get("Acquired-Index") or 0))
+        return response
+
+    def _retry(self, attempt: Callable[[_Connection, float], T], timeout: float | None, keep: bool) -> T:
+        deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
+        backoff = 0.05
+        while True:
+            with self._lock:
+                node = self._node
+                connection = self._idle.pop() if keep and self._idle else _Connection(self._urls[node], self._tls, self._server_name)
+            try:
+                result = attempt(connection, max(deadline - time.monotonic(), 0.1))
+            except BaseException as error:
+                fault = self._failed(connection, node, error, keep)
+            else:
+                if keep:
+                    self._release(connection, node)
+                return result
+            if time.monotonic() + backoff >= deadline:
+                raise fault
+            time.sleep(backoff)
+            backoff = min(2 * backoff, 2)
+
+    def _failed(self, connection: _Connection, node: int, error: BaseException, keep: bool) -> Fault:
+        """Raises an error that is final. Otherwise it turns to the next node, and returns the error as a Fault."""
+        if isinstance(error, Fault) and error.kind != "unavailable" and keep and error.status != 413:
+            self._release(connection, node)
+            raise error
+        connection.close()
+        if isinstance(error, (OSError, http.client.HTTPException)) and not isinstance(error, ssl.SSLCertVerificationError):
+            error = Fault("unavailable", "no answer from %s:%d: %s" % (connection.host, connection.port, error))
+        # No retry helps before the cluster is upgraded.
+        if not isinstance(error, Fault) or error.kind != "unavailable" or "needs_format" in error.details:
+            raise error
+        self.close()
+        with self._lock:
+            if self._node == node:
+                self._node = (node + 1) % len(self._urls)
+        return error
+
+    def _release(self, connection: _Connection, node: int) -> None:
+        with self._lock:
+            if node == self._node:
+                self._idle.append(connection)
+                return
+        connection.close()

@@ -1,0 +1,80 @@
+package server_test
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"acquired/server"
+	"acquired/server/servertest"
+)
+
+func TestOpenAPI(t *testing.T) {
+	t.Parallel()
+	var document []byte
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withHTTPS})
+		pair, err := cluster.Authority().IssueOperator("operator", time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		operator := overHTTPS(t, cluster, "node1", &pair)
+		document = operator.ask("GET", "/v1/openapi.json", nil).body
+		described, err := openapi3.NewLoader().LoadFromData(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		required := 0
+		for path, item := range described.Paths.Map() {
+			if body := item.Post.RequestBody.Value.Content.Get("application/json"); body != nil && len(body.Schema.Value.Required) > 0 {
+				required++
+				if got := operator.ask("POST", path, []byte("{}")); got.status == http.StatusOK {
+					t.Errorf("%s works without %s, which the document requires", path, body.Schema.Value.Required)
+				}
+			}
+		}
+		if states := described.Components.Schemas["JobDescription"].Value.Properties["state"].Value.Enum; required < 100 || len(states) != 5 {
+			t.Errorf("%d calls have required fields, and a job has the states %v", required, states)
+		}
+	})
+	redocly := "../cmd/acquired/testdata/browser/node_modules/.bin/redocly"
+	if _, err := os.Stat(redocly); err != nil || testing.Short() {
+		t.Skip("Redocly's rules are checked only after make playwright, and without -short")
+	}
+	name := filepath.Join(t.TempDir(), "openapi.json")
+	if err := os.WriteFile(name, document, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	lint := exec.Command(redocly, "lint", "--extends", "recommended-strict", "--format", "stylish", name)
+	lint.Env = append(os.Environ(), "REDOCLY_TELEMETRY=off", "REDOCLY_SUPPRESS_UPDATE_NOTICE=true")
+	if output, err := lint.CombinedOutput(); err != nil {
+		t.Errorf("%v: %.3000s", err, output)
+	}
+}
+
+func TestAllowedOrigins(t *testing.T) {
+	t.Parallel()
+	const portal = "https://portal.example.org"
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: func(config *server.Config) {
+			withHTTPS(config)
+			config.HTTPS.AllowedOrigins = []string{portal}
+		}})
+		page := overHTTPS(t, cluster, "node1", nil)
+		for origin, want := range map[string]string{portal: portal, portal + ".example.com": "", "null": ""} {
+			for _, method := range []string{"OPTIONS", "GET"} {
+				got := page.ask(method, "/v1/identity/whoami", nil, "Origin", origin,
+					"Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "authorization,content-type").header
+				if got.Get("Access-Control-Allow-Origin") != want || got.Get("Access-Control-Allow-Credentials") != "" {
+					t.Errorf("%s from %s: got %v", method, origin, got)
+				}
+			}
+		}
+	})
+}

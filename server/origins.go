@@ -1,0 +1,32 @@
+package server
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/rs/cors"
+
+	"acquired/proto/fault"
+)
+
+// crossOrigin returns a wrapper that lets pages of AllowedOrigins call a handler. They must send a
+// credential themselves: browsers attach neither cookies nor certificates.
+func (c *HTTPSConfig) crossOrigin() (func(http.Handler) http.Handler, error) {
+	if len(c.AllowedOrigins) == 0 { // the library would allow all
+		return func(h http.Handler) http.Handler { return h }, nil
+	}
+	for _, origin := range c.AllowedOrigins {
+		u, err := url.Parse(origin)
+		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || origin != u.Scheme+"://"+u.Host || strings.Contains(origin, "*") {
+			return nil, fault.Invalid.New("config: the allowed origin %q is not https://HOST or https://HOST:PORT, without a path or wildcard", origin)
+		}
+	}
+	return cors.New(cors.Options{
+		AllowedOrigins: c.AllowedOrigins,
+		AllowedMethods: []string{http.MethodGet, http.MethodHead, http.MethodPost},
+		AllowedHeaders: []string{"Authorization", "Content-Type", "Idempotency-Key", "Acquired-Read", "Acquired-Request-Id", "Acquired-Seen", "Acquired-Timeout"},
+		ExposedHeaders: []string{"Acquired-Index", "Acquired-Request-Id", "Link", "Retry-After"},
+		MaxAge:         600,
+	}).Handler, nil
+}

@@ -1,0 +1,66 @@
+package rest
+
+import (
+	"regexp"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// This file has what the OpenAPI document says beyond the types of the .proto files.
+
+// enums are the values of string fields, by Message.field. A leading space stands for the empty string.
+// Only closed sets are here: a generated client would refuse a value that a later release adds.
+var enums = map[string]string{
+	"AccountResponse.state":         " open frozen closed",
+	"DocumentResponse.type":         " cheque invoice receipt refund exchange",
+	"GrantAllocationRequest.at_end": " return carry-over",
+	"HoldResponse.state":            " open captured released expired",
+	"JobDependency.when":            " ok failed any",
+	"JobDescription.outcome":        " succeeded failed cancelled expired",
+	"JobDescription.state":          " waiting ready running ended",
+	"JobsRequest.outcome":           " succeeded failed cancelled expired",
+	"JobsRequest.state":             " waiting ready running ended",
+	"NodeStatus.suffrage":           " voter nonvoter none",
+	"OpenAccountRequest.kind":       " normal ephemeral transient",
+	"ProjectAllocation.state":       " pending active ended cancelled",
+	"PutMailServerRequest.tls":      " starttls implicit none",
+	"SigningKey.state":              " published active retiring revoked",
+	"UsagePlan.without_price":       " free fail",
+	"UsageResult.state":             " counted duplicate failed refused",
+}
+
+// examples are for string fields, by Message.field or by field.
+var examples = map[string]string{
+	"account": "/account/physics", "amount": "12.50", "asset": "USD", "available": "82.66", "balance": "82.66", "debit": "/account/physics",
+	"manager": "/user/rosa", "month": "2027-01", "payer": "/account/physics", "plan": "basic", "principal": "/user/rosa",
+	"project": "/project/physics", "queue": "/queue/short", "resource": "/resource/cluster", "role": "/role/physics",
+	"BalanceRequest.path": "/account/physics", "OpenAccountRequest.path": "/account/physics", "CreateProjectRequest.path": "/project/physics",
+	"Transfer.credit": "/account/shop", "Transfer.id": "order-77", "ShowJobRequest.id": "81234.2", "JobSpec.array": "1-500%20",
+}
+
+// mayBeEmpty finds the words with which the comment of a field says that it can be left out.
+var mayBeEmpty = regexp.MustCompile(`(?i)\b(empty|default|optional|without|only|instead|0 to|if)\b`)
+
+// isRequired reports whether a request is invalid without the field. That is the subject of a call:
+// its first field, unless the call lists things or the comment says otherwise. A test sends each such
+// request empty.
+func isRequired(f protoreflect.FieldDescriptor, comment string) bool {
+	request := f.ContainingMessage()
+	return strings.HasSuffix(string(request.Name()), "Request") && f.Index() == 0 && f.ContainingOneof() == nil &&
+		(f.Kind() == protoreflect.StringKind || f.IsList()) && request.Fields().ByName("cursor") == nil && !mayBeEmpty.MatchString(comment)
+}
+
+// isAlwaysSent reports whether the JSON of a response always has the field.
+func isAlwaysSent(f protoreflect.FieldDescriptor) bool {
+	return strings.HasSuffix(string(f.ContainingMessage().Name()), "Response") && !f.HasPresence()
+}
+
+// summaryOf returns the first sentence of the comment of a call, without the call's name.
+func summaryOf(name protoreflect.Name, comment string) string {
+	sentence, _, _ := strings.Cut(strings.TrimPrefix(comment, string(name)+" ")+" ", ". ")
+	if sentence = strings.TrimSpace(sentence); sentence == "" {
+		return string(name)
+	}
+	return strings.ToUpper(sentence[:1]) + sentence[1:]
+}
