@@ -23,6 +23,9 @@ type Hooks struct {
 	Rename func(tx *Tx, from, to path.Path) error
 	// TierInUse reports whether the domain has anything in a storage tier.
 	TierInUse func(r kv.Reader, tier string) bool
+	// RunShare and CheckFileUse are those of FindRunShare and CheckFileUse. One domain has each.
+	RunShare     func(r kv.Reader, caller *Caller, now int64, id ID) (RunShare, bool)
+	CheckFileUse func(r kv.Reader, caller *Caller, now int64, use FileUse) (path.Path, error)
 	// CreateProject gives a new project the domain's part of the request.
 	CreateProject func(tx *Tx, req *pb.CreateProjectRequest) error
 }

@@ -18,10 +18,11 @@ type Access struct {
 	caller *command.Caller
 	// link is the only share that the holder of a link may use.
 	link command.ID
+	hooks []command.Hooks
 }
 
 // AccessOf returns the access of a reading's caller, whose credential must have been checked.
-func AccessOf(v *command.Reading) *Access { return &Access{r: v, now: v.Time, caller: &v.Caller} }
+func AccessOf(v *command.Reading) *Access { return &Access{r: v, now: v.Time, caller: &v.Caller, hooks: v.Hooks} }
 
 // place is an address that was resolved as far as its drive or share. What it names may not exist.
 type place struct {
@@ -74,6 +75,9 @@ func (a *Access) enterDrive(p *place) error {
 }
 
 func (a *Access) enterShare(p *place) error {
+	if run, ok := command.FindRunShare(a.r, a.hooks, a.caller, a.now, p.share); ok {
+		return a.enterRunShare(p, run)
+	}
 	s, ok := shares.Get(a.r, p.share)
 	if !ok || !a.isRecipient(&s) {
 		return notFound(p.text)

@@ -25,7 +25,7 @@ type edit struct {
 }
 
 func newEdit(tx *command.Tx) *edit {
-	return &edit{Access: Access{r: tx, now: tx.Time, caller: &tx.Caller}, tx: tx}
+	return &edit{Access: Access{r: tx, now: tx.Time, caller: &tx.Caller, hooks: tx.Hooks}, tx: tx}
 }
 
 // touch notes that the space of a drive may have changed.

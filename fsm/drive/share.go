@@ -30,6 +30,8 @@ type share struct {
 	created, expires int64
 	// secret is the log time from which the URL of a link is derived.
 	secret int64
+	// ofRun is set for the share of a job's run, which has no backers and is never stored.
+	ofRun bool
 }
 
 func (s *share) fields(f kv.Fields) kv.Fields {
@@ -102,7 +104,7 @@ func (s *share) passingOn() command.Operation {
 
 func (s *share) allows(r kv.Reader, now int64, d *drive, o command.Operation) bool {
 	return slices.Contains(s.permissions(), o) &&
-		slices.ContainsFunc(s.backers, func(b backer) bool { return b.may(r, now, d.path, o, s.passingOn()) })
+		(s.ofRun || slices.ContainsFunc(s.backers, func(b backer) bool { return b.may(r, now, d.path, o, s.passingOn()) }))
 }
 
 // maxModerateLink is the lifetime of links to drives of moderate confidentiality.

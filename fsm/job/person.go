@@ -47,9 +47,13 @@ func (p *person) stands(r kv.Reader) bool {
 	return p.subject == now && !identity.Disabled(r, p.currentPath(r))
 }
 
+func (p *person) caller(r kv.Reader) command.Caller {
+	return command.Caller{Principal: p.currentPath(r), Operator: p.operator, Issuer: p.issuer, Scopes: p.scopes}
+}
+
 // may says whether it may do the operation now, at the log time.
 func (p *person) may(r kv.Reader, now int64, o command.Operation, at path.Path) bool {
-	caller := command.Caller{Principal: p.currentPath(r), Operator: p.operator, Issuer: p.issuer, Scopes: p.scopes}
+	caller := p.caller(r)
 	return p.stands(r) && acl.Allow(r, &caller, now, []command.Need{{Operation: o, Path: at}}) == nil
 }
 

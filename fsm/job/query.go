@@ -116,12 +116,15 @@ func (o *order) describe() *pb.JobSpec {
 		FailWhenLost: o.failWhenLost, Levels: o.levels.String(), Project: string(o.project), Payer: string(o.payer),
 		StartAfterUnixNanos: o.startAfter, StartByUnixNanos: o.startBy, Tags: describeTags(o.tags),
 		Array: o.indexes, After: describeDependencies(o.after), Script: o.script, Directory: o.directory, Image: o.image, Notify: o.notify,
+		Inputs: o.inputs, Output: o.output,
 	}
 	if o.isBrokered() {
 		spec.Queue, spec.MaxCost, spec.OfferSeconds = "", o.maxCost, o.offer
 	}
 	for _, data := range o.uses {
-		spec.Uses = append(spec.Uses, string(data))
+		if !inDrive(string(data)) {
+			spec.Uses = append(spec.Uses, string(data))
+		}
 	}
 	return spec
 }

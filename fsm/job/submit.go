@@ -139,6 +139,9 @@ func parseOrder(spec *pb.JobSpec) (o order, err error) {
 			return o, err
 		}
 	}
+	if o.files, err = parseFiles(spec); err != nil {
+		return o, err
+	}
 	if o.indexes = spec.Array; o.indexes != "" {
 		if _, err := parseIndexes(o.indexes); err != nil {
 			return o, err
@@ -207,13 +210,16 @@ type draft struct {
 
 // prepare makes drafts of the specs, and bills for who pays. One that was submitted before under
 // its name has an id.
-func prepare(r kv.Reader, now int64, caller *command.Caller, specs []*pb.JobSpec) (drafts []*draft, bills []*bill, err error) {
+func prepare(r kv.Reader, now int64, hooks []command.Hooks, caller *command.Caller, specs []*pb.JobSpec) (drafts []*draft, bills []*bill, err error) {
 	who := personOf(r, caller)
 	for i, spec := range specs {
 		d := &draft{}
 		if d.order, err = parseOrder(spec); err == nil {
 			d.order.who = who
 			d.order.after, err = resolveDependencies(r, caller, now, spec.After, drafts)
+		}
+		if err == nil {
+			err = d.order.checkFiles(r, hooks, caller, now)
 		}
 		if err == nil {
 			bills, err = d.prepare(r, now, spec, bills)
@@ -262,8 +268,8 @@ func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill)
 	switch {
 	case int64(o.limit)*1e6 > q.maxTime:
 		return nil, fault.Invalid.New("the job may run for %d seconds, and %s takes jobs of at most %d", o.limit/1000, q.path, q.maxTime/second).With("path", string(q.path))
-	case q.audit && o.indexes != "":
-		return nil, fault.Invalid.New("%s is an audit queue, which takes no arrays", q.path).With("path", string(q.path))
+	case q.audit && (o.indexes != "" || o.output != ""):
+		return nil, fault.Invalid.New("%s is an audit queue, whose jobs cannot be arrays or have an output folder", q.path).With("path", string(q.path))
 	case j.startBy <= now:
 		return nil, fault.Conflict.New("the job is to start before it is submitted")
 	case j.startBy > now+mostStart:
@@ -314,7 +320,7 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 	if err := checkLines(tx); err != nil {
 		return nil, err
 	}
-	drafts, bills, err := prepare(tx, tx.Time, &tx.Caller, req.Jobs)
+	drafts, bills, err := prepare(tx, tx.Time, tx.Hooks, &tx.Caller, req.Jobs)
 	if err != nil {
 		return nil, err
 	}
@@ -366,7 +372,7 @@ func (d *draft) enter(tx *command.Tx) {
 }
 
 func quote(v *command.Reading, req *pb.QuoteJobsRequest) (*pb.QuoteJobsResponse, error) {
-	_, bills, err := prepare(v, v.Time, &v.Caller, req.Jobs)
+	_, bills, err := prepare(v, v.Time, v.Hooks, &v.Caller, req.Jobs)
 	return &pb.QuoteJobsResponse{Held: describeBills(bills)}, err
 }
 

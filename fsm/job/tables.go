@@ -44,6 +44,7 @@ type order struct {
 	// script, directory and image say what runs, and where.
 	script           []byte
 	directory, image string
+	files
 	brokering
 	// tried are the queues that a brokered job has left.
 	tried []uint64
@@ -69,11 +70,13 @@ func (o *order) fields(f kv.Fields) kv.Fields {
 // laterContents continues contents with what format 3 added.
 func (o *order) laterContents(f kv.Fields) kv.Fields {
 	f = kv.List(f.Text(&o.indexes), &o.after, MaxDependencies, (*dependency).fields)
-	return f.Bytes(&o.script).Text(&o.directory, &o.image).Bool(&o.notify).With(o.brokering.fields)
+	return f.Bytes(&o.script).Text(&o.directory, &o.image).Bool(&o.notify).With(o.brokering.fields, o.files.fields)
 }
 
 // needsSetup reports whether the job asks for something that a worker of format 2 would ignore.
-func (o *order) needsSetup() bool { return len(o.script) > 0 || o.directory != "" || o.image != "" }
+func (o *order) needsSetup() bool {
+	return len(o.script) > 0 || o.directory != "" || o.image != "" || len(o.inputs) > 0 || o.output != ""
+}
 
 // asked returns the bytes of all that the submitter said.
 func (o *order) asked() []byte { return kv.Append(kv.Append(nil, o.contents), o.laterContents) }

@@ -248,5 +248,6 @@ func Fill(v *command.Reading, res *pb.TakeJobsResponse) {
 		t.Run, t.Queue, t.Submitter, t.Size = j.runs, string(o.queue), string(o.who.currentPath(v)), o.size.describe()
 		t.TimeLimitSeconds, t.Command, t.Payload, t.FailWhenLost = (o.limit+999)/1000, o.command, o.payload, o.failWhenLost
 		t.Environment, t.Script, t.Directory, t.Image = describeTags(o.environment), o.script, o.directory, o.image
+		o.fillFiles(t)
 	}
 }

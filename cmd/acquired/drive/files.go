@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"path"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
+	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -83,27 +83,6 @@ func isFolder(ctx context.Context, c *client.Client, p string) (bool, error) {
 		return false, nil
 	}
 	return file.GetFolder(), err
-}
-
-// below lists everything below a folder, a page at a time.
-func below(ctx context.Context, c *client.Client, folder string) iter.Seq2[*pb.DriveFile, error] {
-	return func(yield func(*pb.DriveFile, error) bool) {
-		for req := (&pb.ListFilesRequest{Path: folder, Recursive: true, Limit: maxBatch}); ; {
-			page, err := c.Drive.List(ctx, req)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, f := range page.Files {
-				if !yield(f, nil) {
-					return
-				}
-			}
-			if req.Cursor = page.Cursor; req.Cursor == "" {
-				return
-			}
-		}
-	}
 }
 
 func op(ctx context.Context, c *client.Client, steps ...*pb.FileStep) (*pb.DriveOpResponse, error) {
@@ -214,7 +193,7 @@ func moveToTier(ctx context.Context, c *client.Client, at, tier string) (queued,
 		steps = nil
 		return err
 	}
-	for f, err := range below(ctx, c, at) {
+	for f, err := range drive.Below(ctx, c.Drive, at) {
 		if err == nil && len(steps) == maxBatch {
 			err = flush()
 		}

@@ -3,10 +3,7 @@ package drive
 import (
 	"context"
 	"errors"
-	"iter"
 	"os"
-	"path"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -70,13 +67,13 @@ func (f *getFlags) get(ctx context.Context, cmd *cobra.Command, c *client.Client
 	info, err := os.Stat(f.Target)
 	into := top.Folder || err == nil && info.IsDir() || os.IsPathSeparator(f.Target[len(f.Target)-1])
 	if into && !strings.HasSuffix(f.Path, "/") {
-		if f.Target, err = localPath(f.Target, top.Name); err != nil {
+		if f.Target, err = drive.LocalPath(f.Target, top.Name); err != nil {
 			return nil, err
 		}
 	}
 	downloads := drive.Each(f.Download)
 	if top.Folder {
-		downloads = f.folder(ctx, c, top.Path)
+		downloads = drive.Folder(ctx, c.Drive, top.Path, f.Download)
 	}
 	files, stop := f.start(cmd, c, top.Size)
 	summary, err := files.Get(ctx, downloads)
@@ -90,38 +87,4 @@ func (f *getFlags) get(ctx context.Context, cmd *cobra.Command, c *client.Client
 		err = cli.WithHint(err, "downloaded so far: %s; run the command again to resume", cli.Count(summary.Files, "file"))
 	}
 	return resultOf("Downloaded", f.Target, summary), err
-}
-
-// folder lists the downloads below a folder, and creates its directories on the way.
-func (f *getFlags) folder(ctx context.Context, c *client.Client, top string) iter.Seq2[drive.Download, error] {
-	return func(yield func(drive.Download, error) bool) {
-		if err := os.MkdirAll(f.Target, 0o777); err != nil {
-			yield(drive.Download{}, err)
-			return
-		}
-		for file, err := range below(ctx, c, top) {
-			d := f.Download
-			if err == nil {
-				d.Path = file.Path
-				d.Target, err = localPath(f.Target, strings.TrimPrefix(file.Path, top))
-			}
-			if err == nil && file.Folder {
-				if err = os.MkdirAll(d.Target, 0o777); err == nil {
-					continue
-				}
-			}
-			if !yield(d, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-// localPath refuses a path from the cluster that would lead out of the directory.
-func localPath(directory, relative string) (string, error) {
-	local, err := filepath.Localize(path.Clean(relative))
-	if err != nil {
-		return "", fault.Invalid.New("%q is not a valid name on this system", relative)
-	}
-	return filepath.Join(directory, local), nil
 }

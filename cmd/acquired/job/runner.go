@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type runner struct {
 	user *syscall.Credential
 	env  environment
 	gpus gpuPool
+	stager
 }
 
 const (
@@ -39,6 +41,8 @@ const (
 	statusAgain = 75
 	// statusRefused declines a job: it is EX_UNAVAILABLE.
 	statusRefused = 69
+	// statusIO is for files that could not be transferred: it is EX_IOERR.
+	statusIO = 74
 	// maxLog bounds a run's output in its workspace, in bytes.
 	maxLog = 4 << 30
 	// statusMissing is what a shell returns for a command that cannot be run.
@@ -54,7 +58,7 @@ func (r *runner) healthy() error {
 			return fmt.Errorf("the worker's command: %w", err)
 		}
 	}
-	w, err := newWorkspace(r.scratch, r.user, nil)
+	w, err := newWorkspace(r.scratch, nil)
 	if err == nil {
 		err = w.remove()
 	}
@@ -80,16 +84,27 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	if t.Tail = r.refusal(t); t.Tail != "" {
 		return &work.Failure{Status: statusMissing, Final: true}
 	}
-	w, err := newWorkspace(r.scratch, r.user, t.Script)
+	w, err := newWorkspace(r.scratch, t.Script)
 	if err != nil {
 		return &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
 	}
 	defer w.remove()
+	if err := r.stageIn(ctx, t, w); err != nil {
+		t.Took, t.Tail = time.Nanosecond, "acquired: "+err.Error()+"\n"
+		return stagingFailure(err)
+	}
 	log, err := r.openLog(t, w)
 	if err != nil {
 		return &work.WorkerError{Err: err}
 	}
 	defer log.File.Close()
+	streams, err := streamLogs(t, w)
+	for _, stream := range streams {
+		defer stream.File.Close()
+	}
+	if err = cmp.Or(err, w.handOver(r.user)); err != nil {
+		return &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
+	}
 	assigned := reservedVariables(t, w.scratch())
 	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })
 	if r.gpus.managed {
@@ -109,7 +124,7 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 		Command: r.commandFor(t, w, directory), Dir: directory, Env: env,
 		Limits: supervisor.Limits{Cgroups: r.cgroups, CoreThousandths: t.Size.GetCoreThousandths(), MemoryMiB: t.Size.GetMemoryMib()},
 		Input:  t.Payload, User: r.user, Limit: time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
-	}, log)
+	}, append(streams, log)...)
 	lost := finish()
 	t.OutputBytes = growingFile{log.File}.Size()
 	switch {
@@ -128,11 +143,17 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	if lost != nil {
 		notes = append(notes, "the answers are incomplete: "+lost.Error())
 	}
+	skipped, unstored := r.stageOut(ctx, t, w, r.user)
+	if notes = append(notes, skipped...); unstored != nil {
+		notes = append(notes, unstored.Error())
+	}
 	t.Took, t.Output, t.Tail = result.Took, string(result.Stdout), string(result.Stderr)
 	for _, note := range notes {
 		t.Tail = endLine(t.Tail) + "acquired: " + note + "\n"
 	}
 	switch failure := failureOf(result, context.Cause(ctx)); {
+	case failure == nil && unstored != nil:
+		return stagingFailure(unstored)
 	case failure == nil && t.Audit && (lost != nil || result.LogError != ""):
 		return &work.Failure{Status: 1, Final: true}
 	case r.refuses && result.Status == statusRefused && !result.Stopped && !result.TimedOut:

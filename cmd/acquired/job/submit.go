@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -32,7 +34,7 @@ type specFlags struct {
 
 // conditions are those of dependencies, with their flags.
 var conditions = [...]struct{ when, flag, help string }{
-	{"ok", "after", "start after these jobs have succeeded; if one does not, the job is cancelled"},
+	{"ok", "after", "start after these jobs, by id or name, have succeeded; if one does not, the job is cancelled"},
 	{"any", "after-any", "start after these jobs have finished, however they ended"},
 	{"failed", "after-failed", "start after these jobs have finished without success"},
 }
@@ -51,7 +53,9 @@ var specVerb = cli.Verb{
 		"project":         "the project that the job belongs to, which also pays (default: your only project)",
 		"array":           "run one task for each number, such as 1-500, 0-90:10 or 3,17; with %20 at the end, at most 20 at once",
 		"chdir=directory": "start in this directory of a shared file system, instead of a scratch directory",
-		"image":           "run in this Apptainer image",
+		"image": "run in this Apptainer image: a file or folder in a drive, or a path on the worker",
+		"in=inputs": "a file or folder in a drive to copy into the job's directory; {task} is the task's number; may be repeated",
+		"out=output": "a folder in a drive for the job's directory \"out\" and its complete output",
 		"payer":           "the account that pays, instead of the payer of the project",
 		"start-after":     "the earliest start", "start-by": "when the job expires if it has not started (default: +30d)",
 	},
@@ -177,13 +181,51 @@ func defaultProject(ctx context.Context, c *client.Client, spec *pb.JobSpec) err
 	return err
 }
 
+// resolveNames replaces the names of the caller's jobs in dependencies by their ids.
+func resolveNames(ctx context.Context, c *client.Client, spec *pb.JobSpec) error {
+	for _, d := range spec.After {
+		if d.Job == "" || strings.Trim(d.Job, "0123456789.:") == "" {
+			continue
+		}
+		named, err := c.Job.List(ctx, &pb.JobsRequest{Name: d.Job, Limit: 1})
+		if err != nil {
+			return err
+		}
+		if len(named.Jobs) == 0 {
+			return fault.NotFound.New("you have no job named %q", d.Job)
+		}
+		d.Job = named.Jobs[0].Id
+	}
+	return nil
+}
+
+// createOutput creates the job's output folder if it is missing, once the rest of the job is known to be valid.
+func createOutput(ctx context.Context, c *client.Client, spec *pb.JobSpec) error {
+	if spec.Output == "" || cli.IsAsking(ctx) {
+		return nil
+	}
+	if _, err := c.Drive.Stat(ctx, &pb.StatFileRequest{Path: spec.Output}); !errors.Is(err, fault.NotFound) || strings.Contains(spec.Output, "{task}") {
+		return nil // Submit reports any problem
+	}
+	rest := proto.CloneOf(spec)
+	rest.Output, rest.Name = "", ""
+	if _, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{rest}}); err != nil {
+		return hintPayer(err)
+	}
+	_, err := c.Drive.Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: spec.Output}}}})
+	return err
+}
+
 func submitCommand(g *cli.Globals) *cobra.Command {
 	var once cli.RequestFlag
 	var wait bool
 	cmd := specCommand("submit", func(cmd *cobra.Command, spec *pb.JobSpec) error {
 		var ended *pb.JobDescription
 		err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			if err := defaultProject(ctx, c, spec); err != nil {
+			if err := cmp.Or(defaultProject(ctx, c, spec), resolveNames(ctx, c, spec)); err != nil {
+				return nil, err
+			}
+			if err := createOutput(ctx, c, spec); err != nil {
 				return nil, err
 			}
 			res, err := c.Job.Submit(client.WithRequestID(ctx, once.Resolve()), &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
@@ -222,9 +264,10 @@ With --wait, submit waits for the job, prints the end of its output, and exits w
 func quoteCommand(g *cli.Globals) *cobra.Command {
 	cmd := specCommand("quote", func(cmd *cobra.Command, spec *pb.JobSpec) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			if err := defaultProject(ctx, c, spec); err != nil {
+			if err := cmp.Or(defaultProject(ctx, c, spec), resolveNames(ctx, c, spec)); err != nil {
 				return nil, err
 			}
+			spec.Output = "" // it need not exist yet, and costs nothing
 			res, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{spec}})
 			return cli.Answer{Message: res.ProtoReflect()}, cli.HintRead(cli.HintVisible(err))
 		})

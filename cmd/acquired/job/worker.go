@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/client/drive"
 	"acquired/client/work"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/job/supervisor"
@@ -125,6 +126,9 @@ func (f *workerFlags) run(ctx context.Context, g *cli.Globals, log *slog.Logger,
 		return err
 	}
 	defer c.Close()
+	file, _, _ := g.AwaitContextFile(ctx) // c was connected with it
+	r.stager = stager{c.Drive, drive.New(c.Drive, drive.Options{Cluster: file.Cluster, CA: []byte(file.CA)})}
+	defer r.files.Close()
 	if err := r.checkUser(ctx, log, secrets); err != nil {
 		return err
 	}

@@ -16,27 +16,49 @@ type workspace struct{ root string }
 
 func (w workspace) scratch() string { return filepath.Join(w.root, "scratch") }
 func (w workspace) script() string  { return filepath.Join(w.root, "script") }
+func (w workspace) image() string { return filepath.Join(w.root, "image") }
 
-// newWorkspace creates a workspace in parent, or in the temporary directory, for the user who runs
-// the job. The root stays the worker's, so that the job cannot replace its entries with links.
-func newWorkspace(parent string, user *syscall.Credential, script []byte) (w workspace, err error) {
+func (w workspace) results(t *work.Task) string { return filepath.Join(w.scratch(), t.Results.Name) }
+
+func (w workspace) stream(stdout bool) string {
+	if stdout {
+		return filepath.Join(w.root, "stdout")
+	}
+	return filepath.Join(w.root, "stderr")
+}
+
+// newWorkspace creates a workspace in parent, or in the temporary directory.
+func newWorkspace(parent string, script []byte) (w workspace, err error) {
 	if w.root, err = os.MkdirTemp(parent, "acquired-job-"); err != nil {
 		return w, err
 	}
-	err = os.Mkdir(w.scratch(), 0o700)
-	if err == nil && len(script) > 0 {
+	if err = os.Mkdir(w.scratch(), 0o700); err == nil && len(script) > 0 {
 		err = os.WriteFile(w.script(), script, 0o500)
-	}
-	if err == nil && user != nil {
-		err = errors.Join(os.Chmod(w.root, 0o711), os.Chown(w.scratch(), int(user.Uid), int(user.Gid)))
-		if err == nil && len(script) > 0 {
-			err = os.Chown(w.script(), int(user.Uid), int(user.Gid))
-		}
 	}
 	if err != nil {
 		w.remove()
 	}
 	return w, err
+}
+
+// handOver gives the job's files to the user who runs it. The root stays the worker's, so that the
+// job cannot replace its entries with links, and opens only when all else is done.
+func (w workspace) handOver(user *syscall.Credential) error {
+	if user == nil {
+		return nil
+	}
+	for _, top := range []string{w.scratch(), w.script(), w.image()} {
+		err := filepath.WalkDir(top, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			return os.Lchown(name, int(user.Uid), int(user.Gid))
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return os.Chmod(w.root, 0o711)
 }
 
 // remove deletes the workspace, including directories that the job made read-only.
@@ -61,7 +83,7 @@ func (w workspace) remove() error {
 // directoryFor returns where a job starts; empty is the worker's own directory, in which plain
 // commands start unless the worker has --scratch.
 func (r *runner) directoryFor(t *work.Task, w workspace) string {
-	if t.Directory != "" || r.scratch == "" && len(t.Script) == 0 && t.Image == "" {
+	if t.Directory != "" || r.scratch == "" && len(t.Script) == 0 && t.Image == "" && len(t.Inputs) == 0 && t.Results == nil {
 		return t.Directory
 	}
 	return w.scratch()
@@ -82,6 +104,9 @@ func (r *runner) commandFor(t *work.Task, w workspace, directory string) []strin
 	}
 	if t.Size.GetGpus() > 0 {
 		container = append(container, "--nv")
+	}
+	if t.ImageFile != nil {
+		return slices.Concat(container, []string{w.image()}, words)
 	}
 	return slices.Concat(container, []string{t.Image}, words)
 }

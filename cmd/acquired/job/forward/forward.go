@@ -107,6 +107,10 @@ func (f *Forwarder) run(ctx, task context.Context, t *work.Task) error {
 	}
 	r := result{Attempt: resultOf(local).Attempt + 1}
 	t.Took = time.Nanosecond // until the partner says how long it ran
+	if len(t.Inputs) > 0 || t.Results != nil || t.ImageFile != nil {
+		t.Result, t.Tail = local.Result, "a job with files in drives cannot be forwarded: the partner cannot reach them"
+		return &work.Failure{Status: 1, Refused: true}
+	}
 	submitted, err := retry(ctx, f.Partner.Job.Submit, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{f.specFor(t, local, r.Attempt)}})
 	switch {
 	case errors.Is(err, fault.Invalid), errors.Is(err, fault.Insufficient):

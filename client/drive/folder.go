@@ -1,0 +1,69 @@
+package drive
+
+import (
+	"context"
+	"iter"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Below lists everything below a folder. Each folder comes before its contents.
+func Below(ctx context.Context, api pb.DriveClient, folder string) iter.Seq2[*pb.DriveFile, error] {
+	return func(yield func(*pb.DriveFile, error) bool) {
+		for req := (&pb.ListFilesRequest{Path: folder, Recursive: true, Limit: 1000}); ; {
+			page, err := api.List(ctx, req)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, f := range page.Files {
+				if !yield(f, nil) {
+					return
+				}
+			}
+			if req.Cursor = page.Cursor; req.Cursor == "" {
+				return
+			}
+		}
+	}
+}
+
+// Folder returns the downloads of everything below a folder, whose path ends with a slash, into
+// like.Target. It creates the directories on the way.
+func Folder(ctx context.Context, api pb.DriveClient, top string, like Download) iter.Seq2[Download, error] {
+	return func(yield func(Download, error) bool) {
+		if err := os.MkdirAll(like.Target, 0o777); err != nil {
+			yield(Download{}, err)
+			return
+		}
+		for file, err := range Below(ctx, api, top) {
+			d := like
+			if err == nil {
+				d.Path = file.Path
+				d.Target, err = LocalPath(like.Target, strings.TrimPrefix(file.Path, top))
+			}
+			if err == nil && file.Folder {
+				if err = os.MkdirAll(d.Target, 0o777); err == nil {
+					continue
+				}
+			}
+			if !yield(d, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// LocalPath joins a directory and a relative path from the cluster, unless that would lead out of it.
+func LocalPath(directory, relative string) (string, error) {
+	local, err := filepath.Localize(path.Clean(relative))
+	if err != nil {
+		return "", fault.Invalid.New("%q is not a valid name on this system", relative)
+	}
+	return filepath.Join(directory, local), nil
+}

@@ -1,0 +1,50 @@
+package drive
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/proto/fault"
+)
+
+// locateForJob finds a file or folder with the permissions of a job's submitter.
+func (a *Access) locateForJob(text string, write bool) (place, error) {
+	if write {
+		return a.locate(text, command.Read, command.Write)
+	}
+	return a.locate(text, command.Read)
+}
+
+func checkFileUse(r kv.Reader, caller *command.Caller, now int64, use command.FileUse) (path.Path, error) {
+	p, err := (&Access{r: r, now: now, caller: caller}).locateForJob(use.Path, use.Write)
+	switch {
+	case err != nil:
+	case p.via != nil:
+		err = fault.Invalid.New("%s: a job uses paths below /drive, not shares", use.Path)
+	case use.Write:
+		_, err = p.findFolder(r)
+	case !use.Later:
+		_, err = p.find(r)
+	}
+	return p.drive.path, err
+}
+
+// enterRunShare is enterShare for the share of a job's run. It is not stored: the job says what it
+// covers, and the submitter's permissions and the worker's certification are checked on every use.
+func (a *Access) enterRunShare(p *place, run command.RunShare) error {
+	at, err := (&Access{r: a.r, now: a.now, caller: &run.Submitter}).locateForJob(run.Path, run.Write)
+	if err == nil {
+		p.base, err = at.find(a.r)
+	}
+	switch {
+	case err != nil:
+		return fault.NotFound.New("%s does not exist, or the job's submitter may no longer use it", run.Path)
+	case !project.Certified(a.r, a.caller.Principal, a.now).Reaches(at.drive.levels(a.r)):
+		return fault.Denied.New("the worker is not certified for the levels of the drive with %s", run.Path)
+	case !p.base.last().folder && (len(p.names) > 0 || p.folder):
+		return notFound(p.text)
+	}
+	p.drive, p.via = at.drive, &share{id: p.share, item: p.base.last().id, read: true, write: run.Write, ofRun: true}
+	return nil
+}
