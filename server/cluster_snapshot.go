@@ -7,9 +7,11 @@ import (
 
 	"google.golang.org/grpc"
 
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/engine"
+	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 	"acquired/server/seal"
 )
@@ -20,7 +22,9 @@ const snapshotChunk = 256 << 10
 func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.ServerStreamingServer[pb.SnapshotChunk]) error {
 	ctx := stream.Context()
 	if err := s.mayAdminister(ctx); err != nil {
-		return err
+		if _, refused := rpc.ReadLocal(ctx, s.node.rpc, system.BackUp, &pb.StatusRequest{}); refused != nil {
+			return err
+		}
 	}
 	if err := s.node.store.WaitFresh(ctx); err != nil {
 		return err

@@ -193,8 +193,12 @@ func TestOpenIDRevocation(t *testing.T) {
 				s.Change(&pb.Change{Change: &pb.Change_Remove{Remove: &pb.RemoveNode{Path: a.id}}})
 				s.register(&pb.ClientSettings{Id: a.id, Api: true})
 			},
-			func(a application, _ tokens) { s.check(s.operator.Identity.Revoke(ctx, &pb.RevokeRequest{Principal: a.id})) },
-			func(a application, _ tokens) { s.check(s.operator.Identity.Disable(ctx, &pb.DisableRequest{Principal: a.id})) },
+			func(a application, _ tokens) {
+				s.check(s.operator.Identity.Revoke(ctx, &pb.RevokeRequest{Principal: a.id}))
+			},
+			func(a application, _ tokens) {
+				s.check(s.operator.Identity.Disable(ctx, &pb.DisableRequest{Principal: a.id}))
+			},
 			func(_ application, got tokens) {
 				inspected, err := s.operator.Identity.Inspect(ctx, &pb.InspectRequest{Token: got.Access})
 				s.check(inspected, err)
@@ -209,7 +213,9 @@ func TestOpenIDRevocation(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				s.login()
 			},
-			func(application, tokens) { s.check(s.operator.Identity.Disable(ctx, &pb.DisableRequest{Principal: rosa})) },
+			func(application, tokens) {
+				s.check(s.operator.Identity.Disable(ctx, &pb.DisableRequest{Principal: rosa}))
+			},
 		} {
 			a := s.register(&pb.ClientSettings{Id: fmt.Sprint(wiki, i), Api: true})
 			got := a.session("scope", "openid acquired offline_access")

@@ -15,7 +15,7 @@ import (
 
 // operations are all that clauses can name, in the order of the API.
 var operations = []string{
-	"View", "Read", "Write", "Admin", "UseRole", "ApplyRole", "VouchFor", "Spend", "Submit", "Work", "Meter", "Share", "Publish",
+	"View", "Read", "Write", "Admin", "UseRole", "ApplyRole", "VouchFor", "Spend", "Submit", "Work", "Meter", "Share", "Publish", "Backup",
 }
 
 // world is a tree: what hangs where, by path.

@@ -39,6 +39,8 @@ const (
 	Share
 	// Publish is to pass on one's own access to a drive to everybody who has a link.
 	Publish
+	// Backup is to save a snapshot of the cluster. It counts only on the root.
+	Backup
 
 	// operationsEnd is behind the last that a clause can name.
 	operationsEnd
@@ -59,7 +61,7 @@ const OperationCount = int(operationsEnd)
 // operationNames are stored: never change one.
 var operationNames = [OperationCount]string{
 	View: "View", Read: "Read", Write: "Write", Admin: "Admin", UseRole: "UseRole", ApplyRole: "ApplyRole",
-	VouchFor: "VouchFor", Spend: "Spend", Submit: "Submit", Work: "Work", Meter: "Meter", Share: "Share", Publish: "Publish",
+	VouchFor: "VouchFor", Spend: "Spend", Submit: "Submit", Work: "Work", Meter: "Meter", Share: "Share", Publish: "Publish", Backup: "Backup",
 }
 
 // Operations lists the operations that clauses name, in order.

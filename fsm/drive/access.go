@@ -17,12 +17,14 @@ type Access struct {
 	now    int64
 	caller *command.Caller
 	// link is the only share that the holder of a link may use.
-	link command.ID
+	link  command.ID
 	hooks []command.Hooks
 }
 
 // AccessOf returns the access of a reading's caller, whose credential must have been checked.
-func AccessOf(v *command.Reading) *Access { return &Access{r: v, now: v.Time, caller: &v.Caller, hooks: v.Hooks} }
+func AccessOf(v *command.Reading) *Access {
+	return &Access{r: v, now: v.Time, caller: &v.Caller, hooks: v.Hooks}
+}
 
 // place is an address that was resolved as far as its drive or share. What it names may not exist.
 type place struct {

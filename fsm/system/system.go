@@ -45,6 +45,11 @@ var Observe = command.DefineQuery(&rights, "cluster.observe", mayObserve, admini
 // Administer answers whether the caller may administer the cluster.
 var Administer = command.DefineQuery(&rights, "cluster.administer", mayAdminister[*pb.StatusRequest], administer)
 
+// BackUp answers whether the caller may save a snapshot without being an administrator.
+var BackUp = command.DefineQuery(&rights, "cluster.back_up", func(kv.Reader, *pb.StatusRequest) ([]command.Need, error) {
+	return []command.Need{{Operation: command.Backup, Path: "/"}}, nil
+}, administer)
+
 func mayAdminister[Req proto.Message](kv.Reader, Req) ([]command.Need, error) {
 	return []command.Need{{Operation: command.Admin, Path: "/"}}, nil
 }

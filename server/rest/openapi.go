@@ -49,10 +49,10 @@ func (h *Handler) describe() []byte {
 	}
 	b, err := json.Marshal(object{
 		"openapi": "3.0.3",
-		"info":    object{"title": "acquired", "version": "v1", "description": "The calls of acquired as JSON over HTTP.",
+		"info": object{"title": "acquired", "version": "v1", "description": "The calls of acquired as JSON over HTTP.",
 			"license": object{"name": "Apache 2.0", "url": "https://www.apache.org/licenses/LICENSE-2.0"}},
 		"servers": []object{{"url": "/", "description": "The node that serves this document."}},
-		"tags": tags,
+		"tags":    tags,
 		"paths":   paths,
 		"components": object{
 			"schemas": d.schemas,
@@ -112,7 +112,7 @@ func (d *describer) operation(c *call, verb string) object {
 		"operationId": strings.ToLower(verb) + service + string(c.method.Name()), "tags": []string{service},
 		"summary": summaryOf(c.method.Name(), d.says[service+"."+string(c.method.Name())]),
 		"responses": object{
-			"200":     object{"description": "The answer.", "content": object{kind: object{"schema": schema}}},
+			"200": object{"description": "The answer.", "content": object{kind: object{"schema": schema}}},
 			"4XX": reference("responses", "refused"), "default": reference("responses", "refused"),
 		},
 	}

@@ -13,7 +13,8 @@ var (
 	namedSecret = regexp.MustCompile(`(?i)secret_?(?:access_?)?key["']?\s*[=:]\s*["']?([^\s"',{]+)`)
 )
 
-func readKeyFile(name string) (id, secret string, err error) {
+// ReadKeyFile reads an S3 access key from a file in any of the usual forms.
+func ReadKeyFile(name string) (id, secret string, err error) {
 	content, err := cli.ReadSecret(name)
 	if err != nil {
 		return "", "", err

@@ -114,7 +114,7 @@ func (p *putFlags) fill(cmd *cobra.Command, req *pb.PutStoreRequest) (err error)
 		s.Tiers = append(s.Tiers, tier)
 	}
 	if !s.Folder {
-		s.AccessKeyId, req.SecretAccessKey, err = readKeyFile(p.keyFile)
+		s.AccessKeyId, req.SecretAccessKey, err = ReadKeyFile(p.keyFile)
 	}
 	return err
 }

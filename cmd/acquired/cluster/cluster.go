@@ -31,7 +31,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		removeCommand(g),
 		transferLeaderCommand(g),
 		upgradeCommand(g),
-		snapshotCommand(g),
+		snapshotCommand(g), backupCommand(g),
 		doctorCommand(g),
 		debugCommand(g),
 		newSealingKeyCommand(g),

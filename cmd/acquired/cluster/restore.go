@@ -38,7 +38,7 @@ restore it, give that cluster's sealing.key with --sealing-key, or drop them wit
 				return &cli.UsageError{Err: err}
 			}
 			defer file.Close()
-			s, err := inspectOpen(file, args[0])
+			s, err := inspectOpen(file, secrets.identity)
 			if err != nil {
 				return err
 			}
@@ -63,6 +63,7 @@ restore it, give that cluster's sealing.key with --sealing-key, or drop them wit
 			})
 		},
 	}
+	secrets.identity.register(cmd)
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "sealing.key file of the cluster that saved the snapshot")
 	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the outside issuers, access keys, project certificates and keys of encrypted folders whose secrets cannot be decrypted")
@@ -74,6 +75,8 @@ type backupSecrets struct {
 	file   string
 	key    []byte
 	forget bool
+	// identity decrypts the file itself.
+	identity identityFlag
 }
 
 func (s *backupSecrets) read() (err error) {
@@ -96,14 +99,18 @@ func confirmRestore(cmd *cobra.Command, s snapshot, cluster string) error {
 
 // restoreSnapshot sends the file to the leader. A node that is not the leader
 // says who is; as that may change, the answer is followed a few times.
-func restoreSnapshot(ctx context.Context, c *client.Client, file io.ReadSeeker, secrets *backupSecrets, notes io.Writer) (*pb.RestoreSnapshotResponse, error) {
+func restoreSnapshot(ctx context.Context, c *client.Client, file *os.File, secrets *backupSecrets, notes io.Writer) (*pb.RestoreSnapshotResponse, error) {
 	const redirects = 3
 	to := c.Cluster
 	for attempt := 0; ; attempt++ {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return nil, err
 		}
-		answer, err := sendSnapshot(ctx, to, file, secrets, notes)
+		content, err := secrets.identity.open(file)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := sendSnapshot(ctx, to, content, secrets, notes)
 		leader := leaderAddress(err)
 		if leader == "" || attempt == redirects {
 			return answer, hintRestore(err)

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cluster/backup"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/archive"
@@ -67,17 +67,22 @@ func (s snapshot) Table(w io.Writer) {
 }
 
 // inspectSnapshot reads all of the file and checks it against its manifest.
-func inspectSnapshot(path string) (snapshot, error) {
+func inspectSnapshot(path string, identity identityFlag) (snapshot, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return snapshot{}, &cli.UsageError{Err: err}
 	}
 	defer file.Close()
-	return inspectOpen(file, path)
+	return inspectOpen(file, identity)
 }
 
-func inspectOpen(file io.Reader, path string) (snapshot, error) {
-	manifest, err := archive.Inspect(bufio.NewReaderSize(file, maxChunk))
+func inspectOpen(file *os.File, identity identityFlag) (snapshot, error) {
+	path := file.Name()
+	content, err := identity.open(file)
+	if err != nil {
+		return snapshot{}, err
+	}
+	manifest, err := archive.Inspect(content)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("snapshot %s: %w", path, err)
 	}
@@ -93,19 +98,22 @@ func inspectOpen(file io.Reader, path string) (snapshot, error) {
 }
 
 func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var identity identityFlag
+	cmd := &cobra.Command{
 		Use:     "inspect FILE",
 		Short:   "Verify a snapshot and show its details (offline)",
 		Example: `  acquired cluster snapshot inspect backup.tar`,
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := inspectSnapshot(args[0])
+			s, err := inspectSnapshot(args[0], identity)
 			if err != nil {
 				return err
 			}
 			return g.Output.Show(cmd.OutOrStdout(), s)
 		},
 	}
+	identity.register(cmd)
+	return cmd
 }
 
 func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
@@ -113,10 +121,13 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 		Use:     "save FILE",
 		Short:   "Back up the cluster's state to a new file",
 		Example: `  acquired cluster snapshot save backup.tar`,
-		Long:    "save writes FILE.partial, verifies it and renames it to FILE, so FILE is always a complete snapshot.",
+		Long:    "save writes FILE.partial, verifies it and renames it to FILE, so FILE is always a complete snapshot.\nFILE - is the standard output, which is complete only if save exits with 0.",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cli.FileExists(args[0]) {
+			if args[0] == "-" && cli.IsTerminal(cmd.OutOrStdout()) {
+				return cli.Usage("the standard output is a terminal: redirect it, or name a file")
+			}
+			if args[0] != "-" && cli.FileExists(args[0]) {
 				return fault.Exists.New("%s exists", args[0])
 			}
 			c, err := g.Connect(cmd.Context())
@@ -124,6 +135,9 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 				return err
 			}
 			defer c.Close()
+			if args[0] == "-" {
+				return cli.HintRead(backup.Copy(cmd.Context(), c.Cluster, cmd.OutOrStdout()))
+			}
 			s, err := saveSnapshot(cmd.Context(), c, args[0])
 			if err != nil {
 				return cli.HintRead(err)
@@ -138,7 +152,7 @@ func saveSnapshot(ctx context.Context, c *client.Client, path string) (snapshot,
 	if err := receiveSnapshot(ctx, c, partial); err != nil {
 		return snapshot{}, errors.Join(err, os.Remove(partial))
 	}
-	s, err := inspectSnapshot(partial)
+	s, err := inspectSnapshot(partial, "")
 	if err != nil {
 		return s, err
 	}

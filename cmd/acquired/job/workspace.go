@@ -16,7 +16,7 @@ type workspace struct{ root string }
 
 func (w workspace) scratch() string { return filepath.Join(w.root, "scratch") }
 func (w workspace) script() string  { return filepath.Join(w.root, "script") }
-func (w workspace) image() string { return filepath.Join(w.root, "image") }
+func (w workspace) image() string   { return filepath.Join(w.root, "image") }
 
 func (w workspace) results(t *work.Task) string { return filepath.Join(w.scratch(), t.Results.Name) }
 

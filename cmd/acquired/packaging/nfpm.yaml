@@ -26,4 +26,6 @@ contents:
   - {src: README.md, dst: /usr/share/doc/acquired/README.md}
   - {src: packaging/monitoring, dst: /usr/share/doc/acquired/monitoring, type: tree}
   - {src: docs, dst: /usr/share/doc/acquired/docs, type: tree}
+  - {src: proto, dst: /usr/share/doc/acquired/proto, type: tree}
+  - {src: client, dst: /usr/share/doc/acquired/client, type: tree}
   - {dst: /var/lib/acquired, type: dir}

@@ -19,7 +19,8 @@ cd "$work"
 mkdir -p "$folder/bin" "$folder/man" "$folder/completions"
 mv acquired "$folder/bin"
 cd - >/dev/null
-cp -R README.md LICENSE docs cmd/acquired/packaging "$work/$folder"
+cp -R README.md CONTRIBUTING.md LICENSE docs cmd/acquired/packaging "$work/$folder"
+git ls-files 'proto/*.proto' client/python | tar -c -T - | tar -x -C "$work/$folder"
 gzip -9n <cmd/acquired/packaging/acquired.1 >"$work/$folder/man/acquired.1.gz"
 
 # The program that prints the completions runs on this machine.

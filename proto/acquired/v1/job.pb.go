@@ -70,13 +70,20 @@ type JobSpec struct {
 	Script []byte `protobuf:"bytes,21,opt,name=script,proto3" json:"script,omitempty"`
 	// The absolute path of the directory in which the job starts, on a shared file system.
 	Directory string `protobuf:"bytes,22,opt,name=directory,proto3" json:"directory,omitempty"`
-	// The Apptainer image in which the job runs: an absolute path on the worker.
+	// The Apptainer image in which the job runs: a file or folder below /drive, or another absolute
+	// path on the worker.
 	Image string `protobuf:"bytes,23,opt,name=image,proto3" json:"image,omitempty"`
 	// Instead of a queue: the most that the job may cost, in its payer's asset. It goes to the cheapest
 	// queue that is certified for its levels, and on to the next if that provider refuses or is silent.
 	MaxCost string `protobuf:"bytes,24,opt,name=max_cost,json=maxCost,proto3" json:"max_cost,omitempty"`
 	// With max_cost: how long a provider has to start the job; 0 is 10 minutes.
-	OfferSeconds  uint64 `protobuf:"varint,25,opt,name=offer_seconds,json=offerSeconds,proto3" json:"offer_seconds,omitempty"`
+	OfferSeconds uint64 `protobuf:"varint,25,opt,name=offer_seconds,json=offerSeconds,proto3" json:"offer_seconds,omitempty"`
+	// Files and folders in drives that are copied into the run's scratch directory; at most 64. In an
+	// array, {task} stands for the task's number.
+	Inputs []string `protobuf:"bytes,26,rep,name=inputs,proto3" json:"inputs,omitempty"`
+	// An existing folder in a drive. It gets what the run leaves in its directory "out", and its complete
+	// standard output and error. Each task of an array has a subfolder.
+	Output        string `protobuf:"bytes,27,opt,name=output,proto3" json:"output,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -284,6 +291,20 @@ func (x *JobSpec) GetOfferSeconds() uint64 {
 		return x.OfferSeconds
 	}
 	return 0
+}
+
+func (x *JobSpec) GetInputs() []string {
+	if x != nil {
+		return x.Inputs
+	}
+	return nil
+}
+
+func (x *JobSpec) GetOutput() string {
+	if x != nil {
+		return x.Output
+	}
+	return ""
 }
 
 // JobDependency makes a job wait for another one. If the condition can no longer be met, the waiting
@@ -2842,7 +2863,7 @@ var File_acquired_v1_job_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\xeb\x06\n" +
+	"\x15acquired/v1/job.proto\x12\vacquired.v1\x1a\x1aacquired/v1/job_work.proto\x1a\x18acquired/v1/ledger.proto\x1a\x19acquired/v1/options.proto\"\xa7\a\n" +
 	"\aJobSpec\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2869,7 +2890,9 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\tdirectory\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\tdirectory\x12\x1a\n" +
 	"\x05image\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x05image\x12\x1f\n" +
 	"\bmax_cost\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\amaxCost\x12)\n" +
-	"\roffer_seconds\x18\x19 \x01(\x04B\x04\x80\xa6&\x01R\fofferSecondsB\v\n" +
+	"\roffer_seconds\x18\x19 \x01(\x04B\x04\x80\xa6&\x01R\fofferSeconds\x12\x1c\n" +
+	"\x06inputs\x18\x1a \x03(\tB\x04\x80\xa6&\x01R\x06inputs\x12\x1c\n" +
+	"\x06output\x18\x1b \x01(\tB\x04\x80\xa6&\x01R\x06outputB\v\n" +
 	"\t_priority\"W\n" +
 	"\rJobDependency\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +

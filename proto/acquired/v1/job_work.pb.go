@@ -381,7 +381,12 @@ type TakenJob struct {
 	// Send the standard output with Append: it is the answers of an audit scan.
 	Audit bool `protobuf:"varint,18,opt,name=audit,proto3" json:"audit,omitempty"`
 	// Somebody already follows the job's output.
-	Followed      bool `protobuf:"varint,19,opt,name=followed,proto3" json:"followed,omitempty"`
+	Followed bool `protobuf:"varint,19,opt,name=followed,proto3" json:"followed,omitempty"`
+	// What to download first, and where the results go.
+	Inputs  []*JobFile `protobuf:"bytes,20,rep,name=inputs,proto3" json:"inputs,omitempty"`
+	Results *JobFile   `protobuf:"bytes,21,opt,name=results,proto3" json:"results,omitempty"`
+	// Set if the image is in a drive.
+	ImageFile     *JobFile `protobuf:"bytes,22,opt,name=image_file,json=imageFile,proto3" json:"image_file,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -547,6 +552,27 @@ func (x *TakenJob) GetFollowed() bool {
 		return x.Followed
 	}
 	return false
+}
+
+func (x *TakenJob) GetInputs() []*JobFile {
+	if x != nil {
+		return x.Inputs
+	}
+	return nil
+}
+
+func (x *TakenJob) GetResults() *JobFile {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *TakenJob) GetImageFile() *JobFile {
+	if x != nil {
+		return x.ImageFile
+	}
+	return nil
 }
 
 type CompleteJobRequest struct {
@@ -1921,6 +1947,70 @@ func (x *AppendOutputResponse) GetFollowed() bool {
 	return false
 }
 
+// JobFile is a file or folder in a drive that a run uses.
+type JobFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// Its name in the run's scratch directory.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The path by which calls of Drive reach it. It works only for the run's worker, while the run lasts,
+	// and as far as the submitter's permissions go.
+	Share         string `protobuf:"bytes,3,opt,name=share,proto3" json:"share,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobFile) Reset() {
+	*x = JobFile{}
+	mi := &file_acquired_v1_job_work_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobFile) ProtoMessage() {}
+
+func (x *JobFile) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_job_work_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobFile.ProtoReflect.Descriptor instead.
+func (*JobFile) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_job_work_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *JobFile) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *JobFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobFile) GetShare() string {
+	if x != nil {
+		return x.Share
+	}
+	return ""
+}
+
 var File_acquired_v1_job_work_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_job_work_proto_rawDesc = "" +
@@ -1948,7 +2038,7 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x10TakeJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.acquired.v1.TakenJobR\x04jobs\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06format\x18\x03 \x01(\rR\x06format\"\xd2\x04\n" +
+	"\x06format\x18\x03 \x01(\rR\x06format\"\xf7\x05\n" +
 	"\bTakenJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x10\n" +
@@ -1969,7 +2059,11 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x05image\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x05image\x12\x1c\n" +
 	"\x06levels\x18\x11 \x01(\tB\x04\x80\xa6&\x01R\x06levels\x12\x1a\n" +
 	"\x05audit\x18\x12 \x01(\bB\x04\x80\xa6&\x01R\x05audit\x12 \n" +
-	"\bfollowed\x18\x13 \x01(\bB\x04\x80\xa6&\x01R\bfollowed\"\xd6\x02\n" +
+	"\bfollowed\x18\x13 \x01(\bB\x04\x80\xa6&\x01R\bfollowed\x122\n" +
+	"\x06inputs\x18\x14 \x03(\v2\x14.acquired.v1.JobFileB\x04\x80\xa6&\x01R\x06inputs\x124\n" +
+	"\aresults\x18\x15 \x01(\v2\x14.acquired.v1.JobFileB\x04\x80\xa6&\x01R\aresults\x129\n" +
+	"\n" +
+	"image_file\x18\x16 \x01(\v2\x14.acquired.v1.JobFileB\x04\x80\xa6&\x01R\timageFile\"\xd6\x02\n" +
 	"\x12CompleteJobRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x12\n" +
@@ -2064,7 +2158,11 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x04data\x18\x04 \x01(\fR\x04data\"H\n" +
 	"\x14AppendOutputResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
-	"\bfollowed\x18\x02 \x01(\bR\bfollowedB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\bfollowed\x18\x02 \x01(\bR\bfollowed\"G\n" +
+	"\aJobFile\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05share\x18\x03 \x01(\tR\x05shareB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_job_work_proto_rawDescOnce sync.Once
@@ -2078,7 +2176,7 @@ func file_acquired_v1_job_work_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_job_work_proto_rawDescData
 }
 
-var file_acquired_v1_job_work_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_acquired_v1_job_work_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_acquired_v1_job_work_proto_goTypes = []any{
 	(*JobSize)(nil),                   // 0: acquired.v1.JobSize
 	(*JoinWorkersRequest)(nil),        // 1: acquired.v1.JoinWorkersRequest
@@ -2107,22 +2205,26 @@ var file_acquired_v1_job_work_proto_goTypes = []any{
 	(*DrainHostResponse)(nil),         // 24: acquired.v1.DrainHostResponse
 	(*AppendOutputRequest)(nil),       // 25: acquired.v1.AppendOutputRequest
 	(*AppendOutputResponse)(nil),      // 26: acquired.v1.AppendOutputResponse
-	(*Metadatum)(nil),                 // 27: acquired.v1.Metadatum
+	(*JobFile)(nil),                   // 27: acquired.v1.JobFile
+	(*Metadatum)(nil),                 // 28: acquired.v1.Metadatum
 }
 var file_acquired_v1_job_work_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.JoinWorkersRequest.size:type_name -> acquired.v1.JobSize
 	0,  // 1: acquired.v1.TakeJobsRequest.free:type_name -> acquired.v1.JobSize
 	5,  // 2: acquired.v1.TakeJobsResponse.jobs:type_name -> acquired.v1.TakenJob
 	0,  // 3: acquired.v1.TakenJob.size:type_name -> acquired.v1.JobSize
-	27, // 4: acquired.v1.TakenJob.environment:type_name -> acquired.v1.Metadatum
-	0,  // 5: acquired.v1.WaitForJobsRequest.free:type_name -> acquired.v1.JobSize
-	22, // 6: acquired.v1.WorkersResponse.workers:type_name -> acquired.v1.WorkerDescription
-	0,  // 7: acquired.v1.WorkerDescription.size:type_name -> acquired.v1.JobSize
-	8,  // [8:8] is the sub-list for method output_type
-	8,  // [8:8] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	28, // 4: acquired.v1.TakenJob.environment:type_name -> acquired.v1.Metadatum
+	27, // 5: acquired.v1.TakenJob.inputs:type_name -> acquired.v1.JobFile
+	27, // 6: acquired.v1.TakenJob.results:type_name -> acquired.v1.JobFile
+	27, // 7: acquired.v1.TakenJob.image_file:type_name -> acquired.v1.JobFile
+	0,  // 8: acquired.v1.WaitForJobsRequest.free:type_name -> acquired.v1.JobSize
+	22, // 9: acquired.v1.WorkersResponse.workers:type_name -> acquired.v1.WorkerDescription
+	0,  // 10: acquired.v1.WorkerDescription.size:type_name -> acquired.v1.JobSize
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_job_work_proto_init() }
@@ -2138,7 +2240,7 @@ func file_acquired_v1_job_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_job_work_proto_rawDesc), len(file_acquired_v1_job_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -66,3 +66,11 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, too little for a second state.
           runbook: docs/runbooks/disk-full.md
+      - alert: AcquiredBackupOld
+        # The metric comes from "acquired cluster backup --every", not from a node.
+        expr: time() - (max(acquired_backup_last_success_seconds) or vector(0)) > 26 * 3600
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: There is no verified backup from the last 26 hours.
+          runbook: docs/operations.md#backups

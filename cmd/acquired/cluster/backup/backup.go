@@ -1,0 +1,193 @@
+// Package backup saves snapshots of a cluster on a schedule, and deletes old ones.
+package backup
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/prometheus/client_golang/prometheus"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/archive"
+)
+
+const (
+	timeInName = "20060102T150405Z"
+	// retryAfter is the pause after a failure, unless backups are more frequent.
+	retryAfter = time.Minute
+	// stallTimeout ends a snapshot whose node has stopped sending.
+	stallTimeout = 10 * time.Minute
+)
+
+// Schedule says how to back up one cluster.
+type Schedule struct {
+	Cluster string
+	API     pb.ClusterClient
+	To      Destination
+	// Recipients can decrypt the backups. Without any, they are not encrypted.
+	Recipients []age.Recipient
+	Every      time.Duration
+	// The newest Keep backups stay, and so does the last of each of the newest KeepDaily days.
+	Keep, KeepDaily int
+	Log             *slog.Logger
+	// LastSuccess is set to the time of the newest backup.
+	LastSuccess prometheus.Gauge
+}
+
+// Run makes backups until ctx ends. The first is due one interval after the newest that exists.
+func (s *Schedule) Run(ctx context.Context) {
+	for {
+		pause, err := s.step(ctx)
+		if err != nil && ctx.Err() == nil {
+			pause = min(retryAfter, s.Every)
+			s.Log.ErrorContext(ctx, "the backup failed", "error", err, "retry_in", pause)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+// step makes a backup if one is due, and returns the time until the next.
+func (s *Schedule) step(ctx context.Context) (time.Duration, error) {
+	all, err := s.stored(ctx)
+	if err != nil {
+		return 0, err
+	}
+	// A backup from the future, made with a wrong clock, must not put off the next.
+	if i := slices.IndexFunc(all, func(b stored) bool { return !b.at.After(time.Now()) }); i >= 0 {
+		s.LastSuccess.Set(float64(all[i].at.Unix()))
+		if pause := time.Until(all[i].at.Add(s.Every)); pause > 0 {
+			return pause, nil
+		}
+	}
+	_, err = s.Once(ctx)
+	return 0, err
+}
+
+// Once makes one backup and returns its name. Older ones are deleted only after it is stored.
+func (s *Schedule) Once(ctx context.Context) (string, error) {
+	name := "acquired-" + s.Cluster + "-" + time.Now().UTC().Format(timeInName) + ".tar"
+	if len(s.Recipients) > 0 {
+		name += ".age"
+	}
+	saving, cancel := context.WithCancel(ctx)
+	defer cancel()
+	content, into := io.Pipe()
+	defer content.Close()
+	go func() { into.CloseWithError(s.write(saving, into)) }()
+	if err := s.To.put(ctx, name, content); err != nil {
+		return "", err
+	}
+	s.Log.InfoContext(ctx, "saved a backup", "name", name)
+	all, err := s.stored(ctx)
+	for _, old := range outdated(all, s.Keep, s.KeepDaily) {
+		if old.name != name {
+			err = errors.Join(err, s.To.remove(ctx, old.name))
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("saved %s, but could not delete older backups: %w", name, err)
+	}
+	return name, err
+}
+
+func (s *Schedule) write(ctx context.Context, to io.Writer) error {
+	if len(s.Recipients) == 0 {
+		return Copy(ctx, s.API, to)
+	}
+	encrypted, err := age.Encrypt(to, s.Recipients...)
+	if err == nil {
+		err = Copy(ctx, s.API, encrypted)
+	}
+	if err != nil {
+		return err
+	}
+	return encrypted.Close()
+}
+
+// Copy writes a snapshot of the cluster, and verifies it on the way. After an error, discard what was written.
+func Copy(ctx context.Context, api pb.ClusterClient, to io.Writer) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := api.SaveSnapshot(ctx, &pb.SaveSnapshotRequest{})
+	if err != nil {
+		return err
+	}
+	from := &chunks{stream: stream, cancel: cancel}
+	_, err = archive.Inspect(bufio.NewReaderSize(io.TeeReader(from, to), 256<<10))
+	if from.err != nil && from.err != io.EOF {
+		return from.err
+	}
+	return err
+}
+
+// chunks reads the data of a snapshot's stream.
+type chunks struct {
+	stream pb.Cluster_SaveSnapshotClient
+	cancel func()
+	rest   []byte
+	err    error
+}
+
+func (c *chunks) Read(p []byte) (int, error) {
+	for len(c.rest) == 0 && c.err == nil {
+		stalled := time.AfterFunc(stallTimeout, c.cancel)
+		chunk, err := c.stream.Recv()
+		stalled.Stop()
+		c.rest, c.err = chunk.GetData(), err
+	}
+	if len(c.rest) == 0 {
+		return 0, c.err
+	}
+	n := copy(p, c.rest)
+	c.rest = c.rest[n:]
+	return n, nil
+}
+
+type stored struct {
+	name string
+	at   time.Time
+}
+
+// clusterOf returns the part of a backup's name before its time.
+func clusterOf(name string) string { return name[:strings.LastIndexByte(name, '-')] }
+
+// stored returns the cluster's backups, newest first. Other files are never touched.
+func (s *Schedule) stored(ctx context.Context) (all []stored, err error) {
+	prefix := "acquired-" + s.Cluster + "-"
+	names, err := s.To.list(ctx, prefix)
+	for _, name := range names {
+		stamp, ok := strings.CutSuffix(strings.TrimSuffix(strings.TrimPrefix(name, prefix), ".age"), ".tar")
+		if at, err := time.Parse(timeInName, stamp); ok && err == nil {
+			all = append(all, stored{name, at})
+		}
+	}
+	slices.SortFunc(all, func(a, b stored) int { return b.at.Compare(a.at) })
+	return all, err
+}
+
+// outdated returns the backups that retention does not keep. all is sorted newest first.
+func outdated(all []stored, keep, keepDaily int) (old []stored) {
+	days, day := 0, ""
+	for i, b := range all {
+		lastOfDay := b.at.Format(time.DateOnly) != day
+		if lastOfDay {
+			days, day = days+1, b.at.Format(time.DateOnly)
+		}
+		if i >= keep && (!lastOfDay || days > keepDaily) {
+			old = append(old, b)
+		}
+	}
+	return old
+}

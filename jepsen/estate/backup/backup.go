@@ -1,0 +1,2 @@
+// Package backup tests scheduled backups to a real S3 store.
+package backup
