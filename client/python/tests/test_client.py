@@ -40,7 +40,7 @@ class ClientTest(unittest.TestCase):
     def test_streams(self) -> None:
         self.assertTrue(list(self.cluster.ledger.verify()))
         with self.assertRaises(acquired.Fault) as raised:
-            next(self.cluster.acl.watch(paths=["no path"]))
+            next(self.cluster.acl.watch(under="no path"))
         self.assertEqual(raised.exception.kind, "invalid")
 
     def test_faults_can_be_pickled(self) -> None:
