@@ -25,7 +25,7 @@ func TestRunReachesOnlyItsFiles(t *testing.T) {
 			fsmtest.Must(worker, job.Complete, &pb.CompleteJobRequest{Id: run.Id, Token: run.Token})
 		},
 		"the submitter leaves": func(m *fsmtest.Machine, _ *fsmtest.Client, _ *pb.TakenJob) {
-			fsmtest.Must(m.Operator, project.RemoveMember, &pb.RemoveMemberRequest{Path: "/project/physics", Principal: "/user/rosa"})
+			fsmtest.Must(m.Operator, project.RemoveMember, &pb.RemoveMemberRequest{Project: "/project/physics", Principal: "/user/rosa"})
 		},
 		"the worker loses Work": func(m *fsmtest.Machine, _ *fsmtest.Client, _ *pb.TakenJob) {
 			m.Unannotate("/workload/node", "applied-role", 1)
