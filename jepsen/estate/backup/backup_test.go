@@ -54,8 +54,8 @@ func TestRebuildFromAScheduledBackup(t *testing.T) {
 	lost.Run("ledger", "open-account", "/account/bank", "--asset", "USD", "--overdraft", "unlimited")
 	lost.Run("ledger", "open-account", "/account/physics", "--asset", "USD")
 	lost.Run("ledger", "transfer", "/account/bank", "/account/physics", "12.34")
-	lost.Run("identity", "create", "/workload/backup")
-	lost.Run("acl", "create", "/role/backup")
+	lost.Run("identity", "create", "/workload/backup", "--parents")
+	lost.Run("acl", "create", "/role/backup", "--parents")
 	lost.Run("acl", "grant", "/role/backup", "/workload/backup")
 	lost.Run("identity", "vouch", "/workload/backup", "--context-file", contextFile)
 	if lost.Command(t.Context(), "cluster", "backup", dir, "--context", contextFile).Run() == nil {
