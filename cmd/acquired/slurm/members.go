@@ -16,6 +16,10 @@ import (
 // changeBudget is how long a round may spend on accounts and users. The next round continues.
 const changeBudget = 20 * time.Second
 
+// accountsOfAUser is to how many accounts one change adds a user. Slurm 22.05 renumbers its whole tree for
+// each, and hundreds of those in one transaction can stall MariaDB for minutes.
+const accountsOfAUser = 5
+
 var errOutOfTime = errors.New("the round has no time for further changes")
 
 // change makes one change to accounts or users. A refusal is a problem that stops nothing else.
@@ -160,7 +164,7 @@ func (r *round) addMembers(ctx context.Context) error {
 			r.layout.problem("%s is not added to Slurm until getent passwd knows the name", user)
 			continue
 		}
-		for names := range slices.Chunk(missing[user], namesInAChange) {
+		for names := range slices.Chunk(missing[user], accountsOfAUser) {
 			list := strings.Join(names, ",")
 			together[list] = append(together[list], user)
 		}

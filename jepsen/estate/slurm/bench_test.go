@@ -42,11 +42,16 @@ func BenchmarkRound(b *testing.B) {
 		}
 		return grant(project, 100_000)
 	})
-	begun := time.Now()
 	for log := "changed Slurm"; strings.Contains(log, "changed Slurm"); {
-		log = bank.once("")
+		log = bank.once("--users /user/none")
 	}
-	b.Logf("creating the accounts and users took %v", time.Since(begun))
+	// Slurm takes about a second to add each user, so write their rows into its nested set directly.
+	bank.sql(fmt.Sprintf(`select lft, rgt into @lft, @rgt from test_assoc_table where acct = 'bench-top';
+update test_assoc_table set rgt = rgt + %d, lft = if(lft > @rgt, lft + %[1]d, lft) where rgt >= @rgt;
+update test_assoc_table set lft = 2 * lft - @lft - 1, rgt = lft + 3 where parent_acct = 'bench-top';
+insert into test_assoc_table (creation_time, user, acct, lft, rgt)
+select creation_time, 'games', acct, lft + 1, lft + 2 from test_assoc_table where parent_acct = 'bench-top' and acct != 'p0'`, 2*projects))
+	bank.sacctmgr("add user games account=p0")
 	bank.submit("p0", 1, "sleep 1")
 	bank.elapsed("p0", 1)
 	bank.once("")
