@@ -145,8 +145,9 @@ playwright: ## install what drives the browser in tests; needs Node.js 20
 
 screens: playwright ## draw the pages, with Debian's chromium, into dist/screens and docs/screens
 	mkdir -p dist/screens docs/screens
-	go test -count 1 -run '^TestScreens$$' ./cmd/acquired -screens $(CURDIR)/dist/screens
+	go test -count 1 -run '^(TestScreens|TestEverydayTasks)$$' ./cmd/acquired -screens $(CURDIR)/dist/screens
 	for page in overview account project; do cp dist/screens/$$page-light-wide.webp docs/screens/$$page.webp; done
+	cp dist/screens/task-allocations-light-wide.webp docs/screens/allocations.webp
 	cp dist/screens/why-dark-wide.webp docs/screens/why.webp
 
 clean: ## remove what was built

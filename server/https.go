@@ -29,6 +29,8 @@ type HTTPSConfig struct {
 	// https://acquired.example.org. Empty disables the console. With http:// the node serves without
 	// TLS, which is allowed on loopback only.
 	URL string
+	// AlsoTLS, with an http:// URL, serves TLS on the same port too.
+	AlsoTLS bool
 	// Certificate is the certificate for the host of URL. Nil is the node's own, which only programs
 	// that trust the cluster's CA accept.
 	Certificate *tls.Certificate
@@ -124,7 +126,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux.Handle("/drive/", byCertificate(n.drives.Files()))
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
-		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Start: c.Start})
+		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start})
 		if err != nil {
 			return err
 		}
@@ -153,8 +155,11 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	n.httpsAddress = listener.Addr().String()
 	n.setHTTPSURL(site)
 	listener = proxies.Listener(listener, maxHTTPSConnections, c.ProxyProtocol)
-	if site == nil || site.Scheme == "https" {
-		listener = tls.NewListener(listener, n.config.Credentials.HTTPSServerTLS(n.webCertificate.Load))
+	switch secure := n.config.Credentials.HTTPSServerTLS(n.webCertificate.Load); {
+	case site == nil || site.Scheme == "https":
+		listener = tls.NewListener(listener, secure)
+	case c.AlsoTLS:
+		listener = listenWithOptionalTLS(listener, secure)
 	}
 	n.running.Go(func() {
 		if err := n.https.Serve(listener); err != http.ErrServerClosed {

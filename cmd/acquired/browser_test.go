@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"acquired/cmd/acquired/clitest"
+	"acquired/jepsen/estate"
 )
 
 var screens = flag.String("screens", "", "the folder into which TestScreens draws")
@@ -32,6 +33,15 @@ func TestBrowserOpensLinks(t *testing.T) {
 	browse(t, "link.js", "")
 }
 
+// TestEverydayTasks: a manager, a member, an administrator and a director each do their tasks in a
+// real browser, and axe-core finds no serious violation on the pages.
+func TestEverydayTasks(t *testing.T) {
+	t.Parallel()
+	estate.Need(t, "chromium", "slapd", "ssh-keygen")
+	store, directory := estate.StartStore(t, "minio"), estate.New(t).Start("slapd.sh", "5")
+	browse(t, "tasks.js", *screens, append(store.Env, directory.Env...)...)
+}
+
 // TestScreens draws all pages.
 func TestScreens(t *testing.T) {
 	if *screens == "" {
@@ -41,7 +51,7 @@ func TestScreens(t *testing.T) {
 }
 
 // browse runs a program of testdata/browser on the example of a new node.
-func browse(t *testing.T, program, argument string) {
+func browse(t *testing.T, program, argument string, env ...string) {
 	t.Helper()
 	needProgram(t)
 	const folder = "testdata/browser"
@@ -55,6 +65,7 @@ func browse(t *testing.T, program, argument string) {
 	start, home := startExample(t)
 	node := exec.CommandContext(t.Context(), "node", filepath.Join(folder, program), start, argument)
 	node.Env = append(os.Environ(), "ACQUIRED_HOME="+home, "ACQUIRED_CONTEXT=dev", "CHROMIUM="+chromium)
+	node.Env = append(node.Env, env...)
 	if output, err := node.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, output)
 	}

@@ -69,3 +69,5 @@ if [ -t 0 ] && [ -t 1 ]; then
 	printf '\nOpen the link, then press Enter to stop the node. '
 	read -r _
 fi
+about "People can do their everyday tasks in a browser. To try the console with example data, run this, and open the address that it prints:"
+printf '\n$ %s agent --dev\n' "$1"

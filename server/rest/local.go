@@ -36,7 +36,7 @@ func (h *Handler) As(r *http.Request, authorization, index string) *Caller {
 	return c
 }
 
-// Invoke implements grpc.ClientConnInterface.
+// Invoke implements grpc.ClientConnInterface. Of the outgoing metadata, it passes on the request id.
 func (c *Caller) Invoke(ctx context.Context, name string, request, answer any, _ ...grpc.CallOption) error {
 	called := c.handler.named[name]
 	if called == nil || called.method.IsStreamingClient() || called.method.IsStreamingServer() {
@@ -46,6 +46,9 @@ func (c *Caller) Invoke(ctx context.Context, name string, request, answer any, _
 	headers := c.headers.Copy()
 	if c.Index != "" {
 		headers.Set(headerSeen, c.Index)
+	}
+	if outgoing, _ := metadata.FromOutgoingContext(ctx); len(outgoing[headerRequestID]) > 0 {
+		headers[headerRequestID] = outgoing[headerRequestID]
 	}
 	s.ctx = grpc.NewContextWithServerTransportStream(metadata.NewIncomingContext(peer.NewContext(ctx, c.from), headers), localTransport{s})
 	err := called.serve(s)

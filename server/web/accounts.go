@@ -2,7 +2,6 @@ package web
 
 import (
 	"errors"
-	"net/url"
 	"strings"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 
 // accountsPage lists the accounts under a path.
 type accountsPage struct {
-	Path string
+	Path, Text string
 	// Totals is nil if the user may not Read all accounts under Path.
 	Totals []*pb.AssetTotals
 	// NoTotals explains why there are no Totals although the user may Read them.
@@ -27,13 +26,14 @@ type accountPage struct {
 	Lines list[*pb.StatementLine]
 	// From and Until are the dates in the form.
 	From, Until string
+	OldestFirst bool
 	// CSV is the address of the download.
 	CSV string
 }
 
 // accounts shows an account, or the accounts under a directory.
 func accounts(v *visit) (err error) {
-	page := accountsPage{Path: "/account"}
+	page := accountsPage{Path: "/account", Text: v.searched()}
 	if rest := strings.Trim(v.PathValue("path"), "/"); rest != "" {
 		page.Path += "/" + rest
 		one, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: page.Path})
@@ -44,7 +44,11 @@ func accounts(v *visit) (err error) {
 			return err
 		}
 	}
-	if page.Accounts, err = fetchList(v, "cursor", rows, v.accountsUnder(page.Path)); err != nil {
+	fetch := v.accountsUnder(page.Path)
+	if page.Text != "" {
+		fetch = filtered(fetch, maxItems, func(a *pb.AccountResponse) bool { return matches(page.Text, a.Path, a.Asset) })
+	}
+	if page.Accounts, err = scanList(v, "cursor", rows, maxFilterFetches, fetch); err != nil {
 		return err
 	}
 	totals, err := v.ledger.RollUp(v.Context(), &pb.RollUpRequest{Under: page.Path})
@@ -64,11 +68,11 @@ func (v *visit) accountsUnder(path string) fetchFunc[*pb.AccountResponse] {
 
 func account(v *visit, one *pb.AccountResponse) error {
 	query := v.URL.Query()
-	from, err := parseDate(query, "from", 0)
+	from, err := parseDate(query.Get("from"), 0)
 	if err != nil {
 		return err
 	}
-	until, err := parseDate(query, "until", 24*time.Hour) // inclusive
+	until, err := parseDate(query.Get("until"), 24*time.Hour) // inclusive
 	if err != nil {
 		return err
 	}
@@ -80,9 +84,9 @@ func account(v *visit, one *pb.AccountResponse) error {
 	default:
 		return fault.Invalid.New("the format %.20q is not supported: use csv", format)
 	}
-	page := accountPage{AccountResponse: one, From: query.Get("from"), Until: query.Get("until"), CSV: v.with("format", "csv")}
+	page := accountPage{AccountResponse: one, From: query.Get("from"), Until: query.Get("until"), OldestFirst: query.Get("sort") == "oldest", CSV: v.with("format", "csv")}
 	page.Lines, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]*pb.StatementLine, string, error) {
-		req.Cursor, req.Limit, req.NewestFirst = cursor, limit, true
+		req.Cursor, req.Limit, req.NewestFirst = cursor, limit, !page.OldestFirst
 		res, err := v.ledger.Statement(v.Context(), req)
 		return res.GetLines(), res.GetCursor(), err
 	})
@@ -99,10 +103,8 @@ func account(v *visit, one *pb.AccountResponse) error {
 	return v.show("account", one.Path, "acquired ledger statement "+one.Path, page)
 }
 
-// parseDate returns midnight UTC of a date parameter plus offset, in Unix nanoseconds, or 0 if the
-// parameter is empty.
-func parseDate(query url.Values, name string, offset time.Duration) (int64, error) {
-	text := query.Get(name)
+// parseDate returns midnight UTC of a date plus offset, in Unix nanoseconds, or 0 if the text is empty.
+func parseDate(text string, offset time.Duration) (int64, error) {
 	if text == "" {
 		return 0, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -34,6 +35,39 @@ type claimsPage struct {
 	Claims    list[*pb.PlacedClaim]
 	Resources list[*pb.ClaimResource]
 	Quotas    list[quota]
+	Plans     []*pb.UsagePlan
+	Failed    list[*pb.FailedUsage]
+	// Administers reports that the user has Admin on the resource, and Reads that they have Read.
+	Administers, Reads bool
+}
+
+func resourcePage(resource string) string {
+	return address("/claims/" + strings.TrimPrefix(resource, "/resource/"))
+}
+
+func (v *visit) resourcesUnder(path string) fetchFunc[*pb.ClaimResource] {
+	return func(cursor string, limit uint32) ([]*pb.ClaimResource, string, error) {
+		res, err := v.claim.Resources(v.Context(), &pb.ResourcesRequest{Under: path, Cursor: cursor, Limit: limit})
+		return slices.DeleteFunc(res.GetResources(), func(r *pb.ClaimResource) bool { return r.Path == path }), res.GetCursor(), err
+	}
+}
+
+// addResource adds what is known about the resource itself.
+func (p *claimsPage) addResource(v *visit) (err error) {
+	if p.Quotas, err = fetchQuotas(v, &pb.LimitsRequest{Resource: p.Resource}); err != nil {
+		return err
+	}
+	if p.Plans, err = currentPlans(v, p.Resource, time.Now().UnixNano()); err != nil && !isHidden(err) {
+		return err
+	}
+	if p.Failed, err = fetchOptionalList(v, "failed_cursor", rows, v.failedUsage(p.Resource)); err != nil {
+		return err
+	}
+	if p.Reads, err = v.can("Read", p.Resource); err != nil {
+		return err
+	}
+	p.Administers, err = v.can("Admin", p.Resource)
+	return err
 }
 
 func claims(v *visit) (err error) {
@@ -41,7 +75,7 @@ func claims(v *visit) (err error) {
 	if rest := strings.Trim(v.PathValue("path"), "/"); rest != "" {
 		page.Resource = "/resource/" + rest
 		command += " --resource " + page.Resource
-		if page.Quotas, err = fetchQuotas(v, &pb.LimitsRequest{Resource: page.Resource}); err != nil {
+		if err := page.addResource(v); err != nil {
 			return err
 		}
 	}
@@ -52,12 +86,9 @@ func claims(v *visit) (err error) {
 	if err != nil {
 		return err
 	}
-	page.Resources, err = fetchOptionalList(v, "resources_cursor", 2*rows, func(cursor string, limit uint32) ([]*pb.ClaimResource, string, error) {
-		res, err := v.claim.Resources(v.Context(), &pb.ResourcesRequest{Under: page.Resource, Cursor: cursor, Limit: limit})
-		return slices.DeleteFunc(res.GetResources(), func(r *pb.ClaimResource) bool { return r.Path == page.Resource }), res.GetCursor(), err
-	})
+	page.Resources, err = fetchOptionalList(v, "resources_cursor", 2*rows, v.resourcesUnder(page.Resource))
 	if err != nil {
 		return err
 	}
-	return v.show("claims", "Claims", command, page)
+	return v.show("claims", "Resources", command, page)
 }

@@ -9,6 +9,7 @@ type clusterPage struct {
 	*pb.StatusResponse
 	Healthy int
 	Keys    []*pb.SigningKey
+	health
 }
 
 func cluster(v *visit) error {
@@ -21,6 +22,9 @@ func cluster(v *visit) error {
 		return err
 	}
 	page := clusterPage{StatusResponse: status, Keys: keys.Keys}
+	if err := page.check(v); err != nil {
+		return err
+	}
 	for _, n := range status.Nodes {
 		if n.Healthy {
 			page.Healthy++

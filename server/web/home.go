@@ -29,7 +29,7 @@ func home(v *visit) (err error) {
 			return err
 		}
 	}
-	if page.Jobs, err = fetchOptionalList(v, "jobs_cursor", overviewRows, v.jobsOf("", "")); err != nil {
+	if page.Jobs, err = fetchOptionalList(v, "jobs_cursor", overviewRows, v.jobsOf(&pb.JobsRequest{})); err != nil {
 		return err
 	}
 	if page.Accounts, err = fetchOptionalList(v, "accounts_cursor", overviewRows, v.accountsUnder("")); err != nil {

@@ -1,44 +1,101 @@
 package web
 
 import (
+	"slices"
+	"strings"
+
 	"al.essio.dev/pkg/shellescape"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
-// jobsPage lists the jobs of Queue or Project, or the user's own if both are empty.
+var (
+	ofJob = input{field: "ids", as: "id", fixed: true}
+	toJob = func(vs values) string { return address("/jobs/" + vs["id"]) }
+)
+
+var jobActions = map[string]action{
+	"cancel-job": {
+		title: "Cancel job {id}", call: pb.Job_Cancel_FullMethodName, inputs: []input{ofJob}, facts: jobFacts, button: "Cancel job",
+		warning: "Its progress is lost, and the time used so far is still charged. Cancelling an array cancels all its tasks.",
+		done:    "Cancelled the job. A running job ends when its worker has stopped it.", next: toJob,
+	},
+	"retry-job": {
+		title: "Run job {id} again", call: pb.Job_Retry_FullMethodName, inputs: []input{ofJob}, facts: jobFacts, button: "Retry job",
+		done: "The job is queued again.", next: toJob,
+	},
+}
+
+func jobFacts(v *visit, vs values) ([]field, error) {
+	j, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: vs["id"]})
+	return []field{
+		{"Name", j.GetName()}, {"Command", shellescape.QuoteCommand(j.GetSpec().GetCommand())}, {"Submitter", j.GetSubmitter()},
+		{"Project", j.GetProject()}, {"State", j.GetState()},
+	}, err
+}
+
+var (
+	jobStates   = []string{"waiting", "ready", "running"}
+	jobOutcomes = []string{"succeeded", "failed", "cancelled", "expired"}
+)
+
+// jobsPage lists the jobs of Queue, Project or Array, or the user's own if all are empty.
 type jobsPage struct {
-	Queue, Project string
+	Queue, Project, Array string
+	// State is a state or an outcome, and Text is part of a name, submitter or project.
+	State, Text string
+	States      []string
 
 	Jobs   list[*pb.JobDescription]
 	Queues list[*pb.QueueDescription]
 }
 
-func (v *visit) jobsOf(queue, project string) fetchFunc[*pb.JobDescription] {
+func (v *visit) jobsOf(req *pb.JobsRequest) fetchFunc[*pb.JobDescription] {
 	return func(cursor string, limit uint32) ([]*pb.JobDescription, string, error) {
-		res, err := v.job.List(v.Context(), &pb.JobsRequest{Queue: queue, Project: project, Cursor: cursor, Limit: limit})
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.job.List(v.Context(), req)
 		return res.GetJobs(), res.GetCursor(), err
 	}
 }
 
+func (v *visit) queues(cursor string, limit uint32) ([]*pb.QueueDescription, string, error) {
+	res, err := v.job.Queues(v.Context(), &pb.QueuesRequest{Cursor: cursor, Limit: limit})
+	return res.GetQueues(), res.GetCursor(), err
+}
+
+// maxJobFetches keeps a filtered list fast: the API examines up to 10,000 jobs in each call.
+const maxJobFetches = 1
+
 func jobs(v *visit) (err error) {
-	page := jobsPage{Queue: v.URL.Query().Get("queue"), Project: v.URL.Query().Get("project")}
-	if page.Jobs, err = fetchList(v, "cursor", rows, v.jobsOf(page.Queue, page.Project)); err != nil {
+	query := v.URL.Query()
+	page := jobsPage{
+		Queue: query.Get("queue"), Project: query.Get("project"), Array: query.Get("array"), State: query.Get("state"), Text: v.searched(),
+		States: slices.Concat(jobStates, jobOutcomes),
+	}
+	req, shown := &pb.JobsRequest{Queue: page.Queue, Project: page.Project, Array: page.Array}, "acquired job list"
+	switch {
+	case slices.Contains(jobOutcomes, page.State):
+		req.State, req.Outcome = "ended", page.State
+	case page.State == "" || slices.Contains(jobStates, page.State):
+		req.State = page.State
+	default:
+		return fault.Invalid.New("the state %.20q is not one of %s", page.State, strings.Join(page.States, ", "))
+	}
+	fetch := v.jobsOf(req)
+	if page.Text != "" {
+		fetch = filtered(fetch, maxItems, func(j *pb.JobDescription) bool { return matches(page.Text, j.Id, j.Name, j.Submitter, j.Project) })
+	}
+	if page.Jobs, err = scanList(v, "cursor", rows, maxJobFetches, fetch); err != nil {
 		return err
 	}
-	page.Queues, err = fetchOptionalList(v, "queues_cursor", rows, func(cursor string, limit uint32) ([]*pb.QueueDescription, string, error) {
-		res, err := v.job.Queues(v.Context(), &pb.QueuesRequest{Cursor: cursor, Limit: limit})
-		return res.GetQueues(), res.GetCursor(), err
-	})
-	if err != nil {
+	if page.Queues, err = fetchOptionalList(v, "queues_cursor", rows, v.queues); err != nil {
 		return err
 	}
-	shown := "acquired job list"
-	if page.Queue != "" {
-		shown += " --queue " + page.Queue
-	}
-	if page.Project != "" {
-		shown += " --project " + page.Project
+	for _, flag := range []field{{"queue", req.Queue}, {"project", req.Project}, {"array", req.Array}, {"state", req.State}, {"outcome", req.Outcome}} {
+		if flag.Value != "" {
+			shown += " --" + flag.Name + " " + flag.Value
+		}
 	}
 	return v.show("jobs", "Jobs", shown, page)
 }
@@ -64,11 +121,4 @@ func job(v *visit) error {
 		page.Why = why.GetText()
 	}
 	return v.show("job", "Job "+one.Id, "acquired job show "+one.Id, page)
-}
-
-func cancelJob(v *visit) error {
-	if _, err := v.job.Cancel(v.Context(), &pb.CancelJobsRequest{Ids: []string{v.PathValue("id")}}); err != nil {
-		return err
-	}
-	return v.goTo("/jobs/" + v.PathValue("id"))
 }

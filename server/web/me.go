@@ -13,8 +13,7 @@ import (
 // mePage is with what the person proves who it is.
 type mePage struct {
 	*pb.PasswordResponse
-	AccessKeys []*pb.AccessKey
-	Consents   []*pb.Consent
+	Consents []*pb.Consent
 }
 
 func me(v *visit) error {
@@ -22,9 +21,6 @@ func me(v *visit) error {
 	var err error
 	if page.PasswordResponse, err = v.identity.Password(v.Context(), &pb.PasswordRequest{Principal: v.Me.Principal}); err != nil {
 		return err
-	}
-	if keys, err := v.identity.AccessKeys(v.Context(), &pb.AccessKeysRequest{Principal: v.Me.Principal}); err == nil {
-		page.AccessKeys = keys.Keys
 	}
 	if consents, err := pb.NewOauthClient(v.Caller).Consents(v.Context(), &pb.ConsentsRequest{}); err == nil {
 		page.Consents = consents.Consents

@@ -3,6 +3,7 @@ package web
 import (
 	"errors"
 	"net/url"
+	"slices"
 
 	"acquired/proto/fault"
 )
@@ -22,16 +23,27 @@ type list[T any] struct {
 // maxFetches bounds the API calls for one list on one page.
 const maxFetches = 100
 
+// maxFilterFetches is its counterpart for lists that a page filters.
+const maxFilterFetches = 5
+
+// An API response has at most maxItems items, or maxNodes nodes of the access tree.
+const maxItems, maxNodes = 1000, 10_000
+
 // fetchFunc calls a list API, and returns the items and the cursor of the response.
 type fetchFunc[T any] func(cursor string, limit uint32) (items []T, next string, err error)
 
 // fetchList returns up to limit items, from the cursor in the query parameter named param. An API
 // response can be short or empty and still have a cursor, so it follows cursors to fill the page.
 func fetchList[T any](v *visit, param string, limit int, fetch fetchFunc[T]) (list[T], error) {
+	return scanList(v, param, limit, maxFetches, fetch)
+}
+
+// scanList is fetchList with a limit on the API calls, for lists that are expensive to filter.
+func scanList[T any](v *visit, param string, limit, fetches int, fetch fetchFunc[T]) (list[T], error) {
 	var l list[T]
 	start := v.URL.Query().Get(param)
 	cursor := start
-	for range maxFetches {
+	for range fetches {
 		items, next, err := fetch(cursor, uint32(limit-len(l.Items)))
 		if err != nil {
 			return l, err
@@ -56,6 +68,37 @@ func fetchOptionalList[T any](v *visit, param string, limit int, fetch fetchFunc
 	}
 	return l, err
 }
+
+// fetchAll returns a whole list, or an error if it is too long for a page to add up.
+func fetchAll[T any](what string, fetch fetchFunc[T]) (all []T, _ error) {
+	cursor := ""
+	for range maxFetches {
+		items, next, err := fetch(cursor, maxItems)
+		if all, cursor = append(all, items...), next; err != nil || cursor == "" {
+			return all, err
+		}
+	}
+	return nil, fault.Exhausted.New("this page can examine at most %d %s", maxFetches*maxItems, what)
+}
+
+// filtered keeps the matching items of a list, which it examines in batches.
+func filtered[T any](fetch fetchFunc[T], batch uint32, keep func(T) bool) fetchFunc[T] {
+	return func(cursor string, limit uint32) ([]T, string, error) {
+		items, next, err := fetch(cursor, batch)
+		for i, item := range items {
+			if !keep(item) {
+				continue
+			}
+			if limit--; limit == 0 && i+1 < len(items) {
+				items, next, err = fetch(cursor, uint32(i+1)) // cursors are opaque, so ask for the one after this item
+				break
+			}
+		}
+		return slices.DeleteFunc(items, func(item T) bool { return !keep(item) }), next, err
+	}
+}
+
+func isInvalid(err error) bool { return errors.Is(err, fault.Invalid) }
 
 // isHidden reports whether err means that something does not exist or that the user may not see it.
 // Any other error must fail the page: an outage must not look like an empty list.

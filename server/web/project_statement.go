@@ -1,7 +1,6 @@
 package web
 
 import (
-	"errors"
 	"strings"
 	"time"
 
@@ -53,17 +52,4 @@ func projectStatement(v *visit) error {
 		page.Next = v.with("month", next.Format(monthLayout))
 	}
 	return v.show("statement", "Statement of "+res.Project+" for "+res.Month, "acquired usage statement "+res.Project+" --month "+res.Month, page)
-}
-
-// monthTotals returns this month's statement for the project page, or why it is too large. Both are
-// empty if the user may not read it.
-func monthTotals(v *visit, project string) (assets []*pb.UsageAssetStatement, tooLarge string, err error) {
-	res, err := v.usage.Statement(v.Context(), &pb.UsageStatementRequest{Project: project})
-	switch {
-	case isHidden(err):
-		return nil, "", nil
-	case errors.Is(err, fault.Exhausted):
-		return nil, err.Error(), nil
-	}
-	return res.GetAssets(), "", err
 }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"crypto/rand"
 	"encoding/base64"
 	"fmt"
 
@@ -17,6 +18,11 @@ type requestPage struct {
 	Fields []field
 	// Own: the person asked, and so cannot approve.
 	Own bool
+	// Once identifies this copy of the page's forms.
+	Once string
+	// Payments and Allocation are set while the request is open.
+	Payments   []payment
+	Allocation *pb.ProjectAllocation
 }
 
 // field is a value in a message, under the name of the .proto file.
@@ -27,7 +33,13 @@ func request(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return v.show("request", "Request "+r.Id, "acquired request show "+r.Id, requestPage{r, fieldsOf(r.Message), r.Asker == v.Me.Principal})
+	page := requestPage{AskedCommand: r, Fields: fieldsOf(r.Message), Own: r.Asker == v.Me.Principal, Once: rand.Text()}
+	if command, err := r.Message.UnmarshalNew(); err == nil && r.State == "open" {
+		if err := page.describeMoney(v, command); err != nil {
+			return err
+		}
+	}
+	return v.show("request", "Request "+r.Id, "acquired request show "+r.Id, page)
 }
 
 // fieldsOf lists all that is set in a message.
@@ -71,22 +83,24 @@ func appendValue(all []field, name string, f protoreflect.FieldDescriptor, v pro
 	return append(all, field{name, v.String()})
 }
 
+var answered = map[string]string{"approve": "approved", "deny": "denied", "withdraw": "withdrawn"}
+
 // answerRequest approves, denies or withdraws the request of the page.
 func answerRequest(v *visit) error {
 	id := v.PathValue("id")
 	var err error
 	switch v.PostFormValue("answer") {
 	case "approve":
-		_, err = v.request.Approve(v.Context(), &pb.ApproveRequestRequest{Id: id})
+		_, err = v.request.Approve(v.once(), &pb.ApproveRequestRequest{Id: id})
 	case "deny":
-		_, err = v.request.Deny(v.Context(), &pb.DenyRequestRequest{Id: id, Reason: v.PostFormValue("reason")})
+		_, err = v.request.Deny(v.once(), &pb.DenyRequestRequest{Id: id, Reason: v.PostFormValue("reason")})
 	case "withdraw":
-		_, err = v.request.Withdraw(v.Context(), &pb.WithdrawRequestRequest{Id: id})
+		_, err = v.request.Withdraw(v.once(), &pb.WithdrawRequestRequest{Id: id})
 	default:
 		err = fault.Invalid.New("the answer is approve, deny or withdraw")
 	}
 	if err != nil {
 		return err
 	}
-	return v.goTo("/requests/")
+	return v.confirm("Request "+id+" is "+answered[v.PostFormValue("answer")]+".", "/requests/")
 }

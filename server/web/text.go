@@ -1,30 +1,45 @@
 package web
 
 import (
+	"cmp"
 	"html/template"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
+
+	"golang.org/x/crypto/ssh"
 
 	pb "acquired/proto/acquired/v1"
 )
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"day":      func(nanos int64) string { return at(nanos, "2 Jan 2006") },
-	"time":     func(nanos int64) string { return at(nanos, "2 Jan 2006, 15:04") },
-	"unixday":  func(seconds int64) string { return at(seconds*int64(time.Second), "2 Jan 2006") },
-	"base":     func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] },
-	"page":     pageOf,
-	"crumbs":   crumbs,
-	"negative": func(amount string) bool { return strings.HasPrefix(amount, "-") },
-	"groups":   groups,
-	"sentence": sentence,
-	"join":     strings.Join,
-	"folder":   func(path string) string { return path[:strings.LastIndexByte(path, '/')+1] },
-	"release":  func(version string) string { name, _, _ := strings.Cut(version, " "); return name },
-	"about":    about,
-	"parts":    func() []part { return parts },
+	"day":         func(nanos int64) string { return at(nanos, "2 Jan 2006") },
+	"time":        timeText,
+	"lastday":     lastDay,
+	"runsout":     runsOut,
+	"size":        sizeText,
+	"do":          formAddress,
+	"address":     address,
+	"file":        filePage,
+	"filename":    fileName,
+	"filecrumbs":  fileCrumbs,
+	"resource":    resourcePage,
+	"failure":     func(reason string) string { return cmp.Or(failureReasons[reason], reason) },
+	"fingerprint": fingerprint,
+	"unixday":     func(seconds int64) string { return at(seconds*int64(time.Second), "2 Jan 2006") },
+	"base":        func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] },
+	"page":        pageOf,
+	"crumbs":      crumbs,
+	"negative":    func(amount string) bool { return strings.HasPrefix(amount, "-") },
+	"groups":      groups,
+	"sentence":    sentence,
+	"join":        strings.Join,
+	"folder":      func(path string) string { return path[:strings.LastIndexByte(path, '/')+1] },
+	"release":     func(version string) string { name, _, _ := strings.Cut(version, " "); return name },
+	"about":       about,
+	"parts":       func() []part { return parts },
 }
 
 // part is an entry of the main menu. Icon is an SVG path in a 16 by 16 box.
@@ -32,12 +47,16 @@ type part struct{ At, Address, Name, Icon string }
 
 var parts = []part{
 	{"", "/", "Overview", "M2.5 2.5H7V7H2.5zM9 2.5h4.5V7H9zM2.5 9H7v4.5H2.5zM9 9h4.5v4.5H9z"},
-	{"accounts", "/accounts/", "Accounts", "M2 4h12v8.5H2zM2 7h12M4.5 10h3"},
 	{"projects", "/projects/", "Projects", "M2 12.5v-9h4.5l1.5 2h6v7z"},
-	{"claims", "/claims/", "Claims", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3"},
+	{"allocations", "/allocations/", "Allocations", "M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM8 2v6l4.2 4.2"},
 	{"jobs", "/jobs/", "Jobs", "M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM6.75 5.75v4.5L10.25 8z"},
+	{"files", "/files/", "Files", "M3.5 2H9l3.5 3.5V14h-9zM9 2v3.5h3.5"},
 	{"requests", "/requests/", "Requests", "M2 9l2-6h8l2 6v4H2zM2 9h3.5l1 2h3l1-2H14"},
+	{"accounts", "/accounts/", "Accounts", "M2 4h12v8.5H2zM2 7h12M4.5 10h3"},
+	{"claims", "/claims/", "Resources", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3"},
+	{"users", "/users/", "Users", "M8 7.5A2.75 2.75 0 1 0 8 2a2.75 2.75 0 0 0 0 5.5zM2.5 14c.5-3 2.5-4.5 5.5-4.5s5 1.5 5.5 4.5"},
 	{"tree", "/tree/", "Access", "M5 13.5a2.75 2.75 0 1 0 0-5.5 2.75 2.75 0 0 0 0 5.5zM7 8.8L13 2.8M10.5 5.3l2 2"},
+	{"audit", "/audit", "Audit log", "M3 2h10v12H3zM5.5 5.5h5M5.5 8h5M5.5 10.5h3"},
 	{"cluster", "/cluster", "Cluster", "M8 5.5A1.75 1.75 0 1 0 8 2a1.75 1.75 0 0 0 0 3.5zM3.75 14a1.75 1.75 0 1 0 0-3.5 1.75 1.75 0 0 0 0 3.5zM12.25 14a1.75 1.75 0 1 0 0-3.5 1.75 1.75 0 0 0 0 3.5zM7.2 5.4l-2.6 5.3M8.8 5.4l2.6 5.3M5.5 12.25h5"},
 }
 
@@ -66,16 +85,42 @@ func at(nanos int64, layout string) string {
 	return time.Unix(0, nanos).UTC().Format(layout)
 }
 
+func timeText(nanos int64) string { return at(nanos, "2 Jan 2006, 15:04 UTC") }
+
+// lastDay returns the last day of a period that excludes its end.
+func lastDay(end int64) string { return at(max(end-1, 0), "2 Jan 2006") }
+
+// sizeText formats a number of bytes.
+func sizeText(bytes uint64) string {
+	if bytes < 1024 {
+		return strconv.FormatUint(bytes, 10) + " B"
+	}
+	size, unit := float64(bytes)/1024, 0
+	for ; size >= 1024; unit++ {
+		size /= 1024
+	}
+	return strconv.FormatFloat(size, 'f', 1, 64) + " " + "KMGTPE"[unit:unit+1] + "iB"
+}
+
+// fingerprint names an SSH public key by its hash and comment.
+func fingerprint(line string) string {
+	key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	if err != nil {
+		return line
+	}
+	return ssh.FingerprintSHA256(key) + " " + comment
+}
+
 // sections maps top-level directories to the parts of the console that show them.
-var sections = map[string]string{"account": "accounts", "project": "projects"}
+var sections = map[string]string{"account": "accounts", "project": "projects", "user": "users"}
 
 // pageOf returns the address of the page for a path.
 func pageOf(path string) string {
 	top, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if section := sections[top]; section != "" {
-		return "/" + section + "/" + rest
+		return address("/" + section + "/" + rest)
 	}
-	return "/tree" + path
+	return address("/tree" + path)
 }
 
 // groups splits an amount at the thousands. CSS spaces the groups, so a copied amount has no gaps.
@@ -96,7 +141,8 @@ func sentence(message string) string {
 	if message == "" || strings.HasPrefix(message, "/") {
 		return message
 	}
-	return strings.ToUpper(message[:1]) + message[1:] + "."
+	_, size := utf8.DecodeRuneInString(message)
+	return strings.ToUpper(message[:size]) + message[size:] + "."
 }
 
 // crumb is one link of a breadcrumb trail.

@@ -3,100 +3,88 @@ package web
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	pb "acquired/proto/acquired/v1"
 )
 
-// A chart covers chartMonths months, or chartDays days if there is usage in only one month.
+// A chart covers chartMonths months or chartDays days.
 const chartMonths, chartDays = 12, 31
 
-// usageChart shows a project's usage in one asset over time.
-type usageChart struct {
-	Asset string
-	// Period is "month" or "day".
-	Period string
-	Bars   []bar
+// spending is what a project was charged.
+type spending struct {
+	// Month is this month's statement.
+	Month  []*pb.UsageAssetStatement
+	Charts []columnChart
 }
 
-// bar is one period of a chart. Each bar takes 10 units of width, and the tallest is 100 high.
-type bar struct {
-	Label, Time, Amount string
-	X, Y, Height        int
-}
-
-// usageCharts returns a chart for each asset in which the project has usage.
-func usageCharts(v *visit, project string) (charts []usageChart, err error) {
+// spendingOf charts a project's statements, and adds a chart by day until there are two months to compare.
+func spendingOf(v *visit, project string) (s spending, err error) {
 	now := time.Now().UTC()
-	end := time.Date(now.Year(), now.Month()+1, 1, 0, 0, 0, 0, time.UTC)
-	start := end.AddDate(0, -chartMonths, 0)
-	monthly, err := usageByAsset(v, project, "month", start, end)
-	if err != nil {
-		return nil, err
+	month := func(i int) time.Time {
+		return time.Date(now.Year(), now.Month()+time.Month(i+1-chartMonths), 1, 0, 0, 0, 0, time.UTC)
 	}
-	var daily map[string]map[string]string
-	for _, asset := range slices.Sorted(maps.Keys(monthly)) {
-		if len(monthly[asset]) > 1 {
-			charts = append(charts, usageChart{asset, "month", draw(chartMonths, func(i int) (string, string) {
-				month := start.AddDate(0, i, 0)
-				return month.Format("2006-01"), month.Format("Jan")
-			}, monthly[asset])})
-			continue
+	charged, decimals := make(map[string]map[int]string), make(map[string]int)
+	for i := range chartMonths {
+		res, err := v.usage.Statement(v.Context(), &pb.UsageStatementRequest{Project: project, MonthUnixNanos: month(i).UnixNano()})
+		if err != nil && i == chartMonths-1 && isInvalid(err) { // the cluster's clock is still in the last month
+			return s, nil
 		}
-		if daily == nil {
-			if daily, err = usageByAsset(v, project, "day", end.AddDate(0, -2, 0), end); err != nil {
-				return nil, err
-			}
-		}
-		charts = append(charts, usageChart{asset, "day", draw(chartDays, func(i int) (string, string) {
-			day := now.AddDate(0, 0, i+1-chartDays)
-			if i%7 != 2 {
-				return day.Format(time.DateOnly), ""
-			}
-			return day.Format(time.DateOnly), day.Format("2 Jan")
-		}, daily[asset])})
-	}
-	return charts, nil
-}
-
-// usageByAsset returns the project's amounts by asset and then by month or day.
-func usageByAsset(v *visit, project, period string, start, end time.Time) (map[string]map[string]string, error) {
-	amounts := make(map[string]map[string]string)
-	req := &pb.UsageReportRequest{Project: project, By: []string{period}, FromUnixNanos: start.UnixNano(), UntilUnixNanos: end.UnixNano(), Limit: 1000}
-	for {
-		res, err := v.usage.Report(v.Context(), req)
 		if err != nil {
-			return nil, err
+			return s, err
 		}
-		for _, row := range res.Rows {
-			if amounts[row.Asset] == nil {
-				amounts[row.Asset] = make(map[string]string)
+		s.Month = res.Assets
+		for _, a := range res.Assets {
+			if charged[a.Asset] == nil {
+				charged[a.Asset] = make(map[int]string)
 			}
-			amounts[row.Asset][row.Month+row.Day] = row.Amount
-		}
-		if req.Cursor = res.Cursor; req.Cursor == "" {
-			return amounts, nil
+			sum := new(total).add(a.Charges, a.Corrections)
+			if decimals[a.Asset] = sum.decimals; sum.sum.Sign() != 0 {
+				charged[a.Asset][i] = sum.String()
+			}
 		}
 	}
+	for _, asset := range slices.Sorted(maps.Keys(charged)) {
+		bars := make([]bar, chartMonths)
+		for i := range bars {
+			bars[i] = bar{Label: month(i).Format("Jan"), Time: month(i).Format("Jan 2006"), Amount: charged[asset][i]}
+		}
+		if len(charged[asset]) > 0 {
+			s.Charts = append(s.Charts, newColumnChart("Charges by month", asset, bars))
+		}
+		if len(charged[asset]) < 2 {
+			if bars, err = dailyUsage(v, project, asset, decimals[asset], now); err != nil {
+				return s, err
+			}
+			s.Charts = append(s.Charts, newColumnChart("Usage by day", asset, bars))
+		}
+	}
+	return s, nil
 }
 
-// draw returns count bars. at returns the key in amounts and the label of each.
-func draw(count int, at func(int) (time, label string), amounts map[string]string) (bars []bar) {
-	most := 0.0
-	for i := range count {
-		one := bar{X: 10*i + 1, Y: 100}
-		one.Time, one.Label = at(i)
-		one.Amount = amounts[one.Time]
-		value, _ := strconv.ParseFloat(one.Amount, 64) // precise enough for a chart
-		most = max(most, value)
-		bars = append(bars, one)
-	}
+// dailyUsage returns the cost of each of the last days, rounded to the asset's decimals.
+func dailyUsage(v *visit, project, asset string, decimals int, now time.Time) ([]bar, error) {
+	end := time.Date(now.Year(), now.Month()+1, 1, 0, 0, 0, 0, time.UTC)
+	req := &pb.UsageReportRequest{Project: project, By: []string{"day"}, FromUnixNanos: end.AddDate(0, -3, 0).UnixNano(), UntilUnixNanos: end.UnixNano()}
+	report, err := fetchAll("rows of usage", func(cursor string, limit uint32) ([]*pb.UsageRow, string, error) {
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.usage.Report(v.Context(), req)
+		return res.GetRows(), res.GetCursor(), err
+	})
+	bars := make([]bar, chartDays)
 	for i := range bars {
-		if value, _ := strconv.ParseFloat(bars[i].Amount, 64); value > 0 {
-			bars[i].Height = max(1, int(100*value/most))
-			bars[i].Y = 100 - bars[i].Height
+		day, sum := now.AddDate(0, 0, i+1-chartDays), &total{}
+		for _, row := range report {
+			if row.Asset == asset && row.Day == day.Format(time.DateOnly) {
+				sum.add(row.Amount)
+			}
+		}
+		if bars[i].Time = day.Format("2 Jan 2006"); sum.sum.Sign() != 0 {
+			bars[i].Amount = sum.sum.FloatString(decimals)
+		}
+		if i%7 == 1 {
+			bars[i].Label = day.Format("2 Jan")
 		}
 	}
-	return bars
+	return bars, err
 }

@@ -32,6 +32,8 @@ type Config struct {
 	Log *slog.Logger
 	// Provider logs people in to other applications. Nil disables its pages.
 	Provider *oauthapi.Provider
+	// Upload stores the body of a request as a file. Nil disables uploads.
+	Upload func(http.ResponseWriter, *http.Request, pb.DriveClient, *pb.NewUpload) error
 	// Start, for development mode, returns the credential with which /start/KEY logs the browser in.
 	// Nil disables that page.
 	Start func(ctx context.Context, key string) (credential string, err error)
@@ -87,7 +89,17 @@ func New(config Config) (http.Handler, error) {
 		"POST /requests/{id}":       answerRequest,
 		"GET /jobs/{$}":             jobs,
 		"GET /jobs/{id}":            job,
-		"POST /jobs/{id}":           cancelJob,
+		"GET /jobs/{id}/output":     jobOutput,
+		"GET /allocations/{$}":      allocations,
+		"GET /files/{$}":            browseFiles,
+		"GET /files/download":       download,
+		"POST " + uploadPath:        upload,
+		"GET /users/{path...}":      users,
+		"GET /audit":                audit,
+		"GET /search":               search,
+		"GET /do/{action}":          showForm,
+		"POST /do/{action}":         submitForm,
+		"GET /me/keys":              keys,
 		"GET /cluster":              cluster,
 		"GET /me":                   me,
 		"POST /me/password":         setPassword,
@@ -130,7 +142,9 @@ func (s *site) guard(next http.Handler) http.Handler {
 			http.Error(w, "The console is at "+s.URL.String(), http.StatusMisdirectedRequest)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+		if !isUpload(r) {
+			r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+		}
 		if err := parseInput(r); err != nil {
 			s.refuse(w, r, err)
 			return
@@ -179,15 +193,17 @@ type visit struct {
 	*rest.Caller
 	Me *pb.WhoamiResponse
 
-	identity pb.IdentityClient
-	acl      pb.AclClient
-	ledger   pb.LedgerClient
-	project  pb.ProjectClient
-	claim    pb.ClaimClient
-	request  pb.RequestClient
-	cluster  pb.ClusterClient
-	job      pb.JobClient
-	usage    pb.UsageClient
+	identity   pb.IdentityClient
+	acl        pb.AclClient
+	ledger     pb.LedgerClient
+	project    pb.ProjectClient
+	claim      pb.ClaimClient
+	request    pb.RequestClient
+	cluster    pb.ClusterClient
+	job        pb.JobClient
+	usage      pb.UsageClient
+	allocation pb.AllocationClient
+	drive      pb.DriveClient
 }
 
 // pageTimeout limits the API calls of one page together.
@@ -204,6 +220,7 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 			Request: r, site: s, w: w, Caller: c,
 			identity: pb.NewIdentityClient(c), acl: pb.NewAclClient(c), ledger: pb.NewLedgerClient(c), project: pb.NewProjectClient(c),
 			claim: pb.NewClaimClient(c), request: pb.NewRequestClient(c), cluster: pb.NewClusterClient(c), job: pb.NewJobClient(c), usage: pb.NewUsageClient(c),
+			allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c),
 		}
 		var err error
 		if v.Me, err = v.identity.Whoami(ctx, &pb.WhoamiRequest{}); err == nil {
@@ -232,14 +249,36 @@ type content struct {
 	Me *pb.WhoamiResponse
 	// Command is the equivalent command line.
 	Command string
-	Data    any
+	// Notice confirms the action that led here.
+	Notice string
+	Data   any
 }
 
 // show answers with a page.
 func (v *visit) show(name, title, command string, data any) error {
+	return v.showWithStatus(http.StatusOK, name, title, command, data)
+}
+
+func (v *visit) showWithStatus(status int, name, title, command string, data any) error {
 	v.remember()
-	v.site.write(v.w, http.StatusOK, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Data: data})
+	notice, _ := url.QueryUnescape(v.site.cookie(v.Request, noticeCookie))
+	if notice != "" {
+		v.site.setCookie(v.w, noticeCookie, "", -1)
+	}
+	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Notice: notice, Data: data})
 	return nil
+}
+
+// noticeCookie carries a confirmation to the next page. Browsers drop cookies over 4 KiB.
+const noticeCookie, maxNoticeBytes = "acquired-notice", 1000
+
+// confirm is goTo with a notice for the next page.
+func (v *visit) confirm(notice, address string) error {
+	if len(notice) > maxNoticeBytes {
+		notice = "Done."
+	}
+	v.site.setCookie(v.w, noticeCookie, url.QueryEscape(notice), 60)
+	return v.goTo(address)
 }
 
 // goTo redirects the browser after a successful form submission.

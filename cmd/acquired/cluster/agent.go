@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"syscall"
 	"time"
@@ -213,10 +215,23 @@ func (c AgentConfig) https() (*server.HTTPSConfig, error) {
 		return nil, nil
 	}
 	certificate, err := c.webCertificate()
+	local := c.HTTPS.localConsole()
 	return &server.HTTPSConfig{
-		Listen: c.HTTPS.Listen, URL: c.HTTPS.URL, Certificate: certificate, Start: c.start,
+		Listen: c.HTTPS.Listen, URL: cmp.Or(c.HTTPS.URL, local), AlsoTLS: local != "", Certificate: certificate, Start: c.start,
 		TrustedProxies: c.HTTPS.TrustedProxies, ProxyProtocol: c.HTTPS.ProxyProtocol, AllowedOrigins: c.HTTPS.AllowedOrigins,
 	}, err
+}
+
+// localConsole returns the URL of the console for browsers on the node's machine, if that is on.
+func (c httpsConfig) localConsole() string {
+	host, port, _ := net.SplitHostPort(c.Listen)
+	if !c.LocalConsole || c.URL != "" || len(c.TrustedProxies) > 0 || !isLoopback(host) {
+		return ""
+	}
+	if host == "127.0.0.1" {
+		host = "localhost"
+	}
+	return "http://" + net.JoinHostPort(host, port)
 }
 
 // webCertificate gives what browsers see, or nil.

@@ -66,6 +66,9 @@ type httpsConfig struct {
 	Listen string `yaml:"listen"`
 	// URL is the address at which browsers reach the node; empty is no pages.
 	URL string `yaml:"url,omitempty"`
+	// LocalConsole serves the console at http://localhost:PORT for as long as URL is empty, Listen is
+	// a loopback address and there is no proxy.
+	LocalConsole bool `yaml:"local_console,omitempty"`
 	// Certificate and Key are the files of what browsers see.
 	Certificate string `yaml:"certificate,omitempty"`
 	Key         string `yaml:"key,omitempty"`

@@ -192,6 +192,12 @@ func fillProjects(ctx context.Context, c *client.Client) error {
 	if _, err := c.Project.SetPayer(ctx, &pb.SetPayerRequest{Project: survey, Accounts: []string{accounts + "/computing"}, Resources: []string{cores}, Most: "4000"}); err != nil {
 		return err
 	}
+	if _, err := c.Allocation.Grant(ctx, &pb.GrantAllocationRequest{
+		Project: survey, Source: accounts + "/grant", Amount: "2000", Description: "Plate reduction",
+		StartUnixNanos: time.Now().AddDate(0, -1, 0).UnixNano(), EndUnixNanos: time.Now().AddDate(1, 0, 0).UnixNano(),
+	}); err != nil {
+		return err
+	}
 	for _, claim := range []*pb.PlaceClaimsRequest{
 		{Project: survey, Principal: vera, Ids: []string{"reduction"}, Items: []*pb.ClaimItem{{Resource: cores, Amount: 384}}, LifetimeSeconds: 20 * 24 * 3600},
 		{Project: survey, Principal: henrietta, Ids: []string{"scans"}, Items: []*pb.ClaimItem{{Resource: cores, Amount: 64}, {Resource: plates, Amount: 1}}},
@@ -223,6 +229,9 @@ func (e *example) fillWork(ctx context.Context, c *client.Client) error {
 		})
 	}
 	if _, err := c.Usage.Submit(ctx, used); err != nil {
+		return err
+	}
+	if _, err := c.Usage.Settle(ctx, &pb.SettleUsageRequest{Project: survey}); err != nil {
 		return err
 	}
 	if _, err := c.Job.CreateQueue(ctx, &pb.CreateQueueRequest{Path: queue, Resource: cores, Plan: "basic", FreeFailures: true}); err != nil {

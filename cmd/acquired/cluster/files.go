@@ -116,7 +116,7 @@ func writeNode(folder string, at nodeAddresses, authority *pki.Authority, keys c
 		Gossip:       gossipConfig{Listen: at.gossip, Join: join, Key: "gossip.key"},
 		TLS:          tlsConfig{CA: "ca.crt", Certificate: "node.crt", Key: "node.key"},
 		SSH:          at.ssh,
-		HTTPS:        httpsConfig{Listen: at.https},
+		HTTPS:        httpsConfig{Listen: at.https, LocalConsole: true},
 		SealingKey:   "sealing.key",
 		InitialNodes: initial,
 		Log:          log,

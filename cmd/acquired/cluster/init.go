@@ -134,6 +134,8 @@ type madeNode struct {
 	Config string `json:"config"`
 	// Address is the host:port of the node.
 	Address string `json:"address"`
+	// console is the URL of its console, on its own machine.
+	console string
 }
 
 // where says which machine the node is for, if it is not this one.
@@ -156,6 +158,9 @@ func (m madeCluster) Table(w io.Writer) {
 	fmt.Fprintf(w, "  export ACQUIRED_CONTEXT=%s\n", m.Context)
 	fmt.Fprintf(w, "  acquired cluster status\n")
 	fmt.Fprintf(w, "  acquired acl load %s\n", m.Universe)
+	fmt.Fprintf(w, "\nTo use the console, give the first administrator a password:\n\n")
+	fmt.Fprintf(w, "  acquired identity password set /user/admin\n")
+	fmt.Fprintf(w, "\nThen open %s on the machine of %s, and log in as admin.\n", m.Nodes[0].console, m.Nodes[0].ID)
 }
 
 func initCommand(g *cli.Globals) *cobra.Command {
@@ -196,7 +201,7 @@ apart.`,
 			}
 			for i := range made.Nodes {
 				node := plan.addresses(i)
-				made.Nodes[i] = madeNode{node.id, filepath.Join(args[0], node.id, "agent.yaml"), node.listen}
+				made.Nodes[i] = madeNode{node.id, filepath.Join(args[0], node.id, "agent.yaml"), node.listen, httpsConfig{Listen: node.https, LocalConsole: true}.localConsole()}
 			}
 			return g.Output.Show(cmd.OutOrStdout(), made)
 		},

@@ -126,7 +126,27 @@ func (a *API) putFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient
 	if err != nil {
 		return err
 	}
-	begun, err := api.Begin(r.Context(), &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{asked}})
+	err = a.put(w, r, api, asked, put)
+	switch {
+	case err == nil:
+		w.Header().Set("ETag", strconv.Quote(put.Upload))
+		w.WriteHeader(http.StatusCreated)
+	case put.Upload != "" && (put.New && errors.Is(err, fault.Exists) || put.IfVersion != "" && errors.Is(err, fault.Conflict)):
+		http.Error(w, err.Error(), http.StatusPreconditionFailed)
+	default:
+		return err
+	}
+	return nil
+}
+
+// Upload stores the body of r as the current version of a file. It uses w only for deadlines.
+func (a *API) Upload(w http.ResponseWriter, r *http.Request, api pb.DriveClient, file *pb.NewUpload) error {
+	return a.put(w, r, api, file, &pb.PutFile{})
+}
+
+// put begins an upload, sets put.Upload, receives the body of r and commits it.
+func (a *API) put(w http.ResponseWriter, r *http.Request, api pb.DriveClient, file *pb.NewUpload, put *pb.PutFile) error {
+	begun, err := api.Begin(r.Context(), &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{file}})
 	if err != nil {
 		return err
 	}
@@ -135,17 +155,10 @@ func (a *API) putFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient
 	if err == nil {
 		_, err = api.Op(r.Context(), &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Put{Put: put}}}})
 	}
-	if err == nil {
-		w.Header().Set("ETag", strconv.Quote(put.Upload))
-		w.WriteHeader(http.StatusCreated)
-		return nil
-	}
-	ctx, cancel := cleanupContext(r)
-	defer cancel()
-	_, _ = api.Abandon(ctx, &pb.AbandonUploadsRequest{Ids: []string{put.Upload}}) // or else it expires
-	if put.New && errors.Is(err, fault.Exists) || put.IfVersion != "" && errors.Is(err, fault.Conflict) {
-		http.Error(w, err.Error(), http.StatusPreconditionFailed)
-		return nil
+	if err != nil {
+		ctx, cancel := cleanupContext(r)
+		defer cancel()
+		_, _ = api.Abandon(ctx, &pb.AbandonUploadsRequest{Ids: []string{put.Upload}}) // or else it expires
 	}
 	return err
 }

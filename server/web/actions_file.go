@@ -1,0 +1,116 @@
+package web
+
+import (
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	ofFile   = input{field: "path", fixed: true}
+	toFile   = func(vs values) string { return filePage(vs["path"]) }
+	toFolder = func(vs values) string { return filePage(parentFolder(vs["path"])) }
+	expiry   = input{field: "expires_unix_nanos", label: "Last day", help: "In UTC. Without one, it lasts until you end it.", inclusive: true, optional: true}
+)
+
+var fileActions = map[string]action{
+	"create-drive": {
+		title: "New drive", call: pb.Drive_Create_FullMethodName,
+		inputs: []input{{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive"}},
+		done:   "Created {path}.", next: toFile,
+	},
+	"create-folder": {
+		title: "New folder in {path}", call: pb.Drive_Op_FullMethodName,
+		inputs: []input{{field: "steps.0.mkdir", as: "path", fixed: true}, {field: "steps.1.mkdir", as: "name", label: "Name"}},
+		prepare: func(_ *visit, m proto.Message) error {
+			req := m.(*pb.DriveOpRequest)
+			folder := strings.TrimSuffix(req.Steps[0].GetMkdir(), "/") + "/" + req.Steps[1].GetMkdir()
+			req.Steps = []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: folder}}}
+			return nil
+		},
+		done: "Created the folder {name}.", next: toFile,
+	},
+	"remove-file": {
+		title: "Move to the trash", call: pb.Drive_Op_FullMethodName, facts: fileFacts, button: "Move to the trash",
+		inputs:  []input{{field: "steps.0.remove", as: "path", fixed: true}},
+		warning: "{path} disappears for everybody. You can restore it from the drive's trash until that expires.",
+		done:    "Moved {path} to the trash.", next: toFolder,
+	},
+	"restore-file": {
+		title: "Restore {path}", call: pb.Drive_Op_FullMethodName, button: "Restore",
+		inputs: []input{
+			{field: "steps.0.restore.path", fixed: true}, {field: "steps.0.restore.id", fixed: true},
+			{field: "steps.0.restore.to", label: "Restore as", help: "A full path, if the old one is taken.", optional: true},
+		},
+		done: "Restored {path}.", next: toFolder,
+	},
+	"restore-version": {
+		title: "Restore version {version} of {path}", call: pb.Drive_Op_FullMethodName, button: "Restore",
+		inputs: []input{{field: "steps.0.revert.path", fixed: true}, {field: "steps.0.revert.version", fixed: true}},
+		done:   "Restored version {version}. The one that it replaced is kept as an older version.", next: toFile,
+	},
+	"share-file": {
+		title: "Share {path}", call: pb.Drive_Share_FullMethodName, facts: fileFacts, allowed: mayInDrive("Share"), button: "Share",
+		inputs: []input{
+			ofFile, {field: "with", label: "With", help: "User names or paths of roles, separated by commas. They can read it.", under: "/user"}, expiry,
+		},
+		done: "Shared with {with}.", next: toFile,
+	},
+	"publish-file": {
+		title: "Create a public link", call: pb.Drive_Share_FullMethodName, facts: fileFacts, allowed: mayInDrive("Publish"), button: "Create link",
+		inputs: []input{ofFile, expiry},
+		prepare: func(_ *visit, m proto.Message) error {
+			m.(*pb.CreateShareRequest).Link = true
+			return nil
+		},
+		warning: "Anybody who has the link can read {path} without logging in.",
+		done:    "You can end the link on the page of the drive.", next: toFile,
+		secrets: func(v *visit, m proto.Message) ([]field, error) {
+			link, err := v.drive.Link(v.Context(), &pb.DriveLinkRequest{Id: m.(*pb.DriveShare).Id})
+			return []field{{"Link", link.GetUrl()}}, err
+		},
+	},
+	"end-share": {
+		title: "Stop sharing", call: pb.Drive_EndShare_FullMethodName, button: "Stop sharing",
+		inputs:  []input{{field: "id", fixed: true}},
+		warning: "The recipients of share {id} lose access at once, and its link, if it has one, stops working.",
+		done:    "Ended share {id}.", next: to("/files/"),
+	},
+	"lend-key": {
+		title: "S3 credentials for {path}", call: pb.Bucket_Lend_FullMethodName, button: "Get credentials",
+		inputs: []input{ofFile, {field: "operations", label: "Permissions", choices: []string{"Read", "Read, Write"}}},
+		done:   "These temporary credentials work with any S3 client. They will not be shown again.", next: to("/files/"),
+		secrets: func(_ *visit, m proto.Message) ([]field, error) {
+			key := m.(*pb.LendResponse)
+			return []field{
+				{"Location", "s3://" + key.Bucket + "/" + key.Prefix}, {"Expires", timeText(key.ExpiresUnixNanos)},
+				{"AWS_ENDPOINT_URL", key.Endpoint}, {"AWS_REGION", key.Region}, {"AWS_ACCESS_KEY_ID", key.AccessKeyId},
+				{"AWS_SECRET_ACCESS_KEY", key.SecretAccessKey}, {"AWS_SESSION_TOKEN", key.SessionToken},
+			}, nil
+		},
+	},
+}
+
+func fileFacts(v *visit, vs values) ([]field, error) {
+	file, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: vs["path"]})
+	if file.GetFolder() {
+		return []field{{"Files", strconv.FormatUint(file.Files, 10)}, {"Size", sizeText(file.Size)}}, nil
+	}
+	return []field{{"Size", sizeText(file.GetSize())}}, err
+}
+
+// mayInDrive checks a permission on the drive that has a file. Files are not nodes of the access tree.
+func mayInDrive(operation string) func(*visit, values) (bool, error) {
+	return func(v *visit, vs values) (bool, error) {
+		for path := vs["path"]; len(path) > len("/drive/"); path = parentFolder(path) {
+			res, err := v.acl.Check(v.Context(), &pb.CheckRequest{Operation: operation, Path: strings.TrimSuffix(path, "/")})
+			if res.GetVisible() || err != nil && !isInvalid(err) {
+				return res.GetAllowed(), err
+			}
+		}
+		return false, nil
+	}
+}

@@ -1,0 +1,107 @@
+package web
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	ofPrincipal = input{field: "principal", fixed: true}
+	toUser      = toPage("principal", "/user")
+	toKeys      = to("/me/keys")
+	// Project roles are granted by membership.
+	suggestRoles = suggestNodes("/role", func(role string) bool { return strings.HasPrefix(role+"/", "/role/in/") })
+)
+
+var userActions = map[string]action{
+	"create-user": {
+		title: "New user", call: pb.Acl_Change_FullMethodName, allowed: requiresOnParent("Write", "principal", "/user"),
+		inputs: []input{
+			{field: "changes.0.create.path", as: "principal", label: "User name", under: "/user"},
+			{field: "changes.1.annotate.annotation.role.path", as: "role", label: "Role", help: "Such as member.", under: "/role", optional: true, suggest: suggestRoles},
+		},
+		prepare: func(_ *visit, m proto.Message) error {
+			if changes := m.(*pb.ChangeRequest).Changes; len(changes) > 1 {
+				role := changes[1].GetAnnotate()
+				role.Path, role.Annotation.Tag = changes[0].GetCreate().Path, "applied-role"
+			}
+			return nil
+		},
+		done: "Created {principal}.", next: toUser,
+	},
+	"grant-role": {
+		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged("applied-role"),
+		inputs: []input{
+			{field: "changes.0.annotate.path", as: "principal", fixed: true},
+			{field: "changes.0.annotate.annotation.role.path", as: "role", label: "Role", under: "/role", suggest: suggestRoles},
+		},
+		done: "Granted {role} to {principal}.", next: toUser,
+	},
+	"set-contact": {
+		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, allowed: requires("Admin", "principal"),
+		inputs: []input{ofPrincipal, {field: "display_name", label: "Full name", optional: true}, {field: "email", label: "E-mail address", optional: true}},
+		done:   "Saved the contact details.", next: toUser,
+	},
+	"set-password": {
+		title: "Set the password of {principal}", call: pb.Identity_SetPassword_FullMethodName,
+		inputs: []input{ofPrincipal, {field: "password", label: "New password", help: "At least 15 characters. Sessions that used the old password end."}},
+		done:   "Set the password.", next: toUser,
+	},
+	"disable-user": {
+		title: "Disable {principal}", call: pb.Identity_Disable_FullMethodName, allowed: requires("Admin", "principal"), button: "Disable user",
+		inputs:  []input{ofPrincipal, {field: "reason", label: "Note for the audit log", optional: true}},
+		warning: "All logins, keys and certificates of {principal} stop working at once. The user keeps their roles, projects and history, and can be enabled again.",
+		done:    "Disabled {principal}.", next: toUser,
+	},
+	"enable-user": {
+		title: "Enable {principal}", call: pb.Identity_Enable_FullMethodName, allowed: requires("Admin", "principal"), button: "Enable user",
+		inputs: []input{ofPrincipal},
+		done:   "Enabled {principal}.", next: toUser,
+	},
+	"create-access-key": {
+		title: "New access key", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
+		inputs: []input{ofPrincipal, {field: "expires_unix_nanos", label: "Last day", help: "In UTC. Without one, the key works until you revoke it.", inclusive: true, optional: true}},
+		done:   "Save the secret now: it will not be shown again.", next: toKeys,
+		secrets: func(_ *visit, m proto.Message) ([]field, error) {
+			key := m.(*pb.CreateAccessKeyResponse)
+			return []field{{"Key id", key.Id}, {"Secret", key.Secret}}, nil
+		},
+	},
+	"revoke-access-key": {
+		title: "Revoke an access key", call: pb.Identity_RemoveAccessKey_FullMethodName, button: "Revoke key",
+		inputs:  []input{ofPrincipal, {field: "id", fixed: true}},
+		warning: "Programs that use the key {id} of {principal} stop working at once. This cannot be undone.",
+		done:    "Revoked the key {id}.", next: toKeys,
+	},
+	"add-ssh-key": {
+		title: "Add an SSH key for {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged(sshKeyTag),
+		inputs: []input{
+			{field: "changes.0.annotate.path", as: "principal", fixed: true},
+			{field: "changes.0.annotate.annotation.text", as: "key", label: "Public key", help: "The line in a file such as ~/.ssh/id_ed25519.pub."},
+		},
+		done: "Added the SSH key.", next: toKeys,
+	},
+	"remove-ssh-key": {
+		title: "Remove an SSH key", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), button: "Remove key",
+		inputs: []input{{field: "changes.0.unannotate.path", as: "principal", fixed: true}, {field: "changes.0.unannotate.unique", as: "number", fixed: true}},
+		prepare: func(_ *visit, m proto.Message) error {
+			m.(*pb.ChangeRequest).Changes[0].GetUnannotate().Tag = sshKeyTag
+			return nil
+		},
+		warning: "{principal} can no longer log in with SSH key {number}.",
+		done:    "Removed the SSH key.", next: toKeys,
+	},
+}
+
+const sshKeyTag = "ssh-pubkey"
+
+// tagged sets the tag of the annotation that a change writes.
+func tagged(tag string) func(*visit, proto.Message) error {
+	return func(_ *visit, m proto.Message) error {
+		m.(*pb.ChangeRequest).Changes[0].GetAnnotate().Annotation.Tag = tag
+		return nil
+	}
+}

@@ -1,0 +1,49 @@
+package web
+
+import (
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// auditPage searches the audit log, oldest line first.
+type auditPage struct {
+	Principal, Path, From, Until, Text string
+	OnlyRefused                        bool
+	Lines                              list[*pb.AuditLine]
+}
+
+// maxAuditFetches keeps a search fast.
+const maxAuditFetches = 3
+
+func audit(v *visit) (err error) {
+	query := v.URL.Query()
+	page := auditPage{
+		Principal: input{under: "/user"}.qualify(query.Get("principal")), Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
+		Text: v.searched(), OnlyRefused: query.Has("refused"),
+	}
+	if !query.Has("from") {
+		page.From = time.Now().UTC().AddDate(0, 0, -7).Format(time.DateOnly)
+	}
+	req := &pb.AuditRequest{All: true, Principal: page.Principal, Account: page.Path}
+	if req.FromUnixNanos, err = parseDate(page.From, 0); err != nil {
+		return err
+	}
+	if req.UntilUnixNanos, err = parseDate(page.Until, 24*time.Hour); err != nil {
+		return err
+	}
+	var fetch fetchFunc[*pb.AuditLine] = func(cursor string, limit uint32) ([]*pb.AuditLine, string, error) {
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.ledger.Audit(v.Context(), req)
+		return res.GetLines(), res.GetCursor(), err
+	}
+	if page.Text != "" || page.OnlyRefused {
+		fetch = filtered(fetch, maxItems, func(l *pb.AuditLine) bool {
+			return (!page.OnlyRefused || l.Refusal != "") && matches(page.Text, l.Command, l.What, l.Details, l.Message)
+		})
+	}
+	if page.Lines, err = scanList(v, "cursor", rows, maxAuditFetches, fetch); err != nil {
+		return err
+	}
+	return v.show("audit", "Audit log", "", page)
+}

@@ -1,0 +1,100 @@
+package web
+
+import (
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+)
+
+// total is an exact sum of amounts. It is written with the most decimals that any of them has.
+type total struct {
+	sum      big.Rat
+	decimals int
+}
+
+func (t *total) add(amounts ...string) *total {
+	for _, amount := range amounts {
+		if value, ok := new(big.Rat).SetString(amount); ok {
+			_, fraction, _ := strings.Cut(amount, ".")
+			t.sum.Add(&t.sum, value)
+			t.decimals = max(t.decimals, len(fraction))
+		}
+	}
+	return t
+}
+
+func (t *total) subtract(amount string) *total {
+	if positive, negative := strings.CutPrefix(amount, "-"); negative {
+		return t.add(positive)
+	}
+	return t.add("-" + amount)
+}
+
+func (t *total) String() string { return t.sum.FloatString(t.decimals) }
+
+// approximate is precise enough for drawing and sorting.
+func approximate(amount string) float64 {
+	value, _ := strconv.ParseFloat(amount, 64)
+	return value
+}
+
+// axis is the scale of a chart, from 0 to a round number.
+type axis struct {
+	top float64
+	// Ticks label the start, the middle and the top.
+	Ticks [3]string
+}
+
+func axisFor(largest float64) axis {
+	if largest <= 0 {
+		largest = 1
+	}
+	exponent := int(math.Floor(math.Log10(largest)))
+	a := axis{}
+	for _, step := range []float64{1, 2, 4, 6, 8, 10} {
+		if a.top = step * math.Pow10(exponent); a.top >= largest {
+			break
+		}
+	}
+	decimals := max(0, -int(math.Floor(math.Log10(a.top/2)+1e-9)))
+	a.Ticks = [3]string{"0", strconv.FormatFloat(a.top/2, 'f', decimals, 64), strconv.FormatFloat(a.top, 'f', decimals, 64)}
+	return a
+}
+
+// percent returns the length of an amount on the axis. Any positive amount is visible.
+func (a axis) percent(amount string) float64 {
+	value := approximate(amount)
+	if value <= 0 {
+		return 0
+	}
+	return math.Max(0.5, math.Round(1000*value/a.top)/10)
+}
+
+// columnChart shows amounts over time.
+type columnChart struct {
+	Title, Asset, Total string
+	Axis                axis
+	Bars                []bar
+}
+
+// bar is one period of a columnChart. Each takes 10 units of width, and the chart is 100 high.
+type bar struct {
+	Label, Time, Amount string
+	X                   int
+	Y, Height           float64
+}
+
+func newColumnChart(title, asset string, bars []bar) columnChart {
+	largest, sum := 0.0, &total{}
+	for _, b := range bars {
+		largest = max(largest, approximate(b.Amount))
+		sum.add(b.Amount)
+	}
+	c := columnChart{Title: title, Asset: asset, Total: sum.String(), Axis: axisFor(largest), Bars: bars}
+	for i := range bars {
+		bars[i].X, bars[i].Height = 10*i+1, c.Axis.percent(bars[i].Amount)
+		bars[i].Y = 100 - bars[i].Height
+	}
+	return c
+}

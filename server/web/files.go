@@ -1,0 +1,170 @@
+package web
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// Files have names that do not survive in the path of a URL, so their pages take ?path=.
+
+func filePage(path string) string { return address("/files/", "path", path) }
+
+// parentFolder returns the folder that has a file or folder, with a trailing slash.
+func parentFolder(path string) string {
+	return path[:strings.LastIndexByte(strings.TrimSuffix(path, "/"), '/')+1]
+}
+
+// fileCrumbs links to the folders above a file, up to its drive or share.
+func fileCrumbs(path string) []crumb {
+	var above []crumb
+	for path = parentFolder(path); path != "" && (path[0] != '/' || strings.Count(path, "/") > 2); path = parentFolder(path) {
+		above = append([]crumb{{fileName(path), filePage(path)}}, above...)
+	}
+	return append([]crumb{{"files", "/files/"}}, above...)
+}
+
+func fileName(path string) string {
+	return strings.TrimSuffix(path[len(parentFolder(path)):], "/")
+}
+
+// drivesPage lists the storage that the user can reach.
+type drivesPage struct {
+	// Under is empty for all drives.
+	Under    string
+	Drives   list[*pb.DriveInfo]
+	Shares   list[*pb.DriveShare]
+	Datasets list[*pb.DatasetPlacement]
+}
+
+func (v *visit) drivesUnder(path string) fetchFunc[*pb.DriveInfo] {
+	return func(cursor string, limit uint32) ([]*pb.DriveInfo, string, error) {
+		res, err := v.drive.Drives(v.Context(), &pb.DrivesRequest{Path: path, Cursor: cursor, Limit: limit})
+		return res.GetDrives(), res.GetCursor(), err
+	}
+}
+
+func (v *visit) sharesOf(drive string) fetchFunc[*pb.DriveShare] {
+	return func(cursor string, limit uint32) ([]*pb.DriveShare, string, error) {
+		res, err := v.drive.Shares(v.Context(), &pb.DriveSharesRequest{Path: drive, Cursor: cursor, Limit: limit})
+		return res.GetShares(), res.GetCursor(), err
+	}
+}
+
+func drives(v *visit, under string) (err error) {
+	page := drivesPage{Under: under}
+	if page.Drives, err = fetchOptionalList(v, "cursor", rows, v.drivesUnder(under)); err != nil {
+		return err
+	}
+	if page.Shares, err = fetchList(v, "shares_cursor", rows, v.sharesOf("")); err != nil {
+		return err
+	}
+	page.Datasets, err = fetchList(v, "datasets_cursor", rows, func(cursor string, limit uint32) ([]*pb.DatasetPlacement, string, error) {
+		res, err := pb.NewBucketClient(v.Caller).Placements(v.Context(), &pb.PlacementsRequest{Cursor: cursor, Limit: limit})
+		return res.GetPlacements(), res.GetCursor(), err
+	})
+	if err != nil {
+		return err
+	}
+	return v.show("drives", "Files", "acquired drive ls", page)
+}
+
+// folderPage is a folder or a file.
+type folderPage struct {
+	*pb.DriveFile
+	// Text filters the names of all files below a folder.
+	Text string
+	// Files are the contents of a folder, or the versions of a file.
+	Files list[*pb.DriveFile]
+	// Drive, Trash and Shares are set at the top of a drive.
+	Drive  *pb.DriveInfo
+	Trash  list[*pb.TrashEntry]
+	Shares list[*pb.DriveShare]
+	// Shared reports that the user came through a share, which cannot be shared further.
+	Shared bool
+}
+
+func (v *visit) filesIn(folder string, recursive bool) fetchFunc[*pb.DriveFile] {
+	return func(cursor string, limit uint32) ([]*pb.DriveFile, string, error) {
+		res, err := v.drive.List(v.Context(), &pb.ListFilesRequest{Path: folder, Recursive: recursive, Cursor: cursor, Limit: limit})
+		return res.GetFiles(), res.GetCursor(), err
+	}
+}
+
+func browseFiles(v *visit) error {
+	path := v.URL.Query().Get("path")
+	if path == "" {
+		return drives(v, "")
+	}
+	file, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: path})
+	if err != nil {
+		if above, _, _ := v.drivesUnder(strings.TrimSuffix(path, "/"))("", 1); len(above) > 0 && above[0].Path != strings.TrimSuffix(path, "/") {
+			return drives(v, strings.TrimSuffix(path, "/")) // a project's directory
+		}
+		return err
+	}
+	page := folderPage{DriveFile: file, Text: v.searched(), Shared: strings.HasPrefix(path, "share:")}
+	title := cmp.Or(file.Name, fileName(file.Path))
+	if !file.Folder {
+		page.Files, err = fetchOptionalList(v, "cursor", rows, func(cursor string, limit uint32) ([]*pb.DriveFile, string, error) {
+			if page.Shared {
+				return nil, "", nil
+			}
+			res, err := v.drive.Versions(v.Context(), &pb.DrivePageRequest{Path: path, Cursor: cursor, Limit: limit})
+			return res.GetFiles(), res.GetCursor(), err
+		})
+		if err != nil {
+			return err
+		}
+		return v.show("file", title, "", page)
+	}
+	fetch := v.filesIn(file.Path, page.Text != "")
+	if page.Text != "" {
+		fetch = filtered(fetch, maxItems, func(f *pb.DriveFile) bool { return matches(page.Text, fileName(f.Path)) })
+	}
+	if page.Files, err = scanList(v, "cursor", rows, maxFilterFetches, fetch); err != nil {
+		return err
+	}
+	if !page.Shared {
+		if err := page.describeDrive(v); err != nil {
+			return err
+		}
+	}
+	return v.show("folder", title, "", page)
+}
+
+// describeDrive adds the details of the drive, if the folder is the top of one.
+func (p *folderPage) describeDrive(v *visit) (err error) {
+	top := strings.TrimSuffix(p.Path, "/")
+	drive, err := v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: p.Path})
+	if drive.GetPath() != top {
+		if isHidden(err) || isInvalid(err) {
+			return nil
+		}
+		return err
+	}
+	p.Drive = drive
+	p.Trash, err = fetchList(v, "trash_cursor", rows, func(cursor string, limit uint32) ([]*pb.TrashEntry, string, error) {
+		res, err := v.drive.Trash(v.Context(), &pb.DrivePageRequest{Path: top, Cursor: cursor, Limit: limit})
+		return res.GetEntries(), res.GetCursor(), err
+	})
+	if err != nil {
+		return err
+	}
+	p.Shares, err = fetchOptionalList(v, "shares_cursor", rows, v.sharesOf(top))
+	return err
+}
+
+// download redirects to a signed URL of this node, which serves the file in a sandbox.
+func download(v *visit) error {
+	query := v.URL.Query()
+	file := &pb.StatFileRequest{Path: query.Get("path"), Version: query.Get("version")}
+	signed, err := v.drive.Sign(v.Context(), &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{file}, Relay: true})
+	if err != nil {
+		return err
+	}
+	http.Redirect(v.w, v.Request, signed.Downloads[0].Request.Url, http.StatusSeeOther)
+	return nil
+}

@@ -1,0 +1,161 @@
+package web
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+)
+
+// An input is a field of an action's request. The field's descriptor decides how it is shown and parsed.
+type input struct {
+	// field is the path to it, such as "plan.metrics.0.name".
+	field string
+	// as replaces the last name in field as the name of the input.
+	as          string
+	label, help string
+	optional    bool
+	// fixed inputs come from the address, and are not edited.
+	fixed bool
+	// under is the directory that a value without a leading slash is in.
+	under string
+	// choices are all valid values, and suggest returns likely ones.
+	choices []string
+	suggest func(*visit) ([]string, error)
+	// inclusive makes a date stand for the end of its day.
+	inclusive bool
+}
+
+// control is an input on a page.
+type control struct {
+	Name, Label, Help, Value, Refusal string
+	// Type is that of the HTML input element.
+	Type                 string
+	Required             bool
+	Choices, Suggestions []string
+}
+
+const timeSuffix = "_unix_nanos"
+
+func (in input) name() string {
+	return cmp.Or(in.as, strings.TrimSuffix(in.field[strings.LastIndexByte(in.field, '.')+1:], timeSuffix))
+}
+
+// locate returns the field, and the message in m that has it. It creates the messages on the way.
+func (in input) locate(m protoreflect.Message) (protoreflect.Message, protoreflect.FieldDescriptor) {
+	steps := strings.Split(in.field, ".")
+	for {
+		f := m.Descriptor().Fields().ByName(protoreflect.Name(steps[0]))
+		switch {
+		case len(steps) == 1:
+			return m, f
+		case f.IsList():
+			elements := m.Mutable(f).List()
+			index, _ := strconv.Atoi(steps[1])
+			for elements.Len() <= index {
+				elements.AppendMutable()
+			}
+			m, steps = elements.Get(index).Message(), steps[2:]
+		default:
+			m, steps = m.Mutable(f).Message(), steps[1:]
+		}
+	}
+}
+
+func (in input) control(request protoreflect.Message, text string) control {
+	_, f := in.locate(request)
+	c := control{Name: in.name(), Label: in.label, Help: in.help, Value: text, Type: "text", Required: !in.optional, Choices: in.choices}
+	switch options, _ := f.Options().(*descriptorpb.FieldOptions); {
+	case in.fixed:
+		c.Type = "hidden"
+	case options.GetDebugRedact():
+		c.Type = "password"
+	case f.Kind() == protoreflect.BoolKind:
+		c.Type, c.Required = "checkbox", false
+	case strings.HasSuffix(in.field, timeSuffix):
+		c.Type = "date"
+	case f.Kind() != protoreflect.StringKind:
+		c.Type = "number"
+	default:
+		c.Value = strings.TrimSpace(text)
+	}
+	return c
+}
+
+// qualify turns names into paths.
+func (in input) qualify(text string) string {
+	if in.under == "" {
+		return text
+	}
+	names := strings.Split(text, ",")
+	for i, name := range names {
+		if names[i] = strings.TrimSpace(name); names[i] != "" && !strings.HasPrefix(names[i], "/") {
+			names[i] = in.under + "/" + names[i]
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// set parses text into the input's field of request.
+func (in input) set(request protoreflect.Message, text string) error {
+	if text == "" {
+		if _, f := in.locate(request.New()); !in.optional && f.Kind() != protoreflect.BoolKind {
+			return errors.New("this field is required")
+		}
+		return nil
+	}
+	m, f := in.locate(request)
+	if !f.IsList() {
+		value, err := in.parse(f, text)
+		if err == nil {
+			m.Set(f, value)
+		}
+		return err
+	}
+	texts := strings.Split(text, ",")
+	if in.fixed { // such as an id, which can contain a comma
+		texts = []string{text}
+	}
+	for _, text := range texts {
+		value, err := in.parse(f, strings.TrimSpace(text))
+		if err != nil {
+			return err
+		}
+		m.Mutable(f).List().Append(value)
+	}
+	return nil
+}
+
+func (in input) parse(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
+	switch f.Kind() {
+	case protoreflect.BoolKind:
+		return protoreflect.ValueOfBool(true), nil
+	case protoreflect.Int64Kind:
+		if !strings.HasSuffix(in.field, timeSuffix) {
+			break
+		}
+		var offset time.Duration
+		if in.inclusive {
+			offset = 24 * time.Hour
+		}
+		nanos, err := parseDate(text, offset)
+		return protoreflect.ValueOfInt64(nanos), err
+	case protoreflect.Uint64Kind:
+		n, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			err = fmt.Errorf("%.30q is not a whole number", text)
+		}
+		return protoreflect.ValueOfUint64(n), err
+	case protoreflect.StringKind:
+		if strings.ToValidUTF8(text, "") != text {
+			return protoreflect.Value{}, errors.New("the text is not valid UTF-8")
+		}
+		return protoreflect.ValueOfString(text), nil
+	}
+	return protoreflect.Value{}, fmt.Errorf("forms do not support the type of %s", f.FullName())
+}

@@ -1,0 +1,132 @@
+package web
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+var (
+	ofResource = input{field: "resource", fixed: true}
+	toResource = func(vs values) string { return resourcePage(vs["resource"]) }
+	priceInput = input{field: "plan.metrics.0.prices.0.amount", as: "price", label: "Price of one unit"}
+)
+
+var resourceActions = map[string]action{
+	"create-resource": {
+		title: "New resource", call: pb.Claim_PutResource_FullMethodName, allowed: requiresOnParent("Write", "resource", "/resource"),
+		inputs: []input{{field: "path", as: "resource", label: "Name", help: "Such as cluster, or cluster/gpu.", under: "/resource"}},
+		done:   "Created {resource}.", next: toResource,
+	},
+	"add-price": {
+		title: "Add a price for {resource}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), prepare: mergePrice,
+		inputs: []input{
+			{field: "plan.resource", fixed: true},
+			{field: "plan.name", as: "plan", label: "Plan", help: "Such as basic. An existing plan keeps its other prices, and changes tomorrow (UTC)."},
+			{field: "plan.metrics.0.name", as: "metric", label: "Metric", help: "The measure that usage records report, such as core."},
+			{field: "plan.metrics.0.function", label: "Counted as", help: "The sum of the records, their monthly maximum, or a level over time.", choices: []string{"sum", "max", "gauge"}},
+			{field: "plan.metrics.0.unit", label: "Unit", help: "Such as core-hour."},
+			{field: "plan.metrics.0.per", label: "Measured quantity per unit", help: "The default is 1. For jobs, a core-hour is 3600000000.", optional: true},
+			priceInput,
+			{field: "plan.metrics.0.prices.0.asset", label: "Asset", help: "Such as EUR."},
+			{field: "plan.revenue", label: "Revenue account", under: "/account", suggest: suggestNodes("/account", isAllocationAccount)},
+		},
+		done: "Saved the price of {metric}.", next: toResource,
+	},
+	"change-price": {
+		title: "Change the price of {metric} in {asset}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), prepare: mergePrice,
+		inputs: []input{
+			{field: "plan.resource", fixed: true}, {field: "plan.name", as: "plan", fixed: true},
+			{field: "plan.metrics.0.name", as: "metric", fixed: true}, {field: "plan.metrics.0.prices.0.asset", fixed: true},
+			priceInput,
+			{field: "plan.from_unix_nanos", label: "First day", help: "In UTC. The default, and the earliest, is tomorrow.", optional: true},
+		},
+		facts: func(_ *visit, vs values) ([]field, error) {
+			return []field{{"Resource", vs["resource"]}, {"Plan", vs["plan"]}}, nil
+		},
+		done: "Saved the price of {metric}.", next: toResource,
+	},
+	"retry-usage": {
+		title: "Retry the failed records of {resource}", call: pb.Usage_Retry_FullMethodName, allowed: requires("Admin", "resource"), button: "Retry",
+		inputs: []input{ofResource, {field: "into_open", label: "Count records of closed months in the first open month"}},
+		done:   "Retried up to 1000 records. Those that are still listed have failed again or come next.", next: toResource,
+	},
+	"discard-usage": {
+		title: "Discard a failed record", call: pb.Usage_Discard_FullMethodName, allowed: requires("Admin", "resource"), button: "Discard record",
+		inputs:  []input{ofResource, {field: "source", fixed: true}, {field: "ids", as: "id", fixed: true}, {field: "reason", label: "Note for the audit log"}},
+		warning: "The record {id} of {source} is deleted, and its usage of {resource} is never charged.",
+		done:    "Discarded the record {id}.", next: toResource,
+	},
+}
+
+func (v *visit) plansOf(resource, name string) fetchFunc[*pb.UsagePlan] {
+	return func(cursor string, limit uint32) ([]*pb.UsagePlan, string, error) {
+		res, err := v.usage.Plans(v.Context(), &pb.PlansRequest{Resource: resource, Name: name, Cursor: cursor, Limit: limit})
+		return res.GetPlans(), res.GetCursor(), err
+	}
+}
+
+// mergePrice turns a plan with one price into the newest version of that plan with this price in it.
+func mergePrice(v *visit, m proto.Message) error {
+	req := m.(*pb.PutPlanRequest)
+	typed, metric := req.Plan, req.Plan.Metrics[0]
+	versions, err := fetchAll("versions of the plan", v.plansOf(typed.Resource, typed.Name))
+	if err != nil && fault.KindOf(err) != fault.NotFound {
+		return err
+	}
+	if len(versions) == 0 {
+		typed.WithoutPrice = "fail"
+		return nil
+	}
+	plan := versions[len(versions)-1]
+	req.Plan, plan.Version, plan.FromUnixNanos = plan, 0, typed.FromUnixNanos
+	for _, account := range typed.Revenue {
+		if !slices.Contains(plan.Revenue, account) {
+			plan.Revenue = append(plan.Revenue, account)
+		}
+	}
+	for _, old := range plan.Metrics {
+		old.CorrectedPrices = nil
+	}
+	i := slices.IndexFunc(plan.Metrics, func(old *pb.UsageMetric) bool { return old.Name == metric.Name })
+	if i < 0 {
+		plan.Metrics = append(plan.Metrics, metric)
+		return nil
+	}
+	old, price := plan.Metrics[i], metric.Prices[0]
+	if metric.Function != "" && (metric.Function != old.Function || metric.Unit != old.Unit || max(metric.Per, 1) != max(old.Per, 1)) {
+		return fault.Conflict.New("the plan already counts %s as the %s in %s of %d", old.Name, old.Function, old.Unit, max(old.Per, 1)).With("field", "metric")
+	}
+	old.Prices = append(slices.DeleteFunc(old.Prices, func(p *pb.UsagePrice) bool { return p.Asset == price.Asset }), price)
+	return nil
+}
+
+// currentPlans returns the versions of a resource's plans that are in force or will be.
+func currentPlans(v *visit, resource string, now int64) (plans []*pb.UsagePlan, err error) {
+	all, err := fetchAll("plan versions", v.plansOf(resource, ""))
+	for i, plan := range all {
+		replaced := slices.ContainsFunc(all[i+1:], func(later *pb.UsagePlan) bool { return later.Name == plan.Name && later.FromUnixNanos <= now })
+		if !replaced {
+			plans = append(plans, plan)
+		}
+	}
+	return plans, err
+}
+
+func (v *visit) failedUsage(resource string) fetchFunc[*pb.FailedUsage] {
+	return func(cursor string, limit uint32) ([]*pb.FailedUsage, string, error) {
+		res, err := v.usage.Failed(v.Context(), &pb.FailedUsageRequest{Resource: resource, Cursor: cursor, Limit: limit})
+		return res.GetFailed(), res.GetCursor(), err
+	}
+}
+
+// failureReasons explain the reasons of failed usage records.
+var failureReasons = map[string]string{
+	"no-project": "The project does not exist.", "old-project": "The usage is older than the project.", "no-plan": "The plan does not exist.",
+	"no-price": "The plan has no price in the payer's asset.", "no-metric": "The plan counts none of its measures.",
+	"negative": "It would make a total negative.", "late": "Its month is closed.", "future": "It ends in the future.",
+	"digits": "A measure has too many decimals.", "too-large": "A quantity is too large.",
+}

@@ -1,0 +1,200 @@
+package web
+
+import (
+	"slices"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+const (
+	// searchRows is how many results of each kind a search shows.
+	searchRows = 10
+	// A search examines this many projects, of drives' files, and of the newest jobs in queues.
+	searchedProjects, searchedFiles, searchedJobs = 5000, 5000, 2000
+	// searchedPlaces limits the drives and the queues that it looks into.
+	searchedPlaces = 20
+)
+
+// searched returns the text that the user searches for.
+func (v *visit) searched() string { return strings.TrimSpace(v.URL.Query().Get("q")) }
+
+// matches reports whether one of texts contains wanted, ignoring case.
+func matches(wanted string, texts ...string) bool {
+	wanted = strings.ToLower(wanted)
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), wanted) })
+}
+
+// hit is a search result.
+type hit struct{ Address, Name, Detail, State string }
+
+// results are the hits of one kind.
+type results struct {
+	Kind string
+	Hits []hit
+	// Partial reports that there may be more hits, which a search at More can find.
+	Partial bool
+	More    string
+}
+
+func (r *results) add(h hit) {
+	switch {
+	case slices.Contains(r.Hits, h):
+	case len(r.Hits) == searchRows:
+		r.Partial = true
+	default:
+		r.Hits = append(r.Hits, h)
+	}
+}
+
+// scan passes up to most items to visit, and notes if there are more.
+func scan[T any](r *results, most, batch int, fetch fetchFunc[T], visit func(T)) (seen int, err error) {
+	for cursor := ""; seen < most; {
+		items, next, err := fetch(cursor, uint32(min(batch, most-seen)))
+		if err != nil {
+			return seen, err
+		}
+		for _, item := range items {
+			visit(item)
+		}
+		if seen, cursor = seen+max(len(items), 1), next; cursor == "" {
+			return seen, nil
+		}
+		if len(items) == 0 { // the API examined many items that the user may not see
+			seen += batch
+		}
+	}
+	r.Partial = true
+	return seen, nil
+}
+
+// searchPage shows what was found.
+type searchPage struct {
+	Text    string
+	Results []results
+}
+
+func search(v *visit) error {
+	page := searchPage{Text: v.searched()}
+	if page.Text == "" {
+		return v.show("search", "Search", "", page)
+	}
+	for _, kind := range []struct {
+		name, more string
+		find       func(*visit, *results, string) error
+	}{
+		{"Users", address("/users/", "q", page.Text), searchUsers},
+		{"Projects", address("/projects/", "q", page.Text), searchProjects},
+		{"Accounts", address("/accounts/", "q", page.Text), searchAccounts},
+		{"Jobs", address("/jobs/", "q", page.Text), searchJobs},
+		{"Files", "/files/", searchFiles},
+	} {
+		r := results{Kind: kind.name, More: kind.more}
+		if err := kind.find(v, &r, page.Text); err != nil && !isHidden(err) {
+			return err
+		}
+		if len(r.Hits) > 0 || r.Partial {
+			page.Results = append(page.Results, r)
+		}
+	}
+	return v.show("search", "Search", "", page)
+}
+
+func searchUsers(v *visit, r *results, text string) error {
+	_, err := scan(r, maxUserFetches*maxNodes, maxNodes, v.people("/user"), func(p person) {
+		if p.Path != "" && matches(text, p.Path, p.Name, p.Email) {
+			r.add(hit{Address: pageOf(p.Path), Name: p.Path, Detail: strings.TrimSpace(p.Name + " " + p.Email)})
+		}
+	})
+	return err
+}
+
+func searchProjects(v *visit, r *results, text string) error {
+	_, err := scan(r, searchedProjects, maxItems, v.projectsIn(&pb.ProjectsRequest{}), func(p *pb.ProjectDescription) {
+		if matches(text, p.Path, p.Title) {
+			r.add(hit{Address: pageOf(p.Path), Name: p.Title, Detail: p.Path})
+		}
+	})
+	return err
+}
+
+func searchAccounts(v *visit, r *results, text string) error {
+	var found []string
+	_, err := scan(r, maxNodes, maxNodes, func(cursor string, limit uint32) ([]*pb.Node, string, error) {
+		res, err := v.acl.List(v.Context(), &pb.ListRequest{Path: "/account", Recursive: true, Cursor: cursor, Limit: limit})
+		return res.GetNodes(), res.GetCursor(), err
+	}, func(n *pb.Node) {
+		if n.Kind == "account" && matches(text, n.Path) {
+			found = append(found, n.Path)
+		}
+	})
+	if err != nil || len(found) == 0 {
+		return err
+	}
+	may, err := v.acl.CheckMany(v.Context(), &pb.CheckManyRequest{Paths: found, Operations: []string{"Read"}})
+	for i, allowed := range may.GetAllowed() {
+		if allowed != 0 {
+			r.add(hit{Address: pageOf(found[i]), Name: found[i]})
+		}
+	}
+	return err
+}
+
+// searchJobs finds any job by its id and the user's own by name, and searches the newest for the rest.
+func searchJobs(v *visit, r *results, text string) error {
+	add := func(j *pb.JobDescription) {
+		h := hit{Address: "/jobs/" + j.Id, Name: strings.TrimSpace(j.Name + " " + j.Id), Detail: j.Submitter, State: j.State}
+		if j.Outcome != "" {
+			h.State = j.Outcome
+		}
+		r.add(h)
+	}
+	one, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: text})
+	if err == nil {
+		add(one)
+		return nil
+	}
+	if !isHidden(err) && !isInvalid(err) {
+		return err
+	}
+	if _, err := scan(r, 1, 1, v.jobsOf(&pb.JobsRequest{Name: text}), add); err != nil && !isInvalid(err) {
+		return err
+	}
+	r.Partial = false // a name is unique
+	addNamed := func(j *pb.JobDescription) {
+		if matches(text, j.Name) {
+			add(j)
+		}
+	}
+	if _, err := scan(r, maxItems, maxItems, v.jobsOf(&pb.JobsRequest{}), addNamed); err != nil {
+		return err
+	}
+	queues, more, err := v.queues("", searchedPlaces)
+	r.Partial = r.Partial || more != ""
+	queues = slices.DeleteFunc(queues, func(q *pb.QueueDescription) bool { return q.CountsHidden })
+	for _, q := range queues {
+		if _, err := scan(r, searchedJobs/len(queues), maxItems, v.jobsOf(&pb.JobsRequest{Queue: q.Path}), addNamed); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+func searchFiles(v *visit, r *results, text string) error {
+	all, more, err := v.drivesUnder("")("", searchedPlaces)
+	r.Partial = more != ""
+	for _, drive := range all {
+		if matches(text, drive.Path) {
+			r.add(hit{Address: filePage(drive.Path), Name: drive.Path})
+		}
+		_, err := scan(r, searchedFiles/len(all), maxItems, v.filesIn(drive.Path+"/", true), func(f *pb.DriveFile) {
+			if matches(text, fileName(f.Path)) || f.Path == text {
+				r.add(hit{Address: filePage(f.Path), Name: fileName(f.Path), Detail: parentFolder(f.Path)})
+			}
+		})
+		if err != nil && !isHidden(err) {
+			return err
+		}
+	}
+	return err
+}
