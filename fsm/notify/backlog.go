@@ -89,7 +89,7 @@ func retry(tx *command.Tx, req *pb.RetryNotificationsRequest) (*pb.RetryNotifica
 		d.schedule(tx, m, tx.Time)
 		res.Queued++
 	}
-	d.failures, d.retryAt = 0, 0
+	d.resume(tx)
 	destinations.Put(tx.Tx, d)
 	return res, nil
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"math"
 	"slices"
 
 	"acquired/fsm/acl"
@@ -16,16 +17,15 @@ import (
 // RecordDeliveries records what the leader has sent to a destination, and what it failed to send.
 var RecordDeliveries = command.Since(3, command.Define(&Commands, "notify.record_deliveries", command.Internal, recordDeliveries))
 
-// A backoff starts at a second and doubles with each failure, up to these limits.
 const (
-	maxDestinationBackoff = 5 * 60 * calendar.Second
-	maxMessageBackoff     = 3600 * calendar.Second
+	maxBackoff = 5 * 60 * calendar.Second
 	// maxAttempts takes about three days.
-	maxAttempts = 84
+	maxAttempts = 870
 )
 
-func backoff(failures uint32, limit int64) int64 {
-	return min(calendar.Second<<min(failures-1, 20), limit)
+// backoff starts at a second and doubles with each failure, of a message or of a destination.
+func backoff(failures uint32) int64 {
+	return min(int64(calendar.Second)<<min(failures-1, 20), maxBackoff)
 }
 
 // Due returns up to n messages that are to be sent by the log time now.
@@ -79,7 +79,7 @@ func recordDeliveries(tx *command.Tx, req *statev1.RecordDeliveriesRequest) (*st
 	}
 	if current && req.Error != "" {
 		d.failures++
-		d.Error, d.retryAt = req.Error, tx.Time+backoff(d.failures, maxDestinationBackoff)
+		d.Error, d.retryAt = req.Error, tx.Time+backoff(d.failures)
 	}
 	destinations.Put(tx.Tx, d)
 	return &statev1.RecordDeliveriesResponse{}, nil
@@ -108,8 +108,21 @@ func (d *Destination) record(tx *command.Tx, result *statev1.Delivery) {
 		if result.Outcome == statev1.Delivery_REJECTED || m.attempts >= maxAttempts {
 			d.fail(tx, m, result.Error)
 		} else {
-			d.schedule(tx, m, tx.Time+backoff(m.attempts, maxMessageBackoff))
+			d.schedule(tx, m, tx.Time+backoff(m.attempts))
 		}
+	}
+}
+
+// maxResumed bounds the work of resume. Further messages are due within maxBackoff anyway.
+const maxResumed = 1000
+
+// resume makes the destination and its deferred messages due now, after an operator has fixed something.
+func (d *Destination) resume(tx *command.Tx) {
+	d.endBackoff()
+	for _, m := range first(between(tx, position{queue: d.queue, due: tx.Time + 1}, math.MaxInt64), maxResumed) {
+		messages.Delete(tx.Tx, m.position)
+		d.Pending--
+		d.schedule(tx, m, tx.Time)
 	}
 }
 

@@ -126,7 +126,7 @@ func withSettings(tx *command.Tx, name string, settings Settings) (d Destination
 	if !exists {
 		d.queue = 2 * d.Version
 	}
-	d.endBackoff()
+	d.resume(tx)
 	return d, nil
 }
 

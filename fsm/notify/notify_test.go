@@ -138,7 +138,7 @@ func TestBackoffAndRetry(t *testing.T) {
 			t.Fatalf("due before %d s: %v, and then: %v; want none, and then %s", seconds, early, due, before[0].ID)
 		}
 	}
-	for range 81 {
+	for range 867 {
 		s.wantCounts(1, 0, 0, 0)
 		s.report(statev1.Delivery_DEFERRED, "")
 	}
@@ -150,6 +150,7 @@ func TestBackoffAndRetry(t *testing.T) {
 func TestNewSettingsEndTheBackoffAndKeepTheMessages(t *testing.T) {
 	emit := emitter(t)
 	s := newSite(t)
+	emit(s, toAda)
 	stale := s.report(statev1.Delivery_DEFERRED, "connection refused")
 	emit(s, toAda)
 	if d, due := s.mail(0); d.Error != "connection refused" || len(due) != 0 {
@@ -157,8 +158,8 @@ func TestNewSettingsEndTheBackoffAndKeepTheMessages(t *testing.T) {
 	}
 	s.putMail()
 	fsmtest.Must(s.Cluster, notify.RecordDeliveries, stale)
-	if d, due := s.mail(0); d.Error != "" || len(due) != 1 {
-		t.Fatalf("error %q and %d due, want no error and 1", d.Error, len(due))
+	if d, due := s.mail(0); d.Error != "" || len(due) != 2 {
+		t.Fatalf("error %q and %d due, want no error and 2", d.Error, len(due))
 	}
 	fsmtest.Must(s.Operator, notify.RemoveDestination, &pb.RemoveDestinationRequest{Name: notify.Mail})
 	s.putMail()
