@@ -19,6 +19,9 @@ var Import = command.Since(3, command.Audited(command.Define(&Commands, "usage.i
 // have their own lines and no bills. No plan's name can contain "#".
 const unchargedSuffix = "#uncharged"
 
+// maxImportMonths is the age of the oldest history that can be loaded.
+const maxImportMonths = 360
+
 func isUncharged(plan string) bool { return strings.HasSuffix(plan, unchargedSuffix) }
 
 func mayImport(r kv.Reader, req *pb.ImportUsageRequest) ([]command.Need, error) {
@@ -110,8 +113,8 @@ func (c *counting) keepImported(resource uint64, month int64) (reason string) {
 	if c.tx.Time < recordKeptUntil(c.tx, resource, month) {
 		return ""
 	}
-	if c.tx.Time-month > maxMonths*31*calendar.Day {
-		return "the record is more than " + strconv.Itoa(maxMonths) + " months old"
+	if c.tx.Time-month > maxImportMonths*31*calendar.Day {
+		return "the record is more than " + strconv.Itoa(maxImportMonths) + " months old"
 	}
 	if c.usedMonths[resource] == nil {
 		used := make(map[int64]bool)

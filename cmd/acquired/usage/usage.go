@@ -21,7 +21,7 @@ func Command(g *cli.Globals) *cobra.Command {
 			append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g))...))
 	noun.AddCommand(correctionCommands(g)...)
 	noun.AddCommand(cli.Commands(g, verbs)...)
-	noun.AddCommand(statementCommand(g), exportCommand(g))
+	noun.AddCommand(statementCommand(g), exportCommand(g), importCommand(g))
 	return noun
 }
 

@@ -1,0 +1,197 @@
+package accounting
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/cmd/acquired/slurm/sacct"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/usagejson"
+)
+
+var fieldNames = []string{"id", "account", "consumer", "instance", "space", "region", "start", "end", "elapsed"}
+
+// mapping turns rows into records. In a field, "a+b" joins columns and "a|b" is the first that has a
+// value. A measure is a product of columns and numbers.
+type mapping struct {
+	fields, measures map[string]string
+	source           string
+	zone             *time.Location
+	endExclusive     bool
+	// check, if set, returns why a row is not counted.
+	check func(row) error
+	// seen counts identical rows, which are separate records in a table without ids.
+	seen map[[16]byte]int32
+}
+
+// compile checks the mapping, and returns the columns that it requires.
+func (m *mapping) compile() (required [][]string, err error) {
+	if len(m.measures) == 0 || m.fields["end"] == "" && (m.fields["start"] == "" || m.fields["elapsed"] == "") {
+		return nil, errors.New("a table requires --measure NAME=COLUMN, and --map for end or for start and elapsed")
+	}
+	m.seen = make(map[[16]byte]int32)
+	for _, name := range slices.Sorted(maps.Keys(m.fields)) {
+		if !slices.Contains(fieldNames, name) {
+			return nil, fmt.Errorf("--map %s: the fields are %s", name, strings.Join(fieldNames, ", "))
+		}
+		m.fields[name] = strings.ToLower(m.fields[name])
+		for part := range strings.SplitSeq(m.fields[name], "+") {
+			required = append(required, strings.Split(part, "|"))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.measures)) {
+		m.measures[name] = strings.ToLower(m.measures[name])
+		for factor := range strings.SplitSeq(m.measures[name], "*") {
+			if !decimal.MatchString(factor) {
+				required = append(required, []string{factor})
+			}
+		}
+	}
+	return required, nil
+}
+
+func isNull(cell string) bool {
+	return slices.Contains([]string{"", "NULL", "NONE", "None", "undefined"}, cell)
+}
+
+func (m *mapping) field(r row, name string) string {
+	if m.fields[name] == "" {
+		return ""
+	}
+	var parts []string
+	for part := range strings.SplitSeq(m.fields[name], "+") {
+		for column := range strings.SplitSeq(part, "|") {
+			if cell := r.get(column); !isNull(cell) {
+				parts = append(parts, cell)
+				break
+			}
+		}
+	}
+	return strings.Join(parts, "-")
+}
+
+func (m *mapping) convert(r row) Line {
+	if m.check != nil {
+		if err := m.check(r); err != nil {
+			return Line{Err: err}
+		}
+	}
+	record := &pb.UsageRecord{
+		Source: m.source, Id: m.field(r, "id"), Instance: cmp.Or(m.field(r, "instance"), "jobs"),
+		Consumer: m.field(r, "consumer"), Space: m.field(r, "space"), Region: m.field(r, "region"),
+	}
+	if m.fields["id"] == "" {
+		record.Id = m.contentID(r)
+	}
+	if err := m.setPeriod(record, r); err != nil {
+		return Line{Err: err}
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.measures)) {
+		product := big.NewRat(1, 1)
+		for factor := range strings.SplitSeq(m.measures[name], "*") {
+			cell := factor
+			if !decimal.MatchString(factor) {
+				cell = r.get(factor)
+			}
+			n, err := parseQuantity(cell)
+			if err != nil {
+				return Line{Err: fmt.Errorf("%s: %w", factor, err)}
+			}
+			product.Mul(product, n)
+		}
+		record.Measures = append(record.Measures, &pb.UsageMeasure{Name: name, Quantity: FormatDecimal(product)})
+	}
+	return Line{Record: record, Account: m.field(r, "account")}
+}
+
+// contentID identifies a row by its cells, whatever the order of the columns.
+func (m *mapping) contentID(r row) string {
+	h := sha256.New()
+	for _, column := range slices.Sorted(maps.Keys(r.index)) {
+		if cell := r.get(column); !isNull(cell) {
+			fmt.Fprintf(h, "%s=%s\x00", column, cell)
+		}
+	}
+	hash := [16]byte(h.Sum(nil))
+	m.seen[hash]++
+	return fmt.Sprintf("%x-%d", hash, m.seen[hash])
+}
+
+func (m *mapping) setPeriod(record *pb.UsageRecord, r row) (err error) {
+	var start, end int64
+	if start, err = m.parseTime(m.field(r, "start")); err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
+	if end, err = m.parseTime(m.field(r, "end")); err != nil {
+		return fmt.Errorf("end: %w", err)
+	}
+	if elapsed := m.field(r, "elapsed"); end == 0 && start != 0 && elapsed != "" {
+		seconds, err := parseQuantity(elapsed)
+		if err != nil || seconds.Sign() < 0 || seconds.Cmp(big.NewRat(1e9, 1)) > 0 {
+			return fmt.Errorf("elapsed: %.60q is not a duration", elapsed)
+		}
+		end = start + new(big.Int).Quo(seconds.Num(), seconds.Denom()).Int64()*int64(time.Second)
+	}
+	switch {
+	case end == 0:
+		return errors.New("the row has no end time")
+	case end < start:
+		return errors.New("the usage ends before it starts")
+	case m.endExclusive && end > start:
+		end -= int64(time.Millisecond)
+	}
+	record.StartUnixNanos, record.EndUnixNanos = start, end
+	return nil
+}
+
+// parseTime returns Unix nanoseconds, or 0 for no time.
+func (m *mapping) parseTime(cell string) (int64, error) {
+	if cell == "0" {
+		return 0, nil
+	}
+	nanos, err := usagejson.Time(cell)
+	if err == nil {
+		return nanos, nil
+	}
+	for _, layout := range [...]string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if at, wrong := time.ParseInLocation(layout, strings.Replace(cell, " ", "T", 1), cmp.Or(m.zone, time.UTC)); wrong == nil {
+			if m.zone == nil {
+				return 0, sacct.ErrNoZone
+			}
+			return usagejson.Time(at.Format(time.RFC3339Nano))
+		}
+	}
+	return 0, err
+}
+
+var (
+	decimal  = regexp.MustCompile(`^[-+]?(\d{1,40}\.?\d{0,40}|\.\d{1,40})([eE][-+]?\d{1,2})?$`)
+	duration = regexp.MustCompile(`^(\d+-)?\d+:\d\d:\d\d$`)
+)
+
+// parseQuantity reads a decimal number, or a duration in seconds.
+func parseQuantity(cell string) (*big.Rat, error) {
+	if duration.MatchString(cell) {
+		seconds, err := sacct.Seconds(cell)
+		return big.NewRat(seconds, 1), err
+	}
+	if !decimal.MatchString(cell) {
+		return nil, fmt.Errorf("%.60q is not a number such as 1234.5, or a duration such as 12:30:00", cell)
+	}
+	n, _ := new(big.Rat).SetString(cell)
+	return n, nil
+}
+
+// FormatDecimal writes a sum or product of decimal numbers exactly.
+func FormatDecimal(n *big.Rat) string {
+	digits, _ := n.FloatPrec()
+	return n.FloatString(digits)
+}

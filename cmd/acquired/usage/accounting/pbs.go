@@ -1,0 +1,128 @@
+package accounting
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/usagejson"
+)
+
+// readPBS reads the log of PBS Professional, OpenPBS or Torque: "time;type;job id;name=value ...".
+func readPBS(in *lineReader, o Options, handle func(Line) error) error {
+	for {
+		text, err := in.next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		l := parsePBS(text, o.source())
+		l.Number = in.number
+		if err := handle(l); err != nil {
+			return err
+		}
+	}
+}
+
+var pbsAttribute = regexp.MustCompile(`([^\s=]+)=("[^"]*"|'[^']*'|\S*)`)
+
+func parsePBS(text, source string) Line {
+	parts := strings.SplitN(text, ";", 4)
+	switch {
+	case len(parts) < 4 || len(parts[1]) != 1:
+		return Line{Err: errors.New(`expected "time;type;job id;attributes"`)}
+	case parts[1] == "R":
+		return Line{Err: Skip{Reason: "a requeued run: only the job's E record is counted"}}
+	case parts[1] != "E":
+		return Line{Err: Skip{"an event other than the end of a job", true}}
+	case strings.Contains(parts[2], "[]"):
+		return Line{Err: Skip{"an array, whose subjobs are charged", true}}
+	}
+	a := make(map[string]string)
+	for _, found := range pbsAttribute.FindAllStringSubmatch(parts[3], -1) {
+		a[found[1]] = strings.Trim(found[2], `"'`)
+	}
+	if a["start"] == "" || a["start"] == "0" {
+		return Line{Err: errNotStarted}
+	}
+	if a["resources_used.walltime"] == "" {
+		return Line{Err: errors.New("the job has no resources_used.walltime")}
+	}
+	wall, errWall := parseQuantity(a["resources_used.walltime"])
+	start, errStart := usagejson.Time(a["start"])
+	end, errEnd := usagejson.Time(a["end"])
+	if err := cmp.Or(errWall, errStart, errEnd); err != nil {
+		return Line{Err: err}
+	}
+	// What was allocated comes before what was requested.
+	cores := cmp.Or(sumChunks(a["exec_vnode"], "ncpus", 0), countSlots(a["exec_host"]), count(a["Resource_List.ncpus"]),
+		sumChunks(a["Resource_List.select"], "ncpus", 1), sumChunks(a["Resource_List.nodes"], "ppn", 1), count(a["Resource_List.procs"]))
+	gpus := cmp.Or(sumChunks(a["exec_vnode"], "ngpus", 0), countSlots(a["exec_gpus"]), count(a["Resource_List.ngpus"]),
+		sumChunks(a["Resource_List.select"], "ngpus", 0), sumChunks(a["Resource_List.nodes"], "gpus", 0), count(a["Resource_List.gpu"]))
+	if cores == 0 {
+		return Line{Err: fmt.Errorf("job %s has no number of cores", parts[2])}
+	}
+	measure := func(name string, n int64) *pb.UsageMeasure {
+		return &pb.UsageMeasure{Name: name, Quantity: FormatDecimal(new(big.Rat).Mul(wall, big.NewRat(n, 1)))}
+	}
+	return Line{
+		Account: cmp.Or(a["account"], strings.TrimPrefix(a["project"], "_pbs_project_default"), a["group"]),
+		Record: &pb.UsageRecord{
+			Source: source, Id: parts[2] + "-" + a["start"], Instance: cmp.Or(a["queue"], "jobs"), Consumer: a["user"],
+			StartUnixNanos: start, EndUnixNanos: end,
+			Measures: []*pb.UsageMeasure{measure("billing", cores), measure("core", cores), measure("gpu", gpus), measure("wall", 1)},
+		},
+	}
+}
+
+// count returns 0 for anything but a whole number.
+func count(text string) int64 {
+	n, err := strconv.ParseUint(text, 10, 24)
+	if err != nil {
+		return 0
+	}
+	return int64(n)
+}
+
+// sumChunks adds up a resource in a list such as "2:ncpus=8+1:ncpus=4" or "(a:ncpus=8)+(b:ncpus=4)".
+// A chunk that does not name the resource has the default.
+func sumChunks(list, resource string, byDefault int64) (sum int64) {
+	for _, chunk := range strings.FieldsFunc(list, func(r rune) bool { return r == '+' }) {
+		items, each := strings.Split(strings.TrimSuffix(chunk, ")"), ":"), byDefault
+		for _, item := range items {
+			if value, ok := strings.CutPrefix(item, resource+"="); ok {
+				each = count(value)
+			}
+		}
+		sum += cmp.Or(count(items[0]), 1) * each
+	}
+	return sum
+}
+
+// countSlots counts the slots of a list such as "a/0+a/1", "a/0*8" or "a/0-3,6".
+func countSlots(list string) (sum int64) {
+	for host := range strings.SplitSeq(list, "+") {
+		_, slots, ok := strings.Cut(host, "/")
+		if !ok {
+			continue
+		}
+		for slot := range strings.SplitSeq(slots, ",") {
+			if _, n, ok := strings.Cut(slot, "*"); ok {
+				sum += count(n)
+			} else if first, last, ok := strings.Cut(slot, "-"); ok {
+				sum += max(0, count(last)-count(first)+1)
+			} else {
+				sum++
+			}
+		}
+	}
+	return sum
+}

@@ -1,0 +1,220 @@
+package usage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/usage/accounting"
+	pb "acquired/proto/acquired/v1"
+)
+
+// maxCalls is how many batches are in flight, which bounds the importer's memory.
+const maxCalls = 3
+
+// importer sends the records of an accounting file.
+type importer struct {
+	*importFlags
+	// projects has the projects of each account name, in lower case.
+	projects map[string][]string
+	// open is the start of the oldest month that takes records.
+	open     int64
+	measures []string
+	digits   int
+
+	mu      sync.Mutex // guards notes and summary
+	notes   io.Writer
+	summary importSummary
+}
+
+// prepare reads the plan, the open month and the projects.
+func (im *importer) prepare(ctx context.Context, c *client.Client) error {
+	plans, err := c.Usage.Plans(ctx, &pb.PlansRequest{Resource: im.resource, Name: im.plan, Limit: 1000})
+	if err != nil {
+		return err
+	}
+	if len(plans.Plans) == 0 {
+		return cli.Usage("%s has no plan %s", im.resource, im.plan)
+	}
+	for _, plan := range plans.Plans {
+		im.digits = max(im.digits, int(plan.Digits))
+		for _, m := range plan.Metrics {
+			im.measures = append(im.measures, m.Name)
+			for _, term := range m.Terms {
+				im.measures = append(im.measures, term.Measures...)
+			}
+		}
+	}
+	if !im.history {
+		terms, err := c.Usage.Terms(ctx, &pb.UsageTermsRequest{})
+		if err != nil {
+			return err
+		}
+		open, _ := time.Parse("2006-01", terms.OpenMonth)
+		im.open = open.UnixNano()
+	}
+	return im.loadProjects(ctx, c)
+}
+
+// loadProjects names accounts as the Slurm connector does.
+func (im *importer) loadProjects(ctx context.Context, c *client.Client) (err error) {
+	im.projects = make(map[string][]string)
+	annotated := make(map[string][]string)
+	for req := (&pb.ExportRequest{Path: "/project"}); ; {
+		page, err := c.Acl.Export(ctx, req)
+		if err != nil {
+			return err
+		}
+		for _, n := range page.Nodes {
+			name, isProject := strings.CutPrefix(n.Node.Path, "/project/")
+			if !isProject {
+				continue
+			}
+			name = strings.ToLower(strings.ReplaceAll(name, "/", "."))
+			im.projects[name] = append(im.projects[name], n.Node.Path)
+			for _, a := range n.Annotations {
+				if name := strings.ToLower(a.GetText()); a.Tag == "slurm-account" {
+					annotated[name] = append(annotated[name], n.Node.Path)
+				}
+			}
+		}
+		if req.Cursor = page.Cursor; req.Cursor == "" {
+			break
+		}
+	}
+	for name, projects := range annotated { // whoever may annotate a project must not take another's usage
+		im.projects[name] = slices.Compact(slices.Sorted(slices.Values(append(projects, im.projects[name]...))))
+	}
+	for name, text := range im.accounts {
+		project, err := cli.ParsePath(text)
+		if err != nil {
+			return err
+		}
+		im.projects[strings.ToLower(name)] = []string{project}
+	}
+	if im.project != "" {
+		im.project, err = cli.ParsePath(im.project)
+	}
+	return err
+}
+
+func (im *importer) run(ctx context.Context, c *client.Client, in io.Reader) error {
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(maxCalls)
+	var batch []accounting.Line
+	flush := func() {
+		if full := batch; len(full) > 0 && !im.dryRun {
+			calls.Go(func() error { return im.sendBatch(ctx, c, full) })
+		}
+		batch = nil
+	}
+	err := accounting.Read(in, im.Options, func(l accounting.Line) error {
+		if im.admit(&l) {
+			batch = append(batch, l)
+		}
+		if len(batch) == maxRecords {
+			flush()
+		}
+		return ctx.Err()
+	})
+	flush()
+	defer clearLine(im.notes)
+	if err := calls.Wait(); err != nil {
+		return cli.WithHint(err, "it is safe to run the import again")
+	}
+	if err != nil {
+		return cli.Usage("%w", err)
+	}
+	return nil
+}
+
+// admit counts a line, completes its record, and reports whether to send it.
+func (im *importer) admit(l *accounting.Line) bool {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	s := &im.summary
+	if s.Lines++; s.Lines%10_000 == 0 && cli.IsTerminal(im.notes) {
+		fmt.Fprintf(im.notes, "\r%d lines read, %d records counted", s.Lines, s.Counted)
+	}
+	if skip, ok := errors.AsType[accounting.Skip](l.Err); ok {
+		if s.Skipped++; !skip.Part || im.listAll {
+			im.note(l.Number, "skipped", skip.Reason)
+		}
+		return false
+	}
+	if l.Err == nil {
+		l.Err = im.complete(l)
+		s.add(l.Account, l.Record)
+	}
+	if l.Err != nil {
+		s.Refused++
+		im.note(l.Number, "refused", l.Err.Error())
+	}
+	return l.Err == nil
+}
+
+// complete gives a record its project, resource and plan, or returns why it must not be sent.
+func (im *importer) complete(l *accounting.Line) error {
+	r, projects := l.Record, im.projects[strings.ToLower(l.Account)]
+	r.Resource, r.Plan = im.resource, im.plan
+	switch {
+	case len(projects) > 1:
+		return fmt.Errorf("the account %q could be %s: choose with --account", l.Account, strings.Join(projects, " or "))
+	case len(projects) == 1:
+		r.Project = projects[0]
+	case im.project == "":
+		return fmt.Errorf("the account %q has no project: create one, or use --account or --project", l.Account)
+	default:
+		r.Project = im.project
+	}
+	switch {
+	case r.EndUnixNanos < im.open:
+		return errors.New("its month is closed: use --history, with --charge to bill it")
+	case l.Inexact != "" && !im.noConnector:
+		return fmt.Errorf("%s, so the Slurm connector could count the job again: use --no-connector if it does not report this job", l.Inexact)
+	case !slices.ContainsFunc(r.Measures, func(m *pb.UsageMeasure) bool { return slices.Contains(im.measures, m.Name) }):
+		return fmt.Errorf("the plan %s counts none of its measures, such as %s", im.plan, r.Measures[0].Name)
+	}
+	for _, m := range r.Measures {
+		if _, fraction, _ := strings.Cut(m.Quantity, "."); len(fraction) > im.digits {
+			return fmt.Errorf("%s is %s, and the plan %s allows %d digits after the point", m.Name, m.Quantity, im.plan, im.digits)
+		}
+	}
+	return nil
+}
+
+func (im *importer) sendBatch(ctx context.Context, c *client.Client, batch []accounting.Line) error {
+	res, err := im.send(ctx, c, cli.Described(batch, func(l accounting.Line) *pb.UsageRecord { return l.Record }))
+	if err != nil {
+		return fmt.Errorf("from line %d: %w", batch[0].Number, cli.HintVisible(err))
+	}
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	s := &im.summary
+	counters := map[string]*int{"counted": &s.Counted, "duplicate": &s.Duplicate, "failed": &s.Failed, "refused": &s.Refused}
+	for i, result := range res.Results {
+		*counters[result.State]++
+		if result.Differs {
+			s.Differing++
+		}
+		if result.Differs || result.Reason != "" {
+			im.note(batch[i].Number, result.State, cmp.Or(result.Reason, "it differs from the record that was counted under the id "+batch[i].Record.Id+", which stands"))
+		}
+	}
+	return nil
+}
+
+func (im *importer) note(line int, state, reason string) {
+	clearLine(im.notes)
+	fmt.Fprintf(im.notes, "line %d: %s: %s\n", line, state, cli.Printable(reason))
+}
