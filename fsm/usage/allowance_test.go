@@ -95,6 +95,9 @@ func TestAllowanceOnAFrozenAccountPaysAndDoesNotGrow(t *testing.T) {
 	e.resize(&pb.AllowanceSize{Want: 500, Keep: 60}, "60 0 0")
 	e.ran("2026-03-02T00:00:00Z billing=70")
 	e.wantBill("2026-03", "70.00", "60.00")
+	if s := e.statementIn(e.Operator, "2026-03"); s.Payments != "60.00" || s.ClosingBalance != "10.00" {
+		t.Errorf("got the statement %v, want payments of 60.00 and a balance of 10.00", s)
+	}
 	e.verify()
 }
 

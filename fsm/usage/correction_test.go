@@ -417,7 +417,7 @@ func TestImportHistory(t *testing.T) {
 	wantText(t, "without charging", e.load(false, free...), "counted, counted, counted")
 	wantText(t, "with charging", e.load(true, charged, "store 2025-02-05T00:00:00Z calls=1 plan=none"), "counted, refused no-plan")
 	e.wait(2)
-	wantText(t, "again", e.load(true, free[0], charged), "duplicate, duplicate")
+	wantText(t, "again", e.load(false, free[0], charged), "duplicate, duplicate")
 	e.wantUsed("2025-01", "calls=0 0, gib=5 6, gib-hours=24 0.24")
 	e.wantBill("2025-02", "1.00", "1.00")
 	e.void(store, "c")

@@ -152,7 +152,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 		}
 	}
 	if strict {
-		c.warning = c.warningFor(of, plan, quantities, s.end)
+		c.warning = cmp.Or(c.warningFor(of, plan, quantities, s.end), c.intervalWarning(of, plan, &r))
 		if r.fingerprint = s.fingerprint(); r.fingerprint != [16]byte{} {
 			fingerprints.Insert(c.tx.Tx, fingerprint{seenKey{key.resource, r.fingerprint}, r.key})
 		}
@@ -301,6 +301,9 @@ func (c *counting) set(s *series, all versions, metric string, level *big.Int, f
 	}
 	if !known {
 		c.begin(s)
+	}
+	for month, _ := calendar.Month(from); by.Sign() != 0 && month < c.open && (until == 0 || month < until); _, month = calendar.Month(month) {
+		c.saveClosed(s, month)
 	}
 	points.Put(c.tx.Tx, point{pointKey{s.id, metric, from}, level})
 	if by.Sign() == 0 {

@@ -78,6 +78,21 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 	return res, nil
 }
 
+// chargeHistory replaces a record that was loaded without a charge by one that is charged.
+func (c *counting) chargeHistory(s *sent, was record) (*pb.UsageResult, error) {
+	records.Delete(c.tx.Tx, was.key)
+	if was.fingerprint != [16]byte{} {
+		fingerprints.Delete(c.tx.Tx, seenKey{was.seen.resource, was.fingerprint})
+	}
+	if err := c.uncount([]record{was}); err != nil {
+		return nil, err
+	}
+	if reason := c.count(s, was.seen, how{imported: true}); reason != "" {
+		return nil, fault.Conflict.New("record %s cannot be charged (%s), so nothing of this call was counted", fault.Quote(s.id), reason).With("id", s.id)
+	}
+	return &pb.UsageResult{State: counted, Reason: c.warning}, nil
+}
+
 // importedMonth keeps the records that were imported into a month which is past its retention.
 type importedMonth struct {
 	key       resourceMonth

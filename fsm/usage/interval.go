@@ -67,6 +67,20 @@ func (c *counting) follow(s *series, m *metric, current, before *big.Int, start,
 	c.touch(s, month)
 }
 
+// intervalWarning returns a warning if a record ends more than is known to be running.
+func (c *counting) intervalWarning(s *series, plan *Plan, r *record) string {
+	month, _ := calendar.Month(r.key.end)
+	for i := range plan.metrics {
+		if m := &plan.metrics[i]; m.function == interval {
+			was, _ := totals.Get(c.tx, totalIn(s, m, month, 0))
+			if r.start >= was.since && r.quantities[plan.before(i)].Cmp(orZero(was.level)) > 0 {
+				return "this record ends more " + m.name + " than is running, which lowers the charge: send the missing start, or void it if it repeats a stop"
+			}
+		}
+	}
+	return ""
+}
+
 // refolded is the total of an interval that is worked out of records again, in any order.
 type refolded struct {
 	total

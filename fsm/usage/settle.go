@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -345,6 +346,9 @@ func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
 			}
 			if !l.key.paid {
 				l.n = l.at(at, l.key.ofMonth())
+				if _, m := all.revision(l.key.metric, l.key.revision); m.function == interval && l.n.Sign() < 0 && system.CurrentFormat(r) >= 3 {
+					l.n = new(big.Int) // a stop without its start earns no credit
+				}
 				add(l)
 			}
 		}

@@ -91,7 +91,7 @@ func (s *statement) asset(code string) *assetStatement {
 
 // addProject adds the bills of a project up to the month.
 func (s *statement) addProject(born uint64) {
-	charged := make(map[planOf]string) // the asset of each bill of the month that has a payer
+	charged := make(map[planOf]*bill) // the month's bills that have a payer
 	for b := range bills.Between(s.v, billKey{planOf: planOf{project: born}}, billKey{s.end, planOf{project: born}}) {
 		if b.key.month > s.month || !s.reads.Reads(tree.Ref{Path: b.projectPath, Born: born}) {
 			continue
@@ -105,7 +105,7 @@ func (s *statement) addProject(born uint64) {
 		case b.key.month == s.month:
 			s.addBill(shown, b.hasPayer())
 			if b.hasPayer() {
-				charged[b.key.planOf] = shown.Asset
+				charged[b.key.planOf] = &b
 			}
 		case b.hasPayer():
 			a := s.asset(shown.Asset)
@@ -126,6 +126,9 @@ func (s *statement) addBill(b *pb.UsageBill, charged bool) {
 		return statementLine{kind: kind, project: b.Project, resource: b.Resource, plan: b.Plan, period: b.Month}
 	}
 	for i, of := range b.Lines {
+		if of.Quantity == "0" && minorUnits(of.Amount).Sign() == 0 {
+			continue
+		}
 		l := line(kindUsage)
 		if of.Correction {
 			l = line(kindCorrection)
@@ -174,30 +177,6 @@ func (s *statement) addAt(at int64, asset string, l statementLine, amount *big.I
 		a.opening.Add(&a.opening, amount)
 	} else {
 		a.add(l, amount)
-	}
-}
-
-// addConsumers moves the usage whose records name a consumer from nobody to that person. Each
-// person's share is rounded down, like the lines of a bill.
-func (s *statement) addConsumers(born uint64, charged map[planOf]string) {
-	r := &reporting{v: s.v, by: []string{"consumer"}, rows: make(map[row]*sums), plans: make(map[planOf]versions), assets: make(map[billKey]string)}
-	for one := range seriesByProject.Scan(s.v, number(born), nil, false) {
-		// The series of jobs have their queue as the instance. They are on no bill: see addExpenses.
-		if asset := charged[one.planOf()]; asset != "" && one.consumer != "" && !strings.HasPrefix(one.instance, "/queue/") {
-			r.assets[billKey{s.month, one.planOf()}] = asset
-			r.add(&one, s.month, s.end)
-		}
-	}
-	for _, of := range r.order {
-		if of.correction {
-			continue
-		}
-		a, exact := s.asset(of.asset), r.rows[of].amount
-		share := new(big.Int).Mul(exact.Num(), tenTo(int(a.scale)))
-		if share.Div(share, exact.Denom()); share.Sign() != 0 {
-			a.byPerson.add(s.told.In(of.of[slices.Index(columns, "consumer")]), share)
-			a.byPerson.add("", share.Neg(share))
-		}
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
@@ -39,7 +41,7 @@ func centsOf(amounts ...string) int64 {
 }
 
 // TestStatementsAgreeWithTheLedger sends random usage over three months, with late records, voids,
-// price corrections, write-offs, changes of payer and an account that runs dry.
+// price corrections, write-offs, allocations, changes of payer and an account that runs dry.
 func TestStatementsAgreeWithTheLedger(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
@@ -47,6 +49,10 @@ func TestStatementsAgreeWithTheLedger(t *testing.T) {
 		e.account("/account/grant", "3.00")
 		e.pays(physics, "1000", "/account/grant")
 		e.project(physics + "/lab")
+		if e.account(pool, "100.00"); seed%2 == 0 {
+			e.grant(grantOf("4", "03-01", "04-10"))
+			e.grant(grantOf("2", "03-20", "05-20"))
+		}
 		closed := make(map[string]*pb.UsageAssetStatement)
 		var sent []*pb.UsageRecord
 		for now := instant("2026-03-05T00:00:00Z"); now.Month() < time.June; now = now.Add(time.Duration(1+random.IntN(60)) * time.Hour) {
@@ -55,9 +61,8 @@ func TestStatementsAgreeWithTheLedger(t *testing.T) {
 			r := e.record(fmt.Sprintf("store %s calls=%d", end, random.IntN(30000)-9000))
 			if random.IntN(4) == 0 {
 				r = e.record(fmt.Sprintf("vm %s gib=%d", end, random.IntN(3)))
-			} else {
-				r.Consumer = []string{"", "ada", "bo"}[random.IntN(3)]
 			}
+			r.Consumer = []string{"", "ada", "bo"}[random.IntN(3)]
 			r.Project += []string{"", "/lab"}[random.IntN(2)]
 			fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{r}})
 			sent = append(sent, r)
@@ -99,7 +104,7 @@ func TestStatementsAgreeWithTheLedger(t *testing.T) {
 			if centsOf(s.OpeningBalance) != balance || centsOf(s.Payments) != moved[month] {
 				t.Errorf("seed %d, %s: opening %s and payments %s, want %d and %d cents", seed, month, s.OpeningBalance, s.Payments, balance, moved[month])
 			}
-			if was := closed[month]; was != nil && (was.Charges != s.Charges || was.ClosingBalance != s.ClosingBalance) {
+			if was := closed[month]; was != nil && !proto.Equal(was, s) {
 				t.Errorf("seed %d: the statement of the closed month %s changed from %v to %v", seed, month, was, s)
 			}
 			for _, l := range s.Lines {
@@ -156,5 +161,46 @@ func TestStatementByPersonAndItsReaders(t *testing.T) {
 	for _, stranger := range []*fsmtest.Client{manager, e.cloud} {
 		_, err := fsmtest.Ask(stranger, usage.Statement, &pb.UsageStatementRequest{Project: physics})
 		wantFault(t, err, fault.NotFound, physics)
+	}
+}
+
+// warningOf submits a record, and returns the reason of its result.
+func (e *estate) warningOf(text string) string {
+	e.t.Helper()
+	return fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{e.record(text)}}).Results[0].Reason
+}
+
+func TestHistoryCanBeChargedLater(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.at("2026-05-10T00:00:00Z")
+	history := []string{"store 2026-03-03T10:00:00Z calls=20000 id=a", "vm 2026-03-03T10:00:00Z gib=1 id=b", "vm 2026-03-07T14:00:00Z gib=0 id=c"}
+	e.load(false, history...)
+	if got := e.warningOf(history[0]); !strings.Contains(got, "--history --charge") {
+		t.Errorf("submitting uncharged history: got %q, want a hint", got)
+	}
+	for range 2 {
+		e.load(true, history...)
+		e.settle()
+		e.wantBalance("/account/cloud", "2.00")
+		e.verify()
+	}
+}
+
+func TestStopWithoutStartEarnsNoCredit(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.put(&pb.UsagePlan{Resource: vm, Name: "old", WithoutPrice: "free", Revenue: []string{"/account/cloud"}, Metrics: []*pb.UsageMetric{{
+		Name: "now", Function: "interval", Per: 3_600_000, Before: product("was"), Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "1"}},
+	}}})
+	if got := e.warningOf("vm 2026-03-01T12:00:00Z plan=old now=0 was=1"); !strings.Contains(got, "missing start") {
+		t.Errorf("a stop without a start: got %q, want a warning", got)
+	}
+	e.wantBill("2026-03", "0.00", "0.00")
+	e.wantSubmit("counted", "vm 2026-03-01T08:00:00Z plan=old now=1 was=0")
+	e.settle()
+	e.wantBill("2026-03", "4.00", "4.00")
+	if got := e.warningOf("vm 2026-03-01T13:00:00Z plan=old now=0 was=1"); !strings.Contains(got, "repeats a stop") {
+		t.Errorf("a second stop: got %q, want a warning", got)
 	}
 }

@@ -73,7 +73,14 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 	}
 	key := seen(n.Born, s.source, s.id)
 	if was, ok := recordsSeen.Find(c.tx, key); ok {
-		return &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: was.key.id.Index}, nil
+		result := &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: was.key.id.Index}
+		if c.tx.Format >= 3 && !how.uncharged && !result.Differs && isUncharged(allSeries.Ref(c.tx, was.series).plan) {
+			if how.imported {
+				return c.chargeHistory(s, was)
+			}
+			result.Reason = "it was loaded as history and is not charged: send it with --history --charge to bill it"
+		}
+		return result, nil
 	}
 	var result *pb.UsageResult
 	var reason string

@@ -191,6 +191,7 @@ func (c *counting) adjust(s *series, m *metric, month, booked int64, by *big.Int
 		return
 	}
 	key := totalIn(s, m, month, booked)
+	c.saveClosed(s, key.month)
 	was, _ := totals.Get(c.tx, key)
 	totals.Put(c.tx.Tx, total{key: key, n: plus(was.n, by)})
 	c.adjustLine(s, key, by, nil)
@@ -282,6 +283,7 @@ func (c *counting) recountInterval(t staleTotal, survivors []record) {
 			is.add(&r, r.quantities[i], r.quantities[plan.before(i)], from, to)
 		}
 	}
+	c.saveClosed(t.s, t.month)
 	was, _ := totals.Get(c.tx, key)
 	if is.since == 0 {
 		totals.Delete(c.tx.Tx, key)

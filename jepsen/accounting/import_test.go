@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
 
-const projects = 200
+const projects = 100
 
 // writeJobs writes sacct rows of 2,000 users that ended in the last minutes.
 func writeJobs(w io.WriteCloser, first, count int) {
@@ -64,17 +64,19 @@ func BenchmarkImport(b *testing.B) {
 		go writeJobs(in, next, rows)
 		next += rows
 		cmd.Stderr = os.Stderr
+		began := time.Now()
 		out, err := cmd.Output()
+		b.Logf("%d rows in %v", rows, time.Since(began))
 		var summary struct{ Counted int }
 		if err != nil || json.Unmarshal(out, &summary) != nil || summary.Counted != rows {
 			b.Fatalf("counted %d of %d rows: %v", summary.Counted, rows, err)
 		}
 		return float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) / 1024
 	}
-	tenth, full := load(100_000), 0.0
+	var full float64
 	for b.Loop() {
 		full = load(1_000_000)
 	}
-	b.ReportMetric(tenth, "MiB/100k-rows")
+	b.ReportMetric(load(100_000), "MiB/100k-rows")
 	b.ReportMetric(full, "MiB/1M-rows")
 }

@@ -99,7 +99,9 @@ func submitDocument(a *request) error {
 		return a.reply(http.StatusCreated, businessError{cmp.Or(businessErrors[result.Reason], result.Reason), "the document is kept, but not counted: " + result.Reason, true})
 	}
 	a.setLocation(record)
-	return a.reply(http.StatusCreated, struct{}{})
+	return a.reply(http.StatusCreated, struct {
+		Warning string `json:"warning,omitempty"`
+	}{res.Results[0].Reason})
 }
 
 // setLocation uses an absolute URL, which Abacus clients pass to GET as it is.

@@ -1,7 +1,11 @@
 // Package statement writes project statements as rows, for spreadsheets and cost tools.
 package statement
 
-import pb "acquired/proto/acquired/v1"
+import (
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
 
 // Rows returns a header and the lines of each asset between its opening and closing balance. The
 // amounts from the opening balance on add up to the closing balance.
@@ -40,6 +44,10 @@ func Detail(l *pb.UsageStatementLine) string {
 		return "submitted by " + l.Person
 	case l.Kind == "claims" && l.Person != "":
 		return "held by " + l.Person
+	case l.Kind == "correction" && l.Quantity == "0":
+		return l.Metric + ": price corrected to " + l.Price
+	case l.Kind == "correction" && l.Metric != "": // the amount can also include a corrected price
+		return l.Metric + ": quantity changed by " + strings.TrimSpace(l.Quantity+" "+l.Unit) + "; the price is now " + l.Price
 	case l.Metric != "" && l.Unit != "":
 		return l.Metric + ": " + l.Quantity + " " + l.Unit + " at " + l.Price
 	case l.Metric != "":

@@ -63,7 +63,7 @@ run the command again. It replaces the issuer's keys and scopes, and keeps earli
 				if err != nil {
 					return nil, cli.WithHint(err, "the roles and access rules are in place: correct this and run the command again")
 				}
-				return cli.Written{Index: answer.Index}, nil
+				return cli.Say(cli.Written{Index: answer.Index}, "Trusted %s: its tokens can submit and read the usage of %s", issuer.Issuer, strings.Join(resources, ", ")), nil
 			})
 		},
 	}

@@ -127,7 +127,7 @@ func importFile(cmd *cobra.Command, g *cli.Globals, name string, f *importFlags)
 		return im.summary.finish(), nil
 	})
 	if s := &im.summary; cmp.Or(err, stopped) == nil && s.Refused+s.Failed+s.Differing > 0 {
-		return fault.Invalid.New("%d lines were refused, %d failed, and %d differ from an earlier record with the same id", s.Refused, s.Failed, s.Differing)
+		return fault.Invalid.New("not all lines were counted: %d refused, %d failed, %d differ from an earlier record with the same id", s.Refused, s.Failed, s.Differing)
 	}
 	return cmp.Or(err, stopped)
 }

@@ -208,7 +208,7 @@ func (im *importer) sendBatch(ctx context.Context, c *client.Client, batch []acc
 			s.Differing++
 		}
 		if result.Differs || result.Reason != "" {
-			im.note(batch[i].Number, result.State, cmp.Or(result.Reason, "it differs from the record that was counted under the id "+batch[i].Record.Id+", which stands"))
+			im.note(batch[i].Number, result.State, cmp.Or(explain(result.Reason), "it differs from the record that was counted under the id "+batch[i].Record.Id+", which stands"))
 		}
 	}
 	return nil

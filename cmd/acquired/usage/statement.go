@@ -103,8 +103,8 @@ func exportCommand(g *cli.Globals) *cobra.Command {
 		Use:   "export [PROJECT]",
 		Short: "Export a month's costs in the FOCUS format, for cost tools",
 		Long: `export writes the charges, corrections and write-offs of a month as CSV in the FinOps Open Cost and
-Usage Specification (FOCUS) 1.2. Without a project it exports all that you may read. BilledCost adds
-up to the same amounts as "acquired usage statement".`,
+Usage Specification (FOCUS) 1.2. Without a project it exports all projects, which requires Read on
+/project. BilledCost adds up to the same amounts as "acquired usage statement".`,
 		Example: "  acquired usage export --format focus --month 2027-01 --provider 'Example University' >focus.csv",
 		Args:    cli.Arguments(0, 1, "PROJECT"),
 	}

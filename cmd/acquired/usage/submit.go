@@ -178,8 +178,30 @@ func (s submitted) Table(w io.Writer) {
 	cli.Row(w, "failed", fmt.Sprint(s.Failed))
 	cli.Row(w, "refused", fmt.Sprint(s.Refused))
 	for _, l := range s.Others {
-		fmt.Fprintf(w, "line %d, %s: %s: %s\n", l.Line, cli.OrDash(cli.Printable(l.ID)), l.State, cli.Printable(l.Reason))
+		fmt.Fprintf(w, "line %d, %s: %s: %s\n", l.Line, cli.OrDash(cli.Printable(l.ID)), l.State, cli.Printable(explain(l.Reason)))
 	}
+}
+
+// reasons explain the codes with which records fail.
+var reasons = map[string]string{
+	"no-project":  "the project does not exist",
+	"old-project": "the usage began before an earlier project with this path was removed",
+	"no-plan":     "the resource had no such plan when the usage ended",
+	"no-price":    "the plan has no price in the payer's asset",
+	"no-metric":   "the plan uses none of the record's measures",
+	"digits":      "a measure has more digits after the point than the plan's digits allow",
+	"negative":    "two negative measures would multiply to a charge",
+	"labels":      "the instance has too many combinations of plan, space and consumer",
+	"too-large":   "a quantity is 2^96 or more",
+	"future":      "the usage ends after today (UTC)",
+	"late":        "its month is closed",
+}
+
+func explain(reason string) string {
+	if text, ok := reasons[reason]; ok {
+		return reason + " (" + text + ")"
+	}
+	return reason
 }
 
 func (s submitted) total() int { return s.Counted + s.Duplicate + s.Failed + s.Refused }

@@ -1,0 +1,105 @@
+package usage
+
+import (
+	"math/big"
+	"strings"
+
+	"acquired/fsm/kv"
+)
+
+// A closed bill never changes, but the totals of its series do when records are voided. So that each
+// person's share of the bill stays too, a series' quantities are saved before its first correction.
+
+// seriesMonth is what one series adds to the lines of a month.
+type seriesMonth struct {
+	key        seriesMonthKey
+	quantities []lineQuantity
+}
+
+type seriesMonthKey struct {
+	series seriesID
+	month  int64
+}
+
+// AppendKey implements kv.Key.
+func (k seriesMonthKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(k.series.AppendKey(b), uint64(k.month))
+}
+
+type lineQuantity struct {
+	lineOnBill
+	n *big.Int
+}
+
+func (m *seriesMonth) fields(f kv.Fields) kv.Fields {
+	const revisionsInAMonth = 32 // a plan changes at most once a day
+	return kv.List(f.Array(m.key.series[:]).Int(&m.key.month), &m.quantities, revisionsInAMonth*MaxMetrics, func(q *lineQuantity, f kv.Fields) kv.Fields {
+		return bigField(&q.n, f.Text(&q.metric).Uint32(&q.revision))
+	})
+}
+
+var closedSeries = kv.NewTable(&Schema, "usage/closed_series", (*seriesMonth).fields, func(m seriesMonth) seriesMonthKey { return m.key }, 0)
+
+// saveClosed must be called before a series changes in a month.
+func (c *counting) saveClosed(s *series, month int64) {
+	key := seriesMonthKey{s.id, month}
+	if c.tx.Format >= 3 && month < c.open && s.consumer != "" && !c.rewriteBills && !isUncharged(s.plan) && closedSeries.Ref(c.tx, key) == nil {
+		closedSeries.Put(c.tx.Tx, seriesMonth{key, quantitiesOf(c.tx, key, c.versions(s.resource, s.plan), c.tx.Time)})
+	}
+}
+
+// quantitiesOf returns what a series adds to the bill of a month, without corrections.
+func quantitiesOf(r kv.Reader, key seriesMonthKey, all versions, now int64) (list []lineQuantity) {
+	if saved, ok := closedSeries.Get(r, key); ok {
+		return saved.quantities
+	}
+	for t := range totals.Between(r, totalKey{series: key.series, month: key.month}, totalKey{series: key.series, month: key.month + 1}) {
+		if t.key.late == 0 {
+			list = append(list, lineQuantity{lineOnBill{t.key.metric, t.key.revision, 0}, t.atMonth(now)})
+		}
+	}
+	for _, m := range all[len(all)-1].metrics {
+		if m.function != gauge {
+			continue
+		}
+		for _, w := range all.windows(m.name, key.month) {
+			list = append(list, lineQuantity{lineOnBill{m.name, w.revision, 0}, ran(r, pointKey{key.series, m.name, min(w.to, now)}, w.from)})
+		}
+	}
+	return list
+}
+
+// addConsumers divides the lines of a project's bills among the consumers that its records name, in
+// proportion to their quantities. Shares are rounded down, and the rest belongs to no person.
+func (s *statement) addConsumers(born uint64, charged map[planOf]*bill) {
+	type consumerOfLine struct {
+		planOf
+		lineOnBill
+		consumer string
+	}
+	var used tally[consumerOfLine]
+	plans, items := make(map[planOf]versions), make(map[planOf][]item)
+	for one := range seriesByProject.Scan(s.v, number(born), nil, false) {
+		// The series of jobs have their queue as the instance. They are on no bill: see addExpenses.
+		key := one.planOf()
+		if charged[key] == nil || one.consumer == "" || strings.HasPrefix(one.instance, "/queue/") {
+			continue
+		}
+		if plans[key] == nil {
+			plans[key] = versionsOf(s.v, key.resource, key.plan)
+			items[key] = charged[key].items(s.v, plans[key], s.v.Time, charged[key].payer.Asset)
+		}
+		for _, q := range quantitiesOf(s.v, seriesMonthKey{one.id, s.month}, plans[key], s.v.Time) {
+			used.add(consumerOfLine{key, q.lineOnBill, one.consumer}, q.n)
+		}
+	}
+	for _, of := range used.keys {
+		for _, it := range items[of.planOf] {
+			if it.lineOnBill == of.lineOnBill && it.corrects == 0 && it.quantity.Sign() != 0 {
+				a, share := s.asset(charged[of.planOf].payer.Asset), new(big.Int).Mul(it.amount, used.sums[of])
+				a.byPerson.add(s.told.In(of.consumer), share.Quo(share, it.quantity))
+				a.byPerson.add("", minus(nil, share))
+			}
+		}
+	}
+}
