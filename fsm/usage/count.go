@@ -152,7 +152,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 		}
 	}
 	if strict {
-		c.warning = cmp.Or(c.warningFor(of, plan, quantities, s.end), c.intervalWarning(of, plan, &r))
+		c.warning = cmp.Or(c.warningFor(of, plan, quantities, s.end), c.intervalWarning(of, plan, &r), plan.misspelt(measures))
 		if r.fingerprint = s.fingerprint(); r.fingerprint != [16]byte{} {
 			fingerprints.Insert(c.tx.Tx, fingerprint{seenKey{key.resource, r.fingerprint}, r.key})
 		}

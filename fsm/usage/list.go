@@ -126,13 +126,19 @@ func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, erro
 	if _, err := keyAt(req.Cursor, (*command.ID).Fields); err != nil {
 		return nil, err
 	}
-	p, err := parseResource(req.Resource)
-	return []command.Need{{Operation: command.Read, Path: p}}, err
+	if _, err := parseResource(req.Resource); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
 }
 
 func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsageResponse, error) {
 	most, _ := command.Lines(req.Limit)
 	resource, _ := parseResource(req.Resource)
+	err := acl.Any(v, &v.Caller, v.Time, command.Need{Operation: command.Read, Path: resource}, command.Need{Operation: command.Admin, Path: resource})
+	if err != nil {
+		return nil, err
+	}
 	n := tree.Find(v, resource)
 	if n == nil {
 		return nil, command.NotFound(resource)

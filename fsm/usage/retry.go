@@ -64,7 +64,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 			continue
 		}
 		if _, ok := recordsSeen.Find(tx, key); !ok {
-			return nil, noFailed(id)
+			return nil, noFailed(tx, req.Source, id)
 		}
 		res.Results = append(res.Results, &pb.RetriedUsage{Source: source, Id: id, State: duplicate})
 	}
@@ -91,7 +91,10 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 	return res, nil
 }
 
-func noFailed(id string) error {
+func noFailed(tx *command.Tx, source, id string) error {
+	if tx.Format >= 3 && source == "" {
+		return fault.NotFound.New("no record %s that you sent has failed: for another sender's record, give its source", fault.Quote(id)).With("id", id)
+	}
 	return fault.NotFound.New("no record %s failed", fault.Quote(id)).With("id", id)
 }
 
@@ -114,7 +117,7 @@ func discard(tx *command.Tx, req *pb.DiscardUsageRequest) (*pb.DiscardUsageRespo
 	for _, id := range req.Ids {
 		f, ok := failuresSeen.Find(tx, seen(n.Born, cmp.Or(req.Source, string(tx.Caller.Principal)), id))
 		if !ok {
-			return nil, noFailed(id)
+			return nil, noFailed(tx, req.Source, id)
 		}
 		failures.Delete(tx.Tx, f.id)
 	}

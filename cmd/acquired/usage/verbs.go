@@ -52,6 +52,7 @@ var verbs = []cli.Verb{{
 	Method:  pb.Usage_Settle_FullMethodName,
 	Use:     "settle PROJECT",
 	Short:   "Pay the bills of a project now",
+	Says:    "Settled the bills of {project}: {settled} in all, {due} of them not yet paid in full",
 	Long:    "settle pays what is due and refunds credits. The cluster does so within an hour after usage is counted.",
 	Example: "  acquired usage settle /project/physics",
 	Hint:    cli.HintVisible,
@@ -93,6 +94,7 @@ var verbs = []cli.Verb{{
 	Method:  pb.Usage_SetTerms_FullMethodName,
 	Use:     "set-terms --slack-days DAYS --keep-days DAYS",
 	Short:   "Set when months close, and how long records are kept",
+	Says:    "Months now close {slack_days} days after their end, and records are kept for {keep_days} more days",
 	Long:    "set-terms applies from the current month on. It does not reopen closed months.",
 	Example: `  acquired usage set-terms --slack-days 5 --keep-days 400`,
 	Flags: map[string]string{
