@@ -5,6 +5,7 @@ import (
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"hash/crc32"
 	"io"
 	"iter"
@@ -164,11 +165,24 @@ func (c *Client) putBatch(ctx context.Context, batch []*source, done *tally) err
 	}
 	if len(steps) > 0 {
 		if _, err := c.api.Op(ctx, &pb.DriveOpRequest{Steps: steps}); err != nil {
+			if errors.Is(err, fault.Exists) && len(files) > 0 { // repeating it would fail too, so free the space
+				c.abandon(ctx, files)
+			}
 			return err
 		}
 	}
 	done.add(summary)
 	return nil
+}
+
+func (c *Client) abandon(ctx context.Context, files []*source) {
+	req := &pb.AbandonUploadsRequest{}
+	for _, s := range files {
+		if s.begun.Id != "" {
+			req.Ids = append(req.Ids, s.begun.Id)
+		}
+	}
+	_, _ = c.api.Abandon(ctx, req) // otherwise they expire
 }
 
 func (c *Client) begin(ctx context.Context, files []*source) error {

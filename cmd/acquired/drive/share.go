@@ -56,14 +56,15 @@ func permissionFlags(cmd *cobra.Command, req *pb.CreateShareRequest) *cobra.Comm
 	write := cmd.Flags().Bool("write", false, "allow changes too")
 	drop := cmd.Flags().Bool("drop", false, "allow only adding files to the folder, and not seeing them")
 	cmd.MarkFlagsMutuallyExclusive("write", "drop")
-	cmd.PreRun = func(*cobra.Command, []string) {
+	cli.Check(cmd, func(*cobra.Command, []string) error {
 		switch {
 		case *write:
 			req.Permissions = []string{"Read", "Write"}
 		case *drop:
 			req.Permissions = []string{"Write"}
 		}
-	}
+		return nil
+	})
 	return cmd
 }
 

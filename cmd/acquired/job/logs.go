@@ -49,6 +49,9 @@ which "job show" names.`,
 			if err != nil {
 				return cli.HintRead(err)
 			}
+			if j.Tasks != nil {
+				return cli.WithHint(fault.Conflict.New("job %s is an array: name one of its tasks, as in %s:1", j.Id, j.Id), "acquired job list --array %s", j.Id)
+			}
 			if j.Spec == nil {
 				return fault.Denied.New("the output of job %s is visible only to its submitter and the admins of its queue or project", j.Id)
 			}

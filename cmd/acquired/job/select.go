@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // selection is the jobs that a verb is about: those named, or those that flags select.
@@ -56,7 +57,10 @@ func listAll(ctx context.Context, c *client.Client, req *pb.JobsRequest) (all []
 // jobs returns the jobs with the ids, or else the caller's jobs with the tag.
 func (s *selection) jobs(ctx context.Context, c *client.Client, ids []string) (all []*pb.JobDescription, err error) {
 	if len(ids) == 0 {
-		return listAll(ctx, c, &pb.JobsRequest{Tag: s.tag})
+		if all, err = listAll(ctx, c, &pb.JobsRequest{Tag: s.tag}); err == nil && len(all) == 0 && s.tag != "" {
+			err = fault.NotFound.New("you have no job with the tag %s", s.tag)
+		}
+		return all, err
 	}
 	for _, id := range ids {
 		j, err := c.Job.Show(ctx, &pb.ShowJobRequest{Id: id})
@@ -103,6 +107,10 @@ func (s *selection) toRetry(ctx context.Context, c *client.Client, named []strin
 		if err != nil {
 			return nil, err
 		}
+		if missing := s.counted(j.Tasks) - countFunc(tasks, selected); missing > 0 {
+			return nil, cli.WithHint(fault.Conflict.New("%s of array %s were never created or are no longer kept, and cannot be retried", cli.Count(missing, "task"), j.Id),
+				"submit the array again, or retry only its failed tasks with --outcome failed")
+		}
 		for _, task := range tasks {
 			if selected(task) {
 				ids = append(ids, task.Id)
@@ -110,6 +118,23 @@ func (s *selection) toRetry(ctx context.Context, c *client.Client, named []strin
 		}
 	}
 	return ids, nil
+}
+
+// counted returns how many tasks of an array the selection is about.
+func (s *selection) counted(t *pb.JobTasks) int {
+	byOutcome := map[string]uint64{
+		"": t.Failed + t.Cancelled + t.Expired, "succeeded": t.Succeeded, "failed": t.Failed, "cancelled": t.Cancelled, "expired": t.Expired,
+	}
+	return int(byOutcome[s.outcome])
+}
+
+func countFunc(all []*pb.JobDescription, holds func(*pb.JobDescription) bool) (n int) {
+	for _, j := range all {
+		if holds(j) {
+			n++
+		}
+	}
+	return n
 }
 
 // changed is the answer of a verb that changed jobs. Its JSON is that of the last call.
@@ -174,7 +199,7 @@ func cancelCommand(g *cli.Globals) *cobra.Command {
 		Long: `cancel ends queued jobs at once. A running job is stopped by its worker and charged for the time
 it ran. You can also cancel jobs that are paid from an account you may spend from.`,
 		Example: "  acquired job cancel 81234.2\n  acquired job cancel --tag study=pilot",
-	}, "Cancelled", "", (*selection).toCancel, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
+	}, "Requested the cancellation of", "", (*selection).toCancel, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
 		return c.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: ids})
 	})
 }
@@ -205,9 +230,7 @@ func waitCommand(g *cli.Globals) *cobra.Command {
 			}
 			var all []*pb.JobDescription
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
-				if all, err = s.jobs(ctx, c, args); err == nil && len(all) == 0 {
-					err = cli.Usage("you have no job with the tag %s", s.tag)
-				}
+				all, err = s.jobs(ctx, c, args)
 				for i := 0; i < len(all) && err == nil; i++ {
 					if all[i].State != "ended" {
 						all[i], err = waitFor(ctx, c, all[i].Id, cmd.ErrOrStderr())

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -92,7 +94,7 @@ func streamLogs(t *work.Task, w workspace) (logs []supervisor.Log, err error) {
 	return logs, nil
 }
 
-// stageOut uploads the job's streams and results. The notes name what is no regular file of the job.
+// stageOut uploads the job's streams and results. The notes name the files that it left out.
 func (s *stager) stageOut(ctx context.Context, t *work.Task, w workspace, user *syscall.Credential) (notes []string, err error) {
 	out := t.Results
 	if out == nil || context.Cause(ctx) == work.ErrLost || context.Cause(ctx) == work.ErrEnding {
@@ -115,9 +117,9 @@ func (s *stager) stageOut(ctx context.Context, t *work.Task, w workspace, user *
 			return
 		}
 		err := w.collect(t, user, func(name, source string) bool {
-			if source == "" {
+			if why := unstorable(name, source); why != "" {
 				if skipped++; skipped <= 3 {
-					notes = append(notes, strconv.Quote(path.Join(out.Name, name))+" was not stored: it is not a regular file of the job's user")
+					notes = append(notes, strconv.Quote(path.Join(out.Name, name))+" was not stored: "+why)
 				}
 				return true
 			}
@@ -131,9 +133,23 @@ func (s *stager) stageOut(ctx context.Context, t *work.Task, w workspace, user *
 		notes = append(notes, fmt.Sprintf("%d more files were not stored", skipped-3))
 	}
 	if err != nil {
-		err = fmt.Errorf("upload to %s: %w", out.Path, err)
+		t.LogAddress, err = "", fmt.Errorf("upload to %s: %w", out.Path, err)
 	}
 	return notes, err
+}
+
+// unstorable says why a file of the results must be left out, so that it does not fail all the others.
+func unstorable(name, source string) string {
+	const maxLength, maxDepth = 768, 48 // those of a drive, less room for the output folder
+	switch {
+	case source == "":
+		return "it is not a regular file of the job's user"
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+		return "its name is not UTF-8 without control characters"
+	case len(name) > maxLength || strings.Count(name, "/") >= maxDepth:
+		return fmt.Sprintf("its path has more than %d bytes or %d levels", maxLength, maxDepth)
+	}
+	return ""
 }
 
 // collect passes each file in the results directory to visit, until that returns false. A file is first
