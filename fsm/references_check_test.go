@@ -24,7 +24,7 @@ import (
 // This file has the checks of TestReferences.
 
 func (s *site) check() {
-	for _, check := range []func(){s.checkRoles, s.checkProjects, s.checkJobs, s.checkRequests, s.checkCertificates, s.checkClaims, s.checkBills, s.checkAudit} {
+	for _, check := range []func(){s.checkRoles, s.checkSources, s.checkProjects, s.checkJobs, s.checkRequests, s.checkCertificates, s.checkClaims, s.checkBills, s.checkAudit} {
 		check()
 	}
 }

@@ -224,6 +224,7 @@ func (s *site) createUser() {
 	}
 	if p := directory + choose(s, "/a", "/b", "/c"); s.change(create(p)) {
 		s.add(&siteNode{path: p})
+		s.linkUser(path.Path(p))
 	}
 }
 

@@ -121,12 +121,13 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux.Handle("/v1/metering/", byCertificate(abacus.Routes(n.apiAs, n.rpc.Clock().Now)))
 	mux.Handle("GET /metrics", byCertificate(http.HandlerFunc(n.guardedMetrics)))
 	mux.Handle(stores.Route, n.stores)
+	mux.HandleFunc("GET /.well-known/acquired.json", n.serveClusterInfo)
 	mux.HandleFunc("GET /healthz", n.guardHealth(n.healthz))
 	mux.HandleFunc("GET /readyz", n.guardHealth(n.readyz))
 	mux.Handle("/drive/", byCertificate(n.drives.Files()))
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
-		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start})
+		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sources: n.sources})
 		if err != nil {
 			return err
 		}

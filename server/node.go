@@ -24,6 +24,7 @@ import (
 	"acquired/server/internal/oauthapi"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
+	"acquired/server/internal/sourceapi"
 	"acquired/server/internal/store"
 	"acquired/server/internal/stores"
 	"acquired/server/sshlogin"
@@ -43,6 +44,7 @@ type Node struct {
 	provider *oauthapi.Provider
 	stores   *stores.Registry
 	drives   *driveapi.API
+	sources  *sourceapi.API
 	services []rpc.Service
 	registry *prometheus.Registry
 

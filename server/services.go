@@ -21,6 +21,7 @@ import (
 	"acquired/server/internal/projectapi"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
+	"acquired/server/internal/sourceapi"
 	"acquired/server/internal/store"
 	"acquired/server/internal/stores"
 	"acquired/server/internal/upkeep"
@@ -55,6 +56,8 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	if c.HTTPS != nil {
 		identity.ConsoleURL = c.HTTPS.URL
 	}
+	n.sources = sourceapi.New(identity.ConsoleURL, n.rpc, n.keyring, authenticator)
+	identity.Directories = n.sources
 	logins = identityapi.New(identity, n.rpc, n.keyring, authenticator)
 	if n.provider, err = oauthapi.New(c.Cluster, identity.ConsoleURL, n.rpc, n.keyring, authenticator); err != nil {
 		return nil, err
@@ -67,6 +70,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	n.services = []rpc.Service{
 		aclapi.New(n.rpc),
 		logins.Service(),
+		n.sources.Service(),
 		n.ledger.Service(),
 		projectapi.New(c.Cluster, n.rpc, n.keyring),
 		usageapi.New(n.rpc),

@@ -52,14 +52,15 @@ func TestDocumentScripts(t *testing.T) {
 			env.Setenv("SMTP", "127.0.0.1:"+strconv.Itoa(port+5))
 			env.Setenv("MAILPIT", "127.0.0.1:"+strconv.Itoa(port+6))
 			env.Setenv("MINIO", "127.0.0.1:"+strconv.Itoa(port+7))
+			env.Values[scriptTest{}] = env.T()
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)
-			env.Values[scriptTest{}] = env.T()
 			return err
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"status":     exitStatus,
 			"eventually": eventually,
+			"providers":  identityProviders,
 			"voters":     voters,
 			"trusting":   trusting,
 			"answers":    answers,
@@ -398,6 +399,7 @@ var (
 	scriptBackground = regexp.MustCompile(` &(\w+&)?$`)
 	// scriptWords are what a person types for what a script has.
 	scriptWords = strings.NewReplacer("$UNIX_USER", "rosa", " --interval 1s", "",
+		"$LDAP_URL", "ldaps://ldap.example.org", "$OPENID_URL", "https://login.example.org", "$SAML_URL", "https://federation.example.org/metadata.xml",
 		" --base-port $BASE_PORT", "", "$WORK", "$PWD", "$HTTP", "http://127.0.0.1:7402", "${:}", ":")
 )
 

@@ -55,6 +55,9 @@ const (
 	ByVouching = "vouch"
 	// ByPassword is a credential of the cluster for who knows the password.
 	ByPassword = "password"
+	// BySource is a credential of the cluster for a login through an identity source: an LDAP
+	// password, OpenID or SAML.
+	BySource = "source"
 	// ByApproval is a credential of the cluster for who asked for a login that the principal
 	// approved elsewhere.
 	ByApproval = "approval"

@@ -66,6 +66,7 @@ func Recordable(in *pb.Issuer) (*pb.Issuer, error) {
 		}
 	}
 	record := &pb.Issuer{Issuer: in.GetIssuer(), Audience: in.GetAudience(), Algorithm: in.GetAlgorithm(), Subject: b.Subject, Scopes: in.GetScopes()}
+	record.Discover, record.Ca = in.GetDiscover(), in.GetCa()
 	if len(b.Match) == 0 && strings.Contains(b.Subject+"/", "/"+subjectMark+"/") && strings.Count(b.Subject, "{") == 1 {
 		return record, nil
 	}

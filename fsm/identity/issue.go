@@ -47,7 +47,7 @@ func issueLimit(tx *command.Tx, p path.Path) (limit int64, what string) {
 	case own && caller.Method == command.ByIssuer:
 		return caller.Expires, "a token of an outside issuer"
 	// Services that provision others run unattended, so only people need a recent login for that.
-	case !isRecent(tx) && (caller.Method == command.ByPassword || caller.Method == command.ByApproval || own && caller.Method == command.BySSH):
+	case !isRecent(tx) && (caller.Method == command.ByPassword || caller.Method == command.BySource || caller.Method == command.ByApproval || own && caller.Method == command.BySSH):
 		return caller.Expires, "a login older than 10 minutes"
 	}
 	if key, ok := callerKey(tx); ok {

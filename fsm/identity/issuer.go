@@ -38,11 +38,18 @@ type Issuer struct {
 	// Index of the command that wrote it. A token that was checked against the
 	// issuer of another index is not accepted.
 	Index uint64
+	// Discover means that nodes fetch the keys from the issuer, trusting CA if that is set. Keys is
+	// then empty.
+	Discover bool
+	CA       string
 }
 
 func (i *Issuer) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&i.Name, &i.Audience, &i.Algorithm, &i.Subject, &i.RootKey).Bytes(&i.Keys).Uint(&i.Index)
-	return kv.List(f, &i.Scopes, MaxScopes, (*Scope).fields)
+	if f = kv.List(f, &i.Scopes, MaxScopes, (*Scope).fields); f.End(!i.Discover) {
+		return f
+	}
+	return f.Bool(&i.Discover).Text(&i.CA)
 }
 
 // Scope is what a scope of a token gives.
@@ -90,7 +97,7 @@ func issuerOf(req *statev1.RecordIssuerRequest) (Issuer, error) {
 	in := req.GetIssuer()
 	i := Issuer{
 		Name: in.GetIssuer(), Audience: in.GetAudience(), Algorithm: in.GetAlgorithm(), Subject: in.GetSubject(),
-		Keys: req.Keys, RootKey: req.RootKey,
+		Keys: req.Keys, RootKey: req.RootKey, Discover: in.GetDiscover(), CA: in.GetCa(),
 	}
 	if n := len(i.Name); n < 1 || n > MaxIssuerName || strings.ContainsRune(i.Name, 0) {
 		return i, fault.Invalid.New("the name of an issuer is 1 to %d bytes without zero bytes, this is %d", MaxIssuerName, n)
@@ -98,7 +105,12 @@ func issuerOf(req *statev1.RecordIssuerRequest) (Issuer, error) {
 	if n := len(i.Audience); n < 1 || n > MaxIssuerName {
 		return i, fault.Invalid.New("the audience of an issuer is 1 to %d bytes, not %d", MaxIssuerName, n)
 	}
-	if n := len(i.Keys); n < 1 || n > MaxIssuerBytes {
+	switch n := len(i.Keys); {
+	case i.Discover && (n > 0 || i.Algorithm == "HS256"):
+		return i, fault.Invalid.New("an issuer with discovery takes no keys, and cannot use HS256")
+	case i.CA != "" && !i.Discover, len(i.CA) > MaxIssuerBytes:
+		return i, fault.Invalid.New("the CA of an issuer requires discovery, and has at most %d bytes", MaxIssuerBytes)
+	case !i.Discover && (n < 1 || n > MaxIssuerBytes):
 		return i, fault.Invalid.New("the keys of an issuer are 1 to %d bytes, not %d", MaxIssuerBytes, n)
 	}
 	if !slices.Contains([]string{"RS256", "ES256", "EdDSA", "HS256"}, i.Algorithm) {
@@ -202,7 +214,7 @@ func listIssuers(v *command.Reading, _ *pb.IssuersRequest) (*pb.IssuersResponse,
 	res := &pb.IssuersResponse{}
 	for i := range issuers.All(v) {
 		bearer := i.Bearer()
-		shown := &pb.Issuer{Issuer: i.Name, Audience: i.Audience, Algorithm: i.Algorithm, Subject: bearer.Subject, Match: bearer.Match}
+		shown := &pb.Issuer{Issuer: i.Name, Audience: i.Audience, Algorithm: i.Algorithm, Subject: bearer.Subject, Match: bearer.Match, Discover: i.Discover, Ca: i.CA}
 		for _, scope := range i.Scopes {
 			if strings.Contains(scope.Name, " ") {
 				continue // no token has it: it is part of the bearer

@@ -57,7 +57,7 @@ func proofStands(r kv.Reader, caller *command.Caller, now int64) error {
 			return ended("the access key has ended")
 		}
 		return principalStands(r, caller.Principal)
-	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval:
+	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval, command.BySource:
 		switch {
 		case caller.Method == command.ByPassword && !IsPrincipal(tree.Find(r, caller.Principal)):
 			return ended("%s was renamed or removed: log in again", caller.Principal)

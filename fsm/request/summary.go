@@ -28,6 +28,8 @@ var phrases = map[protoreflect.Name]string{
 	"RemoveKeyPairRequest":    "remove key pair {name} of {principal}",
 	"RemoveIssuerRequest":     "stop trusting the token issuer {issuer}",
 	"RevokeSigningKeyRequest": "revoke signing key {id}",
+	"RemoveSourceRequest":     "remove identity source {name}",
+	"UnlinkSourceRequest":     "unlink {principal} from identity source {name}",
 	"RemovePasswordRequest":   "remove the password of {principal}",
 
 	"RemoveClientRequest":       "remove the OpenID client {id}",

@@ -34,6 +34,8 @@ type proof struct {
 	roots       *x509.CertPool
 	// authorities names the roots.
 	authorities []string
+	// rootsPEM is the roots, and nothing else of their file.
+	rootsPEM []byte
 	// raft and grpc are the server sides of the protocols.
 	raft, grpc, https *tls.Config
 }
@@ -45,6 +47,9 @@ func (c *Credentials) Expires() time.Time { return c.proof.Load().certificate.Le
 // Authorities names those that the node trusts, each by the beginning of the SHA-256
 // of its certificate in base 32. The first signed the certificate of the node.
 func (c *Credentials) Authorities() []string { return c.proof.Load().authorities }
+
+// AuthoritiesPEM returns the CA certificates that the node trusts.
+func (c *Credentials) AuthoritiesPEM() string { return string(c.proof.Load().rootsPEM) }
 
 // Renew takes over the certificate and the authorities of other credentials of the
 // same node. Connections made from now on use them.
@@ -92,6 +97,9 @@ func LoadCredentials(caPEM, certPEM, keyPEM []byte, now time.Time) (*Credentials
 	}
 	c := &Credentials{Cluster: identity.Cluster, Node: identity.Name}
 	p := &proof{certificate: certificate, roots: roots, authorities: namesOf(trusted, certificate.Leaf)}
+	for _, root := range trusted {
+		p.rootsPEM = append(p.rootsPEM, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Raw})...)
+	}
 	p.raft = p.serve(ProtocolRaft, tls.RequireAndVerifyClientCert, c.admitNode)
 	p.grpc = p.serve(ProtocolGRPC, tls.VerifyClientCertIfGiven, c.admitMember)
 	p.https = p.serve(ProtocolGRPC, tls.VerifyClientCertIfGiven, c.admitMember)

@@ -138,6 +138,16 @@ func (c outsideContents) validAt(now time.Time) error {
 	return nil
 }
 
+// Lack reports whether the token names a key that is not among these.
+func (k Keys) Lack(token string) bool {
+	parts, err := split(token)
+	if err != nil || k.set == nil {
+		return false
+	}
+	keyID, err := readOutsideHeader(parts.header, k.set.algorithm)
+	return err == nil && len(k.set.find(keyID)) == 0
+}
+
 // open checks all but the times.
 func (o Outside) open(token string) (outsideContents, error) {
 	parts, err := split(token)

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/sourceapi"
 	"acquired/server/rest"
 	"acquired/server/token"
 )
@@ -65,12 +66,21 @@ type loginForm struct {
 	Remember                 bool
 	// Again: the person is logged in, and has to prove that it is still there.
 	Again bool
+	// Sources are the identity providers to offer.
+	Sources []sourceapi.Link
+}
+
+func (s *site) writeLogin(w http.ResponseWriter, status int, form loginForm) {
+	if s.Sources != nil {
+		form.Sources = s.Sources.Links()
+	}
+	s.write(w, status, "login", content{Title: "Log in", Data: form})
 }
 
 func (s *site) showLogin(w http.ResponseWriter, r *http.Request) {
-	s.write(w, http.StatusOK, "login", content{Title: "Log in", Data: loginForm{
+	s.writeLogin(w, http.StatusOK, loginForm{
 		Next: ours(r.URL.Query().Get("next")), Principal: r.URL.Query().Get("again"), Again: r.URL.Query().Has("again"),
-	}})
+	})
 }
 
 // presence is how long a login proves that the person is there. What lets others act as the person
@@ -112,7 +122,7 @@ func (s *site) login(w http.ResponseWriter, r *http.Request) {
 	credential, err := pb.NewIdentityClient(s.API.As(r, "", "")).LoginPassword(r.Context(), ask)
 	if err != nil {
 		form.Refusal = err.Error()
-		s.write(w, rest.Status(err), "login", content{Title: "Log in", Data: form})
+		s.writeLogin(w, rest.Status(err), form)
 		return
 	}
 	if credential.Device != "" {

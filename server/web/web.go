@@ -20,6 +20,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/oauthapi"
+	"acquired/server/internal/sourceapi"
 	"acquired/server/rest"
 )
 
@@ -34,6 +35,8 @@ type Config struct {
 	Provider *oauthapi.Provider
 	// Upload stores the body of a request as a file. Nil disables uploads.
 	Upload func(http.ResponseWriter, *http.Request, pb.DriveClient, *pb.NewUpload) error
+	// Sources runs logins through identity providers. Nil disables them.
+	Sources *sourceapi.API
 	// Start, for development mode, returns the credential with which /start/KEY logs the browser in.
 	// Nil disables that page.
 	Start func(ctx context.Context, key string) (credential string, err error)
@@ -74,6 +77,9 @@ func New(config Config) (http.Handler, error) {
 	mux.HandleFunc("GET /login", s.showLogin)
 	mux.HandleFunc("POST /login", s.login)
 	mux.HandleFunc("POST /logout", s.logout)
+	if config.Sources != nil {
+		s.handleSources(mux)
+	}
 	if config.Start != nil {
 		mux.HandleFunc("GET /start/{key}", s.start)
 	}
@@ -117,6 +123,7 @@ func New(config Config) (http.Handler, error) {
 	if config.Provider != nil {
 		s.handleProvider(mux, protection)
 	}
+	protection.AddInsecureBypassPattern("POST " + samlPath)
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, fault.Denied.New("the form was submitted from another site"))
 	}))
@@ -142,10 +149,14 @@ func (s *site) guard(next http.Handler) http.Handler {
 			http.Error(w, "The console is at "+s.URL.String(), http.StatusMisdirectedRequest)
 			return
 		}
-		if !isUpload(r) {
-			r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+		limit := int64(maxFormBytes)
+		if r.URL.Path == samlPath {
+			limit = maxSAMLBytes
 		}
-		if err := parseInput(r); err != nil {
+		if !isUpload(r) {
+			r.Body = http.MaxBytesReader(w, r.Body, limit)
+		}
+		if err := parseInput(r, limit); err != nil {
 			s.refuse(w, r, err)
 			return
 		}
@@ -167,9 +178,9 @@ const maxFormBytes = 64 << 10
 
 // parseInput parses the query and the form up front, because net/http's accessors silently drop
 // malformed and repeated parameters.
-func parseInput(r *http.Request) error {
+func parseInput(r *http.Request, limit int64) error {
 	if err := r.ParseForm(); err != nil {
-		return fault.Invalid.New("the address or the form is malformed, or over %d bytes: %v", maxFormBytes, err)
+		return fault.Invalid.New("the address or the form is malformed, or over %d bytes: %v", limit, err)
 	}
 	for name, values := range r.URL.Query() {
 		if len(values) > 1 && r.URL.Path != oauthapi.AuthorizePath { // which tells the client instead

@@ -624,6 +624,70 @@ class BucketService(Service):
         """RotateKey creates a new key for encrypted folder stores. It requires storage admin."""
         return self._call(m.RotateFileKeyResponse, "bucket/rotate-key", {}, timeout, idempotency_key)
 
+    def scrub(
+        self,
+        *,
+        store: str = "",
+        read: bool = False,
+        delete_unknown_seconds: int = 0,
+        salvage: bool = False,
+        salvage_to: str = "",
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ScrubStoreResponse:
+        """Scrub compares a store with the records of its files, for a few seconds at a time: repeat it with the
+        cursor until that is empty. It requires storage admin.
+
+        read: Also read every object that is not archived, and compare its SHA-256.
+
+        delete_unknown_seconds: Delete the unknown objects that are older than this. 0 deletes none.
+
+        salvage: Turn unknown objects, and those of uploads that never finished, into files at the paths that
+        they were uploaded to.
+
+        salvage_to: A folder of a drive for salvaged objects whose path is unknown or cannot be used. Only
+        operators may set it.
+        """
+        return self._call(m.ScrubStoreResponse, "bucket/scrub", {
+            "store": store,
+            "read": read,
+            "delete_unknown_seconds": delete_unknown_seconds,
+            "salvage": salvage,
+            "salvage_to": salvage_to,
+            "cursor": cursor,
+        }, timeout, idempotency_key)
+
+    def iter_scrub(
+        self,
+        *,
+        store: str = "",
+        read: bool = False,
+        delete_unknown_seconds: int = 0,
+        salvage: bool = False,
+        salvage_to: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.ScrubFinding]:
+        """Yields the findings of all pages of scrub().
+
+        read: Also read every object that is not archived, and compare its SHA-256.
+
+        delete_unknown_seconds: Delete the unknown objects that are older than this. 0 deletes none.
+
+        salvage: Turn unknown objects, and those of uploads that never finished, into files at the paths that
+        they were uploaded to.
+
+        salvage_to: A folder of a drive for salvaged objects whose path is unknown or cannot be used. Only
+        operators may set it.
+        """
+        return self._pages(m.ScrubFinding, "findings", "bucket/scrub", {
+            "store": store,
+            "read": read,
+            "delete_unknown_seconds": delete_unknown_seconds,
+            "salvage": salvage,
+            "salvage_to": salvage_to,
+        }, timeout)
+
     def place(
         self,
         *,
@@ -4759,6 +4823,108 @@ class RequestService(Service):
         }, timeout)
 
 
+class SourceService(Service):
+    """Source manages identity sources: LDAP directories, OpenID providers and SAML providers that users
+    come from.
+    """
+
+    def put(
+        self,
+        *,
+        source: t.Optional[m.SourceConfig] = None,
+        secret: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.PutSourceResponse:
+        """Put adds a source or replaces its settings, after checking that it answers. Requires Admin on /;
+        Write, Admin and VouchFor on the source's directory; and VouchFor on its workload.
+
+        secret: The bind password or the client secret. Empty keeps the stored one, if the URL, the CA and
+        the bind DN or client are unchanged.
+        """
+        return self._call(m.PutSourceResponse, "source/put", {
+            "source": source,
+            "secret": secret,
+        }, timeout, idempotency_key)
+
+    def remove(
+        self,
+        *,
+        name: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.RemoveSourceResponse:
+        """Remove removes a source. Its users keep their principals, roles and keys. Requires Admin on /."""
+        return self._call(m.RemoveSourceResponse, "source/remove", {
+            "name": name,
+        }, timeout, idempotency_key)
+
+    def list(
+        self,
+        *,
+        timeout: t.Optional[float] = None,
+    ) -> m.SourcesResponse:
+        """List returns all sources with their status. Requires Admin on /."""
+        return self._call(m.SourcesResponse, "source/list", {}, timeout)
+
+    def sync(
+        self,
+        *,
+        name: str = "",
+        dry_run: bool = False,
+        force: bool = False,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.SyncSourceResponse:
+        """Sync reads an LDAP source now and applies the differences. Requires Admin on /.
+
+        dry_run: Report the changes without making them.
+
+        force: Proceed even if many users would lose access.
+        """
+        return self._call(m.SyncSourceResponse, "source/sync", {
+            "name": name,
+            "dry_run": dry_run,
+            "force": force,
+        }, timeout, idempotency_key)
+
+    def try_(
+        self,
+        *,
+        name: str = "",
+        user: str = "",
+        password: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.TrySourceResponse:
+        """Try goes through the steps of a login and reports each. It changes nothing. Requires Admin on /.
+
+        user: The name that the user logs in with. Empty checks only the source.
+
+        password: LDAP: the user's password, to check it too.
+        """
+        return self._call(m.TrySourceResponse, "source/try", {
+            "name": name,
+            "user": user,
+            "password": password,
+        }, timeout)
+
+    def unlink(
+        self,
+        *,
+        name: str = "",
+        principal: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.UnlinkSourceResponse:
+        """Unlink detaches a principal from its account at a source. The next account with the principal's name
+        takes it over. Requires Admin on / and on the principal.
+        """
+        return self._call(m.UnlinkSourceResponse, "source/unlink", {
+            "name": name,
+            "principal": principal,
+        }, timeout, idempotency_key)
+
+
 class UsageService(Service):
     """Usage meters the resources that projects use, and bills for them. Each record is counted exactly
     once. A project's usage at one price in one month is a line, which is rounded down once. The lines of
@@ -5463,6 +5629,166 @@ class UsageService(Service):
         """
         return self._call(m.VerifyUsageResponse, "usage/verify", {}, timeout)
 
+    def allow(
+        self,
+        *,
+        resource: str = "",
+        plan: str = "",
+        measure: str = "",
+        connector: str = "",
+        replaces: str = "",
+        records: t.Sequence[m.UsageRecord] = (),
+        sizes: t.Sequence[m.AllowanceSize] = (),
+        aliases: t.Sequence[m.ProjectAliases] = (),
+        position: t.Optional[m.ConnectorPosition] = None,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.AllowResponse:
+        """Allow counts and pays the records of a scheduler's connector, then resizes allowances. A resource has
+        one connector: another is refused until it has been silent for 2 minutes. Requires Meter on the
+        resource, and ignores sizes and aliases of projects that the caller may not Read.
+
+        measure: The only measure that the plan may charge for.
+
+        connector: Names the connector's process, in 1 to 255 bytes.
+
+        replaces: A connector that is known to have exited, and need not be waited for.
+
+        records: At most 1000 of each. The records must be of the resource.
+
+        position: If set, it replaces the stored position.
+        """
+        return self._call(m.AllowResponse, "usage/allow", {
+            "resource": resource,
+            "plan": plan,
+            "measure": measure,
+            "connector": connector,
+            "replaces": replaces,
+            "records": records,
+            "sizes": sizes,
+            "aliases": aliases,
+            "position": position,
+        }, timeout, idempotency_key)
+
+    def drop_allowances(
+        self,
+        *,
+        resource: str = "",
+        project: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.DropAllowancesResponse:
+        """DropAllowances releases the money that is reserved for a resource. Requires Admin on the resource.
+
+        project: Empty means all projects, up to 1000 in a call.
+        """
+        return self._call(m.DropAllowancesResponse, "usage/drop-allowances", {
+            "resource": resource,
+            "project": project,
+        }, timeout, idempotency_key)
+
+    def roster(
+        self,
+        *,
+        resource: str = "",
+        plan: str = "",
+        measure: str = "",
+        tag: str = "",
+        limit: int = 0,
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.RosterResponse:
+        """Roster lists projects with their members and funds, for a connector. Requires Meter on the resource,
+        and lists the projects that the caller may Read.
+
+        measure: The only measure that the plan may charge for.
+
+        tag: The tag of the annotation to return for each project.
+
+        limit: At most 1000; 0 means 100. A page also ends after 20,000 members.
+
+        cursor: The cursor of the previous page.
+        """
+        return self._call(m.RosterResponse, "usage/roster", {
+            "resource": resource,
+            "plan": plan,
+            "measure": measure,
+            "tag": tag,
+            "limit": limit,
+            "cursor": cursor,
+        }, timeout)
+
+    def iter_roster(
+        self,
+        *,
+        resource: str = "",
+        plan: str = "",
+        measure: str = "",
+        tag: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.RosterProject]:
+        """Yields the projects of all pages of roster().
+
+        measure: The only measure that the plan may charge for.
+
+        tag: The tag of the annotation to return for each project.
+
+        limit: At most 1000; 0 means 100. A page also ends after 20,000 members.
+        """
+        return self._pages(m.RosterProject, "projects", "usage/roster", {
+            "resource": resource,
+            "plan": plan,
+            "measure": measure,
+            "tag": tag,
+            "limit": limit,
+        }, timeout)
+
+    def allowances(
+        self,
+        *,
+        project: str = "",
+        resource: str = "",
+        limit: int = 0,
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.AllowancesResponse:
+        """Allowances lists allowances, with the jobs that wait for money. It lists those whose project or
+        resource the caller may Read.
+
+        project: Only the allowances of this project, those above it and those below it.
+
+        limit: At most 1000; 0 means 100.
+
+        cursor: The cursor of the previous page.
+        """
+        return self._call(m.AllowancesResponse, "usage/allowances", {
+            "project": project,
+            "resource": resource,
+            "limit": limit,
+            "cursor": cursor,
+        }, timeout)
+
+    def iter_allowances(
+        self,
+        *,
+        project: str = "",
+        resource: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.Allowance]:
+        """Yields the allowances of all pages of allowances().
+
+        project: Only the allowances of this project, those above it and those below it.
+
+        limit: At most 1000; 0 means 100.
+        """
+        return self._pages(m.Allowance, "allowances", "usage/allowances", {
+            "project": project,
+            "resource": resource,
+            "limit": limit,
+        }, timeout)
+
 
 class VisitService(Service):
     """Visit lets guests into a house, who pay for it. No program has it: tests add it."""
@@ -5521,5 +5847,6 @@ class Services:
         self.oauth = OauthService(transport)
         self.project = ProjectService(transport)
         self.request = RequestService(transport)
+        self.source = SourceService(transport)
         self.usage = UsageService(transport)
         self.visit = VisitService(transport)

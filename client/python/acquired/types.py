@@ -658,6 +658,47 @@ class RotateFileKeyResponse:
 
 
 @dc.dataclass
+class ScrubStoreRequest:
+    store: str = ""
+    read: bool = False
+    """Also read every object that is not archived, and compare its SHA-256."""
+    delete_unknown_seconds: int = 0
+    """Delete the unknown objects that are older than this. 0 deletes none."""
+    salvage: bool = False
+    """Turn unknown objects, and those of uploads that never finished, into files at the paths that they
+    were uploaded to.
+    """
+    salvage_to: str = ""
+    """A folder of a drive for salvaged objects whose path is unknown or cannot be used. Only operators may
+    set it.
+    """
+    cursor: str = ""
+
+
+@dc.dataclass
+class ScrubStoreResponse:
+    checked: int = 0
+    """How many objects of files this call checked."""
+    findings: t.List[ScrubFinding] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """The cursor for the next call, or empty at the end."""
+
+
+@dc.dataclass
+class ScrubFinding:
+    object: str = ""
+    """The key of the object, relative to the store."""
+    state: str = ""
+    """damaged, unknown, deleted or salvaged."""
+    detail: str = ""
+    size: int = 0
+    files: t.List[str] = dc.field(default_factory=builtins.list)
+    """The files that use the object, at most 16, or the path that it was uploaded to. A file in a drive
+    that the caller may not Read is named by its version.
+    """
+
+
+@dc.dataclass
 class PlaceDatasetRequest:
     path: str = ""
     """A leaf below /data."""
@@ -1995,6 +2036,10 @@ class Issuer:
     """Each is "CLAIM=PATTERN", such as "sub=system:serviceaccount:{namespace}:{name}". The token is refused
     unless all match.
     """
+    discover: bool = False
+    """Fetch the keys by OpenID discovery and follow their rotation, instead of storing them."""
+    ca: str = ""
+    """With discover: the CA certificates to trust for the issuer, in PEM. Empty is the system's."""
 
 
 @dc.dataclass
@@ -4888,6 +4933,176 @@ class AskedCommand:
 
 
 @dc.dataclass
+class SourceConfig:
+    """SourceConfig holds the settings of an identity source."""
+    name: str = ""
+    """1 to 24 characters of a-z, 0-9 and -."""
+    kind: str = ""
+    """"ldap", "openid" or "saml"."""
+    url: str = ""
+    """The LDAP server, the OpenID issuer, or the SAML metadata."""
+    into: str = ""
+    """The directory below /user that holds the source's users."""
+    by: str = ""
+    """The workload whose permissions the source uses. Members and roles require one."""
+    members: t.List[str] = dc.field(default_factory=builtins.list)
+    """GROUP=PROJECT. A name in braces matches part of a group's name: "hpc-{p}=/project/{p}"."""
+    roles: t.List[str] = dc.field(default_factory=builtins.list)
+    """GROUP=ROLE, likewise."""
+    user_name: str = ""
+    """The user's name, with attributes or claims in braces: "{uid}". Empty is the usual one."""
+    ca: str = ""
+    """The CA certificates to trust for the URL, in PEM. Empty is the system's."""
+    bind_dn: str = ""
+    """LDAP: the account that searches. Empty is anonymous."""
+    base: str = ""
+    """LDAP: where users and groups are searched."""
+    user_filter: str = ""
+    """LDAP: search filters. Empty matches the usual object classes."""
+    group_filter: str = ""
+    interval_seconds: int = 0
+    """LDAP: the time between syncs; 0 is 300."""
+    title: str = ""
+    """OpenID and SAML: the name on the login page. Empty is the source's name."""
+    create: bool = False
+    """OpenID and SAML: create unknown users at their first login."""
+    contact: str = ""
+    """OpenID and SAML: whom unknown users are told to ask."""
+    groups: str = ""
+    """OpenID and SAML: the claim or attribute that lists groups. Empty is the usual ones."""
+    client: str = ""
+    """OpenID: the client id."""
+    scopes: t.List[str] = dc.field(default_factory=builtins.list)
+    """OpenID: scopes to request in addition to the usual ones."""
+    signed_by: str = ""
+    """SAML: the certificates, in PEM, of which one must have signed the metadata."""
+    providers: t.List[str] = dc.field(default_factory=builtins.list)
+    """SAML: the entity ids of the providers to accept. Empty is all in the metadata."""
+
+
+@dc.dataclass
+class PutSourceRequest:
+    source: t.Optional[SourceConfig] = None
+    secret: str = dc.field(default="", repr=False)
+    """The bind password or the client secret. Empty keeps the stored one, if the URL, the CA and the bind
+    DN or client are unchanged.
+    """
+
+
+@dc.dataclass
+class PutSourceResponse:
+    index: int = 0
+    register: str = ""
+    """What to register with the provider: the redirect URI for OpenID, our metadata for SAML."""
+
+
+@dc.dataclass
+class RemoveSourceRequest:
+    name: str = ""
+
+
+@dc.dataclass
+class RemoveSourceResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class UnlinkSourceRequest:
+    name: str = ""
+    principal: str = ""
+
+
+@dc.dataclass
+class UnlinkSourceResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class SourcesRequest:
+    pass
+
+
+@dc.dataclass
+class SourcesResponse:
+    sources: t.List[SourceStatus] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class SourceStatus:
+    source: t.Optional[SourceConfig] = None
+    users: int = 0
+    """How many principals are linked to it."""
+    error: str = ""
+    """Why the last sync failed, and since when syncs have been failing. Empty if it succeeded."""
+    failing_since_unix_nanos: int = 0
+    problems: t.List[SourceProblem] = dc.field(default_factory=builtins.list)
+    """The first 100 changes that the last sync had to skip, and how many there were."""
+    problem_count: int = 0
+
+
+@dc.dataclass
+class SourceProblem:
+    """SourceProblem is a change that was skipped."""
+    subject: str = ""
+    """A principal, a group, or the name of an entry."""
+    message: str = ""
+
+
+@dc.dataclass
+class SyncSourceRequest:
+    name: str = ""
+    dry_run: bool = False
+    """Report the changes without making them."""
+    force: bool = False
+    """Proceed even if many users would lose access."""
+
+
+@dc.dataclass
+class SyncSourceResponse:
+    users: int = 0
+    """What the directory has."""
+    groups: int = 0
+    created: int = 0
+    """Principals created, renamed, disabled and enabled."""
+    renamed: int = 0
+    disabled: int = 0
+    enabled: int = 0
+    granted: int = 0
+    """Project memberships and roles given and taken away."""
+    revoked: int = 0
+    updated: int = 0
+    """Principals that were linked, or whose ssh keys, e-mail address or display name changed."""
+    needs_force: str = ""
+    """For a dry run: why the sync would require force."""
+    problems: t.List[SourceProblem] = dc.field(default_factory=builtins.list)
+    """The first 100 changes that are skipped, and how many there are."""
+    problem_count: int = 0
+
+
+@dc.dataclass
+class TrySourceRequest:
+    name: str = ""
+    user: str = ""
+    """The name that the user logs in with. Empty checks only the source."""
+    password: str = dc.field(default="", repr=False)
+    """LDAP: the user's password, to check it too."""
+
+
+@dc.dataclass
+class TrySourceResponse:
+    checks: t.List[SourceCheck] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class SourceCheck:
+    """SourceCheck is one step of a trial login."""
+    step: str = ""
+    failed: bool = False
+    """The login would be refused at this step."""
+    result: str = ""
+
+
+@dc.dataclass
 class UsageRecord:
     """UsageRecord says that a project used something of a resource."""
     source: str = ""
@@ -4958,6 +5173,33 @@ class UsageResult:
     """The first record with this id had other contents. It stays in force."""
     first_index: int = 0
     """The log index at which the first record was counted."""
+
+
+@dc.dataclass
+class AllowRequest:
+    resource: str = ""
+    plan: str = ""
+    measure: str = ""
+    """The only measure that the plan may charge for."""
+    connector: str = ""
+    """Names the connector's process, in 1 to 255 bytes."""
+    replaces: str = ""
+    """A connector that is known to have exited, and need not be waited for."""
+    records: t.List[UsageRecord] = dc.field(default_factory=builtins.list)
+    """At most 1000 of each. The records must be of the resource."""
+    sizes: t.List[AllowanceSize] = dc.field(default_factory=builtins.list)
+    aliases: t.List[ProjectAliases] = dc.field(default_factory=builtins.list)
+    position: t.Optional[ConnectorPosition] = None
+    """If set, it replaces the stored position."""
+
+
+@dc.dataclass
+class AllowResponse:
+    index: int = 0
+    results: t.List[UsageResult] = dc.field(default_factory=builtins.list)
+    """One for each record, in order."""
+    allowances: t.List[AllowanceState] = dc.field(default_factory=builtins.list)
+    """One for each size, in order."""
 
 
 @dc.dataclass
@@ -5251,6 +5493,177 @@ class VerifyUsageResponse:
     lines: int = 0
     findings: t.List[str] = dc.field(default_factory=builtins.list)
     """At most 100."""
+
+
+@dc.dataclass
+class AllowanceSize:
+    """AllowanceSize is the size that a connector wants an allowance to have."""
+    project: str = ""
+    """The project that pays."""
+    want: int = 0
+    """The allowance grows to this quantity as far as the funds go, or shrinks to it."""
+    keep: int = 0
+    """It does not shrink below this quantity, which the scheduler's present limit may still use."""
+    running: int = 0
+    """The most that running jobs can cost."""
+    waiting_jobs: int = 0
+    """How many jobs wait because the funds cannot pay them, what they need, and the first 20 of them."""
+    waiting: int = 0
+    jobs: t.List[WaitingJob] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class WaitingJob:
+    id: str = ""
+    """The scheduler's job id and user name, each at most 255 bytes."""
+    user: str = ""
+    project: str = ""
+    quantity: int = 0
+    """The most that the job can cost."""
+
+
+@dc.dataclass
+class AllowanceState:
+    """AllowanceState is an allowance as its connector sees it."""
+    held: int = 0
+    """What is reserved."""
+    usable: int = 0
+    """The part of held that new jobs may use. The rest is on frozen accounts or ended allocations."""
+    funds: int = 0
+    """Usable plus what could still be reserved, after unpaid bills and within the monthly budget."""
+    running: int = 0
+    """As in the last AllowanceSize."""
+    waiting_jobs: int = 0
+    waiting: int = 0
+    outdated: bool = False
+    """The allowance should be resized even if its size is right: it is new, or from last month."""
+
+
+@dc.dataclass
+class ConnectorPosition:
+    """ConnectorPosition says how far a connector has read the scheduler's accounting."""
+    since_unix_nanos: int = 0
+    """Jobs that ended earlier are not charged."""
+    until_unix_nanos: int = 0
+    """Jobs that ended until this time have been reported."""
+    rescanned_unix_nanos: int = 0
+    """When the connector last finished looking for jobs that the scheduler recorded late."""
+
+
+@dc.dataclass
+class ProjectAliases:
+    """ProjectAliases are the names that a project has had in the scheduler, the current one first."""
+    project: str = ""
+    names: t.List[str] = dc.field(default_factory=builtins.list)
+    """At most 8, each of 1 to 64 bytes."""
+
+
+@dc.dataclass
+class RosterRequest:
+    resource: str = ""
+    plan: str = ""
+    measure: str = ""
+    """The only measure that the plan may charge for."""
+    tag: str = ""
+    """The tag of the annotation to return for each project."""
+    limit: int = 0
+    """At most 1000; 0 means 100. A page also ends after 20,000 members."""
+    cursor: str = ""
+    """The cursor of the previous page."""
+
+
+@dc.dataclass
+class RosterResponse:
+    projects: t.List[RosterProject] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """Empty on the last page."""
+    connector: str = ""
+    """The connector that last called Allow, if any, and its position."""
+    position: t.Optional[ConnectorPosition] = None
+
+
+@dc.dataclass
+class RosterProject:
+    path: str = ""
+    serial: int = 0
+    """Higher for projects that were created later."""
+    members: t.List[str] = dc.field(default_factory=builtins.list)
+    """Members who are not disabled."""
+    hidden_members: int = 0
+    """How many more members the caller may not View."""
+    annotation: str = ""
+    aliases: t.List[str] = dc.field(default_factory=builtins.list)
+    payer: str = ""
+    """The project whose funds pay for this one. Empty if there is none that the caller may Read."""
+    allowance: t.Optional[AllowanceState] = None
+    """Set if the project pays, or still has an allowance."""
+
+
+@dc.dataclass
+class AllowancesRequest:
+    project: str = ""
+    """Only the allowances of this project, those above it and those below it."""
+    resource: str = ""
+    limit: int = 0
+    """At most 1000; 0 means 100."""
+    cursor: str = ""
+    """The cursor of the previous page."""
+
+
+@dc.dataclass
+class AllowancesResponse:
+    allowances: t.List[Allowance] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """Empty on the last page."""
+
+
+@dc.dataclass
+class Allowance:
+    """Allowance is an allowance in money. A caller who may Read only a project below the paying one gets
+    that project's waiting jobs, and no amounts.
+    """
+    project: str = ""
+    resource: str = ""
+    paid: t.Optional[Decimal] = None
+    """Paid for the resource in this month."""
+    running: str = ""
+    """The most that running jobs can cost."""
+    left: t.Optional[Decimal] = None
+    """What further jobs can use."""
+    held: t.Optional[Decimal] = None
+    """What is reserved, for running jobs and for those that may start."""
+    asset: str = ""
+    reason: str = ""
+    """Why the funds are limited, such as a frozen account."""
+    waiting_jobs: int = 0
+    jobs: t.List[UnfundedJob] = dc.field(default_factory=builtins.list)
+    """The first 20 of them."""
+    updated_unix_nanos: int = 0
+    """When the connector was last heard from."""
+
+
+@dc.dataclass
+class UnfundedJob:
+    id: str = ""
+    user: str = ""
+    project: str = ""
+    needs: str = ""
+    """The most that the job can cost. Empty if it has no price."""
+
+
+@dc.dataclass
+class DropAllowancesRequest:
+    resource: str = ""
+    project: str = ""
+    """Empty means all projects, up to 1000 in a call."""
+
+
+@dc.dataclass
+class DropAllowancesResponse:
+    index: int = 0
+    dropped: int = 0
+    more: bool = False
+    """Some are left: call again."""
 
 
 @dc.dataclass

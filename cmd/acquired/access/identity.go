@@ -44,6 +44,7 @@ func IdentityCommand(g *cli.Globals) *cobra.Command {
 		identityRevokeCommand(g),
 		identityIssuerCommand(g),
 		identityClientCommand(g),
+		identitySourceCommand(g),
 		keys,
 	)
 }

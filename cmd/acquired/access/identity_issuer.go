@@ -2,6 +2,7 @@ package access
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,7 +33,7 @@ var issuerAlgorithms = []string{"RS256", "ES256", "EdDSA", "HS256"}
 func identityIssuerPutCommand(g *cli.Globals) *cobra.Command {
 	request := cli.RequestFlag{Alone: true}
 	var scopes []string
-	var keyFile string
+	var keyFile, caFile string
 	issuer := &pb.Issuer{}
 	cmd := &cobra.Command{
 		Use:   "put ISSUER",
@@ -54,8 +55,9 @@ the scope that * matches replaces the * in the role. If that role does not exist
 A token that does not match is refused. acquired identity issuer try shows which
 principal a token maps to, and why.
 
-The keys are a JWK Set, a JWK or PEM. For HS256 the file is the secret itself, and
-only its owner may be able to read it.`,
+Without --keys, the nodes fetch the keys by OpenID discovery and follow their rotation, and
+--algorithm defaults to RS256. A file of keys is a JWK Set, a JWK or PEM. For HS256 the file is
+the secret itself, and only its owner may be able to read it.`,
 		Example: "  acquired identity issuer put https://sso.example.org --audience acquired --algorithm RS256 --subject '/user/sso/{sub}' --keys jwks.json --scope jobs=/role/submitter",
 		Args:    cli.Arguments(1, 1, "ISSUER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,7 +66,18 @@ only its owner may be able to read it.`,
 			if issuer.Scopes, err = parseScopes(scopes); err != nil {
 				return err
 			}
-			keys, err := readIssuerKeys(cmd.InOrStdin(), keyFile, issuer.Algorithm)
+			if issuer.Ca, err = readPEM(cmd.InOrStdin(), caFile); err != nil {
+				return err
+			}
+			var keys []byte
+			switch issuer.Discover = !cmd.Flags().Changed("keys"); {
+			case issuer.Discover:
+				issuer.Algorithm = cmp.Or(issuer.Algorithm, "RS256")
+			case issuer.Algorithm == "":
+				err = cli.Usage("--keys requires --algorithm")
+			default:
+				keys, err = readIssuerKeys(cmd.InOrStdin(), keyFile, issuer.Algorithm)
+			}
 			if err != nil {
 				return err
 			}
@@ -86,9 +99,10 @@ only its owner may be able to read it.`,
 	cmd.Flags().Var(&cli.Choice[string]{Value: &issuer.Algorithm, Allowed: issuerAlgorithms}, "algorithm", "signature algorithm: "+strings.Join(issuerAlgorithms, ", "))
 	cmd.Flags().StringVar(&issuer.Subject, "subject", "", "path of the principal for a token, with claims in braces, such as {sub}")
 	cmd.Flags().StringArrayVar(&issuer.Match, "match", nil, "CLAIM=PATTERN: pattern that a claim must match; {NAME} captures a part for --subject; may be repeated")
-	cmd.Flags().StringVar(&keyFile, "keys", "", `file of the keys; "-" is standard input`)
+	cmd.Flags().StringVar(&keyFile, "keys", "", `file of the keys; "-" is standard input (default: fetch them by OpenID discovery)`)
+	cmd.Flags().StringVar(&caFile, "ca-file", "", "for discovery: PEM file of the CAs to trust (default: the system's CAs on each node)")
 	cmd.Flags().StringArrayVar(&scopes, "scope", nil, "SCOPE=ROLE[,ROLE...]: roles that this scope grants; may be repeated")
-	for _, name := range []string{"audience", "algorithm", "subject", "keys"} {
+	for _, name := range []string{"audience", "subject"} {
 		cli.RequireFlag(cmd, name)
 	}
 	return cmd

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,7 @@ func identityLoginCommand(g *cli.Globals) *cobra.Command {
 	var to destination
 	lifetime := lifetimeFlag{longest: 12 * time.Hour}
 	cmd := &cobra.Command{
-		Use:   "login PRINCIPAL | --web",
+		Use:   "login PRINCIPAL | --web [URL]",
 		Short: "Log in with an ssh key, a password or a browser",
 		Long: `login prints a credential, or saves it in a context. There are three ways to log in:
 
@@ -40,15 +41,17 @@ func identityLoginCommand(g *cli.Globals) *cobra.Command {
   --web       Device login: login prints an address and a code, and you approve it in a browser
               on another machine. You type no password here.
 
-It uses only the cluster id, the addresses and the CA of the current context.`,
+It uses only the cluster id, the addresses and the CA of the current context. With --web and the
+URL of the console it needs no context, and saves a new one named after the console's host.`,
 		Example: `  acquired identity login /user/alice --save alice
   acquired identity login /user/alice --key ~/.ssh/id_ed25519
   acquired identity login /user/alice --key ~/.ssh/id_ed25519.pub
   acquired identity login /user/alice --password --code 123456 --save alice
-  acquired identity login --web --save me`,
+  acquired identity login --web --save me
+  acquired identity login --web https://acquired.example.org`,
 		Args: cli.Arguments(0, 1, "PRINCIPAL, or --web"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if web != (len(args) == 0) || web && (password || keyFile != "" || cmd.Flags().Changed("lifetime")) {
+			if !web && len(args) == 0 || web && len(args) == 1 && strings.HasPrefix(args[0], "/") || web && (password || keyFile != "" || cmd.Flags().Changed("lifetime")) {
 				return cli.Usage("login takes either PRINCIPAL, with --key and --lifetime, or --web")
 			}
 			if password && keyFile != "" || !password && code != "" {
@@ -56,6 +59,9 @@ It uses only the cluster id, the addresses and the CA of the current context.`,
 			}
 			if err := to.check(); err != nil {
 				return err
+			}
+			if web && len(args) == 1 {
+				return loginAtConsole(g, cmd, to, args[0])
 			}
 			if web {
 				return keepLogin(g, cmd, to, func(c *client.Client, _ string) (*pb.Credential, error) {

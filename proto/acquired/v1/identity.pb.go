@@ -1047,7 +1047,11 @@ type Issuer struct {
 	Scopes []*ScopeRoles `protobuf:"bytes,5,rep,name=scopes,proto3" json:"scopes,omitempty"`
 	// Each is "CLAIM=PATTERN", such as "sub=system:serviceaccount:{namespace}:{name}". The token is
 	// refused unless all match.
-	Match         []string `protobuf:"bytes,6,rep,name=match,proto3" json:"match,omitempty"`
+	Match []string `protobuf:"bytes,6,rep,name=match,proto3" json:"match,omitempty"`
+	// Fetch the keys by OpenID discovery and follow their rotation, instead of storing them.
+	Discover bool `protobuf:"varint,7,opt,name=discover,proto3" json:"discover,omitempty"`
+	// With discover: the CA certificates to trust for the issuer, in PEM. Empty is the system's.
+	Ca            string `protobuf:"bytes,8,opt,name=ca,proto3" json:"ca,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1122,6 +1126,20 @@ func (x *Issuer) GetMatch() []string {
 		return x.Match
 	}
 	return nil
+}
+
+func (x *Issuer) GetDiscover() bool {
+	if x != nil {
+		return x.Discover
+	}
+	return false
+}
+
+func (x *Issuer) GetCa() string {
+	if x != nil {
+		return x.Ca
+	}
+	return ""
 }
 
 type ScopeRoles struct {
@@ -2087,14 +2105,16 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"X\n" +
 	"\x10PutIssuerRequest\x12+\n" +
 	"\x06issuer\x18\x01 \x01(\v2\x13.acquired.v1.IssuerR\x06issuer\x12\x17\n" +
-	"\x04keys\x18\x02 \x01(\fB\x03\x80\x01\x01R\x04keys\"\xbb\x01\n" +
+	"\x04keys\x18\x02 \x01(\fB\x03\x80\x01\x01R\x04keys\"\xf3\x01\n" +
 	"\x06Issuer\x12\x16\n" +
 	"\x06issuer\x18\x01 \x01(\tR\x06issuer\x12\x1a\n" +
 	"\baudience\x18\x02 \x01(\tR\baudience\x12\x1c\n" +
 	"\talgorithm\x18\x03 \x01(\tR\talgorithm\x12\x18\n" +
 	"\asubject\x18\x04 \x01(\tR\asubject\x12/\n" +
 	"\x06scopes\x18\x05 \x03(\v2\x17.acquired.v1.ScopeRolesR\x06scopes\x12\x14\n" +
-	"\x05match\x18\x06 \x03(\tR\x05match\"8\n" +
+	"\x05match\x18\x06 \x03(\tR\x05match\x12 \n" +
+	"\bdiscover\x18\a \x01(\bB\x04\x80\xa6&\x01R\bdiscover\x12\x14\n" +
+	"\x02ca\x18\b \x01(\tB\x04\x80\xa6&\x01R\x02ca\"8\n" +
 	"\n" +
 	"ScopeRoles\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x14\n" +

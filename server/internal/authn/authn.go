@@ -36,13 +36,14 @@ type Config struct {
 
 // Authenticator finds out who is calling.
 type Authenticator struct {
-	config  Config
-	log     *slog.Logger
-	store   *store.Store
-	keyring *secrets.Keyring
-	tokens  *token.Verifier
-	issuers parsedIssuers
-	retries chan struct{} // holds a token for each check that is repeated: see CheckWithRetry
+	config     Config
+	log        *slog.Logger
+	store      *store.Store
+	keyring    *secrets.Keyring
+	tokens     *token.Verifier
+	issuers    parsedIssuers
+	discovered discoveredIssuers
+	retries    chan struct{} // holds a token for each check that is repeated: see CheckWithRetry
 
 	failureLog *rate.Limiter
 	suppressed atomic.Int64 // lines that failureLog held back
@@ -130,7 +131,7 @@ func (a *Authenticator) byToken(ctx context.Context, c *call.Info, header string
 		return byName(c, text)
 	}
 	return a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
-		c.Caller, newer, err = a.byCredential(v, text, now)
+		c.Caller, newer, err = a.byCredential(ctx, v, text, now)
 		return newer, err
 	})
 }

@@ -56,7 +56,7 @@ func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims to
 // byCredential gives the caller that a token is when it is shown, without asking whether
 // what it says still counts: identity.Standing does. When it refuses the token, newer says
 // whether its key or its issuer is one that the state does not know.
-func (a *Authenticator) byCredential(v *command.Reading, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
+func (a *Authenticator) byCredential(ctx context.Context, v *command.Reading, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
 	known := verifyingKey(v)
 	claims, err := a.tokens.Verify(text, a.store.Clock().Logged(shown), func(id string) (public ed25519.PublicKey, ok bool) {
 		public, ok = known(id)
@@ -65,7 +65,7 @@ func (a *Authenticator) byCredential(v *command.Reading, text string, shown time
 	})
 	if err != nil {
 		if issuer, ok := a.tokens.IssuerOf(text); ok {
-			return a.byOutsideToken(v, issuer, text, shown)
+			return a.byOutsideToken(ctx, v, issuer, text, shown)
 		}
 		return caller, newer, err
 	}
@@ -96,12 +96,17 @@ func CallerOfClaims(claims token.Claims) (caller command.Caller, err error) {
 
 // byOutsideToken is byCredential for a token of an outside issuer, which knows the time
 // and not that in the log.
-func (a *Authenticator) byOutsideToken(v *command.Reading, name, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
+func (a *Authenticator) byOutsideToken(ctx context.Context, v *command.Reading, name, text string, shown time.Time) (caller command.Caller, newer bool, err error) {
 	issuer, ok := identity.IssuerNamed(v, name)
 	if !ok {
 		return caller, true, fault.Unauthenticated.New("the issuer of the token is not trusted")
 	}
-	keys, err := a.issuerKeys(v, issuer)
+	var keys token.Keys
+	if issuer.Discover {
+		keys, err = a.discoveredKeys(ctx, issuer, text)
+	} else {
+		keys, err = a.issuerKeys(v, issuer)
+	}
 	if err != nil {
 		return caller, false, err
 	}

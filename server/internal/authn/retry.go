@@ -80,7 +80,7 @@ func NamesNewer(v *command.Reading, caller *command.Caller) bool {
 	case command.ByAccessKey:
 		_, known := identity.AccessKeyNamed(v, caller.Key)
 		return !known
-	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval:
+	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval, command.BySource:
 		self := command.Actor{Principal: caller.Principal, Born: caller.Born, Epoch: caller.Epoch, Key: caller.Key}
 		return isNewer(v, self) || slices.ContainsFunc(caller.Actors, func(a command.Actor) bool { return isNewer(v, a) })
 	}

@@ -3,6 +3,7 @@
 package identityapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"fmt"
@@ -46,6 +47,8 @@ type Config struct {
 	ConsoleURL string
 	// Hasher hashes passwords in a process of its own; nil is in the node.
 	Hasher *password.Hasher
+	// Directories checks the passwords of the users of LDAP sources.
+	Directories Directories
 }
 
 // New returns the identity API of a node.
@@ -166,6 +169,9 @@ func (a *API) PutIssuer(ctx context.Context, req *pb.PutIssuerRequest) (*pb.PutI
 		return nil, err
 	}
 	record := &statev1.RecordIssuerRequest{Issuer: issuer, Keys: req.Keys}
+	if issuer.Discover {
+		return a.putDiscoveredIssuer(ctx, record)
+	}
 	if token.Algorithm(algorithm) != token.HS256 {
 		text, err := textfile.Decode(req.Keys)
 		if err != nil {
@@ -183,6 +189,23 @@ func (a *API) PutIssuer(ctx context.Context, req *pb.PutIssuerRequest) (*pb.PutI
 		if err := a.sealSecret(record); err != nil {
 			return nil, err
 		}
+	}
+	return rpc.Propose(ctx, a.server, identity.RecordIssuer, record)
+}
+
+// putDiscoveredIssuer checks that the issuer has usable keys, but only for a caller who may trust it.
+func (a *API) putDiscoveredIssuer(ctx context.Context, record *statev1.RecordIssuerRequest) (*pb.PutIssuerResponse, error) {
+	v := a.server.View(call.Of(ctx).Caller)
+	needs, err := identity.RecordIssuer.Needs(v, record)
+	if err == nil {
+		err = cmp.Or(identity.Standing(v, &v.Caller, v.Time), acl.Allow(v, &v.Caller, v.Time, needs))
+	}
+	v.Close()
+	if err == nil {
+		_, err = authn.DiscoverKeys(ctx, record.Issuer.Issuer, record.Issuer.Ca, record.Issuer.Algorithm)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return rpc.Propose(ctx, a.server, identity.RecordIssuer, record)
 }

@@ -113,6 +113,9 @@ func (a *API) LoginPassword(ctx context.Context, req *pb.LoginPasswordRequest) (
 	if len(req.Remember) > identity.MaxLoginLabel {
 		return nil, fault.Invalid.New("the label of a device has at most %d bytes, not %d", identity.MaxLoginLabel, len(req.Remember))
 	}
+	if login, ok := a.directoryFor(req.Principal); ok {
+		return a.loginDirectory(ctx, login, req, lifetime)
+	}
 	p, err := identity.ParsePrincipal(req.Principal)
 	if err != nil {
 		// What was typed is not logged: it may be a password.

@@ -150,6 +150,16 @@ func (s *Store) AddressOf(id string) (string, bool) {
 	return s.config.Peers(id)
 }
 
+// Addresses returns the addresses of this node and of the others that it knows.
+func (s *Store) Addresses() (addresses []string) {
+	for _, id := range append([]string{s.config.Node}, s.knownNodes()...) {
+		if address, ok := s.AddressOf(id); ok {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
+}
+
 // dial connects to where the node with the id is.
 func (s *Store) dial(ctx context.Context, id string) (net.Conn, error) {
 	address, ok := s.AddressOf(id)

@@ -1,0 +1,295 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+func identitySourceCommand(g *cli.Globals) *cobra.Command {
+	return cli.Noun("source", "Connect LDAP directories, and OpenID and SAML providers",
+		sourcePutCommand(g),
+		listSources.Command(g),
+		waitLonger(g, syncSource.Command(g)),
+		waitLonger(g, sourceTryCommand(g)),
+		unlinkSource.Command(g),
+		removeSource.Command(g),
+	)
+}
+
+// waitLonger raises the default timeout of a command that may read a large directory or federation.
+func waitLonger(g *cli.Globals, cmd *cobra.Command) *cobra.Command {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !g.Flags.Changed("timeout") {
+			g.Timeout = 5 * time.Minute
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+// sourceFlags are the flags of put that are not fields of the settings as they stand.
+type sourceFlags struct {
+	ldap, openID, saml           string
+	secretFile, caFile, signedBy string
+	interval                     time.Duration
+}
+
+func sourcePutCommand(g *cli.Globals) *cobra.Command {
+	request := cli.RequestFlag{Alone: true}
+	c := &pb.SourceConfig{}
+	var f sourceFlags
+	cmd := &cobra.Command{
+		Use:   "put NAME",
+		Short: "Add an identity source, or replace its settings",
+		Long: `put connects an LDAP directory, an OpenID provider or a SAML provider or federation. Its users
+become principals in the directory --into. put contacts the source first, and changes nothing if
+that fails.
+
+--member and --role map groups to projects and roles. A name in braces matches part of a group's
+name. The source makes these changes with the permissions of the workload --by, and takes away
+only what it gave.
+
+put replaces all settings of an existing source. You may leave out --secret-file if the URL, the CA
+and the bind DN or client stay the same.`,
+		Example: `  acquired identity source put uni --ldap ldaps://ldap.example.org --bind-dn cn=acquired,dc=example,dc=org --secret-file bind.txt \
+    --base dc=example,dc=org --into /user/uni --by /workload/uni --member 'hpc-{p}=/project/{p}'
+  acquired identity source put sso --openid https://login.example.org --client acquired --secret-file secret.txt --into /user/uni
+  acquired identity source put fed --saml https://federation.example.org/metadata.xml --signed-by federation.crt --into /user/fed --create`,
+		Args: cli.Arguments(1, 1, "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c.Name = args[0]
+			req, err := f.request(cmd.InOrStdin(), c)
+			if err != nil {
+				return err
+			}
+			return g.Ask(cmd, func(ctx context.Context, cluster *client.Client) (cli.Shape, error) {
+				answer, err := cluster.Source.Put(client.WithRequestID(ctx, request.Resolve()), req)
+				if err != nil {
+					return nil, request.Explain(err)
+				}
+				next := map[string]string{
+					"ldap":   "Preview its first sync with: acquired identity source sync " + c.Name + " --dry-run",
+					"openid": "Register this redirect URI with the provider: ",
+					"saml":   "Register this metadata with the provider or federation: ",
+				}[c.Kind]
+				return cli.Say(cli.Answer{Message: answer.ProtoReflect()}, "Saved source %s. %s%s", c.Name, next, answer.Register), nil
+			})
+		},
+	}
+	flags := cmd.Flags()
+	request.Register(flags)
+	flags.StringVar(&f.ldap, "ldap", "", "URL of an LDAP server: ldaps://HOST, or ldap://HOST for StartTLS")
+	flags.StringVar(&f.openID, "openid", "", "issuer URL of an OpenID provider")
+	flags.StringVar(&f.saml, "saml", "", "URL of the metadata of a SAML provider or federation")
+	flags.StringVar(&c.Into, "into", "", "directory below /user for the source's users; created if it is missing")
+	flags.StringVar(&c.By, "by", "", "workload whose permissions the source uses; required for --member and --role")
+	flags.StringArrayVar(&c.Members, "member", nil, "GROUP=PROJECT: make the group's users members of the project; may be repeated")
+	flags.StringArrayVar(&c.Roles, "role", nil, "GROUP=ROLE: grant the role to the group's users; may be repeated")
+	flags.StringVar(&c.UserName, "name", "", "user name, with attributes or claims in braces (default: {uid} or {sAMAccountName}; {preferred_username}; {eduPersonPrincipalName})")
+	flags.StringVar(&f.secretFile, "secret-file", "", `file with the bind password or client secret; "-" is standard input`)
+	flags.StringVar(&f.caFile, "ca-file", "", "PEM file of the CAs to trust for the URL (default: the system's CAs on each node)")
+	flags.StringVar(&c.BindDn, "bind-dn", "", "LDAP: DN of the account that searches (default: anonymous)")
+	flags.StringVar(&c.Base, "base", "", "LDAP: DN below which users and groups are searched")
+	flags.StringVar(&c.UserFilter, "user-filter", "", "LDAP: filter for users (default: the usual object classes)")
+	flags.StringVar(&c.GroupFilter, "group-filter", "", "LDAP: filter for groups (default: the usual object classes)")
+	cli.DurationVar(flags, &f.interval, "interval", 0, "LDAP: time between syncs (default: 5m)")
+	flags.BoolVar(&c.Create, "create", false, "OpenID, SAML: create unknown users at their first login")
+	flags.StringVar(&c.Title, "title", "", "OpenID, SAML: name on the login page (default: NAME)")
+	flags.StringVar(&c.Contact, "contact", "", "OpenID, SAML: whom unknown users should ask, such as an e-mail address")
+	flags.StringVar(&c.Groups, "groups", "", "OpenID, SAML: claim or attribute that lists groups (default: groups; isMemberOf, eduPersonEntitlement and eduPersonScopedAffiliation)")
+	flags.StringVar(&c.Client, "client", "", "OpenID: client id")
+	flags.StringArrayVar(&c.Scopes, "scope", nil, "OpenID: scope to request besides openid, profile, email and groups; may be repeated")
+	flags.StringVar(&f.signedBy, "signed-by", "", "SAML: PEM file of the certificate that signs the metadata; required for a federation")
+	flags.StringArrayVar(&c.Providers, "provider", nil, "SAML: entity id of a provider to accept; may be repeated (default: all in the metadata)")
+	cli.RequireFlag(cmd, "into")
+	return waitLonger(g, cmd)
+}
+
+func (f *sourceFlags) request(in io.Reader, c *pb.SourceConfig) (req *pb.PutSourceRequest, err error) {
+	switch c.Url = f.ldap + f.openID + f.saml; {
+	case c.Url == "" || c.Url != cmp.Or(f.ldap, f.openID, f.saml):
+		return nil, cli.Usage("put takes exactly one of --ldap, --openid and --saml")
+	case f.ldap != "":
+		c.Kind = "ldap"
+	case f.openID != "":
+		c.Kind = "openid"
+	default:
+		c.Kind = "saml"
+	}
+	if f.interval < 0 || f.interval > 24*time.Hour || f.interval%time.Second != 0 {
+		return nil, cli.Usage("--interval %s must be whole seconds, up to 24h", f.interval)
+	}
+	c.IntervalSeconds = uint32(f.interval / time.Second)
+	if c.Ca, err = readPEM(in, f.caFile); err != nil {
+		return nil, err
+	}
+	if c.SignedBy, err = readPEM(in, f.signedBy); err != nil {
+		return nil, err
+	}
+	req = &pb.PutSourceRequest{Source: c}
+	var secret []byte
+	switch f.secretFile {
+	case "":
+		return req, nil
+	case "-":
+		secret, err = cli.ReadInput(in, "-")
+	default:
+		secret, err = cli.ReadSecret(f.secretFile)
+	}
+	if req.Secret = strings.TrimRight(string(secret), "\r\n"); err == nil && req.Secret == "" {
+		err = cli.Usage("--secret-file %s is empty", f.secretFile)
+	}
+	return req, err
+}
+
+// readPEM reads a file of certificates, if it is named. They are stored unsealed, so it refuses keys.
+func readPEM(in io.Reader, name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	content, err := cli.ReadInput(in, name)
+	if text := string(content); err == nil && (!strings.Contains(text, "BEGIN CERTIFICATE") || strings.Contains(text, "PRIVATE KEY")) {
+		err = cli.Usage("%s must contain PEM certificates, and no private key", name)
+	}
+	return string(content), err
+}
+
+var listSources = cli.Verb{
+	Method:  pb.Source_List_FullMethodName,
+	Use:     "list",
+	Short:   "List identity sources, and what is wrong with them",
+	Long:    "list shows the sources, and the changes that their last syncs skipped. -o json shows all settings.",
+	Example: "  acquired identity source list",
+	Print: func(w io.Writer, answer proto.Message) {
+		sources := answer.(*pb.SourcesResponse).Sources
+		cli.Row(w, "NAME", "KIND", "URL", "INTO", "USERS", "STATUS")
+		for _, s := range sources {
+			status := "ok"
+			if s.Error != "" {
+				status = "failing since " + cli.FormatNanos(s.FailingSinceUnixNanos) + ": " + s.Error
+			} else if s.ProblemCount > 0 {
+				status = fmt.Sprintf("%d skipped", s.ProblemCount)
+			}
+			cli.Row(w, s.Source.Name, s.Source.Kind, cli.Printable(s.Source.Url), s.Source.Into, cli.Number(uint64(s.Users)), status)
+		}
+		for _, s := range sources {
+			printProblems(w, "Skipped in "+s.Source.Name, s.Problems, s.ProblemCount)
+		}
+	},
+}
+
+func printProblems(w io.Writer, heading string, problems []*pb.SourceProblem, count uint32) {
+	if count == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s:\n", heading)
+	for _, p := range problems {
+		fmt.Fprintf(w, "  %s: %s\n", cli.Printable(p.Subject), cli.Printable(p.Message))
+	}
+	if more := int(count) - len(problems); more > 0 {
+		fmt.Fprintf(w, "  and %d more\n", more)
+	}
+}
+
+var syncSource = cli.Verb{
+	Method: pb.Source_Sync_FullMethodName,
+	Use:    "sync NAME",
+	Short:  "Sync an LDAP source now",
+	Long: `sync reads the directory and applies the differences, as the leader does every 5 minutes. If the
+search fails, nothing changes. If more than 5 users and more than a tenth of all would lose access,
+or the directory seems to be empty, sync requires --force.`,
+	Example: "  acquired identity source sync uni --dry-run",
+	Flags:   map[string]string{"dry-run": "show what would change, and change nothing", "force": "proceed even if many users would lose access"},
+	Print: func(w io.Writer, answer proto.Message) {
+		r := answer.(*pb.SyncSourceResponse)
+		cli.Row(w, "directory", fmt.Sprintf("%d users, %d groups", r.Users, r.Groups))
+		cli.Row(w, "users", fmt.Sprintf("%d created, %d renamed, %d updated, %d disabled, %d enabled", r.Created, r.Renamed, r.Updated, r.Disabled, r.Enabled))
+		cli.Row(w, "memberships and roles", fmt.Sprintf("%d granted, %d revoked", r.Granted, r.Revoked))
+		if r.NeedsForce != "" {
+			cli.Row(w, "requires --force", r.NeedsForce)
+		}
+		printProblems(w, "Skipped", r.Problems, r.ProblemCount)
+	},
+}
+
+func sourceTryCommand(g *cli.Globals) *cobra.Command {
+	var withPassword bool
+	cmd := &cobra.Command{
+		Use:   "try NAME [USER]",
+		Short: "Explain why a login through a source works or fails",
+		Long: `try goes through the steps of a login without changing anything, and exits with status 1 if one fails.
+
+For LDAP it shows the user's entry, groups and principal. For OpenID and SAML it checks the provider,
+lists the last failed logins with their reasons, and prints the address of a trial login. Whoever
+opens that address within an hour sees what their provider sends, and what a login would do.`,
+		Example: "  acquired identity source try uni rosa --password\n  acquired identity source try sso",
+		Args:    cli.Arguments(1, 2, "NAME, or NAME USER"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			req := &pb.TrySourceRequest{Name: args[0], User: strings.Join(args[1:], "")}
+			if withPassword {
+				if req.Password, err = secretLines(cmd)("Password of " + req.User); err != nil {
+					return err
+				}
+				if req.Password == "" {
+					return cli.Usage("the password is empty, which is always refused")
+				}
+			}
+			var answer *pb.TrySourceResponse
+			err = g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
+				answer, err = c.Source.Try(ctx, req)
+				return cli.Answer{Message: answer.ProtoReflect(), Print: printChecks}, err
+			})
+			for _, check := range answer.GetChecks() {
+				if check.Failed && err == nil {
+					err = fault.Conflict.New("the login would fail at the step %q", check.Step)
+				}
+			}
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&withPassword, "password", false, "LDAP: also check the user's password, which is prompted for or read from standard input")
+	return cmd
+}
+
+func printChecks(w io.Writer, answer proto.Message) {
+	for _, check := range answer.(*pb.TrySourceResponse).Checks {
+		result := cli.Printable(check.Result)
+		if check.Failed {
+			result = "FAILED: " + result
+		}
+		cli.Row(w, check.Step, result)
+	}
+}
+
+var unlinkSource = cli.Verb{
+	Method: pb.Source_Unlink_FullMethodName,
+	Use:    "unlink NAME PRINCIPAL",
+	Short:  "Detach a principal from its account at a source",
+	Long: `unlink is for a user whose account was deleted and created again, or whose provider changed its
+identifiers. The next account with the principal's name takes the principal over, with everything it has.`,
+	Example: "  acquired identity source unlink uni /user/uni/rosa",
+	Says:    "Unlinked {principal} from source {name}",
+}
+
+var removeSource = cli.Verb{
+	Method: pb.Source_Remove_FullMethodName,
+	Use:    "remove NAME",
+	Short:  "Remove an identity source",
+	Long: `remove stops the source's syncs and logins. Its users keep their principals, roles, keys and current
+sessions. If you add the source again, it recognises them.`,
+	Example: "  acquired identity source remove uni",
+	Says:    "Removed source {name}",
+}

@@ -1,0 +1,174 @@
+package source
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Hooks delete the links of a removed principal.
+var Hooks = command.Hooks{Remove: dropLinks}
+
+// link ties a principal to an account at a source. It lists what the source gave the principal,
+// because the source takes away nothing else.
+type link struct {
+	linkKey
+	// source is the name of the source that last wrote the link.
+	source    string
+	principal tree.Ref
+	// disabledAt is the log time at which the source disabled the principal, or 0.
+	disabledAt int64
+	grants     []tree.Ref
+	texts      []annotation
+}
+
+// linkKey holds the source's directory and kind rather than its name, so that links outlast the
+// removal of the source.
+type linkKey struct {
+	directory uint64
+	kind, id  string
+}
+
+// AppendKey implements kv.Key.
+func (k linkKey) AppendKey(b []byte) []byte {
+	return kv.StringKey(k.id).AppendKey(kv.StringKey(k.kind).AppendKey(kv.AppendUint64Key(b, k.directory)))
+}
+
+type annotation struct{ tag, text string }
+
+func (a *annotation) fields(f kv.Fields) kv.Fields { return f.Text(&a.tag, &a.text) }
+
+func (l *link) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&l.directory).Text(&l.kind, &l.id, &l.source).With(l.principal.Fields).Int(&l.disabledAt)
+	f = kv.List(f, &l.grants, 2*tree.MaxAnnotations, (*tree.Ref).Fields)
+	return kv.List(f, &l.texts, 2*tree.MaxAnnotations, (*annotation).fields)
+}
+
+var (
+	links       = kv.NewTable(&Schema, "source/link", (*link).fields, func(l link) linkKey { return l.linkKey }, kv.Resident)
+	byPrincipal = kv.NewIndex(&Schema, links, "source/link_by_principal", func(l link, add func(kv.Uint64Key)) { add(kv.Uint64Key(l.principal.Born)) })
+)
+
+// releasedPrefix begins the id of a link that an admin has detached from its account. The next
+// account inherits what the link lists. No account has such an id, as ids have no control characters.
+const releasedPrefix = "\x01"
+
+func (l *link) released() bool { return strings.HasPrefix(l.id, releasedPrefix) }
+
+func (s *Source) key(id string) linkKey { return linkKey{s.into.Born, s.Kind, id} }
+
+// owns reports whether the link is the source's. A directory has only one LDAP source.
+func (s *Source) owns(l link) bool {
+	return l.directory == s.into.Born && l.kind == s.Kind && (s.Kind == LDAP || l.source == s.Name)
+}
+
+func linksOf(r kv.Reader, n *tree.Node) []link {
+	if !identity.IsPrincipal(n) {
+		return nil
+	}
+	return slices.Collect(byPrincipal.Scan(r, kv.Uint64Key(n.Born), nil, false))
+}
+
+func (s *Source) linkOf(r kv.Reader, n *tree.Node) (link, bool) {
+	all := linksOf(r, n)
+	if i := slices.IndexFunc(all, s.owns); i >= 0 {
+		return all[i], true
+	}
+	return link{}, false
+}
+
+// Linked returns the ids of the source's accounts, with their principals.
+func (s *Source) Linked(r kv.Reader) iter.Seq2[string, path.Path] {
+	return func(yield func(string, path.Path) bool) {
+		for l := range links.From(r, s.key("")) {
+			if l.directory != s.into.Born || l.kind != s.Kind {
+				return
+			}
+			if s.owns(l) && !l.released() && !yield(l.id, l.principal.Current(r)) {
+				return
+			}
+		}
+	}
+}
+
+// Principal returns the principal that an account is linked to, or "".
+func (s *Source) Principal(r kv.Reader, id string) path.Path {
+	if checkID(id) != nil {
+		return ""
+	}
+	l, _ := links.Get(r, s.key(id))
+	return l.principal.Current(r)
+}
+
+// Account returns the id of the account that a principal is linked to, or "".
+func (s *Source) Account(r kv.Reader, p path.Path) string {
+	if l, ok := s.linkOf(r, tree.Find(r, p)); ok && !l.released() {
+		return l.id
+	}
+	return ""
+}
+
+// ForPassword returns the LDAP source that checks the password of a login, or nil, and the user name
+// to look up. The name is as it was typed, so it need not be a path. If there is only one LDAP source,
+// it also gets the names in /user that no principal has.
+func ForPassword(r kv.Reader, typed string) (s *Source, name string) {
+	p, err := path.Parse(typed)
+	if err == nil {
+		typed = string(p)
+	}
+	at := strings.LastIndexByte(typed, '/')
+	directory, name := path.Path(typed[:max(at, 0)]), typed[at+1:]
+	exists := err == nil && identity.IsPrincipal(tree.Find(r, p))
+	all := slices.DeleteFunc(All(r), func(s Source) bool { return s.Kind != LDAP || s.into.Find(r) == nil })
+	if directory == tree.Users && !exists && len(all) == 1 {
+		return &all[0], name
+	}
+	i := slices.IndexFunc(all, func(s Source) bool { return s.into.Current(r) == directory })
+	if i < 0 {
+		return nil, ""
+	}
+	if exists && all[i].Account(r, p) == "" {
+		if _, local := identity.PasswordOf(r, p); local {
+			return nil, ""
+		}
+	}
+	return &all[i], name
+}
+
+func unlink(tx *command.Tx, req *pb.UnlinkSourceRequest) (*pb.UnlinkSourceResponse, error) {
+	s, err := Find(tx, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	p, err := identity.ParsePrincipal(req.Principal)
+	if err != nil {
+		return nil, err
+	}
+	if err := acl.Allow(tx, &tx.Caller, tx.Time, []command.Need{{Operation: command.Admin, Path: p}}); err != nil {
+		return nil, err
+	}
+	l, ok := s.linkOf(tx, tree.Find(tx, p))
+	if !ok || l.released() {
+		return nil, fault.NotFound.New("%s is not linked to source %s", p, s.Name).With("path", string(p))
+	}
+	links.Delete(tx.Tx, l.linkKey)
+	l.id = releasedPrefix + s.Name + " " + strconv.FormatUint(l.principal.Born, 10)
+	links.Put(tx.Tx, l)
+	return &pb.UnlinkSourceResponse{Index: tx.Index}, nil
+}
+
+func dropLinks(tx *command.Tx, p path.Path) {
+	for _, l := range linksOf(tx, tree.Find(tx, p)) {
+		links.Delete(tx.Tx, l.linkKey)
+	}
+}

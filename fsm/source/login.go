@@ -1,0 +1,106 @@
+package source
+
+import (
+	"slices"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// usedLogin is a login through a provider that was accepted. It is kept until it would have expired.
+type usedLogin struct {
+	expires int64
+	id      string
+}
+
+func (l *usedLogin) fields(f kv.Fields) kv.Fields { return f.Int(&l.expires).Text(&l.id) }
+
+// AppendKey implements kv.Key.
+func (l usedLogin) AppendKey(b []byte) []byte {
+	return kv.StringKey(l.id).AppendKey(kv.AppendUint64Key(b, uint64(l.expires)))
+}
+
+var usedLogins = kv.NewTable(&Schema, "source/used_login", (*usedLogin).fields, func(l usedLogin) usedLogin { return l }, kv.Resident)
+
+func acceptLogin(tx *command.Tx, req *statev1.AcceptSourceLoginRequest) (*statev1.SourceResponse, error) {
+	s, err := findVersion(tx, req.Source, req.Version)
+	if err != nil {
+		return nil, err
+	}
+	login := usedLogin{req.ExpiresUnixNanos, req.Id}
+	if _, used := usedLogins.Get(tx, login); used || login.expires <= tx.Time {
+		return nil, fault.Denied.New("this login was already used or has expired: start again")
+	}
+	for _, expired := range slices.Collect(usedLogins.Between(tx, usedLogin{}, usedLogin{expires: tx.Time})) {
+		usedLogins.Delete(tx.Tx, expired)
+	}
+	usedLogins.Put(tx.Tx, login)
+
+	defer func(cluster command.Caller) { tx.Caller = cluster }(tx.Caller)
+	if tx.Caller, err = s.Caller(tx); err != nil {
+		return nil, err
+	}
+	o := s.Reconcile(tx, req.User)
+	if err := o.LoginError(tx); err != nil {
+		return nil, err
+	}
+	s.auditChanges(tx, o)
+	for _, message := range o.Skipped {
+		s.auditRefusal(tx, "update "+string(o.Principal), o.Principal, fault.Denied.New("%s", message))
+	}
+	note := command.NoteOn("source "+s.Name+": login of", string(o.Principal))
+	note.Details = "from " + req.Address
+	tx.Note(note)
+	audit.End(tx, nil)
+	return &statev1.SourceResponse{}, nil
+}
+
+// LoginError returns why the account cannot log in, or nil.
+func (o *Outcome) LoginError(r kv.Reader) error {
+	switch {
+	case o.Refusal != nil:
+		return fault.Denied.New("%v", o.Refusal) // without the paths in its details, which a stranger may not view
+	case o.Principal == "":
+		return fault.Denied.New("the account is locked")
+	case identity.Disabled(r, o.Principal):
+		return fault.Denied.New("%s is disabled", o.Principal)
+	}
+	return nil
+}
+
+func refuseLogin(tx *command.Tx, req *statev1.RefuseSourceLoginRequest) (*statev1.SourceResponse, error) {
+	s, err := Find(tx, req.Source)
+	if err != nil {
+		return nil, err
+	}
+	now := s.status(tx)
+	recent := now.failedLogins[max(0, len(now.failedLogins)+1-maxFailedLogins):]
+	now.failedLogins = slices.Concat(recent, []FailedLogin{{tx.Time, req.Address, audit.Clip(req.Reason, audit.MaxDetails)}})
+	statuses.Put(tx.Tx, now)
+	s.auditRefusal(tx, "failed login from "+req.Address, "", fault.Unauthenticated.New("%s", req.Reason))
+	return &statev1.SourceResponse{}, nil
+}
+
+// SAMLKey is the cluster's key as a SAML service provider.
+type SAMLKey struct {
+	// Certificate is DER.
+	Certificate, Sealed []byte
+}
+
+func (k *SAMLKey) fields(f kv.Fields) kv.Fields { return f.Bytes(&k.Certificate).Bytes(&k.Sealed) }
+
+const theSAMLKey = kv.StringKey("key")
+
+var samlKeys = kv.NewTable(&Schema, "source/saml_key", (*SAMLKey).fields, func(SAMLKey) kv.StringKey { return theSAMLKey }, kv.Resident)
+
+// CurrentSAMLKey returns the key; ok is false until the first SAML source is added.
+func CurrentSAMLKey(r kv.Reader) (k SAMLKey, ok bool) { return samlKeys.Get(r, theSAMLKey) }
+
+func putSAMLKey(tx *command.Tx, req *statev1.PutSamlKeyRequest) (*statev1.SourceResponse, error) {
+	samlKeys.Put(tx.Tx, SAMLKey{req.Certificate, req.SealedKey})
+	return &statev1.SourceResponse{}, nil
+}

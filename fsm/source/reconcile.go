@@ -1,0 +1,364 @@
+package source
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	maxID = 2048
+	// maxNamesakes is how many users of providers can have the same name: rosa, rosa-2 and so on.
+	maxNamesakes = 100
+
+	tagEmail       = "email"
+	tagDisplayName = "display-name"
+)
+
+// Outcome is what Reconcile did for one account.
+type Outcome struct {
+	// Principal is empty if the account has none. Refusal then says why, unless it needs none.
+	Principal path.Path
+	Refusal   error
+	// Changed reports whether the state changed.
+	Changed                                      bool
+	Created, Renamed, Disabled, Enabled, Updated bool
+	// LostKey reports that an ssh key was removed and none was added.
+	LostKey          bool
+	Granted, Revoked []path.Path
+	// Skipped describes the changes that were refused. The others were made.
+	Skipped []string
+	// Actions describes the changes that were made.
+	Actions []string
+}
+
+// Caller returns the caller that the source acts as. Without a workload that is its directory, and
+// it makes no changes outside of it.
+func (s *Source) Caller(r kv.Reader) (command.Caller, error) {
+	into, by := s.into.Find(r), s.by.Find(r)
+	switch {
+	case into == nil:
+		return command.Caller{}, fault.Conflict.New("the directory of source %s was removed: put the source again", s.Name)
+	case s.by.Path == "":
+		return command.Caller{Principal: into.Path, Operator: true}, nil
+	case by == nil || identity.Disabled(r, by.Path):
+		return command.Caller{}, fault.Conflict.New("the workload of source %s was removed or is disabled", s.Name)
+	}
+	return command.Caller{Principal: by.Path}, nil
+}
+
+// Reconcile makes an account's principal match what the source reports, as far as tx.Caller may. It
+// is idempotent, so the server runs it on a trial transaction to see whether to propose it.
+func (s *Source) Reconcile(tx *command.Tx, user *statev1.SourceUser) Outcome {
+	r := &reconciler{tx: tx, source: s, user: user}
+	before := tx.Changes()
+	if r.Refusal = checkID(user.GetId()); r.Refusal != nil {
+		return r.Outcome
+	}
+	stored, linked := links.Get(tx, s.key(user.Id))
+	if r.link = stored; linked {
+		r.Principal = stored.principal.Current(tx)
+	} else if r.Refusal = r.attach(); r.Principal == "" {
+		return r.Outcome
+	}
+	if s.Kind == LDAP {
+		r.setDisabled(user.Locked || user.Gone)
+	}
+	if !user.Gone {
+		r.rename()
+		r.setTexts()
+		r.setGrants()
+	}
+	r.link.source = s.Name
+	if !linked || stored.source != s.Name || stored.disabledAt != r.link.disabledAt ||
+		!slices.Equal(stored.grants, r.link.grants) || !slices.Equal(stored.texts, r.link.texts) {
+		links.Put(tx.Tx, r.link)
+	}
+	r.Changed = tx.Changes() != before
+	return r.Outcome
+}
+
+func checkID(id string) error {
+	if id == "" || len(id) > maxID || strings.ContainsFunc(id, func(r rune) bool { return r < ' ' }) {
+		return fault.Invalid.New("the account's identifier must be 1 to %d bytes without control characters", maxID)
+	}
+	return nil
+}
+
+type reconciler struct {
+	Outcome
+	tx     *command.Tx
+	source *Source
+	user   *statev1.SourceUser
+	link   link
+}
+
+func perform[Req, Res proto.Message](tx *command.Tx, c command.Command[Req, Res], req Req) error {
+	return tx.Step(func() error {
+		_, err := acl.Perform(tx, c.Definition, req)
+		return err
+	})
+}
+
+func change(tx *command.Tx, one *pb.Change) error {
+	return perform(tx, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{one}})
+}
+
+// did records the result of an action, and reports whether it succeeded.
+func (r *reconciler) did(action string, err error) bool {
+	if err != nil {
+		r.Skipped = append(r.Skipped, "cannot "+action+": "+err.Error())
+	} else {
+		r.Actions = append(r.Actions, action)
+	}
+	return err == nil
+}
+
+func (r *reconciler) pathOf(name string) (path.Path, error) {
+	into := r.source.into.Current(r.tx)
+	p, err := path.Parse(string(into) + "/" + name)
+	if err != nil || p.Base() != name {
+		return "", fault.Invalid.New("the user name %s must be 1 to %d characters of A-Z, a-z, 0-9 and -._~@+", fault.Quote(name), path.MaxSegment)
+	}
+	return p, nil
+}
+
+// attach links a new account to the principal of its name, or to a new one.
+func (r *reconciler) attach() error {
+	if r.user.Gone {
+		return nil
+	}
+	s := r.source
+	p, err := r.pathOf(r.user.Name)
+	if err != nil {
+		return err
+	}
+	n := cmp.Or(tree.Find(r.tx, p), tree.Find(r.tx, p.Parent()+"/"+path.Path(strings.ToLower(p.Base()))))
+	switch {
+	case r.mayAdopt(n):
+		if err := acl.Allow(r.tx, &r.tx.Caller, r.tx.Time, []command.Need{{Operation: command.Admin, Path: n.Path}}); err != nil {
+			return err
+		}
+		if released, ok := s.linkOf(r.tx, n); ok {
+			links.Delete(r.tx.Tx, released.linkKey)
+			r.link = released
+		}
+		p, r.Updated = n.Path, r.did("link", nil)
+	case r.user.Locked:
+		return nil
+	case r.user.UntrustedName && !s.create:
+		return fault.Denied.New("the name %s could come from any provider of the federation: ask %s", r.user.Name, r.contact("an admin to use scoped user names"))
+	case n != nil && !s.create:
+		return fault.Denied.New("%s belongs to another account: ask %s", n.Path, r.contact("an admin to rename or unlink it"))
+	case s.Kind != LDAP && !s.create:
+		return fault.Denied.New("you are logged in at your provider as %s, but have no account here: ask %s", r.user.Name, r.contact("an admin to create "+string(p)))
+	default:
+		for i := 2; n != nil && i <= maxNamesakes; i++ {
+			if p, err = r.pathOf(r.user.Name + "-" + strconv.Itoa(i)); err != nil {
+				return err
+			}
+			n = tree.Find(r.tx, p)
+		}
+		if err := change(r.tx, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: string(p)}}}); err != nil {
+			return err
+		}
+		r.Created = r.did("create", nil)
+	}
+	r.Principal, r.link.linkKey, r.link.principal = p, s.key(r.user.Id), tree.RefTo(r.tx, p)
+	return nil
+}
+
+func (r *reconciler) contact(otherwise string) string { return cmp.Or(r.source.contact, otherwise) }
+
+// mayAdopt reports whether a new account is the person that an existing principal stands for.
+func (r *reconciler) mayAdopt(n *tree.Node) bool {
+	if !identity.IsPrincipal(n) {
+		return false
+	}
+	if own, ok := r.source.linkOf(r.tx, n); ok {
+		return own.released() && !r.user.UntrustedName
+	}
+	// A provider that creates users has its own names: the same name at another provider is somebody else.
+	ofProvider := func(l link) bool { return l.kind != LDAP && !l.released() }
+	ofDirectory := func(l link) bool { return l.kind == LDAP }
+	others := linksOf(r.tx, n)
+	namesake := r.source.create && slices.ContainsFunc(others, ofProvider) && !slices.ContainsFunc(others, ofDirectory)
+	return !namesake && !r.user.UntrustedName
+}
+
+// setDisabled never enables a principal that an admin disabled.
+func (r *reconciler) setDisabled(want bool) {
+	tx, p := r.tx, r.Principal
+	disabled := identity.Disabled(tx, p)
+	if !disabled || identity.DisabledAt(tx, p) != r.link.disabledAt {
+		r.link.disabledAt = 0
+	}
+	switch {
+	case want && !disabled:
+		action := "disable (locked in the directory)"
+		if r.user.Gone {
+			action = "disable (no longer in the directory)"
+		}
+		if r.Disabled = r.did(action, perform(tx, identity.Disable, &pb.DisableRequest{Principal: string(p)})); r.Disabled {
+			r.link.disabledAt = tx.Time
+		}
+	case !want && r.link.disabledAt != 0:
+		if r.Enabled = r.did("enable", perform(tx, identity.Enable, &pb.EnableRequest{Principal: string(p)})); r.Enabled {
+			r.link.disabledAt = 0
+		}
+	}
+}
+
+// rename follows a directory. Names at providers are often chosen by their users, so they count only once.
+func (r *reconciler) rename() {
+	from := r.Principal
+	if r.source.Kind != LDAP || from.Base() == r.user.Name {
+		return
+	}
+	to, err := r.pathOf(r.user.Name)
+	if err == nil {
+		err = change(r.tx, &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: string(from), Name: r.user.Name}}})
+	}
+	if r.Renamed = r.did("rename "+from.Base(), err); r.Renamed {
+		r.Principal = to
+	}
+}
+
+func (r *reconciler) setTexts() {
+	tx, p := r.tx, r.Principal
+	want := []annotation{{tagEmail, r.user.Email}, {tagDisplayName, r.user.DisplayName}}
+	for _, key := range r.user.SshKeys {
+		want = append(want, annotation{tree.TagSSHKey, key})
+	}
+	var kept []annotation
+	for _, given := range r.link.texts {
+		texts := tree.Texts(tx, p)
+		i := slices.IndexFunc(texts, func(t tree.Text) bool { return given == annotation{t.Tag, t.Text} })
+		switch {
+		case i < 0: // somebody else removed or changed it
+		case !slices.Contains(want, given) && r.did("remove "+given.tag, r.unannotate(given.tag, texts[i].Unique)):
+			r.Updated, r.LostKey = true, r.LostKey || given.tag == tree.TagSSHKey
+		default:
+			kept = append(kept, given)
+		}
+	}
+	for _, one := range want {
+		// A principal has many keys, but one address and one name.
+		present := func(t tree.Text) bool {
+			return t.Tag == one.tag && !t.Ended(tx.Time) && (t.Text == one.text || t.Tag != tree.TagSSHKey)
+		}
+		if one.text == "" || slices.ContainsFunc(tree.Texts(tx, p), present) {
+			continue
+		}
+		if r.did("set "+one.tag, r.annotate(&pb.Annotation{Tag: one.tag, Content: &pb.Annotation_Text{Text: one.text}})) {
+			r.Updated, r.LostKey, kept = true, r.LostKey && one.tag != tree.TagSSHKey, append(kept, one)
+		}
+	}
+	r.link.texts = kept
+}
+
+func (r *reconciler) annotate(a *pb.Annotation) error {
+	return change(r.tx, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: string(r.Principal), Annotation: a}}})
+}
+
+func (r *reconciler) unannotate(tag string, unique uint64) error {
+	return change(r.tx, &pb.Change{Change: &pb.Change_Unannotate{Unannotate: &pb.Unannotate{Path: string(r.Principal), Tag: tag, Unique: unique}}})
+}
+
+const tagRole = "applied-role"
+
+// setGrants makes the principal a member of its projects, and gives it its roles.
+func (r *reconciler) setGrants() {
+	if r.source.by.Path == "" && len(r.user.Grants) > 0 {
+		r.did("grant anything", fault.Denied.New("the source has no workload"))
+		return
+	}
+	var kept []tree.Ref
+	for _, given := range r.link.grants {
+		n := given.Find(r.tx)
+		switch {
+		case n == nil || r.applied(n.Path) == nil: // somebody else took it away
+		case !slices.Contains(r.user.Grants, string(n.Path)) && r.revoke(n.Path):
+			r.Revoked = append(r.Revoked, n.Path)
+		default:
+			kept = append(kept, given)
+		}
+	}
+	for _, name := range r.user.Grants {
+		if target := path.Path(name); r.applied(target) == nil && r.grant(target) {
+			r.Granted, kept = append(r.Granted, target), append(kept, tree.RefTo(r.tx, target))
+		}
+	}
+	r.link.grants = kept
+}
+
+// applied returns the principal's role, or its membership of a project, if it has that.
+func (r *reconciler) applied(target path.Path) *identity.AppliedRole {
+	if tree.IsProject(target) {
+		target = tree.ProjectRoles + target[len(tree.Projects):] + "/" + tree.MemberRole
+	}
+	for _, role := range identity.Applied(r.tx, r.Principal) {
+		if role.Role == target && !role.Ended(r.tx.Time) {
+			return &role
+		}
+	}
+	return nil
+}
+
+func (r *reconciler) grant(target path.Path) bool {
+	name := string(target)
+	if tree.IsProject(target) {
+		return r.did("join "+name, perform(r.tx, project.AddMember, &pb.AddMemberRequest{Project: name, Principal: string(r.Principal)}))
+	}
+	return r.did("grant "+name, r.annotate(&pb.Annotation{Tag: tagRole, Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: name}}}))
+}
+
+func (r *reconciler) revoke(target path.Path) bool {
+	name := string(target)
+	if tree.IsProject(target) {
+		return r.did("leave "+name, perform(r.tx, project.RemoveMember, &pb.RemoveMemberRequest{Project: name, Principal: string(r.Principal)}))
+	}
+	return r.did("revoke "+name, r.unannotate(tagRole, r.applied(target).Unique))
+}
+
+// auditChanges writes an audit line of its own for each user that a command changes.
+func (s *Source) auditChanges(tx *command.Tx, o Outcome) {
+	if len(o.Actions) == 0 {
+		return
+	}
+	tx.Note(&command.Note{
+		What: "source " + s.Name + ": update " + string(o.Principal), Details: strings.Join(o.Actions, "; "),
+		Accounts: slices.Concat([]path.Path{o.Principal}, o.Granted, o.Revoked),
+	})
+	audit.End(tx, nil)
+}
+
+func updateUsers(tx *command.Tx, req *statev1.UpdateSourceUsersRequest) (*statev1.SourceResponse, error) {
+	s, err := findVersion(tx, req.Source, req.Version)
+	if err != nil {
+		return nil, err
+	}
+	defer func(cluster command.Caller) { tx.Caller = cluster }(tx.Caller)
+	if tx.Caller, err = s.Caller(tx); err != nil {
+		return nil, err
+	}
+	for _, user := range req.Users {
+		s.auditChanges(tx, s.Reconcile(tx, user))
+	}
+	return &statev1.SourceResponse{}, nil
+}

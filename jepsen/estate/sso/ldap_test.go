@@ -1,0 +1,411 @@
+package sso
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"acquired/jepsen/estate"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	base   = "dc=example,dc=org"
+	people = ",ou=people," + base
+	groups = ",ou=groups," + base
+	rosa   = "/user/uni/rosa"
+)
+
+// directory is a site with an OpenLDAP server.
+type directory struct {
+	*site
+	slapd *estate.Server
+}
+
+func startDirectory(t testing.TB, nodes int, args ...string) directory {
+	estate.Need(t, "slapd", "ldapmodify", "ssh")
+	return directory{startSite(t, nodes), estate.New(t).Start("slapd.sh", args...)}
+}
+
+// putArgs returns the command that adds the source uni.
+func (d directory) putArgs(more ...string) []string {
+	return withFlags([]string{
+		"identity", "source", "put", "uni", "--ldap", d.slapd.Getenv("LDAPURI"), "--ca-file", d.slapd.Getenv("LDAPTLS_CACERT"),
+		"--bind-dn", "cn=acquired," + base, "--secret-file", "-", "--base", base, "--into", "/user/uni", "--by", "/workload/uni",
+		"--member", "{p}=/project/{p}", "--interval", "1h",
+	}, more...)
+}
+
+func (d directory) put(more ...string) {
+	d.t.Helper()
+	d.succeeds("Saved source uni", "acquired-password\n", d.putArgs(more...)...)
+}
+
+func (d directory) sync(pattern string, flags ...string) string {
+	d.t.Helper()
+	return d.succeeds(pattern, "", append([]string{"identity", "source", "sync", "uni"}, flags...)...)
+}
+
+// modify applies LDIF as the directory's admin.
+func (d directory) modify(format string, args ...any) {
+	d.t.Helper()
+	cmd := d.slapd.Command("ldapmodify", "-x", "-a", "-D", "cn=admin,"+base, "-w", "admin-password")
+	cmd.Stdin = strings.NewReader(fmt.Sprintf(format, args...))
+	if output, err := cmd.CombinedOutput(); err != nil {
+		d.t.Fatalf("ldapmodify: %v\n%s", err, output)
+	}
+}
+
+// set replaces an attribute; without values it removes it.
+func (d directory) set(dn, attribute string, values ...string) {
+	d.t.Helper()
+	lines := ""
+	for _, value := range values {
+		lines += attribute + ": " + value + "\n"
+	}
+	d.modify("dn: %s\nchangetype: modify\nreplace: %s\n%s", dn, attribute, lines)
+}
+
+func (d directory) addUser(uid string) {
+	d.t.Helper()
+	d.modify("dn: uid=%[1]s%[2]s\nobjectClass: inetOrgPerson\nuid: %[1]s\ncn: New\nsn: New\nuserPassword: new-password\n", uid, people)
+}
+
+func (d directory) addGroup(name string, members ...string) {
+	d.t.Helper()
+	d.modify("dn: cn=%[1]s%[2]s\nobjectClass: groupOfNames\ncn: %[1]s\nmember: %[3]s\n", name, groups, strings.Join(members, "\nmember: "))
+}
+
+func (d directory) login(name, password string, nodes ...string) (*pb.Credential, error) {
+	c := must(d.as("", nodes...))
+	defer c.Close()
+	return c.Identity.LoginPassword(d.t.Context(), &pb.LoginPasswordRequest{Principal: name, Password: password})
+}
+
+func (d directory) wantLogin(name, password, principal string) (token string) {
+	d.t.Helper()
+	credential, err := d.login(name, password)
+	if err != nil || credential.Subject != principal {
+		d.t.Fatalf("%q logged in as %q, %v; want %s", name, credential.GetSubject(), err, principal)
+	}
+	return credential.Token
+}
+
+func (d directory) wantRefused(name, password string, nodes ...string) {
+	d.t.Helper()
+	if _, err := d.login(name, password, nodes...); !errors.Is(err, fault.Unauthenticated) {
+		d.t.Fatalf("login of %q with %q: got %v, want a refusal", name, password, err)
+	}
+}
+
+// ssh logs in with the key that rosa has in the directory.
+func (d directory) ssh() error {
+	host, port, _ := net.SplitHostPort(d.Node("node1").SSH())
+	return exec.Command("ssh", "-T", "-F", "/dev/null", "-o", "BatchMode=yes", "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-o", "StrictHostKeyChecking=no",
+		"-o", "UserKnownHostsFile=/dev/null", "-i", filepath.Join(d.slapd.Dir, "rosa"), "-p", port, "-l", rosa, host).Run()
+}
+
+func (d directory) status() *pb.SourceStatus {
+	return must(d.operator.Source.List(d.t.Context(), &pb.SourcesRequest{})).Sources[0]
+}
+
+// TestLDAP follows one directory through its changes. Each step builds on the previous ones.
+func TestLDAP(t *testing.T) {
+	t.Parallel()
+	d := startDirectory(t, 3)
+	d.put()
+	steps(t, d.site,
+		step{"first sync", d.firstSync}, step{"logins", d.logins}, step{"locks", d.locks}, step{"losses", d.losses}, step{"nested groups", d.nestedGroups},
+		step{"renames", d.renames}, step{"skipped changes", d.skippedChanges}, step{"permissions of the workload", d.workloadPermissions},
+		step{"secrets", func() { d.wantNoSecrets(rosa, "acquired-password", "rosa-password", "new-password", "wrong-password") }},
+	)
+}
+
+func (d directory) firstSync() {
+	var preview string
+	d.wantNoWrite(func() { preview = d.sync(`1200 users, 2 groups\n.* 1200 created.*\n.* 2 granted`, "--dry-run") })
+	if got := d.sync(""); got != preview {
+		d.t.Fatalf("the sync reported\n%s\nand the dry run\n%s", got, preview)
+	}
+	d.succeeds(`uni +ldap .* 1200 +ok`, "", "identity", "source", "list")
+	d.wantRoles(rosa, inPhysics)
+	d.wantRoles("/user/uni/tomas", inBiology)
+	d.succeeds("rosa@example.org", "", "acl", "describe", rosa)
+	d.wantNoWrite(func() { d.sync(` 0 created, 0 renamed, 0 updated, 0 disabled, 0 enabled\n.* 0 granted, 0 revoked`) })
+}
+
+func (d directory) logins() {
+	for _, name := range []string{rosa, "/user/uni/ROSA", "/user/uni/ rosa ", "/user/uni/ｒｏｓａ", "/user/rosa"} {
+		d.wantLogin(name, "rosa-password", rosa)
+	}
+	if err := d.ssh(); err != nil {
+		d.t.Fatalf("ssh: %v", err)
+	}
+	d.wantRefused(rosa, "wrong-password", "node1")
+	d.wantRefused(rosa, "", "node1")
+	d.wantRefused("/user/uni/ros*", "rosa-password", "node1")
+	d.wantRefused("/user/uni/rosa)(uid=*", "rosa-password", "node1")
+	d.audited(rosa, "failed login of "+rosa)
+
+	// Other spellings of a name get no tries of their own.
+	for _, name := range []string{"u7", "U7", "ｕ7", "u７", "ｕ７"} {
+		d.wantRefused("/user/uni/"+name, "wrong-password", "node2")
+	}
+	if _, err := d.login("/user/uni/Ｕ７", "u7-password", "node3"); !errors.Is(err, fault.Exhausted) {
+		d.t.Fatalf("after five failures: got %v, want a lockout", err)
+	}
+
+	try := []string{"identity", "source", "try", "uni"}
+	d.succeeds(`(?s)uid=rosa.*accepted.*physics maps to /project/physics.*principal +`+rosa, "rosa-password", append(try, "ROSA", "--password")...)
+	d.fails(`password +FAILED: .*Invalid Credentials`, "wrong-password", append(try, "rosa", "--password")...)
+	d.fails(`entry +FAILED: no entry`, "", append(try, "nobody")...)
+	d.fails(`lockout +FAILED`, "", append(try, "u7")...)
+
+	ldaps := fmt.Sprintf("ldaps://127.0.0.1:%d", d.slapd.Port+1)
+	d.fails("certificate .* is not trusted", "acquired-password", d.putArgs("--ca-file", "")...)
+	d.fails("certificate .* is not trusted", "acquired-password", d.putArgs("--ca-file", "", "--ldap", ldaps)...)
+	d.fails("Invalid Credentials", "wrong-password", d.putArgs()...)
+	d.fails("requires its secret again", "", d.putArgs("--secret-file", "", "--ldap", ldaps)...)
+	plain := estate.New(d.t).Start("slapd.sh", "no-tls")
+	d.fails("does not offer TLS", "acquired-password", d.putArgs("--ldap", plain.Getenv("LDAPURI"))...)
+	d.put("--ldap", ldaps)
+	d.Run("cluster", "replace-root-key")
+	d.wantLogin(rosa, "rosa-password", rosa)
+}
+
+func (d directory) locks() {
+	session := d.wantLogin(rosa, "rosa-password", rosa)
+	key := must(d.operator.Identity.CreateAccessKey(d.t.Context(), &pb.CreateAccessKeyRequest{Principal: rosa}))
+	wantWorking := func(want bool) {
+		d.t.Helper()
+		for id := range d.Nodes() {
+			_, err := d.whoami(session, id)
+			if keyWorks := d.accessKeyWorks(key); err == nil != want || keyWorks != want {
+				d.t.Fatalf("on %s the session gives %v, and the access key works: %t; want both to work: %t", id, err, keyWorks, want)
+			}
+		}
+		if err := d.ssh(); err == nil != want {
+			d.t.Fatalf("ssh gives %v; want it to work: %t", err, want)
+		}
+	}
+	d.set("uid=rosa"+people, "pwdAccountLockedTime", "000001010000Z")
+	d.sync("1 disabled")
+	wantWorking(false)
+	d.wantRefused(rosa, "rosa-password", "node3")
+	d.set("uid=rosa"+people, "pwdAccountLockedTime")
+	d.sync("1 enabled")
+	wantWorking(true)
+	d.wantRoles(rosa, inPhysics)
+
+	session = d.wantLogin("/user/uni/u1", "u1-password", "/user/uni/u1")
+	d.modify("dn: uid=u1%s\nchangetype: delete\n", people)
+	d.Run("identity", "disable", "/user/uni/u2")
+	d.sync("1 disabled, 0 enabled")
+	if _, err := d.whoami(session); !errors.Is(err, fault.Unauthenticated) {
+		d.t.Fatalf("the session of a deleted user: got %v, want a refusal", err)
+	}
+	d.wantRefused("/user/uni/u2", "u2-password", "node3")
+}
+
+// accessKeyWorks asks the next node behind the load balancer.
+func (d directory) accessKeyWorks(key *pb.CreateAccessKeyResponse) bool {
+	address := strings.Replace(d.console, "//", "//"+key.Id+":"+key.Secret+"@", 1)
+	return strings.Contains(get(address+"/v1/identity/whoami"), `"access-key"`)
+}
+
+func (d directory) losses() {
+	d.Run("identity", "apply-role", "/role/member", rosa)
+	d.Run("project", "member", "add", "/project/biology", rosa)
+	d.set("cn=biology"+groups, "memberUid", "tomas", "rosa")
+	d.sync("0 granted")
+	d.set("cn=biology"+groups, "memberUid", "tomas")
+	d.set("cn=physics"+groups, "member", "uid=u3"+people)
+	d.set("uid=rosa"+people, "sshPublicKey")
+	d.sync(`1 updated.*\n.* 1 granted, 1 revoked`)
+	d.wantRoles(rosa, inBiology+" /role/member")
+	if d.ssh() == nil {
+		d.t.Fatal("a key that was removed from the directory still works")
+	}
+}
+
+func (d directory) nestedGroups() {
+	d.addGroup("lab", "UID=Rosa, OU=People, "+base, "cn=physics"+groups) // a cycle
+	d.set("cn=physics"+groups, "member", "uid=u3"+people, "CN=LAB"+groups)
+	d.succeeds("physics maps to /project/physics", "", "identity", "source", "try", "uni", "rosa")
+	d.sync(`1 granted(?s).*group lab: /project/lab does not exist`)
+	d.wantRoles(rosa, inBiology+" "+inPhysics+" /role/member")
+}
+
+func (d directory) renames() {
+	d.modify("dn: uid=tomas%s\nchangetype: modrdn\nnewrdn: uid=tom\ndeleteoldrdn: 1\n", people)
+	d.set("cn=biology"+groups, "memberUid", "tom")
+	d.addUser("tomas")
+	d.addUser("u1") // the deleted user's name
+	d.sync(`1 created, 1 renamed(?s).*/user/uni/u1 belongs to another account`)
+	d.wantRoles("/user/uni/tom", inBiology)
+	d.wantRoles("/user/uni/tomas", "")
+	d.wantLogin("/user/uni/tom", "tomas-password", "/user/uni/tom")
+	d.wantRefused("/user/uni/u1", "new-password", "node3")
+
+	d.Run("identity", "source", "unlink", "uni", "/user/uni/u1") // it was the same person after all
+	d.wantLogin("/user/uni/u1", "new-password", "/user/uni/u1")
+}
+
+func (d directory) skippedChanges() {
+	d.Run("project", "change", "/project/physics", "--manager", "/user/uni/u3")
+	d.set("cn=physics"+groups, "member", "uid=u4"+people)
+	d.addUser("no name")
+	d.addUser("zoe")
+	d.sync(`1 created.*\n.* 1 granted, 1 revoked`)
+	d.succeeds(`(?s)/user/uni/u3: cannot leave /project/physics: .* manages .*uid=no name.*must be 1 to 64 characters`, "", "identity", "source", "list")
+	d.wantNoWrite(func() { d.sync("cannot leave") })
+}
+
+func (d directory) workloadPermissions() {
+	d.Run("acl", "clause", "/role/itsec", "--op", "ApplyRole", "--to", "/role/itsec")
+	d.addGroup("staff", "uid=u5"+people)
+	d.put("--role", "staff=/role/itsec", "--role", "staff=/role/developer")
+	d.sync(`1 granted(?s).*cannot grant /role/itsec`)
+	d.wantRoles("/user/uni/u5", "/role/developer")
+	d.audited("/user/uni/u5", `/workload/uni .*cannot grant /role/itsec`)
+}
+
+// startRelay forwards connections to the directory. Once a connection has carried cutAfter bytes from the
+// directory, if that is not 0, it calls cut.
+func startRelay(t *testing.T, port int, cutAfter *atomic.Int64, cut func()) string {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go func() {
+				defer client.Close()
+				server, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(port))
+				if err != nil {
+					return
+				}
+				defer server.Close()
+				go io.Copy(server, client)
+				if n := cutAfter.Load(); n > 0 {
+					if _, err := io.CopyN(client, server, n); err == nil {
+						cut()
+					}
+				}
+				io.Copy(client, server)
+			}()
+		}
+	}()
+	return "ldap://" + listener.Addr().String()
+}
+
+// TestLDAPFailures: however a search fails, nobody is disabled, and the failure is reported.
+func TestLDAPFailures(t *testing.T) {
+	t.Parallel()
+	d := startDirectory(t, 1)
+	d.put()
+	d.sync("1200 created")
+	session := d.wantLogin(rosa, "rosa-password", rosa)
+	wantFailure := func(pattern string) {
+		t.Helper()
+		d.fails(pattern, "", "identity", "source", "sync", "uni")
+		d.succeeds(`failing since 20.*`+pattern, "", "identity", "source", "list")
+		matches(t, get("http://"+d.Node("node1").HTTP()+"/metrics"), `acquired_source_failing_since_seconds\{source="uni"\} [1-9]`)
+		if disabled := must(d.operator.Identity.Principals(t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals; len(disabled) > 0 {
+			t.Fatalf("%d principals were disabled", len(disabled))
+		}
+		d.wantRoles(rosa, inPhysics)
+	}
+
+	d.succeeds("Saved", "u1-password", d.putArgs("--bind-dn", "uid=u1"+people)...)
+	wantFailure("size limit")
+	since := d.status().FailingSinceUnixNanos
+	d.put("--user-filter", "(uid=nobody)")
+	wantFailure("1200 of 1200 users would lose access")
+	if got := d.status().FailingSinceUnixNanos; got != since {
+		t.Errorf("failing since %d, want the first failure at %d", got, since)
+	}
+
+	d.put("--user-filter", "(&(uid=*)(!(uid=u1*)))")
+	d.sync("requires --force +310 of 1200", "--dry-run")
+	d.sync("310 disabled", "--force")
+	d.put("--interval", "1s")
+	d.await("the leader's own sync has enabled them", func() bool {
+		return len(must(d.operator.Identity.Principals(t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals) == 0
+	})
+
+	var cutAfter atomic.Int64
+	slapd := processOf(d.slapd, "slapd")
+	d.put("--ldap", startRelay(t, d.slapd.Port, &cutAfter, func() { _ = slapd.Kill() }))
+	d.sync("0 disabled")
+	matches(t, get("http://"+d.Node("node1").HTTP()+"/metrics"), `acquired_source_failing_since_seconds\{source="uni"\} 0`)
+	cutAfter.Store(50_000) // within the first page
+	wantFailure("is not answering")
+
+	d.fails("the directory uni is unavailable", "rosa-password", "identity", "login", rosa, "--password")
+	if _, err := d.whoami(session); err != nil || d.ssh() != nil {
+		t.Errorf("while the directory is down: the session gives %v, and ssh %v", err, d.ssh())
+	}
+	const password = "correct horse battery staple"
+	d.succeeds("", password, "identity", "password", "set", "/user/admin")
+	d.wantLogin("/user/admin", password, "/user/admin")
+}
+
+// TestLDAPLeaderDies: the next leader completes a sync without being asked.
+func TestLDAPLeaderDies(t *testing.T) {
+	t.Parallel()
+	const users = 3000
+	d := startDirectory(t, 3, strconv.Itoa(users))
+	d.put()
+	leader := must(d.Leader(t.Context()))
+	sync := d.Command(t.Context(), "identity", "source", "sync", "uni")
+	if err := sync.Start(); err != nil {
+		t.Fatal(err)
+	}
+	d.await("the first users exist", func() bool { return d.status().Users > 0 })
+	_ = sync.Process.Kill() // or it would ask the next leader
+	d.Node(leader).Kill()
+	_ = sync.Wait()
+	if got := d.status().Users; got == users {
+		t.Log("the sync ended before the leader died")
+	}
+	d.await("all users exist", func() bool { return d.status().Users == users })
+	d.wantRoles(rosa, inPhysics)
+}
+
+// BenchmarkFirstSync syncs 50,000 users, each in two of 2,000 groups that map to projects, into three nodes.
+func BenchmarkFirstSync(b *testing.B) {
+	const users, projects = 50_000, 2000
+	for b.Loop() {
+		b.StopTimer()
+		d := startDirectory(b, 3, strconv.Itoa(users), strconv.Itoa(projects))
+		for i := range projects {
+			must(d.operator.Project.Create(b.Context(), &pb.CreateProjectRequest{Path: fmt.Sprint("/project/g", i), Manager: "/user/admin"}))
+		}
+		d.put()
+		b.StartTimer()
+		begin := time.Now()
+		d.sync(`50000 created.*\n.* 99998 granted`)
+		b.StopTimer()
+		if took := time.Since(begin); took > time.Minute {
+			b.Errorf("the first sync took %s, over a minute", took)
+		}
+		d.wantNoWrite(func() {
+			begin = time.Now()
+			d.sync(` 0 created.*\n.* 0 granted`)
+			b.ReportMetric(time.Since(begin).Seconds(), "s/unchanged-sync")
+		})
+		b.StartTimer()
+	}
+}

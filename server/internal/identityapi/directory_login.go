@@ -1,0 +1,94 @@
+package identityapi
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/path"
+	"acquired/fsm/source"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/call"
+	"acquired/server/token"
+)
+
+// Directories checks passwords with LDAP sources. *sourceapi.API implements it.
+type Directories interface {
+	CheckPassword(ctx context.Context, source, user, password string, admit func(path.Path) error) (p path.Path, refusal string, err error)
+}
+
+// directoryLogin is a login whose password a directory checks.
+type directoryLogin struct {
+	source, user string
+	// typed is the principal under which failures count until the directory has named the entry.
+	typed path.Path
+}
+
+// directoryFor reports whether a directory checks the password for a name as it was typed.
+func (a *API) directoryFor(name string) (login directoryLogin, ok bool) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	s, user := source.ForPassword(v, name[:min(len(name), path.MaxLength)])
+	if s == nil {
+		return login, false
+	}
+	into := s.Config(v).Into
+	typed, err := path.Parse(into + "/" + strings.ToLower(strings.TrimSpace(user)))
+	if err != nil {
+		typed = path.Path(into)
+	}
+	return directoryLogin{s.Name, user, typed}, true
+}
+
+// loginDirectory counts failures by entry, because a directory finds one under many spellings of its name.
+func (a *API) loginDirectory(ctx context.Context, login directoryLogin, req *pb.LoginPasswordRequest, lifetime time.Duration) (*pb.Credential, error) {
+	attempt := loginAttempt{principal: login.typed, source: call.Source(ctx)}
+	checkLockout := func(v *command.Reading) error {
+		defer v.Close()
+		attempt.remembered = a.deviceOf(v, attempt.principal, req.Device) != ""
+		return a.checkLockout(ctx, v, attempt)
+	}
+	if err := checkLockout(a.server.View(command.Caller{})); err != nil {
+		return nil, err
+	}
+	unlock := func() {}
+	defer func() { unlock() }()
+	p, failure, err := a.config.Directories.CheckPassword(ctx, login.source, login.user, req.Password, func(entry path.Path) error {
+		release, ok := a.passwords.attempts.lock(ctx, string(entry))
+		if !ok {
+			return call.Busy("passwords are waiting to be checked")
+		}
+		unlock, attempt.principal = release, entry
+		v, err := a.server.LatestView(ctx, command.Caller{})
+		if err != nil {
+			return err
+		}
+		return checkLockout(v)
+	})
+	if err != nil {
+		return nil, err
+	}
+	v, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	// A user who had two-factor login before the directory took over keeps it.
+	device := ""
+	if record, ok := identity.PasswordOf(v, p); failure == "" && ok && record.Codes != "" && !attempt.remembered {
+		if device, failure, err = a.takeCode(ctx, v, record, req); err != nil {
+			return nil, err
+		}
+	}
+	a.recordAttempt(ctx, v, attempt, failure)
+	if failure != "" {
+		return nil, errPassword()
+	}
+	credential, err := a.authn.Issue(ctx, v, token.Claims{ID: token.NewID(), Subject: string(p), Method: command.BySource}, lifetime, 0)
+	if err == nil && device != "" {
+		credential.Device, err = a.deviceSecret(v, device)
+	}
+	return credential, err
+}

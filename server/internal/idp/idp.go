@@ -1,0 +1,193 @@
+// Package idp speaks to outside identity providers: LDAP directories, OpenID providers and SAML
+// providers. It has no access to the cluster's state.
+//
+// Errors are faults. Unavailable means that the provider did not answer, and Denied is a refusal that
+// can be shown to the user. The message of any other is for admins only: telling a stranger why an
+// assertion failed to decrypt would help to decrypt it.
+package idp
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/proto/fault"
+)
+
+// Timeout is how long a provider may take to answer while a user waits.
+const Timeout = 4 * time.Second
+
+// User is an account as a provider describes it.
+type User struct {
+	// ID never changes, and is never given to another account.
+	ID                       string
+	Name, Email, DisplayName string
+	SSHKeys, Groups          []string
+	Locked                   bool
+	// UntrustedName means that the provider has no authority over the name.
+	UntrustedName bool
+	// DN is set for an LDAP entry.
+	DN string
+}
+
+// Attributes are the claims or attributes of a login.
+type Attributes map[string][]string
+
+// first returns the first value of the first of the attributes that has one.
+func (a Attributes) first(names ...string) string {
+	for _, name := range names {
+		if values := a[name]; len(values) > 0 && values[0] != "" {
+			return values[0]
+		}
+	}
+	return ""
+}
+
+func (a Attributes) names() string {
+	if len(a) == 0 {
+		return "none"
+	}
+	return strings.Join(slices.Sorted(maps.Keys(a)), ", ")
+}
+
+var (
+	placeholder = regexp.MustCompile(`\{[^{}]+\}`)
+	// pathSegment leaves room for the suffix that tells namesakes apart.
+	pathSegment = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._~@+-]{0,59}$`)
+)
+
+// expand fills in a template such as "{uid}".
+func (a Attributes) expand(template string) (name string, err error) {
+	name = placeholder.ReplaceAllStringFunc(template, func(braced string) string {
+		attribute := strings.Trim(braced, "{}")
+		value := a.first(attribute)
+		if value == "" {
+			err = fault.Denied.New("your provider did not send %s, which your user name is made from (it sent: %s)", attribute, a.names())
+		}
+		return value
+	})
+	return name, err
+}
+
+func checkNameTemplate(template string) error {
+	if template != "" && (!placeholder.MatchString(template) || strings.ContainsAny(placeholder.ReplaceAllString(template, ""), "{}/ ")) {
+		return fault.Invalid.New("the user name %s must have a claim or attribute in braces, as in {uid}", fault.Quote(template))
+	}
+	return nil
+}
+
+// down reports that a provider did not answer. Its detail keeps clients from retrying.
+func down(what string, err error) error {
+	return fault.Unserved(fault.Definite, "%s is not answering: %v", what, err).With("outside", what)
+}
+
+func tlsConfig(caPEM string) (*tls.Config, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if caPEM != "" {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM([]byte(caPEM)) {
+			return nil, fault.Invalid.New("the CA file contains no PEM certificate")
+		}
+	}
+	return config, nil
+}
+
+// explainTLS returns a fault if the error is about the server's certificate, and otherwise nil.
+func explainTLS(host string, err error) error {
+	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fault.Conflict.New("the certificate of %s is not trusted (%v): name its CA with --ca-file", host, refused.Err)
+	}
+	return nil
+}
+
+// checkHTTPS accepts https, and http on loopback.
+func checkHTTPS(address string) error {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.User != nil {
+		return fault.Invalid.New("the URL of a provider must have a host, and no user name or password")
+	}
+	ip, _ := netip.ParseAddr(u.Hostname())
+	if u.Scheme != "https" && (u.Scheme != "http" || u.Hostname() != "localhost" && !ip.IsLoopback()) {
+		return fault.Invalid.New("%s must be an https URL", fault.Quote(address))
+	}
+	return nil
+}
+
+// transport bounds responses, and requires TLS also of redirects and of the endpoints that a provider names.
+type transport struct {
+	next      http.RoundTripper
+	maxBytes  int64
+	allowHTTP bool
+}
+
+func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if err := checkHTTPS(req.URL.String()); err != nil && !t.allowHTTP {
+		return nil, err
+	}
+	res, err := t.next.RoundTrip(req)
+	if err == nil {
+		res.Body = http.MaxBytesReader(nil, res.Body, t.maxBytes)
+	}
+	return res, err
+}
+
+func httpClient(caPEM string, maxBytes int64, allowHTTP bool) (*http.Client, error) {
+	config, err := tlsConfig(caPEM)
+	if err != nil {
+		return nil, err
+	}
+	next := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true,
+		DialContext: (&net.Dialer{Timeout: Timeout}).DialContext,
+	}
+	return &http.Client{Transport: transport{next, maxBytes, allowHTTP}}, nil
+}
+
+// explainHTTP turns the error of a request into a fault.
+func explainHTTP(address string, err error) error {
+	if refused := explainTLS(address, err); refused != nil {
+		return refused
+	}
+	if _, ok := errors.AsType[*fault.Fault](err); ok {
+		return fault.Conflict.New("%v", err)
+	}
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return down(address, failed.Err)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return down(address, err)
+	}
+	return fault.Conflict.New("%s: %.300s", address, err.Error())
+}
+
+func fetch(ctx context.Context, client *http.Client, address string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, fault.Invalid.New("%v", err)
+	}
+	res, err := client.Do(req)
+	if err != nil {
+		return nil, explainHTTP(address, err)
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		return nil, explainHTTP(address, fmt.Errorf("HTTP status %d", res.StatusCode))
+	}
+	body, err := io.ReadAll(res.Body)
+	if err != nil {
+		return nil, explainHTTP(address, err)
+	}
+	return body, nil
+}

@@ -1,0 +1,288 @@
+package idp
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/hex"
+	"errors"
+	"net"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-ldap/ldap/v3"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	defaultUserFilter  = "(|(objectClass=inetOrgPerson)(objectClass=posixAccount)(&(objectClass=user)(objectCategory=person)))"
+	defaultGroupFilter = "(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(objectClass=posixGroup)(objectClass=group))"
+
+	// pageSize is within the default limits of OpenLDAP and Active Directory.
+	pageSize = 500
+	// maxEntries bounds the result of one search.
+	maxEntries  = 500_000
+	pageTimeout = time.Minute
+	// accountDisable is a bit of Active Directory's userAccountControl.
+	accountDisable = 2
+)
+
+var (
+	// The first of each list that an entry has is used.
+	idAttributes   = []string{"entryUUID", "nsUniqueId", "objectGUID"}
+	nameAttributes = []string{"sAMAccountName", "uid"}
+
+	userAttributes = []string{"mail", "displayName", "cn", "gidNumber", "sshPublicKey", "ipaSshPubKey", "pwdAccountLockedTime", "nsAccountLock", "userAccountControl"}
+
+	attributeInBraces = regexp.MustCompile(`^\{[A-Za-z][A-Za-z0-9-]*\}$`)
+)
+
+// Directory is a connection to an LDAP server, bound as the source's account. It never writes.
+type Directory struct {
+	config   *pb.SourceConfig
+	password string
+	conn     *ldap.Conn
+	unwatch  func() bool
+}
+
+func checkLDAP(c *pb.SourceConfig) (*url.URL, error) {
+	u, err := url.Parse(c.Url)
+	if err != nil || u.Scheme != "ldap" && u.Scheme != "ldaps" || u.Hostname() == "" || u.User != nil || strings.Trim(u.Path, "/") != "" {
+		return nil, fault.Invalid.New("the URL of a directory must be ldaps://HOST[:PORT], or ldap://HOST[:PORT] for StartTLS")
+	}
+	if c.UserName != "" && !attributeInBraces.MatchString(c.UserName) {
+		return nil, fault.Invalid.New("the user name of an LDAP source must be one attribute in braces, such as {uid}")
+	}
+	if _, err := ldap.ParseDN(c.Base); err != nil {
+		return nil, fault.Invalid.New("the base %s is not a DN: %v", fault.Quote(c.Base), err)
+	}
+	for _, filter := range []string{c.UserFilter, c.GroupFilter} {
+		if _, err := ldap.CompileFilter(cmp.Or(filter, "(cn=*)")); err != nil {
+			return nil, fault.Invalid.New("%s is not an LDAP filter: %v", fault.Quote(filter), err)
+		}
+	}
+	return u, nil
+}
+
+// DialLDAP connects with TLS and binds. The connection is closed when ctx ends.
+func DialLDAP(ctx context.Context, c *pb.SourceConfig, password string) (*Directory, error) {
+	u, err := checkLDAP(c)
+	if err != nil {
+		return nil, err
+	}
+	config, err := tlsConfig(c.Ca)
+	if err != nil {
+		return nil, err
+	}
+	config.ServerName = u.Hostname()
+	port := cmp.Or(u.Port(), map[string]string{"ldap": ldap.DefaultLdapPort, "ldaps": ldap.DefaultLdapsPort}[u.Scheme])
+	deadline := time.Now().Add(Timeout)
+	raw, err := (&net.Dialer{Deadline: deadline}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
+	if err != nil {
+		return nil, down("the directory "+c.Url, err)
+	}
+	d := &Directory{config: c, password: password, unwatch: context.AfterFunc(ctx, func() { _ = raw.Close() })}
+	_ = raw.SetDeadline(deadline) // a closed connection fails below
+	if u.Scheme == "ldaps" {
+		secure := tls.Client(raw, config)
+		err, d.conn = secure.HandshakeContext(ctx), ldap.NewConn(secure, true)
+		d.conn.Start()
+	} else {
+		d.conn = ldap.NewConn(raw, false)
+		d.conn.Start()
+		err = d.conn.StartTLS(config)
+	}
+	if err != nil {
+		d.Close()
+		return nil, d.explainHandshake(err)
+	}
+	d.conn.SetTimeout(pageTimeout)
+	if err := d.bind(); err != nil {
+		d.Close()
+		return nil, err
+	}
+	_ = raw.SetDeadline(time.Time{})
+	return d, nil
+}
+
+func (d *Directory) explainHandshake(err error) error {
+	if refused := explainTLS(d.config.Url, err); refused != nil {
+		return refused
+	}
+	if strings.Contains(err.Error(), "x509: ") { // StartTLS does not wrap the error
+		return fault.Conflict.New("the certificate of %s is not trusted (%v): name its CA with --ca-file", d.config.Url, err)
+	}
+	if isDown(err) {
+		return down("the directory "+d.config.Url, err)
+	}
+	return fault.Conflict.New("%s does not offer TLS, without which no password is sent: %v", d.config.Url, err)
+}
+
+// isDown reports whether an error is anything but a refusal by a working server.
+func isDown(err error) bool {
+	answer, ok := errors.AsType[*ldap.Error](err)
+	return !ok || answer.ResultCode >= ldap.ErrorNetwork || answer.ResultCode == ldap.LDAPResultBusy || answer.ResultCode == ldap.LDAPResultUnavailable
+}
+
+func (d *Directory) explain(action string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case isDown(err):
+		return down("the directory "+d.config.Url, err)
+	case ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded):
+		return fault.Conflict.New("%s hit the directory's size limit: let the bind DN page through all entries", action)
+	}
+	return fault.Conflict.New("%s failed: %s", action, strings.TrimRight(err.Error(), ": "))
+}
+
+func (d *Directory) bind() error {
+	switch {
+	case d.config.BindDn == "":
+		return d.explain("the anonymous bind", d.conn.UnauthenticatedBind(""))
+	case d.password == "":
+		return fault.Invalid.New("a bind DN requires a password (--secret-file)")
+	}
+	return d.explain("the bind as "+d.config.BindDn, d.conn.Bind(d.config.BindDn, d.password))
+}
+
+// Close closes the connection.
+func (d *Directory) Close() {
+	d.unwatch()
+	_ = d.conn.Close()
+}
+
+// CheckBase checks that the search base exists.
+func (d *Directory) CheckBase() error {
+	_, err := d.conn.Search(ldap.NewSearchRequest(d.config.Base, ldap.ScopeBaseObject, ldap.NeverDerefAliases, 0, 0, false, "(objectClass=*)", []string{"1.1"}, nil))
+	return d.explain("reading the base "+d.config.Base, err)
+}
+
+// CheckPassword binds as the user. It returns why the directory refuses, or "" if it accepts.
+func (d *Directory) CheckPassword(user User, password string) (refusal string, err error) {
+	if password == "" { // that would be an anonymous bind, which succeeds
+		return "empty password", nil
+	}
+	switch err := d.conn.Bind(user.DN, password); {
+	case err != nil && isDown(err):
+		return "", d.explain("", err)
+	case err != nil:
+		return "the directory refused the password: " + strings.TrimRight(err.Error(), ": "), nil
+	}
+	return "", d.bind()
+}
+
+// search visits all entries that match, page by page. After an error, those visited are incomplete.
+func (d *Directory) search(what, filter string, attributes []string, visit func(*ldap.Entry)) error {
+	paging := ldap.NewControlPaging(pageSize)
+	req := ldap.NewSearchRequest(d.config.Base, ldap.ScopeWholeSubtree, ldap.NeverDerefAliases, 0, 0, false, filter, attributes, []ldap.Control{paging})
+	for count := 0; ; {
+		page, err := d.conn.Search(req)
+		if err != nil {
+			return d.explain("the search for "+what, err)
+		}
+		if count += len(page.Entries); count > maxEntries {
+			return fault.Exhausted.New("the directory has more than %d %s: narrow the base or the filter", maxEntries, what)
+		}
+		for _, entry := range page.Entries {
+			visit(entry)
+		}
+		next, _ := ldap.FindControl(page.Controls, ldap.ControlTypePaging).(*ldap.ControlPaging)
+		if next == nil || len(next.Cookie) == 0 {
+			return nil
+		}
+		paging.SetCookie(next.Cookie)
+	}
+}
+
+func (d *Directory) nameAttributes() []string {
+	if d.config.UserName != "" {
+		return []string{strings.Trim(d.config.UserName, "{}")}
+	}
+	return nameAttributes
+}
+
+// account is a user with what groups may name it by.
+type account struct {
+	User
+	uids []string
+	gid  string
+}
+
+func (d *Directory) searchUsers(filter string) (found []account, err error) {
+	attributes := slices.Concat(idAttributes, []string{"uid"}, d.nameAttributes(), userAttributes)
+	err = d.search("users", "(&"+cmp.Or(d.config.UserFilter, defaultUserFilter)+filter+")", attributes, func(e *ldap.Entry) {
+		found = append(found, accountOf(e, d.nameAttributes()))
+	})
+	return found, err
+}
+
+// accountOf ignores the case of attribute names, as LDAP does.
+func accountOf(e *ldap.Entry, nameAttributes []string) account {
+	value, values := e.GetEqualFoldAttributeValue, e.GetEqualFoldAttributeValues
+	control, _ := strconv.ParseInt(value("userAccountControl"), 10, 64)
+	a := account{uids: values("uid"), gid: value("gidNumber"), User: User{
+		DN: e.DN, ID: cmp.Or(value("entryUUID"), value("nsUniqueId"), hex.EncodeToString(e.GetEqualFoldRawAttributeValue("objectGUID"))),
+		Email: value("mail"), DisplayName: cmp.Or(value("displayName"), value("cn")),
+		SSHKeys: slices.Concat(values("sshPublicKey"), values("ipaSshPubKey")),
+		Locked:  value("pwdAccountLockedTime") != "" || strings.EqualFold(value("nsAccountLock"), "true") || control&accountDisable != 0,
+	}}
+	for _, attribute := range nameAttributes {
+		if names := values(attribute); len(names) > 0 {
+			// Values have no order, so with several the choice must not depend on it.
+			inDN := func(name string) bool {
+				return strings.HasPrefix(strings.ToLower(e.DN), strings.ToLower(attribute+"="+name+","))
+			}
+			if a.Name = slices.Min(names); slices.ContainsFunc(names, inDN) {
+				a.Name = names[slices.IndexFunc(names, inDN)]
+			}
+			break
+		}
+	}
+	return a
+}
+
+// FindUser returns the one entry that the directory matches to a typed name, with its groups. The
+// error is NotFound if there is none, or more than one.
+func (d *Directory) FindUser(name string) (User, error) {
+	filter := ""
+	for _, attribute := range d.nameAttributes() {
+		filter += "(" + attribute + "=" + ldap.EscapeFilter(name) + ")"
+	}
+	found, err := d.searchUsers("(|" + filter + ")")
+	switch {
+	case err != nil:
+		return User{}, err
+	case len(found) == 0:
+		return User{}, fault.NotFound.New("no entry below %s has that %s and matches the user filter", d.config.Base, strings.Join(d.nameAttributes(), " or "))
+	case len(found) > 1:
+		return User{}, fault.NotFound.New("%d entries have that name, such as %s and %s", len(found), found[0].DN, found[1].DN)
+	}
+	user := found[0].User
+	user.Groups, err = d.groupsOf(found[0])
+	return user, err
+}
+
+// ReadAll returns all users with their groups, and the number of groups. It fails rather than return a part.
+func (d *Directory) ReadAll() (users []User, groups int, err error) {
+	accounts, err := d.searchUsers("")
+	if err != nil {
+		return nil, 0, err
+	}
+	index, err := d.readGroups()
+	if err != nil {
+		return nil, 0, err
+	}
+	users = make([]User, len(accounts))
+	for i, a := range accounts {
+		users[i] = a.User
+		users[i].Groups = index.groupsOf(a)
+	}
+	return users, len(index.groups), nil
+}

@@ -1,0 +1,105 @@
+package sourceapi
+
+import (
+	"context"
+	"errors"
+
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/fsm/source"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/call"
+	"acquired/server/internal/idp"
+)
+
+// CheckPassword checks a password with the LDAP source of the name. Once it has found the user's entry,
+// and before it sends the password, it calls admit with the principal that the entry has or would get.
+// It returns the principal that logged in, or why the login is refused.
+func (a *API) CheckPassword(ctx context.Context, name, user, password string, admit func(path.Path) error) (p path.Path, refusal string, err error) {
+	select {
+	case a.directoryLogins <- struct{}{}:
+		defer func() { <-a.directoryLogins }()
+	default:
+		return "", "", call.Busy("%d passwords are being checked with a directory", maxDirectoryLogins)
+	}
+	s, err := a.loadLatest(ctx, name)
+	if err != nil {
+		return "", "", err
+	}
+	directory, err := idp.DialLDAP(ctx, s.config, s.secret)
+	if err != nil {
+		return "", "", a.directoryDown(ctx, s, err)
+	}
+	defer directory.Close()
+	entry, err := directory.FindUser(user)
+	if errors.Is(err, fault.NotFound) {
+		return "", err.Error(), nil
+	}
+	if err != nil {
+		return "", "", a.directoryDown(ctx, s, err)
+	}
+	v := a.server.View(command.Caller{})
+	p = s.Principal(v, entry.ID)
+	v.Close()
+	if p == "" {
+		if p, err = path.Parse(s.config.Into + "/" + entry.Name); err != nil {
+			return "", "the entry's name cannot be part of a path", nil
+		}
+	}
+	if err := admit(p); err != nil {
+		return "", "", err
+	}
+	if refusal, err = directory.CheckPassword(entry, password); err == nil && refusal == "" && entry.Locked {
+		entry, err = directory.FindUser(user) // a successful bind clears an expired lockout
+	}
+	switch {
+	case err != nil:
+		return "", "", a.directoryDown(ctx, s, err)
+	case refusal != "":
+		return "", refusal, nil
+	case entry.Locked:
+		return "", "the entry is locked", nil
+	}
+	return a.admitEntry(ctx, s, entry)
+}
+
+// directoryDown logs why a directory cannot be used, and returns an error that is fit for strangers.
+func (a *API) directoryDown(ctx context.Context, s loaded, err error) error {
+	a.authn.LogLoginFailure(ctx, command.BySource, path.Path(s.config.Into), call.Source(ctx), err.Error())
+	return fault.Unserved(fault.Definite, "the directory %s is unavailable, so your password cannot be checked: try again later, or log in with an ssh key", s.Name).With("outside", s.Name)
+}
+
+// admitEntry saves a new, renamed or unlocked user the wait for the next sync. Other changes are left to
+// the sync, which checks them against the whole directory.
+func (a *API) admitEntry(ctx context.Context, s loaded, entry idp.User) (p path.Path, refusal string, err error) {
+	v, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return "", "", err
+	}
+	defer v.Close()
+	plan, err := newPlanner(v, s)
+	if err != nil {
+		return "", "", a.directoryDown(ctx, s, err)
+	}
+	want := plan.convert(entry)
+	o := plan.try(entry.DN, want)
+	if err := o.LoginError(plan.tx); err != nil {
+		return "", err.Error(), nil
+	}
+	if o.Principal != s.Principal(v, entry.ID) || o.Enabled {
+		err = a.server.ForwardSystem(ctx, source.UpdateUsers.Name, &statev1.UpdateSourceUsersRequest{Source: s.Name, Version: s.Version, Users: []*statev1.SourceUser{want}})
+	}
+	if err != nil {
+		return "", "", err
+	}
+	after, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return "", "", err
+	}
+	defer after.Close()
+	if p = s.Principal(after, entry.ID); p == "" {
+		return "", "the entry has no principal", nil
+	}
+	return p, "", nil
+}

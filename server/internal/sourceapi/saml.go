@@ -1,0 +1,167 @@
+package sourceapi
+
+import (
+	"context"
+	"encoding/base64"
+	"log/slog"
+	"maps"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/fsm/source"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/idp"
+)
+
+const (
+	metadataMaxAge = time.Hour
+	samlKeyOwner   = "the SAML key"
+)
+
+// cachedFederation is a node's copy of the metadata for one version of a source. A federation's metadata
+// is too large for the log.
+type cachedFederation struct {
+	version uint64
+	cache   *idp.Cache[*idp.Federation]
+}
+
+func (a *API) federation(c *pb.SourceConfig, version uint64) *idp.Cache[*idp.Federation] {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if cached := a.federations[c.Name]; cached.version == version {
+		return cached.cache
+	}
+	maps.DeleteFunc(a.federations, func(name string, _ cachedFederation) bool {
+		_, err := source.Find(v, name)
+		return err != nil
+	})
+	cache := idp.NewCache(metadataMaxAge, a.server.Go, func() (*idp.Federation, error) {
+		f, err := idp.FetchFederation(a.server.Life(), c, a.now())
+		if err != nil {
+			a.server.Log.LogAttrs(a.server.Life(), slog.LevelWarn, "SAML metadata was not updated", slog.String("source", c.Name), slog.Any("error", err))
+		}
+		return f, err
+	})
+	a.federations[c.Name] = cachedFederation{version, cache}
+	return cache
+}
+
+// metadata returns the source's last good metadata, unless that has expired.
+func (a *API) metadata(ctx context.Context, s loaded) (*idp.Federation, error) {
+	cache := a.federation(s.config, s.Version)
+	f, err := cache.Get(ctx)
+	if err == nil && f.CheckExpiry(a.now()) != nil {
+		f, err = cache.Refresh(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, f.CheckExpiry(a.now())
+}
+
+// ensureSAMLKey creates the key if there is none, or if it was lost with the seed.
+func (a *API) ensureSAMLKey() error {
+	a.samlKey.Lock()
+	defer a.samlKey.Unlock()
+	if _, err := a.samlService(); fault.KindOf(err) != fault.NotFound && fault.KindOf(err) != fault.Conflict {
+		return err
+	}
+	key, certificate, err := idp.NewSAMLKey(a.now())
+	if err != nil {
+		return err
+	}
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	sealed, err := a.keyring.SealCredential(v, samlKeyOwner, key)
+	if err != nil {
+		return err
+	}
+	return a.server.ProposeSystem(source.PutSAMLKey.Name, &statev1.PutSamlKeyRequest{Certificate: certificate, SealedKey: sealed})
+}
+
+func (a *API) samlService() (*idp.SAMLService, error) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	stored, ok := source.CurrentSAMLKey(v)
+	if !ok {
+		return nil, fault.NotFound.New("the cluster has no SAML source")
+	}
+	key, err := a.keyring.OpenCredential(v, samlKeyOwner, stored.Sealed)
+	if err != nil {
+		return nil, err
+	}
+	return idp.NewSAMLService(a.console, key, stored.Certificate, a.now())
+}
+
+// SAMLMetadata returns the cluster's metadata as a service provider.
+func (a *API) SAMLMetadata(ctx context.Context) ([]byte, error) {
+	if v, err := a.server.LatestView(ctx, command.Caller{}); err == nil { // a follower may not have the key yet
+		v.Close()
+	}
+	service, err := a.samlService()
+	if err != nil {
+		return nil, err
+	}
+	return service.Metadata()
+}
+
+func requestID(state loginState) string { return "id-" + state.id() }
+
+func (a *API) beginSAML(ctx context.Context, s loaded, state loginState, start Start) (started Started, err error) {
+	f, err := a.metadata(ctx, s)
+	if err != nil {
+		return started, err
+	}
+	if start.Provider == "" && len(f.Providers) > 1 {
+		return Started{Choices: f.Providers}, nil
+	}
+	if start.Provider == "" {
+		start.Provider = f.Providers[0].EntityID
+	}
+	provider, err := f.Provider(start.Provider, a.now())
+	if err != nil {
+		return started, err
+	}
+	service, err := a.samlService()
+	if err != nil {
+		return started, err
+	}
+	if provider.Probe(ctx) != nil {
+		started.Unreachable = provider.Name
+	}
+	started.URL, err = service.Begin(provider, requestID(state), state.text, start.Reauthenticate)
+	return started, err
+}
+
+// FinishSAML handles the form that a SAML provider has the browser post.
+func (a *API) FinishSAML(ctx context.Context, encoded, relayState, address string) (Finished, error) {
+	return a.finish(ctx, source.SAML, relayState, address, func(s loaded, state loginState) (_ idp.Attributes, user idp.User, err error) {
+		response, err := base64.StdEncoding.DecodeString(encoded)
+		if err != nil {
+			return nil, user, fault.Unauthenticated.New("the response is not in base64")
+		}
+		service, err := a.samlService()
+		if err != nil {
+			return nil, user, err
+		}
+		f, err := a.metadata(ctx, s)
+		if err != nil {
+			return nil, user, err
+		}
+		provider, attributes, newKey, err := service.Finish(f, requestID(state), response)
+		if newKey {
+			if f, err = a.federation(s.config, s.Version).Refresh(ctx); err == nil {
+				provider, attributes, _, err = service.Finish(f, requestID(state), response)
+			}
+		}
+		if err != nil {
+			return nil, user, err
+		}
+		user, err = f.User(provider, attributes)
+		return attributes, user, err
+	})
+}

@@ -1,0 +1,106 @@
+package sourceapi
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"strings"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/proto/fault"
+)
+
+const (
+	// loginLifetime is how long a user has at the provider.
+	loginLifetime = 15 * time.Minute
+	// ticketLifetime is how long the browser has to follow the redirect that completes a login.
+	ticketLifetime = time.Minute
+
+	bindingBytes, macBytes = 16, 16
+)
+
+var encoding = base64.RawURLEncoding.Strict()
+
+// loginState travels through the provider, as OAuth's state or SAML's RelayState. It is signed, so any node
+// can finish a login, and a stranger who starts one writes nothing to the log. Its text fits in the 80
+// bytes that SAML allows.
+type loginState struct {
+	source  string
+	expires time.Time
+	// trial means that the login only shows what it would do.
+	trial bool
+	// binding is the hash of the secret in the cookie of the browser that started the login.
+	binding []byte
+	text    string
+}
+
+func bindingOf(browserSecret string) []byte {
+	sum := sha256.Sum256([]byte(browserSecret))
+	return sum[:bindingBytes]
+}
+
+func (s loginState) startedBy(browserSecret string) bool {
+	return subtle.ConstantTimeCompare(s.binding, bindingOf(browserSecret)) == 1
+}
+
+// id identifies the login in the log, without revealing its state.
+func (s loginState) id() string {
+	sum := sha256.Sum256([]byte(s.text))
+	return hex.EncodeToString(sum[:16])
+}
+
+// derive returns a secret that every node computes alike from the texts.
+func (a *API) derive(length int, texts ...string) ([]byte, error) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	return a.keyring.Derive(v, "acquired source login v1\x00"+strings.Join(texts, "\x00"), length)
+}
+
+// sign returns a token that holds the data until it expires, and is valid only for the purpose and subject.
+func (a *API) sign(purpose, subject string, expires time.Time, data []byte) (string, error) {
+	body := append(binary.BigEndian.AppendUint32(nil, uint32(expires.Unix())), data...)
+	mac, err := a.derive(macBytes, purpose, subject, hex.EncodeToString(body))
+	return encoding.EncodeToString(append(body, mac...)), err
+}
+
+// verify is the inverse of sign.
+func (a *API) verify(purpose, subject, token string) (expires time.Time, data []byte, err error) {
+	if raw, err := encoding.DecodeString(token); err == nil && len(raw) >= 4+macBytes {
+		expires, data = time.Unix(int64(binary.BigEndian.Uint32(raw)), 0), raw[4:len(raw)-macBytes]
+		want, err := a.sign(purpose, subject, expires, data)
+		if err != nil {
+			return expires, nil, err
+		}
+		if subtle.ConstantTimeCompare([]byte(want), []byte(token)) == 1 && a.server.Clock().Now().Before(expires) {
+			return expires, data, nil
+		}
+	}
+	return expires, nil, fault.Denied.New("this login has expired, or was not started here: start again from the login page")
+}
+
+// newState returns the state of a new login, and the secret for the browser's cookie.
+func (a *API) newState(source string, trial bool) (state loginState, browserSecret string, err error) {
+	browserSecret = rand.Text()
+	state = loginState{source: source, expires: a.server.Clock().Now().Add(loginLifetime), trial: trial, binding: bindingOf(browserSecret)}
+	data := bytes.Clone(state.binding)
+	if trial {
+		data = append(data, 1)
+	}
+	signed, err := a.sign("state", source, state.expires, data)
+	state.text = source + "." + signed
+	return state, browserSecret, err
+}
+
+func (a *API) parseState(text string) (loginState, error) {
+	source, signed, _ := strings.Cut(text, ".")
+	expires, data, err := a.verify("state", source, signed)
+	if err != nil {
+		return loginState{}, err
+	}
+	return loginState{source: source, expires: expires, trial: len(data) > bindingBytes, binding: data[:bindingBytes], text: text}, nil
+}

@@ -1,0 +1,286 @@
+package sourceapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/source"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/idp"
+)
+
+const (
+	defaultInterval = 5 * time.Minute
+	syncTimeout     = 15 * time.Minute
+	// One command updates at most batchUsers users, which is about 1,000 changes for new ones. It ends once
+	// it has batchBytes.
+	batchUsers, batchBytes = 250, 256 << 10
+	// A sync requires force if more than fewLosses users, and more than a tenth of all, would lose access.
+	fewLosses = 5
+)
+
+// Sync runs on the leader.
+func (a *API) Sync(ctx context.Context, req *pb.SyncSourceRequest) (*pb.SyncSourceResponse, error) {
+	if err := a.authorize(ctx); err != nil {
+		return nil, err
+	}
+	return a.sync(ctx, req)
+}
+
+// lead returns the leader's task of syncing each directory at its interval.
+func (a *API) lead() func(context.Context) {
+	type schedule struct {
+		version uint64
+		due     time.Time
+		running chan struct{} // holds a token during a sync
+	}
+	var schedules map[string]*schedule
+	return func(ctx context.Context) {
+		v := a.server.View(command.Caller{})
+		defer v.Close()
+		now, before := a.server.Clock().Now(), schedules
+		schedules = make(map[string]*schedule)
+		for _, s := range source.All(v) {
+			if s.Kind != source.LDAP {
+				continue
+			}
+			interval := cmp.Or(time.Duration(s.Config(v).IntervalSeconds)*time.Second, defaultInterval)
+			next := before[s.Name]
+			if next == nil || next.version != s.Version {
+				// New settings wait for one interval, which leaves time for a dry run. A new leader
+				// does not wait, as its predecessor may have died during a sync.
+				next = &schedule{s.Version, time.Unix(0, s.Changed).Add(interval), make(chan struct{}, 1)}
+				for range s.Linked(v) {
+					if before == nil {
+						next.due = now
+					}
+					break
+				}
+			}
+			if schedules[s.Name] = next; now.Before(next.due) || len(next.running) > 0 {
+				continue
+			}
+			next.due = now.Add(interval)
+			next.running <- struct{}{}
+			a.server.Go(func() {
+				defer func() { <-next.running }()
+				if _, err := a.sync(ctx, &pb.SyncSourceRequest{Name: s.Name}); err != nil && ctx.Err() == nil {
+					a.server.Log.LogAttrs(ctx, slog.LevelWarn, "directory sync failed", slog.String("source", s.Name), slog.Any("error", err))
+				}
+			})
+		}
+	}
+}
+
+// lockSync waits until no other sync of the source is running, so that older data never overwrites newer.
+func (a *API) lockSync(ctx context.Context, name string) (unlock func(), err error) {
+	for {
+		a.mu.Lock()
+		done, running := a.syncing[name]
+		if !running {
+			done = make(chan struct{})
+			a.syncing[name] = done
+		}
+		a.mu.Unlock()
+		if !running {
+			return func() {
+				a.mu.Lock()
+				defer a.mu.Unlock()
+				delete(a.syncing, name)
+				close(done)
+			}, nil
+		}
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return nil, fault.Unserved(fault.Definite, "another sync of source %s is still running", name)
+		}
+	}
+}
+
+func (a *API) sync(caller context.Context, req *pb.SyncSourceRequest) (*pb.SyncSourceResponse, error) {
+	ctx, cancel := context.WithTimeout(caller, syncTimeout)
+	defer cancel()
+	unlock, err := a.lockSync(ctx, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	v, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return nil, err
+	}
+	s, err := a.load(v, req.Name)
+	// Only accounts that were linked before the search can be missed by it: a login may link one meanwhile.
+	var linked []string
+	if s.Source != nil {
+		for id := range s.Linked(v) {
+			linked = append(linked, id)
+		}
+	}
+	v.Close()
+	switch {
+	case s.Source == nil:
+		return nil, err
+	case s.Kind != source.LDAP:
+		return nil, fault.Conflict.New("source %s is not an LDAP directory: its users are updated when they log in", s.Name)
+	}
+	var res *pb.SyncSourceResponse
+	if err == nil {
+		res, err = a.readAndApply(ctx, s, linked, req)
+	}
+	if req.DryRun || caller.Err() != nil {
+		return res, err
+	}
+	recorded := a.recordSync(s, res, err)
+	return res, cmp.Or(err, recorded)
+}
+
+func (a *API) readAndApply(ctx context.Context, s loaded, linked []string, req *pb.SyncSourceRequest) (*pb.SyncSourceResponse, error) {
+	directory, err := idp.DialLDAP(ctx, s.config, s.secret)
+	if err != nil {
+		return nil, err
+	}
+	users, groups, err := directory.ReadAll()
+	directory.Close()
+	if err != nil {
+		return nil, err
+	}
+	var changes []*statev1.SourceUser
+	res := &pb.SyncSourceResponse{Users: uint32(len(users)), Groups: uint32(groups)}
+	a.server.PinState(ctx, func(ctx context.Context) { changes, err = a.plan(ctx, s, users, linked, res) })
+	if req.Force {
+		res.NeedsForce = ""
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case req.DryRun:
+		return res, nil
+	case res.NeedsForce != "":
+		return nil, fault.Conflict.New("%s, so nothing was changed: check with sync --dry-run, and confirm with sync --force", res.NeedsForce)
+	}
+	for len(changes) > 0 {
+		if err := ctx.Err(); err != nil {
+			return nil, errInterrupted(err)
+		}
+		n := 0
+		for size := 0; n < min(len(changes), batchUsers) && size < batchBytes; n++ {
+			size += proto.Size(changes[n])
+		}
+		batch := &statev1.UpdateSourceUsersRequest{Source: s.Name, Version: s.Version, Users: changes[:n]}
+		if err := a.server.ProposeSystem(source.UpdateUsers.Name, batch); err != nil {
+			return nil, err
+		}
+		changes = changes[n:]
+	}
+	return res, nil
+}
+
+func errInterrupted(err error) error {
+	return fault.Unserved(fault.Definite, "the sync was interrupted, and the next one will complete it: %v", err)
+}
+
+// plan returns the accounts whose principals would change, and counts the changes in res.
+func (a *API) plan(ctx context.Context, s loaded, users []idp.User, linked []string, res *pb.SyncSourceResponse) (changes []*statev1.SourceUser, err error) {
+	v, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	p, err := newPlanner(v, s)
+	if err != nil {
+		return nil, err
+	}
+	active, losing := 0, 0
+	for _, principal := range s.Linked(v) {
+		if !identity.Disabled(v, principal) {
+			active++
+		}
+	}
+	try := func(label string, want *statev1.SourceUser) {
+		o := p.try(label, want)
+		if o.Changed {
+			changes = append(changes, want)
+		}
+		if o.Disabled || o.LostKey || len(o.Revoked) > 0 {
+			losing++
+		}
+		count(res, o)
+	}
+
+	// Known accounts go first, so that a rename frees its name before a new account asks for it.
+	slices.SortFunc(users, func(a, b idp.User) int { return strings.Compare(a.DN, b.DN) })
+	seen := make(map[string]bool, len(users))
+	for _, known := range []bool{true, false} {
+		for _, user := range users {
+			switch {
+			case ctx.Err() != nil:
+				return nil, errInterrupted(ctx.Err())
+			case known != (s.Principal(v, user.ID) != ""):
+			case user.ID == "":
+				p.skip(user.DN, "the entry has no entryUUID, nsUniqueId or objectGUID that the bind DN may read")
+			case seen[user.ID]:
+				p.skip(user.DN, "another entry has the same identifier")
+			default:
+				seen[user.ID] = true
+				try(user.DN, p.convert(user))
+			}
+		}
+	}
+	for _, id := range linked {
+		if !seen[id] {
+			try(id, &statev1.SourceUser{Id: id, Gone: true})
+		}
+	}
+
+	if losing > fewLosses && losing*10 > active || losing > 0 && len(seen) == 0 {
+		res.NeedsForce = fmt.Sprintf("%d of %d users would lose access", losing, active)
+	}
+	res.Problems, res.ProblemCount = p.problems[:min(len(p.problems), source.MaxProblems)], uint32(len(p.problems))
+	return changes, nil
+}
+
+func count(res *pb.SyncSourceResponse, o source.Outcome) {
+	add := func(counter *uint32, happened bool) {
+		if happened {
+			*counter++
+		}
+	}
+	add(&res.Created, o.Created)
+	add(&res.Renamed, o.Renamed)
+	add(&res.Disabled, o.Disabled)
+	add(&res.Enabled, o.Enabled)
+	add(&res.Updated, o.Updated && !o.Created)
+	res.Granted += uint32(len(o.Granted))
+	res.Revoked += uint32(len(o.Revoked))
+}
+
+// recordSync stores the outcome of a sync, unless it is that of the previous one.
+func (a *API) recordSync(s loaded, res *pb.SyncSourceResponse, failure error) error {
+	v := a.server.View(command.Caller{})
+	before := s.Status(v)
+	v.Close()
+	req := &statev1.RecordSyncRequest{Source: s.Name, Version: s.Version, Problems: res.GetProblems(), ProblemCount: res.GetProblemCount()}
+	if failure != nil {
+		req.Error = audit.Clip(failure.Error(), audit.MaxDetails)
+	}
+	sameProblems := before.ProblemCount == req.ProblemCount &&
+		slices.EqualFunc(before.Problems, req.Problems, func(a, b *pb.SourceProblem) bool { return proto.Equal(a, b) })
+	if before.Error == req.Error && (failure != nil || sameProblems) {
+		return nil
+	}
+	return a.server.ProposeSystem(source.RecordSync.Name, req)
+}

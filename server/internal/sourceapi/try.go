@@ -1,0 +1,212 @@
+package sourceapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/path"
+	"acquired/fsm/source"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/idp"
+)
+
+// report collects the steps of a trial.
+type report struct{ checks []*pb.SourceCheck }
+
+func (r *report) add(step, format string, args ...any) {
+	r.checks = append(r.checks, &pb.SourceCheck{Step: step, Result: strings.ToValidUTF8(fmt.Sprintf(format, args...), "?")})
+}
+
+// failed adds a failed step if there is an error.
+func (r *report) failed(step string, err error) bool {
+	if err != nil {
+		r.add(step, "%v", err)
+		r.checks[len(r.checks)-1].Failed = true
+	}
+	return err != nil
+}
+
+// Try reports the steps of a login, up to the first that fails.
+func (a *API) Try(ctx context.Context, req *pb.TrySourceRequest) (*pb.TrySourceResponse, error) {
+	if err := a.authorize(ctx); err != nil {
+		return nil, err
+	}
+	s, err := a.loadLatest(ctx, req.Name)
+	switch {
+	case s.Source == nil:
+		return nil, err
+	case req.Password != "" && (s.Kind != source.LDAP || req.User == ""):
+		return nil, fault.Invalid.New("a password can only be tried for a user of an LDAP source")
+	}
+	r := &report{}
+	switch {
+	case r.failed("secret", err):
+	case s.Kind == source.LDAP:
+		a.tryLDAP(ctx, r, s, req)
+	case s.Kind == source.OpenID:
+		a.tryOpenID(ctx, r, s)
+		a.tryBrowser(r, s, req.User)
+	default:
+		a.trySAML(ctx, r, s)
+		a.tryBrowser(r, s, req.User)
+	}
+	return &pb.TrySourceResponse{Checks: r.checks}, nil
+}
+
+func (a *API) tryLDAP(ctx context.Context, r *report, s loaded, req *pb.TrySourceRequest) {
+	directory, err := idp.DialLDAP(ctx, s.config, s.secret)
+	if r.failed("connection", err) {
+		return
+	}
+	defer directory.Close()
+	r.add("connection", "%s with TLS, as %s", s.config.Url, cmp.Or(s.config.BindDn, "anonymous"))
+	if r.failed("base", directory.CheckBase()) || req.User == "" {
+		return
+	}
+	user, err := directory.FindUser(strings.TrimPrefix(req.User, s.config.Into+"/"))
+	if r.failed("entry", err) {
+		return
+	}
+	r.add("entry", "%s", user.DN)
+	if user.Locked {
+		r.failed("account", fault.Denied.New("it is locked in the directory"))
+		return
+	}
+	if req.Password != "" {
+		refusal, err := directory.CheckPassword(user, req.Password)
+		if refusal != "" {
+			err = fault.Denied.New("%s", refusal)
+		}
+		if r.failed("password", err) {
+			return
+		}
+		r.add("password", "accepted")
+	}
+	a.explainUser(r, s, user)
+}
+
+// explainUser reports what the account's groups map to, and which principal it is.
+func (a *API) explainUser(r *report, s loaded, user idp.User) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	plan, err := newPlanner(v, s)
+	if r.failed("source", err) {
+		return
+	}
+	for _, group := range user.Groups {
+		switch found, missing := plan.mapper.Map(v, group); {
+		case len(found) > 0:
+			r.add("group", "%s maps to %s", group, strings.Join(found, " and "))
+		case len(missing) > 0:
+			r.add("group", "%s maps to %s, which does not exist", group, missing[0])
+		default:
+			r.add("group", "%s matches no mapping", group)
+		}
+	}
+	o := plan.try(user.Name, plan.convert(user))
+	if r.failed("principal", o.LoginError(plan.tx)) {
+		return
+	}
+	r.add("principal", "%s", o.Principal)
+	r.add("changes", "%s", cmp.Or(strings.Join(o.Actions, "; "), "none"))
+	for _, problem := range plan.problems {
+		if !strings.HasPrefix(problem.Subject, "group ") {
+			r.add("skipped", "%s", problem.Message)
+		}
+	}
+	if failures, until := identity.Lockout(v, o.Principal, false); s.Kind == source.LDAP && until > a.server.Clock().Now().UnixNano() {
+		r.failed("lockout", fault.Denied.New("locked until %s, after %d failed logins", formatNanos(until), failures))
+	}
+}
+
+func formatNanos(nanos int64) string { return time.Unix(0, nanos).UTC().Format(time.RFC3339) }
+
+func (a *API) tryOpenID(ctx context.Context, r *report, s loaded) {
+	provider, err := idp.DiscoverOpenID(ctx, s.config)
+	if r.failed("discovery", err) {
+		return
+	}
+	r.add("discovery", "%s, with the scopes %s", s.config.Url, strings.Join(provider.Scopes(), " "))
+	if _, err := provider.Keys(ctx); r.failed("keys", err) || r.failed("client", provider.CheckClient(ctx, a.redirectURI(s.Name), s.secret)) {
+		return
+	}
+	r.add("client", "%s, with the redirect URI %s", s.config.Client, a.redirectURI(s.Name))
+}
+
+func (a *API) trySAML(ctx context.Context, r *report, s loaded) {
+	if _, err := a.samlService(); r.failed("our key", err) {
+		return
+	}
+	r.add("our metadata", "%s/saml/metadata", a.console)
+	f, err := idp.FetchFederation(ctx, s.config, a.now())
+	if r.failed("metadata", err) {
+		return
+	}
+	a.federation(s.config, s.Version).Set(f)
+	r.add("metadata", "%s", s.config.Url)
+	if !f.Expires.IsZero() {
+		r.add("valid until", "%s", f.Expires.UTC().Format(time.RFC3339))
+	}
+	if len(f.Providers) > 1 {
+		r.add("providers", "%d", len(f.Providers))
+	} else if !r.failed("provider", f.Providers[0].Probe(ctx)) {
+		r.add("provider", "%s", f.Providers[0].EntityID)
+	}
+}
+
+// tryBrowser reports what can be known about logins through a provider without making one.
+func (a *API) tryBrowser(r *report, s loaded, user string) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	if _, err := s.Caller(v); r.failed("source", err) {
+		return
+	}
+	if user != "" {
+		explainPrincipal(r, v, s, path.Path(s.config.Into+"/"+strings.TrimPrefix(user, s.config.Into+"/")))
+	}
+	for _, failure := range s.FailedLogins(v) {
+		r.add("failed login", "%s from %s: %s", formatNanos(failure.Time), failure.Address, failure.Reason)
+	}
+	if trial, err := a.sign("trial", s.Name, a.server.Clock().Now().Add(time.Hour), nil); !r.failed("trial login", err) {
+		r.add("trial login", "%s/login/%s?trial=%s", a.console, s.Name, trial)
+	}
+}
+
+func explainPrincipal(r *report, v *command.Reading, s loaded, p path.Path) {
+	_, err := path.Parse(string(p))
+	if r.failed("principal", err) {
+		return
+	}
+	switch _, exists := identity.SubjectOf(v, p); {
+	case !exists && s.config.Create:
+		r.add("principal", "%s would be created at the first login", p)
+	case !exists:
+		r.failed("principal", fault.Denied.New("%s does not exist, and the source does not create users", p))
+	case identity.Disabled(v, p):
+		r.failed("principal", fault.Denied.New("%s is disabled", p))
+	case s.Account(v, p) == "":
+		r.add("principal", "%s is not linked to an account yet", p)
+	default:
+		r.add("principal", "%s is linked to %s", p, s.Account(v, p))
+	}
+}
+
+// explainLogin reports what a provider sent in a trial login, and what a real one would do.
+func (a *API) explainLogin(s loaded, attributes idp.Attributes, user idp.User, err error) []*pb.SourceCheck {
+	r := &report{}
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		r.add(name, "%s", strings.Join(attributes[name], ", "))
+	}
+	if !r.failed("login", err) {
+		a.explainUser(r, s, user)
+	}
+	return r.checks
+}

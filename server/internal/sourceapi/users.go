@@ -1,0 +1,104 @@
+package sourceapi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/source"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/idp"
+	"acquired/server/sshlogin"
+)
+
+const (
+	maxSSHKeys = 32
+	// maxProfileBytes bounds an e-mail address and a display name.
+	maxProfileBytes = 254
+)
+
+// planner works out what accounts would change, on a trial transaction.
+type planner struct {
+	source loaded
+	tx     *command.Tx
+	mapper *source.Mapper
+	// targets caches what each group maps to.
+	targets map[string][]string
+	// problems lists what is skipped.
+	problems []*pb.SourceProblem
+}
+
+// newPlanner returns a planner that is valid while the view is open.
+func newPlanner(v *command.Reading, s loaded) (*planner, error) {
+	p := &planner{source: s, tx: v.Trial(system.CurrentFormat(v)), targets: make(map[string][]string)}
+	var err error
+	if p.tx.Caller, err = s.Caller(v); err != nil {
+		return nil, err
+	}
+	p.mapper, err = source.NewMapper(s.config)
+	return p, err
+}
+
+func (p *planner) skip(subject, format string, args ...any) {
+	clean := func(text string) string { return strings.ToValidUTF8(fmt.Sprintf("%.400s", text), "?") }
+	p.problems = append(p.problems, &pb.SourceProblem{Subject: clean(subject), Message: clean(fmt.Sprintf(format, args...))})
+}
+
+func (p *planner) targetsOf(group string) []string {
+	found, known := p.targets[group]
+	if !known {
+		var missing []string
+		if found, missing = p.mapper.Map(p.tx, group); len(found) == 0 && len(missing) > 0 {
+			p.skip("group "+group, "%s does not exist", missing[0])
+		}
+		p.targets[group] = found
+	}
+	return found
+}
+
+// convert returns the state that the source wants for an account.
+func (p *planner) convert(user idp.User) *statev1.SourceUser {
+	text := func(what, value string) string {
+		if len(value) > maxProfileBytes {
+			p.skip(user.Name, "the %s has %d bytes, over the limit of %d", what, len(value), maxProfileBytes)
+			return ""
+		}
+		return strings.Join(strings.Fields(strings.ToValidUTF8(value, "?")), " ")
+	}
+	want := &statev1.SourceUser{
+		Id: strings.ToValidUTF8(user.ID, "\x00"), Name: strings.ToValidUTF8(user.Name, "?"), Locked: user.Locked, UntrustedName: user.UntrustedName,
+		Email: text("e-mail address", user.Email), DisplayName: text("display name", user.DisplayName),
+	}
+	for _, line := range user.SSHKeys {
+		if key, err := sshlogin.ParseAuthorizedKey(line); err != nil {
+			p.skip(user.Name, "%v", err)
+		} else {
+			want.SshKeys = append(want.SshKeys, sshlogin.FormatAuthorizedKey(key))
+		}
+	}
+	if slices.Sort(want.SshKeys); len(want.SshKeys) > maxSSHKeys {
+		p.skip(user.Name, "only %d of the %d ssh keys are used", maxSSHKeys, len(want.SshKeys))
+		want.SshKeys = want.SshKeys[:maxSSHKeys]
+	}
+	for _, group := range user.Groups {
+		want.Grants = append(want.Grants, p.targetsOf(group)...)
+	}
+	slices.Sort(want.Grants)
+	want.Grants = slices.Compact(want.Grants)
+	return want
+}
+
+// try reconciles an account on the trial transaction. The label names it if it has no principal.
+func (p *planner) try(label string, want *statev1.SourceUser) source.Outcome {
+	o := p.source.Reconcile(p.tx, want)
+	if o.Refusal != nil {
+		p.skip(label, "%v", o.Refusal)
+	}
+	for _, message := range o.Skipped {
+		p.skip(string(o.Principal), "%s", message)
+	}
+	return o
+}

@@ -1,0 +1,23 @@
+package server_test
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// sourceAccess uses requests that contact no source. The tests of jepsen/estate/sso do that.
+func sourceAccess() map[string]access {
+	ofNone := func(request proto.Message) access {
+		return access{request: fixed(request), operation: "Admin", path: "/", granted: answer{fault.NotFound, "no identity source"}}
+	}
+	return map[string]access{
+		pb.Source_Put_FullMethodName:    {request: fixed(&pb.PutSourceRequest{}), operation: "Admin", path: "/", granted: answer{fault.Invalid, "source name"}},
+		pb.Source_List_FullMethodName:   {request: fixed(&pb.SourcesRequest{}), operation: "Admin", path: "/"},
+		pb.Source_Remove_FullMethodName: ofNone(&pb.RemoveSourceRequest{Name: "none"}),
+		pb.Source_Sync_FullMethodName:   ofNone(&pb.SyncSourceRequest{Name: "none"}),
+		pb.Source_Try_FullMethodName:    ofNone(&pb.TrySourceRequest{Name: "none"}),
+		pb.Source_Unlink_FullMethodName: ofNone(&pb.UnlinkSourceRequest{Name: "none", Principal: someone}),
+	}
+}
