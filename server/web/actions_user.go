@@ -62,7 +62,7 @@ var userActions = map[string]action{
 		done:   "Enabled {principal}.", next: toUser,
 	},
 	"create-access-key": {
-		title: "New access key", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
+		title: "New access key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
 		inputs: []input{ofPrincipal, {field: "expires_unix_nanos", label: "Last day", help: "In UTC. Without one, the key works until you revoke it.", inclusive: true, optional: true}},
 		done:   "Save the secret now: it will not be shown again.", next: toKeys,
 		secrets: func(_ *visit, m proto.Message) ([]field, error) {

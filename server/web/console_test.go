@@ -35,8 +35,11 @@ type browser struct {
 func logIn(t testing.TB, cluster *servertest.Cluster, principal string) *browser {
 	t.Helper()
 	dial := cluster.Local("localhost")
-	transport := &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }}
-	t.Cleanup(transport.CloseIdleConnections)
+	transport := &http.Transport{
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) },
+		// The in-memory network can report a read deadline late, which cancels the connection's later requests.
+		DisableKeepAlives: true,
+	}
 	jar, err := cookiejar.New(nil)
 	if err != nil {
 		t.Fatal(err)

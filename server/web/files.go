@@ -68,7 +68,7 @@ func drives(v *visit, under string) (err error) {
 	if err != nil {
 		return err
 	}
-	return v.show("drives", "Files", "acquired drive ls", page)
+	return v.show("drives", "Files", "acquired drive list", page)
 }
 
 // folderPage is a folder or a file.

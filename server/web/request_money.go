@@ -28,11 +28,13 @@ func (p *requestPage) describeMoney(v *visit, command proto.Message) (err error)
 		}
 	case *pb.GrantAllocationRequest:
 		transfers = []*pb.Transfer{{Debit: c.Source, Amount: c.Amount}}
+		p.End = c.EndUnixNanos
 	case *pb.CancelAllocationRequest:
 		p.Allocation, err = v.allocationByID(c.Allocation)
 	case *pb.ChangeAllocationRequest:
 		p.Allocation, err = v.allocationByID(c.Allocation)
 		transfers = []*pb.Transfer{{Debit: p.Allocation.GetSource(), Amount: c.Add}}
+		p.End = c.EndUnixNanos
 	}
 	if err != nil && !isHidden(err) && !isInvalid(err) {
 		return err

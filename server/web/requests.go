@@ -23,6 +23,8 @@ type requestPage struct {
 	// Payments and Allocation are set while the request is open.
 	Payments   []payment
 	Allocation *pb.ProjectAllocation
+	// End is when the allocation that is granted or extended would end.
+	End int64
 }
 
 // field is a value in a message, under the name of the .proto file.

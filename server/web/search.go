@@ -4,14 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	pb "acquired/proto/acquired/v1"
 )
 
 const (
 	// searchRows is how many results of each kind a search shows.
 	searchRows = 10
-	// A search examines this many projects, of drives' files, and of the newest jobs in queues.
-	searchedProjects, searchedFiles, searchedJobs = 5000, 5000, 2000
+	// A search examines this many projects and files, and as many of the user's newest jobs as of those in queues.
+	searchedProjects, searchedFiles, searchedJobs = 5000, 5000, 500
 	// searchedPlaces limits the drives and the queues that it looks into.
 	searchedPlaces = 20
 )
@@ -79,7 +81,7 @@ func search(v *visit) error {
 	if page.Text == "" {
 		return v.show("search", "Search", "", page)
 	}
-	for _, kind := range []struct {
+	kinds := []struct {
 		name, more string
 		find       func(*visit, *results, string) error
 	}{
@@ -88,15 +90,23 @@ func search(v *visit) error {
 		{"Accounts", address("/accounts/", "q", page.Text), searchAccounts},
 		{"Jobs", address("/jobs/", "q", page.Text), searchJobs},
 		{"Files", "/files/", searchFiles},
-	} {
-		r := results{Kind: kind.name, More: kind.more}
-		if err := kind.find(v, &r, page.Text); err != nil && !isHidden(err) {
-			return err
-		}
-		if len(r.Hits) > 0 || r.Partial {
-			page.Results = append(page.Results, r)
-		}
 	}
+	page.Results = make([]results, len(kinds))
+	var group errgroup.Group
+	for i, kind := range kinds {
+		page.Results[i] = results{Kind: kind.name, More: kind.more}
+		own := v.site.newVisit(v.w, v.Request)
+		group.Go(func() error {
+			if err := kind.find(own, &page.Results[i], page.Text); !isHidden(err) {
+				return err
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	page.Results = slices.DeleteFunc(page.Results, func(r results) bool { return len(r.Hits) == 0 && !r.Partial })
 	return v.show("search", "Search", "", page)
 }
 
@@ -166,7 +176,7 @@ func searchJobs(v *visit, r *results, text string) error {
 			add(j)
 		}
 	}
-	if _, err := scan(r, maxItems, maxItems, v.jobsOf(&pb.JobsRequest{}), addNamed); err != nil {
+	if _, err := scan(r, searchedJobs, maxItems, v.jobsOf(&pb.JobsRequest{}), addNamed); err != nil {
 		return err
 	}
 	queues, more, err := v.queues("", searchedPlaces)

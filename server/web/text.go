@@ -63,6 +63,9 @@ var parts = []part{
 // partOf returns the menu entry that an address belongs to.
 func partOf(address string) string {
 	at, _, _ := strings.Cut(strings.TrimPrefix(address, "/"), "/")
+	if at == "statements" {
+		return "projects"
+	}
 	return at
 }
 

@@ -217,6 +217,17 @@ type visit struct {
 	drive      pb.DriveClient
 }
 
+// newVisit connects a request to the API. A visit is for one goroutine.
+func (s *site) newVisit(w http.ResponseWriter, r *http.Request) *visit {
+	c := s.as(r)
+	return &visit{
+		Request: r, site: s, w: w, Caller: c,
+		identity: pb.NewIdentityClient(c), acl: pb.NewAclClient(c), ledger: pb.NewLedgerClient(c), project: pb.NewProjectClient(c),
+		claim: pb.NewClaimClient(c), request: pb.NewRequestClient(c), cluster: pb.NewClusterClient(c), job: pb.NewJobClient(c), usage: pb.NewUsageClient(c),
+		allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c),
+	}
+}
+
 // pageTimeout limits the API calls of one page together.
 const pageTimeout = 15 * time.Second
 
@@ -226,13 +237,7 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 		ctx, cancel := context.WithTimeout(r.Context(), pageTimeout)
 		defer cancel()
 		r = r.WithContext(ctx)
-		c := s.as(r)
-		v := &visit{
-			Request: r, site: s, w: w, Caller: c,
-			identity: pb.NewIdentityClient(c), acl: pb.NewAclClient(c), ledger: pb.NewLedgerClient(c), project: pb.NewProjectClient(c),
-			claim: pb.NewClaimClient(c), request: pb.NewRequestClient(c), cluster: pb.NewClusterClient(c), job: pb.NewJobClient(c), usage: pb.NewUsageClient(c),
-			allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c),
-		}
+		v := s.newVisit(w, r)
 		var err error
 		if v.Me, err = v.identity.Whoami(ctx, &pb.WhoamiRequest{}); err == nil {
 			err = show(v)
