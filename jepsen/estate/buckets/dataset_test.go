@@ -63,12 +63,21 @@ func TestDatasets(t *testing.T) {
 		answers := s.Run(s.putStore("lab", "--role-arn", store.Getenv("ROLE"))...)
 		s.Run("drive", "place", sky, "--store", "lab", "--bucket", "sky", "--prefix", "survey/")
 		s.Run("drive", "place", patients, "--store", "lab", "--bucket", "sky", "--prefix", "é+x/")
+		// In SeaweedFS, a key that may write can copy any object.
+		lendsWrite := kind != "seaweedfs"
+		if lendsWrite {
+			s.testSignedUpload()
+		} else {
+			s.wantRefused("from outside its dataset", "--as", paul, "drive", "lend", sky, "--operation", "Write")
+			s.wantRefused("from outside its dataset", "--as", paul, "drive", "sign", sky, "new", "--method", "PUT")
+			s.check(s.upload(s.s3, "sky", "survey/new é", []byte("uploaded")))
+		}
 		s.testSignedURLs()
 		if kind == "garage" {
 			s.wantContains(answers, "no keys, signed URLs only")
 			s.wantRefused("drive sign", "--as", tomas, "drive", "lend", sky)
 		} else {
-			s.testPermissions()
+			s.testPermissions(lendsWrite)
 			s.testClients()
 			s.testLostPermission()
 		}
@@ -86,12 +95,15 @@ func TestDatasets(t *testing.T) {
 	})
 }
 
-func (s *site) testPermissions() {
+func (s *site) testPermissions(lendsWrite bool) {
 	big := make([]byte, 6<<20)
 	for _, borrower := range []struct {
 		name, operations string
 		write, remove    bool
 	}{{tomas, "Read", false, false}, {paul, "Read,Write", true, false}, {ada, "Read,Admin", false, true}} {
+		if borrower.write && !lendsWrite {
+			continue
+		}
 		_, c := s.lend(borrower.name, sky, "--operation", borrower.operations)
 		s.wantAllowed("get", s.get(c, "survey/a"), true)
 		s.wantAllowed("get beside the prefix", s.get(c, "survey2/b"), false)
@@ -106,6 +118,10 @@ func (s *site) testPermissions() {
 		s.wantAllowed("put", s.upload(c, "sky", "survey/small", []byte("x")), borrower.write)
 		s.wantAllowed("put in parts", s.upload(c, "sky", "survey/big", big), borrower.write)
 		s.wantAllowed("put beside the prefix", s.upload(c, "sky", "survey2/new", []byte("x")), false)
+		if borrower.write {
+			_, err := c.CopyObject(s.t.Context(), minio.CopyDestOptions{Bucket: "sky", Object: "survey/copy"}, minio.CopySrcOptions{Bucket: "sky", Object: "survey2/b"})
+			s.wantAllowed("copy from beside the prefix", err, false)
+		}
 		s.wantAllowed("delete", c.RemoveObject(s.t.Context(), "sky", "survey/big", minio.RemoveObjectOptions{}), borrower.remove)
 	}
 	s.wantRefused("may not Write", "--as", tomas, "drive", "lend", sky, "--operation", "Write")
@@ -167,14 +183,17 @@ func (s *site) request(method, url, body string, header ...string) (status int, 
 	return res.StatusCode, string(content)
 }
 
-func (s *site) testSignedURLs() {
+func (s *site) testSignedUpload() {
 	upload := s.Run("--as", paul, "drive", "sign", sky, "new é", "--method", "PUT")
 	if status, answer := s.request("PUT", upload, "uploaded"); status != http.StatusOK {
 		s.t.Errorf("PUT: got %d %s", status, answer)
 	}
-	s.request("PUT", upload, "", "X-Amz-Copy-Source", "/sky/survey2/b")
+	s.request("PUT", upload, "", "X-Amz-Copy-Source", "/sky/survey2/b") // must change nothing
+}
+
+func (s *site) testSignedURLs() {
 	if _, got := s.request("GET", s.Run("--as", tomas, "drive", "sign", sky, "new é"), ""); got != "uploaded" {
-		s.t.Errorf("GET after a PUT with a copy source: got %q, want uploaded", got)
+		s.t.Errorf("GET: got %q, want uploaded", got)
 	}
 	if got := s.Run("--as", tomas, "drive", "objects", sky, "-o", "csv"); strings.Count(got, "\n") != 3 || !strings.Contains(got, "new é") {
 		s.t.Errorf("objects: got %s", got)

@@ -2,14 +2,21 @@ package blob
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
+	"encoding/xml"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"acquired/proto/fault"
 )
@@ -48,6 +55,11 @@ func (s *S3) Lend(ctx context.Context, session string, may Permissions, lifetime
 	}
 	switch {
 	case minio.ToErrorResponse(err).StatusCode == http.StatusForbidden:
+		if may.Write {
+			if err := borrower.checkCopiesAreDenied(ctx); err != nil {
+				return TemporaryKey{}, err
+			}
+		}
 		return key, nil
 	case err == nil && ctx.Err() == nil:
 		return TemporaryKey{}, fault.Conflict.New("store %s ignores session policies, so its keys cannot be limited to a dataset", s.config.Name)
@@ -66,40 +78,68 @@ func (s *S3) As(key TemporaryKey) (*S3, error) {
 	return client, err
 }
 
+// assumeRole does not use the library's STS client, which requires an XML namespace that Ceph omits.
 func (s *S3) assumeRole(ctx context.Context, session string, may Permissions, lifetime time.Duration) (TemporaryKey, error) {
 	c := s.config
-	sts := credentials.STSAssumeRole{STSEndpoint: c.STSEndpoint, Options: credentials.STSAssumeRoleOptions{
-		AccessKey: c.AccessKeyID, SecretKey: c.SecretKey, Location: c.Region, RoleARN: c.RoleARN, RoleSessionName: session,
-		Policy: sessionPolicy(c.Bucket, c.Prefix, may), DurationSeconds: int(lifetime / time.Second),
-	}}
-	recorder := &statusRecorder{next: c.Transport}
-	value, err := sts.RetrieveWithCredContext(&credentials.CredContext{Context: ctx, Client: httpClient(recorder)})
-	switch status := recorder.status; {
-	case status == 0 || ctx.Err() != nil:
-		return TemporaryKey{}, s.translate("", errors.Join(err, ctx.Err()))
+	form := url.Values{
+		"Action": {"AssumeRole"}, "Version": {"2011-06-15"}, "RoleSessionName": {session},
+		"DurationSeconds": {strconv.Itoa(int(lifetime / time.Second))}, "Policy": {sessionPolicy(c.Bucket, c.Prefix, may)},
+	}
+	if c.RoleARN != "" {
+		form.Set("RoleArn", c.RoleARN)
+	}
+	body := form.Encode()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.STSEndpoint+"/", strings.NewReader(body))
+	if err != nil {
+		return TemporaryKey{}, s.translate("", err)
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("X-Amz-Content-Sha256", fmt.Sprintf("%x", sha256.Sum256([]byte(body))))
+	res, err := httpClient(c.Transport).Do(signer.SignV4STS(*req, c.AccessKeyID, c.SecretKey, c.Region))
+	if err != nil {
+		return TemporaryKey{}, s.translate("", err)
+	}
+	defer res.Body.Close()
+	var answer struct {
+		Key struct {
+			AccessKeyID                   string `xml:"AccessKeyId"`
+			SecretAccessKey, SessionToken string
+			Expiration                    time.Time
+		} `xml:"AssumeRoleResult>Credentials"`
+		Code string `xml:"Error>Code"`
+	}
+	err = xml.NewDecoder(io.LimitReader(res.Body, maxReadRange)).Decode(&answer)
+	switch status, key := res.StatusCode, answer.Key; {
+	case err != nil && ctx.Err() != nil:
+		return TemporaryKey{}, s.translate("", ctx.Err())
 	case status >= http.StatusInternalServerError && status != http.StatusNotImplemented, status == http.StatusTooManyRequests:
 		return TemporaryKey{}, unavailable(c.Name, fmt.Errorf("STS answered %d", status))
-	case err != nil || value.SessionToken == "":
-		response, _ := errors.AsType[credentials.ErrorResponse](err)
-		return TemporaryKey{}, fault.Conflict.New("store %s refused to issue a key for %s: STS answered %d %.60s", c.Name, lifetime, status, response.STSError.Code)
-	case value.Expiration.After(time.Now().Add(lifetime + maxClockSkew)):
+	case err != nil || status != http.StatusOK || key.SessionToken == "":
+		return TemporaryKey{}, fault.Conflict.New("store %s refused to issue a key for %s: STS answered %d %.60s", c.Name, lifetime, status, answer.Code)
+	case key.Expiration.After(time.Now().Add(lifetime + maxClockSkew)):
 		return TemporaryKey{}, fault.Conflict.New("store %s issued a key that lasts longer than the %s requested: check its clock", c.Name, lifetime)
+	default:
+		return TemporaryKey{key.AccessKeyID, key.SecretAccessKey, key.SessionToken}, nil
 	}
-	return TemporaryKey{value.AccessKeyID, value.SecretAccessKey, value.SessionToken}, nil
 }
 
-// statusRecorder keeps the status of a response, which the library's STS client does not report.
-type statusRecorder struct {
-	next   http.RoundTripper
-	status int
-}
-
-func (r *statusRecorder) RoundTrip(req *http.Request) (*http.Response, error) {
-	res, err := r.next.RoundTrip(req)
-	if err == nil {
-		r.status = res.StatusCode
+// checkCopiesAreDenied refuses a key that may write if the store does not check its permission on the source
+// of a copy, as in SeaweedFS 4.18. The source does not exist, so the attempt writes nothing, and it cannot
+// detect such a store if that answers 404.
+func (s *S3) checkCopiesAreDenied(ctx context.Context) error {
+	c, name := s.config, strings.ToLower(rand.Text())
+	outside := c.Bucket
+	if c.Prefix == "" {
+		outside = name
 	}
-	return res, err
+	_, err := s.core.CopyObject(ctx, outside, name, c.Bucket, c.Prefix+name, nil, minio.CopySrcOptions{}, minio.PutObjectOptions{})
+	switch response := minio.ToErrorResponse(err); {
+	case response.StatusCode == http.StatusForbidden, response.StatusCode == http.StatusNotFound: // Ceph looks for the source first
+		return nil
+	case err == nil, response.StatusCode == http.StatusBadRequest:
+		return fault.Conflict.New("store %s lets a key with Write copy objects from outside its dataset, so only Read and Admin can be lent", c.Name)
+	}
+	return s.translate(name, err)
 }
 
 // httpClient returns a client that follows no redirects.
