@@ -10,6 +10,7 @@ import (
 
 // health is the state of what the cluster is connected to, as far as the user may see it.
 type health struct {
+	Sources      []*pb.SourceStatus
 	Connectors   []connector
 	Destinations []*pb.NotificationDestination
 	// Failing are the resources with failed usage records, and Unread counts those that were not checked.
@@ -33,11 +34,15 @@ const (
 )
 
 func (h *health) check(v *visit) error {
+	sources, err := pb.NewSourceClient(v.Caller).List(v.Context(), &pb.SourcesRequest{})
+	if err != nil && !isHidden(err) {
+		return err
+	}
 	destinations, err := pb.NewNotifyClient(v.Caller).Destinations(v.Context(), &pb.DestinationsRequest{})
 	if err != nil && !isHidden(err) {
 		return err
 	}
-	h.Destinations = destinations.GetDestinations()
+	h.Sources, h.Destinations = sources.GetSources(), destinations.GetDestinations()
 	if err := h.checkConnectors(v); err != nil && !isHidden(err) {
 		return err
 	}

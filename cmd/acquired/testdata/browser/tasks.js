@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withPage } from './browser.js';
-import { connectStore, dateIn, setUp } from './centre.js';
+import { connectDirectory, connectStore, dateIn, setUp } from './centre.js';
 import { Person } from './person.js';
 
 const [start, screens] = process.argv.slice(2);
@@ -231,11 +231,12 @@ const administrator = {
     await user.inspect('audit');
   },
   async 'checks the cluster, connectors and directory sync'(user) {
+    connectDirectory();
     await api.provider('usage/allow', {
       resource: '/resource/cluster', plan: 'basic', measure: 'core', connector: 'head-node', sizes: [{ project: '/project/genomes', want: 3_600_000_000 }],
     });
     await user.open('Cluster');
-    await user.sees('Healthy nodes 1 of 1', /\/resource\/cluster Last heard from .* UTC.* healthy/);
+    await user.sees('Healthy nodes 1 of 1', /uni ldap, [1-9]\d* users healthy/, /\/resource\/cluster Last heard from .* UTC.* healthy/);
     await user.inspect('cluster');
   },
   async 'finds an account'(user) {
