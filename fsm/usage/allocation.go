@@ -107,6 +107,11 @@ func (a *allocation) format(amount money.Amount) string {
 
 func (a *allocation) isActive(now int64) bool { return a.start <= now && now < a.end }
 
+// canPay is false for a cancelled allocation, once the jobs that reserved from it have ended.
+func (a *allocation) canPay(r kv.Reader, at int64) bool {
+	return !a.cancelled || !amountsOf(r, a.account, at).Reserved.IsZero()
+}
+
 func (a *allocation) covers(r kv.Reader, resource path.Path) bool {
 	return len(a.resources) == 0 || slices.ContainsFunc(a.resources, func(ref tree.Ref) bool {
 		n := ref.Find(r)
@@ -208,7 +213,7 @@ func (a *allocation) findSuccessor(tx *command.Tx) (next allocation, ok bool) {
 // reclaim takes back as much of the remainder as is needed to have an amount in the account. The
 // caller must call update.
 func (a *allocation) reclaim(tx *command.Tx, amount money.Amount) {
-	if tx.Time < a.end || tx.Time >= a.end+lateWindow {
+	if a.cancelled || tx.Time < a.end || tx.Time >= a.end+lateWindow {
 		return
 	}
 	need := reduced(amount, amountsOf(tx, a.account, tx.Time).Free)

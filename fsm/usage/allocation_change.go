@@ -183,7 +183,7 @@ func (a *allocation) reduce(tx *command.Tx, text string) error {
 		return err
 	}
 	if free := amountsOf(tx, a.account, tx.Time).Free; amount.Cmp(free) > 0 {
-		return fault.Insufficient.New("allocation %s cannot be reduced by %s: only %s is neither used nor reserved", a.name(), a.format(amount), a.format(free))
+		return fault.Insufficient.New("allocation %s cannot be reduced by %s: only %s is neither used nor reserved (by jobs, or by a Slurm allowance); you can cancel it and grant a new one", a.name(), a.format(amount), a.format(free))
 	}
 	// Beyond the grant itself, the money was carried over.
 	a.granted, a.returned = reduced(a.granted, amount), added(a.returned, reduced(amount, a.granted))
@@ -310,12 +310,19 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	return a.commit(tx), nil
 }
 
-// setEnd moves the end. An allocation that had ended gets back what it returned to its source.
+// setEnd moves the end. An allocation that had ended gets back what it returned to its source, and
+// what it carried over as far as its successor still has that.
 func (a *allocation) setEnd(tx *command.Tx, end int64) error {
 	hadEnded := tx.Time >= a.end
 	a.end = end
 	if err := a.checkPeriod(tx.Time); err != nil || !hadEnded {
 		return err
+	}
+	if next, ok := allocations.Get(tx, number(^a.successor)); ok {
+		free := amountsOf(tx, next.account, tx.Time).Free
+		moved := a.transfer(tx, "Extension of", next.account, a.account, least(a.carriedOut, next.carriedIn, free))
+		a.carriedOut, next.carriedIn = reduced(a.carriedOut, moved), reduced(next.carriedIn, moved)
+		next.update(tx)
 	}
 	returned := a.returned
 	a.returned, a.successor = money.Amount{}, 0

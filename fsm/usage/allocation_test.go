@@ -145,6 +145,20 @@ func TestCarryOver(t *testing.T) {
 	e.wantBalance(pool, "996.00")
 }
 
+func TestExtensionTakesBackWhatWasCarriedOver(t *testing.T) {
+	t.Parallel()
+	e := centre(t)
+	first := grantOf("10", "03-01", "03-10")
+	first.AtEnd = "carry-over"
+	e.grant(first)
+	e.grant(grantOf("5", "03-10", "05-01"))
+	e.at("2026-03-11T00:00:00Z")
+	e.wantAllocations("ended 0.00 0.00, active 0.00 15.00")
+	fsmtest.Must(e.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", EndUnixNanos: midnight("04-01")})
+	e.wantAllocations("active 0.00 10.00, active 0.00 5.00")
+	e.verify()
+}
+
 func TestChangeAndCancelAnAllocation(t *testing.T) {
 	t.Parallel()
 	e := centre(t)

@@ -138,6 +138,24 @@ func TestAllowanceOutlivesItsAllocation(t *testing.T) {
 	e.verify()
 }
 
+func TestCancelledAllocationPaysItsRunningJobs(t *testing.T) {
+	t.Parallel()
+	e := withCluster(centre(t))
+	e.grant(grantOf("100", "03-01", "04-01"))
+	e.resize(&pb.AllowanceSize{Want: 60}, "60 60 100")
+	e.at("2026-03-10T00:00:00Z")
+	fsmtest.Must(e.Operator, usage.CancelAllocation, &pb.CancelAllocationRequest{Allocation: "1"})
+	e.at("2026-03-11T00:00:00Z")
+	e.resize(&pb.AllowanceSize{Want: 30, Keep: 30}, "30 0 0")
+	run := e.record("hpc 2026-03-11T00:00:00Z billing=25")
+	run.StartUnixNanos = midnight("03-09")
+	fsmtest.Must(e.cloud, usage.Allow, allowRequest(run))
+	e.resize(&pb.AllowanceSize{}, "0 0 0")
+	e.wantAllocations("cancelled 25.00 0.00")
+	e.wantBalance(pool, "975.00")
+	e.verify()
+}
+
 func TestOneConnectorAtATime(t *testing.T) {
 	t.Parallel()
 	e := withCluster(funded(t))

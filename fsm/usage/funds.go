@@ -53,7 +53,7 @@ func fundsInMonth(r kv.Reader, of, resource path.Path, all versions, at int64) (
 	for ; tree.IsProject(of); of = of.Parent() {
 		f := Funds{Of: of}
 		for a := range allocationsByProject.Scan(r, number(tree.RefTo(r, of).Born), nil, true) {
-			if _, priced := all.paidTo(a.asset); priced && !a.cancelled && a.start < over && a.covers(r, resource) {
+			if _, priced := all.paidTo(a.asset); priced && a.canPay(r, at) && a.start < over && a.covers(r, resource) {
 				f.allocations = append(f.allocations, a)
 			}
 		}
