@@ -85,9 +85,8 @@ func disable(tx *command.Tx, req *pb.DisableRequest) (*pb.DisableResponse, error
 	if isCaller(&tx.Caller, p) {
 		return nil, fault.Conflict.New("you cannot disable yourself: ask another admin").With("path", string(p))
 	}
-	if !Disabled(tx, p) {
-		disabled.Put(tx.Tx, disabledPrincipal{path: p, at: tx.Time})
-	}
+	// Disabling again sets a new time, from which a directory sync sees that it must not enable.
+	disabled.Put(tx.Tx, disabledPrincipal{path: p, at: tx.Time})
 	return &pb.DisableResponse{Index: tx.Index}, nil
 }
 

@@ -116,6 +116,11 @@ func TestAdminsDisableOutlastsUnlock(t *testing.T) {
 	fsmtest.Must(s.Operator, identity.Disable, &pb.DisableRequest{Principal: string(rosa)})
 	s.want(&statev1.SourceUser{Locked: true}, "disabled")
 	s.want(&statev1.SourceUser{}, "disabled")
+
+	fsmtest.Must(s.Operator, identity.Enable, &pb.EnableRequest{Principal: string(rosa)})
+	s.want(&statev1.SourceUser{Locked: true}, "disabled")
+	fsmtest.Must(s.Operator, identity.Disable, &pb.DisableRequest{Principal: string(rosa)})
+	s.want(&statev1.SourceUser{}, "disabled")
 }
 
 func TestRemovingASourceCanBeUndone(t *testing.T) {
