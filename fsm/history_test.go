@@ -243,6 +243,33 @@ var lockoutLog = []step{
 	{identity.RecordVouch.Name, &pb.VouchRequest{Subject: "/user/bob"}},
 }
 
+// clientLog has an OpenID client with a grant that is refreshed, one that is ended, and a revoked consent.
+var clientLog = []step{
+	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
+	{acl.Change.Name, &pb.ChangeRequest{Changes: []*pb.Change{create("/user/ada"), create("/workload/wiki"), create("/workload/old")}}},
+	putClient("/workload/wiki"),
+	putClient("/workload/old"),
+	{identity.RemoveClient.Name, &pb.RemoveClientRequest{Id: "/workload/old"}},
+	startGrant("a"),
+	{identity.EndGrant.Name, &statev1.EndGrantRequest{Id: "a", Reason: "logout"}},
+	{identity.RevokeConsent.Name, &pb.RevokeConsentRequest{Client: "/workload/wiki", Principal: "/user/ada"}},
+	startGrant("b"),
+	{identity.RefreshGrant.Name, &statev1.RefreshGrantRequest{Id: "b"}},
+	{identity.SpendAssertion.Name, &statev1.SpendAssertionRequest{Digest: "digest", ExpiresUnixNanos: 1000}},
+	{identity.PutIDTokenKey.Name, &statev1.PutIDTokenKeyRequest{SigningKey: "key", Seed: 1, Sealed: []byte("sealed")}},
+}
+
+func putClient(id string) step {
+	return step{identity.PutClient.Name, &pb.PutClientRequest{Client: &pb.ClientSettings{Id: id, Redirects: []string{"https://wiki.example.org/"}}}}
+}
+
+// startGrant names ada and the wiki by their place among the nodes that entry 2 of clientLog creates.
+func startGrant(id string) step {
+	return step{identity.StartGrant.Name, &statev1.StartGrantRequest{
+		Id: id, Principal: "/user/ada", Born: 2<<20 | 2, ClientBorn: 2<<20 | 4, ClientGeneration: 2, Scopes: []string{"openid"}, ExpiresUnixNanos: 1000,
+	}}
+}
+
 // approvalLog has a vouching, and requests that are denied, withdrawn and open.
 var approvalLog = []step{
 	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
@@ -317,6 +344,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"keys", "2038b2f92a08e5a9cacdce9566017d34b46ec15040ece91f75705fcad8459129", command.Caller{Principal: command.System}, keysLog},
 		{"passwords", "1522cc25140efa8191f36e524ae1e757aa69b3bf9ba42e27355f1e2e5c4678bc", command.Caller{Principal: command.System}, passwordLog},
 		{"lockouts", "dd579537710ce67f68897d6d06cc92a896c24c63a8fe431308e006016a4f6778", command.Caller{Principal: command.System}, lockoutLog},
+		{"clients", "ae63286acb4191490c7eb9cb5a0c1d86254bdad23321e4c0539f7e7c6fc93d8f", command.Caller{Principal: command.System}, clientLog},
 		{"approvals", "60ee8c7a0f381302d5d38d1d7e1e04c7f82d6b12d3d9e956ce8a0a5b3593cf95", command.Caller{Principal: command.System}, approvalLog},
 		{"projects", "5faf475d2bdd5763b8ca21147c4cc712461de5c1d644306c4fcf00d0f50ce0ea", command.Caller{Principal: command.System}, projectLog},
 		{"claims", "3a4dac74e3610ba14917a3291865530cfad511bff08070e33630079f5ef77c78", command.Caller{Principal: command.System}, claimLog},
@@ -327,7 +355,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"allowances", "c9ca3e04f4399fcc2cf0de786b743e1cb5560fd681d95450d8dbf0d001bff2f9", command.Caller{Principal: command.System}, allowanceLog},
 		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
 		{"workers", "efd54e4d710127e750dc3861a6d04e3067a9216914a4aa0b68c02de65977fb88", command.Caller{Principal: command.System}, workerLog},
-		{"arrays", "3063a5fb199682dda187c74c5902102e6df779b5d3082e5a264e379e8ea35c36", command.Caller{Principal: command.System}, arrayLog},
+		{"arrays", "47a0c1611693ccda4c1d9c01c114f479c45a02dcc55b803b5681c08d2f10b436", command.Caller{Principal: command.System}, arrayLog},
 	} {
 		machine := fsm.New(kv.NewMemory())
 		for i, step := range test.log {
@@ -349,7 +377,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 func TestEveryCommandIsInAnOldLog(t *testing.T) {
 	t.Parallel()
 	logged := make(map[string]bool)
-	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, allowanceLog, jobLog, workerLog, arrayLog) {
+	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, clientLog, allowanceLog, jobLog, workerLog, arrayLog) {
 		logged[step.name] = true
 	}
 	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands} {

@@ -121,6 +121,8 @@ func TestMetrics(t *testing.T) {
 			t.Fatal("a payment to nobody was accepted")
 		}
 		documented, exposed := documentedMetrics(t), exposedMetrics(t, cluster, leader)
+		// "cluster backup" serves those itself.
+		documented = slices.DeleteFunc(documented, func(name string) bool { return strings.HasPrefix(name, "acquired_backup_") })
 		if !slices.Equal(documented, exposed) {
 			t.Errorf("the metrics are\n%s\ndocs/operations.md names\n%s", strings.Join(exposed, "\n"), strings.Join(documented, "\n"))
 		}

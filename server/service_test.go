@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/command"
+	"acquired/fsm/drive"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/proto/api"
@@ -35,6 +37,7 @@ func TestCallsReachDefinitions(t *testing.T) {
 		calls[c.Command] = c
 	}
 	calls[identity.RecordVouch.Name] = calls[identity.Vouch.Name] // its method submits the command
+	calls[drive.RecordRead.Name] = api.Call{Alone: true}          // so does a download
 	view := fsm.New(kv.NewMemory()).View(command.Caller{})
 	defer view.Close()
 	for _, domain := range fsm.Domains {
@@ -124,7 +127,7 @@ func TestMethodsOfServices(t *testing.T) {
 				if pointer, ok := f.Recv.List[0].Type.(*ast.StarExpr); ok {
 					if service, ok := strings.CutSuffix(fmt.Sprint(pointer.X), "Service"); ok {
 						written[service+"."+f.Name.Name] = true
-					} else if fmt.Sprint(pointer.X) == "API" {
+					} else if slices.Contains([]string{"API", "api", "Provider"}, fmt.Sprint(pointer.X)) {
 						written[strings.TrimSuffix(file.Name.Name, "api")+"."+f.Name.Name] = true
 					}
 				}

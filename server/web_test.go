@@ -169,7 +169,7 @@ func TestPages(t *testing.T) {
 		}
 		for address, says := range map[string]string{
 			"/": "rosa", "/accounts/": `href="/accounts/a"`, "/accounts/a": "&lt;script&gt;alert(1)", "/accounts/a?format=csv": "script,", "/projects/": "Projects",
-			"/claims/": "Claims", "/requests/": "Requests", "/tree/": "Who may do what", "/tree/account/a?operation=Read": rosa,
+			"/claims/": "Resources", "/requests/": "Requests", "/tree/": "Who may do what", "/tree/account/a?operation=Read": rosa,
 			"/tree/account/a?operation=Write&principal=" + rosa: "may not", "/cluster": "node1", "/me": "Password", "/device": "Code",
 		} {
 			got := b.send(address, nil)

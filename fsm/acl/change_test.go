@@ -237,6 +237,7 @@ func needy(t *testing.T, needs []need, without int) (m *fsmtest.Machine, alice *
 func open(t *testing.T) (m *fsmtest.Machine, alice *fsmtest.Client) {
 	t.Helper()
 	m = fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/", command.View)
 	alice = m.Principal("/user/alice", "/role/alice")
 	for _, o := range command.Operations()[1:] {
@@ -421,9 +422,9 @@ func TestTimesOfAnnotations(t *testing.T) {
 func TestAppliedRoles(t *testing.T) {
 	t.Parallel()
 	m, alice := open(t)
-	must(t, m.Operator, leafAt("/role/r"), leafAt("/role/in/s"), leafAt("/user/dir/u"), leafAt("/role/none"), removal("/role/none", false))
+	must(t, m.Operator, leafAt("/role/r"), leafAt("/role/inner/s"), leafAt("/user/dir/u"), leafAt("/role/none"), removal("/role/none", false))
 	for role, want := range map[string]fault.Kind{
-		"/role/none": fault.NotFound, "/role/in": fault.Invalid, "/role": fault.Invalid, "/user/dir/u": fault.Invalid,
+		"/role/none": fault.NotFound, "/role/inner": fault.Invalid, "/role": fault.Invalid, "/user/dir/u": fault.Invalid,
 		"/roles/r": fault.Invalid, "": fault.Invalid, "role/r": fault.Invalid, "/": fault.Invalid,
 	} {
 		refused(t, m, alice, want, all(annotated("/user/dir/u", roleNote(role, 0))))
@@ -433,7 +434,7 @@ func TestAppliedRoles(t *testing.T) {
 	redacted.GetRole().Redacted = true
 	refused(t, m, alice, fault.Invalid, all(annotated("/user/dir/u", redacted)))
 
-	must(t, alice, annotated("/user/dir/u", roleNote("/role/r", 0)), annotated("/user/dir/u", roleNote("am://role/in/s", 0)))
+	must(t, alice, annotated("/user/dir/u", roleNote("/role/r", 0)), annotated("/user/dir/u", roleNote("am://role/inner/s", 0)))
 	refused(t, m, alice, fault.Exists, all(annotated("/user/dir/u", roleNote("/role/r", 0))))
 	refused(t, m, alice, fault.Exists, all(annotated("/user/dir/u", roleNote("/role/r", 9))))
 	refused(t, m, alice, fault.Exists, all(at(1, "/user/dir/u", roleNote("/role/r", 2))))
@@ -535,10 +536,10 @@ func TestRemove(t *testing.T) {
 func TestMove(t *testing.T) {
 	t.Parallel()
 	m, alice := open(t)
-	must(t, m.Operator, leafAt("/role/r"), leafAt("/role/in/s"), leafAt("/user/a/u"), leafAt("/user/ab"), directoryAt("/user/c"),
-		annotated("/user/a", roleNote("/role/r", 0)), annotated("/user/a/u", roleNote("/role/in/s", 0)),
+	must(t, m.Operator, leafAt("/role/r"), leafAt("/role/inner/s"), leafAt("/user/a/u"), leafAt("/user/ab"), directoryAt("/user/c"),
+		annotated("/user/a", roleNote("/role/r", 0)), annotated("/user/a/u", roleNote("/role/inner/s", 0)),
 		annotated("/user/a/u", clauseNote("Meter", 4, []string{"/role/r"})), at(1, "/user/a/u", clauseNote("Spend", 4)),
-		annotated("/user/a/u", textNote("t", 0)), annotated("/data", clauseNote("Spend", 0, []string{"/role/r"}, []string{"/role/in/s"})),
+		annotated("/user/a/u", textNote("t", 0)), annotated("/data", clauseNote("Spend", 0, []string{"/role/r"}, []string{"/role/inner/s"})),
 		takenOff("/", "clause", uint64(8), 0), annotated("/", clauseNote("Spend", 8)),
 	)
 	before := described(t, alice, "/user/a/u")
@@ -571,7 +572,7 @@ func TestMove(t *testing.T) {
 		refused(t, m, alice, fault.Invalid, all(move(top, "workload")))
 	}
 	refused(t, m, alice, fault.Conflict, all(move("/role/r", "q")))
-	refused(t, m, alice, fault.Conflict, all(move("/role/in", "out")))
+	refused(t, m, alice, fault.Conflict, all(move("/role/inner", "out")))
 	must(t, alice, leafAt("/role/free/x"), move("/role/free", "freed"))
 }
 
@@ -589,9 +590,9 @@ func TestMoveMakesNoPathTooLong(t *testing.T) {
 func TestRolesInUseStay(t *testing.T) {
 	t.Parallel()
 	m, alice := open(t)
-	must(t, m.Operator, leafAt("/role/applied"), leafAt("/role/in/named"), leafAt("/user/u"),
-		annotated("/user/u", roleNote("/role/applied", 0)), annotated("/data/d", clauseNote("Meter", 0, []string{"/role/in/named"})))
-	for p, at := range map[string]string{"/role/applied": "/user/u", "/role/in/named": "/data/d", "/role/in": "/data/d"} {
+	must(t, m.Operator, leafAt("/role/applied"), leafAt("/role/inner/named"), leafAt("/user/u"),
+		annotated("/user/u", roleNote("/role/applied", 0)), annotated("/data/d", clauseNote("Meter", 0, []string{"/role/inner/named"})))
+	for p, at := range map[string]string{"/role/applied": "/user/u", "/role/inner/named": "/data/d", "/role/inner": "/data/d"} {
 		if f := refused(t, m, alice, fault.Conflict, all(removal(p, true))); f.Details["used_by"] != at {
 			t.Errorf("%s is used by %q, want %q", p, f.Details["used_by"], at)
 		}
@@ -615,7 +616,7 @@ func TestRolesInUseStay(t *testing.T) {
 		t.Errorf("the role that is gone is shown as %v", got)
 	}
 	must(t, m.Operator, takenOff("/user/u", "applied-role", 1, 0)) // which can still be taken off
-	must(t, alice, takenOff("/data/d", "clause", 1, 0), removal("/role/in", true))
+	must(t, alice, takenOff("/data/d", "clause", 1, 0), removal("/role/inner", true))
 }
 
 // TestWhatHasEndedUsesNoRole: nobody can remove it, so it must not keep the role.

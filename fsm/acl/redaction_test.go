@@ -287,6 +287,7 @@ func (p *pair) compare(s *workshop) {
 func (p *pair) build(s *workshop, w world) *fsmtest.Machine {
 	s.t.Helper()
 	m := fsmtest.New(s.t)
+	m.Upgrade()
 	var nodes, notes []*pb.Change
 	for _, at := range w.paths() {
 		if at != "/" {

@@ -62,6 +62,7 @@ func newWorkshop(t *testing.T, seed uint64) *workshop {
 		t: t, rand: rand.New(rand.NewPCG(seed, 1)), m: fsmtest.New(t), w: world{"/": {}},
 		ever: []string{"/", "/account", "/role/gone", "/role/gone/too", "/data/none", "/user/none", "/data/~/a/b/c"},
 	}
+	s.m.Upgrade()
 	s.m.EntryNanos = second
 	return s
 }

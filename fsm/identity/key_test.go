@@ -40,6 +40,7 @@ func TestTheRootKeyIsPutOnce(t *testing.T) {
 func TestKeysArePutByTheClusterItself(t *testing.T) {
 	t.Parallel()
 	m := newPrincipals(t)
+	m.Upgrade()
 	for _, o := range command.Operations() {
 		m.Clause("/", o)
 	}

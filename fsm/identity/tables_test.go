@@ -20,7 +20,7 @@ func TestRecordsComeBack(t *testing.T) {
 	comesBack(t, applied{"/user/x", []AppliedRole{{Header: header, Role: "/role/a"}, {Header: header, Role: "/role/b"}}}, (*applied).fields)
 	comesBack(t, Issuer{
 		Name: "https://ci", Audience: "acquired", Algorithm: "HS256", Subject: "/user/{sub}", Keys: []byte{0, 1}, RootKey: "root", Index: 7,
-		Scopes: []Scope{{Name: "deploy", Roles: []path.Path{"/role/a", "/role/b"}}, {Name: "none"}},
+		Scopes: []Scope{{Name: "deploy", Roles: []path.Path{"/role/a", "/role/b"}}, {Name: "none"}}, Discover: true, CA: "ca",
 	}, (*Issuer).fields)
 }
 

@@ -27,6 +27,7 @@ func TestTickChangesNothing(t *testing.T) {
 func TestOnlyTheClusterTicksAndRaises(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	for _, operation := range command.Operations() {
 		m.Clause("/", operation)
 	}

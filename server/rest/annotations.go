@@ -2,6 +2,7 @@ package rest
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -42,12 +43,16 @@ var examples = map[string]string{
 // mayBeEmpty finds the words with which the comment of a field says that it can be left out.
 var mayBeEmpty = regexp.MustCompile(`(?i)\b(empty|default|optional|without|only|instead|0 to|if)\b`)
 
+// answeredWhenEmpty are requests that are valid without their first field, though its comment does not say so.
+var answeredWhenEmpty = []protoreflect.Name{"CheckManyRequest", "InspectRequest"}
+
 // isRequired reports whether a request is invalid without the field. That is the subject of a call:
 // its first field, unless the call lists things or the comment says otherwise. A test sends each such
 // request empty.
 func isRequired(f protoreflect.FieldDescriptor, comment string) bool {
 	request := f.ContainingMessage()
 	return strings.HasSuffix(string(request.Name()), "Request") && f.Index() == 0 && f.ContainingOneof() == nil &&
+		!slices.Contains(answeredWhenEmpty, request.Name()) &&
 		(f.Kind() == protoreflect.StringKind || f.IsList()) && request.Fields().ByName("cursor") == nil && !mayBeEmpty.MatchString(comment)
 }
 
