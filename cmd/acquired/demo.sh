@@ -48,9 +48,6 @@ say job submit /queue/short --payer /account/physics --cores 1 --time 1h --wait 
 kill $worker
 wait $worker
 about "Two groups share data. Tomas is a biologist, Paul a physicist. Each sees what he may see."
-for clause in 1 2; do # the starter rules of this account name a role that the example replaces
-	"$acquired" acl clause /account/centre --remove $clause >/dev/null
-done
 say acl load "$docs/sample-universe.yaml" --replace --demo
 say --as /user/biology/tomas acl ls /data -r
 say --as /user/physics/paul acl ls /data -r

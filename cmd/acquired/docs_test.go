@@ -418,9 +418,6 @@ func scriptCommands(t *testing.T, path string) (commands []string) {
 			}
 		}
 		line = scriptBackground.ReplaceAllString(scriptPrefix.ReplaceAllString(line, ""), "")
-		if inShell, ok := strings.CutPrefix(line, "sh -c '"); ok {
-			line = strings.TrimSuffix(inShell, "'")
-		}
 		commands = append(commands, scriptWords.Replace(line))
 	}
 	return commands

@@ -52,7 +52,7 @@ Run it again with another --price to change the price from the next day on.`,
 			if !validPrice.MatchString(s.Price) {
 				return cli.Usage("--price %q: expected a number such as 0.02, with at most 12 decimals", s.Price)
 			}
-			s.Pool, s.Revenue = path.Join("/account/centre", name, "pool"), path.Join("/account/centre", name, "revenue")
+			s.Pool, s.Revenue = path.Join("/account/centre/pool", name), path.Join("/account/centre/revenue", name)
 			if s.CoreWeight == 0 {
 				if s.CoreWeight, err = readCoreWeight(cmd.Context()); err != nil {
 					return err

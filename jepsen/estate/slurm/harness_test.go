@@ -239,7 +239,7 @@ func newFundedBank(t testing.TB, slurm *estate.Server, name string, funds int) *
 	return b
 }
 
-const pool = "/account/centre/hpc/pool"
+const pool = "/account/centre/pool/hpc"
 
 func (b *bank) deposit(amount int) {
 	b.t.Helper()
@@ -312,7 +312,7 @@ func (b *bank) held() float64 {
 func (b *bank) wantPaid(records int, amount float64) {
 	b.t.Helper()
 	b.awaitRecords(records)
-	res, err := b.client.Ledger.Balance(b.t.Context(), &pb.BalanceRequest{Path: "/account/centre/hpc/revenue"})
+	res, err := b.client.Ledger.Balance(b.t.Context(), &pb.BalanceRequest{Path: "/account/centre/revenue/hpc"})
 	if err != nil {
 		b.t.Fatal(err)
 	}

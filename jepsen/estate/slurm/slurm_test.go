@@ -264,7 +264,7 @@ func severalClusters(t *testing.T, slurm *estate.Server) {
 	other.site = site{estate.StartSlurm(t), t}
 	b.do("slurm init /resource/other --core-weight 125 --price 3600")
 	plan := filepath.Join(t.TempDir(), "plan.yaml")
-	if err := os.WriteFile(plan, []byte(`{resource: /resource/own, name: basic, revenue: [/account/centre/hpc/revenue], without_price: fail,
+	if err := os.WriteFile(plan, []byte(`{resource: /resource/own, name: basic, revenue: [/account/centre/revenue/hpc], without_price: fail,
 metrics: [{name: seconds, function: sum, per: 1000000, terms: [{measures: [core]}], prices: {SU: 1}}]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -74,7 +74,13 @@ nodes:
       - {allow: Read, to: /role/admin, local: true}
   # The exception: the centre's own accounts, which issue money, fund allocations
   # and receive revenue.
-  /account/centre/:
+  /account/centre/issued/:
+    clauses:
+      - {allow: [Read, Spend], to: /role/admin}
+  /account/centre/pool/:
+    clauses:
+      - {allow: [Read, Spend], to: /role/admin}
+  /account/centre/revenue/:
     clauses:
       - {allow: [Read, Spend], to: /role/admin}
 
