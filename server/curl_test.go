@@ -38,6 +38,7 @@ var volatile = map[string]bool{
 	pb.Cluster_Doctor_FullMethodName: true, pb.Cluster_Debug_FullMethodName: true, pb.Cluster_SaveSnapshot_FullMethodName: true,
 	pb.Cluster_ReplaceRootKey_FullMethodName: true, pb.Cluster_Status_FullMethodName: true, pb.Cluster_Members_FullMethodName: true,
 	pb.Identity_AskLogin_FullMethodName: true, pb.Identity_Vouch_FullMethodName: true, pb.Identity_Delegate_FullMethodName: true, pb.Acl_Simulate_FullMethodName: true,
+	pb.Bucket_RotateKey_FullMethodName: true,
 }
 
 // TestEveryCallWithCurl: curl gets the answer to each call that gRPC gets. A write has the same

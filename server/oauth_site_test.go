@@ -198,7 +198,7 @@ func (s *openIDSite) idClaims(token string) (claims map[string]any, keyID string
 	if strings.Contains(string(published), `"d"`) {
 		s.t.Fatal("a private key is published")
 	}
-	signed, err := jose.ParseSigned(token, []jose.SignatureAlgorithm{jose.RS256})
+	signed, err := jose.ParseSignedCompact(token, []jose.SignatureAlgorithm{jose.RS256})
 	s.check(signed, err)
 	payload, err := signed.Verify(keys)
 	s.check(payload, err)

@@ -230,6 +230,8 @@ func metrics(ts *testscript.TestScript, neg bool, args []string) {
 	document, err := os.ReadFile(filepath.Join(repository, "docs/operations.md"))
 	ts.Check(err)
 	got, want := matches(metricHelp, body), matches(metricCell, string(document))
+	// "cluster backup" serves those itself.
+	want = slices.DeleteFunc(want, func(name string) bool { return strings.HasPrefix(name, "acquired_backup_") })
 	if !slices.Equal(got, want) {
 		ts.Fatalf("metrics: got %v, docs/operations.md has %v", got, want)
 	}

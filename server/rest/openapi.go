@@ -101,12 +101,12 @@ func (d *describer) operation(c *call, verb string) object {
 	} else {
 		parameters = append(parameters, reference("parameters", "key"))
 	}
-	kind, schema := "application/json", d.message(c.method.Output())
+	kind, schema := "application/octet-stream", object{"type": "string", "format": "binary"}
 	switch {
-	case c.method.IsStreamingServer() && raw(c.method.Output()):
-		kind, schema = "application/octet-stream", object{"type": "string", "format": "binary"}
-	case c.method.IsStreamingServer():
-		kind = "application/x-ndjson"
+	case !c.method.IsStreamingServer():
+		kind, schema = "application/json", d.message(c.method.Output())
+	case !raw(c.method.Output()):
+		kind, schema = "application/x-ndjson", d.message(c.method.Output())
 	}
 	operation := object{
 		"operationId": strings.ToLower(verb) + service + string(c.method.Name()), "tags": []string{service},
