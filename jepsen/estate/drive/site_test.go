@@ -173,6 +173,7 @@ type response struct {
 func (s *site) http(method, url, body string, wantStatus int, headers ...string) response {
 	s.t.Helper()
 	req := must(http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body)))
+	req.Close = true // the transport does not repeat a PUT on a connection that the server has just closed
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}

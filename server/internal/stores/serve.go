@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"acquired/fsm/command"
@@ -73,6 +74,11 @@ type Transfer struct {
 	control    *http.ResponseController
 	authorize  func() error
 	authorized time.Time
+
+	// An HTTP client may read a request's body after it has returned the response, so the request to
+	// the store can outlive the handler. The controller must not be used then.
+	mu    sync.Mutex
+	ended bool
 }
 
 // BeginTransfer authorizes a transfer and reserves a slot for it. Call End if it succeeds.
@@ -82,7 +88,7 @@ func (r *Registry) BeginTransfer(w http.ResponseWriter, authorize func() error) 
 	}
 	select {
 	case r.transfers <- struct{}{}:
-		return &Transfer{r, http.NewResponseController(w), authorize, time.Now()}, nil
+		return &Transfer{registry: r, control: http.NewResponseController(w), authorize: authorize, authorized: time.Now()}, nil
 	default:
 		return nil, call.Busy("%d file transfers are in progress on this node", maxTransfers)
 	}
@@ -91,6 +97,9 @@ func (r *Registry) BeginTransfer(w http.ResponseWriter, authorize func() error) 
 // End releases the slot, and leaves time to send a response.
 func (t *Transfer) End() {
 	<-t.registry.transfers
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended = true
 	_ = t.control.SetWriteDeadline(time.Now().Add(stallTimeout))
 }
 
@@ -110,10 +119,22 @@ func (r *transferReader) Read(p []byte) (int, error) {
 		}
 		r.authorized = now
 	}
-	// A failure to set a deadline leaves the earlier one in force.
-	_ = r.control.SetReadDeadline(now.Add(stallTimeout))
-	_ = r.control.SetWriteDeadline(now.Add(stallTimeout))
+	if !r.extendDeadlines(now.Add(stallTimeout)) {
+		return 0, io.EOF
+	}
 	return r.body.Read(p)
+}
+
+// extendDeadlines returns false if the transfer has ended.
+func (t *Transfer) extendDeadlines(until time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.ended {
+		// A failure to set a deadline leaves the earlier one in force.
+		_ = t.control.SetReadDeadline(until)
+		_ = t.control.SetWriteDeadline(until)
+	}
+	return !t.ended
 }
 
 func (t *Tier) receive(w http.ResponseWriter, req *http.Request, u Upload, authorize func() error) error {
