@@ -16,6 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -200,7 +201,7 @@ func TestOpenIDRevocation(t *testing.T) {
 				s.check(s.operator.Identity.Disable(ctx, &pb.DisableRequest{Principal: a.id}))
 			},
 			func(_ application, got tokens) {
-				inspected, err := s.operator.Identity.Inspect(ctx, &pb.InspectRequest{Token: got.Access})
+				inspected, err := s.operator.Identity.Inspect(client.WithRead(ctx, client.Latest), &pb.InspectRequest{Token: got.Access})
 				s.check(inspected, err)
 				s.check(s.operator.Identity.Revoke(ctx, &pb.RevokeRequest{Principal: rosa, Session: inspected.Session}))
 			},
