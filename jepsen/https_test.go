@@ -90,9 +90,9 @@ client = acquired.Client(ca=sys.argv[1], server_name=sys.argv[2])
 try:
     client.transfer("/account/a", "/account/b", 1, description="x" * (16 << 20))
 except acquired.Fault as fault:
-    print(fault.status, client._connection.sock)
+    print(fault.status, next((idle.sock for idle in client._transport._idle), None))
 print(client.call("identity/whoami")["principal"])
-print(bool(client._connection.sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)))
+print(bool(client._transport._idle[0].sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)))
 `
 
 func TestPythonClientReconnectsWithTLS(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"sync"
 	"testing"
@@ -95,12 +96,25 @@ func FreePorts(t testing.TB, count int) int {
 		}
 		base := given.next
 		given.next += count
-		if allFree(base, count) {
+		if reserve(t, base, count) && allFree(base, count) {
 			return base
 		}
 	}
 	t.Fatalf("no %d free ports", count)
 	return 0
+}
+
+// reserve keeps other test processes from choosing the ports before their servers have bound them. It
+// holds an abstract socket for each, which only Linux has.
+func reserve(t testing.TB, base, count int) bool {
+	for port := base; port < base+count && runtime.GOOS == "linux"; port++ {
+		l, err := net.Listen("unix", "@acquired-test-port-"+strconv.Itoa(port))
+		if err != nil {
+			return false
+		}
+		t.Cleanup(func() { l.Close() })
+	}
+	return true
 }
 
 func allFree(base, count int) bool {

@@ -47,8 +47,11 @@ func (c *Caller) Invoke(ctx context.Context, name string, request, answer any, _
 	if c.Index != "" {
 		headers.Set(headerSeen, c.Index)
 	}
-	if outgoing, _ := metadata.FromOutgoingContext(ctx); len(outgoing[headerRequestID]) > 0 {
-		headers[headerRequestID] = outgoing[headerRequestID]
+	outgoing, _ := metadata.FromOutgoingContext(ctx)
+	for _, name := range []string{headerRequestID, headerRead} {
+		if len(outgoing[name]) > 0 {
+			headers[name] = outgoing[name]
+		}
 	}
 	s.ctx = grpc.NewContextWithServerTransportStream(metadata.NewIncomingContext(peer.NewContext(ctx, c.from), headers), localTransport{s})
 	err := called.serve(s)

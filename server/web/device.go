@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strings"
 
+	"google.golang.org/grpc/metadata"
+
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -24,8 +26,10 @@ func device(v *visit) error {
 		if !v.present(v.URL.RequestURI()) {
 			return nil
 		}
+		// The device made the code, perhaps at another node, so the browser has not seen that write.
+		latest := metadata.AppendToOutgoingContext(v.Context(), "acquired-read", "latest")
 		var err error
-		if page.AskedLoginResponse, err = v.identity.AskedLogin(v.Context(), &pb.AskedLoginRequest{Code: page.Code}); err != nil {
+		if page.AskedLoginResponse, err = v.identity.AskedLogin(latest, &pb.AskedLoginRequest{Code: page.Code}); err != nil {
 			return err
 		}
 		page.Access = explainScopes(page.Scopes)

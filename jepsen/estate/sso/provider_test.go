@@ -25,7 +25,7 @@ type provider struct {
 	federation
 	ldap directory
 	// apache and proxy are protected pages. The first of each uses PKCE, and the second does not.
-	apache, proxy [2]string
+	apache, proxy, proxyLog [2]string
 	// secrets are those that no node may store or log.
 	secrets []string
 }
@@ -63,6 +63,7 @@ func (p *provider) startClients(i int, id string, args ...string) {
 		}
 	}
 	server.Start("relying.sh", args...)
+	p.proxyLog[i] = filepath.Join(server.Dir, "proxy.out")
 	p.apache[i], p.proxy[i], p.secrets = apache+"/private/page.txt", proxy+"/", append(p.secrets, found[1])
 }
 
@@ -169,22 +170,23 @@ func (p *provider) library() {
 }
 
 func (p *provider) leaving() {
-	// wantEviction expects oauth2-proxy to end a session at its next refresh after the change.
-	wantEviction := func(change func()) {
-		b, got := p.enter(p.proxy[0])
-		matches(p.t, got.body, admitted)
-		change()
-		p.await("oauth2-proxy refreshes", func() bool { return !strings.HasPrefix(b.open(p.proxy[0]).body, "Authenticated") })
-	}
-	wantEviction(func() { p.Run("identity", "disable", rosa) })
-	_, got := p.enter(p.apache[0])
+	b, got := p.enter(p.proxy[0])
+	matches(p.t, got.body, admitted)
+	p.Run("identity", "disable", rosa)
+	// oauth2-proxy keeps a session whose refresh is refused, until its ID token expires.
+	p.await("oauth2-proxy is refused a refresh", func() bool {
+		b.open(p.proxy[0])
+		return strings.Contains(string(must(os.ReadFile(p.proxyLog[0]))), "the user is disabled")
+	})
+	_, got = p.enter(p.apache[0])
 	matches(p.t, got.body, `role="alert"`)
 	p.Run("identity", "enable", rosa)
 
-	wantEviction(func() {
-		p.ldap.set("cn=physics"+groups, "member", "uid=u1"+people)
-		p.ldap.sync("revoked")
-	})
+	b, got = p.enter(p.proxy[0])
+	matches(p.t, got.body, admitted)
+	p.ldap.set("cn=physics"+groups, "member", "uid=u1"+people)
+	p.ldap.sync("revoked")
+	p.await("oauth2-proxy refreshes the groups", func() bool { return !strings.HasPrefix(b.open(p.proxy[0]).body, "Authenticated") })
 	_, got = p.enter(p.apache[0])
 	matches(p.t, got.body, "401 Unauthorized")
 	_, got = p.enter(p.proxy[0])

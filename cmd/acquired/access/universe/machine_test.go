@@ -138,7 +138,7 @@ only admin may VOUCHFOR,READ /workload/**
 only /user/admin /user/ann may READ /data/**
 only admin may READ /
 only admin may READ /account
-only admin may READ,SPEND /account/centre
+only admin may READ,SPEND /account/centre/pool
 nobody may READ,SPEND,METER /account/a
 nobody may SUBMIT,WORK,READ /queue/**
 `), "test")
