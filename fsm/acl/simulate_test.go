@@ -74,8 +74,7 @@ func (s *workshop) compareSimulated(who somebody) int {
 		if want == nil {
 			s.t.Fatalf("%v simulates %v: %v; it is allowed to make them", who, s.changes, err)
 		}
-		// A command's refusal leaves out a path that ends in three dots, as if it were truncated.
-		if got, want := err.(*fault.Fault), want.(*fault.Fault); got.Kind != want.Kind || !cmp.Equal(got, want) && !strings.HasSuffix(got.Message, "...") {
+		if got, want := err.(*fault.Fault), want.(*fault.Fault); got.Kind != want.Kind || !cmp.Equal(got, want) && !looksTruncated(got) {
 			s.t.Errorf("%v simulates %v:\ngot  %+v\nwant %+v", who, s.changes, got, want)
 		}
 		return 0
@@ -98,6 +97,13 @@ func (s *workshop) compareSimulated(who somebody) int {
 			who, s.changes, req.PrincipalsUnder, req.PathsUnder, req.Operations, diff)
 	}
 	return len(got)
+}
+
+// looksTruncated reports whether a fault has a text that ends in three dots. A command's refusal leaves
+// out the last path of such a text, even if the dots are part of its name.
+func looksTruncated(f *fault.Fault) bool {
+	return strings.HasSuffix(f.Message, "...") ||
+		slices.ContainsFunc(f.DetailKeys(), func(key string) bool { return strings.HasSuffix(f.Details[key], "...") })
 }
 
 // differences is what the reference says of the changes of the next command.
