@@ -146,6 +146,10 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 			}
 		}
 		got := x.run(t, e.command)
+		// Released versions wrongly exited with 0 when records were not counted.
+		if strings.HasPrefix(e.command, "acquired usage submit") && strings.Contains(e.answer, `"state": "failed"`) && !strings.Contains(e.answer, "status 1\n") {
+			got, _, _ = strings.Cut(got, "status 1\n")
+		}
 		if missing := lost(e.answer, got, sameCluster); missing != "" {
 			t.Errorf("%s: %s\nit answered\n%.2000s\nand now\n%.2000s", e.command, missing, e.answer, got)
 		}
