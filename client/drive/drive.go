@@ -112,7 +112,7 @@ type Summary struct {
 	Files, Unchanged int
 	// Bytes is the size of the transferred files.
 	Bytes uint64
-	// Version is that of one of the transferred files.
+	// Version is the version id of a transferred file, for callers that transfer only one.
 	Version string
 }
 

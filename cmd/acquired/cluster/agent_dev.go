@@ -112,7 +112,7 @@ func loadStarter(ctx context.Context, operator cli.ContextFile) error {
 	return err
 }
 
-// putLocalStore gives a cluster without stores one in its data directory, so that drives work at once.
+// putLocalStore creates a store in the data directory if the cluster has none, so drives need no setup.
 func putLocalStore(ctx context.Context, operator cli.ContextFile) error {
 	c, err := cli.DefaultGlobals().DialAs(ctx, operator, "")
 	if err != nil {

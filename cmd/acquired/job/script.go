@@ -11,7 +11,7 @@ import (
 // maxScript is the cluster's limit for all that a job carries, in bytes.
 const maxScript = 64 << 10
 
-// readScript returns the script in the file, or nil if the name is that of a program instead.
+// readScript reads a script file. It returns nil if name is a program rather than a script.
 func readScript(name string) ([]byte, error) {
 	shell := strings.HasSuffix(name, ".sh")
 	info, err := os.Stat(name)

@@ -137,7 +137,7 @@ func countFunc(all []*pb.JobDescription, holds func(*pb.JobDescription) bool) (n
 	return n
 }
 
-// changed is the answer of a verb that changed jobs. Its JSON is that of the last call.
+// changed is the result of a command that changed jobs. As JSON, it is the last call's response.
 type changed struct {
 	cli.Answer
 	verb string

@@ -162,7 +162,7 @@ func pairs(flag string, all []string) (data []*pb.Metadatum, err error) {
 	return data, nil
 }
 
-// defaultProject gives a job without a project and a payer to the caller's only project.
+// defaultProject uses the caller's only project if the job names neither a project nor a payer.
 func defaultProject(ctx context.Context, c *client.Client, spec *pb.JobSpec) error {
 	if spec.Project != "" || spec.Payer != "" {
 		return nil

@@ -41,7 +41,7 @@ func newWorkspace(parent string, script []byte) (w workspace, err error) {
 	return w, err
 }
 
-// handOver gives the job's files to the user who runs it. The root stays the worker's, so that the
+// handOver makes the job's user the owner of its files. The worker keeps the root, so that the
 // job cannot replace its entries with links, and opens only when all else is done.
 func (w workspace) handOver(user *syscall.Credential) error {
 	if user == nil {
