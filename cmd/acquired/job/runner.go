@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -30,9 +31,10 @@ type runner struct {
 	// cgroups is zero if CPU and memory are not limited.
 	cgroups supervisor.Cgroups
 	// user runs the jobs; nil is the worker's own user.
-	user *syscall.Credential
-	env  environment
-	gpus gpuPool
+	user        *syscall.Credential
+	env         environment
+	gpus        gpuPool
+	supervisors supervisor.Pool
 	stager
 }
 
@@ -93,9 +95,62 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 		t.Took, t.Tail = time.Nanosecond, "acquired: "+err.Error()+"\n"
 		return stagingFailure(err)
 	}
+	e, err := r.execute(ctx, t, w)
+	if err != nil {
+		return err
+	}
+	skipped, unstored := r.stageOut(ctx, t, w, r.user)
+	notes := slices.Concat(e.notes, e.problems(t), skipped)
+	if unstored != nil {
+		notes = append(notes, unstored.Error())
+	}
+	t.Took, t.Output, t.Tail = e.Took, string(e.Stdout), string(e.Stderr)
+	for _, note := range notes {
+		t.Tail = endLine(t.Tail) + "acquired: " + note + "\n"
+	}
+	switch failure := failureOf(e.Result, context.Cause(ctx)); {
+	case failure == nil && unstored != nil:
+		return stagingFailure(unstored)
+	case failure == nil && t.Audit && (e.unsent != nil || e.LogError != ""):
+		return &work.Failure{Status: 1, Final: true}
+	case r.refuses && e.Status == statusRefused && !e.Stopped && !e.TimedOut:
+		return &work.Failure{Status: statusRefused, Final: true, Refused: true}
+	default:
+		return failure
+	}
+}
+
+// execution is how the processes of a run ended.
+type execution struct {
+	supervisor.Result
+	// notes name the job's variables that were ignored.
+	notes []string
+	// unsent says why the answers of an audit scan are incomplete.
+	unsent error
+}
+
+// problems returns notes for the job's log on what went wrong around its command.
+func (e *execution) problems(t *work.Task) (notes []string) {
+	switch {
+	case e.StartError != "":
+		notes = append(notes, e.StartError)
+	case e.LogError != "":
+		notes = append(notes, "the log file is incomplete: "+e.LogError)
+	}
+	if e.OutOfMemory {
+		notes = append(notes, fmt.Sprintf("out of memory: the job exceeded its limit of %d MiB", t.Size.GetMemoryMib()))
+	}
+	if e.unsent != nil {
+		notes = append(notes, "the answers are incomplete: "+e.unsent.Error())
+	}
+	return notes
+}
+
+// execute runs the job's command in a workspace that has its inputs. An error is a work.WorkerError.
+func (r *runner) execute(ctx context.Context, t *work.Task, w workspace) (e execution, err error) {
 	log, err := r.openLog(t, w)
 	if err != nil {
-		return &work.WorkerError{Err: err}
+		return e, &work.WorkerError{Err: err}
 	}
 	defer log.File.Close()
 	streams, err := streamLogs(t, w)
@@ -103,64 +158,45 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 		defer stream.File.Close()
 	}
 	if err = cmp.Or(err, w.handOver(r.user)); err != nil {
-		return &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
+		return e, &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
 	}
+	var gpus []string
+	if r.gpus.managed {
+		gpus = r.gpus.take(int(t.Size.GetGpus()))
+		defer r.gpus.release(gpus)
+	}
+	env, notes := r.environmentFor(t, w, gpus)
+	directory := r.directoryFor(t, w)
+	finish := t.Stream(ctx, growingFile{log.File})
+	result, started, err := r.supervisors.Run(ctx, supervisor.Job{
+		Command: r.commandFor(t, w, directory), Dir: directory, Env: env,
+		Limits: supervisor.Limits{Cgroups: r.cgroups, CoreThousandths: t.Size.GetCoreThousandths(), MemoryMiB: t.Size.GetMemoryMib()},
+		Input:  t.Payload, User: r.user, Limit: time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
+	}, append(streams, log)...)
+	e = execution{result, notes, finish()}
+	t.OutputBytes = growingFile{log.File}.Size()
+	switch {
+	case err != nil:
+		return e, &work.WorkerError{Err: err, Started: started}
+	case e.StartError != "" && r.isOwnFault(e.Errno):
+		return e, &work.WorkerError{Err: errors.New(e.StartError)}
+	}
+	return e, nil
+}
+
+// environmentFor returns the variables of a run, and notes on those of the job that were ignored.
+func (r *runner) environmentFor(t *work.Task, w workspace, gpus []string) (env, notes []string) {
 	assigned := reservedVariables(t, w.scratch())
 	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })
 	if r.gpus.managed {
-		devices := r.gpus.take(int(t.Size.GetGpus()))
-		defer r.gpus.release(devices)
-		assigned[gpuVariable] = strings.Join(devices, ",")
+		assigned[gpuVariable] = strings.Join(gpus, ",")
 	}
 	defaults := make(map[string]string)
 	if r.user == nil {
 		// The job shares the worker's home directory, where acquired would find the worker's context.
 		defaults["ACQUIRED_HOME"] = filepath.Join(w.root, "home")
 	}
-	env, notes := r.env.forJob(t, defaults, assigned, len(r.command) > 0)
-	directory := r.directoryFor(t, w)
-	finish := t.Stream(ctx, growingFile{log.File})
-	result, started, err := supervisor.Run(ctx, supervisor.Job{
-		Command: r.commandFor(t, w, directory), Dir: directory, Env: env,
-		Limits: supervisor.Limits{Cgroups: r.cgroups, CoreThousandths: t.Size.GetCoreThousandths(), MemoryMiB: t.Size.GetMemoryMib()},
-		Input:  t.Payload, User: r.user, Limit: time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
-	}, append(streams, log)...)
-	lost := finish()
-	t.OutputBytes = growingFile{log.File}.Size()
-	switch {
-	case err != nil:
-		return &work.WorkerError{Err: err, Started: started}
-	case result.StartError != "" && r.isOwnFault(result.Errno):
-		return &work.WorkerError{Err: errors.New(result.StartError)}
-	case result.StartError != "":
-		notes = append(notes, result.StartError)
-	case result.LogError != "":
-		notes = append(notes, "the log file is incomplete: "+result.LogError)
-	}
-	if result.OutOfMemory {
-		notes = append(notes, fmt.Sprintf("out of memory: the job exceeded its limit of %d MiB", t.Size.GetMemoryMib()))
-	}
-	if lost != nil {
-		notes = append(notes, "the answers are incomplete: "+lost.Error())
-	}
-	skipped, unstored := r.stageOut(ctx, t, w, r.user)
-	if notes = append(notes, skipped...); unstored != nil {
-		notes = append(notes, unstored.Error())
-	}
-	t.Took, t.Output, t.Tail = result.Took, string(result.Stdout), string(result.Stderr)
-	for _, note := range notes {
-		t.Tail = endLine(t.Tail) + "acquired: " + note + "\n"
-	}
-	switch failure := failureOf(result, context.Cause(ctx)); {
-	case failure == nil && unstored != nil:
-		return stagingFailure(unstored)
-	case failure == nil && t.Audit && (lost != nil || result.LogError != ""):
-		return &work.Failure{Status: 1, Final: true}
-	case r.refuses && result.Status == statusRefused && !result.Stopped && !result.TimedOut:
-		return &work.Failure{Status: statusRefused, Final: true, Refused: true}
-	default:
-		return failure
-	}
+	return r.env.forJob(t, defaults, assigned, len(r.command) > 0)
 }
 
 // openLog opens the file from which a run's output is sent to followers, or its answers to the cluster.

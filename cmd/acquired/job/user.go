@@ -43,7 +43,7 @@ func lookUpUser(name string) (*syscall.Credential, map[string]string, error) {
 // checkUnreadable refuses a user for jobs who can read a secret of the worker. It asks the kernel
 // as that user, which also proves that the worker can start processes as them.
 func checkUnreadable(ctx context.Context, as *syscall.Credential, secret string) error {
-	result, _, err := supervisor.Run(ctx, supervisor.Job{
+	result, _, err := new(supervisor.Pool).Run(ctx, supervisor.Job{
 		Command: []string{"/bin/sh", "-c", `test ! -r "$0"`, secret}, User: as, Limit: time.Minute,
 	})
 	switch {

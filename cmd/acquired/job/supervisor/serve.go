@@ -1,10 +1,10 @@
 package supervisor
 
 import (
-	"bufio"
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Serve acts as a supervisor and exits, if Run started this process. Otherwise it returns at once.
+// Serve acts as a supervisor and exits, if a Pool started this process. Otherwise it returns at once.
 func Serve() {
 	if len(os.Args) != 2 || os.Args[1] != argument {
 		return
@@ -33,39 +33,75 @@ func serve() error {
 	if err := adoptOrphans(); err != nil {
 		return err
 	}
-	var req request
-	control := bufio.NewReader(os.Stdin)
-	if err := gob.NewDecoder(control).Decode(&req); err != nil {
-		return err
+	syscall.CloseOnExec(fileSocket)
+	worker, results := listen(os.Stdin), gob.NewEncoder(os.Stdout)
+	for req := range worker.jobs {
+		result, err := runJob(req, worker)
+		if err == nil {
+			err = results.Encode(result)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	var logs []*logWriter
-	for i, selection := range req.Logs {
-		syscall.CloseOnExec(firstLog + i)
-		logs = append(logs, &logWriter{Log: Log{os.NewFile(uintptr(firstLog+i), "log"), selection}})
+	return nil
+}
+
+// control has what the worker asks for. All but stop are closed when the worker has gone.
+type control struct {
+	jobs           chan request
+	stop, orphaned chan struct{}
+}
+
+func listen(from io.Reader) control {
+	c := control{make(chan request), make(chan struct{}), make(chan struct{})}
+	go func() {
+		defer close(c.jobs)
+		defer close(c.orphaned)
+		for requests := gob.NewDecoder(from); ; {
+			var req request
+			switch err := requests.Decode(&req); {
+			case err != nil:
+				return
+			case req.Stop:
+				close(c.stop)
+			default:
+				c.jobs <- req
+			}
+		}
+	}()
+	return c
+}
+
+// runJob leaves nothing of the job behind. After an error, the supervisor must exit.
+func runJob(req request, worker control) (result Result, err error) {
+	logs, err := receiveLogs(req.Logs)
+	if err != nil {
+		return result, err
 	}
 	streams, err := openStreams(&req.Job, logs)
 	if err != nil {
-		return err
+		return result, err
 	}
 	limits, err := newCgroup(req.Job.Limits)
 	if err != nil {
-		return err
+		return result, err
 	}
 	defer limits.remove()
 	if _, err := os.Stdout.Write([]byte{0}); err != nil { // from here on, the job may have begun
-		return err
+		return result, err
 	}
-	var result Result
 	begin := time.Now()
 	if pid, err := start(&req.Job, streams.jobEnds, limits); err != nil {
 		result.StartError = err.Error()
 		result.Errno, _ = errors.AsType[syscall.Errno](err)
 	} else {
-		result = supervise(pid, &req.Job, control)
+		result = supervise(pid, &req.Job, worker)
 	}
-	result.Took, result.OutOfMemory = time.Since(begin), limits.outOfMemory()
+	result.Took = time.Since(begin)
+	result.OutOfMemory = req.Job.Limits.MemoryMiB > 0 && limits.outOfMemory()
 	streams.finish(&result)
-	return gob.NewEncoder(os.Stdout).Encode(result)
+	return result, nil
 }
 
 func start(job *Job, files []*os.File, limits *cgroup) (pid int, err error) {
@@ -92,19 +128,12 @@ func start(job *Job, files []*os.File, limits *cgroup) (pid int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	defer process.Release() // reap waits for it
 	return process.Pid, nil
 }
 
 // supervise waits until the command and all its descendants have ended.
-func supervise(pid int, job *Job, control *bufio.Reader) (result Result) {
-	stop, orphaned := make(chan struct{}), make(chan struct{})
-	go func() {
-		if _, err := control.ReadByte(); err == nil {
-			close(stop)
-			_, _ = control.ReadByte()
-		}
-		close(orphaned)
-	}()
+func supervise(pid int, job *Job, worker control) (result Result) {
 	exited, empty := make(chan struct{}), make(chan struct{})
 	var status int
 	go func() {
@@ -118,11 +147,11 @@ func supervise(pid int, job *Job, control *bufio.Reader) (result Result) {
 	grace := job.Grace
 	select {
 	case <-exited: // it may have left processes behind
-	case <-stop:
+	case <-worker.stop:
 		result.Stopped = true
 	case <-time.After(job.Limit):
 		result.TimedOut = true
-	case <-orphaned:
+	case <-worker.orphaned:
 		grace = 0 // the job may be started again at any moment
 	}
 	// TERM is sent once, so that the programs that a job starts to save its state can finish.
@@ -130,7 +159,7 @@ func supervise(pid int, job *Job, control *bufio.Reader) (result Result) {
 		signalJob(pid, syscall.SIGTERM, syscall.SIGCONT)
 		select {
 		case <-empty:
-		case <-orphaned:
+		case <-worker.orphaned:
 		case <-time.After(grace):
 		}
 	}

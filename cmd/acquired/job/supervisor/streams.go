@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -74,7 +75,7 @@ func (w *logWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// finish reads the remaining output and adds it to the result.
+// finish reads the remaining output, adds it to the result, and closes all files.
 func (s *streams) finish(result *Result) {
 	for i := range s.jobEnds {
 		s.jobEnds[i].Close()
@@ -82,9 +83,12 @@ func (s *streams) finish(result *Result) {
 	}
 	s.copying.Wait()
 	result.Stdout, result.Stderr = s.stdout, s.stderr
+	for _, own := range s.ownEnds {
+		own.Close()
+	}
 	for _, log := range s.logs {
-		if log.err != nil {
-			result.LogError = log.err.Error()
+		if err := cmp.Or(log.err, log.File.Close()); err != nil {
+			result.LogError = err.Error()
 		}
 	}
 }

@@ -1,19 +1,14 @@
-// Package supervisor runs one job under a process of its own, so that no part of the job outlives
+// Package supervisor runs each job under a separate process, so that no part of the job outlives
 // its cancellation, its time limit or its worker.
 //
-// The worker starts its own executable again as the supervisor and talks to it through two pipes.
-// The supervisor measures the run, collects its output and enforces its time limit even while the
-// worker is suspended. When the worker dies, its end of the pipe closes and the supervisor kills
-// the job.
+// The worker starts its own executable again as the supervisor, talks to it through two pipes, and
+// passes it files through a socket. The supervisor runs one job at a time. It measures the run,
+// collects its output and enforces its time limit even while the worker is suspended. When the
+// worker dies, its end of the pipe closes and the supervisor kills the job.
 package supervisor
 
 import (
-	"bytes"
-	"context"
-	"encoding/gob"
-	"fmt"
 	"os"
-	"os/exec"
 	"syscall"
 	"time"
 )
@@ -69,16 +64,18 @@ const TailSize = 4 << 10
 const (
 	// argument makes the executable a supervisor.
 	argument = "--supervise-job"
-	// firstLog is the descriptor at which the supervisor finds the first log file.
-	firstLog = 3
+	// fileSocket is the descriptor from which the supervisor receives log files.
+	fileSocket = 3
 	// killTimeout is how long processes may take to die after KILL.
 	killTimeout = time.Minute
 )
 
-// request is what the worker sends first. Any byte after it stops the job.
+// request starts a job, whose log files are on the socket. With Stop, it stops the current job
+// instead, and is the last request.
 type request struct {
 	Job  Job
 	Logs []Selection
+	Stop bool
 }
 
 // A Log is a file that gets a copy of a job's output.
@@ -91,54 +88,4 @@ type Log struct {
 type Selection struct {
 	Stdout, Stderr bool
 	Limit          int64
-}
-
-// Run runs a job until it ends, and stops it when ctx does. Its output is copied to the logs.
-// An error is a failure of the supervisor, and started then reports whether the job
-// may have begun. The program's main function must call Serve.
-func Run(ctx context.Context, job Job, logs ...Log) (result Result, started bool, err error) {
-	self, err := executable()
-	if err != nil {
-		return result, false, err
-	}
-	var out bytes.Buffer
-	cmd := exec.CommandContext(ctx, self, argument)
-	cmd.Args[0] = "acquired"
-	// The job's environment must not reach a process that has the worker's privileges.
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
-	// In its own session, it gets no signals from the worker's terminal.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	req := request{Job: job}
-	for _, log := range logs {
-		cmd.ExtraFiles, req.Logs = append(cmd.ExtraFiles, log.File), append(req.Logs, log.Selection)
-	}
-	control, err := cmd.StdinPipe()
-	if err != nil {
-		return result, false, err
-	}
-	sent := make(chan struct{})
-	cmd.WaitDelay = job.Grace + killTimeout
-	cmd.Cancel = func() error {
-		go func() {
-			<-sent
-			_, _ = control.Write([]byte{0}) // it may have ended
-		}()
-		return nil
-	}
-	if err := cmd.Start(); err != nil {
-		if ctx.Err() != nil {
-			return Result{Stopped: true}, false, nil
-		}
-		return result, false, fmt.Errorf("start the job's supervisor: %w", err)
-	}
-	_ = gob.NewEncoder(control).Encode(req) // it fails if the supervisor died, which Wait reports
-	close(sent)
-	waitErr := cmd.Wait()
-	started = len(out.Next(1)) == 1
-	if gob.NewDecoder(&out).Decode(&result) != nil {
-		killSession(cmd.Process.Pid)
-		return result, started, fmt.Errorf("the job's supervisor ended without a result: %v", waitErr)
-	}
-	return result, started, nil
 }

@@ -20,7 +20,7 @@ const workerArgument = "--worker"
 func TestMain(m *testing.M) {
 	Serve()
 	if len(os.Args) == 3 && os.Args[1] == workerArgument {
-		_, _, _ = Run(context.Background(), script(os.Args[2]), both(os.Stdout))
+		_, _, _ = new(Pool).Run(context.Background(), script(os.Args[2]), both(os.Stdout))
 		return
 	}
 	os.Exit(m.Run())
@@ -60,7 +60,7 @@ func runAndAct(t *testing.T, job Job, act func(number int, stop func())) (Result
 			act(number, stop)
 		}
 	}()
-	result, started, err := Run(ctx, job, both(jobEnd))
+	result, started, err := new(Pool).Run(ctx, job, both(jobEnd))
 	jobEnd.Close()
 	<-acted
 	return result, started, err
@@ -113,7 +113,7 @@ func TestTimeLimit(t *testing.T) {
 	startsProcesses(t)
 	job := script("exec sleep 1000")
 	job.Limit = 20 * time.Millisecond
-	if result, _, err := Run(t.Context(), job); err != nil || !result.TimedOut || result.Took < job.Limit {
+	if result, _, err := new(Pool).Run(t.Context(), job); err != nil || !result.TimedOut || result.Took < job.Limit {
 		t.Errorf("got %+v, %v; want a timeout", result, err)
 	}
 }
@@ -179,7 +179,7 @@ func TestAFullLogDoesNotBlockTheJob(t *testing.T) {
 		t.Skip(err)
 	}
 	defer full.Close()
-	result, _, err := Run(t.Context(), script("seq 100000; seq 100000 >&2"), both(full))
+	result, _, err := new(Pool).Run(t.Context(), script("seq 100000; seq 100000 >&2"), both(full))
 	if err != nil || result.Status != 0 || !strings.Contains(result.LogError, "no space") {
 		t.Errorf("got status %d, log error %q, %v", result.Status, result.LogError, err)
 	}
@@ -187,6 +187,42 @@ func TestAFullLogDoesNotBlockTheJob(t *testing.T) {
 		if len(tail) != TailSize || !strings.HasSuffix(string(tail), "\n100000\n") {
 			t.Errorf("the end of the output is %q", tail)
 		}
+	}
+}
+
+func TestSupervisorsAreReused(t *testing.T) {
+	startsProcesses(t)
+	var pool Pool
+	// run returns the supervisor's pid, and the files that the supervisor and the job have open.
+	run := func() (supervisor int, files string) {
+		t.Helper()
+		log, err := os.CreateTemp(t.TempDir(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer log.Close()
+		result, _, err := pool.Run(t.Context(), script("echo $PPID; exec ls /proc/self/fd"), both(log))
+		if logged, _ := os.ReadFile(log.Name()); err != nil || string(logged) != string(result.Stdout) {
+			t.Fatalf("got %+v, %v and the log %q", result, err, logged)
+		}
+		_, _ = fmt.Sscan(string(result.Stdout), &supervisor)
+		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", supervisor))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return supervisor, fmt.Sprint(len(open), strings.Fields(string(result.Stdout))[1:])
+	}
+	first, before := run()
+	usual, _ := exec.Command("ls", "/proc/self/fd").Output() // the test may have inherited some itself
+	if !strings.HasSuffix(before, fmt.Sprint(strings.Fields(string(usual)))) {
+		t.Errorf("the job has the files %s, want %q", before, usual)
+	}
+	if second, after := run(); second != first || after != before {
+		t.Errorf("supervisor %d had the files %s, and then %d had %s", first, before, second, after)
+	}
+	_ = syscall.Kill(first, syscall.SIGKILL)
+	if third, _ := run(); third == first {
+		t.Error("a killed supervisor ran a job")
 	}
 }
 
