@@ -97,6 +97,9 @@ type scaler struct {
 	// failures counts the machines in a row that were of no use. No machine starts before pause.
 	failures int
 	pause    time.Time
+	// previous is the backlog of the last round.
+	previous backlog
+	stuck    stuckJobs
 }
 
 // Run scales the queue until ctx ends. It leaves the machines running.
@@ -168,13 +171,13 @@ type host struct {
 	faulty, drained bool
 }
 
-// look returns the hosts that have workers, and how many jobs could start.
-func (s *scaler) look(ctx context.Context) (hosts map[string]host, ready int, err error) {
+// look returns the hosts that have workers, and the jobs that could start.
+func (s *scaler) look(ctx context.Context) (hosts map[string]host, ready backlog, err error) {
 	hosts = make(map[string]host)
 	for req := (&pb.WorkersRequest{Queue: s.Queue, Limit: 1000}); ; {
 		page, err := s.client.Job.Workers(ctx, req)
 		if err != nil {
-			return nil, 0, err
+			return nil, ready, err
 		}
 		for _, w := range page.Workers {
 			hosts[w.Host] = host{hosts[w.Host].running + w.Running, w.Fault != "", w.DrainUnixNanos != 0}
@@ -183,10 +186,7 @@ func (s *scaler) look(ctx context.Context) (hosts map[string]host, ready int, er
 			break
 		}
 	}
-	found, err := s.client.Job.Queues(ctx, &pb.QueuesRequest{Under: s.Queue, Limit: 1})
-	if err == nil && len(found.Queues) > 0 && !found.Queues[0].Paused {
-		ready = int(min(found.Queues[0].Ready, maxMachines*1000))
-	}
+	ready, err = readBacklog(ctx, s.client, s.Queue)
 	return hosts, ready, err
 }
 
@@ -207,7 +207,8 @@ func (s *scaler) round(ctx context.Context, now time.Time) error {
 			}
 		}
 	}
-	wanted := (ready + s.JobsPerMachine - 1) / s.JobsPerMachine
+	defer func() { s.previous = ready }()
+	absent, idle := 0, false
 	for _, name := range slices.Sorted(maps.Keys(s.machines)) {
 		m := s.machines[name]
 		h, joined := hosts[name]
@@ -217,10 +218,14 @@ func (s *scaler) round(ctx context.Context, now time.Time) error {
 		switch {
 		case m.phase != up:
 		case !joined:
-			wanted--
-		case h.running == 0 && !h.faulty && !h.drained: // another machine would not take those jobs either
-			wanted = 0
+			absent++
+		case h.running == 0 && !h.faulty && !h.drained:
+			idle = true
 		}
+	}
+	wanted := (s.stuck.demand(ready, now)+s.JobsPerMachine-1)/s.JobsPerMachine - absent
+	if idle { // another machine would not take those jobs either
+		wanted = 0
 	}
 	if s.failures > 0 { // one machine at a time, until one has worked
 		booting := slices.ContainsFunc(slices.Collect(maps.Values(s.machines)), func(m *machine) bool { return !m.worked })
@@ -240,14 +245,14 @@ func (s *scaler) round(ctx context.Context, now time.Time) error {
 }
 
 // tend stops a machine that is idle or has no worker, and forgets one that has stopped.
-func (s *scaler) tend(ctx context.Context, m *machine, h host, joined bool, ready int, now time.Time) error {
+func (s *scaler) tend(ctx context.Context, m *machine, h host, joined bool, ready backlog, now time.Time) error {
 	if joined {
 		m.seen = now
 	}
 	if h.running > 0 {
 		m.busy = now
 	}
-	if !m.worked && (h.running > 0 || joined && ready == 0) { // short jobs can start and end between two rounds
+	if !m.worked && (h.running > 0 || joined && !h.faulty && ready.jobs <= s.stuck.jobs) { // short jobs can start and end between two rounds
 		m.worked, s.failures = true, 0
 	}
 	switch {
@@ -260,7 +265,7 @@ func (s *scaler) tend(ctx context.Context, m *machine, h host, joined bool, read
 	case m.phase != up || now.Before(m.retry):
 	case !joined && (m.failed || now.Sub(m.seen) >= s.Boot):
 		if m.stopFailures == 0 && !m.failed {
-			s.backOff(ctx, m, now, "its worker did not join within --boot")
+			s.backOff(ctx, m, now, "it has had no worker for --boot")
 		}
 		s.stop(ctx, m)
 	case joined && h.running == 0 && now.Sub(m.busy) >= s.Idle:
@@ -273,14 +278,29 @@ func (s *scaler) tend(ctx context.Context, m *machine, h host, joined bool, read
 			m.busy = now
 			return s.resume(ctx, m.name)
 		}
-		if ready > 0 && !h.drained && m.stopFailures == 0 {
-			s.backOff(ctx, m, now, "it did not take the waiting jobs: see acquired job why")
+		if ready.jobs > 0 && !h.drained && m.stopFailures == 0 {
+			s.leftJobs(ctx, m, h, ready, now)
 		}
 		s.stop(ctx, m)
 	case !joined:
 		m.busy = now // idle time begins when the worker joins
 	}
 	return nil
+}
+
+// leftJobs notes that a machine was idle although jobs were ready.
+func (s *scaler) leftJobs(ctx context.Context, m *machine, h host, ready backlog, now time.Time) {
+	switch {
+	case h.faulty:
+		s.backOff(ctx, m, now, "its worker is out of service: see acquired worker list")
+	case ready != s.previous: // a job has come just now, or other workers are taking them
+		s.backOff(ctx, m, now, "it did not take the waiting jobs: see acquired job why")
+	default:
+		m.worked, s.failures = true, 0
+		pause := s.backoff(s.stuck.attempts + 1)
+		s.stuck = stuckJobs{ready, s.stuck.attempts + 1, now.Add(pause)}
+		s.Log.WarnContext(ctx, "an idle machine did not take the waiting jobs: see acquired job why", "machine", m.name, "jobs", ready.jobs, "newest", ready.newest, "next_try_in", pause)
+	}
 }
 
 func (s *scaler) backoff(failures int) time.Duration {

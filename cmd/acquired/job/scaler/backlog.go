@@ -1,0 +1,46 @@
+package scaler
+
+import (
+	"context"
+	"time"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+)
+
+// backlog describes the jobs that are ready: their number, and the id of the newest.
+type backlog struct {
+	jobs   int
+	newest string
+}
+
+func readBacklog(ctx context.Context, c *client.Client, queue string) (b backlog, err error) {
+	found, err := c.Job.Queues(ctx, &pb.QueuesRequest{Under: queue, Limit: 1})
+	if err != nil || len(found.Queues) == 0 || found.Queues[0].Paused || found.Queues[0].Ready == 0 {
+		return b, err
+	}
+	listed, err := c.Job.List(ctx, &pb.JobsRequest{Queue: queue, State: "ready", Limit: 1})
+	if err != nil || len(listed.Jobs) == 0 {
+		return b, err
+	}
+	return backlog{int(min(found.Queues[0].Ready, maxMachines*1000)), listed.Jobs[0].Id}, nil
+}
+
+// stuckJobs is a backlog that an idle machine did not take, for example because the jobs are too
+// large. They get one machine at a time, with a backoff that does not delay any other job.
+type stuckJobs struct {
+	backlog
+	attempts int
+	retry    time.Time
+}
+
+// demand returns how many of the ready jobs justify starting machines.
+func (s *stuckJobs) demand(ready backlog, now time.Time) int {
+	if ready.jobs < s.jobs { // some have started or were cancelled, so the rest may not be stuck
+		*s = stuckJobs{}
+	}
+	if ready.jobs > 0 && (ready.newest != s.newest || !now.Before(s.retry)) {
+		return max(ready.jobs-s.jobs, 1)
+	}
+	return ready.jobs - s.jobs
+}
