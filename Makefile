@@ -1,6 +1,6 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds schedules stores benchstores jepsen mutants scenarios reopen playwright screens clean
+.PHONY: help build package release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds schedules stores benchstores jepsen mutants scenarios forward reopen playwright screens clean
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
@@ -136,6 +136,9 @@ mutants: ## check that deliberately broken builds are caught; needs root: MUTANT
 
 scenarios: ## the scenario tests of jepsen, with more rounds
 	ACQUIRED_LONG=1 go test -timeout 120m -v ./jepsen/...
+
+forward: ## forward 1,000 jobs between two clusters, kill leaders and the forwarder, and compare the books
+	go test -count 1 -run '^TestForward$$' -timeout 30m -v ./jepsen/compute -args -forwarded 1000
 
 reopen: ## time and memory of reopening a node with 10 million transfers
 	go test -run '^TestReopen$$' -timeout 60m -v ./jepsen -args -reopen 1000000,10000000

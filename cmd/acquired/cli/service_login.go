@@ -12,7 +12,7 @@ import (
 )
 
 // ServiceLogin has the flags with which a long-running command logs in by itself, again and again.
-type ServiceLogin struct{ key, principal string }
+type ServiceLogin struct{ key, principal, prefix string }
 
 // Register adds the flags to the command of a service, such as "worker".
 func (l *ServiceLogin) Register(flags *pflag.FlagSet, service string) {
@@ -20,11 +20,23 @@ func (l *ServiceLogin) Register(flags *pflag.FlagSet, service string) {
 	flags.StringVar(&l.principal, "principal", "", "the principal that --key belongs to")
 }
 
+// RegisterPartner adds the flags for the login at a partner cluster.
+func (l *ServiceLogin) RegisterPartner(flags *pflag.FlagSet) {
+	l.prefix = "partner-"
+	flags.StringVar(&l.key, "partner-key", "", "private SSH key for the login at the partner (default: the credential of the partner's context)")
+	flags.StringVar(&l.principal, "partner-principal", "", "the principal that --partner-key belongs to")
+}
+
+// flags names the two flags in a message.
+func (l *ServiceLogin) flags() string {
+	return "--" + l.prefix + "key and --" + l.prefix + "principal"
+}
+
 // Connect returns a client whose credential is renewed for as long as possible: by logging in with
 // the key, or else by reading the context again. It also returns the files that hold its secrets.
 func (l *ServiceLogin) Connect(ctx context.Context, g *Globals, log *slog.Logger) (c *client.Client, secrets []string, err error) {
 	if (l.key == "") != (l.principal == "") || l.key != "" && g.As != "" {
-		return nil, nil, Usage("--key and --principal go together, and not with --as")
+		return nil, nil, Usage("%s go together, and not with --as", l.flags())
 	}
 	file, path, err := g.AwaitContextFile(ctx)
 	if err != nil {
@@ -52,7 +64,7 @@ func (l *ServiceLogin) Connect(ctx context.Context, g *Globals, log *slog.Logger
 	if err == nil && file.Token != "" {
 		me, _ := c.Identity.Whoami(ctx, &pb.WhoamiRequest{}) // joining reports any error
 		log.WarnContext(ctx, "this process cannot renew this login, and will stop working when it expires: "+
-			"use --key and --principal, or a certificate, or keep a fresh token in the context file", "expires", FormatUnix(me.GetExpiresUnix()))
+			"use "+l.flags()+", or a certificate, or keep a fresh token in the context file", "expires", FormatUnix(me.GetExpiresUnix()))
 	}
 	return c, secrets, err
 }
@@ -68,7 +80,7 @@ func (l *ServiceLogin) dialWithKey(ctx context.Context, g *Globals, file Context
 	}
 	key, err := ssh.ParsePrivateKey(content)
 	if err != nil {
-		return nil, Usage("--key %s must be a private SSH key without a passphrase: %w", l.key, err)
+		return nil, Usage("--%skey %s must be a private SSH key without a passphrase: %w", l.prefix, l.key, err)
 	}
 	return g.DialWith(ctx, file.Stranger(), func(config *client.Config) { config.SSHKey, config.Principal = key, principal })
 }

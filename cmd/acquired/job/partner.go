@@ -17,18 +17,22 @@ import (
 	"acquired/proto/fault"
 )
 
-// partnerFlag names the context of a partner cluster.
-type partnerFlag string
-
-func (p *partnerFlag) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar((*string)(p), "partner", "", "name or file of the context for the partner cluster")
-	cli.RequireFlag(cmd, "partner")
+// partnerFlags say how to reach a partner cluster and log in there.
+type partnerFlags struct {
+	context string
+	login   cli.ServiceLogin
 }
 
-func (p partnerFlag) connect(ctx context.Context, g *cli.Globals, log *slog.Logger) (*client.Client, error) {
+func (p *partnerFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&p.context, "partner", "", "name or file of the context for the partner cluster")
+	cli.RequireFlag(cmd, "partner")
+	p.login.RegisterPartner(cmd.Flags())
+}
+
+func (p *partnerFlags) connect(ctx context.Context, g *cli.Globals, log *slog.Logger) (*client.Client, error) {
 	there := *g
-	there.Context, there.As = string(p), ""
-	c, _, err := new(cli.ServiceLogin).Connect(ctx, &there, log)
+	there.Context, there.As = p.context, ""
+	c, _, err := p.login.Connect(ctx, &there, log)
 	if err != nil {
 		return nil, fmt.Errorf("partner: %w", err)
 	}
@@ -37,7 +41,7 @@ func (p partnerFlag) connect(ctx context.Context, g *cli.Globals, log *slog.Logg
 
 func forwardCommand(g *cli.Globals) *cobra.Command {
 	var f forward.Forwarder
-	var partner partnerFlag
+	var partner partnerFlags
 	var login cli.ServiceLogin
 	var cores uint32
 	w := work.Worker{Forwards: true}
@@ -101,7 +105,7 @@ func (r reconciled) Table(w io.Writer) {
 }
 
 func reconcileCommand(g *cli.Globals) *cobra.Command {
-	var partner partnerFlag
+	var partner partnerFlags
 	var from string
 	cmd := &cobra.Command{
 		Use:   "reconcile QUEUE --partner CONTEXT",

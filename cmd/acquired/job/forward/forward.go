@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -82,8 +83,9 @@ func (f *Forwarder) Run(life, ctx context.Context, t *work.Task) error {
 	// A cancelled job still has to be found at the partner, stopped and paid.
 	calls, end := context.WithCancel(life)
 	defer end()
+	abandoned := func() bool { return ctx.Err() != nil && context.Cause(ctx) != work.ErrCancelled }
 	defer context.AfterFunc(ctx, func() {
-		if context.Cause(ctx) != work.ErrCancelled {
+		if abandoned() {
 			end()
 		}
 	})()
@@ -91,7 +93,7 @@ func (f *Forwarder) Run(life, ctx context.Context, t *work.Task) error {
 	if _, finished := errors.AsType[*work.Failure](err); err == nil || finished {
 		return err
 	}
-	if calls.Err() != nil {
+	if calls.Err() != nil || abandoned() {
 		return work.ErrEnding
 	}
 	return &work.WorkerError{Err: err}
@@ -120,7 +122,7 @@ func (f *Forwarder) run(ctx, task context.Context, t *work.Task) error {
 		return fmt.Errorf("partner: %w", err)
 	}
 	r.PartnerJob = submitted.Jobs[0].Id
-	remote, err := f.await(ctx, task, r.PartnerJob)
+	remote, err := f.await(ctx, task, r.PartnerJob, startBy(local, r.Attempt))
 	if err == nil {
 		r.Receipt, err = f.receipt(ctx, remote)
 	}
@@ -138,7 +140,8 @@ func (f *Forwarder) run(ctx, task context.Context, t *work.Task) error {
 func (f *Forwarder) specFor(t *work.Task, local *pb.JobDescription, attempt int) *pb.JobSpec {
 	environment := slices.Clone(t.Environment)
 	if t.Array != "" {
-		environment = append(environment, &pb.Metadatum{Key: "ACQUIRED_TASK", Value: strconv.FormatUint(t.Task, 10)})
+		environment = append(environment, &pb.Metadatum{Key: "ACQUIRED_TASK", Value: strconv.FormatUint(t.Task, 10)},
+			&pb.Metadatum{Key: "ACQUIRED_ARRAY", Value: t.Array})
 	}
 	return &pb.JobSpec{
 		Queue: f.Queue, Payer: f.Payer, Project: f.Project,
@@ -154,25 +157,43 @@ func (f *Forwarder) specFor(t *work.Task, local *pb.JobDescription, attempt int)
 // tagValue returns as much of the end of a queue's path as fits in a tag.
 func tagValue(queue string) string { return queue[max(0, len(queue)-128):] }
 
-// await returns the partner's job once it has ended, and cancels it if the task is cancelled.
-func (f *Forwarder) await(ctx, task context.Context, id string) (*pb.JobDescription, error) {
-	stop := task.Done()
+// startBy returns when the partner must have started a job, or 0. As in the local cluster, the
+// submitter's deadline applies neither to later runs nor to a retry after it has passed.
+func startBy(local *pb.JobDescription, attempt int) int64 {
+	if attempt > 1 || local.StartedUnixNanos > local.Spec.StartByUnixNanos {
+		return 0
+	}
+	return local.Spec.StartByUnixNanos
+}
+
+// await returns the partner's job once it has ended. It cancels that job if the task is cancelled, or
+// if it has not started by the deadline.
+func (f *Forwarder) await(ctx, task context.Context, id string, deadline int64) (*pb.JobDescription, error) {
+	stop, cancelled, late := task.Done(), false, false
 	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
 		j, err := retry(ctx, f.Partner.Job.Show, &pb.ShowJobRequest{Id: id})
-		if err != nil || j.State == "ended" {
-			return j, err
+		if err != nil {
+			return nil, err
+		}
+		if j.State == "ended" {
+			if late && j.Outcome == "cancelled" {
+				j.Reason = "it did not start by --start-by"
+			}
+			return j, nil
+		}
+		late = late || deadline != 0 && j.StartedUnixNanos == 0 && time.Now().UnixNano() > deadline
+		if !cancelled && (late || context.Cause(task) == work.ErrCancelled) {
+			if _, err := retry(ctx, f.Partner.Job.Cancel, &pb.CancelJobsRequest{Ids: []string{id}}); err != nil {
+				return nil, err
+			}
+			cancelled, pause = true, firstPoll
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-stop:
-			if stop, pause = nil, firstPoll; context.Cause(task) != work.ErrCancelled {
-				return nil, task.Err()
-			}
-			if _, err := retry(ctx, f.Partner.Job.Cancel, &pb.CancelJobsRequest{Ids: []string{id}}); err != nil {
-				return nil, err
-			}
+			stop = nil
 		}
 	}
 }
@@ -203,6 +224,6 @@ func failureOf(t *work.Task, remote *pb.JobDescription) error {
 	case remote.Reason == "exit":
 		return &work.Failure{Status: remote.Exit}
 	}
-	t.Tail += fmt.Sprintf("\nthe partner's job %s %s (%s)\n", remote.Id, remote.Outcome, remote.Reason)
+	t.Tail = strings.TrimPrefix(fmt.Sprintf("%s\nthe partner's job %s ended: %s (%s)\n", t.Tail, remote.Id, remote.Outcome, remote.Reason), "\n")
 	return &work.Failure{Status: 1, Final: true, Refused: remote.Milliseconds == 0 && remote.Exit == 0}
 }

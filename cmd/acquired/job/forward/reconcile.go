@@ -82,6 +82,16 @@ func each(ctx context.Context, c *client.Client, req *pb.JobsRequest, do func(*p
 // Reconcile compares the jobs of a local queue that were submitted since a time with those that were
 // forwarded from it. Both sides must still keep them.
 func Reconcile(ctx context.Context, local, partner *client.Client, queue string, since int64) (*Report, error) {
+	// Anybody else would compare only their own jobs.
+	admin, err := local.Acl.Check(ctx, &pb.CheckRequest{Operation: "Admin", Path: queue})
+	switch {
+	case err != nil:
+		return nil, err
+	case !admin.Visible:
+		return nil, fault.NotFound.New("nothing at %s", queue)
+	case !admin.Allowed:
+		return nil, fault.Denied.New("reconciling requires Admin on %s", queue)
+	}
 	keys, err := partner.Ledger.DocumentKeys(ctx, &pb.DocumentKeysRequest{})
 	if err != nil {
 		return nil, fmt.Errorf("partner: %w", err)
@@ -155,8 +165,9 @@ func (r *Report) compare(j *pb.JobDescription, attempts []*pb.JobDescription, ve
 	r.PartnerMilliseconds += milliseconds
 	kept := resultOf(j)
 	switch {
-	case len(attempts) != kept.Attempt:
-		r.differ("job %s has %d attempts here and %d at the partner", j.Id, kept.Attempt, len(attempts))
+	// A brokered job may have made some of its attempts at other providers.
+	case len(attempts) > kept.Attempt, len(attempts) < kept.Attempt && j.Spec.MaxCost == "":
+		r.differ("the attempts of job %s differ: %d here, %d at the partner", j.Id, kept.Attempt, len(attempts))
 		return
 	case len(attempts) == 0 && j.Milliseconds > 0:
 		r.differ("job %s was charged for %d ms here, and never ran at the partner", j.Id, j.Milliseconds)
