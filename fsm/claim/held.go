@@ -59,3 +59,20 @@ func EnsureResource(tx *command.Tx, p path.Path) error {
 	_, err := makeResource(tx, p)
 	return err
 }
+
+// HasRoom reports whether Set could create a claim of n of a resource.
+func HasRoom(r kv.Reader, project, resource path.Path, n uint64) bool {
+	of, ok := resourcesByPath.Find(r, resource)
+	if !ok || of.sort != noUnits {
+		return !ok
+	}
+	room, _ := roomFor(limitsOn(r, above(r, project), 0, count(r, []amount{{of.born, n}})))
+	return room > 0
+}
+
+// Drop deletes a claim of Set, if it exists.
+func Drop(tx *command.Tx, id string) {
+	if c, ok := claims.Get(tx, kv.StringKey(id)); ok {
+		_ = Set(tx, id, c.project, "", 0) // lowering never fails
+	}
+}

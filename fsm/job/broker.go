@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
@@ -14,6 +15,8 @@ import (
 
 // A brokered job names a maximum cost instead of a queue. It goes to the cheapest queue whose
 // resource is certified for its levels, and on to the next if that provider refuses or stays silent.
+// The job of a project claims one of that resource until it ends or moves on, so quotas limit how
+// many jobs a provider has at once.
 
 const (
 	// MaxBrokered is how many jobs of one call can be brokered, and MaxProviders how many queues
@@ -54,9 +57,9 @@ type offer struct {
 }
 
 // offers returns the queues that the job has not tried, cheapest first. spent is the cost of its
-// earlier runs. Without an offer, the error counts the reasons.
+// earlier runs. Without an offer, the error says why.
 func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string) (all []offer, err error) {
-	var open, certified, payable int
+	var open, certified, payable, affordable int
 	for q := range queues.All(r) {
 		if q.paused || q.audit || int64(o.limit)*1e6 > q.maxTime || slices.Contains(o.tried, q.number) || !o.who.maySubmit(r, now, &q, &o.shape) {
 			continue
@@ -86,14 +89,37 @@ func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string)
 				continue
 			}
 		}
-		all = append(all, offer{q, j.most})
+		if affordable++; !o.claimsIn(&q) || claim.HasRoom(r, o.project, q.resource, 1) {
+			all = append(all, offer{q, j.most})
+		}
 	}
-	if len(all) == 0 {
-		return nil, fault.Conflict.New("no queue can take the job: you may use %d for its time limit, %d of those are certified for its levels, "+
-			"%d of those have a price that its payer can pay, and none costs at most %s", open, certified, payable, o.maxCost)
+	const none = "no queue can take the job: "
+	switch {
+	case open == 0:
+		return nil, fault.Conflict.New(none+"none that you may submit to is unpaused and allows a time limit of %d seconds", o.limit/1000)
+	case certified == 0:
+		return nil, fault.Conflict.New(none+"none of the %d that you may use is certified for its levels", open)
+	case payable == 0:
+		return nil, fault.Conflict.New(none+"its payer can pay for none of the %d that are certified for its levels", certified)
+	case affordable == 0:
+		return nil, fault.Conflict.New(none+"its whole time limit costs more than %s in each of the %d that fit", o.maxCost, payable)
+	case len(all) == 0:
+		return nil, fault.Insufficient.New(none+"%s has reached its quota in each of the %d that fit", o.project, affordable).With("project", string(o.project))
 	}
 	slices.SortFunc(all, func(a, b offer) int { return cmp.Or(a.most.Cmp(b.most), cmp.Compare(a.queue.path, b.queue.path)) })
 	return all, nil
+}
+
+func (o *order) claimsIn(q *queue) bool { return o.isBrokered() && o.project != "" && q.resource != "" }
+
+func claimID(job command.ID) string { return "job#" + job.String() }
+
+// claimIn counts a brokered job against its project's quotas for the queue's resource.
+func (o *order) claimIn(tx *command.Tx, q *queue) error {
+	if !o.claimsIn(q) {
+		return nil
+	}
+	return claim.Set(tx, claimID(o.id), o.project, q.resource, 1)
 }
 
 // affords reports whether another run stays within the maximum cost.
@@ -123,7 +149,12 @@ func (j *record) passOn(tx *command.Tx, from *queue, o order) bool {
 		return false
 	}
 	o.tried = append(slices.Clone(o.tried), from.number)
-	offers, err := o.offers(tx, tx.Time, j.cost, j.price.asset)
+	var offers []offer
+	err := tx.Step(func() (err error) {
+		claim.Drop(tx, claimID(j.id)) // one quota can cover both providers
+		offers, err = o.offers(tx, tx.Time, j.cost, j.price.asset)
+		return err
+	})
 	if err != nil {
 		return false
 	}
@@ -131,26 +162,64 @@ func (j *record) passOn(tx *command.Tx, from *queue, o order) bool {
 	j.token = 0
 	j.closeTab(tx)
 	for _, next := range offers {
-		moved := *j
-		moved.price, moved.most = price{}, noMoney
-		bills, err := charge(tx, tx.Time, &next.queue, &o, &moved, nil)
-		if err == nil && len(bills) > 0 {
-			err = tx.Step(func() error { return bills[0].open(tx) })
+		if j.moveTo(tx, from, &next.queue, &o) == nil {
+			j.queueUp(tx, &next.queue, &o)
+			queues.Put(tx.Tx, next.queue)
+			return true
 		}
-		if err != nil {
-			continue
-		}
-		from.jobs[waiting]--
-		next.queue.jobs[waiting]++
-		*j, o.queue = moved, next.queue.path
-		j.queue = next.queue.number
-		orders.Put(tx.Tx, o)
-		j.queueUp(tx, &next.queue, &o)
-		queues.Put(tx.Tx, next.queue)
-		return true
 	}
 	j.end(tx, from, failed, reasonFunds)
 	return true
+}
+
+// moveTo moves a job to another queue, where it reserves money and quota anew. After an error,
+// nothing has changed. The caller stores the job and both queues.
+func (j *record) moveTo(tx *command.Tx, from, to *queue, o *order) error {
+	moved := *j
+	moved.price, moved.most, moved.tab, moved.payer, moved.queue = price{}, noMoney, command.ID{}, "", to.number
+	err := tx.Step(func() error {
+		bills, err := charge(tx, tx.Time, to, o, &moved, nil)
+		if err == nil && len(bills) > 0 {
+			err = bills[0].open(tx)
+		}
+		if err != nil {
+			return err
+		}
+		return o.claimIn(tx, to)
+	})
+	if err != nil {
+		return err
+	}
+	from.jobs[j.state]--
+	to.jobs[j.state]++
+	*j, o.queue = moved, to.path
+	orders.Put(tx.Tx, *o)
+	return nil
+}
+
+// startsOver reports whether a retry asks all providers again. A job that has run stays with its
+// provider, which may have kept state for it.
+func (j *record) startsOver(o *order) bool {
+	return len(o.tried) > 0 && j.used == 0 && j.cost.IsZero()
+}
+
+// startOver moves an ended job to the cheapest provider, whose queue then replaces q.
+func (j *record) startOver(tx *command.Tx, q *queue, o *order) error {
+	o.tried = nil
+	offers, err := o.offers(tx, tx.Time, noMoney, "")
+	if err != nil {
+		return err
+	}
+	to := &offers[0].queue
+	if to.number == q.number {
+		to = q
+	}
+	if err := j.moveTo(tx, q, to, o); err != nil {
+		return err
+	}
+	queues.Put(tx.Tx, *q)
+	*q = *to
+	return nil
 }
 
 // closeTab pays for the job's runs so far, releases the rest, and leaves the job without a tab.

@@ -1,6 +1,8 @@
 package job_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"acquired/fsm/claim"
@@ -48,7 +50,7 @@ func TestBrokeredJobMovesOn(t *testing.T) {
 	c.provider("x", "low/low/low", "0.50")
 	y, z := c.provider("y", "high/high/high", "3.00"), c.provider("z", "moderate/low/low", "1.00")
 	_, err := submit(c.paul, brokered("0.99"))
-	expectRefusal(t, err, fault.Conflict, "2 of those are certified for its levels")
+	expectRefusal(t, err, fault.Conflict, "costs more than 0.99 in each of the 2 that fit")
 
 	named := brokered("3.00")
 	named.Name = "order"
@@ -87,6 +89,63 @@ func TestBrokeredJobMovesOn(t *testing.T) {
 	if got := c.show(c.submit(c.paul, brokered("5.00"))).Queue; got != "/queue/y" {
 		t.Errorf("the job went to %s, to which its submitter may not submit", got)
 	}
+}
+
+func TestBrokeredJobClaimsItsProvider(t *testing.T) {
+	t.Parallel()
+	const lab = "/project/lab"
+	c := newCentre(t)
+	fsmtest.Must(c.Operator, project.Create, &pb.CreateProjectRequest{Path: lab, Manager: "/user/physics/paul"})
+	c.provider("x", "low/low/low", "0.50")
+	y, z := c.provider("y", "high/high/high", "3.00"), c.provider("z", "moderate/low/low", "1.00")
+	limit := func(resource, total string) {
+		fsmtest.Must(c.Operator, claim.SetLimit, &pb.SetLimitRequest{Project: lab, Resource: resource, Total: total})
+	}
+	expectClaims := func(want ...string) {
+		t.Helper()
+		res, err := fsmtest.Ask(c.Operator, claim.Claims, &pb.ClaimsRequest{Project: lab})
+		var got []string
+		for _, one := range res.GetClaims() {
+			got = append(got, strings.TrimPrefix(one.Items[0].Resource, "/resource/outside/"))
+		}
+		if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("the project has claims with %v (%v), want %v", got, err, want)
+		}
+		c.check()
+	}
+	order := brokered("5.00")
+	order.Project = lab
+
+	limit("/resource/outside", "1")
+	first := c.submit(c.paul, order)
+	expectClaims("z")
+	_, err := submit(c.paul, order)
+	expectRefusal(t, err, fault.Insufficient, "has reached its quota")
+	z.refuse(first)
+	expectClaims("y")
+	c.expectMoney(physics, "7.00 available, 3.00 held")
+	c.tick(10 * minute) // the last provider keeps it
+	expectClaims("y")
+	y.refuse(first)
+	expectClaims()
+
+	// A retry asks the cheapest provider again, and a provider that is full is passed over.
+	retry := &pb.RetryJobsRequest{Ids: []string{first}}
+	fsmtest.Must(c.paul, job.Retry, retry)
+	c.expectMoney(physics, "9.00 available, 1.00 held")
+	limit("/resource/outside", "none")
+	limit("/resource/outside/z", "1")
+	second := c.submit(c.paul, order)
+	expectClaims("y", "z")
+	c.cancel(second)
+	z.mustComplete(z.run(first), 0, 0)
+	expectClaims()
+	c.expectMoney(physics, "10.00 available, 0.00 held")
+
+	c.submit(c.paul, order)
+	_, err = fsmtest.Do(c.paul, job.Retry, retry)
+	expectRefusal(t, err, fault.Insufficient, "at /project/lab is 1, and 1 are used")
+	expectClaims("z")
 }
 
 func TestBrokeredJobWithoutFundsForTheNextProvider(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
@@ -151,6 +152,9 @@ func (j *record) finish(tx *command.Tx, q *queue, as outcome, reason string) {
 	j.scheduleAfterEnd(tx, q)
 	if j.tab != (command.ID{}) && !j.isArray() {
 		j.settleTab(tx)
+	}
+	if tx.Format >= 3 && !j.isTask() {
+		claim.Drop(tx, claimID(j.id))
 	}
 	jobs.Put(tx.Tx, *j)
 	j.notifyEnded(tx)

@@ -111,24 +111,8 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 			return err
 		}
 		before := *j
-		if !j.price.isFree() {
-			b, err := billFor(tx, tx.Time, q, o)
-			if err != nil {
-				return err
-			}
-			if b.tab.asset != j.price.asset {
-				return fault.Conflict.New("job %s was paid in %s, and its payer holds %s now", j.id.String(), j.price.asset, b.tab.asset)
-			}
-			to, _ := j.price.plan.Find(tx).PaidTo(j.price.asset)
-			b.tab.payee = to.Path
-			if _, err := b.add(tx, o, j, nil); err != nil {
-				return err
-			}
-			if len(b.jobs) > 0 {
-				if err := b.open(tx); err != nil {
-					return err
-				}
-			}
+		if err := j.reserveAgain(tx, q, o); err != nil {
+			return err
 		}
 		j.outcome, j.completed, j.token, j.ended, j.capped = 0, nil, 0, 0, false
 		j.failures, j.again, j.losses, j.unfunded = 0, 0, 0, false
@@ -145,6 +129,29 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 		before.leaveTab(tx)
 		return nil
 	})
+}
+
+// reserveAgain reserves the money and the quota for a retry.
+func (j *record) reserveAgain(tx *command.Tx, q *queue, o *order) error {
+	if j.startsOver(o) {
+		return j.startOver(tx, q, o)
+	}
+	if err := o.claimIn(tx, q); err != nil || j.price.isFree() {
+		return err
+	}
+	b, err := billFor(tx, tx.Time, q, o)
+	if err != nil {
+		return err
+	}
+	if b.tab.asset != j.price.asset {
+		return fault.Conflict.New("job %s was paid in %s, and its payer holds %s now", j.id.String(), j.price.asset, b.tab.asset)
+	}
+	to, _ := j.price.plan.Find(tx).PaidTo(j.price.asset)
+	b.tab.payee = to.Path
+	if _, err := b.add(tx, o, j, nil); err != nil || len(b.jobs) == 0 {
+		return err
+	}
+	return b.open(tx)
 }
 
 func mayHaveReceipt(_ kv.Reader, req *pb.JobReceiptRequest) ([]command.Need, error) {

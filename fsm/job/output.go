@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,11 +21,7 @@ var (
 	Append = command.Since(3, command.Define(&Commands, "job.append", mayAppend, appendPart))
 	Output = command.DefineQuery(&Commands, "job.output", mayNameJob[*pb.JobOutputRequest], readOutput)
 	// Answers is a command only because it writes an audit line.
-	Answers = command.Since(3, command.WhenRefused(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers),
-		func(tx *command.Tx, req *pb.JobAnswersRequest, refusal *fault.Fault) *fault.Fault {
-			tx.Note(&command.Note{What: "read the answers of audit scan " + fault.Quote(req.Id)})
-			return refusal
-		}))
+	Answers = command.Since(3, command.WhenRefused(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers), noteRefusedRead))
 )
 
 const (
@@ -230,6 +227,17 @@ func readAnswers(tx *command.Tx, req *pb.JobAnswersRequest) (*pb.JobAnswersRespo
 	}
 	tx.Note(command.NoteOn("read the answers of audit scan "+j.id.String()+" in", string(q.path)))
 	return &pb.JobAnswersResponse{Index: tx.Index, Parts: partsAfter(tx, j.id, req.After)}, nil
+}
+
+// noteRefusedRead gives a refused read a line in the audit log, which the readers of the scan's queue see.
+func noteRefusedRead(tx *command.Tx, req *pb.JobAnswersRequest, refusal *fault.Fault) *fault.Fault {
+	note := &command.Note{What: "read the answers of audit scan " + fault.Quote(req.Id)}
+	ref, _ := parseJobRef(req.Id)
+	if o, ok := orders.Get(tx, ref.id); ok {
+		note.Accounts = []path.Path{o.queue}
+	}
+	tx.Note(note)
+	return refusal
 }
 
 // toFollow returns the runs whose output the worker is to start sending.

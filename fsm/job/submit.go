@@ -338,7 +338,9 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 					d.order.after[k].job = drafts[after.Position-1].order.id
 				}
 			}
-			d.enter(tx)
+			if err := d.enter(tx); err != nil {
+				return nil, inJob(i, len(drafts), err)
+			}
 		}
 		res.Jobs = append(res.Jobs, &pb.SubmittedJob{Id: d.order.id.String(), Existing: existing})
 		if d.order.isBrokered() {
@@ -349,7 +351,7 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 }
 
 // enter makes a job of the draft.
-func (d *draft) enter(tx *command.Tx) {
+func (d *draft) enter(tx *command.Tx) error {
 	o, j := &d.order, &d.job
 	o.id = tx.NewID()
 	if tx.Format >= 3 && o.project != "" {
@@ -357,6 +359,9 @@ func (d *draft) enter(tx *command.Tx) {
 	}
 	orders.Insert(tx.Tx, *o)
 	q := mustQueue(tx, j.queue)
+	if err := o.claimIn(tx, &q); err != nil {
+		return err
+	}
 	q.jobs[waiting]++
 	if q.audit {
 		tx.Note(command.NoteOn("ask for audit scan "+o.id.String()+" in", string(q.path)))
@@ -369,6 +374,7 @@ func (d *draft) enter(tx *command.Tx) {
 	}
 	j.release(tx, &q, o)
 	queues.Put(tx.Tx, q)
+	return nil
 }
 
 func quote(v *command.Reading, req *pb.QuoteJobsRequest) (*pb.QuoteJobsResponse, error) {

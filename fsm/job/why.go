@@ -151,6 +151,9 @@ func (j *record) whyEnded(v *command.Reading, o *order) (reason, text string) {
 	case reasonFunds:
 		return reasonFunds, "there was no money for the next provider"
 	case reasonExit:
+		if j.failures == 1 {
+			return reasonExit, fmt.Sprintf("it failed with status %d", j.exit)
+		}
 		return reasonExit, fmt.Sprintf("it failed %d times, the last with status %d", j.failures, j.exit)
 	case reasonTimeout:
 		return reasonTimeout, fmt.Sprintf("it reached its time limit of %d seconds", o.limit/1000)

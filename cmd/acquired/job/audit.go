@@ -44,8 +44,11 @@ audit queue /queue/audit/NAME, on which you need Submit. Asking is recorded in t
 			spec.Queue, spec.Payload, spec.TimeLimitSeconds = auditQueues+"/"+name, []byte(args[1]), uint64(limit/time.Second)
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				found, err := c.Job.Queues(ctx, &pb.QueuesRequest{Under: spec.Queue, Limit: 1})
-				if errors.Is(err, fault.NotFound) || err == nil && (len(found.Queues) == 0 || found.Queues[0].Path != spec.Queue || !found.Queues[0].Audit) {
+				switch {
+				case errors.Is(err, fault.NotFound), err == nil && (len(found.Queues) == 0 || found.Queues[0].Path != spec.Queue):
 					err = cli.WithHint(fault.NotFound.New("%s has no audit queue that you may view", resource), "its provider can run: acquired job create-queue %s --audit", spec.Queue)
+				case err == nil && !found.Queues[0].Audit:
+					err = fault.Conflict.New("%s is an ordinary queue: it was created without --audit", spec.Queue)
 				}
 				if err != nil {
 					return nil, err
@@ -94,10 +97,11 @@ read it. Every read is recorded in the audit log.`,
 			var j *pb.JobDescription
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
 				all, run := answers{Parts: []answer{}}, uint32(0)
-				j, err = readParts(ctx, c, args[0], after, wait, nil, func(after uint64) ([]*pb.JobOutputPart, error) {
+				read := func(after uint64) ([]*pb.JobOutputPart, error) {
 					res, err := c.Job.Answers(ctx, &pb.JobAnswersRequest{Id: args[0], After: after})
 					return res.GetParts(), err
-				}, func(p *pb.JobOutputPart) {
+				}
+				got := func(p *pb.JobOutputPart) {
 					if g.Output != cli.FormatTable {
 						all.Parts = append(all.Parts, answer{p.Number, p.Run, string(p.Data)})
 						return
@@ -107,7 +111,17 @@ read it. Every read is recorded in the audit log.`,
 					}
 					run = p.Run
 					_, _ = cmd.OutOrStdout().Write(p.Data) // a closed pipe ends the program
-				})
+				}
+				// Only this call is audited, so it comes first even if it is refused or finds nothing.
+				first, err := read(after)
+				if err != nil {
+					return nil, err
+				}
+				for _, p := range first {
+					got(p)
+					after = p.Number
+				}
+				j, err = readParts(ctx, c, args[0], after, wait, nil, read, got)
 				all.State, all.Outcome = j.GetState(), j.GetOutcome()
 				return all, err
 			})
