@@ -48,7 +48,7 @@ func Missing(t testing.TB, what string) {
 type Server struct {
 	// Dir holds the program's configuration, data and logs. Every user may enter it.
 	Dir string
-	// Port is the first of its ten loopback ports.
+	// Port is the first of its 32 loopback ports.
 	Port int
 	// Env is the environment for its clients, as NAME=VALUE. Start sets it.
 	Env []string
@@ -65,7 +65,7 @@ func New(t testing.TB) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Dir: dir, Port: cluster.FreePorts(t, 10), t: t}
+	s := &Server{Dir: dir, Port: cluster.FreePorts(t, 32), t: t}
 	t.Cleanup(func() {
 		s.Stop()
 		if t.Failed() {

@@ -19,6 +19,9 @@ const (
 	rescanDepth = 40 * 24 * time.Hour
 	// window is the longest period that one sacct reads, which bounds memory.
 	window = 24 * time.Hour
+	// incompleteFor is how long to wait for the partition, QOS and time limit of a run. Slurm records
+	// the end of a short job at once, and these only some seconds later.
+	incompleteFor = 2 * time.Minute
 	// batchSize is how many records or sizes one call has. Other writes wait while it is applied.
 	batchSize = 250
 )
@@ -138,6 +141,8 @@ func (r *round) recordOf(row []string) *pb.UsageRecord {
 	run.Cluster = r.cluster
 	switch {
 	case errors.Is(err, sacct.ErrNotStarted) || errors.Is(err, sacct.ErrNotEnded) || errors.Is(err, sacct.ErrStep):
+		return nil
+	case err == nil && run.Partition == "" && r.at.Sub(run.End) < incompleteFor:
 		return nil
 	case err != nil:
 		run = sacct.Run{ID: row[0] + "-" + row[1], Cluster: r.cluster, User: run.User, Start: r.at, End: r.at}

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // measure is the measure that the plan charges for.
@@ -208,6 +209,14 @@ func (r *round) allow(ctx context.Context, req *pb.AllowRequest) (*pb.AllowRespo
 
 // lease is how long the cluster refuses other connectors after a call.
 const lease = 2 * time.Minute
+
+// leaseHolder returns the other connector, if err says that one has the lease.
+func leaseHolder(err error) string {
+	if f, ok := errors.AsType[*fault.Fault](err); ok {
+		return f.Details["connector"]
+	}
+	return ""
+}
 
 // renewLease makes sure that the lease outlasts the next Slurm command.
 func (r *round) renewLease(ctx context.Context) error {

@@ -249,10 +249,8 @@ func (r *round) removeMember(ctx context.Context, account string, is association
 			r.layout.problem("cannot cancel the waiting jobs of %s in %s: %v", is.user, account, err)
 		}
 	}
-	if !is.blocked || hasJobs(func(j *job) bool { return !j.ended() }, is.user) {
-		return nil
-	}
-	if ok, err := r.replaceDefault(ctx, is.user, account); !ok {
+	removable := is.blocked && !hasJobs(func(j *job) bool { return !j.ended() }, is.user)
+	if ok, err := r.replaceDefault(ctx, is.user, account, removable); !ok || !removable {
 		return err
 	}
 	ok, err := r.change(ctx, append([]string{"delete"}, r.whereUser(is.user, account)...)...)
@@ -263,11 +261,12 @@ func (r *round) removeMember(ctx context.Context, account string, is association
 }
 
 // replaceDefault gives the user another default account, if it is the one that they are leaving.
-// Slurm would otherwise leave them without one, or refuse the removal.
-func (r *round) replaceDefault(ctx context.Context, user, leaving string) (ok bool, err error) {
+// Slurm would otherwise refuse their plain sbatch, and later the removal. For the removal, even an
+// account that blocks them will do.
+func (r *round) replaceDefault(ctx context.Context, user, leaving string, forRemoval bool) (ok bool, err error) {
 	var other string
 	for _, name := range slices.Sorted(maps.Keys(r.accounts)) {
-		if is, ok := r.accounts[name].users[strings.ToLower(user)]; ok && name != leaving {
+		if is, ok := r.accounts[name].users[strings.ToLower(user)]; ok && name != leaving && (forRemoval || !is.blocked) {
 			if other = name; !is.blocked {
 				break
 			}

@@ -37,19 +37,23 @@ func newMetrics() *metrics {
 	m.records.WithLabelValues("failed")
 	m.succeeded.Store(time.Now().UnixNano())
 	m.registry.MustRegister(m.rounds, m.records, m.duration, m.waiting, m.problems,
-		prometheus.NewGaugeFunc(gauge("last_round_age_seconds", "Time since the last successful round."), func() float64 {
+		prometheus.NewGaugeFunc(gauge("last_round_age_seconds", "Time since the last round that did not fail."), func() float64 {
 			return time.Since(time.Unix(0, m.succeeded.Load())).Seconds()
 		}))
 	return m
 }
 
 func (m *metrics) observe(begun time.Time, err error) {
-	if err != nil {
+	switch {
+	case leaseHolder(err) != "":
+		m.rounds.WithLabelValues("standby").Inc()
+	case err != nil:
 		m.rounds.WithLabelValues("failed").Inc()
 		return
+	default:
+		m.rounds.WithLabelValues("ok").Inc()
+		m.duration.Set(time.Since(begun).Seconds())
 	}
-	m.rounds.WithLabelValues("ok").Inc()
-	m.duration.Set(time.Since(begun).Seconds())
 	m.succeeded.Store(time.Now().UnixNano())
 }
 

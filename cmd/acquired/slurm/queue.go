@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,13 +53,26 @@ func readQueue(ctx context.Context, qualities map[string]qos) ([]job, error) {
 	jobs := make([]job, len(rows))
 	for i, row := range rows {
 		j := job{id: row[0], tasks: countTasks(row[1]), account: row[2], user: row[3], state: row[4], reason: strings.TrimSuffix(row[10], "|")}
-		j.start, _ = strconv.ParseInt(row[6], 10, 64) // N/A if pending
-		j.end, _ = strconv.ParseInt(row[7], 10, 64)
+		var badStart, badEnd error
+		j.start, badStart = queueTime(row[6])
+		j.end, badEnd = queueTime(row[7])
+		if err := cmp.Or(badStart, badEnd); err != nil {
+			return nil, fmt.Errorf("squeue, job %s: %w", j.id, err)
+		}
 		limit, _ := sacct.Seconds(row[8]) // 0 if UNLIMITED
 		j.cost = maxCost(max(0, billingIn(row[9])), limit, qualities[row[5]].usageFactor)
 		jobs[i] = j
 	}
 	return jobs, err
+}
+
+// queueTime reads seconds since 1970. It returns 0 for a word such as N/A, which means no time yet.
+func queueTime(text string) (int64, error) {
+	seconds, err := strconv.ParseInt(text, 10, 64)
+	if err != nil && strings.ContainsAny(text, "0123456789") {
+		return 0, fmt.Errorf("the time %q is not in seconds since 1970", text)
+	}
+	return seconds, nil
 }
 
 // maxCost returns the most that a job can cost. Slurm runs one without a time limit for a year.

@@ -115,16 +115,23 @@ func (c *connector) serve(ctx context.Context) error {
 	if err := c.checkRights(ctx); err != nil {
 		return err
 	}
+	var active string // the connector that was last seen working
 	for first := true; ; first = false {
 		err := c.step(ctx)
-		switch {
+		switch holder := leaseHolder(err); {
 		case ctx.Err() != nil:
 			return nil
 		case c.once, first && (errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) || errors.Is(err, fault.Invalid)):
 			return err
+		case holder != "":
+			if active != holder {
+				c.log.InfoContext(ctx, "standing by while another connector runs", "resource", c.resource, "connector", holder)
+			}
+			active = holder
 		case err != nil:
 			c.log.ErrorContext(ctx, "the round failed", "error", err)
-		case first:
+		case active != c.name:
+			active = c.name
 			c.log.InfoContext(ctx, "the connector is running", "resource", c.resource, "name", c.name)
 		}
 		select {

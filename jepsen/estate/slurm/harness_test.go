@@ -192,16 +192,18 @@ func (s site) awaitLimit(account string, want int) {
 	})
 }
 
-// elapsed waits until sacct lists so many ended runs of an account, and returns their seconds.
+// elapsed waits until sacct lists so many ended runs of an account, and returns their seconds up to
+// the time limit.
 func (s site) elapsed(account string, runs int) (seconds int) {
 	s.t.Helper()
 	await(s.t, func() error {
 		var ended int
 		seconds = 0
-		for line := range strings.Lines(s.run("sacct", "-aXDnP", "-A", account, "-S", "now-1hour", "-E", "now+1hour", "-s", "CD,F,CA,TO,RQ", "-o", "ElapsedRaw,AllocTRES")) {
-			if text, tres, _ := strings.Cut(strings.TrimSpace(line), "|"); tres != "" {
-				n, _ := strconv.Atoi(text)
-				seconds, ended = seconds+n, ended+1
+		for line := range strings.Lines(s.run("sacct", "-aXDnP", "-A", account, "-S", "now-1hour", "-E", "now+1hour", "-s", "CD,F,CA,TO,RQ", "-o", "ElapsedRaw,TimelimitRaw,AllocTRES")) {
+			var used, minutes int
+			var tres string
+			if _, err := fmt.Sscanf(line, "%d|%d|%s", &used, &minutes, &tres); err == nil {
+				seconds, ended = seconds+min(used, 60*minutes), ended+1
 			}
 		}
 		return differs("ended runs of "+account, ended, runs)

@@ -122,6 +122,9 @@ func oneRecordForEachRun(t *testing.T, slurm *estate.Server) {
 	b.wantAllPaid(33)
 	c.settle()
 	b.wantAllPaid(33)
+	for _, r := range b.records() {
+		wantEqual(t, "the partition of "+r.Id, r.Instance, "main")
+	}
 }
 
 func heldSuspendedAndOverrun(t *testing.T, slurm *estate.Server) {
@@ -155,6 +158,10 @@ func connectorKilled(t *testing.T, slurm *estate.Server) {
 	b := newFundedBank(t, slurm, "killed", 400)
 	c := b.connect("")
 	wantContains(t, b.fail(b.runLine("--once")), "already has the connector")
+	standby := b.launch(b.runLine(""))
+	standby.awaitRounds("standby", 1)
+	standby.awaitLog("standing by")
+	standby.kill()
 	const jobs = 16
 	b.submit(b.name, 1, "sleep 3", "--array=1-"+strconv.Itoa(jobs))
 	random := rand.New(rand.NewPCG(1, 2))
@@ -327,12 +334,14 @@ func membersLeave(t *testing.T, slurm *estate.Server) {
 		b.wantRefused(user, b.name)
 		wantEqual(t, "the running job of "+user, b.state(runs[i]), running)
 	}
+	await(t, func() error {
+		return differs("the default account", b.sacctmgr("show user lp format=DefaultAccount"), "leave-other")
+	})
 	b.run("scancel", runs...)
 	b.wantAllPaid(2)
 	await(t, func() error {
 		return differs("the users", strings.TrimSpace(b.sacctmgr("show associations account=leave format=User")), "games")
 	})
-	wantEqual(t, "the default account", b.sacctmgr("show user lp format=DefaultAccount"), "leave-other")
 	b.do("identity enable /user/news")
 	b.submitAs("news", b.name, 1, "true")
 }
