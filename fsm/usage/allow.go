@@ -215,10 +215,14 @@ func (f *funding) notifyWaiting(tx *command.Tx) {
 			notify.Detail{Key: "needed", Value: f.cost(f.waiting).Format(f.scale) + " " + f.asset},
 			notify.Detail{Key: "left", Value: reduced(f.total(tx), f.cost(f.running)).Format(f.scale) + " " + f.asset})
 	}
+	advice := "Add funds, raise the budget or ask for an allocation."
+	if last := len(f.funds.allocations) - 1; last >= 0 {
+		advice = "Ask for more with: acquired request make -- allocation change " + f.funds.allocations[last].name() + " --add AMOUNT"
+	}
 	notify.Emit(tx, notify.Event{
 		Type: notify.JobsWaiting, About: f.projectPath, To: notify.Manager(tx, f.projectPath),
 		Subject: "Jobs of " + string(f.projectPath) + " are waiting for money", Details: details,
-		Hint: "See the jobs with: acquired slurm balance. Ask for more with: acquired request make -- allocation change ID --add AMOUNT",
+		Hint: "See the jobs with: acquired slurm balance. " + advice,
 		Once: string(f.projectPath + " " + f.resourcePath),
 	})
 }

@@ -33,7 +33,8 @@ type counting struct {
 	listChanges, rewriteBills bool
 	// indexed has the projects whose instances are known to be indexed.
 	indexed map[uint64]bool
-	// usedMonths and stale belong to an import.
+	// The rest belongs to an import. kept is the last month whose records were found to be kept.
+	kept       resourceMonth
 	usedMonths map[uint64]map[int64]bool
 	stale      []staleTotal
 }
@@ -92,12 +93,8 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	if plan == nil {
 		return noPlan
 	}
-	if plan.FailWithoutPrice && !how.paid {
-		if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); ok && !plan.HasPrice(payer.Asset) {
-			if f, _ := fundsInMonth(c.tx, s.project, s.resource, all, s.end); !plan.HasPrice(f.Asset) {
-				return noPrice
-			}
-		}
+	if plan.FailWithoutPrice && !how.paid && c.lacksPrice(s, all, plan) {
+		return noPrice
 	}
 	measures, ok := s.scaled(plan.digits)
 	if !ok {
@@ -159,6 +156,15 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	}
 	c.apply(of, plan, &r)
 	return ""
+}
+
+// lacksPrice reports whether the record has a payer, and the plan has no price in an asset that could pay.
+func (c *counting) lacksPrice(s *sent, all versions, plan *Plan) bool {
+	if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); !ok || plan.HasPrice(payer.Asset) {
+		return false
+	}
+	f, _ := fundsInMonth(c.tx, s.project, s.resource, all, s.end)
+	return !plan.HasPrice(f.Asset)
 }
 
 // apply stores a record and adds it to the totals, gauges and lines.

@@ -28,7 +28,7 @@ var fingerprints = kv.NewTable(&Schema, "usage/fingerprint", (*fingerprint).fiel
 func (s sent) fingerprint() (hash [16]byte) {
 	if identity.IsPrincipalPath(path.Path(s.source)) {
 		s.source = ""
-		sum := sha256.Sum256(kv.Append(nil, s.fields))
+		sum := sha256.Sum256(s.encode())
 		copy(hash[:], sum[:])
 	}
 	return hash

@@ -125,7 +125,8 @@ func recordKeptUntil(r kv.Reader, resource uint64, end int64) int64 {
 
 // keepImported makes sure that the records of a month are kept, or returns why none can be imported.
 func (c *counting) keepImported(resource uint64, month int64) (reason string) {
-	if c.tx.Time < recordKeptUntil(c.tx, resource, month) {
+	if key := (resourceMonth{resource, month}); key == c.kept || c.tx.Time < recordKeptUntil(c.tx, resource, month) {
+		c.kept = key
 		return ""
 	}
 	if c.tx.Time-month > maxImportMonths*31*calendar.Day {

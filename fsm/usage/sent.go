@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math/big"
 	"slices"
+	"strconv"
 	"strings"
 
 	"acquired/fsm/kv"
@@ -28,6 +29,8 @@ func (s *sent) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&s.plan, &s.instance, &s.space, &s.consumer, &s.region).Int(&s.start, &s.end)
 	return kv.List(f, &s.measures, MaxMeasures, (*sentMeasure).fields)
 }
+
+func (s *sent) encode() []byte { return kv.Append(make([]byte, 0, 256), s.fields) }
 
 type sentMeasure struct{ name, quantity string }
 
@@ -77,6 +80,7 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 	case len(req.Measures) < 1 || len(req.Measures) > MaxMeasures:
 		return s, fault.Invalid.New("%d measures: a record has 1 to %d", len(req.Measures), MaxMeasures)
 	}
+	s.measures = make([]sentMeasure, 0, len(req.Measures))
 	for _, m := range req.Measures {
 		if err := checkName("measure", m.GetName()); err != nil {
 			return s, err
@@ -92,7 +96,7 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 			return s, fault.Invalid.New("measure %s is there twice", s.measures[i].name)
 		}
 	}
-	if size := len(kv.Append(nil, s.fields)); size > maxRecord {
+	if size := len(s.encode()); size > maxRecord {
 		return s, fault.Invalid.New("the record has %d bytes, at most %d are allowed", size, maxRecord)
 	}
 	return s, nil
@@ -122,12 +126,18 @@ func onlyDigits(s string) bool {
 
 // scaled gives the measures in 10^-digits. It is not ok if one has more digits after the point.
 func (s *sent) scaled(digits uint8) (all []Measure, ok bool) {
+	all = make([]Measure, 0, len(s.measures))
 	for _, m := range s.measures {
 		whole, fraction, _ := strings.Cut(m.quantity, ".")
 		if len(fraction) > int(digits) {
 			return nil, false
 		}
-		n, _ := new(big.Int).SetString(whole+fraction+strings.Repeat("0", int(digits)-len(fraction)), 10)
+		n, text := new(big.Int), whole+fraction+strings.Repeat("0", int(digits)-len(fraction))
+		if small, err := strconv.ParseInt(text, 10, 64); err == nil { // several times faster
+			n.SetInt64(small)
+		} else {
+			n.SetString(text, 10)
+		}
 		all = append(all, Measure{m.name, n})
 	}
 	return all, true
@@ -136,14 +146,14 @@ func (s *sent) scaled(digits uint8) (all []Measure, ok bool) {
 // seen gives what a record of the resource is found out by when it comes again.
 func seen(resource uint64, source, id string) (k seenKey) {
 	k.resource = resource
-	h := sha256.Sum256(kv.AppendString(kv.AppendString(nil, source), id))
+	h := sha256.Sum256(kv.AppendString(kv.AppendString(make([]byte, 0, 128), source), id))
 	copy(k.hash[:], h[:])
 	return k
 }
 
 // said gives a short hash of what the record says.
 func (s *sent) said() uint64 {
-	h := sha256.Sum256(kv.Append(nil, s.fields))
+	h := sha256.Sum256(s.encode())
 	return binary.BigEndian.Uint64(h[:])
 }
 

@@ -48,7 +48,7 @@ func (a *allocation) warn(tx *command.Tx, in ledger.Amounts, used money.Amount) 
 			"To ask for more, run: acquired request make -- allocation change "+a.name()+" "+change,
 			notify.Detail{Key: "allocation", Value: a.name()}, notify.Detail{Key: "used", Value: a.format(used)},
 			notify.Detail{Key: "reserved", Value: a.format(in.Reserved)}, notify.Detail{Key: "left", Value: a.format(in.Free)},
-			notify.Detail{Key: "end", Value: calendar.Format(a.end)})
+			notify.Detail{Key: "end", Value: calendar.Format(a.end - a.end%calendar.Second)})
 	}
 	reached := threshold(used, added(used, in.Free, in.Reserved))
 	switch {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -109,6 +110,7 @@ func (im *importer) loadProjects(ctx context.Context, c *client.Client) (err err
 }
 
 func (im *importer) run(ctx context.Context, c *client.Client, in io.Reader) error {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, so it would be collected very often
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(maxCalls)
 	var batch []accounting.Line
