@@ -72,7 +72,7 @@ func (r *round) fund(ctx context.Context) error {
 			p.Allowance = res.Allowances[i]
 		}
 	}
-	limits := make(map[string]int64)
+	limits := make(map[string]limitRange)
 	for name, a := range r.accounts {
 		p := r.layout.owners[name]
 		_, known := r.shares[name]
@@ -80,14 +80,14 @@ func (r *round) fund(ctx context.Context) error {
 		case a.parent != r.top || !known:
 		case r.layout.isOrphan(name) || p.root != p: // the latter is about to move below its payer
 			if a.limit != 0 {
-				limits[name] = 0
+				limits[name] = limitRange{}
 			}
 		default:
 			limit, fine := sizings[p].limit(p.Allowance)
 			if r.wasTamperedWith(ctx, name) {
 				fine = false
 			}
-			if !fine && limit != a.limit && (!r.backlog || a.limit == unset || limit < a.limit) {
+			if !fine && limit.best != a.limit && (!r.backlog || a.limit == unset || limit.best < a.limit) {
 				limits[name] = limit
 			}
 		}
@@ -134,10 +134,9 @@ const (
 	namesInAChange  = 200
 )
 
-func (r *round) setLimits(ctx context.Context, limits map[string]int64) error {
-	byLimit := make(map[int64][]string)
-	for name, limit := range limits {
-		byLimit[limit] = append(byLimit[limit], name)
+func (r *round) setLimits(ctx context.Context, limits map[string]limitRange) error {
+	byLimit := groupLimits(limits)
+	for name := range limits {
 		delete(r.lastShares, name) // unknown, if the change fails
 	}
 	var changes []string
@@ -161,9 +160,11 @@ func (r *round) setLimits(ctx context.Context, limits map[string]int64) error {
 			return err
 		}
 	}
-	for name, limit := range limits {
-		r.log.InfoContext(ctx, "set a limit", "account", name, "billing_minutes", limit, "was", r.accounts[name].limit)
-		r.lastShares[name] = share{used: r.shares[name].used, limit: limit}
+	for limit, names := range byLimit {
+		for _, name := range names {
+			r.log.InfoContext(ctx, "set a limit", "account", name, "billing_minutes", limit, "was", r.accounts[name].limit)
+			r.lastShares[name] = share{used: r.shares[name].used, limit: limit}
+		}
 	}
 	return nil
 }

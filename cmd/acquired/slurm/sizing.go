@@ -1,6 +1,10 @@
 package slurm
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -101,14 +105,33 @@ func (s *sizing) needsResize(state *pb.AllowanceState) bool {
 
 // limit returns the limit for the account, and whether the present one is good enough. Slurm's count
 // decays, so exact limits would all change every few minutes, and Slurm is slow to change them.
-func (s *sizing) limit(state *pb.AllowanceState) (minutes int64, presentIsFine bool) {
+func (s *sizing) limit(state *pb.AllowanceState) (minutes limitRange, presentIsFine bool) {
 	backed := int64(min(state.GetUsable(), state.GetFunds(), s.size.Want))
 	if backed < 60 { // unlike the count, 0 stays closed while the count decays
-		return 0, s.share.limit == 0
+		return limitRange{}, s.share.limit == 0
 	}
 	at := func(headroom int64) int64 {
 		seconds := 60*s.share.counted() + min(headroom, backed-s.running) - s.refund
 		return max(0, seconds/60)
 	}
-	return at(s.queued + s.ahead*7/8), at(s.queued+s.ahead/2) <= s.share.limit && s.share.limit <= at(maxQuantity)
+	minutes = limitRange{least: at(s.queued + s.ahead*3/4), best: at(s.queued + s.ahead*7/8)}
+	return minutes, at(s.queued+s.ahead/2) <= s.share.limit && s.share.limit <= at(maxQuantity)
+}
+
+// limitRange has the values that will do for a limit.
+type limitRange struct{ least, best int64 }
+
+// groupLimits chooses a value in each account's range, so that there are as few different values as
+// possible. Slurm sets one value for many accounts almost as fast as for one.
+func groupLimits(ranges map[string]limitRange) map[int64][]string {
+	names := slices.Sorted(maps.Keys(ranges))
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(ranges[a].best, ranges[b].best) })
+	groups, value := make(map[int64][]string), int64(-1)
+	for _, name := range names {
+		if value < ranges[name].least {
+			value = ranges[name].best
+		}
+		groups[value] = append(groups[value], name)
+	}
+	return groups
 }

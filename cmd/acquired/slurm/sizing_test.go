@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -31,7 +32,7 @@ func TestLimitsStayWithinTheAllowance(t *testing.T) {
 				t.Fatalf("seed %d: %d is held while the old limit is still in force: %+v", seed, held, sh)
 			}
 			if limit, fine := s.limit(state); !fine {
-				sh.limit = limit
+				sh.limit = limit.least + random.Int64N(limit.best-limit.least+1)
 			}
 		}
 		schedule := func() {
@@ -79,8 +80,24 @@ func TestHeadroomGrowsForAJobThatCostsMoreThanItSays(t *testing.T) {
 	for _, want := range []int64{10, 20, 40, 80, 100, 100} {
 		s := newSizing("", d, sh, state, 0)
 		state.Held, state.Usable = s.size.Want, s.size.Want
-		if sh.limit, _ = s.limit(state); sh.limit != want {
+		limit, _ := s.limit(state)
+		if sh.limit = limit.least; sh.limit != want {
 			t.Fatalf("got the limit %d, want %d", sh.limit, want)
+		}
+	}
+}
+
+func TestGroupLimits(t *testing.T) {
+	got := groupLimits(map[string]limitRange{"closed": {}, "a": {80, 100}, "b": {100, 120}, "c": {101, 121}, "exact": {122, 122}, "wide": {5, 500}})
+	if want := map[int64][]string{0: {"closed"}, 100: {"a", "b"}, 121: {"c"}, 122: {"exact", "wide"}}; !maps.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestQueueTime(t *testing.T) {
+	for text, want := range map[string]int64{"1798264752": 1798264752, "N/A": 0, "NONE": 0, "2026-12-26T05:59:11": -1} {
+		if got, err := queueTime(text); (err != nil) != (want < 0) || got != max(0, want) {
+			t.Errorf("%s: got %d, %v", text, got, err)
 		}
 	}
 }

@@ -76,7 +76,7 @@ select creation_time, 'games', acct, lft + 1, lft + 2 from test_assoc_table wher
 				if i >= some {
 					return nil
 				}
-				return grant(project, amount+100*i)
+				return grant(project, amount+amount/20*i) // the largest is 100 times the smallest
 			})
 		}
 	}

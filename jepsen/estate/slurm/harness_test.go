@@ -96,6 +96,15 @@ func (s site) sacctmgr(command string) string {
 	return s.run("sacctmgr", append([]string{"-inP"}, strings.Fields(command)...)...)
 }
 
+// control runs scontrol as a user. It retries, because Slurm refuses changes to a job while it stores it.
+func (s site) control(user string, args ...string) {
+	s.t.Helper()
+	await(s.t, func() error {
+		_, err := s.try("runuser", append([]string{"-u", user, "--", "scontrol"}, args...)...)
+		return err
+	})
+}
+
 func (s site) sql(statement string) string {
 	s.t.Helper()
 	return s.run("mariadb", "--no-defaults", "--socket="+filepath.Join(s.Dir, "db.sock"), "-N", "slurm_acct_db", "-e", statement)
@@ -279,6 +288,19 @@ func (b *bank) runLine(flags string) string {
 func (b *bank) once(flags string) string {
 	b.t.Helper()
 	return b.do(b.runLine("--once " + flags))
+}
+
+// setUp runs single rounds until the project has its members and a limit, and returns their logs. One round
+// may not be enough, because other cases can keep slurmdbd behind.
+func (b *bank) setUp(flags string) (logs string) {
+	b.t.Helper()
+	await(b.t, func() error {
+		log := b.once(flags)
+		logs += log
+		limit, _, _ := b.share(b.name)
+		return differs("Slurm is set up", limit > 0 && !strings.Contains(log, "changed Slurm"), true)
+	})
+	return logs
 }
 
 func (b *bank) records() []*pb.CountedUsage {

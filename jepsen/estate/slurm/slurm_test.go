@@ -63,7 +63,7 @@ func members(t *testing.T, slurm *estate.Server) {
 	b.do("project create /project/members/lab --manager /user/uni/man")
 	b.do("project member add /project/members /user/nosuchuser")
 	b.do("project create /project/Members --manager /user/uni/man")
-	wantContains(t, b.once(""), "nosuchuser is not added", "/project/Members cannot have the account members")
+	wantContains(t, b.setUp(""), "nosuchuser is not added", "/project/Members cannot have the account members")
 
 	const show = "show associations account=members-top,members,members.lab format=Account,User,ParentName,GrpTRESMins"
 	before := b.sacctmgr(show)
@@ -92,7 +92,7 @@ func waitingForMoney(t *testing.T, slurm *estate.Server) {
 
 	b.deposit(600)
 	c.settle()
-	if limit, _, _ := b.share(b.name); limit < 35*125-2 { // Slurm's count is rounded down
+	if limit, _, _ := b.share(b.name); limit < 35*125-2 && !strings.Contains(c.log(), "slurmdbd is behind") { // Slurm's count is rounded down
 		t.Errorf("the limit two rounds after a deposit is %d, want %d", limit, 35*125)
 	}
 	b.awaitState(running, ids[2])
@@ -118,7 +118,7 @@ func oneRecordForEachRun(t *testing.T, slurm *estate.Server) {
 	b.run("scancel", b.submit(b.name, 1, "true", "--hold"))
 	requeued := b.submit(b.name, 5, `[ -n "$SLURM_RESTART_COUNT" ] || `+forever)
 	b.awaitUse(requeued, 2)
-	b.run("scontrol", "requeue", requeued)
+	b.control("root", "requeue", requeued)
 	b.wantAllPaid(33)
 	c.settle()
 	b.wantAllPaid(33)
@@ -134,11 +134,11 @@ func heldSuspendedAndOverrun(t *testing.T, slurm *estate.Server) {
 	held, suspended := b.submit(b.name, 5, forever), b.submit(b.name, 5, forever)
 	b.awaitUse(held, 2)
 	b.awaitUse(suspended, 2)
-	b.run("runuser", "-u", "games", "--", "scontrol", "hold", held)
-	b.run("scontrol", "suspend", suspended)
+	b.control("games", "hold", held)
+	b.control("root", "suspend", suspended)
 	b.awaitState("SUSPENDED", suspended)
 	time.Sleep(5 * time.Second) // the time that must not be charged
-	b.run("scontrol", "resume", suspended)
+	b.control("root", "resume", suspended)
 	b.run("scancel", held, suspended)
 	b.awaitRecords(3)
 
@@ -180,6 +180,7 @@ func connectorKilled(t *testing.T, slurm *estate.Server) {
 
 func acquiredDown(t *testing.T, slurm *estate.Server) {
 	b := newFundedBank(t, slurm, "down", 600)
+	b.setUp("--ahead 50")
 	c := b.connect("--ahead 50")
 	wantEqual(t, "held", b.held(), 300)
 	node := b.cluster.Node("node1")
@@ -234,7 +235,7 @@ func slurmdbdDown(t *testing.T, _ *estate.Server) {
 
 func lateRows(t *testing.T, slurm *estate.Server) {
 	b := newFundedBank(t, slurm, "late", 100_000)
-	b.once("--since -39d")
+	b.setUp("--since -39d")
 	// Berlin's time, except that daylight saving time ended three days ago: 02:30 was at 00:30 and 01:30 UTC.
 	day := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -3)
 	zone := fmt.Sprintf("TZ=CET-1CEST,%d/2,%d/3", (day.YearDay()+200)%365, day.YearDay()-1)
