@@ -2,11 +2,14 @@ package servertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"google.golang.org/grpc/test/bufconn"
 )
@@ -91,6 +94,53 @@ type listener struct {
 }
 
 func (l *listener) Addr() net.Addr { return address(l.at) }
+
+func (l *listener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &acceptedConn{Conn: c}, nil
+}
+
+// acceptedConn makes read deadlines work as on a socket. In bufconn a timeout is not temporary, so it breaks
+// a TLS connection, and a timer that has just fired also expires the next deadline. net/http interrupts a
+// read with a deadline after each request, and would close connections that the client is about to reuse.
+type acceptedConn struct {
+	net.Conn
+	mu       sync.Mutex
+	deadline time.Time
+}
+
+func (c *acceptedConn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+func (c *acceptedConn) SetReadDeadline(t time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.deadline = t
+	return c.Conn.SetReadDeadline(t)
+}
+
+func (c *acceptedConn) Read(b []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(b)
+		if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() {
+			return n, err
+		}
+		if !c.renewDeadline() {
+			return n, os.ErrDeadlineExceeded
+		}
+	}
+}
+
+// renewDeadline sets the read deadline again, and reports false if it has passed.
+func (c *acceptedConn) renewDeadline() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return (c.deadline.IsZero() || time.Now().Before(c.deadline)) && c.Conn.SetReadDeadline(c.deadline) == nil
+}
 
 func (l *listener) Close() error {
 	l.network.mu.Lock()
