@@ -10,8 +10,10 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
+	"acquired/fsm/bucket"
 	"acquired/fsm/claim"
 	"acquired/fsm/command"
+	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/job"
@@ -356,6 +358,8 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
 		{"workers", "efd54e4d710127e750dc3861a6d04e3067a9216914a4aa0b68c02de65977fb88", command.Caller{Principal: command.System}, workerLog},
 		{"arrays", "47a0c1611693ccda4c1d9c01c114f479c45a02dcc55b803b5681c08d2f10b436", command.Caller{Principal: command.System}, arrayLog},
+		{"buckets", "2bb365d15b4680b73cda1f542b002fba57a04776cf95e9028b8015a90bc660eb", command.Caller{Principal: command.System}, bucketLog},
+		{"drives", "a910bccea69c8670fa4f37c7772225aa2b01c35252c9340359f05fff067b9a7b", command.Caller{Principal: command.System, Operator: true}, driveLog},
 	} {
 		machine := fsm.New(kv.NewMemory())
 		for i, step := range test.log {
@@ -377,10 +381,10 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 func TestEveryCommandIsInAnOldLog(t *testing.T) {
 	t.Parallel()
 	logged := make(map[string]bool)
-	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, clientLog, allowanceLog, jobLog, workerLog, arrayLog) {
+	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, clientLog, allowanceLog, jobLog, workerLog, arrayLog, bucketLog, driveLog) {
 		logged[step.name] = true
 	}
-	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands} {
+	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands, &bucket.Commands, &drive.Commands} {
 		for _, c := range set.Commands {
 			if !logged[c.Name] {
 				t.Errorf("%s is in none of the logs: add it to one", c.Name)
