@@ -3,15 +3,57 @@ package server
 import (
 	"cmp"
 	"net"
+	"net/http"
 	"net/url"
 	"path/filepath"
+	"strings"
+
+	"acquired/proto/fault"
 )
 
 func (c *Config) filesFolder() string {
 	return cmp.Or(c.FilesFolder, filepath.Join(c.DataDir, "files"))
 }
 
-// setHTTPSURL records where clients reach the HTTPS port: at the console's address or, without one, at the
+// filesSite returns the URL of the host Files, or nil if there is none.
+func (c *HTTPSConfig) filesSite(console *url.URL) (*url.URL, error) {
+	if c.Files == "" {
+		return nil, nil
+	}
+	if console == nil {
+		return nil, fault.Invalid.New("config: https.files requires https.url")
+	}
+	u, err := url.Parse(console.Scheme + "://" + c.Files)
+	switch {
+	case err != nil, u.Host != c.Files, u.Hostname() == "":
+		return nil, fault.Invalid.New("config: https.files %q is not HOST or HOST:PORT", c.Files)
+	case strings.EqualFold(u.Hostname(), console.Hostname()): // cookies ignore ports
+		return nil, fault.Invalid.New("config: https.files must have another host name than https.url")
+	}
+	return u, nil
+}
+
+// separateFiles limits the host of files to files and health checks. Other hosts redirect browsers to it, so
+// that links from before it was set keep working.
+func separateFiles(files *url.URL, next http.Handler) http.Handler {
+	if files == nil {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		onFilesHost := strings.EqualFold((&url.URL{Host: r.Host}).Hostname(), files.Hostname())
+		top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		switch public := top == "s" || top == "o"; {
+		case public && !onFilesHost && (r.Method == http.MethodGet || r.Method == http.MethodHead):
+			http.Redirect(w, r, files.String()+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+		case onFilesHost && !public && top != "drive" && top != "healthz" && top != "readyz":
+			http.NotFound(w, r)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// setHTTPSURL records where clients reach files on the HTTPS port: at the given site or, without one, at the
 // node's advertised host.
 func (n *Node) setHTTPSURL(site *url.URL) {
 	address := &url.URL{Scheme: "https"}

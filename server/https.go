@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -29,6 +30,9 @@ type HTTPSConfig struct {
 	// https://acquired.example.org. Empty disables the console. With http:// the node serves without
 	// TLS, which is allowed on loopback only.
 	URL string
+	// Files is a HOST or HOST:PORT, other than that of URL, for links and signed URLs. It serves nothing
+	// else, so uploaded content never has the console's origin. Empty is the host of URL.
+	Files string
 	// AlsoTLS, with an http:// URL, serves TLS on the same port too.
 	AlsoTLS bool
 	// Certificate is the certificate for the host of URL. Nil is the node's own, which only programs
@@ -107,6 +111,10 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	files, err := c.filesSite(site)
+	if err != nil {
+		return err
+	}
 	proxies, err := c.proxies()
 	if err != nil {
 		return err
@@ -143,7 +151,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		return err
 	}
 	n.https = &http.Server{
-		Handler: proxies.Handler(mux), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
+		Handler: proxies.Handler(separateFiles(files, mux)), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
 		// ReadTimeout also covers the TLS handshake, which is slow when many clients connect at once.
 		ReadTimeout: httpsReadTimeout, WriteTimeout: httpsWriteTimeout, IdleTimeout: time.Minute,
 		HTTP2: &http.HTTP2Config{
@@ -154,7 +162,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		},
 	}
 	n.httpsAddress = listener.Addr().String()
-	n.setHTTPSURL(site)
+	n.setHTTPSURL(cmp.Or(files, site))
 	listener = proxies.Listener(listener, maxHTTPSConnections, c.ProxyProtocol)
 	switch secure := n.config.Credentials.HTTPSServerTLS(n.webCertificate.Load); {
 	case site == nil || site.Scheme == "https":

@@ -16,6 +16,7 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"net"
@@ -86,10 +87,11 @@ func (o Options) dialTLS(ctx context.Context, network, address string) (net.Conn
 		return conn, err
 	}
 	node := tls.Dialer{Config: &tls.Config{ServerName: "node." + o.Cluster + ".acquired.internal", RootCAs: roots}}
-	if conn, errNode := node.DialContext(ctx, network, address); errNode == nil {
-		return conn, nil
+	conn, errNode := node.DialContext(ctx, network, address)
+	if errNode != nil {
+		return nil, fmt.Errorf("%w; as a node of the cluster: %w", err, errNode)
 	}
-	return nil, err
+	return conn, nil
 }
 
 // Close closes idle connections.
@@ -247,8 +249,8 @@ func (c *Client) do(req *http.Request) (*http.Response, error) {
 		return res, nil
 	}
 	defer res.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(res.Body, 4096))
-	return nil, refusal(req.URL.Host, res, body)
+	body, _ := io.ReadAll(io.LimitReader(res.Body, 4096)) // the status decides, and the body only adds a reason
+	return nil, refusal(req, res, body)
 }
 
 func interrupted(host string, err error) error {
@@ -259,7 +261,8 @@ func interrupted(host string, err error) error {
 }
 
 // refusal reads the error of a node or of an S3 server.
-func refusal(host string, res *http.Response, body []byte) error {
+func refusal(req *http.Request, res *http.Response, body []byte) error {
+	host := req.URL.Host
 	var problem struct {
 		Detail  string `json:"detail"`
 		Message string `xml:"Message"`
@@ -268,7 +271,7 @@ func refusal(host string, res *http.Response, body []byte) error {
 	reason := strings.TrimSuffix(res.Status+": "+cmp.Or(problem.Detail, problem.Message), ": ")
 	switch res.StatusCode {
 	case http.StatusNotFound, http.StatusRequestedRangeNotSatisfiable:
-		if res.Request.Method == http.MethodGet {
+		if req.Method == http.MethodGet {
 			return fault.Conflict.New("it is damaged: its bytes are missing from %s (%s)", host, reason).With("damaged", "missing")
 		}
 		return fault.Conflict.New("%s has lost the upload (%s): start it again", host, reason)

@@ -2,11 +2,13 @@ package drive
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -41,9 +43,13 @@ func Folder(ctx context.Context, api pb.DriveClient, top string, like Download) 
 			yield(Download{}, err)
 			return
 		}
+		blocked := "" // the last folder that has a local file in its place
 		for file, err := range Below(ctx, api, top) {
 			d := like
 			if err == nil {
+				if blocked != "" && strings.HasPrefix(file.Path, blocked) {
+					continue
+				}
 				d.Path = file.Path
 				d.Target, err = LocalPath(like.Target, strings.TrimPrefix(file.Path, top))
 			}
@@ -51,8 +57,11 @@ func Folder(ctx context.Context, api pb.DriveClient, top string, like Download) 
 				if err = os.MkdirAll(d.Target, 0o777); err == nil {
 					continue
 				}
+				if errors.Is(err, syscall.ENOTDIR) {
+					blocked, err = file.Path, fault.Conflict.New("%s is a file, and %s is a folder", d.Target, d.Path).With("clash", d.Target)
+				}
 			}
-			if !yield(d, err) || err != nil {
+			if !yield(d, err) || err != nil && !concernsOneFile(err) {
 				return
 			}
 		}

@@ -63,6 +63,9 @@ func (c *Client) Get(ctx context.Context, downloads iter.Seq2[Download, error]) 
 		batch = nil
 	}
 	for d, err := range downloads {
+		if run.noteFailure(err) {
+			continue
+		}
 		if err != nil || inner.Err() != nil {
 			batch = nil
 			group.Go(func() error { return err })
@@ -125,17 +128,24 @@ func (g *getter) batch(ctx context.Context, files []*fetch) error {
 		}
 	}
 	return g.each(ctx, len(files), func(ctx context.Context, i int) error {
-		err := g.save(ctx, files[i])
-		if !concernsOneFile(err) {
+		if err := g.save(ctx, files[i]); !g.noteFailure(err) {
 			return err
-		}
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		if g.failed++; g.failed <= maxFailures {
-			g.failures = append(g.failures, err)
 		}
 		return nil
 	})
+}
+
+// noteFailure keeps an error that need not stop the other files, and reports whether err is one.
+func (g *getter) noteFailure(err error) bool {
+	if !concernsOneFile(err) {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.failed++; g.failed <= maxFailures {
+		g.failures = append(g.failures, err)
+	}
+	return true
 }
 
 func (f *fetch) request() *pb.StatFileRequest {
@@ -236,7 +246,7 @@ func (f *fetch) compareTarget() (exists, same bool, err error) {
 	case err != nil:
 		return false, false, err
 	case info.IsDir():
-		return true, false, fault.Conflict.New("%s is a directory, and %s is a file", f.Target, f.Path)
+		return true, false, fault.Conflict.New("%s is a directory, and %s is a file", f.Target, f.Path).With("clash", f.Target)
 	case !info.Mode().IsRegular() || uint64(info.Size()) != f.file.Size:
 		return true, false, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
@@ -87,6 +88,8 @@ type source struct {
 	// blocks are the CRCs of the first reading, which show whether the file changed before the second.
 	blocks []uint32
 	begun  *pb.BegunUpload
+	// changed is set once the file no longer has the content that the upload began with.
+	changed atomic.Bool
 }
 
 type checksums struct{ sha256, md5 string }
@@ -109,7 +112,8 @@ func (s *source) stat() error {
 	return nil
 }
 
-func (s *source) errChanged() error {
+func (s *source) markChanged() error {
+	s.changed.Store(true)
 	return fault.Conflict.New("%s changed while it was being uploaded", s.Source)
 }
 
@@ -128,7 +132,7 @@ func (s *source) hash(ctx context.Context, offset, length int64, withMD5 bool) (
 	for end := offset + length; offset < end && ctx.Err() == nil; offset += blockSize {
 		block := buffer[:min(blockSize, end-offset)]
 		if _, err := file.ReadAt(block, offset); err == io.EOF {
-			return sums, nil, s.errChanged()
+			return sums, nil, s.markChanged()
 		} else if err != nil {
 			return sums, nil, err
 		}
@@ -152,6 +156,7 @@ func (c *Client) putBatch(ctx context.Context, batch []*source, done *tally) err
 		return err
 	}
 	if err := c.sendParts(ctx, files); err != nil {
+		c.abandon(ctx, files, func(s *source) bool { return s.changed.Load() })
 		return err
 	}
 	var summary Summary
@@ -165,9 +170,9 @@ func (c *Client) putBatch(ctx context.Context, batch []*source, done *tally) err
 	}
 	if len(steps) > 0 {
 		if _, err := c.api.Op(ctx, &pb.DriveOpRequest{Steps: steps}); err != nil {
-			if errors.Is(err, fault.Exists) && len(files) > 0 { // repeating it would fail too, so free the space
-				c.abandon(ctx, files)
-			}
+			c.abandon(ctx, files, func(s *source) bool {
+				return errors.Is(err, fault.Exists) || s.IfVersion != "" && errors.Is(err, fault.Conflict)
+			})
 			return err
 		}
 	}
@@ -175,14 +180,17 @@ func (c *Client) putBatch(ctx context.Context, batch []*source, done *tally) err
 	return nil
 }
 
-func (c *Client) abandon(ctx context.Context, files []*source) {
+// abandon frees the space of the uploads that repeating the call could not finish.
+func (c *Client) abandon(ctx context.Context, files []*source, hopeless func(*source) bool) {
 	req := &pb.AbandonUploadsRequest{}
 	for _, s := range files {
-		if s.begun.Id != "" {
+		if s.begun.Id != "" && hopeless(s) {
 			req.Ids = append(req.Ids, s.begun.Id)
 		}
 	}
-	_, _ = c.api.Abandon(ctx, req) // otherwise they expire
+	if len(req.Ids) > 0 {
+		_, _ = c.api.Abandon(ctx, req) // otherwise they expire
+	}
 }
 
 func (c *Client) begin(ctx context.Context, files []*source) error {
@@ -262,7 +270,7 @@ func (c *Client) signParts(ctx context.Context, parts ...*part) error {
 func (p *part) checksum(ctx context.Context) error {
 	sums, crcs, err := p.hash(ctx, p.offset, p.length, true)
 	if err == nil && !slices.Equal(crcs, p.blocks[p.offset/blockSize:][:len(crcs)]) {
-		return p.errChanged()
+		return p.markChanged()
 	}
 	p.request.Sha256, p.request.Md5 = sums.sha256, sums.md5
 	return err

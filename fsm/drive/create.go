@@ -332,7 +332,7 @@ func remove(tx *command.Tx, req *pb.RemoveDriveRequest) (*pb.DriveWriteResponse,
 		return nil, fault.Conflict.New("%s contains other drives: remove them first", d.path).With("path", string(d.path))
 	}
 	if files, trash := mustItem(tx, d.root).tally.files, mustItem(tx, d.trash).tally.files; files+trash > 0 && !req.Purge {
-		return nil, fault.Conflict.New("%s has %d files, and %d in the trash: add --purge to delete them for good", d.path, files, trash).With("path", string(d.path))
+		return nil, fault.Conflict.New("drive %s is not empty (files: %d, in the trash: %d): add --purge to delete them permanently", d.path, files, trash).With("path", string(d.path))
 	}
 	if err := cmp.Or(d.setClaims(tx, tally{}, false), d.endBilling(tx), acl.RemoveKept(tx, d.path)); err != nil {
 		return nil, err

@@ -75,8 +75,8 @@ func (d *drive) needed(r kv.Reader) (tally, error) {
 	case d.size == 0:
 		return need, nil
 	case inTier > d.size:
-		return need, fault.Insufficient.New("drive %s is full: its size is %d bytes, and it would need %d, counting older versions, trash and unfinished uploads",
-			d.path, d.size, inTier).With("path", string(d.path)).With("limit", "size")
+		return need, fault.Insufficient.New("drive %s needs %d bytes, which exceeds a size of %d (older versions, trash and unfinished uploads count too)",
+			d.path, inTier, d.size).With("path", string(d.path)).With("limit", "size")
 	default:
 		return need.plus(tally{tiers: []tierBytes{{d.tier, d.size - inTier}}}), nil
 	}

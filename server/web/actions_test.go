@@ -1,10 +1,6 @@
 package web
 
 import (
-	"bytes"
-	"io"
-	"mime/multipart"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -31,29 +27,6 @@ func TestActionsMatchTheAPI(t *testing.T) {
 		}
 		if texts := f.Title + f.Warning + f.values.fill(f.done); strings.Contains(texts, "{") {
 			t.Errorf("%s has an unknown placeholder: %s", name, texts)
-		}
-	}
-}
-
-func TestUploadHasOneFile(t *testing.T) {
-	t.Parallel()
-	for _, contents := range [][]string{{""}, {"a\r\n\r\n--"}, {strings.Repeat("x", 10_000)}, {"one", "two"}} {
-		var body bytes.Buffer
-		form := multipart.NewWriter(&body)
-		for _, content := range contents {
-			part, _ := form.CreateFormFile("file", "a.txt")
-			_, _ = io.WriteString(part, content)
-		}
-		_ = form.Close()
-		r := httptest.NewRequest("POST", uploadPath, &body)
-		r.Header.Set("Content-Type", form.FormDataContentType())
-		_, size, content, err := onlyFile(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := io.ReadAll(io.LimitReader(content, size))
-		if one := len(contents) == 1; one != (err == nil) || one && string(got) != contents[0] {
-			t.Errorf("%.20q is read as %.20q, %v", contents, got, err)
 		}
 	}
 }

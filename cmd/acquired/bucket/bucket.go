@@ -28,6 +28,7 @@ dataset, or the drives of a store.`,
 		"prefix": "prefix of the objects, ending in a slash (default: the whole bucket)",
 	},
 	Says: "Placed {path} at s3://{bucket}/[{prefix}] in store {store}",
+	Hint: cli.HintList("create a new dataset with acquired acl create PATH; acquired drive store list shows the stores"),
 }, {
 	Method:  pb.Bucket_Unplace_FullMethodName,
 	Use:     "unplace PATH",

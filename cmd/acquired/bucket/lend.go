@@ -48,6 +48,7 @@ acquired whenever they need a new key.`,
 				case cmd.Flags().Changed("profile"):
 					return saveProfile(ctx, g, profile, req, key)
 				}
+				warnIfShortened(cmd, lifetime, key.ExpiresUnixNanos)
 				return cli.Answer{Message: key.ProtoReflect(), Print: printExports}, nil
 			})
 		},
@@ -64,6 +65,13 @@ acquired whenever they need a new key.`,
 		return nil
 	})
 	return cmd
+}
+
+// warnIfShortened says so if a credential expires clearly sooner than --lifetime asked for.
+func warnIfShortened(cmd *cobra.Command, asked time.Duration, expiresUnixNanos int64) {
+	if left := time.Until(time.Unix(0, expiresUnixNanos)); asked > 0 && left < asked-time.Minute {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: valid for %s instead of %s, because your login or your permissions expire then\n", left.Round(time.Second), asked)
+	}
 }
 
 func expiry(key *pb.LendResponse) string {
@@ -112,6 +120,9 @@ requires Write, and DELETE requires Admin.`,
 			req.Path, req.Names = args[0], args[1:]
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				res, err := c.Bucket.SignObjects(ctx, req)
+				if err == nil {
+					warnIfShortened(cmd, lifetime, res.ExpiresUnixNanos)
+				}
 				return cli.Answer{Message: res.ProtoReflect(), Print: func(w io.Writer, _ proto.Message) {
 					for _, url := range res.Urls {
 						fmt.Fprintln(w, url)

@@ -217,7 +217,7 @@ func (c AgentConfig) https() (*server.HTTPSConfig, error) {
 	certificate, err := c.webCertificate()
 	local := c.HTTPS.localConsole()
 	return &server.HTTPSConfig{
-		Listen: c.HTTPS.Listen, URL: cmp.Or(c.HTTPS.URL, local), AlsoTLS: local != "", Certificate: certificate, Start: c.start,
+		Listen: c.HTTPS.Listen, URL: cmp.Or(c.HTTPS.URL, local), Files: c.HTTPS.Files, AlsoTLS: local != "", Certificate: certificate, Start: c.start,
 		TrustedProxies: c.HTTPS.TrustedProxies, ProxyProtocol: c.HTTPS.ProxyProtocol, AllowedOrigins: c.HTTPS.AllowedOrigins,
 	}, err
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
-	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -22,18 +20,12 @@ import (
 
 func fileCommands(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
-		lsCommand(g), mkdirCommand(g), rmCommand(g), restoreCommand(g), tierCommand(g),
+		lsCommand(g), mkdirCommand(g), mvCommand(g), cpCommand(g), rmCommand(g), restoreCommand(g), tierCommand(g),
 		cli.Verb{
 			Method: pb.Drive_Stat_FullMethodName, Use: "stat PATH", Short: "Show a file, a version or a folder",
 			Flags: map[string]string{"version": "an older version"}, Shows: "path size version sha256 tier by created_unix_nanos modified_unix_nanos",
 		}.Command(g),
 		cli.Verb{Method: pb.Drive_Versions_FullMethodName, Use: "versions PATH", Short: "List the versions of a file, oldest first", Print: printVersions}.Command(g),
-		relocateCommand(g, "mv", "Move or rename files and folders, also between drives", "Moved", func(m *pb.MoveFile) *pb.FileStep {
-			return &pb.FileStep{Step: &pb.FileStep_Move{Move: m}}
-		}),
-		relocateCommand(g, "cp", "Copy files without transferring their bytes", "Copied", func(m *pb.MoveFile) *pb.FileStep {
-			return &pb.FileStep{Step: &pb.FileStep_Copy{Copy: m}}
-		}),
 	}
 }
 
@@ -97,11 +89,13 @@ func some(paths []string) string {
 	return cli.Count(len(paths), "path")
 }
 
+func mkdirStep(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Mkdir{Mkdir: p}} }
+
 func mkdirCommand(g *cli.Globals) *cobra.Command {
 	return write(g, &cobra.Command{
 		Use: "mkdir PATH...", Short: "Create folders and their parents", Args: cli.Arguments(1, maxBatch, "1 to 1000 paths"),
 	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
-		res, err := op(once, c, cli.Described(paths, func(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Mkdir{Mkdir: p}} })...)
+		res, err := op(once, c, cli.Described(paths, mkdirStep)...)
 		return cli.Say(answer(res), "Created %s", some(paths)), err
 	})
 }
@@ -115,10 +109,10 @@ func rmCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-func relocateCommand(g *cli.Globals, name, short, done string, step func(*pb.MoveFile) *pb.FileStep) *cobra.Command {
+func mvCommand(g *cli.Globals) *cobra.Command {
 	return write(g, &cobra.Command{
-		Use: name + " FROM... TO", Short: short, Args: cli.Arguments(2, maxBatch+1, "1 to 1000 sources and a destination"),
-		Long: short + ".\nIf TO is a folder or ends with a slash, the sources go into it. Nothing is overwritten.",
+		Use: "mv FROM... TO", Short: "Move or rename files and folders, also between drives", Args: sourcesAndDestination,
+		Long: "Move or rename files and folders, also between drives.\nIf TO is a folder or ends with a slash, the sources go into it. Nothing is overwritten.",
 	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		sources, to := args[:len(args)-1], args[len(args)-1]
 		into, err := isFolder(ctx, c, to)
@@ -126,14 +120,17 @@ func relocateCommand(g *cli.Globals, name, short, done string, step func(*pb.Mov
 			return nil, err
 		}
 		res, err := op(once, c, cli.Described(sources, func(from string) *pb.FileStep {
+			move := &pb.MoveFile{From: from, To: to}
 			if into || len(sources) > 1 {
-				return step(&pb.MoveFile{From: from, To: asFolder(to) + path.Base(from)})
+				move.To = asFolder(to) + path.Base(from)
 			}
-			return step(&pb.MoveFile{From: from, To: to})
+			return &pb.FileStep{Step: &pb.FileStep_Move{Move: move}}
 		})...)
-		return cli.Say(answer(res), "%s %s to %s", done, some(sources), cli.Printable(to)), err
+		return cli.Say(answer(res), "Moved %s to %s", some(sources), cli.Printable(to)), err
 	})
 }
+
+var sourcesAndDestination = cli.Arguments(2, maxBatch+1, "1 to 1000 sources and a destination")
 
 func restoreCommand(g *cli.Globals) *cobra.Command {
 	var version, id, to string
@@ -154,58 +151,8 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 	})
 	cmd.Flags().StringVar(&version, "version", "", "make this older version the current one")
 	cmd.Flags().StringVar(&id, "id", "", "the entry of the trash (default: the last one removed from PATH)")
-	cmd.Flags().StringVar(&to, "to", "", "where to put it (default: where it was)")
+	cmd.Flags().StringVar(&to, "to", "", "where to put it (default: the path that it was removed from)")
 	cmd.MarkFlagsMutuallyExclusive("version", "id")
 	cmd.MarkFlagsMutuallyExclusive("version", "to")
 	return cmd
-}
-
-// queued is the result of "drive tier".
-type queued struct {
-	Files int    `json:"files"`
-	Tier  string `json:"tier"`
-}
-
-func (q queued) Table(w io.Writer) {
-	fmt.Fprintf(w, "Moving %s to tier %s; acquired drive uploads lists the pending moves\n", cli.Count(q.Files, "file"), q.Tier)
-}
-
-func tierCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
-		Use: "tier PATH TIER", Short: "Move a file, or all files below a folder, to another storage tier", Args: cli.Arguments(2, 2, "PATH TIER"),
-		Long: `Reserves space in TIER for the current versions, which the cluster then copies in the background.
-The files stay readable meanwhile. Naming a file's present tier cancels its pending move.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				return moveToTier(ctx, c, args[0], args[1])
-			})
-		},
-	}
-}
-
-func moveToTier(ctx context.Context, c *client.Client, at, tier string) (queued, error) {
-	result := queued{Tier: tier}
-	var steps []*pb.FileStep
-	flush := func() (err error) {
-		if len(steps) > 0 {
-			_, err = op(ctx, c, steps...)
-		}
-		steps = nil
-		return err
-	}
-	for f, err := range drive.Below(ctx, c.Drive, at) {
-		if err == nil && len(steps) == maxBatch {
-			err = flush()
-		}
-		if err != nil {
-			return result, err
-		}
-		if f.Folder {
-			continue
-		}
-		if steps = append(steps, &pb.FileStep{Step: &pb.FileStep_Tier{Tier: &pb.SetFileTier{Path: f.Path, Tier: tier}}}); f.Tier != tier {
-			result.Files++
-		}
-	}
-	return result, flush()
 }

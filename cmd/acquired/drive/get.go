@@ -83,6 +83,9 @@ func (f *getFlags) get(ctx context.Context, cmd *cobra.Command, c *client.Client
 		err = cli.WithHint(err, "--force replaces local files")
 	case refused != nil && refused.Details["cold"] != "":
 		err = cli.WithHint(err, "--wait retrieves it, and waits")
+	case refused != nil && refused.Details["clash"] != "":
+		err = cli.WithHint(err, "a local file and directory cannot have the same name: rename one, or download it to another place")
+	case errors.Is(err, fault.Conflict): // repeating the command does not help
 	case summary.Files > 0 || errors.Is(err, fault.Unavailable) || ctx.Err() != nil:
 		err = cli.WithHint(err, "downloaded so far: %s; run the command again to resume", cli.Count(summary.Files, "file"))
 	}

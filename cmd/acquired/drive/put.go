@@ -8,7 +8,9 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -26,6 +28,7 @@ type putFlags struct {
 	transferFlags
 	onlyNew   bool
 	ifVersion string
+	exclude   []string
 }
 
 func putCommand(g *cli.Globals) *cobra.Command {
@@ -49,7 +52,16 @@ interrupted, run it again: it sends only what is missing. Symbolic links to file
 	f.register(g, cmd)
 	cmd.Flags().BoolVar(&f.onlyNew, "new", false, "refuse to replace a file")
 	cmd.Flags().StringVar(&f.ifVersion, "if-version", "", "refuse unless this is the file's current version")
+	cmd.Flags().StringArrayVar(&f.exclude, "exclude", nil, "inside directories, skip the names that match this pattern, such as '*.tmp'; can be repeated")
 	cmd.MarkFlagsMutuallyExclusive("new", "if-version")
+	cli.Check(cmd, func(*cobra.Command, []string) error {
+		for _, pattern := range f.exclude {
+			if _, err := path.Match(pattern, ""); err != nil || strings.Contains(pattern, "/") {
+				return cli.Usage("--exclude %q is not a pattern for a name: use *, ? and [a-z], and no slash", pattern)
+			}
+		}
+		return nil
+	})
 	return cmd
 }
 
@@ -69,7 +81,7 @@ func (f *putFlags) put(ctx context.Context, cmd *cobra.Command, c *client.Client
 	}
 	// The first walk finds the total, and anything that cannot be uploaded, before the first byte is sent.
 	var total, count uint64
-	if err := walkAll(roots, func(_ drive.Upload, size int64) bool { total, count = total+uint64(size), count+1; return true }); err != nil {
+	if err := f.walkAll(roots, func(_ drive.Upload, size int64) bool { total, count = total+uint64(size), count+1; return true }); err != nil {
 		return nil, &cli.UsageError{Err: err}
 	}
 	if f.ifVersion != "" && count != 1 {
@@ -77,7 +89,7 @@ func (f *putFlags) put(ctx context.Context, cmd *cobra.Command, c *client.Client
 	}
 	files, stop := f.start(cmd, c, total)
 	summary, err := files.Put(ctx, func(yield func(drive.Upload, error) bool) {
-		err := walkAll(roots, func(u drive.Upload, _ int64) bool {
+		err := f.walkAll(roots, func(u drive.Upload, _ int64) bool {
 			u.New, u.IfVersion = f.onlyNew, f.ifVersion
 			return yield(u, nil)
 		})
@@ -126,7 +138,7 @@ func rootsOf(stdin io.Reader, locals []string, to string, into bool) (roots []dr
 func child(folder, local string) (string, error) {
 	name := filepath.Base(local)
 	if !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
-		return "", fault.Invalid.New("the name of %q is not UTF-8 without control characters: rename it", local)
+		return "", fault.Invalid.New("the name of %q is not UTF-8 without control characters: rename it, or skip it with --exclude", local)
 	}
 	normal := norm.NFC.String(name)
 	if normal != name {
@@ -140,16 +152,23 @@ func child(folder, local string) (string, error) {
 
 // walkAll visits the files and the empty directories at and below the roots. It returns fs.SkipAll if
 // visit returns false.
-func walkAll(roots []drive.Upload, visit func(u drive.Upload, size int64) bool) error {
+func (f *putFlags) walkAll(roots []drive.Upload, visit func(u drive.Upload, size int64) bool) error {
 	for _, root := range roots {
-		if err := walk(root, true, visit); err != nil {
+		if err := f.walk(root, true, visit); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func walk(at drive.Upload, top bool, visit func(u drive.Upload, size int64) bool) error {
+func (f *putFlags) excludes(entry fs.DirEntry) bool {
+	return slices.ContainsFunc(f.exclude, func(pattern string) bool {
+		matches, _ := path.Match(pattern, entry.Name()) // the patterns have been checked
+		return matches
+	})
+}
+
+func (f *putFlags) walk(at drive.Upload, top bool, visit func(u drive.Upload, size int64) bool) error {
 	info, err := os.Stat(at.Source)
 	if err != nil {
 		return err
@@ -157,13 +176,14 @@ func walk(at drive.Upload, top bool, visit func(u drive.Upload, size int64) bool
 	size := info.Size()
 	if info.IsDir() {
 		if own, err := os.Lstat(at.Source); err == nil && !own.IsDir() && !top {
-			return fault.Invalid.New("%s is a symbolic link to a directory, which is not followed: upload it separately, or remove it", at.Source)
+			return fault.Invalid.New("%s is a symbolic link to a directory, which is not followed: skip it with --exclude, and upload it separately", at.Source)
 		}
 		entries, err := os.ReadDir(at.Source)
+		entries = slices.DeleteFunc(entries, f.excludes)
 		for i := 0; i < len(entries) && err == nil; i++ {
 			next := drive.Upload{Source: filepath.Join(at.Source, entries[i].Name())}
 			if next.Path, err = child(at.Path, next.Source); err == nil {
-				err = walk(next, false, visit)
+				err = f.walk(next, false, visit)
 			}
 		}
 		if err != nil || len(entries) > 0 {
@@ -171,7 +191,7 @@ func walk(at drive.Upload, top bool, visit func(u drive.Upload, size int64) bool
 		}
 		at.Source, size = "", 0
 	} else if !info.Mode().IsRegular() {
-		return fault.Invalid.New("%s is neither a regular file nor a directory", at.Source)
+		return fault.Invalid.New("%s is neither a regular file nor a directory: skip it with --exclude", at.Source)
 	}
 	if !visit(at, size) {
 		return fs.SkipAll

@@ -61,6 +61,8 @@ func TestDatasets(t *testing.T) {
 			s.check(s.upload(s.s3, "sky", name, []byte("content of "+name)))
 		}
 		answers := s.Run(s.putStore("lab", "--role-arn", store.Getenv("ROLE"))...)
+		s.wantRefused("store lab has no bucket typo", "drive", "place", sky, "--store", "lab", "--bucket", "typo")
+		s.wantRefused("may not Admin", "--as", tomas, "drive", "place", sky, "--store", "lab", "--bucket", "typo")
 		s.Run("drive", "place", sky, "--store", "lab", "--bucket", "sky", "--prefix", "survey/")
 		s.Run("drive", "place", patients, "--store", "lab", "--bucket", "sky", "--prefix", "é+x/")
 		// In SeaweedFS, a key that may write can copy any object.
@@ -166,7 +168,10 @@ func (s *site) testLostPermission() {
 
 	s.Run("acl", "grant", "/role/patient-data", tomas, "--end", "+10m")
 	s.wantRefused("drive sign", "--as", tomas, "drive", "lend", patients)
-	s.wantContains(s.Run("--as", tomas, "drive", "sign", patients, "c", "--lifetime", "1h"), "X-Amz-Expires=5")
+	output, err := s.Command(s.t.Context(), "--as", tomas, "drive", "sign", patients, "c", "--lifetime", "1h").CombinedOutput()
+	s.check(err)
+	s.wantContains(string(output), "X-Amz-Expires=5")
+	s.wantContains(string(output), "instead of 1h")
 }
 
 func (s *site) request(method, url, body string, header ...string) (status int, answer string) {

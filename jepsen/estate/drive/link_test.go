@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/server"
 )
 
 func TestLinks(t *testing.T) {
@@ -60,6 +61,54 @@ func TestDropLink(t *testing.T) {
 		equal(s.t, "files", len(files), 3)
 		equal(s.t, "author", files[0].By, "link#"+id)
 		s.wantContent(run7+"/in/a.pdf", []byte("node1"))
+	})
+}
+
+func TestUploadForm(t *testing.T) {
+	onFolder(t, 1, func(s *site) {
+		post := func(url, name, content string, wantStatus int) string {
+			body := "--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"" + name + "\"\r\n\r\n" + content + "\r\n--b--\r\n"
+			return s.http("POST", url, body, wantStatus, "Content-Type", "multipart/form-data; boundary=b").body
+		}
+		s.put(run7+"/in/earlier", []byte("x"))
+		must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(10))}}))
+		for permissions, want := range map[string][2]bool{"Read": {true, false}, "Write": {false, true}, "Read,Write": {true, true}} {
+			_, url := s.link(&pb.CreateShareRequest{Path: run7 + "/in", Permissions: strings.Split(permissions, ",")})
+			page := s.http("GET", url, "", 200, "Accept", "text/html").body
+			equal(s.t, permissions+": listing and form", [2]bool{strings.Contains(page, "earlier"), strings.Contains(page, "<form")}, want)
+			if !want[1] {
+				post(url, "a", "no", 403)
+			}
+		}
+		id, url := s.link(&pb.CreateShareRequest{Path: run7 + "/in", Permissions: []string{"Write"}})
+		equal(s.t, "confirmed", strings.Contains(post(url, "../<a>", "sent", 201), "Uploaded &lt;a&gt;."), true)
+		s.wantContent(run7+"/in/<a>", []byte("sent"))
+		equal(s.t, "explained", strings.Contains(post(url, "b", "too large", 422), "no space"), true)
+		post(url, "..", "x", 400)
+		s.http("GET", url+"earlier", "", 404, "Accept", "text/html")
+		must(s.mia.Drive.EndShare(s.t.Context(), &pb.EndShareRequest{Id: id}))
+		s.http("GET", url, "", 404, "Accept", "text/html")
+		post(url, "c", "x", 404)
+		equal(s.t, "files", len(must(s.mia.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7 + "/in"})).Files), 2)
+	})
+}
+
+func TestFilesHaveTheirOwnHost(t *testing.T) {
+	const console = "console.example.org"
+	onFolder(t, 1, func(s *site) {
+		s.put(run7+"/a.txt", []byte("a"))
+		_, link := s.link(&pb.CreateShareRequest{Path: run7 + "/a.txt"})
+		for _, url := range []string{link + "?x=1", s.sign(run7 + "/a.txt").Url} {
+			equal(s.t, "content", s.http("GET", url, "", 200).body, "a")
+			equal(s.t, "redirect", s.http("GET", url, "", 307, "Host", console).Header.Get("Location"), url)
+		}
+		for _, path := range []string{"/login", "/.well-known/acquired.json"} {
+			s.http("GET", "https://node1:7404"+path, "", 404)
+			s.http("GET", "https://node1:7404"+path, "", 200, "Host", console)
+		}
+		s.http("GET", "https://node1:7404/healthz", "", 200)
+	}, func(c *server.Config) {
+		c.HTTPS.URL, c.HTTPS.Files, c.HTTPS.TrustedProxies = "https://"+console, "node1:7404", []string{"192.0.2.1"}
 	})
 }
 

@@ -2,6 +2,10 @@ package drive
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -12,16 +16,19 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/minio/minio-go/v7/pkg/signer"
+
 	"acquired/client/drive"
 	"acquired/jepsen/estate"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-// front stands before a real store. It notes credentials of the cluster, and makes objects look
-// archived, because none of the test stores has an archive.
+// front stands before a real store. It notes credentials of the cluster, and can make the store look
+// full, or its objects archived, because none of the test stores has an archive.
 type front struct {
-	sawCredential, archived atomic.Bool
+	sawCredential, archived, full atomic.Bool
+	heads                         atomic.Int32
 }
 
 func (f *front) start(t *testing.T, store string) string {
@@ -29,6 +36,13 @@ func (f *front) start(t *testing.T, store string) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.Header.Get("Authorization"), "Bearer") {
 			f.sawCredential.Store(true)
+		}
+		if r.Method == http.MethodHead {
+			f.heads.Add(1)
+		}
+		if f.full.Load() && r.Method == http.MethodPut {
+			w.WriteHeader(http.StatusInsufficientStorage)
+			return
 		}
 		if r.URL.Query().Has("restore") {
 			f.archived.Store(false)
@@ -44,14 +58,18 @@ func (f *front) start(t *testing.T, store string) string {
 	return server.URL
 }
 
+func createBucket(t *testing.T, store *estate.Server, name string) {
+	create := store.Command("curl", "-fsS", "-X", "PUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+		"--user", store.Getenv("AWS_ACCESS_KEY_ID")+":"+store.Getenv("AWS_SECRET_ACCESS_KEY"), store.Getenv("S3")+"/"+name)
+	if output, err := create.CombinedOutput(); err != nil {
+		t.Fatalf("create bucket %s: %v\n%s", name, err, output)
+	}
+}
+
 func TestS3Store(t *testing.T) {
 	estate.EachStore(t, func(t *testing.T, _ string, store *estate.Server) {
 		key, secret := store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
-		create := store.Command("curl", "-fsS", "-X", "PUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", key+":"+secret,
-			"-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", store.Getenv("S3")+"/drives")
-		if output, err := create.CombinedOutput(); err != nil {
-			t.Fatalf("create the bucket: %v\n%s", err, output)
-		}
+		createBucket(t, store, "drives")
 		var f front
 		s := newSite(t, 1, &pb.PutStoreRequest{SecretAccessKey: secret, Store: &pb.StoreSettings{
 			Name: "main", Endpoint: f.start(t, store.Getenv("S3")), AccessKeyId: key, Bucket: "drives",
@@ -63,9 +81,85 @@ func TestS3Store(t *testing.T) {
 		}
 		s.verify()
 		equal(t, "the store saw a credential", f.sawCredential.Load(), false)
+		listedBatch(s, &f)
+		fullStore(s, &f)
 		coldFiles(s, &f)
+		laxStore(s, store)
 		directAndRelayed(s)
 	})
+}
+
+// listedBatch loses one upload of a batch that is large enough to be checked with a listing.
+func listedBatch(s *site, f *front) {
+	source, uploads := s.local([]byte("x")), make([]drive.Upload, 100)
+	for i := range uploads {
+		uploads[i] = drive.Upload{Source: source, Path: fmt.Sprint(run7, "/batch/", i)}
+	}
+	var sent atomic.Int32
+	defer s.interceptWith(func(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
+		if sent.Add(1) == 50 {
+			return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+		}
+		return send(req)
+	})()
+	f.heads.Store(0)
+	s.want("one is lost", errOf(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))), fault.Conflict, "incomplete")
+	equal(s.t, "the store was asked for most objects singly", f.heads.Load() > 50, false)
+	s.want("the folder", errOf(s.rosa.Drive.Stat(s.t.Context(), &pb.StatFileRequest{Path: run7 + "/batch"})), fault.NotFound)
+	equal(s.t, "files", must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))).Files, 100)
+	equal(s.t, "requests", sent.Load(), 101)
+}
+
+func fullStore(s *site, f *front) {
+	s.put(run7+"/kept", []byte("old"))
+	f.full.Store(true)
+	s.want("put", errOf(s.tryPut(s.rosa, run7+"/kept", s.local([]byte("new")))), fault.Exhausted, "no space")
+	s.wantContent(run7+"/kept", []byte("old"))
+	f.full.Store(false)
+	s.put(run7+"/kept", []byte("new"))
+	s.wantContent(run7+"/kept", []byte("new"))
+}
+
+// laxFront makes a store ignore the checksums of uploads and the session policies of keys: it removes them,
+// and signs the request again.
+func laxFront(t *testing.T, store *estate.Server) string {
+	target, key, secret := must(url.Parse(store.Getenv("S3"))), store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
+	server := httptest.NewServer(&httputil.ReverseProxy{Director: func(r *http.Request) {
+		r.URL.Scheme, r.URL.Host = target.Scheme, target.Host
+		switch query := r.URL.Query(); {
+		case r.Method == http.MethodPut:
+			maps.DeleteFunc(query, func(name string, _ []string) bool { return strings.HasPrefix(name, "X-Amz-") })
+			r.URL.RawQuery, r.Header = query.Encode(), http.Header{"X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}
+			*r = *signer.SignV4(*r, key, secret, "", "us-east-1")
+		case r.Method == http.MethodPost && r.URL.Path == "/":
+			form := must(url.ParseQuery(string(must(io.ReadAll(r.Body)))))
+			form.Del("Policy")
+			body := form.Encode()
+			r.Body, r.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))
+			r.Header = http.Header{"Content-Type": r.Header["Content-Type"], "X-Amz-Content-Sha256": {fmt.Sprintf("%x", sha256.Sum256([]byte(body)))}}
+			*r = *signer.SignV4STS(*r, key, secret, "us-east-1")
+		}
+	}})
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func laxStore(s *site, store *estate.Server) {
+	const at, dataset = "/drive/physics/lax", "/data/sky"
+	ctx, admin := s.t.Context(), s.Operator()
+	createBucket(s.t, store, "lax")
+	put := must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{SecretAccessKey: store.Getenv("AWS_SECRET_ACCESS_KEY"), Store: &pb.StoreSettings{
+		Name: "lax", Endpoint: laxFront(s.t, store), AccessKeyId: store.Getenv("AWS_ACCESS_KEY_ID"), RoleArn: store.Getenv("ROLE"), Bucket: "lax", Prefix: "drives/",
+	}}))
+	equal(s.t, "direct uploads", put.Features.DirectUploads, false)
+	must(s.mia.Drive.Create(ctx, &pb.CreateDriveRequest{Path: at, Tier: "lax"}))
+	onlySignedBytes(s, at+"/")
+
+	s.Make(dataset)
+	must(admin.Bucket.Place(ctx, &pb.PlaceDatasetRequest{Path: dataset, Store: "lax", Bucket: "lax", Prefix: "survey/"}))
+	s.want("lend", errOf(admin.Bucket.Lend(ctx, &pb.LendRequest{Path: dataset})), fault.Conflict, "drive sign")
+	equal(s.t, "loans", len(must(admin.Bucket.Lent(ctx, &pb.LentRequest{Path: dataset})).Loans), 0)
+	s.http("GET", must(admin.Bucket.SignObjects(ctx, &pb.SignObjectsRequest{Path: dataset, Names: []string{"missing"}})).Urls[0], "", 404)
 }
 
 func coldFiles(s *site, f *front) {

@@ -46,16 +46,19 @@ type site struct {
 type interceptor func(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error)
 
 // onFolder runs a test in virtual time, with a folder store that all nodes share.
-func onFolder(t *testing.T, nodes int, test func(*site)) {
+func onFolder(t *testing.T, nodes int, test func(*site), configure ...func(*server.Config)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(newSite(t, nodes, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}}))
+		test(newSite(t, nodes, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}}, configure...))
 	})
 }
 
-func newSite(t *testing.T, nodes int, store *pb.PutStoreRequest) *site {
+func newSite(t *testing.T, nodes int, store *pb.PutStoreRequest, configure ...func(*server.Config)) *site {
 	s := &site{t: t, folder: t.TempDir()}
 	s.Cluster = servertest.Start(t, servertest.Options{Nodes: nodes, Configure: func(c *server.Config) {
 		c.FilesFolder, c.HTTPS = s.folder, &server.HTTPSConfig{Listen: c.Node + ":7404"}
+		for _, change := range configure {
+			change(c)
+		}
 	}})
 	s.transport = &http.Transport{TLSClientConfig: s.nodeTLS(), DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if host, _, _ := net.SplitHostPort(address); strings.HasPrefix(host, "node") {
@@ -173,10 +176,10 @@ type response struct {
 func (s *site) http(method, url, body string, wantStatus int, headers ...string) response {
 	s.t.Helper()
 	req := must(http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body)))
-	req.Close = true // the transport does not repeat a PUT on a connection that the server has just closed
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}
+	req.Host = req.Header.Get("Host")
 	res := must(s.transport.RoundTrip(req))
 	defer res.Body.Close()
 	got := response{res, string(must(io.ReadAll(res.Body)))}

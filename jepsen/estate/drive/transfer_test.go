@@ -19,6 +19,7 @@ import (
 	"acquired/client/drive"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server"
 )
 
 // storeTests hold for every kind of store. Each uses its own folder of the drive.
@@ -138,7 +139,7 @@ func filesOverHTTP(s *site, at string) {
 	s.http("GET", url+"a.txt", "", 404, "Authorization", "Bearer "+s.Credential("/user/bo").Token)
 	s.http("DELETE", url+"a.txt", "", 204, "Authorization", token)
 	equal(s.t, "listing", s.http("GET", url, "", 200, "Authorization", token).body, "{\"files\":[]}\n")
-	equal(s.t, "space of failed uploads", must(s.rosa.Drive.Describe(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePathRequest{Path: run7})).UploadBytes, 0)
+	equal(s.t, "space of failed uploads", s.uploadBytes(), 0)
 }
 
 func TestFileChangesDuringUpload(t *testing.T) {
@@ -152,6 +153,47 @@ func TestFileChangesDuringUpload(t *testing.T) {
 		})
 		_, err := drive.New(s.rosa.Drive, drive.Options{Transport: s, Parallel: 1}).Put(s.t.Context(), drive.Each(drive.Upload{Source: source, Path: run7 + "/f"}))
 		s.want("put", err, fault.Conflict, "changed while")
+		equal(s.t, "reserved bytes", s.uploadBytes(), 0)
+	})
+}
+
+func (s *site) uploadBytes() uint64 {
+	return must(s.Operator().Drive.Describe(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePathRequest{Path: run7})).UploadBytes
+}
+
+func TestRefusedPutReservesNothing(t *testing.T) {
+	onFolder(t, 1, func(s *site) {
+		stale := s.put(run7+"/f", []byte("1"))
+		s.put(run7+"/f", []byte("2"))
+		for kind, u := range map[fault.Kind]drive.Upload{fault.Exists: {New: true}, fault.Conflict: {IfVersion: stale}} {
+			u.Source, u.Path = s.local([]byte("3")), run7+"/f"
+			s.want("put", errOf(s.files(s.rosa).Put(s.t.Context(), drive.Each(u))), kind)
+			equal(s.t, "reserved bytes", s.uploadBytes(), 0)
+		}
+	})
+}
+
+func TestUploadIsSweptAfterWriteIsLost(t *testing.T) {
+	var ahead atomic.Int64
+	onFolder(t, 1, func(s *site) {
+		s.interceptWith(func(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
+			defer s.Clause(run7, "Write", "/role/nobody")
+			return send(req)
+		})
+		s.want("put", errOf(s.tryPut(s.rosa, run7+"/f", s.local([]byte("x")))), fault.Denied)
+		equal(s.t, "files", len(must(s.rosa.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7})).Files), 0)
+		after := func(days time.Duration) (reserved uint64, objects int) {
+			s.StopNode("node1") // a running node distrusts a clock that jumps
+			ahead.Add(int64(days * 24 * time.Hour))
+			s.StartNode("node1")
+			time.Sleep(time.Minute)
+			return s.uploadBytes(), len(must(filepath.Glob(filepath.Join(s.folder, "local/o/*/???????"))))
+		}
+		equal(s.t, "reserved bytes and objects after 6 days", fmt.Sprint(after(6)), "1 1")
+		equal(s.t, "when the upload has expired", fmt.Sprint(after(1)), "0 1")
+		equal(s.t, "after the grace period", fmt.Sprint(after(14)), "0 0")
+	}, func(c *server.Config) {
+		c.Clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	})
 }
 

@@ -98,6 +98,19 @@ func (s *S3) ProbeService(ctx context.Context, found *pb.StoreFeatures) error {
 	return nil
 }
 
+// CheckBucket returns a conflict if the bucket does not exist. It accepts a bucket that the store's key may
+// not see, because the role that keys are lent from may have other permissions.
+func (s *S3) CheckBucket(ctx context.Context) error {
+	exists, err := s.core.BucketExists(ctx, s.config.Bucket)
+	switch {
+	case minio.ToErrorResponse(err).StatusCode == http.StatusForbidden:
+		return nil
+	case err == nil && !exists:
+		return s.errNoBucket()
+	}
+	return s.translate("", err)
+}
+
 // ProbeBucket checks that the bucket is private, has the storage classes and encrypts as configured. It
 // finds out whether clients can be trusted with presigned uploads.
 func (s *S3) ProbeBucket(ctx context.Context, classes []string, found *pb.StoreFeatures) (err error) {

@@ -273,6 +273,10 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
+func (s *S3) errNoBucket() error {
+	return fault.Conflict.New("store %s has no bucket %s", s.config.Name, s.config.Bucket)
+}
+
 // translate turns an error of the library into a fault. It leaves out the store's own message, which may
 // quote the request.
 func (s *S3) translate(key string, err error) error {
@@ -289,7 +293,7 @@ func (s *S3) translate(key string, err error) error {
 	case code == "NoSuchKey", code == "NoSuchUpload":
 		return notFound(s.config.Name, key)
 	case code == "NoSuchBucket":
-		return fault.Conflict.New("store %s has no bucket %s", s.config.Name, s.config.Bucket)
+		return s.errNoBucket()
 	case slices.Contains([]string{"BadDigest", "InvalidDigest", "XAmzContentSHA256Mismatch"}, code):
 		return errChecksum
 	case slices.Contains([]string{"IncompleteBody", "InvalidPart", "InvalidRange", "EntityTooSmall", "EntityTooLarge"}, code):

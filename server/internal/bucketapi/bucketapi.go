@@ -31,6 +31,7 @@ func New(server *rpc.Server, keyring *secrets.Keyring, registry *stores.Registry
 	a := &api{server: server, keyring: keyring, stores: registry, upkeep: keeper}
 	return rpc.Service{
 		Register: func(to grpc.ServiceRegistrar) { pb.RegisterBucketServer(to, a) },
+		Guards:   map[string]rpc.Guard{bucket.Place.Name: a.checkBucketExists},
 		Lead:     func() func(context.Context) { return a.keepSeed },
 	}
 }

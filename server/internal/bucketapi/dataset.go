@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/path"
@@ -27,6 +29,27 @@ const (
 
 	useURLs = "use presigned URLs instead (`acquired drive sign`)"
 )
+
+// checkBucketExists refuses to place a dataset in a bucket that the store does not have. It contacts the
+// store only for storage admins, and leaves all other refusals to the command.
+func (a *api) checkBucketExists(ctx context.Context, m proto.Message) error {
+	req := m.(*pb.PlaceDatasetRequest)
+	v, err := a.server.LatestView(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return err
+	}
+	var opened *stores.Opened
+	if record, ok := bucket.StoreNamed(v, req.Store); ok && !record.Folder && bucket.RequireAdmin(v) == nil {
+		opened, err = a.stores.Open(v, record)
+	}
+	v.Close()
+	if opened == nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, stores.Timeout)
+	defer cancel()
+	return stores.Down(req.Store, opened.S3.At(req.Bucket, req.Prefix).CheckBucket(ctx))
+}
 
 // dataset is a placed dataset that the caller may use.
 type dataset struct {

@@ -24,7 +24,7 @@ type handler func(http.ResponseWriter, *http.Request) error
 
 func (serve handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", "sandbox allow-downloads; default-src 'none'; style-src 'unsafe-inline'")
+	h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex")
@@ -81,7 +81,7 @@ func (a *API) getFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient
 		if err != nil {
 			return err
 		}
-		return writeListing(w, r, file, page)
+		return writeListing(w, r, file, page, false)
 	case r.Method == http.MethodHead:
 		writeHead(w, file)
 		return nil

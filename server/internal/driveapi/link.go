@@ -7,6 +7,7 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -17,7 +18,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/call"
+	"acquired/server/internal/formfile"
 	"acquired/server/internal/stores"
+	"acquired/server/rest"
 )
 
 const linkPrefix = "/s/"
@@ -54,7 +57,7 @@ var errNoLink = fault.NotFound.New("there is nothing at this address")
 func (a *API) Links() http.Handler { return handler(a.serveLink) }
 
 func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
-	token, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, linkPrefix), "/")
+	token, below, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, linkPrefix), "/")
 	var l drive.Link
 	err := a.inLatest(r.Context(), func(v *command.Reading) (err error) {
 		l, err = a.checkToken(v, token)
@@ -65,17 +68,19 @@ func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
 	}
 	target := l.Root() // the name after a link to a file is decoration, so renaming does not break it
 	if l.File == "" {
-		target += "/" + rest
+		target += "/" + below
 	}
 	switch r.Method {
 	case http.MethodGet, http.MethodHead:
 		err = a.getByLink(w, r, l, target)
 	case http.MethodPut:
 		err = a.putByLink(w, r, l, target)
+	case http.MethodPost:
+		err = a.postByLink(w, r, l, target)
 	default:
-		return refuseMethod(w, "GET, HEAD, PUT")
+		return refuseMethod(w, "GET, HEAD, PUT, POST")
 	}
-	if errors.Is(err, fault.NotFound) || r.Method != http.MethodPut && (errors.Is(err, fault.Invalid) || errors.Is(err, fault.Denied)) {
+	if reads := r.Method == http.MethodGet || r.Method == http.MethodHead; errors.Is(err, fault.NotFound) || reads && (errors.Is(err, fault.Invalid) || errors.Is(err, fault.Denied)) {
 		return errNoLink
 	}
 	return err
@@ -121,12 +126,17 @@ func (a *API) getByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 	var respond func() error
 	err := a.asLink(r.Context(), l, func(v *command.Reading, access *drive.Access) error {
 		file, err := access.Stat(&pb.StatFileRequest{Path: target})
+		_, writable := access.UploadTier(target)
+		if errors.Is(err, fault.Denied) && writable && target == l.Root()+"/" && wantsHTML(r) {
+			respond = func() error { return writePage(w, http.StatusOK, page{Form: true}) }
+			return nil
+		}
 		if err != nil {
 			return err
 		}
 		if file.Folder {
-			page, err := access.List(listRequest(r, target))
-			respond = func() error { return writeListing(w, r, file, page) }
+			files, err := access.List(listRequest(r, target))
+			respond = func() error { return writeListing(w, r, file, files, writable) }
 			return err
 		}
 		c, err := access.Content(&pb.StatFileRequest{Path: target})
@@ -174,9 +184,40 @@ func (a *API) putByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 		return fault.Invalid.New("a PUT through a link cannot be conditional")
 	}
 	asked, err := newUpload(r, target)
+	if err == nil {
+		err = a.uploadByLink(w, r, l, asked)
+	}
+	if err == nil {
+		w.WriteHeader(http.StatusCreated)
+	}
+	return err
+}
+
+// postByLink receives the upload form of a folder, and answers with that form again.
+func (a *API) postByLink(w http.ResponseWriter, r *http.Request, l drive.Link, folder string) error {
+	if l.File != "" {
+		return fault.Invalid.New("a form can only upload to a folder: replace a file with PUT")
+	}
+	name, size, content, err := formfile.Open(r)
 	if err != nil {
 		return err
 	}
+	r.Body, r.ContentLength = io.NopCloser(content), size
+	asked, err := newUpload(r, strings.TrimSuffix(folder, "/")+"/"+name)
+	if err == nil {
+		err = a.uploadByLink(w, r, l, asked)
+	}
+	switch kind := fault.KindOf(err); {
+	case err == nil:
+		return writePage(w, http.StatusCreated, page{Form: true, Message: "Uploaded " + name + "."})
+	case kind == fault.Invalid, kind == fault.Insufficient, kind == fault.Exhausted:
+		return writePage(w, rest.Status(err), page{Form: true, Message: "Not uploaded: " + err.Error() + "."})
+	}
+	return err
+}
+
+// uploadByLink stores the body of r. It uses w only for deadlines.
+func (a *API) uploadByLink(w http.ResponseWriter, r *http.Request, l drive.Link, asked *pb.NewUpload) error {
 	nonce := []byte(rand.Text())
 	propose := func(ctx context.Context, req *statev1.LinkUploadRequest) error {
 		req.Share, req.SecretUnixNanos, req.Nonce = l.ID.String(), l.Secret, nonce
@@ -185,7 +226,7 @@ func (a *API) putByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 	if err := propose(r.Context(), &statev1.LinkUploadRequest{Stage: &statev1.LinkUploadRequest_Begin{Begin: asked}}); err != nil {
 		return err
 	}
-	err = a.receive(w, r, func(v *command.Reading) (drive.Upload, bool) { return drive.FindLinkUpload(v, nonce) })
+	err := a.receive(w, r, func(v *command.Reading) (drive.Upload, bool) { return drive.FindLinkUpload(v, nonce) })
 	if err == nil {
 		err = propose(r.Context(), &statev1.LinkUploadRequest{Stage: &statev1.LinkUploadRequest_Commit{Commit: true}})
 	}
@@ -193,10 +234,8 @@ func (a *API) putByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 		ctx, cancel := cleanupContext(r)
 		defer cancel()
 		_ = propose(ctx, &statev1.LinkUploadRequest{Stage: &statev1.LinkUploadRequest_Commit{}}) // or else it expires
-		return err
 	}
-	w.WriteHeader(http.StatusCreated)
-	return nil
+	return err
 }
 
 // hideDrive replaces the refusals that name the drive, its project or its quotas.

@@ -28,37 +28,57 @@ type listed struct {
 	URL    string `json:"url"`
 }
 
-var listingPage = template.Must(template.New("").Parse(`<!doctype html>
+// page is what a browser sees of a folder. A link that only accepts files has no Listing.
+type page struct {
+	Listing *listing
+	Form    bool
+	Message string
+}
+
+var pageTemplate = template.Must(template.New("").Parse(`<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>Files</title>
 <style>body { font-family: system-ui, sans-serif; margin: 2em } th, td { padding: .2em 1em .2em 0; text-align: left } td + td { text-align: right }</style>
 <h1>Files</h1>
-{{if .Files}}<table>
+{{with .Message}}<p role="status">{{.}} <a href="">Back</a></p>
+{{end}}{{if .Form}}<form method="post" enctype="multipart/form-data">
+<p><label>Add a file <input type="file" name="file" required></label> <button>Upload</button></p>
+</form>
+{{end}}{{with .Listing}}{{if .Files}}<table>
 <tr><th>Name</th><th>Bytes</th></tr>
 {{range .Files}}<tr><td><a href="{{.URL}}">{{.Name}}</a></td><td>{{.Size}}</td></tr>
 {{end}}</table>
 {{else}}<p>This folder is empty.</p>
 {{end}}{{with .Cursor}}<p><a href="?cursor={{.}}">Next page</a></p>
-{{end}}</html>
+{{end}}{{end}}</html>
 `))
 
-// writeListing sends a page to browsers, and JSON to all others.
-func writeListing(w http.ResponseWriter, r *http.Request, folder *pb.DriveFile, page *pb.ListFilesResponse) error {
-	l, base := listing{Files: []listed{}, Cursor: page.Cursor}, strings.TrimSuffix(r.URL.EscapedPath(), "/")+"/"
-	for _, f := range page.Files {
+func wantsHTML(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), "text/html") }
+
+func writePage(w http.ResponseWriter, status int, p page) error {
+	h := w.Header()
+	h.Set("Content-Security-Policy", "sandbox allow-downloads allow-forms; default-src 'none'; style-src 'unsafe-inline'")
+	h.Set("Content-Type", "text/html; charset=utf-8")
+	h.Set("Vary", "Accept")
+	w.WriteHeader(status)
+	_ = pageTemplate.Execute(w, p) // fails only if the client has gone
+	return nil
+}
+
+// writeListing sends a page to browsers, with an upload form if form is set, and JSON to all others.
+func writeListing(w http.ResponseWriter, r *http.Request, folder *pb.DriveFile, files *pb.ListFilesResponse, form bool) error {
+	l, base := listing{Files: []listed{}, Cursor: files.Cursor}, strings.TrimSuffix(r.URL.EscapedPath(), "/")+"/"
+	for _, f := range files.Files {
 		name := strings.TrimPrefix(f.Path, folder.Path)
 		l.Files = append(l.Files, listed{name, f.Size, f.Sha256, base + strings.ReplaceAll(url.PathEscape(name), "%2F", "/")})
 	}
-	w.Header().Set("Vary", "Accept")
-	// Writing fails only if the client has gone.
-	if strings.Contains(r.Header.Get("Accept"), "text/html") {
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		_ = listingPage.Execute(w, l)
-	} else {
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(l)
+	if wantsHTML(r) {
+		return writePage(w, http.StatusOK, page{Listing: &l, Form: form})
 	}
+	w.Header().Set("Vary", "Accept")
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(l) // fails only if the client has gone
 	return nil
 }

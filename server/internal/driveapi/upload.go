@@ -203,9 +203,9 @@ func (a *API) completeUploads(ctx context.Context, steps []*pb.FileStep) error {
 		return err
 	}
 	defer v.Close()
-	access, open, arrived := drive.AccessOf(v), a.tiers(v), make([]*statev1.ArrivedUpload, len(steps))
-	var tasks []func() error
-	for i, step := range steps {
+	access, open := drive.AccessOf(v), a.tiers(v)
+	pending := make(map[*stores.Tier][]*drive.Upload)
+	for _, step := range steps {
 		u, _, err := access.Upload(step.GetPut().GetUpload(), step.GetPut().GetPath())
 		if err != nil || u.Arrived || u.SHA256 == nil {
 			continue // the command refuses it, or has stored its response
@@ -214,19 +214,57 @@ func (a *API) completeUploads(ctx context.Context, steps []*pb.FileStep) error {
 		if err != nil {
 			return err
 		}
-		tasks = append(tasks, func() error {
-			complete, err := completeUpload(ctx, tier, &u)
-			if complete {
-				arrived[i] = &statev1.ArrivedUpload{Upload: u.ID.String()}
+		pending[tier] = append(pending[tier], &u)
+	}
+	var tasks []func() error
+	for tier, uploads := range pending {
+		findByListing(ctx, tier, uploads)
+		for _, u := range uploads {
+			if !u.Arrived {
+				tasks = append(tasks, func() (err error) {
+					u.Arrived, err = completeUpload(ctx, tier, u)
+					return err
+				})
 			}
-			return err
-		})
+		}
 	}
 	err = inParallel(tasks)
-	if arrived = slices.DeleteFunc(arrived, func(u *statev1.ArrivedUpload) bool { return u == nil }); len(arrived) > 0 {
-		err = cmp.Or(err, a.server.ProposeSystem(drive.Arrived.Name, &statev1.UploadsArrivedRequest{Uploads: arrived}))
+	arrived := &statev1.UploadsArrivedRequest{}
+	for _, uploads := range pending {
+		for _, u := range uploads {
+			if u.Arrived {
+				arrived.Uploads = append(arrived.Uploads, &statev1.ArrivedUpload{Upload: u.ID.String()})
+			}
+		}
+	}
+	if len(arrived.Uploads) > 0 {
+		err = cmp.Or(err, a.server.ProposeSystem(drive.Arrived.Name, arrived))
 	}
 	return err
+}
+
+// minListed is the number of uploads from which listing a bucket is faster than asking for each object.
+const minListed = 100
+
+// findByListing sets Arrived in the uploads that one page of a listing shows. The objects of a batch have
+// consecutive numbers, so that is usually all of them. The caller asks for the others, also after an error.
+func findByListing(ctx context.Context, tier *stores.Tier, uploads []*drive.Upload) {
+	if tier.S3 == nil || len(uploads) < minListed {
+		return
+	}
+	byKey, first := make(map[string]*drive.Upload), uploads[0].Object
+	for _, u := range uploads {
+		byKey[drive.ObjectKey(u.Object)], first = u, min(first, u.Object)
+	}
+	left := len(uploads)
+	for object, err := range tier.List(ctx, drive.ObjectPrefix, drive.ObjectKey(first-1)) {
+		if u := byKey[object.Key]; u != nil {
+			u.Arrived = uint64(object.Size) == u.Size
+		}
+		if left--; left == 0 || err != nil {
+			return
+		}
+	}
 }
 
 // completeUpload joins the parts if they are all there, and reports whether the store has the object.

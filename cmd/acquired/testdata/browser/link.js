@@ -1,6 +1,7 @@
 // node link.js START
 //
 // Opens public links in a browser: a picture is shown, and pages with scripts are saved instead.
+// A drop link takes a file through its form.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -28,6 +29,12 @@ await withPage({}, async (page) => {
   await page.goto(drive(['link', '/drive/demo/run7']));
   const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'a.svg' }).click()]);
   assert.equal(download.suggestedFilename(), 'a.svg');
+
+  await page.goto(drive(['link', '/drive/demo/run7', '--drop']));
+  await page.getByLabel('Add a file').setInputFiles({ name: 'essay.txt', mimeType: 'text/plain', buffer: Buffer.from('my essay') });
+  await page.getByRole('button', { name: 'Upload' }).click();
+  await page.getByText('Uploaded essay.txt.').waitFor();
+  assert.equal(drive(['get', '/drive/demo/run7/essay.txt', '-']), 'my essay');
 
   await page.goto(process.argv[2]);
   assert.equal(await page.evaluate(() => localStorage.getItem('ran')), null);
