@@ -252,10 +252,10 @@ var clientLog = []step{
 	putClient("/workload/wiki"),
 	putClient("/workload/old"),
 	{identity.RemoveClient.Name, &pb.RemoveClientRequest{Id: "/workload/old"}},
-	startGrant("a"),
+	startGrant("a", 0),
 	{identity.EndGrant.Name, &statev1.EndGrantRequest{Id: "a", Reason: "logout"}},
 	{identity.RevokeConsent.Name, &pb.RevokeConsentRequest{Client: "/workload/wiki", Principal: "/user/ada"}},
-	startGrant("b"),
+	startGrant("b", 1),
 	{identity.RefreshGrant.Name, &statev1.RefreshGrantRequest{Id: "b"}},
 	{identity.SpendAssertion.Name, &statev1.SpendAssertionRequest{Digest: "digest", ExpiresUnixNanos: 1000}},
 	{identity.PutIDTokenKey.Name, &statev1.PutIDTokenKeyRequest{SigningKey: "key", Seed: 1, Sealed: []byte("sealed")}},
@@ -266,9 +266,10 @@ func putClient(id string) step {
 }
 
 // startGrant names ada and the wiki by their place among the nodes that entry 2 of clientLog creates.
-func startGrant(id string) step {
+func startGrant(id string, revocations uint64) step {
 	return step{identity.StartGrant.Name, &statev1.StartGrantRequest{
-		Id: id, Principal: "/user/ada", Born: 2<<20 | 2, ClientBorn: 2<<20 | 4, ClientGeneration: 2, Scopes: []string{"openid"}, ExpiresUnixNanos: 1000,
+		Id: id, Principal: "/user/ada", Born: 2<<20 | 2, ClientBorn: 2<<20 | 4, ClientGeneration: 5, Scopes: []string{"openid"}, ExpiresUnixNanos: 1000,
+		Revocations: revocations,
 	}}
 }
 
@@ -346,7 +347,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"keys", "2038b2f92a08e5a9cacdce9566017d34b46ec15040ece91f75705fcad8459129", command.Caller{Principal: command.System}, keysLog},
 		{"passwords", "1522cc25140efa8191f36e524ae1e757aa69b3bf9ba42e27355f1e2e5c4678bc", command.Caller{Principal: command.System}, passwordLog},
 		{"lockouts", "dd579537710ce67f68897d6d06cc92a896c24c63a8fe431308e006016a4f6778", command.Caller{Principal: command.System}, lockoutLog},
-		{"clients", "ae63286acb4191490c7eb9cb5a0c1d86254bdad23321e4c0539f7e7c6fc93d8f", command.Caller{Principal: command.System}, clientLog},
+		{"clients", "2a98fac8fe549a9a795ff218d05cf963f47714a43152d89cb2abe1f576a0e332", command.Caller{Principal: command.System}, clientLog},
 		{"approvals", "60ee8c7a0f381302d5d38d1d7e1e04c7f82d6b12d3d9e956ce8a0a5b3593cf95", command.Caller{Principal: command.System}, approvalLog},
 		{"projects", "5faf475d2bdd5763b8ca21147c4cc712461de5c1d644306c4fcf00d0f50ce0ea", command.Caller{Principal: command.System}, projectLog},
 		{"claims", "3a4dac74e3610ba14917a3291865530cfad511bff08070e33630079f5ef77c78", command.Caller{Principal: command.System}, claimLog},

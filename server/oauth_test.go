@@ -231,6 +231,27 @@ func TestOpenIDRevocation(t *testing.T) {
 	})
 }
 
+func TestOpenIDRevokingAnApplicationVoidsItsCodes(t *testing.T) {
+	testProvider(t, func(t *testing.T, s *openIDSite) {
+		a := s.register(&pb.ClientSettings{Id: wiki, Device: true})
+		approve := func() (poll func() reply) {
+			begun := s.tokens(a.post("/oauth/device"))
+			s.user.send("/device", url.Values{"code": {begun.UserCode}, "answer": {"approve"}})
+			return func() reply {
+				return a.post("/oauth/token", "grant_type", "urn:ietf:params:oauth:grant-type:device_code", "device_code", begun.DeviceCode)
+			}
+		}
+		a.session()
+		code, poll := a.code(), approve()
+		s.user.send("/me/consents", url.Values{"client": {a.id}})
+		s.want("the consent is asked again", s.user.send(a.request(), nil), 200, "Allow")
+		a.session()
+		s.want("an earlier code", a.redeem(code), 400, "invalid_grant")
+		s.want("an earlier device code", poll(), 400, "invalid_grant")
+		s.tokens(approve()())
+	})
+}
+
 func TestOpenIDIntrospectionAndLogout(t *testing.T) {
 	testProvider(t, func(t *testing.T, s *openIDSite) {
 		a := s.register(&pb.ClientSettings{Id: wiki, LogoutRedirects: []string{"https://wiki.test/bye"}})

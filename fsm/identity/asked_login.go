@@ -43,6 +43,8 @@ type AskedLogin struct {
 	// Client is the OpenID client that asks, if any. It gets a grant with the Scopes instead of a credential.
 	Client string
 	Scopes []string
+	// Revocations is Client.Revocations at the approval.
+	Revocations uint64
 }
 
 func (a *AskedLogin) fields(f kv.Fields) kv.Fields {
@@ -53,7 +55,7 @@ func (a *AskedLogin) fields(f kv.Fields) kv.Fields {
 	if f = f.Int(&a.Expires).Text(&a.Origin); f.End(a.Client == "") {
 		return f
 	}
-	return f.Text(&a.Client).Texts(&a.Scopes, MaxScopes)
+	return f.Text(&a.Client).Texts(&a.Scopes, MaxScopes).Uint(&a.Revocations)
 }
 
 // Limits of logins that are asked for.
@@ -139,6 +141,9 @@ func answerLogin(tx *command.Tx, req *pb.AnswerLoginRequest) (*pb.AnswerLoginRes
 		}
 		if slices.Contains(a.Scopes, ScopeOffline) {
 			a.Expires = GrantLimit(&tx.Caller, tx.Time)
+		}
+		if c, ok := RegisteredClient(tx, a.Client); ok {
+			a.Revocations = c.Revocations(tx, a.Born)
 		}
 	}
 	askedLogins.Put(tx.Tx, a)

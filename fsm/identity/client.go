@@ -30,10 +30,10 @@ const (
 type Client struct {
 	// Workload has the current path, which is the client's id.
 	Workload tree.Ref
-	// Generation is the log time at which its secret was set. Nodes derive the secret from it, and
-	// grants of other generations are revoked.
+	// Generation grows whenever the secret is set. Nodes derive the secret from it, and grants of
+	// other generations are revoked.
 	Generation int64
-	// SecretIndex is the log index at which that happened.
+	// SecretIndex is the log index at which the secret was set.
 	SecretIndex uint64
 
 	Redirects, LogoutRedirects   []string
@@ -41,7 +41,7 @@ type Client struct {
 	Trusted, Public, Device, API bool
 	Keys, Algorithm              string
 
-	// registered is the log time at which the workload became a client. Consents belong to that.
+	// registered tells this registration of the workload from others. Consents belong to one.
 	registered int64
 	// epoch is the workload's. Revoking the workload therefore revokes the secret.
 	epoch uint64
@@ -165,14 +165,16 @@ func putClient(tx *command.Tx, req *pb.PutClientRequest) (*pb.PutClientResponse,
 	c.Workload, c.epoch = tree.RefTo(tx, p), recordOf(tx, p).epoch
 	old, exists := clientBorn(tx, c.Workload.Born)
 	c.registered, c.Generation, c.SecretIndex = old.registered, old.Generation, old.SecretIndex
+	// Log time can stand still between entries, and indexes can repeat after a restore. Their sum does neither.
+	unique := tx.Time + int64(tx.Index)
 	if !exists {
 		if len(AllClients(tx)) >= maxClients {
 			return nil, fault.Exhausted.New("there are %d clients, which is the limit", maxClients)
 		}
-		c.registered = tx.Time
+		c.registered = unique
 	}
 	if !exists || req.NewSecret || c.epoch != old.epoch || c.Public != old.Public || c.HasSecret() != old.HasSecret() {
-		c.Generation, c.SecretIndex = max(tx.Time, old.Generation+1), tx.Index
+		c.Generation, c.SecretIndex = max(unique, old.Generation+1), tx.Index
 	}
 	clients.Put(tx.Tx, c)
 	return &pb.PutClientResponse{ClientId: string(p), Index: tx.Index}, nil

@@ -25,12 +25,15 @@ type consent struct {
 	clientBorn uint64
 	// registered tells this client from an earlier registration of its workload.
 	registered int64
-	scopes     []string
-	lastLogin  int64
+	// scopes is empty if the consent was revoked.
+	scopes    []string
+	lastLogin int64
+	// revocations counts the times that happened. Codes carry the count, so a revocation voids them.
+	revocations uint64
 }
 
 func (c *consent) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&c.clientBorn).Int(&c.registered, &c.lastLogin).Texts(&c.scopes, MaxScopes)
+	return f.Uint(&c.clientBorn, &c.revocations).Int(&c.registered, &c.lastLogin).Texts(&c.scopes, MaxScopes)
 }
 
 // consentList has the consents of one principal.
@@ -56,21 +59,37 @@ func consentsOf(r kv.Reader, born uint64) []consent {
 
 func (c *Client) isSubjectOf(one consent) bool { return one.clientBorn == c.Workload.Born }
 
-// HasConsent reports whether the principal has allowed the client all the scopes before.
-func (c *Client) HasConsent(r kv.Reader, born uint64, scopes []string) bool {
+// consentOf returns a principal's consent to the client. It has no scopes if there is none.
+func (c *Client) consentOf(r kv.Reader, born uint64) consent {
 	all := consentsOf(r, born)
-	i := slices.IndexFunc(all, c.isSubjectOf)
-	return i >= 0 && !slices.ContainsFunc(scopes, func(s string) bool { return !slices.Contains(all[i].scopes, s) })
+	if i := slices.IndexFunc(all, c.isSubjectOf); i >= 0 {
+		return all[i]
+	}
+	return consent{clientBorn: c.Workload.Born, registered: c.registered}
 }
 
-func recordConsent(tx *command.Tx, born uint64, c *Client, scopes []string) {
-	all := consentsOf(tx, born)
-	if i := slices.IndexFunc(all, c.isSubjectOf); i >= 0 {
-		scopes = slices.Concat(scopes, all[i].scopes)
-		all = slices.Delete(all, i, i+1)
+func (c *Client) putConsent(tx *command.Tx, born uint64, one consent) {
+	consents.Put(tx.Tx, consentList{born, append(slices.DeleteFunc(consentsOf(tx, born), c.isSubjectOf), one)})
+}
+
+// HasConsent reports whether the principal has allowed the client all the scopes before.
+func (c *Client) HasConsent(r kv.Reader, born uint64, scopes []string) bool {
+	allowed := c.consentOf(r, born).scopes
+	return len(allowed) > 0 && !slices.ContainsFunc(scopes, func(s string) bool { return !slices.Contains(allowed, s) })
+}
+
+// Revocations returns how often the principal has revoked the client's access.
+func (c *Client) Revocations(r kv.Reader, born uint64) uint64 { return c.consentOf(r, born).revocations }
+
+// recordConsent refuses an authorization that was given before the last revocation.
+func recordConsent(tx *command.Tx, born uint64, c *Client, scopes []string, revocations uint64) error {
+	one := c.consentOf(tx, born)
+	if one.revocations != revocations {
+		return ended("the authorization was revoked")
 	}
-	scopes = slices.Compact(slices.Sorted(slices.Values(scopes)))
-	consents.Put(tx.Tx, consentList{born, append(all, consent{c.Workload.Born, c.registered, scopes, tx.Time})})
+	one.scopes, one.lastLogin = slices.Compact(slices.Sorted(slices.Values(slices.Concat(scopes, one.scopes)))), tx.Time
+	c.putConsent(tx, born, one)
+	return nil
 }
 
 type consentRequest interface {
@@ -100,8 +119,9 @@ func listConsents(v *command.Reading, req *pb.ConsentsRequest) (*pb.ConsentsResp
 	}
 	res := &pb.ConsentsResponse{}
 	for _, one := range consentsOf(v, who.Born) {
-		c, _ := clientBorn(v, one.clientBorn)
-		res.Consents = append(res.Consents, &pb.Consent{Client: string(c.Workload.Path), Scopes: one.scopes, LastLoginUnixNanos: one.lastLogin})
+		if c, _ := clientBorn(v, one.clientBorn); len(one.scopes) > 0 {
+			res.Consents = append(res.Consents, &pb.Consent{Client: string(c.Workload.Path), Scopes: one.scopes, LastLoginUnixNanos: one.lastLogin})
+		}
 	}
 	return res, nil
 }
@@ -112,11 +132,12 @@ func revokeConsent(tx *command.Tx, req *pb.RevokeConsentRequest) (*pb.RevokeCons
 		return nil, err
 	}
 	c, _ := RegisteredClient(tx, req.Client)
-	all := consentsOf(tx, who.Born)
-	if !slices.ContainsFunc(all, c.isSubjectOf) {
+	one := c.consentOf(tx, who.Born)
+	if len(one.scopes) == 0 {
 		return nil, fault.NotFound.New("%s has given no consent to %s", who.Path, fault.Quote(req.Client))
 	}
-	consents.Put(tx.Tx, consentList{who.Born, slices.DeleteFunc(all, c.isSubjectOf)})
+	one.scopes, one.revocations = nil, one.revocations+1
+	c.putConsent(tx, who.Born, one)
 	for _, e := range expiriesOf(tx, who.Born, maxGrants) {
 		if g, _ := grants.Get(tx, kv.StringKey(e.id)); g.clientBorn == c.Workload.Born {
 			g.end(tx)

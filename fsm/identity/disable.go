@@ -86,7 +86,11 @@ func disable(tx *command.Tx, req *pb.DisableRequest) (*pb.DisableResponse, error
 		return nil, fault.Conflict.New("you cannot disable yourself: ask another admin").With("path", string(p))
 	}
 	// Disabling again sets a new time, from which a directory sync sees that it must not enable.
-	disabled.Put(tx.Tx, disabledPrincipal{path: p, at: tx.Time})
+	at := tx.Time
+	if old, ok := disabled.Get(tx, p); ok {
+		at = max(at, old.at+1) // log time can stand still
+	}
+	disabled.Put(tx.Tx, disabledPrincipal{path: p, at: at})
 	return &pb.DisableResponse{Index: tx.Index}, nil
 }
 

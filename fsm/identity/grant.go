@@ -177,6 +177,11 @@ func startGrant(tx *command.Tx, req *statev1.StartGrantRequest) (*statev1.OauthR
 	if err != nil {
 		return nil, err
 	}
+	if g.Principal.Born != g.clientBorn {
+		if err := recordConsent(tx, g.Principal.Born, &c, g.Scopes, req.Revocations); err != nil {
+			return nil, err
+		}
+	}
 	if slices.Contains(g.Scopes, ScopeOffline) { // the login only had to last until now
 		g.loginSession = ""
 	}
@@ -184,9 +189,6 @@ func startGrant(tx *command.Tx, req *statev1.StartGrantRequest) (*statev1.OauthR
 	grants.Insert(tx.Tx, g)
 	grantExpiries.Insert(tx.Tx, grantExpiry{0, g.Expires, g.ID})
 	grantExpiries.Insert(tx.Tx, grantExpiry{g.Principal.Born, g.Expires, g.ID})
-	if g.Principal.Born != g.clientBorn {
-		recordConsent(tx, g.Principal.Born, &c, g.Scopes)
-	}
 	g.note(tx, "client login", strings.Join(g.Scopes, " "))
 	return &statev1.OauthResponse{}, nil
 }

@@ -1,6 +1,7 @@
 package identity_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"acquired/fsm/identity"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // grantSite has the client /workload/wiki, whose own grants are numbered.
@@ -76,4 +78,55 @@ func TestARestoreRevivesNoClientSecretOrGrant(t *testing.T) {
 			}
 		})
 	})
+}
+
+// authorize returns the grant that a code of ada for the wiki would start.
+func (s grantSite) authorize(id string) (g *statev1.StartGrantRequest) {
+	c := s.client()
+	s.View(func(v *command.Reading) {
+		ada, _ := identity.SubjectOf(v, "/user/ada")
+		g = &statev1.StartGrantRequest{
+			Id: id, ClientBorn: c.Workload.Born, ClientGeneration: c.Generation, Principal: "/user/ada", Born: ada.Born,
+			Scopes: []string{"openid"}, ExpiresUnixNanos: v.Time + calendar.Day, Revocations: c.Revocations(v, ada.Born),
+		}
+	})
+	return g
+}
+
+func TestRevokingEndsGrantsCodesAndConsentWhileLogTimeStandsStill(t *testing.T) {
+	t.Parallel()
+	for name, revoke := range map[string]func(grantSite){
+		"the consent is revoked": func(s grantSite) {
+			fsmtest.Must(s.Operator, identity.RevokeConsent, &pb.RevokeConsentRequest{Client: "/workload/wiki", Principal: "/user/ada"})
+		},
+		"the client is removed and put again": func(s grantSite) {
+			fsmtest.Must(s.Operator, identity.RemoveClient, &pb.RemoveClientRequest{Id: "/workload/wiki"})
+			s.put(false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := grantSite{fsmtest.New(t)}
+			s.Upgrade()
+			s.EntryNanos = 0
+			s.Leaf("/workload/wiki")
+			s.Leaf("/user/ada")
+			s.put(false)
+			fsmtest.Must(s.Cluster, identity.StartGrant, s.authorize("started"))
+			pending := s.authorize("pending")
+
+			revoke(s)
+			s.View(func(v *command.Reading) {
+				if _, _, err := identity.ActiveGrant(v, "started", v.Time); err == nil {
+					t.Error("the grant is still active")
+				}
+			})
+			if res, err := fsmtest.Ask(s.Operator, identity.Consents, &pb.ConsentsRequest{Principal: "/user/ada"}); err != nil || len(res.Consents) > 0 {
+				t.Errorf("got the consents %v, %v; want none", res, err)
+			}
+			fsmtest.Must(s.Cluster, identity.StartGrant, s.authorize("new"))
+			if _, err := fsmtest.Do(s.Cluster, identity.StartGrant, pending); !errors.Is(err, fault.Unauthenticated) {
+				t.Errorf("a code from before: got %v, want a refusal", err)
+			}
+		})
+	}
 }

@@ -215,7 +215,7 @@ func (r *reconciler) setDisabled(want bool) {
 			action = "disable (no longer in the directory)"
 		}
 		if r.Disabled = r.did(action, perform(tx, identity.Disable, &pb.DisableRequest{Principal: string(p)})); r.Disabled {
-			r.link.disabledAt = tx.Time
+			r.link.disabledAt = identity.DisabledAt(tx, p)
 		}
 	case !want && r.link.disabledAt != 0:
 		if r.Enabled = r.did("enable", perform(tx, identity.Enable, &pb.EnableRequest{Principal: string(p)})); r.Enabled {

@@ -109,6 +109,7 @@ func TestSourceTakesOnlyWhatItGave(t *testing.T) {
 
 func TestAdminsDisableOutlastsUnlock(t *testing.T) {
 	s := newSite(t)
+	s.EntryNanos = 0 // log time can stand still
 	s.put(ldap())
 	s.want(&statev1.SourceUser{})
 	s.want(&statev1.SourceUser{Locked: true}, "disabled")

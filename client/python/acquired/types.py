@@ -33,6 +33,10 @@ class Changed:
     unique: int = 0
     """The number and version of the annotation that was written; 0 for other changes."""
     version: int = 0
+    granted_by: str = ""
+    """For a revoked role: the identity source that gave it, and will give it again while the user is in the
+    mapped group.
+    """
 
 
 @dc.dataclass
@@ -4484,6 +4488,10 @@ class RemoveMemberRequest:
 @dc.dataclass
 class RemoveMemberResponse:
     index: int = 0
+    granted_by: str = ""
+    """The identity source that gave the membership, and will give it again while the user is in the mapped
+    group.
+    """
 
 
 @dc.dataclass
@@ -5077,6 +5085,23 @@ class SyncSourceResponse:
     problems: t.List[SourceProblem] = dc.field(default_factory=builtins.list)
     """The first 100 changes that are skipped, and how many there are."""
     problem_count: int = 0
+    changes: t.List[SourceChange] = dc.field(default_factory=builtins.list)
+    """The first 1000 changes to existing users, beginning with those that lose access, and how many there
+    are.
+    """
+    change_count: int = 0
+    failure: str = ""
+    """Set if a user keeps access that the directory has withdrawn. The sync then counts as failed, although
+    its other changes are made.
+    """
+
+
+@dc.dataclass
+class SourceChange:
+    """SourceChange is what a sync does to one user."""
+    principal: str = ""
+    actions: str = ""
+    """Such as "leave /project/physics; set email"."""
 
 
 @dc.dataclass

@@ -141,8 +141,11 @@ func (x *ChangeResponse) GetChanged() []*Changed {
 type Changed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number and version of the annotation that was written; 0 for other changes.
-	Unique        uint64 `protobuf:"varint,1,opt,name=unique,proto3" json:"unique,omitempty"`
-	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Unique  uint64 `protobuf:"varint,1,opt,name=unique,proto3" json:"unique,omitempty"`
+	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// For a revoked role: the identity source that gave it, and will give it again while the user is
+	// in the mapped group.
+	GrantedBy     string `protobuf:"bytes,3,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,6 +192,13 @@ func (x *Changed) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *Changed) GetGrantedBy() string {
+	if x != nil {
+		return x.GrantedBy
+	}
+	return ""
 }
 
 type Change struct {
@@ -2703,10 +2713,12 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x05_demo\"V\n" +
 	"\x0eChangeResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12.\n" +
-	"\achanged\x18\x02 \x03(\v2\x14.acquired.v1.ChangedR\achanged\";\n" +
+	"\achanged\x18\x02 \x03(\v2\x14.acquired.v1.ChangedR\achanged\"`\n" +
 	"\aChanged\x12\x16\n" +
 	"\x06unique\x18\x01 \x01(\x04R\x06unique\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\x95\x02\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12#\n" +
+	"\n" +
+	"granted_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\"\x95\x02\n" +
 	"\x06Change\x121\n" +
 	"\x06create\x18\x01 \x01(\v2\x17.acquired.v1.CreateNodeH\x00R\x06create\x121\n" +
 	"\x06remove\x18\x02 \x01(\v2\x17.acquired.v1.RemoveNodeH\x00R\x06remove\x12+\n" +

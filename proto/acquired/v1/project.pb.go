@@ -305,8 +305,11 @@ func (x *RemoveMemberRequest) GetPrincipal() string {
 }
 
 type RemoveMemberResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The identity source that gave the membership, and will give it again while the user is in the
+	// mapped group.
+	GrantedBy     string `protobuf:"bytes,2,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +349,13 @@ func (x *RemoveMemberResponse) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+func (x *RemoveMemberResponse) GetGrantedBy() string {
+	if x != nil {
+		return x.GrantedBy
+	}
+	return ""
 }
 
 type DescribeProjectRequest struct {
@@ -2171,9 +2181,11 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"M\n" +
 	"\x13RemoveMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
-	"\tprincipal\x18\x02 \x01(\tR\tprincipal\",\n" +
+	"\tprincipal\x18\x02 \x01(\tR\tprincipal\"Q\n" +
 	"\x14RemoveMemberResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\",\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12#\n" +
+	"\n" +
+	"granted_by\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\",\n" +
 	"\x16DescribeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"\xc2\x01\n" +
 	"\x12ProjectDescription\x12\x12\n" +

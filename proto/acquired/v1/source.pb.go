@@ -847,8 +847,15 @@ type SyncSourceResponse struct {
 	// For a dry run: why the sync would require force.
 	NeedsForce string `protobuf:"bytes,10,opt,name=needs_force,json=needsForce,proto3" json:"needs_force,omitempty"`
 	// The first 100 changes that are skipped, and how many there are.
-	Problems      []*SourceProblem `protobuf:"bytes,11,rep,name=problems,proto3" json:"problems,omitempty"`
-	ProblemCount  uint32           `protobuf:"varint,12,opt,name=problem_count,json=problemCount,proto3" json:"problem_count,omitempty"`
+	Problems     []*SourceProblem `protobuf:"bytes,11,rep,name=problems,proto3" json:"problems,omitempty"`
+	ProblemCount uint32           `protobuf:"varint,12,opt,name=problem_count,json=problemCount,proto3" json:"problem_count,omitempty"`
+	// The first 1000 changes to existing users, beginning with those that lose access, and how many
+	// there are.
+	Changes     []*SourceChange `protobuf:"bytes,13,rep,name=changes,proto3" json:"changes,omitempty"`
+	ChangeCount uint32          `protobuf:"varint,14,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
+	// Set if a user keeps access that the directory has withdrawn. The sync then counts as failed,
+	// although its other changes are made.
+	Failure       string `protobuf:"bytes,15,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -967,6 +974,81 @@ func (x *SyncSourceResponse) GetProblemCount() uint32 {
 	return 0
 }
 
+func (x *SyncSourceResponse) GetChanges() []*SourceChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *SyncSourceResponse) GetChangeCount() uint32 {
+	if x != nil {
+		return x.ChangeCount
+	}
+	return 0
+}
+
+func (x *SyncSourceResponse) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+// SourceChange is what a sync does to one user.
+type SourceChange struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	// Such as "leave /project/physics; set email".
+	Actions       string `protobuf:"bytes,2,opt,name=actions,proto3" json:"actions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SourceChange) Reset() {
+	*x = SourceChange{}
+	mi := &file_acquired_v1_source_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourceChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourceChange) ProtoMessage() {}
+
+func (x *SourceChange) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_source_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourceChange.ProtoReflect.Descriptor instead.
+func (*SourceChange) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SourceChange) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *SourceChange) GetActions() string {
+	if x != nil {
+		return x.Actions
+	}
+	return ""
+}
+
 type TrySourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -980,7 +1062,7 @@ type TrySourceRequest struct {
 
 func (x *TrySourceRequest) Reset() {
 	*x = TrySourceRequest{}
-	mi := &file_acquired_v1_source_proto_msgTypes[13]
+	mi := &file_acquired_v1_source_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1074,7 @@ func (x *TrySourceRequest) String() string {
 func (*TrySourceRequest) ProtoMessage() {}
 
 func (x *TrySourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[13]
+	mi := &file_acquired_v1_source_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1087,7 @@ func (x *TrySourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySourceRequest.ProtoReflect.Descriptor instead.
 func (*TrySourceRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TrySourceRequest) GetName() string {
@@ -1038,7 +1120,7 @@ type TrySourceResponse struct {
 
 func (x *TrySourceResponse) Reset() {
 	*x = TrySourceResponse{}
-	mi := &file_acquired_v1_source_proto_msgTypes[14]
+	mi := &file_acquired_v1_source_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1132,7 @@ func (x *TrySourceResponse) String() string {
 func (*TrySourceResponse) ProtoMessage() {}
 
 func (x *TrySourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[14]
+	mi := &file_acquired_v1_source_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1145,7 @@ func (x *TrySourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySourceResponse.ProtoReflect.Descriptor instead.
 func (*TrySourceResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TrySourceResponse) GetChecks() []*SourceCheck {
@@ -1086,7 +1168,7 @@ type SourceCheck struct {
 
 func (x *SourceCheck) Reset() {
 	*x = SourceCheck{}
-	mi := &file_acquired_v1_source_proto_msgTypes[15]
+	mi := &file_acquired_v1_source_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1180,7 @@ func (x *SourceCheck) String() string {
 func (*SourceCheck) ProtoMessage() {}
 
 func (x *SourceCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[15]
+	mi := &file_acquired_v1_source_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1193,7 @@ func (x *SourceCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceCheck.ProtoReflect.Descriptor instead.
 func (*SourceCheck) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SourceCheck) GetStep() string {
@@ -1196,7 +1278,7 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\x11SyncSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x14\n" +
-	"\x05force\x18\x03 \x01(\bR\x05force\"\xfe\x02\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"\xf6\x03\n" +
 	"\x12SyncSourceResponse\x12\x14\n" +
 	"\x05users\x18\x01 \x01(\rR\x05users\x12\x16\n" +
 	"\x06groups\x18\x02 \x01(\rR\x06groups\x12\x18\n" +
@@ -1211,7 +1293,13 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	" \x01(\tB\x04\x80\xa6&\x01R\n" +
 	"needsForce\x126\n" +
 	"\bproblems\x18\v \x03(\v2\x1a.acquired.v1.SourceProblemR\bproblems\x12#\n" +
-	"\rproblem_count\x18\f \x01(\rR\fproblemCount\"[\n" +
+	"\rproblem_count\x18\f \x01(\rR\fproblemCount\x123\n" +
+	"\achanges\x18\r \x03(\v2\x19.acquired.v1.SourceChangeR\achanges\x12!\n" +
+	"\fchange_count\x18\x0e \x01(\rR\vchangeCount\x12\x1e\n" +
+	"\afailure\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\afailure\"F\n" +
+	"\fSourceChange\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
+	"\aactions\x18\x02 \x01(\tR\aactions\"[\n" +
 	"\x10TrySourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x1f\n" +
@@ -1242,7 +1330,7 @@ func file_acquired_v1_source_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_source_proto_rawDescData
 }
 
-var file_acquired_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_acquired_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_acquired_v1_source_proto_goTypes = []any{
 	(*SourceConfig)(nil),         // 0: acquired.v1.SourceConfig
 	(*PutSourceRequest)(nil),     // 1: acquired.v1.PutSourceRequest
@@ -1257,9 +1345,10 @@ var file_acquired_v1_source_proto_goTypes = []any{
 	(*SourceProblem)(nil),        // 10: acquired.v1.SourceProblem
 	(*SyncSourceRequest)(nil),    // 11: acquired.v1.SyncSourceRequest
 	(*SyncSourceResponse)(nil),   // 12: acquired.v1.SyncSourceResponse
-	(*TrySourceRequest)(nil),     // 13: acquired.v1.TrySourceRequest
-	(*TrySourceResponse)(nil),    // 14: acquired.v1.TrySourceResponse
-	(*SourceCheck)(nil),          // 15: acquired.v1.SourceCheck
+	(*SourceChange)(nil),         // 13: acquired.v1.SourceChange
+	(*TrySourceRequest)(nil),     // 14: acquired.v1.TrySourceRequest
+	(*TrySourceResponse)(nil),    // 15: acquired.v1.TrySourceResponse
+	(*SourceCheck)(nil),          // 16: acquired.v1.SourceCheck
 }
 var file_acquired_v1_source_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.PutSourceRequest.source:type_name -> acquired.v1.SourceConfig
@@ -1267,24 +1356,25 @@ var file_acquired_v1_source_proto_depIdxs = []int32{
 	0,  // 2: acquired.v1.SourceStatus.source:type_name -> acquired.v1.SourceConfig
 	10, // 3: acquired.v1.SourceStatus.problems:type_name -> acquired.v1.SourceProblem
 	10, // 4: acquired.v1.SyncSourceResponse.problems:type_name -> acquired.v1.SourceProblem
-	15, // 5: acquired.v1.TrySourceResponse.checks:type_name -> acquired.v1.SourceCheck
-	1,  // 6: acquired.v1.Source.Put:input_type -> acquired.v1.PutSourceRequest
-	3,  // 7: acquired.v1.Source.Remove:input_type -> acquired.v1.RemoveSourceRequest
-	7,  // 8: acquired.v1.Source.List:input_type -> acquired.v1.SourcesRequest
-	11, // 9: acquired.v1.Source.Sync:input_type -> acquired.v1.SyncSourceRequest
-	13, // 10: acquired.v1.Source.Try:input_type -> acquired.v1.TrySourceRequest
-	5,  // 11: acquired.v1.Source.Unlink:input_type -> acquired.v1.UnlinkSourceRequest
-	2,  // 12: acquired.v1.Source.Put:output_type -> acquired.v1.PutSourceResponse
-	4,  // 13: acquired.v1.Source.Remove:output_type -> acquired.v1.RemoveSourceResponse
-	8,  // 14: acquired.v1.Source.List:output_type -> acquired.v1.SourcesResponse
-	12, // 15: acquired.v1.Source.Sync:output_type -> acquired.v1.SyncSourceResponse
-	14, // 16: acquired.v1.Source.Try:output_type -> acquired.v1.TrySourceResponse
-	6,  // 17: acquired.v1.Source.Unlink:output_type -> acquired.v1.UnlinkSourceResponse
-	12, // [12:18] is the sub-list for method output_type
-	6,  // [6:12] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	13, // 5: acquired.v1.SyncSourceResponse.changes:type_name -> acquired.v1.SourceChange
+	16, // 6: acquired.v1.TrySourceResponse.checks:type_name -> acquired.v1.SourceCheck
+	1,  // 7: acquired.v1.Source.Put:input_type -> acquired.v1.PutSourceRequest
+	3,  // 8: acquired.v1.Source.Remove:input_type -> acquired.v1.RemoveSourceRequest
+	7,  // 9: acquired.v1.Source.List:input_type -> acquired.v1.SourcesRequest
+	11, // 10: acquired.v1.Source.Sync:input_type -> acquired.v1.SyncSourceRequest
+	14, // 11: acquired.v1.Source.Try:input_type -> acquired.v1.TrySourceRequest
+	5,  // 12: acquired.v1.Source.Unlink:input_type -> acquired.v1.UnlinkSourceRequest
+	2,  // 13: acquired.v1.Source.Put:output_type -> acquired.v1.PutSourceResponse
+	4,  // 14: acquired.v1.Source.Remove:output_type -> acquired.v1.RemoveSourceResponse
+	8,  // 15: acquired.v1.Source.List:output_type -> acquired.v1.SourcesResponse
+	12, // 16: acquired.v1.Source.Sync:output_type -> acquired.v1.SyncSourceResponse
+	15, // 17: acquired.v1.Source.Try:output_type -> acquired.v1.TrySourceResponse
+	6,  // 18: acquired.v1.Source.Unlink:output_type -> acquired.v1.UnlinkSourceResponse
+	13, // [13:19] is the sub-list for method output_type
+	7,  // [7:13] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_source_proto_init() }
@@ -1299,7 +1389,7 @@ func file_acquired_v1_source_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_source_proto_rawDesc), len(file_acquired_v1_source_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

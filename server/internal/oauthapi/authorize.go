@@ -196,7 +196,7 @@ func (a *authorization) afterLogin(now int64) string {
 func (a *authorization) grant(v *command.Reading, now int64, user *command.Caller) *statev1.StartGrantRequest {
 	g := newGrant(token.NewID(), &a.client, a.scopes)
 	g.Principal, g.Born, g.Epoch = string(user.Principal), user.Born, user.Epoch
-	g.AuthenticatedUnixNanos, g.LoginSession = user.Issued, user.Session
+	g.AuthenticatedUnixNanos, g.LoginSession, g.Revocations = user.Issued, user.Session, a.client.Revocations(v, user.Born)
 	g.ExpiresUnixNanos = min(now+int64(codeLifetime+tokenLifetime), user.Expires)
 	if len(user.Actors) > 0 { // a grant cannot follow what happens to those who vouched, so it is short
 		return g

@@ -35,8 +35,10 @@ type StartGrantRequest struct {
 	ExpiresUnixNanos       int64                  `protobuf:"varint,9,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	LoginSession           string                 `protobuf:"bytes,10,opt,name=login_session,json=loginSession,proto3" json:"login_session,omitempty"`
 	Origin                 string                 `protobuf:"bytes,11,opt,name=origin,proto3" json:"origin,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// How often the principal had revoked the client when it authorized this grant.
+	Revocations   uint64 `protobuf:"varint,12,opt,name=revocations,proto3" json:"revocations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartGrantRequest) Reset() {
@@ -144,6 +146,13 @@ func (x *StartGrantRequest) GetOrigin() string {
 		return x.Origin
 	}
 	return ""
+}
+
+func (x *StartGrantRequest) GetRevocations() uint64 {
+	if x != nil {
+		return x.Revocations
+	}
+	return 0
 }
 
 // RefreshGrantRequest spends a refresh token.
@@ -545,8 +554,10 @@ type GrantToken struct {
 	Grant            string                 `protobuf:"bytes,1,opt,name=grant,proto3" json:"grant,omitempty"`
 	ExpiresUnixNanos int64                  `protobuf:"varint,2,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	Refreshes        uint64                 `protobuf:"varint,3,opt,name=refreshes,proto3" json:"refreshes,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The scopes of an access token, which a refresh may have narrowed.
+	Scopes        []string `protobuf:"bytes,4,rep,name=scopes,proto3" json:"scopes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GrantToken) Reset() {
@@ -600,11 +611,18 @@ func (x *GrantToken) GetRefreshes() uint64 {
 	return 0
 }
 
+func (x *GrantToken) GetScopes() []string {
+	if x != nil {
+		return x.Scopes
+	}
+	return nil
+}
+
 var File_acquired_state_v1_oauth_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_oauth_proto_rawDesc = "" +
 	"\n" +
-	"\x1dacquired/state/v1/oauth.proto\x12\x11acquired.state.v1\"\xf6\x02\n" +
+	"\x1dacquired/state/v1/oauth.proto\x12\x11acquired.state.v1\"\x98\x03\n" +
 	"\x11StartGrantRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1f\n" +
 	"\vclient_born\x18\x02 \x01(\x04R\n" +
@@ -618,7 +636,8 @@ const file_acquired_state_v1_oauth_proto_rawDesc = "" +
 	"\x12expires_unix_nanos\x18\t \x01(\x03R\x10expiresUnixNanos\x12#\n" +
 	"\rlogin_session\x18\n" +
 	" \x01(\tR\floginSession\x12\x16\n" +
-	"\x06origin\x18\v \x01(\tR\x06origin\"C\n" +
+	"\x06origin\x18\v \x01(\tR\x06origin\x12 \n" +
+	"\vrevocations\x18\f \x01(\x04R\vrevocations\"C\n" +
 	"\x13RefreshGrantRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\trefreshes\x18\x02 \x01(\x04R\trefreshes\"9\n" +
@@ -645,12 +664,13 @@ const file_acquired_state_v1_oauth_proto_rawDesc = "" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x12\x14\n" +
 	"\x05grant\x18\x02 \x01(\tR\x05grant\x12\x1f\n" +
 	"\vclient_born\x18\x03 \x01(\x04R\n" +
-	"clientBorn\"n\n" +
+	"clientBorn\"\x86\x01\n" +
 	"\n" +
 	"GrantToken\x12\x14\n" +
 	"\x05grant\x18\x01 \x01(\tR\x05grant\x12,\n" +
 	"\x12expires_unix_nanos\x18\x02 \x01(\x03R\x10expiresUnixNanos\x12\x1c\n" +
-	"\trefreshes\x18\x03 \x01(\x04R\trefreshesB*Z(acquired/proto/acquired/state/v1;statev1b\x06proto3"
+	"\trefreshes\x18\x03 \x01(\x04R\trefreshes\x12\x16\n" +
+	"\x06scopes\x18\x04 \x03(\tR\x06scopesB*Z(acquired/proto/acquired/state/v1;statev1b\x06proto3"
 
 var (
 	file_acquired_state_v1_oauth_proto_rawDescOnce sync.Once
