@@ -384,9 +384,13 @@ func TestLDAPLeaderDies(t *testing.T) {
 	d.wantRoles(rosa, inPhysics)
 }
 
-// BenchmarkFirstSync syncs 50,000 users, each in two of 2,000 groups that map to projects, into three nodes.
+// BenchmarkFirstSync syncs users into three nodes. Each user is in two groups, which map to projects.
 func BenchmarkFirstSync(b *testing.B) {
-	const users, projects = 50_000, 2000
+	b.Run("small", func(b *testing.B) { benchmarkFirstSync(b, 5000, 200) })
+	b.Run("full", func(b *testing.B) { benchmarkFirstSync(b, 50_000, 2000) })
+}
+
+func benchmarkFirstSync(b *testing.B, users, projects int) {
 	for b.Loop() {
 		b.StopTimer()
 		d := startDirectory(b, 3, strconv.Itoa(users), strconv.Itoa(projects))
@@ -396,7 +400,7 @@ func BenchmarkFirstSync(b *testing.B) {
 		d.put()
 		b.StartTimer()
 		begin := time.Now()
-		d.sync(`50000 created.*\n.* 99998 granted`)
+		d.sync(fmt.Sprintf(`%d created.*\n.* %d granted`, users, 2*users-2))
 		b.StopTimer()
 		if took := time.Since(begin); took > time.Minute {
 			b.Errorf("the first sync took %s, over a minute", took)
