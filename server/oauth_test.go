@@ -177,6 +177,54 @@ func TestOpenIDRefresh(t *testing.T) {
 	})
 }
 
+func TestOpenIDRefreshNarrowsScopes(t *testing.T) {
+	testProvider(t, func(t *testing.T, s *openIDSite) {
+		a := s.register(&pb.ClientSettings{Id: wiki, Api: true})
+		got := a.session("scope", "openid email acquired offline_access")
+		for _, scope := range []string{"openid", "openid acquired.read"} {
+			got = s.tokens(a.post("/oauth/token", "grant_type", "refresh_token", "refresh_token", got.Refresh, "scope", scope))
+			s.want("introspection", a.post("/oauth/introspect", "token", got.Access), 200, `"scope":"`+scope+`"`)
+			info := s.bearer("/oauth/userinfo", got.Access)
+			if claims, _ := s.idClaims(got.ID); claims["email"] != nil || info.status != 200 || strings.Contains(string(info.body), "email") {
+				t.Errorf("the scope %s gave the ID token %v and the userinfo %v", scope, claims, info)
+			}
+			if calls := s.bearer("/v1/identity/whoami", got.Access).status == 200; calls != (scope != "openid") {
+				t.Errorf("the token with the scope %s calls the API: %t", scope, calls)
+			}
+		}
+		s.want("the next refresh", a.refresh(got), 200, `"scope":"openid email offline_access acquired"`)
+	})
+}
+
+func TestOpenIDReadOnlyTokens(t *testing.T) {
+	testProvider(t, func(t *testing.T, s *openIDSite) {
+		a := s.register(&pb.ClientSettings{Id: wiki})
+		s.want("a client without --api", s.user.send(a.request("scope", "acquired.read"), nil), 303, "error=invalid_scope")
+		a = s.put(&pb.ClientSettings{Id: wiki, Api: true}, false)
+		s.want("another narrow scope", s.user.send(a.request("scope", "openid acquired.ledger"), nil), 303, "error=invalid_scope")
+		s.want("the consent page", s.user.send(a.request("scope", "acquired.read"), nil), 200, "Read everything")
+		got := a.session("scope", "acquired.read offline_access")
+		s.want("a wider refresh", a.post("/oauth/token", "grant_type", "refresh_token", "refresh_token", got.Refresh, "scope", "acquired"), 400, "invalid_scope")
+
+		ctx, leave := t.Context(), &pb.RemoveMemberRequest{Project: "/project/physics", Principal: rosa}
+		own := s.tokens(a.post("/oauth/token", "grant_type", "client_credentials", "scope", "acquired.read"))
+		for _, token := range []string{got.Access, own.Access} {
+			c := s.DialConfig(s.Bearer(token))
+			s.check(c.Identity.Whoami(ctx, &pb.WhoamiRequest{}))
+			_, write := c.Project.RemoveMember(ctx, leave)
+			_, delegate := c.Identity.Delegate(ctx, &pb.DelegateRequest{})
+			_, upload := c.Drive.SignUpload(ctx, &pb.SignUploadRequest{})
+			for i, err := range []error{write, delegate, upload} {
+				if !errors.Is(err, fault.Denied) || !strings.Contains(err.Error(), "read-only") {
+					t.Errorf("call %d: got %v, want it denied", i, err)
+				}
+			}
+		}
+		s.want("a write over REST", s.backend.send("/v1/project/remove-member", url.Values{}, "Authorization", "Bearer "+got.Access, "Content-Type", "application/json"), 403, "read-only")
+		s.check(s.DialConfig(s.Bearer(a.session("scope", "acquired").Access)).Project.RemoveMember(ctx, leave))
+	})
+}
+
 func TestOpenIDRevocation(t *testing.T) {
 	testProvider(t, func(t *testing.T, s *openIDSite) {
 		ctx := t.Context()

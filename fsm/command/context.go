@@ -31,6 +31,9 @@ type Caller struct {
 	Session, Key string
 	// Origin names the password or key that a credential derives from: see identity.Origin.
 	Origin string
+	// ReadOnly is set for an access token that may only read. It is not in the log, because the node
+	// that receives a call refuses everything else.
+	ReadOnly bool
 	// Actors vouched for the caller, newest first.
 	Actors []Actor
 	// Second is who asked for the command that the caller approves.

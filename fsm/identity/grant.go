@@ -24,9 +24,16 @@ var (
 const (
 	// ScopeAPI makes access tokens credentials of the principal.
 	ScopeAPI = "acquired"
+	// ScopeRead is ScopeAPI for queries only.
+	ScopeRead = "acquired.read"
 	// ScopeOffline lets a grant outlive the login that gave it, for OfflineNanos.
 	ScopeOffline = "offline_access"
 )
+
+// CallsAPI reports whether the scopes make an access token a credential.
+func CallsAPI(scopes []string) bool {
+	return slices.Contains(scopes, ScopeAPI) || slices.Contains(scopes, ScopeRead)
+}
 
 const (
 	// OfflineNanos is the lifetime of a grant with ScopeOffline: 30 days.
@@ -122,7 +129,7 @@ func (g *Grant) check(r kv.Reader, now int64) (Client, error) {
 		return c, ended("the authorization was revoked")
 	case !registered || c.Generation != g.clientGeneration || !c.IsActive(r):
 		return c, ended("the client was removed, disabled or given a new secret")
-	case slices.Contains(g.Scopes, ScopeAPI) && !c.API && g.Principal.Born != g.clientBorn:
+	case CallsAPI(g.Scopes) && !c.API && g.Principal.Born != g.clientBorn:
 		return c, ended("the client may no longer call the API")
 	case Disabled(r, p):
 		return c, ended("the user is disabled")
@@ -133,7 +140,7 @@ func (g *Grant) check(r kv.Reader, now int64) (Client, error) {
 	return c, originStands(r, &command.Caller{Principal: p, Origin: g.Origin}, now)
 }
 
-// grantStands is proofStands for an access token with ScopeAPI.
+// grantStands is proofStands for an access token that calls the API.
 func grantStands(r kv.Reader, caller *command.Caller, now int64) error {
 	if !keyStands(r, caller.Key, now) {
 		return ended("the key that signed the credential is not in use any more")

@@ -15,7 +15,7 @@ func (c *contents) parse(name string, data []byte) error {
 	if err != nil {
 		return fault.Unauthenticated.New("token payload %s", err)
 	}
-	known := []string{"iss", "aud", "sub", "jti", "iat", "exp", "nbf", "born", "epoch", "amr", "origin", "act"}
+	known := []string{"iss", "aud", "sub", "jti", "iat", "exp", "nbf", "born", "epoch", "amr", "origin", "scope", "act"}
 	if c.claims.Delegated {
 		known = append(known, "roles", "node")
 	}
@@ -84,6 +84,9 @@ func (c *Claims) parseSubject(members object) error {
 	c.Method = methods[0]
 	if c.Origin, ok = members.text("origin"); ok != members.has("origin") {
 		return fault.Unauthenticated.New("token origin is not text")
+	}
+	if c.Scope, ok = members.text("scope"); ok != members.has("scope") {
+		return fault.Unauthenticated.New("token scope is not text")
 	}
 	return c.parseActors(members)
 }

@@ -53,6 +53,7 @@ type signedClaims struct {
 	Epoch    uint64       `json:"epoch"`
 	Methods  []string     `json:"amr"`
 	Origin   string       `json:"origin,omitempty"`
+	Scope    string       `json:"scope,omitempty"`
 	Actor    *signedActor `json:"act,omitempty"`
 	Roles    []string     `json:"roles,omitempty"`
 	Node     string       `json:"node,omitempty"`
@@ -118,6 +119,7 @@ func (c Claims) payload(cluster string) signedClaims {
 		Epoch:    c.Epoch,
 		Methods:  []string{c.Method},
 		Origin:   c.Origin,
+		Scope:    c.Scope,
 		Actor:    nest(c.Actors),
 		Roles:    c.Roles,
 		Node:     c.Node,

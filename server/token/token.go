@@ -74,6 +74,8 @@ type Claims struct {
 	// Origin names the password or key that the credential derives from, and is
 	// revoked with. Only the cluster interprets it. Empty is none.
 	Origin string
+	// Scope lists the OAuth scopes of an OpenID client's access token, separated by spaces.
+	Scope string
 	// Actors are those who vouched for the bearer, the newest first; at most
 	// MaxActors, and nil is none.
 	Actors []Actor
@@ -138,6 +140,8 @@ func (c Claims) problem() string {
 		return "subject is empty or not UTF-8"
 	case c.Origin != "" && !isText(c.Origin):
 		return "origin is not UTF-8"
+	case c.Scope != "" && !isText(c.Scope):
+		return "scope is not UTF-8"
 	case !isMethod(c.Method):
 		return fmt.Sprintf("method is not 1 to %d bytes of a-z, 0-9 and -", maxMethod)
 	}

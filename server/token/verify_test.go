@@ -377,7 +377,8 @@ func TestClaimAttacks(t *testing.T) {
 		{"subject with half a character", "sub", `"/user/\ud800"`, "subject is empty or not UTF-8"},
 		{"subject with bytes that are no text", "sub", "\"/user/\xff\"", "payload is not a JSON object"},
 
-		{"unknown claim", "scope", `"all"`, "unknown here"},
+		{"unknown claim", "tenant", `"all"`, "unknown here"},
+		{"scope as a list", "scope", `["a"]`, "scope is not text"},
 		{"claim in other case", "EXP", at(3600), "unknown here"},
 	}
 	for _, test := range tests {
@@ -403,7 +404,7 @@ func TestDelegationAttacks(t *testing.T) {
 		{"role empty", "roles", `["/role/a",""]`, "not a list of one or more"},
 		{"role list", "roles", `[["/role/a"]]`, "not a list of one or more"},
 		{"roles over the limit", "roles", "[" + strings.Repeat(`"/role/a",`, MaxRoles) + `"/role/a"]`, "65 roles, over the limit of 64"},
-		{"unknown claim", "scope", `"all"`, "unknown here"},
+		{"unknown claim", "tenant", `"all"`, "unknown here"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -52,6 +52,7 @@ var scopeTexts = map[string]string{
 	"groups":         "See your projects and roles",
 	"offline_access": "Keep this access for up to 30 days, even after you log out",
 	"acquired":       "Act as you in acquired, with all your permissions, including spending money",
+	"acquired.read":  "Read everything that you can read in acquired, including your files",
 }
 
 func explainScopes(scopes []string) (texts []string) {

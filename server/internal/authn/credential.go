@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/ed25519"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"acquired/fsm/command"
@@ -80,6 +82,7 @@ func CallerOfClaims(claims token.Claims) (caller command.Caller, err error) {
 	caller = command.Caller{
 		Method: claims.Method, Issued: claims.IssuedAt.UnixNano(), Expires: claims.ExpiresAt.UnixNano(),
 		Born: claims.Born, Epoch: claims.Epoch, Session: claims.ID, Key: claims.KeyID, Origin: claims.Origin,
+		ReadOnly: claims.Method == command.ByOAuth && !slices.Contains(strings.Fields(claims.Scope), identity.ScopeAPI),
 	}
 	if caller.Principal, err = path.Parse(claims.Subject); err != nil {
 		return caller, fault.Unauthenticated.New("the subject of the token is not a path")

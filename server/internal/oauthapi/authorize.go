@@ -138,7 +138,7 @@ func (a *authorization) parse(now int64) (err error) {
 // decide has the user log in and consent, as far as that is needed, and then issues a code.
 func (p *Provider) decide(v *command.Reading, now int64, a *authorization, credential string, answer Answer) (Step, error) {
 	user, ok := p.user(v, now, credential)
-	silent, api := slices.Contains(a.prompt, "none"), slices.Contains(a.scopes, identity.ScopeAPI)
+	silent, api := slices.Contains(a.prompt, "none"), identity.CallsAPI(a.scopes)
 	consented := a.client.Trusted || a.client.HasConsent(v, user.Born, a.scopes)
 	ask := !consented || slices.Contains(a.prompt, "consent")
 	if api && !consented { // an open browser must not be enough to hand over the user's permissions

@@ -26,10 +26,13 @@ func (p *Provider) resolve(v *command.Reading, now int64, text string) (t presen
 		if err != nil || claims.Method != command.ByOAuth || claims.Delegated {
 			return t, false
 		}
-		t.Grant, t.ExpiresUnixNanos = claims.ID, claims.ExpiresAt.UnixNano()
+		t.Grant, t.ExpiresUnixNanos, t.Scopes = claims.ID, claims.ExpiresAt.UnixNano(), strings.Fields(claims.Scope)
 	}
 	var err error
 	t.grant, t.client, err = identity.ActiveGrant(v, t.Grant, now)
+	if !t.isRefresh {
+		t.grant.Scopes = t.Scopes // a refresh may have narrowed them
+	}
 	return t, err == nil && now < t.ExpiresUnixNanos
 }
 

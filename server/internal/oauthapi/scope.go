@@ -19,7 +19,7 @@ const (
 	scopeGroups  = "groups"
 )
 
-var scopes = []string{scopeOpenID, scopeProfile, scopeEmail, scopeGroups, identity.ScopeOffline, identity.ScopeAPI}
+var scopes = []string{scopeOpenID, scopeProfile, scopeEmail, scopeGroups, identity.ScopeOffline, identity.ScopeAPI, identity.ScopeRead}
 
 // parseScopes returns the scopes that a user can grant the client. OpenID Connect wants unknown
 // scopes ignored, but one that seems to restrict the API is refused.
@@ -27,14 +27,28 @@ func parseScopes(c *identity.Client, text string) ([]string, error) {
 	asked := strings.Fields(text)
 	known := slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return !slices.Contains(asked, s) })
 	switch {
-	case slices.ContainsFunc(asked, func(s string) bool { return strings.HasPrefix(s, identity.ScopeAPI+".") }):
-		return nil, refuse("invalid_scope", "the scope acquired has no narrower forms")
-	case slices.Contains(known, identity.ScopeAPI) && !c.API:
+	case slices.ContainsFunc(asked, func(s string) bool { return strings.HasPrefix(s, identity.ScopeAPI+".") && s != identity.ScopeRead }):
+		return nil, refuse("invalid_scope", "the only narrower form of the scope acquired is acquired.read")
+	case identity.CallsAPI(known) && !c.API:
 		return nil, refuse("invalid_scope", "the client is not registered for the scope acquired")
-	case !slices.Contains(known, scopeOpenID) && !slices.Contains(known, identity.ScopeAPI):
+	case !slices.Contains(known, scopeOpenID) && !identity.CallsAPI(known):
 		return nil, refuse("invalid_scope", "the scope must include openid or acquired")
 	}
 	return known, nil
+}
+
+// narrowScopes returns the scopes that a refresh asks for, or nil if it names none.
+func narrowScopes(c *identity.Client, granted []string, text string) ([]string, error) {
+	if text == "" {
+		return nil, nil
+	}
+	asked, err := parseScopes(c, text)
+	for _, scope := range asked {
+		if !slices.Contains(granted, scope) && (scope != identity.ScopeRead || !identity.CallsAPI(granted)) {
+			return nil, refuse("invalid_scope", "a refresh cannot add scopes")
+		}
+	}
+	return asked, err
 }
 
 // subject identifies a principal to clients. Unlike a path, it survives renames and is never reused.

@@ -54,6 +54,8 @@ type issuance struct {
 	grant, nonce string
 	// refreshes goes into the refresh token.
 	refreshes uint64
+	// scopes, if set, replace the grant's in the access token and the ID token.
+	scopes []string
 }
 
 func (p *Provider) redeemCode(r *clientRequest) (issuance, error) {
@@ -102,6 +104,7 @@ func (p *Provider) endReused(ctx context.Context, grant string, refusal error) e
 
 func (p *Provider) refresh(r *clientRequest) (issuance, error) {
 	t := &statev1.GrantToken{}
+	var narrowed []string
 	err := p.read(r.ctx, func(v *command.Reading, now int64) error {
 		if !p.open(v, kindRefresh, r.form.Get("refresh_token"), t) {
 			return cmp.Or(r.require("refresh_token"), refuse("invalid_grant", "the refresh token was not issued to this client"))
@@ -112,10 +115,9 @@ func (p *Provider) refresh(r *clientRequest) (issuance, error) {
 			return err
 		case c.Workload.Born != r.client.Workload.Born:
 			return refuse("invalid_grant", "the refresh token was not issued to this client")
-		case slices.ContainsFunc(strings.Fields(r.form.Get("scope")), func(s string) bool { return slices.Contains(scopes, s) && !slices.Contains(g.Scopes, s) }):
-			return refuse("invalid_scope", "a refresh cannot add scopes")
 		}
-		return nil
+		narrowed, err = narrowScopes(&c, g.Scopes, r.form.Get("scope"))
+		return err
 	})
 	if err != nil {
 		return issuance{}, err
@@ -124,18 +126,19 @@ func (p *Provider) refresh(r *clientRequest) (issuance, error) {
 	if errors.Is(err, fault.Conflict) {
 		err = p.endReused(r.ctx, t.Grant, err)
 	}
-	return issuance{grant: t.Grant, refreshes: t.Refreshes + 1}, err
+	return issuance{grant: t.Grant, refreshes: t.Refreshes + 1, scopes: narrowed}, err
 }
 
 // clientCredentials gives a client a credential of its own workload.
 func (p *Provider) clientCredentials(r *clientRequest) (issuance, error) {
-	switch scope := r.form.Get("scope"); {
+	scope := cmp.Or(r.form.Get("scope"), identity.ScopeAPI)
+	switch {
 	case r.client.Public:
 		return issuance{}, refuse("unauthorized_client", "a public client has no credentials of its own")
-	case scope != "" && scope != identity.ScopeAPI:
-		return issuance{}, refuse("invalid_scope", "client credentials have the scope acquired")
+	case scope != identity.ScopeAPI && scope != identity.ScopeRead:
+		return issuance{}, refuse("invalid_scope", "client credentials have the scope acquired or acquired.read")
 	}
-	g := newGrant(token.NewID(), &r.client, []string{identity.ScopeAPI})
+	g := newGrant(token.NewID(), &r.client, []string{scope})
 	err := p.read(r.ctx, func(v *command.Reading, now int64) error {
 		workload := r.client.Workload
 		g.Principal, g.Born, g.Epoch = string(workload.Path), workload.Born, identity.CredentialEpoch(v, workload.Path, workload.Born)
@@ -156,7 +159,10 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 		if err != nil {
 			return err
 		}
-		expires := min(now+int64(tokenLifetime), g.Expires)
+		expires, offline := min(now+int64(tokenLifetime), g.Expires), slices.Contains(g.Scopes, identity.ScopeOffline)
+		if i.scopes != nil {
+			g.Scopes = i.scopes
+		}
 		response = object{"token_type": "Bearer", "expires_in": (expires - now) / 1e9, "scope": strings.Join(g.Scopes, " ")}
 		if slices.Contains(g.Scopes, scopeOpenID) {
 			idClaims = userClaims(v, now, &g, &c)
@@ -166,7 +172,7 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 				idClaims["nonce"] = i.nonce
 			}
 		}
-		if slices.Contains(g.Scopes, identity.ScopeOffline) {
+		if offline {
 			t := &statev1.GrantToken{Grant: g.ID, ExpiresUnixNanos: g.Expires, Refreshes: i.refreshes}
 			if response["refresh_token"], err = p.seal(v, kindRefresh, t); err != nil {
 				return err
@@ -183,10 +189,10 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 
 // accessToken returns a credential of the cluster only if the grant has the scope for that.
 func (p *Provider) accessToken(ctx context.Context, v *command.Reading, g *identity.Grant, expires int64) (string, error) {
-	if !slices.Contains(g.Scopes, identity.ScopeAPI) {
-		return p.seal(v, kindAccess, &statev1.GrantToken{Grant: g.ID, ExpiresUnixNanos: expires})
+	if !identity.CallsAPI(g.Scopes) {
+		return p.seal(v, kindAccess, &statev1.GrantToken{Grant: g.ID, ExpiresUnixNanos: expires, Scopes: g.Scopes})
 	}
-	claims := token.Claims{ID: g.ID, Subject: string(g.Principal.Path), Method: command.ByOAuth}
+	claims := token.Claims{ID: g.ID, Subject: string(g.Principal.Path), Method: command.ByOAuth, Scope: strings.Join(g.Scopes, " ")}
 	credential, err := p.authn.Issue(ctx, v, claims, tokenLifetime, expires)
 	return credential.GetToken(), err
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
 	"acquired/proto/fault"
 	"acquired/server/internal/authn"
@@ -32,6 +34,15 @@ type method struct {
 	forward bool
 	// unhurried: it may take long, and may change the leader.
 	unhurried bool
+	// readOnly: a read-only access token may call it.
+	readOnly bool
+}
+
+// harmlessReads are the reads with a handler of their own that a read-only token may call. Others,
+// such as Identity.Delegate and Drive.SignUpload, return credentials.
+var harmlessReads = []string{
+	pb.Batch_Read_FullMethodName, pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName,
+	pb.Job_Wait_FullMethodName, pb.Drive_Sign_FullMethodName, pb.Bucket_Objects_FullMethodName,
 }
 
 // methodsOf reads the methods of what the server registered. What is not
@@ -56,6 +67,7 @@ func describe(service string, m grpc.MethodInfo, authenticateHealth bool) method
 		forward: ours && !c.Read && !c.Open && !m.IsClientStream && !m.IsServerStream,
 	}
 	d.foreign, d.unhurried = !ours && !d.peer, c.Unhurried
+	d.readOnly = d.foreign || c.Read && !c.Alone || slices.Contains(harmlessReads, c.Name)
 	return d
 }
 
@@ -169,6 +181,8 @@ func (s *Server) enter(ctx context.Context, m method, now time.Time) (context.Co
 		return ctx, c, fault.Denied.New("only nodes of the cluster may call this")
 	case !m.peer && fromNode:
 		return ctx, c, fault.Denied.New("a node may call this only on behalf of a caller")
+	case c.Caller.ReadOnly && !m.readOnly:
+		return ctx, c, fault.Denied.New("the access token is read-only: this call requires the scope acquired")
 	case m.foreign:
 		if err := s.authn.CheckStanding(ctx, c.Caller); err != nil {
 			return ctx, c, err
