@@ -76,10 +76,11 @@ func (a *AskedLogin) over(now int64) bool { return now >= a.Asked+AskedNanos }
 
 func recordAskedLogin(tx *command.Tx, req *statev1.RecordAskedLoginRequest) (*statev1.RecordAskedLoginResponse, error) {
 	waiting, ofSource := 0, 0
-	for _, a := range slices.Collect(askedLogins.All(tx)) {
+	var expired []string
+	for a := range askedLogins.All(tx) {
 		switch {
 		case a.over(tx.Time):
-			askedLogins.Delete(tx.Tx, kv.StringKey(a.Code))
+			expired = append(expired, a.Code)
 			continue
 		case a.Code == req.Code:
 			return nil, fault.Unserved(fault.Definite, "the code is taken: ask again")
@@ -93,6 +94,9 @@ func recordAskedLogin(tx *command.Tx, req *statev1.RecordAskedLoginRequest) (*st
 		return nil, fault.Exhausted.New("%d logins that %s asked for wait to be approved, which is the most", ofSource, req.Source)
 	case waiting >= MaxAskedLogins:
 		return nil, fault.Unserved(fault.Definite, "%d logins wait to be approved, which is the most", waiting)
+	}
+	for _, code := range expired {
+		askedLogins.Delete(tx.Tx, kv.StringKey(code))
 	}
 	askedLogins.Put(tx.Tx, AskedLogin{
 		Code: req.Code, Secret: req.Secret, Label: req.Label, Source: req.Source, Asked: tx.Time, Client: req.Client, Scopes: slices.Clone(req.Scopes),
