@@ -3,9 +3,10 @@ package access
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
 
@@ -25,8 +26,7 @@ func loginAtConsole(g *cli.Globals, cmd *cobra.Command, to destination, address 
 	if err != nil || console.Host == "" {
 		return cli.Usage("--web takes the URL of the console, such as https://acquired.example.org, and no principal")
 	}
-	ip, _ := netip.ParseAddr(console.Hostname())
-	if console.Scheme != "https" && (console.Scheme != "http" || console.Hostname() != "localhost" && !ip.IsLoopback()) {
+	if console.Scheme != "https" && (console.Scheme != "http" || console.Hostname() != "localhost" && !net.ParseIP(console.Hostname()).IsLoopback()) {
 		return cli.Usage("%s must be an https URL", address)
 	}
 	if to == (destination{}) {
@@ -54,12 +54,20 @@ func loginAtConsole(g *cli.Globals, cmd *cobra.Command, to destination, address 
 	if err != nil {
 		return err
 	}
-	if contexts, err := cli.OpenContexts(); err == nil && to.name != "" && !cli.FileExists(contexts.CurrentPath()) {
-		if err := contexts.SetCurrent(to.name); err != nil {
+	if to.name != "" {
+		if err := makeCurrentIfFirst(to.name); err != nil {
 			return err
 		}
 	}
 	return g.Output.Show(cmd.OutOrStdout(), answer)
+}
+
+func makeCurrentIfFirst(name string) error {
+	contexts, err := cli.OpenContexts()
+	if err != nil || cli.FileExists(contexts.CurrentPath()) {
+		return err
+	}
+	return contexts.SetCurrent(name)
 }
 
 // fetchContext asks a console for its cluster's id, addresses and CA.
@@ -72,11 +80,29 @@ func fetchContext(ctx context.Context, console string) (at cli.ContextFile, err 
 	browser := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	res, err := browser.Do(req)
 	if err != nil {
-		return at, fault.Unserved(fault.Definite, "%v", err)
+		return at, consoleDown(console, err)
 	}
 	defer res.Body.Close()
-	if json.NewDecoder(io.LimitReader(res.Body, 1<<20)).Decode(&at) != nil || at.Cluster == "" || at.CA == "" || len(at.Addresses) == 0 {
+	body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
+	switch location := res.Header.Get("Location"); {
+	case err != nil:
+		return at, consoleDown(console, err)
+	case res.StatusCode >= http.StatusInternalServerError:
+		return at, consoleDown(console, fmt.Errorf("HTTP status %d", res.StatusCode))
+	case location != "":
+		return at, cli.Usage("%s redirects to %s: use the console's own URL", console, fault.Quote(location))
+	case res.StatusCode != http.StatusOK:
 		return at, cli.Usage("%s is not the console of an acquired cluster (HTTP status %d)", console, res.StatusCode)
 	}
+	if err := json.Unmarshal(body, &at); err != nil {
+		return at, cli.Usage("%s is not the console of an acquired cluster: %v", console, err)
+	}
+	if at.Cluster == "" || at.CA == "" || len(at.Addresses) == 0 {
+		return at, cli.Usage("%s did not send its cluster's id, CA and addresses", console)
+	}
 	return at.Stranger(), nil
+}
+
+func consoleDown(console string, err error) error {
+	return cli.WithHint(fault.Unserved(fault.Definite, "cannot reach the console %s: %v", console, err), "check that the URL opens in a browser")
 }
