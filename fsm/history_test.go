@@ -21,6 +21,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
+	"acquired/fsm/source"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -348,6 +349,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"passwords", "1522cc25140efa8191f36e524ae1e757aa69b3bf9ba42e27355f1e2e5c4678bc", command.Caller{Principal: command.System}, passwordLog},
 		{"lockouts", "dd579537710ce67f68897d6d06cc92a896c24c63a8fe431308e006016a4f6778", command.Caller{Principal: command.System}, lockoutLog},
 		{"clients", "2a98fac8fe549a9a795ff218d05cf963f47714a43152d89cb2abe1f576a0e332", command.Caller{Principal: command.System}, clientLog},
+		{"sources", "d72b3a756758fd93d806e8599cfba456208fc458996ae7b783ea356f2f9a3b94", command.Caller{Principal: command.System}, sourceLog},
 		{"approvals", "60ee8c7a0f381302d5d38d1d7e1e04c7f82d6b12d3d9e956ce8a0a5b3593cf95", command.Caller{Principal: command.System}, approvalLog},
 		{"projects", "5faf475d2bdd5763b8ca21147c4cc712461de5c1d644306c4fcf00d0f50ce0ea", command.Caller{Principal: command.System}, projectLog},
 		{"claims", "3a4dac74e3610ba14917a3291865530cfad511bff08070e33630079f5ef77c78", command.Caller{Principal: command.System}, claimLog},
@@ -382,10 +384,10 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 func TestEveryCommandIsInAnOldLog(t *testing.T) {
 	t.Parallel()
 	logged := make(map[string]bool)
-	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, clientLog, allowanceLog, jobLog, workerLog, arrayLog, bucketLog, driveLog) {
+	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, clientLog, sourceLog, allowanceLog, jobLog, workerLog, arrayLog, bucketLog, driveLog) {
 		logged[step.name] = true
 	}
-	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands, &bucket.Commands, &drive.Commands} {
+	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands, &bucket.Commands, &drive.Commands, &source.Commands} {
 		for _, c := range set.Commands {
 			if !logged[c.Name] {
 				t.Errorf("%s is in none of the logs: add it to one", c.Name)

@@ -285,6 +285,7 @@ func (c *changer) takeOff(p path.Path, req *pb.Unannotate) error {
 				return err
 			}
 			c.lost.role(c.tx, p)
+			c.grantedBy = c.tx.GrantedBy(p, role.Role)
 			return identity.Drop(c.tx, p, req.Unique, req.IfVersion)
 		}
 		return fault.NotFound.New("no applied role %d on %s", req.Unique, p)

@@ -52,11 +52,12 @@ func change(tx *command.Tx, req *pb.ChangeRequest) (res *pb.ChangeResponse, err 
 func (c *changer) makeAll(req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
 	res := &pb.ChangeResponse{Index: c.tx.Index, Changed: make([]*pb.Changed, len(req.Changes))}
 	for i, one := range req.Changes {
+		c.grantedBy = ""
 		header, err := c.make(one)
 		if err != nil {
 			return nil, within(i, len(req.Changes), err)
 		}
-		res.Changed[i] = &pb.Changed{Unique: header.Unique, Version: header.Version}
+		res.Changed[i] = &pb.Changed{Unique: header.Unique, Version: header.Version, GrantedBy: c.grantedBy}
 	}
 	if req.Demo != nil {
 		identity.SetDemo(c.tx, *req.Demo)
@@ -80,6 +81,8 @@ type changer struct {
 	force bool
 	// lost is told of what may leave something that nobody administers.
 	lost *losses
+	// grantedBy is the identity source that gave the role which the current change revokes.
+	grantedBy string
 }
 
 // caller gives the caller as it is after the changes so far: a change may take a

@@ -28,6 +28,19 @@ type Hooks struct {
 	CheckFileUse func(r kv.Reader, caller *Caller, now int64, use FileUse) (path.Path, error)
 	// CreateProject gives a new project the domain's part of the request.
 	CreateProject func(tx *Tx, req *pb.CreateProjectRequest) error
+	// GrantedBy returns the name of the identity source that gave a principal a role or a project's
+	// membership, or "".
+	GrantedBy func(r kv.Reader, principal, target path.Path) string
+}
+
+// GrantedBy calls the hook of that name.
+func (tx *Tx) GrantedBy(principal, target path.Path) string {
+	for _, h := range tx.Hooks {
+		if h.GrantedBy != nil {
+			return h.GrantedBy(tx, principal, target)
+		}
+	}
+	return ""
 }
 
 // Trial returns a transaction for trying commands on the view. It is never committed.

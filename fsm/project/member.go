@@ -120,7 +120,7 @@ func removeMember(tx *command.Tx, req *pb.RemoveMemberRequest) (*pb.RemoveMember
 	of.members--
 	projects.Put(tx.Tx, of)
 	revokeCertificatesOf(tx, p, principal)
-	return &pb.RemoveMemberResponse{Index: tx.Index}, acl.ChangeRoles(tx, taken...)
+	return &pb.RemoveMemberResponse{Index: tx.Index, GrantedBy: tx.GrantedBy(principal, p)}, acl.ChangeRoles(tx, taken...)
 }
 
 func noteAddMember(req *pb.AddMemberRequest) *command.Note {

@@ -16,8 +16,8 @@ import (
 	"acquired/proto/fault"
 )
 
-// Hooks delete the links of a removed principal.
-var Hooks = command.Hooks{Remove: dropLinks}
+// Hooks delete the links of a removed principal, and tell other domains what a source gave.
+var Hooks = command.Hooks{Remove: dropLinks, GrantedBy: grantedBy}
 
 // link ties a principal to an account at a source. It lists what the source gave the principal,
 // because the source takes away nothing else.
@@ -171,4 +171,14 @@ func dropLinks(tx *command.Tx, p path.Path) {
 	for _, l := range linksOf(tx, tree.Find(tx, p)) {
 		links.Delete(tx.Tx, l.linkKey)
 	}
+}
+
+func grantedBy(r kv.Reader, principal, target path.Path) string {
+	given := tree.RefTo(r, target)
+	for _, l := range linksOf(r, tree.Find(r, principal)) {
+		if s, err := Find(r, l.source); err == nil && s.owns(l) && slices.ContainsFunc(l.grants, func(g tree.Ref) bool { return g.Born == given.Born }) {
+			return s.Name
+		}
+	}
+	return ""
 }

@@ -43,6 +43,8 @@ type Outcome struct {
 	Granted, Revoked []path.Path
 	// Skipped describes the changes that were refused. The others were made.
 	Skipped []string
+	// KeptAccess is the first of Skipped that would have taken access away, or "".
+	KeptAccess string
 	// Actions describes the changes that were made.
 	Actions []string
 }
@@ -125,6 +127,14 @@ func (r *reconciler) did(action string, err error) bool {
 		r.Skipped = append(r.Skipped, "cannot "+action+": "+err.Error())
 	} else {
 		r.Actions = append(r.Actions, action)
+	}
+	return err == nil
+}
+
+// withdrew is did for an action that takes access away.
+func (r *reconciler) withdrew(action string, err error) bool {
+	if !r.did(action, err) && r.KeptAccess == "" {
+		r.KeptAccess = r.Skipped[len(r.Skipped)-1]
 	}
 	return err == nil
 }
@@ -214,7 +224,7 @@ func (r *reconciler) setDisabled(want bool) {
 		if r.user.Gone {
 			action = "disable (no longer in the directory)"
 		}
-		if r.Disabled = r.did(action, perform(tx, identity.Disable, &pb.DisableRequest{Principal: string(p)})); r.Disabled {
+		if r.Disabled = r.withdrew(action, perform(tx, identity.Disable, &pb.DisableRequest{Principal: string(p)})); r.Disabled {
 			r.link.disabledAt = identity.DisabledAt(tx, p)
 		}
 	case !want && r.link.disabledAt != 0:
@@ -234,7 +244,7 @@ func (r *reconciler) rename() {
 	if err == nil {
 		err = change(r.tx, &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: string(from), Name: r.user.Name}}})
 	}
-	if r.Renamed = r.did("rename "+from.Base(), err); r.Renamed {
+	if r.Renamed = r.did("rename "+from.Base()+" to "+r.user.Name, err); r.Renamed {
 		r.Principal = to
 	}
 }
@@ -251,7 +261,7 @@ func (r *reconciler) setTexts() {
 		i := slices.IndexFunc(texts, func(t tree.Text) bool { return given == annotation{t.Tag, t.Text} })
 		switch {
 		case i < 0: // somebody else removed or changed it
-		case !slices.Contains(want, given) && r.did("remove "+given.tag, r.unannotate(given.tag, texts[i].Unique)):
+		case !slices.Contains(want, given) && r.removeText(given.tag, texts[i].Unique):
 			r.Updated, r.LostKey = true, r.LostKey || given.tag == tree.TagSSHKey
 		default:
 			kept = append(kept, given)
@@ -270,6 +280,13 @@ func (r *reconciler) setTexts() {
 		}
 	}
 	r.link.texts = kept
+}
+
+func (r *reconciler) removeText(tag string, unique uint64) bool {
+	if tag == tree.TagSSHKey {
+		return r.withdrew("remove "+tag, r.unannotate(tag, unique))
+	}
+	return r.did("remove "+tag, r.unannotate(tag, unique))
 }
 
 func (r *reconciler) annotate(a *pb.Annotation) error {
@@ -330,10 +347,14 @@ func (r *reconciler) grant(target path.Path) bool {
 
 func (r *reconciler) revoke(target path.Path) bool {
 	name := string(target)
-	if tree.IsProject(target) {
-		return r.did("leave "+name, perform(r.tx, project.RemoveMember, &pb.RemoveMemberRequest{Project: name, Principal: string(r.Principal)}))
+	if !tree.IsProject(target) {
+		return r.withdrew("revoke "+name, r.unannotate(tagRole, r.applied(target).Unique))
 	}
-	return r.did("revoke "+name, r.unannotate(tagRole, r.applied(target).Unique))
+	err := perform(r.tx, project.RemoveMember, &pb.RemoveMemberRequest{Project: name, Principal: string(r.Principal)})
+	if fault.KindOf(err) == fault.Conflict { // a manager has access by an admin's choice
+		return r.did("leave "+name, err)
+	}
+	return r.withdrew("leave "+name, err)
 }
 
 // auditChanges writes an audit line of its own for each user that a command changes.

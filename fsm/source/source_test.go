@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
@@ -220,4 +221,31 @@ func TestMapping(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRemovingAMappedGrantNamesItsSource(t *testing.T) {
+	s := newSite(t)
+	s.put(ldap())
+	remove := func(want string) {
+		t.Helper()
+		left := fsmtest.Must(s.Operator, project.RemoveMember, &pb.RemoveMemberRequest{Project: "/project/physics", Principal: string(rosa)})
+		drop := &pb.Unannotate{Path: string(rosa), Tag: "applied-role"}
+		s.View(func(v *command.Reading) { drop.Unique = identity.Applied(v, rosa)[0].Unique })
+		dropped := fsmtest.Must(s.Operator, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Unannotate{Unannotate: drop}}}})
+		if left.GrantedBy != want || dropped.Changed[0].GrantedBy != want {
+			t.Errorf("got the sources %q and %q, want %q", left.GrantedBy, dropped.Changed[0].GrantedBy, want)
+		}
+	}
+	mapped := &statev1.SourceUser{Grants: []string{"/project/physics", "/role/staff"}}
+	s.want(mapped, inPhysics, "/role/staff")
+	remove("uni")
+
+	s.want(&statev1.SourceUser{})
+	s.Annotate(rosa, fsmtest.AppliedRole("/role/staff"))
+	fsmtest.Must(s.Operator, project.AddMember, &pb.AddMemberRequest{Project: "/project/physics", Principal: string(rosa)})
+	remove("")
+
+	s.want(mapped, inPhysics, "/role/staff")
+	fsmtest.Must(s.Operator, source.Remove, &pb.RemoveSourceRequest{Name: "uni"})
+	remove("")
 }

@@ -77,16 +77,17 @@ func recordSync(tx *command.Tx, req *statev1.RecordSyncRequest) (*statev1.Source
 	now := status{source: s.Name, syncError: req.Error, problemCount: req.ProblemCount}
 	if req.Error != "" {
 		now.failingSince = cmp.Or(before.failingSince, tx.Time)
-		now.problems, now.problemCount = before.problems, before.problemCount
 		if before.syncError == "" {
 			s.auditRefusal(tx, "sync", "", fault.Conflict.New("%s", req.Error))
 		}
-	} else {
-		for _, p := range req.Problems[:min(len(req.Problems), MaxProblems)] {
-			now.problems = append(now.problems, problem{p.Subject, p.Message})
-			if !slices.Contains(before.problems, problem{p.Subject, p.Message}) {
-				s.auditRefusal(tx, "update "+p.Subject, path.Path(p.Subject), fault.Denied.New("%s", p.Message))
-			}
+		if req.ProblemCount == 0 { // the sync did not get as far as the users
+			now.problems, now.problemCount = before.problems, before.problemCount
+		}
+	}
+	for _, p := range req.Problems[:min(len(req.Problems), MaxProblems)] {
+		now.problems = append(now.problems, problem{p.Subject, p.Message})
+		if !slices.Contains(before.problems, problem{p.Subject, p.Message}) {
+			s.auditRefusal(tx, "update "+p.Subject, path.Path(p.Subject), fault.Denied.New("%s", p.Message))
 		}
 	}
 	statuses.Put(tx.Tx, now)

@@ -79,7 +79,11 @@ func revokeCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				return cli.Say(cli.Written{Index: changed.Index}, "Revoked %s from %s", role, args[1]), nil
+				warning := ""
+				if source := changed.Changed[0].GrantedBy; source != "" {
+					warning = ". Source " + source + " will grant it again: remove the user from the mapped group too"
+				}
+				return cli.Say(cli.Written{Index: changed.Index}, "Revoked %s from %s%s", role, args[1], warning), nil
 			})
 		},
 	}

@@ -204,6 +204,19 @@ func printProblems(w io.Writer, heading string, problems []*pb.SourceProblem, co
 	}
 }
 
+func printChanges(w io.Writer, changes []*pb.SourceChange, count uint32) {
+	if count == 0 {
+		return
+	}
+	fmt.Fprint(w, "\nChanges to existing users:\n")
+	for _, c := range changes {
+		fmt.Fprintf(w, "  %s: %s\n", c.Principal, cli.Printable(c.Actions))
+	}
+	if more := int(count) - len(changes); more > 0 {
+		fmt.Fprintf(w, "  and %d more\n", more)
+	}
+}
+
 var syncSource = cli.Verb{
 	Method: pb.Source_Sync_FullMethodName,
 	Use:    "sync NAME",
@@ -221,7 +234,14 @@ or the directory seems to be empty, sync requires --force.`,
 		if r.NeedsForce != "" {
 			cli.Row(w, "requires --force", r.NeedsForce)
 		}
+		printChanges(w, r.Changes, r.ChangeCount)
 		printProblems(w, "Skipped", r.Problems, r.ProblemCount)
+	},
+	Verify: func(answer proto.Message) error {
+		if failure := answer.(*pb.SyncSourceResponse).Failure; failure != "" {
+			return fault.Conflict.New("%s", failure)
+		}
+		return nil
 	},
 }
 

@@ -117,6 +117,8 @@ func HintOf(err error) string {
 	switch {
 	case needsUpgrade(err):
 		return "to see which release each node runs: acquired cluster status"
+	case isOutsideOutage(err):
+		return "the cluster is running, but a server that it depends on is not answering"
 	case errors.Is(err, fault.Unavailable) && fault.OutcomeOf(err) == fault.Unknown:
 		return "it may have been applied; see acquired cluster members"
 	case errors.Is(err, fault.Unavailable):
@@ -127,6 +129,12 @@ func HintOf(err error) string {
 		return "see the node's log for details"
 	}
 	return ""
+}
+
+// isOutsideOutage reports whether a node could not reach an identity source or a file store.
+func isOutsideOutage(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Kind == fault.Unavailable && (f.Details["outside"] != "" || f.Details["store"] != "")
 }
 
 // needsUpgrade reports whether a node refused the call because the cluster's format is too old.

@@ -106,7 +106,7 @@ var memberVerbs = []cli.Verb{{
 	Method:  pb.Project_RemoveMember_FullMethodName,
 	Use:     "rm PROJECT PRINCIPAL",
 	Short:   "Remove a member from a project, or leave it",
-	Says:    "Removed {principal} from {project}",
+	Says:    "Removed {principal} from {project}[. Source {granted_by} will add the member again: remove them from the mapped group too]",
 	Long:    "rm removes a member and all their roles in the project. Any member except the manager may leave.",
 	Example: "  acquired project member rm /project/physics /user/bo",
 	Hint:    cli.HintVisible,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -126,6 +127,7 @@ func TestLDAP(t *testing.T) {
 	steps(t, d.site,
 		step{"first sync", d.firstSync}, step{"logins", d.logins}, step{"locks", d.locks}, step{"losses", d.losses}, step{"nested groups", d.nestedGroups},
 		step{"renames", d.renames}, step{"skipped changes", d.skippedChanges}, step{"permissions of the workload", d.workloadPermissions},
+		step{"leavers who keep access", d.keptAccess},
 		step{"secrets", func() { d.wantNoSecrets(rosa, "acquired-password", "rosa-password", "new-password", "wrong-password") }},
 	)
 }
@@ -218,8 +220,10 @@ func (d directory) locks() {
 
 // accessKeyWorks asks the next node behind the load balancer.
 func (d directory) accessKeyWorks(key *pb.CreateAccessKeyResponse) bool {
-	address := strings.Replace(d.console, "//", "//"+key.Id+":"+key.Secret+"@", 1)
-	return strings.Contains(get(address+"/v1/identity/whoami"), `"access-key"`)
+	req := must(http.NewRequest(http.MethodGet, d.console+"/v1/identity/whoami", nil))
+	req.SetBasicAuth(key.Id, key.Secret)
+	req.Header.Set("Acquired-Read", "latest")
+	return strings.Contains(pageOf(http.DefaultClient.Do(req)).body, `"access-key"`)
 }
 
 func (d directory) losses() {
@@ -230,7 +234,11 @@ func (d directory) losses() {
 	d.set("cn=biology"+groups, "memberUid", "tomas")
 	d.set("cn=physics"+groups, "member", "uid=u3"+people)
 	d.set("uid=rosa"+people, "sshPublicKey")
-	d.sync(`1 updated.*\n.* 1 granted, 1 revoked`)
+	d.set("uid=u6"+people, "mail", "not an address")
+	d.sync(`(?s)users:\n +/user/uni/rosa: remove ssh-pubkey; leave /project/physics\n +/user/uni/u3: join /project/physics\n +/user/uni/u6: remove email\n.*u6: .* is not an e-mail address`, "--dry-run")
+	d.sync(`2 updated.*\n.* 1 granted, 1 revoked`)
+	d.succeeds("Source uni will add the member again", "", "project", "member", "rm", "/project/physics", "/user/uni/u3")
+	d.sync(`1 granted`)
 	d.wantRoles(rosa, inBiology+" /role/member")
 	if d.ssh() == nil {
 		d.t.Fatal("a key that was removed from the directory still works")
@@ -258,6 +266,14 @@ func (d directory) renames() {
 
 	d.Run("identity", "source", "unlink", "uni", "/user/uni/u1") // it was the same person after all
 	d.wantLogin("/user/uni/u1", "new-password", "/user/uni/u1")
+
+	// u20 and u21 swap names. u22 takes the name of u23, who gets a new one.
+	for _, move := range [][2]string{{"u20", "aside"}, {"u21", "u20"}, {"aside", "u21"}, {"u23", "u23b"}, {"u22", "u23"}} {
+		d.modify("dn: uid=%s%s\nchangetype: modrdn\nnewrdn: uid=%s\ndeleteoldrdn: 1\n", move[0], people, move[1])
+	}
+	d.sync(`0 created, 4 renamed`)
+	d.wantLogin("/user/uni/u21", "u20-password", "/user/uni/u21")
+	d.wantLogin("/user/uni/u20", "u21-password", "/user/uni/u20")
 }
 
 func (d directory) skippedChanges() {
@@ -277,6 +293,25 @@ func (d directory) workloadPermissions() {
 	d.sync(`1 granted(?s).*cannot grant /role/itsec`)
 	d.wantRoles("/user/uni/u5", "/role/developer")
 	d.audited("/user/uni/u5", `/workload/uni .*cannot grant /role/itsec`)
+	d.succeeds("Source uni will grant it again", "", "identity", "drop-role", "/role/developer", "/user/uni/u5")
+}
+
+func (d directory) keptAccess() {
+	d.modify("dn: uid=u30%s\nchangetype: delete\n", people)
+	d.Run("identity", "drop-role", "/role/admin", "/workload/uni")
+	d.Run("identity", "drop-role", "/role/cloudadmin", "/workload/uni")
+	const failure = ` keeps access that the directory has withdrawn`
+	d.fails(`(?s)u30: cannot disable.*`+failure, "", "identity", "source", "sync", "uni")
+	d.succeeds(`failing since 20.*`+failure+`(?s).*u30: cannot disable`, "", "identity", "source", "list")
+	d.wantNoWrite(func() { d.fails(failure, "", "identity", "source", "sync", "uni") })
+
+	d.Run("identity", "apply-role", "/role/admin", "/workload/uni")
+	d.Run("identity", "apply-role", "/role/cloudadmin", "/workload/uni")
+	d.sync("1 disabled")
+	d.succeeds(`uni +ldap .* \d+ skipped`, "", "identity", "source", "list")
+
+	d.Run("identity", "disable", "/workload/uni")
+	d.fails("suspended.*the workload of source uni .* is disabled", "rosa-password", "identity", "login", rosa, "--password")
 }
 
 // startRelay forwards connections to the directory. Once a connection has carried cutAfter bytes from the
@@ -353,7 +388,7 @@ func TestLDAPFailures(t *testing.T) {
 	cutAfter.Store(50_000) // within the first page
 	wantFailure("is not answering")
 
-	d.fails("the directory uni is unavailable", "rosa-password", "identity", "login", rosa, "--password")
+	d.fails("the directory uni is unavailable.*\n.*the cluster is running", "rosa-password", "identity", "login", rosa, "--password")
 	if _, err := d.whoami(session); err != nil || d.ssh() != nil {
 		t.Errorf("while the directory is down: the session gives %v, and ssh %v", err, d.ssh())
 	}
@@ -395,7 +430,11 @@ func benchmarkFirstSync(b *testing.B, users, projects int) {
 		b.StopTimer()
 		d := startDirectory(b, 3, strconv.Itoa(users), strconv.Itoa(projects))
 		for i := range projects {
-			must(d.operator.Project.Create(b.Context(), &pb.CreateProjectRequest{Path: fmt.Sprint("/project/g", i), Manager: "/user/admin"}))
+			manager := fmt.Sprint("/user/manager", i/100) // a principal has at most 256 roles
+			if i%100 == 0 {
+				d.Run("identity", "create", manager)
+			}
+			must(d.operator.Project.Create(b.Context(), &pb.CreateProjectRequest{Path: fmt.Sprint("/project/g", i), Manager: manager}))
 		}
 		d.put()
 		b.StartTimer()

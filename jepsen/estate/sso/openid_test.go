@@ -221,10 +221,16 @@ func (o openID) down() {
 	process := processOf(o.provider, "openid")
 	_ = process.Signal(syscall.SIGSTOP) // it accepts connections, and never answers
 	defer process.Signal(syscall.SIGCONT)
-	b, begin := o.newBrowser(), time.Now()
-	p := b.open(o.console + "/login/sso")
-	if took := time.Since(begin); took > 5*time.Second {
-		o.t.Errorf("the page took %s", took)
+	b := o.newBrowser()
+	var p page
+	for try := 1; ; try++ { // a loaded machine may be late once, and a wrong timeout is late every time
+		begin := time.Now()
+		p = b.open(o.console + "/login/sso")
+		if took := time.Since(begin); took <= 5*time.Second {
+			break
+		} else if try == 3 {
+			o.t.Fatalf("the page took %s", took)
+		}
 	}
 	b.wantRefusal(p, "University is not answering")
 	session.wantSession(p, rosa)

@@ -1,7 +1,10 @@
 package sso
 
 import (
+	"crypto/ed25519"
+	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -11,8 +14,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/golang-jwt/jwt/v5"
 	"golang.org/x/oauth2"
 
 	"acquired/jepsen/estate"
@@ -34,20 +39,17 @@ func TestProvider(t *testing.T) {
 	t.Parallel()
 	estate.Need(t, "apache2", "oauth2-proxy", "slapd", "chromium", "node")
 	p := &provider{federation: startFederation(t)}
-	p.ldap = directory{p.site, estate.New(t).Start("slapd.sh")}
+	p.ldap = directory{p.site, estate.New(t).Start("slapd.sh", "3")}
 	p.ldap.put()
 	p.federation.put("--create", "--title", "Federation", "--saml", p.home.Getenv("SAML_METADATA"), "--signed-by", "",
 		"--by", "/workload/uni", "--member", "urn:example:{p}=/project/{p}")
 	// oauth2-proxy requires an e-mail address.
 	p.setAttributes(p.home, map[string]any{"eduPersonPrincipalName": "rosa@example.org", "mail": "rosa@example.org", "eduPersonEntitlement": "urn:example:physics"})
-	for _, name := range []string{"rosa", "tomas"} {
-		p.ldap.set("uid="+name+people, "mail", name+"@example.org")
-	}
 	p.startClients(0, "/workload/wiki", "pkce")
 	p.startClients(1, "/workload/plain")
 	steps(t, p.site,
 		step{"members and strangers", p.membersAndStrangers}, step{"new keys", p.rotatedKeys},
-		step{"go-oidc", p.library}, step{"leaving", p.leaving}, step{"secrets", p.noSecrets},
+		step{"go-oidc", p.library}, step{"client assertion", p.clientAssertion}, step{"leaving", p.leaving}, step{"secrets", p.noSecrets},
 	)
 }
 
@@ -169,6 +171,21 @@ func (p *provider) library() {
 	p.secrets = append(p.secrets, res.ClientSecret, code, device.DeviceCode)
 }
 
+func (p *provider) clientAssertion() {
+	public, private, err := ed25519.GenerateKey(nil)
+	keys := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: must(x509.MarshalPKIXPublicKey(must(public, err)))})
+	const id = "/workload/uni"
+	must(p.operator.Oauth.PutClient(p.t.Context(), &pb.PutClientRequest{Client: &pb.ClientSettings{Id: id, Keys: string(keys), Algorithm: "EdDSA"}}))
+	claims := jwt.MapClaims{"iss": id, "sub": id, "aud": p.console, "jti": "1", "exp": time.Now().Add(4 * time.Minute).Unix()}
+	assertion := must(jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private))
+	for _, want := range []string{"access_token", "invalid_client"} {
+		matches(p.t, pageOf(http.PostForm(p.console+"/oauth/token", url.Values{
+			"grant_type": {"client_credentials"}, "client_assertion_type": {"urn:ietf:params:oauth:client-assertion-type:jwt-bearer"}, "client_assertion": {assertion},
+		})).body, want)
+	}
+	p.secrets = append(p.secrets, strings.Split(assertion, ".")[1:]...)
+}
+
 func (p *provider) leaving() {
 	b, got := p.enter(p.proxy[0])
 	matches(p.t, got.body, admitted)
@@ -195,5 +212,5 @@ func (p *provider) leaving() {
 
 func (p *provider) noSecrets() {
 	p.audited(rosa, "client login")
-	p.wantNoSecrets("/workload/wiki", append(p.secrets, "acq_code_", "acq_access_", "acq_refresh_", "acq_device_")...)
+	p.wantNoSecrets("/workload/wiki", append(p.secrets, "rosa-password", "tomas-password", "acquired-password", "acq_code_", "acq_access_", "acq_refresh_", "acq_device_")...)
 }

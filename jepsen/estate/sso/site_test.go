@@ -52,6 +52,7 @@ func startSite(t testing.TB, nodes int) *site {
 	// To a browser, localhost is another site than the providers' 127.0.0.1.
 	s := &site{t: t, console: "http://" + strings.Replace(balancer.Listener.Addr().String(), "127.0.0.1", "localhost", 1)}
 	s.Cluster = cluster.Start(t, cluster.Options{Nodes: nodes, Configure: func(config map[string]any) {
+		config["log"] = map[string]any{"level": "debug"} // so that the search for secrets sees every line
 		https := config["https"].(map[string]any)
 		https["url"], backends = s.console, append(backends, https["listen"].(string))
 	}})
@@ -226,7 +227,8 @@ func (s *site) wantNoWrite(do func()) {
 }
 
 // wantNoSecrets searches the nodes' logs and data, a snapshot, the audit log and a debug bundle. The control
-// is no secret and must be found in the data, the snapshot and the audit log, which shows that the search works.
+// is no secret and must be found in the data, the snapshot and the audit log, as must an ordinary line
+// in the other places, which shows that the search works.
 func (s *site) wantNoSecrets(control string, secrets ...string) {
 	s.t.Helper()
 	dir := s.t.TempDir()
@@ -237,15 +239,17 @@ func (s *site) wantNoSecrets(control string, secrets ...string) {
 		"the snapshot": unpack(must(os.ReadFile(snapshot))), "the debug bundle": unpack(must(os.ReadFile(bundle))),
 		"the audit log": []byte(s.Run("audit", "-o", "csv")), "the list of sources": []byte(s.Run("identity", "source", "list", "-o", "json")),
 	}
-	for id, node := range s.Nodes() {
-		places["the log of "+id] = node.Log()
+	for _, node := range s.Nodes() {
+		places["the logs"] = append(places["the logs"], node.Log()...)
 		_ = filepath.WalkDir(node.DataDir(), func(file string, _ fs.DirEntry, _ error) error {
 			content, _ := os.ReadFile(file) // directories, and files that were compacted away, add nothing
 			places["the data"] = append(places["the data"], content...)
 			return nil
 		})
 	}
-	for _, place := range []string{"the data", "the snapshot", "the audit log"} {
+	for place, control := range map[string]string{
+		"the data": control, "the snapshot": control, "the audit log": control, "the logs": "credential issued", "the debug bundle": "goroutine profile",
+	} {
 		if !bytes.Contains(places[place], []byte(control)) {
 			s.t.Errorf("%s does not contain %q, so the search would miss secrets too", place, control)
 		}

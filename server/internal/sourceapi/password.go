@@ -79,8 +79,8 @@ func (a *API) admitEntry(ctx context.Context, s loaded, entry idp.User) (p path.
 	}
 	defer v.Close()
 	plan, err := newPlanner(v, s)
-	if err != nil {
-		return "", "", a.directoryDown(ctx, s, err)
+	if err != nil { // the user has shown the password, so may learn the reason
+		return "", "", fault.Conflict.New("logins through %s are suspended, so ask an admin: %v", s.Name, err)
 	}
 	want := plan.convert(entry)
 	o := plan.try(entry.DN, want)

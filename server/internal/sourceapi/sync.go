@@ -3,17 +3,14 @@ package sourceapi
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
-	"acquired/fsm/identity"
 	"acquired/fsm/source"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -27,8 +24,6 @@ const (
 	// One command updates at most batchUsers users, which is about 1,000 changes for new ones. It ends once
 	// it has batchBytes.
 	batchUsers, batchBytes = 250, 256 << 10
-	// A sync requires force if more than fewLosses users, and more than a tenth of all, would lose access.
-	fewLosses = 5
 )
 
 // Sync runs on the leader.
@@ -193,90 +188,16 @@ func errInterrupted(err error) error {
 	return fault.Unserved(fault.Definite, "the sync was interrupted, and the next one will complete it: %v", err)
 }
 
-// plan returns the accounts whose principals would change, and counts the changes in res.
-func (a *API) plan(ctx context.Context, s loaded, users []idp.User, linked []string, res *pb.SyncSourceResponse) (changes []*statev1.SourceUser, err error) {
-	v, err := a.server.LatestView(ctx, command.Caller{})
-	if err != nil {
-		return nil, err
-	}
-	defer v.Close()
-	p, err := newPlanner(v, s)
-	if err != nil {
-		return nil, err
-	}
-	active, losing := 0, 0
-	for _, principal := range s.Linked(v) {
-		if !identity.Disabled(v, principal) {
-			active++
-		}
-	}
-	try := func(label string, want *statev1.SourceUser) {
-		o := p.try(label, want)
-		if o.Changed {
-			changes = append(changes, want)
-		}
-		if o.Disabled || o.LostKey || len(o.Revoked) > 0 {
-			losing++
-		}
-		count(res, o)
-	}
-
-	// Known accounts go first, so that a rename frees its name before a new account asks for it.
-	slices.SortFunc(users, func(a, b idp.User) int { return strings.Compare(a.DN, b.DN) })
-	seen := make(map[string]bool, len(users))
-	for _, known := range []bool{true, false} {
-		for _, user := range users {
-			switch {
-			case ctx.Err() != nil:
-				return nil, errInterrupted(ctx.Err())
-			case known != (s.Principal(v, user.ID) != ""):
-			case user.ID == "":
-				p.skip(user.DN, "the entry has no entryUUID, nsUniqueId or objectGUID that the bind DN may read")
-			case seen[user.ID]:
-				p.skip(user.DN, "another entry has the same identifier")
-			default:
-				seen[user.ID] = true
-				try(user.DN, p.convert(user))
-			}
-		}
-	}
-	for _, id := range linked {
-		if !seen[id] {
-			try(id, &statev1.SourceUser{Id: id, Gone: true})
-		}
-	}
-
-	if losing > fewLosses && losing*10 > active || losing > 0 && len(seen) == 0 {
-		res.NeedsForce = fmt.Sprintf("%d of %d users would lose access", losing, active)
-	}
-	res.Problems, res.ProblemCount = p.problems[:min(len(p.problems), source.MaxProblems)], uint32(len(p.problems))
-	return changes, nil
-}
-
-func count(res *pb.SyncSourceResponse, o source.Outcome) {
-	add := func(counter *uint32, happened bool) {
-		if happened {
-			*counter++
-		}
-	}
-	add(&res.Created, o.Created)
-	add(&res.Renamed, o.Renamed)
-	add(&res.Disabled, o.Disabled)
-	add(&res.Enabled, o.Enabled)
-	add(&res.Updated, o.Updated && !o.Created)
-	res.Granted += uint32(len(o.Granted))
-	res.Revoked += uint32(len(o.Revoked))
-}
-
 // recordSync stores the outcome of a sync, unless it is that of the previous one.
 func (a *API) recordSync(s loaded, res *pb.SyncSourceResponse, failure error) error {
 	v := a.server.View(command.Caller{})
 	before := s.Status(v)
 	v.Close()
 	req := &statev1.RecordSyncRequest{Source: s.Name, Version: s.Version, Problems: res.GetProblems(), ProblemCount: res.GetProblemCount()}
-	if failure != nil {
-		req.Error = audit.Clip(failure.Error(), audit.MaxDetails)
+	if req.Error = res.GetFailure(); failure != nil {
+		req.Error = failure.Error()
 	}
+	req.Error = audit.Clip(req.Error, audit.MaxDetails)
 	sameProblems := before.ProblemCount == req.ProblemCount &&
 		slices.EqualFunc(before.Problems, req.Problems, func(a, b *pb.SourceProblem) bool { return proto.Equal(a, b) })
 	if before.Error == req.Error && (failure != nil || sameProblems) {

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/notify"
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -18,6 +20,8 @@ const (
 	maxSSHKeys = 32
 	// maxProfileBytes bounds an e-mail address and a display name.
 	maxProfileBytes = 254
+	// maxReportedBytes bounds the description of one change.
+	maxReportedBytes = 400
 )
 
 // planner works out what accounts would change, on a trial transaction.
@@ -43,9 +47,11 @@ func newPlanner(v *command.Reading, s loaded) (*planner, error) {
 }
 
 func (p *planner) skip(subject, format string, args ...any) {
-	clean := func(text string) string { return strings.ToValidUTF8(fmt.Sprintf("%.400s", text), "?") }
-	p.problems = append(p.problems, &pb.SourceProblem{Subject: clean(subject), Message: clean(fmt.Sprintf(format, args...))})
+	p.problems = append(p.problems, &pb.SourceProblem{Subject: clipText(subject), Message: clipText(fmt.Sprintf(format, args...))})
 }
+
+// clipText makes a text from a source fit for a report.
+func clipText(text string) string { return audit.Clip(text, maxReportedBytes) }
 
 func (p *planner) targetsOf(group string) []string {
 	found, known := p.targets[group]
@@ -71,6 +77,10 @@ func (p *planner) convert(user idp.User) *statev1.SourceUser {
 	want := &statev1.SourceUser{
 		Id: strings.ToValidUTF8(user.ID, "\x00"), Name: strings.ToValidUTF8(user.Name, "?"), Locked: user.Locked, UntrustedName: user.UntrustedName,
 		Email: text("e-mail address", user.Email), DisplayName: text("display name", user.DisplayName),
+	}
+	if err := notify.CheckEmail(want.Email); err != nil && want.Email != "" {
+		p.skip(user.Name, "%v", err)
+		want.Email = ""
 	}
 	for _, line := range user.SSHKeys {
 		if key, err := sshlogin.ParseAuthorizedKey(line); err != nil {

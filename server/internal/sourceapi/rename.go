@@ -1,0 +1,51 @@
+package sourceapi
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	statev1 "acquired/proto/acquired/state/v1"
+)
+
+// addRenames adds the accounts that have a new name, in an order in which each finds that name free.
+// The keys are their current names.
+func (p *syncPlan) addRenames(renamed map[string]*statev1.SourceUser) {
+	for _, name := range slices.Sorted(maps.Keys(renamed)) {
+		// Each account of the chain wants the name of the next.
+		var chain []*statev1.SourceUser
+		var names []string
+		for renamed[name] != nil {
+			want := renamed[name]
+			delete(renamed, name)
+			chain, names, name = append(chain, want), append(names, name), want.Name
+		}
+		if start := slices.Index(names, name); start >= 0 {
+			p.breakCycle(chain[start:])
+		}
+		for _, want := range slices.Backward(chain) {
+			p.add(want.Name, want)
+		}
+	}
+}
+
+// breakCycle gives a temporary name to the first of the accounts that swap their names, unless one of
+// the renames would be refused, which would leave it with that name.
+func (p *syncPlan) breakCycle(cycle []*statev1.SourceUser) {
+	aside := proto.CloneOf(cycle[0])
+	aside.Name = fmt.Sprintf("%.50s~renaming", aside.Name)
+	possible := true
+	_ = p.tx.Step(func() error {
+		for _, want := range slices.Backward(append(slices.Clone(cycle), aside)) {
+			possible = possible && p.source.Reconcile(p.tx, want).Renamed
+		}
+		return errors.New("roll back")
+	})
+	if possible {
+		p.add(aside.Name, aside)
+		p.res.Renamed-- // the account counts when it gets its real name
+	}
+}
