@@ -38,6 +38,7 @@ type provider struct {
 func TestProvider(t *testing.T) {
 	t.Parallel()
 	estate.Need(t, "apache2", "oauth2-proxy", "slapd", "chromium", "node")
+	nodeModules(t)
 	p := &provider{federation: startFederation(t)}
 	p.ldap = directory{p.site, estate.New(t).Start("slapd.sh", "3")}
 	p.ldap.put()
@@ -82,7 +83,6 @@ func (p *provider) membersAndStrangers() {
 	visit(p.proxy[0], "/user/uni/tomas", "", http.StatusForbidden)
 	visit(p.apache[0], "rosa", "Log in with Federation", http.StatusOK)
 	visit(p.proxy[0], "rosa", "Log in with Federation", http.StatusOK)
-	nodeModules(p.t)
 	cmd := exec.CommandContext(p.t.Context(), "node", filepath.Join(browserFolder, "client.js"), string(must(json.Marshal(visits))))
 	cmd.Env = append(os.Environ(), "CHROMIUM="+must(exec.LookPath("chromium")))
 	if output, err := cmd.CombinedOutput(); err != nil {
