@@ -33,6 +33,10 @@ type session struct {
 	format3 atomic.Bool
 	// reportedFault is the fault that the cluster has on record. Only the take loop uses it.
 	reportedFault string
+	// offered is when the cluster last said that a job is ready, and filled reports whether the last
+	// Take used up the worker with several jobs. Only the take loop uses them.
+	offered time.Time
+	filled  bool
 
 	mu     sync.Mutex
 	number uint64 // of the worker
@@ -175,14 +179,34 @@ func (s *session) takeOnce(ctx, after context.Context) error {
 	if err := s.reportHealth(ctx); err != nil {
 		return err
 	}
-	if ready, err := s.wait(ctx); err != nil || !ready || !s.checkHealth() {
-		return err
+	if !s.awaitShortJob(ctx) {
+		if ready, err := s.wait(ctx); err != nil || !ready || !s.checkHealth() {
+			return err
+		}
+		s.offered = time.Now()
 	}
 	// The job that is ready may be one that still runs here, if its lease expired during the wait.
 	if err := s.confirmRuns(ctx); err != nil {
 		return err
 	}
 	return s.start(ctx, after)
+}
+
+// awaitShortJob reports whether a run ends so soon on a full worker that more jobs are probably ready.
+// Taking them without asking first saves two calls and a health check.
+func (s *session) awaitShortJob(ctx context.Context) bool {
+	left := offerFor - time.Since(s.offered)
+	if !s.filled || left <= 0 {
+		return false
+	}
+	select {
+	case <-s.changed:
+		text, _ := s.currentFault()
+		return text == ""
+	case <-time.After(left):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // wait reports whether a job is ready, and stops runs that were cancelled. It returns early on wake.
@@ -237,6 +261,7 @@ func (s *session) start(ctx, after context.Context) error {
 	s.mu.Lock()
 	req := &pb.TakeJobsRequest{Worker: s.number, Free: s.free.message(), Max: maxTaken}
 	s.mu.Unlock()
+	s.filled = false
 	// When ctx ends, the answer is still needed to give the jobs back.
 	patient, end := s.patient(ctx, after)
 	defer end()
@@ -250,6 +275,7 @@ func (s *session) start(ctx, after context.Context) error {
 	if len(s.runs) == 0 {
 		s.heard = time.Now()
 	}
+	room := req.Free.CoreThousandths
 	for _, taken := range res.Jobs {
 		if taken.Run == 0 {
 			continue // the answer came late, and the job is no longer ours
@@ -268,6 +294,8 @@ func (s *session) start(ctx, after context.Context) error {
 		r := &run{task: &Task{TakenJob: taken, jobs: s.client.Job, follow: make(chan struct{}, 1)}, stop: stop}
 		s.runs[taken.Token] = r
 		s.free = s.free.plus(taken.Size, -1)
+		room -= taken.Size.GetCoreThousandths()
+		s.filled = len(res.Jobs) > 1 && room < taken.Size.GetCoreThousandths()
 		s.running.Go(func() {
 			defer cancel()
 			s.run(running, ctx, after, r.task)

@@ -47,8 +47,9 @@ type Worker struct {
 	// Joined gets the number of the worker, which is Before when its process starts again. It gets
 	// another one if the worker was silent for its lease. Nil is nobody.
 	Joined func(number uint64)
-	// Healthy is called before the worker takes jobs. An error takes the worker out of service,
-	// which the list of workers shows; it is then called every 30 seconds until it returns nil.
+	// Healthy is called before the worker takes jobs, or four times a second if they are very short.
+	// An error takes the worker out of service, which the list of workers shows; it is then called
+	// every 30 seconds until it returns nil.
 	// If Healthy is nil, only a WorkerError takes the worker out of service, until Run is restarted.
 	Healthy func() error
 	// Forwards is for a function that runs jobs in another system, and finds a job there again
@@ -132,6 +133,8 @@ const (
 	leaveFor = 5 * time.Second
 	// pause is between attempts when no node answers.
 	pause = time.Second
+	// offerFor is how long a worker with short jobs takes more before it asks the cluster again.
+	offerFor = 250 * time.Millisecond
 	// maxTaken is how many jobs a call takes.
 	maxTaken = 64
 	// recheckAfter is how long a worker stays out of service before it checks its health again.

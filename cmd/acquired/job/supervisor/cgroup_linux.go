@@ -33,8 +33,8 @@ func FindCgroups() (c Cgroups, err error) {
 			return Cgroups{}, err
 		}
 	}
-	probe, err := newCgroup(Limits{Cgroups: c, CoreThousandths: 1000, MemoryMiB: 1024})
-	if err != nil {
+	var probe cgroup
+	if err := probe.prepare(Limits{Cgroups: c, CoreThousandths: 1000, MemoryMiB: 1024}); err != nil {
 		return Cgroups{}, err
 	}
 	probe.remove()
@@ -87,16 +87,22 @@ func writeSetting(dir, name, value string) error {
 	return errors.Join(err, file.Close())
 }
 
-// cgroup limits one job. It has one directory with cgroup v2, and one for each limit with v1.
+// cgroup limits one job at a time. It has one directory with cgroup v2, and one for each limit with v1.
 type cgroup struct {
-	v2   bool
-	dirs []string
+	limits Limits
+	v2     bool
+	dirs   []string
 }
 
-func newCgroup(l Limits) (*cgroup, error) {
-	g := &cgroup{v2: l.CPU == l.Memory}
-	if l.CPU == "" {
-		return g, nil
+// prepare sets the limits of the next job. The last job's cgroup serves again if it has the same
+// limits, unless it counted that job's memory.
+func (g *cgroup) prepare(l Limits) error {
+	if l == g.limits && l.MemoryMiB == 0 {
+		return nil
+	}
+	g.remove()
+	if g.limits, g.v2 = l, l.CPU == l.Memory; l.CPU == "" {
+		return nil
 	}
 	name := "acquired-job-" + strconv.Itoa(os.Getpid())
 	var err error
@@ -136,7 +142,7 @@ func newCgroup(l Limits) (*cgroup, error) {
 	if err != nil {
 		g.remove()
 	}
-	return g, err
+	return err
 }
 
 // enter makes the next process that this thread starts a member, until leave is called.
@@ -174,4 +180,5 @@ func (g *cgroup) remove() {
 	for _, dir := range g.dirs {
 		_ = os.Remove(dir) // an empty cgroup costs next to nothing
 	}
+	*g = cgroup{}
 }

@@ -29,7 +29,7 @@ func FindCgroups() (Cgroups, error) { return Cgroups{}, errors.New("cgroups exis
 
 type cgroup struct{}
 
-func newCgroup(Limits) (*cgroup, error) { return nil, nil }
+func (*cgroup) prepare(Limits) error { return nil }
 
 func (*cgroup) enter(*syscall.SysProcAttr) (leave func(), err error) { return func() {}, nil }
 

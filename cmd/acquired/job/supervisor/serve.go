@@ -35,8 +35,10 @@ func serve() error {
 	}
 	syscall.CloseOnExec(fileSocket)
 	worker, results := listen(os.Stdin), gob.NewEncoder(os.Stdout)
+	var limits cgroup
+	defer limits.remove()
 	for req := range worker.jobs {
-		result, err := runJob(req, worker)
+		result, err := runJob(req, worker, &limits)
 		if err == nil {
 			err = results.Encode(result)
 		}
@@ -73,8 +75,8 @@ func listen(from io.Reader) control {
 	return c
 }
 
-// runJob leaves nothing of the job behind. After an error, the supervisor must exit.
-func runJob(req request, worker control) (result Result, err error) {
+// runJob leaves no process or open file of the job behind. After an error, the supervisor must exit.
+func runJob(req request, worker control, limits *cgroup) (result Result, err error) {
 	logs, err := receiveLogs(req.Logs)
 	if err != nil {
 		return result, err
@@ -83,11 +85,9 @@ func runJob(req request, worker control) (result Result, err error) {
 	if err != nil {
 		return result, err
 	}
-	limits, err := newCgroup(req.Job.Limits)
-	if err != nil {
+	if err := limits.prepare(req.Job.Limits); err != nil {
 		return result, err
 	}
-	defer limits.remove()
 	if _, err := os.Stdout.Write([]byte{0}); err != nil { // from here on, the job may have begun
 		return result, err
 	}

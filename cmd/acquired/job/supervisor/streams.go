@@ -13,6 +13,9 @@ import (
 // a process that is not its own.
 const drainTimeout = 5 * time.Second
 
+// buffers serve the standard output and error of one job after another.
+var buffers [2][32 << 10]byte
+
 // streams are the standard input, output and error of a job.
 type streams struct {
 	jobEnds, ownEnds []*os.File
@@ -49,8 +52,12 @@ func openStreams(job *Job, logs []*logWriter) (*streams, error) {
 			stderr = append(stderr, log)
 		}
 	}
-	s.copying.Go(func() { _, _ = io.Copy(io.MultiWriter(stdout...), s.ownEnds[1]) })
-	s.copying.Go(func() { _, _ = io.Copy(io.MultiWriter(stderr...), s.ownEnds[2]) })
+	for i, to := range [][]io.Writer{stdout, stderr} {
+		// Hiding the file's WriteTo method keeps it from allocating a buffer.
+		s.copying.Go(func() {
+			_, _ = io.CopyBuffer(io.MultiWriter(to...), struct{ io.Reader }{s.ownEnds[i+1]}, buffers[i][:])
+		})
+	}
 	return s, nil
 }
 
