@@ -298,7 +298,7 @@ func TestAJobIsSubmittedOnceUnderItsName(t *testing.T) {
 	}
 	c.expectMoney(physics, "6.00 available, 4.00 held")
 	_, err = submit(c.paul, spec(short, func(s *pb.JobSpec) { s.Name, s.Priority = "fit", proto.Uint32(9) }))
-	expectRefusal(t, err, fault.Conflict, "is another")
+	expectRefusal(t, err, fault.Conflict, "with other settings")
 	c.submit(c.marie, spec(free, func(s *pb.JobSpec) { s.Name = "fit" })) // names are of a submitter
 }
 

@@ -256,7 +256,11 @@ func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill)
 	}
 	if exists {
 		if !bytes.Equal(was.asked(), o.asked()) {
-			return nil, fault.Conflict.New("your job %s has the name %q, and is another", was.id.String(), o.name).With("job", was.id.String())
+			text := "your job %s already has the name %q, with other settings: choose another name"
+			if system.CurrentFormat(r) < 3 {
+				text = "your job %s has the name %q, and is another"
+			}
+			return nil, fault.Conflict.New(text, was.id.String(), o.name).With("job", was.id.String())
 		}
 		o.id = was.id
 		return bills, nil

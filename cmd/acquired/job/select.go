@@ -2,8 +2,6 @@ package job
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"slices"
 	"strconv"
 
@@ -137,26 +135,30 @@ func countFunc(all []*pb.JobDescription, holds func(*pb.JobDescription) bool) (n
 	return n
 }
 
-// changed is the result of a command that changed jobs. As JSON, it is the last call's response.
-type changed struct {
-	cli.Answer
-	verb string
-	ids  []string
-}
-
-// Table implements cli.Shape.
-func (c changed) Table(w io.Writer) {
-	if len(c.ids) == 1 {
-		fmt.Fprintf(w, "%s job %s\n", c.verb, c.ids[0])
-		return
+// nameJobs names one job by its id, and counts several.
+func nameJobs(ids []string) string {
+	if len(ids) == 1 {
+		return "job " + ids[0]
 	}
-	fmt.Fprintf(w, "%s %d jobs\n", c.verb, len(c.ids))
+	return cli.Count(len(ids), "job")
 }
 
-// selectingCommand completes a verb that changes the selected jobs, 1,000 in a call.
-func selectingCommand(g *cli.Globals, cmd *cobra.Command, done, outcomeHelp string,
+// describeCancellation does not claim to have stopped a job that had ended in another way.
+func describeCancellation(ctx context.Context, c *client.Client, ids []string) string {
+	if len(ids) == 1 {
+		if j, err := c.Job.Show(ctx, &pb.ShowJobRequest{Id: ids[0]}); err == nil && j.Outcome != "" && j.Outcome != "cancelled" {
+			return "Job " + ids[0] + " has already ended: " + j.Outcome
+		}
+	}
+	return "Requested the cancellation of " + nameJobs(ids)
+}
+
+// selectingCommand completes a verb that changes the selected jobs, 1,000 in a call. As JSON, its
+// result is the last call's response.
+func selectingCommand(g *cli.Globals, cmd *cobra.Command, outcomeHelp string,
 	choose func(*selection, context.Context, *client.Client, []string) ([]string, error),
 	call func(context.Context, *client.Client, []string) (proto.Message, error),
+	describe func(context.Context, *client.Client, []string) string,
 ) *cobra.Command {
 	var s selection
 	var once cli.RequestFlag
@@ -186,7 +188,7 @@ func selectingCommand(g *cli.Globals, cmd *cobra.Command, done, outcomeHelp stri
 					return nil, once.Explain(err)
 				}
 			}
-			return changed{cli.Answer{Message: res.ProtoReflect()}, done, ids}, nil
+			return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "%s", describe(ctx, c, ids)), nil
 		})
 	}
 	return cmd
@@ -199,9 +201,9 @@ func cancelCommand(g *cli.Globals) *cobra.Command {
 		Long: `cancel ends queued jobs at once. A running job is stopped by its worker and charged for the time
 it ran. You can also cancel jobs that are paid from an account you may spend from.`,
 		Example: "  acquired job cancel 81234.2\n  acquired job cancel --tag study=pilot",
-	}, "Requested the cancellation of", "", (*selection).toCancel, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
+	}, "", (*selection).toCancel, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
 		return c.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: ids})
-	})
+	}, describeCancellation)
 }
 
 func retryCommand(g *cli.Globals) *cobra.Command {
@@ -211,10 +213,10 @@ func retryCommand(g *cli.Globals) *cobra.Command {
 		Long: `retry runs the jobs that you name again. For an array or a tag, it retries the tasks and jobs that
 did not succeed. Tasks that a cancelled array never created cannot be retried: submit them again.`,
 		Example: "  acquired job retry 81234.2\n  acquired job retry --tag study=pilot --outcome failed",
-	}, "Retried", "only jobs that ended this way: succeeded, failed, cancelled or expired",
+	}, "only jobs that ended this way: succeeded, failed, cancelled or expired",
 		(*selection).toRetry, func(ctx context.Context, c *client.Client, ids []string) (proto.Message, error) {
 			return c.Job.Retry(ctx, &pb.RetryJobsRequest{Ids: ids})
-		})
+		}, func(_ context.Context, _ *client.Client, ids []string) string { return "Retried " + nameJobs(ids) })
 }
 
 func waitCommand(g *cli.Globals) *cobra.Command {

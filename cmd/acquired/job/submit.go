@@ -256,6 +256,9 @@ With --wait, submit waits for the job, prints the end of its output, and exits w
   acquired job submit /queue/short --after 81234.2 collect.sh
   acquired job submit /queue/short --payer /account/physics --cores 4 --time 1h -- ./simulate --seed 7
   acquired job submit /queue/short --payer /account/physics --wait -- sh -c 'exit 0'`
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
+		return cli.WithHint(cli.Usage("%w", err), "put the flags of your script or command after --, or see acquired job submit --help")
+	})
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait for the job to finish, and exit with its status")
 	once.Register(cmd.Flags())
 	return cmd
