@@ -194,3 +194,31 @@ func TestEveryRunCanBeCompleted(t *testing.T) {
 		}
 	})
 }
+
+func TestShortJobsDoNotDelayACancellation(t *testing.T) {
+	inSite(t, func(t *testing.T, s *site) {
+		small := &pb.JobSize{CoreThousandths: 250}
+		long := s.submit(&pb.JobSpec{Size: small})
+		array := s.submit(&pb.JobSpec{Size: small, Array: "1-200"})
+		stopped := make(chan time.Time, 1)
+		defer s.work(s.Dial(), work.Worker{}, func(ctx context.Context, task *work.Task) error {
+			if task.Id == long {
+				<-ctx.Done()
+				stopped <- time.Now()
+			}
+			time.Sleep(100 * time.Millisecond)
+			return nil
+		})()
+		s.await(long, "running")
+		if _, err := s.local.Job.Cancel(t.Context(), &pb.CancelJobsRequest{Ids: []string{long}}); err != nil {
+			t.Fatal(err)
+		}
+		cancelled := time.Now()
+		if took := (<-stopped).Sub(cancelled); took > time.Second {
+			t.Errorf("the job was stopped after %s", took)
+		}
+		if j := s.await(array, "ended"); j.Tasks.Succeeded != 200 {
+			t.Errorf("the tasks are %v", j.Tasks)
+		}
+	})
+}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"acquired/client"
 	"acquired/client/work"
 	"acquired/cmd/acquired/job/forward"
 	"acquired/jepsen/cluster"
@@ -113,8 +114,9 @@ func TestForward(t *testing.T) {
 		}
 	}
 	mu.Unlock()
-	earned, err := local.Ledger.Balance(t.Context(), &pb.BalanceRequest{Path: "/account/shop"})
-	paid, err2 := partner.Ledger.Balance(t.Context(), &pb.BalanceRequest{Path: "/account/shop"})
+	latest := client.WithRead(t.Context(), client.Latest)
+	earned, err := local.Ledger.Balance(latest, &pb.BalanceRequest{Path: "/account/shop"})
+	paid, err2 := partner.Ledger.Balance(latest, &pb.BalanceRequest{Path: "/account/shop"})
 	if err != nil || err2 != nil || earned.Available != paid.Available || earned.Available == "0.00" {
 		t.Errorf("the shops earned %s and %s (%v, %v)", earned.GetAvailable(), paid.GetAvailable(), err, err2)
 	}

@@ -84,7 +84,7 @@ func TestScaleWithSlurm(t *testing.T) {
 		`sbatch --quiet --job-name "$ACQUIRED_MACHINE" --time 30 --output /dev/null --wrap 'exec "$ACQUIRED" worker run "$ACQUIRED_QUEUE" --cores 1 --host "$ACQUIRED_MACHINE"'`,
 		`scancel --name "$ACQUIRED_MACHINE" --batch --signal TERM; scancel --name "$ACQUIRED_MACHINE"`,
 		func() int {
-			jobs, err := slurm.Command("squeue", "--noheader", "--format", "%j").Output()
+			jobs, err := slurm.Command("squeue", "--noheader", "--states", "PENDING,CONFIGURING,RUNNING", "--format", "%j").Output()
 			if err != nil {
 				t.Fatal(err)
 			}
