@@ -264,10 +264,14 @@ func interrupted(host string, err error) error {
 func refusal(req *http.Request, res *http.Response, body []byte) error {
 	host := req.URL.Host
 	var problem struct {
-		Detail  string `json:"detail"`
-		Message string `xml:"Message"`
+		Kind    fault.Kind `json:"title" xml:"-"`
+		Detail  string     `json:"detail"`
+		Message string     `xml:"Message"`
 	}
 	_, _ = json.Unmarshal(body, &problem), xml.Unmarshal(body, &problem) // either may match
+	if problem.Kind == fault.Exhausted {                                 // a node's disk is full
+		return fault.Exhausted.New("%s", problem.Detail)
+	}
 	reason := strings.TrimSuffix(res.Status+": "+cmp.Or(problem.Detail, problem.Message), ": ")
 	switch res.StatusCode {
 	case http.StatusNotFound, http.StatusRequestedRangeNotSatisfiable:
