@@ -28,6 +28,8 @@ import (
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/archive"
+	"acquired/server/engine"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
@@ -236,7 +238,7 @@ func (s *site) wantNoSecrets(control string, secrets ...string) {
 	s.Run("cluster", "snapshot", "save", snapshot)
 	s.Run("cluster", "debug", bundle)
 	places := map[string][]byte{
-		"the snapshot": unpack(must(os.ReadFile(snapshot))), "the debug bundle": unpack(must(os.ReadFile(bundle))),
+		"the snapshot": recordsOf(snapshot), "the debug bundle": unpack(must(os.ReadFile(bundle))),
 		"the audit log": []byte(s.Run("audit", "-o", "csv")), "the list of sources": []byte(s.Run("identity", "source", "list", "-o", "json")),
 	}
 	for _, node := range s.Nodes() {
@@ -263,20 +265,34 @@ func (s *site) wantNoSecrets(control string, secrets ...string) {
 	}
 }
 
+// recordsOf returns the keys and values in a snapshot. Its files are compressed, so they cannot be searched.
+func recordsOf(snapshot string) (records []byte) {
+	dir := snapshot + ".extracted"
+	must(archive.Extract(bytes.NewReader(must(os.ReadFile(snapshot))), dir))
+	db := must(engine.Open(engine.Config{Dir: dir}))
+	defer db.Close()
+	state := db.Snapshot()
+	defer state.Close()
+	for key, value := range state.Scan(nil, bytes.Repeat([]byte{0xff}, 8), false) {
+		records = append(append(records, key...), value...)
+	}
+	return records
+}
+
 // unpack undoes gzip and tar, however they are nested.
 func unpack(data []byte) []byte {
 	if zipped, err := gzip.NewReader(bytes.NewReader(data)); err == nil {
 		return unpack(must(io.ReadAll(zipped)))
 	}
 	var files []byte
-	for archive := tar.NewReader(bytes.NewReader(data)); ; {
-		header, err := archive.Next()
+	for members := tar.NewReader(bytes.NewReader(data)); ; {
+		header, err := members.Next()
 		if err != nil && files == nil {
 			return data
 		}
 		if err != nil {
 			return files
 		}
-		files = append(fmt.Appendln(files, header.Name), unpack(must(io.ReadAll(archive)))...)
+		files = append(fmt.Appendln(files, header.Name), unpack(must(io.ReadAll(members)))...)
 	}
 }
