@@ -34,6 +34,10 @@ func TestRightsAreAudited(t *testing.T) {
 	if _, err := fsmtest.Do(stranger, acl.Change, remove); err == nil {
 		t.Fatal("a stranger removes /data/new")
 	}
+	invalid := &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/user/Ann Lee"}}}}}
+	if _, err := fsmtest.Do(m.Operator, acl.Change, invalid); err == nil {
+		t.Fatal("a name with a space is accepted")
+	}
 	if _, err := fsmtest.Ask(reader, ledger.Audit, &pb.AuditRequest{All: true, Account: "/data/secret/new"}); !errors.Is(err, fault.NotFound) {
 		t.Errorf("of what is hidden: %v, want not found", err)
 	}
@@ -45,7 +49,7 @@ func TestRightsAreAudited(t *testing.T) {
 		want []string
 	}{
 		{"an operator", m.Operator, &pb.AuditRequest{All: true}, []string{
-			"create USD, scale 2", created, "create /data/secret/new", clause, "revoke a session of /user/stranger", refused,
+			"create USD, scale 2", created, "create /data/secret/new", clause, "revoke a session of /user/stranger", refused, "create /user/Ann Lee invalid",
 		}},
 		{"an operator, of money", m.Operator, &pb.AuditRequest{}, []string{"create USD, scale 2"}},
 		{"who may Read /data", reader, &pb.AuditRequest{All: true}, []string{created, clause, refused}},

@@ -88,6 +88,9 @@ func (s *auditSeen) ofRights(l *audit.Line) sight {
 		return whole
 	}
 	may := !isCut(l) && !(own && l.Kind != "")
+	if len(l.Accounts) == 0 && !own { // such as a refused change of an invalid path
+		may = may && s.history.ReadsAsOf(path.Root, l.ID.Index)
+	}
 	for _, p := range l.Accounts {
 		s.looks++
 		may = may && s.history.ReadsAsOf(p, l.ID.Index)
