@@ -237,11 +237,14 @@ func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 	}
 	for id := range listed(v, req) {
 		looks++
-		j, o, as, err := see(v, &v.Caller, v.Time, id)
-		if err == nil && j.isListedUnder(v, &o, req.Project, req.Payer) &&
-			(!own || o.who.is(v, &v.Caller)) && (req.State == "" || as.listed && stateNames[j.shownState(v)] == req.State) &&
-			(req.Outcome == "" || as.listed && outcomeNames[j.outcome] == req.Outcome) {
-			res.Jobs = append(res.Jobs, describe(v, told, &j, &o, as))
+		// The state is compared first, because that is cheaper than checking permissions.
+		if j, ok := jobs.Get(v, id); ok && (req.State == "" || stateNames[j.shownState(v)] == req.State) && (req.Outcome == "" || outcomeNames[j.outcome] == req.Outcome) {
+			o := mustOrder(v, id)
+			as := sightOf(v, &v.Caller, v.Time, &j, &o)
+			visible := as.listed || as != (sight{}) && req.State == "" && req.Outcome == ""
+			if visible && j.isListedUnder(v, &o, req.Project, req.Payer) && (!own || o.who.is(v, &v.Caller)) {
+				res.Jobs = append(res.Jobs, describe(v, told, &j, &o, as))
+			}
 		}
 		if len(res.Jobs) == limit || looks == maxLooks {
 			res.Cursor = id.String()

@@ -37,6 +37,7 @@ func (h *Handler) As(r *http.Request, authorization, index string) *Caller {
 }
 
 // Invoke implements grpc.ClientConnInterface. Of the outgoing metadata, it passes on the request id.
+// The lists of strings and the bytes in an answer may be those of the state, and must not be modified.
 func (c *Caller) Invoke(ctx context.Context, name string, request, answer any, _ ...grpc.CallOption) error {
 	called := c.handler.named[name]
 	if called == nil || called.method.IsStreamingClient() || called.method.IsStreamingServer() {
@@ -96,13 +97,20 @@ func (s *local) RecvMsg(into any) error {
 	return s.handler.Codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, into)
 }
 
-// SendMsg takes the answer.
+// SendMsg takes the answer. That of a read is built for this call, so its messages are not copied.
 func (s *local) SendMsg(m any) error {
 	typed, err := s.call.typed(m.(proto.Message))
 	if err != nil {
 		return err
 	}
-	proto.Merge(s.answer, typed)
+	if !s.call.Read {
+		proto.Merge(s.answer, typed)
+		return nil
+	}
+	answer := s.answer.ProtoReflect()
+	for field, value := range typed.ProtoReflect().Range {
+		answer.Set(field, value)
+	}
 	return nil
 }
 
