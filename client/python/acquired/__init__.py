@@ -36,7 +36,7 @@ class Client(Services):
 
     url           the HTTPS address of a node, or several to fail over between; default $ACQUIRED_URL, with commas
     token         a credential; default $ACQUIRED_TOKEN
-    access_key    (id, secret), instead of a token; default $ACQUIRED_ACCESS_KEY, which is "id:secret"
+    access_key    (id, secret) or "id:secret", instead of a token; default $ACQUIRED_ACCESS_KEY
     ca            the file of the certificate authority, if it is not a public one
     server_name   the name in the nodes' certificates, if it differs from the host in url
     timeout       seconds for a call, including retries
@@ -60,7 +60,8 @@ class Client(Services):
         if token:
             self._transport.authorization = "Bearer " + token
         elif access_key:
-            self._transport.authorization = "Basic " + base64.b64encode(":".join(access_key).encode()).decode()
+            key = access_key if isinstance(access_key, str) else ":".join(access_key)
+            self._transport.authorization = "Basic " + base64.b64encode(key.encode()).decode()
 
     def __enter__(self) -> Client:
         return self
@@ -128,7 +129,10 @@ class Client(Services):
         return _files.upload(self._transport, self.drive, local, path)
 
     def download(self, path: str, target: str | os.PathLike[str]) -> list[pathlib.Path]:
-        """Saves a file or folder of a drive as target, and returns the local files. A file is replaced only once its checksum is right."""
+        """Saves a file or folder of a drive as target, and returns the local files.
+
+        A file goes into target if that is a directory. Local files are replaced only once the checksum is right.
+        """
         return _files.download(self._transport, self.drive, path, pathlib.Path(target))
 
     def pages(self, call: str, field: str, **request: object) -> Iterator[Any]:

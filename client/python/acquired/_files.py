@@ -41,18 +41,23 @@ def download(transport: Transport, drive: DriveService, path: str, target: pathl
     """Downloads a file or a folder as target, and returns the local files."""
     top = drive.stat(path=path)
     if not top.folder:
-        return [_download_file(transport, top, target)]
+        return [_download_file(transport, top, _below(target, top.path.rpartition("/")[2]) if target.is_dir() else target)]
     target.mkdir(parents=True, exist_ok=True)
     saved = []
     for file in drive.iter_list(path=top.path, recursive=True, limit=1000):
-        relative = pathlib.PurePath(file.path[len(top.path):])
-        if relative.anchor or ".." in relative.parts:
-            raise ValueError("%r is not a valid name on this system" % file.path)
+        local = _below(target, file.path[len(top.path):])
         if file.folder:
-            (target / relative).mkdir(exist_ok=True)
+            local.mkdir(exist_ok=True)
         else:
-            saved.append(_download_file(transport, file, target / relative))
+            saved.append(_download_file(transport, file, local))
     return saved
+
+
+def _below(directory: pathlib.Path, name: str) -> pathlib.Path:
+    relative = pathlib.PurePath(name)
+    if relative.anchor or ".." in relative.parts:
+        raise ValueError("%r is not a valid name on this system" % name)
+    return directory / relative
 
 
 def _download_file(transport: Transport, file: types.DriveFile, target: pathlib.Path) -> pathlib.Path:

@@ -49,6 +49,10 @@ class ClientTest(unittest.TestCase):
         copy = pickle.loads(pickle.dumps(raised.exception))
         self.assertEqual((copy.kind, copy.status, str(copy)), ("not_found", 404, str(raised.exception)))
 
+    def test_access_key_as_one_string(self) -> None:
+        with acquired.Client(access_key=os.environ["ACQUIRED_ACCESS_KEY"], timeout=120) as cluster:
+            self.assertEqual(cluster.identity.whoami().method, "access-key")
+
     def test_failover_and_timeout(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as silent, socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
@@ -69,6 +73,7 @@ class ClientTest(unittest.TestCase):
             self.cluster.upload(top / "up", "/drive/demo/sweep/")
             files = self.cluster.download("/drive/demo/sweep/up", top / "down")
             self.assertTrue({file.relative_to(top / "down").as_posix(): file.read_bytes() for file in files} == contents)
+            self.assertEqual(self.cluster.download("/drive/demo/sweep/up/empty", top), [top / "empty"])
             with self.assertRaises(acquired.Fault) as raised:
                 self.cluster.upload(top / "up" / "large", "/drive/demo/none/large")
             self.assertEqual(raised.exception.kind, "not_found")
