@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
 	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
@@ -19,7 +20,7 @@ var (
 var fileActions = map[string]action{
 	"create-drive": {
 		title: "New drive", call: pb.Drive_Create_FullMethodName,
-		inputs: []input{{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive"}},
+		inputs: []input{{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}},
 		done:   "Created {path}.", next: toFile,
 	},
 	"create-folder": {
@@ -27,7 +28,7 @@ var fileActions = map[string]action{
 		inputs: []input{{field: "steps.0.mkdir", as: "path", fixed: true}, {field: "steps.1.mkdir", as: "name", label: "Name"}},
 		prepare: func(_ *visit, m proto.Message) error {
 			req := m.(*pb.DriveOpRequest)
-			folder := strings.TrimSuffix(req.Steps[0].GetMkdir(), "/") + "/" + req.Steps[1].GetMkdir()
+			folder := strings.TrimSuffix(req.Steps[0].GetMkdir(), "/") + "/" + norm.NFC.String(req.Steps[1].GetMkdir())
 			req.Steps = []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: folder}}}
 			return nil
 		},

@@ -17,13 +17,23 @@ var projectActions = map[string]action{
 	"create-project": {
 		title: "New project", call: pb.Project_Create_FullMethodName, allowed: requiresOnParent("Write", "project", "/project"),
 		inputs: []input{
-			{field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject. It cannot be changed.", under: "/project"},
+			{field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject. It cannot be changed.", under: "/project", creates: true},
 			{field: "title", label: "Title", optional: true},
 			{field: "description", label: "Description", optional: true},
 			{field: "manager", label: "Manager", help: "A user name.", under: "/user"},
 			{field: "members", label: "Members", help: "User names, separated by commas.", under: "/user", optional: true},
 		},
 		done: "Created {project}.", next: to("/projects/"),
+	},
+	"change-project": {
+		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"),
+		inputs: []input{
+			{field: "path", as: "project", fixed: true},
+			{field: "title", label: "Title"},
+			{field: "description", label: "Description"},
+			{field: "manager", label: "New manager", help: "A user name. The current manager stays a member.", under: "/user", optional: true},
+		},
+		done: "Saved {project}.", next: toProject,
 	},
 	"add-member": {
 		title: "Add a member to {project}", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"),

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -20,25 +21,31 @@ var userActions = map[string]action{
 	"create-user": {
 		title: "New user", call: pb.Acl_Change_FullMethodName, allowed: requiresOnParent("Write", "principal", "/user"),
 		inputs: []input{
-			{field: "changes.0.create.path", as: "principal", label: "User name", under: "/user"},
+			{field: "changes.0.create.path", as: "principal", label: "User name", under: "/user", creates: true},
 			{field: "changes.1.annotate.annotation.role.path", as: "role", label: "Role", help: "Such as member.", under: "/role", optional: true, suggest: suggestRoles},
 		},
 		prepare: func(_ *visit, m proto.Message) error {
 			if changes := m.(*pb.ChangeRequest).Changes; len(changes) > 1 {
 				role := changes[1].GetAnnotate()
-				role.Path, role.Annotation.Tag = changes[0].GetCreate().Path, "applied-role"
+				role.Path, role.Annotation.Tag = changes[0].GetCreate().Path, roleTag
 			}
 			return nil
 		},
 		done: "Created {principal}.", next: toUser,
 	},
 	"grant-role": {
-		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged("applied-role"),
+		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged(roleTag),
 		inputs: []input{
 			{field: "changes.0.annotate.path", as: "principal", fixed: true},
 			{field: "changes.0.annotate.annotation.role.path", as: "role", label: "Role", under: "/role", suggest: suggestRoles},
 		},
 		done: "Granted {role} to {principal}.", next: toUser,
+	},
+	"revoke-role": {
+		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), button: "Revoke role",
+		inputs: annotationInputs, prepare: untagged(roleTag), facts: roleFacts,
+		warning: "{principal} loses the permissions of this role at once.",
+		done:    "Revoked the role.", next: toUser,
 	},
 	"set-contact": {
 		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, allowed: requires("Admin", "principal"),
@@ -86,17 +93,34 @@ var userActions = map[string]action{
 	},
 	"remove-ssh-key": {
 		title: "Remove an SSH key", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), button: "Remove key",
-		inputs: []input{{field: "changes.0.unannotate.path", as: "principal", fixed: true}, {field: "changes.0.unannotate.unique", as: "number", fixed: true}},
-		prepare: func(_ *visit, m proto.Message) error {
-			m.(*pb.ChangeRequest).Changes[0].GetUnannotate().Tag = sshKeyTag
-			return nil
-		},
+		inputs: annotationInputs, prepare: untagged(sshKeyTag),
 		warning: "{principal} can no longer log in with SSH key {number}.",
 		done:    "Removed the SSH key.", next: toKeys,
 	},
 }
 
-const sshKeyTag = "ssh-pubkey"
+const roleTag, sshKeyTag = "applied-role", "ssh-pubkey"
+
+// annotationInputs name the annotation that a change removes.
+var annotationInputs = []input{{field: "changes.0.unannotate.path", as: "principal", fixed: true}, {field: "changes.0.unannotate.unique", as: "number", fixed: true}}
+
+// untagged sets the tag of that annotation.
+func untagged(tag string) func(*visit, proto.Message) error {
+	return func(_ *visit, m proto.Message) error {
+		m.(*pb.ChangeRequest).Changes[0].GetUnannotate().Tag = tag
+		return nil
+	}
+}
+
+func roleFacts(v *visit, vs values) ([]field, error) {
+	node, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: vs["principal"]})
+	for _, a := range node.GetAnnotations() {
+		if a.Tag == roleTag && strconv.FormatUint(a.Unique, 10) == vs["number"] {
+			return []field{{"Role", roleWords([]*pb.RoleName{a.GetRole()})}}, nil
+		}
+	}
+	return nil, err
+}
 
 // tagged sets the tag of the annotation that a change writes.
 func tagged(tag string) func(*visit, proto.Message) error {

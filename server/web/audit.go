@@ -19,7 +19,7 @@ const maxAuditFetches = 3
 func audit(v *visit) (err error) {
 	query := v.URL.Query()
 	page := auditPage{
-		Principal: input{under: "/user"}.qualify(query.Get("principal")), Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
+		Principal: qualify("/user", query.Get("principal")), Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
 		Text: v.searched(), OnlyRefused: query.Has("refused"),
 	}
 	if !query.Has("from") {

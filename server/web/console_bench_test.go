@@ -50,10 +50,14 @@ func fillCentre(b *testing.B, cluster *servertest.Cluster) (lastJob string) {
 				})
 			}
 			if err == nil {
-				_, err = c.Usage.Submit(ctx, &pb.SubmitUsageRequest{OnlyIfFunded: true, Records: []*pb.UsageRecord{{
-					Id: project, Project: project, Resource: "/resource/cluster", Plan: "basic", Instance: "node", EndUnixNanos: time.Now().UnixNano(),
+				var res *pb.SubmitUsageResponse
+				res, err = c.Usage.Submit(ctx, &pb.SubmitUsageRequest{OnlyIfFunded: true, Records: []*pb.UsageRecord{{
+					Id: project, Project: project, Resource: "/resource/cluster", Plan: "basic", Instance: "node", EndUnixNanos: time.Now().Truncate(time.Second).UnixNano(),
 					Measures: []*pb.UsageMeasure{{Name: "start", Quantity: fmt.Sprint(1 + i)}},
 				}}})
+				if err == nil && res.Results[0].State != "counted" {
+					err = fmt.Errorf("the usage of %s: %v", project, res.Results[0])
+				}
 			}
 			return err
 		})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -78,6 +79,66 @@ func TestSaveOrRequest(t *testing.T) {
 
 		manager.get("/do/add-member").want(t, 400, "lacks the parameter")
 		manager.get("/do/nothing").want(t, 404, "does not exist")
+	})
+}
+
+func TestMistakesInRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startCentre(t)
+		admin, manager := logIn(t, cluster, "/user/admin"), logIn(t, cluster, "/user/manager")
+		form := manager.get("/do/grant-allocation?project=/project/p")
+		manager.submit(form, "source", "pool", "amount", "5", "end", "1999-12-31").want(t, 400, "This day has passed", `aria-invalid="true"`)
+		for _, source := range []string{"poll", "pol"} {
+			form = manager.submit(form, "source", source, "amount", "5", "end", "2099-12-31")
+			form.want(t, 404, "Nothing that you can see is at /account/"+source+":", `aria-invalid="true"`)
+		}
+		manager.submit(form, "source", "pol", "amount", "5", "end", "2099-12-31").want(t, 200, "Request 1 ", "until 1 Jan 2100, 00:00 UTC")
+		// The operator vouched for both, so the approval is refused.
+		admin.read(admin.PostForm(console+"/requests/1", url.Values{"answer": {"approve"}})).want(t, 409, "Nothing was changed", "took part in asking", "Deny")
+	})
+}
+
+func TestRefusedFormKeepsItsButtons(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startCentre(t)
+		cluster.Clause("/user", "Write", "/role/admin")
+		admin := logIn(t, cluster, "/user/admin")
+		admin.submit(admin.get("/do/create-user"), "principal", "a/b").want(t, 404, "<button>Save</button>", `href="/users/">Back`)
+		admin.submit(admin.get("/do/create-user"), "principal", "a, b").want(t, 400, "/user/a, b")
+	})
+}
+
+func TestManagerEditsProject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startCentre(t)
+		manager := logIn(t, cluster, "/user/manager")
+		form := manager.get("/do/create-project?project=p/")
+		manager.submit(form, "project", "p/lab", "manager", "manager", "members", "member, other,").want(t, 200, "Created /project/p/lab")
+		form = manager.get("/do/change-project?project=/project/p/lab")
+		manager.submit(form, "title", "Laboratory", "description", "Lasers", "manager", "other").want(t, 200, "<h1>Laboratory", "<strong>other</strong> <span>member, manager")
+	})
+}
+
+func TestTasksOfAnArray(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, must := startCentre(t), check(t)
+		must(cluster.Operator().Job.CreateQueue(t.Context(), &pb.CreateQueueRequest{Path: "/queue/q"}))
+		cluster.Clause("/queue", "Submit")
+		res, err := cluster.As("/user/member").Job.Submit(t.Context(), &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{
+			{Queue: "/queue/q", Project: "/project/p", Name: "sweep", Array: "1-3", Command: []string{"true"}},
+		}})
+		must(res, err)
+		id, member := res.Jobs[0].Id, logIn(t, cluster, "/user/member")
+		logIn(t, cluster, "/user/manager").get("/search?q=swe").want(t, 200, `href="/jobs/`+id)
+		logIn(t, cluster, "/user/other").get("/search?q=swe").want(t, 200, "Nothing that you can see matches")
+
+		member.submit(member.get("/do/retry-job?id="+id)).want(t, 409, "0 tasks to retry")
+		member.submit(member.get("/do/cancel-job?id="+id)).want(t, 200, "<dt>Cancelled</dt><dd>3", "Retry the tasks")
+		member.submit(member.get("/do/retry-job?id="+id)).want(t, 200, "<dt>Cancelled</dt><dd>0", "time limit: 1:00:00")
 	})
 }
 

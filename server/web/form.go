@@ -9,7 +9,9 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
@@ -73,6 +75,8 @@ type form struct {
 	// Request reports that submitting asks for approval.
 	Request bool
 	Reason  string
+	// Unseen are the paths that the user cannot see, and has been warned about.
+	Unseen string
 	// Refusal is an error that belongs to no control.
 	Refusal string
 }
@@ -83,15 +87,22 @@ func newForm(name string, given url.Values) (*form, error) {
 	if !ok {
 		return nil, fault.NotFound.New("the form %.60q does not exist", name)
 	}
-	f := &form{action: a, values: values{}, Address: "/do/" + name, Once: cmp.Or(given.Get("once"), rand.Text()), Reason: given.Get("why")}
+	f := &form{action: a, values: values{}, Address: "/do/" + name, Once: cmp.Or(given.Get("once"), rand.Text()), Reason: given.Get("why"), Unseen: given.Get("unseen")}
+	fixed := values{}
 	for _, in := range a.inputs {
 		c := in.control(f.newRequest(), given.Get(in.name()))
 		if in.fixed && c.Value == "" && !in.optional {
 			return nil, fault.Invalid.New("the address lacks the parameter %q", c.Name)
 		}
-		f.Controls, f.values[c.Name] = append(f.Controls, c), in.qualify(c.Value)
+		f.Controls, f.values[c.Name] = append(f.Controls, c), c.Value
+		if in.under != "" {
+			f.values[c.Name] = strings.Join(in.paths(f.newRequest(), c.Value), ", ")
+		}
+		if in.fixed {
+			fixed[c.Name] = c.Value
+		}
 	}
-	f.Title, f.Warning, f.Back = f.values.fill(a.title), f.values.fill(a.warning), a.next(f.values)
+	f.Title, f.Warning, f.Back = f.values.fill(a.title), f.values.fill(a.warning), a.next(fixed)
 	return f, nil
 }
 
@@ -120,17 +131,17 @@ func showForm(v *visit) error {
 		return err
 	}
 	f.Once = rand.Text() // never from a link
-	return f.show(v, http.StatusOK)
-}
-
-func (f *form) show(v *visit, status int) (err error) {
-	if !f.Request && f.allowed != nil && f.requestable() {
+	if f.allowed != nil && f.requestable() {
 		allowed, err := f.allowed(v, f.values)
 		if err != nil && !isInvalid(err) && !isHidden(err) {
 			return err
 		}
 		f.Request = !allowed
 	}
+	return f.show(v, http.StatusOK)
+}
+
+func (f *form) show(v *visit, status int) (err error) {
 	if f.Button = cmp.Or(f.button, "Save"); f.Request {
 		f.Button = "Request"
 	}
@@ -191,7 +202,7 @@ func (f *form) submit(v *visit) error {
 		return err
 	}
 	if f.secrets == nil {
-		return v.confirm(f.values.fill(f.done), f.Back)
+		return v.confirm(f.values.fill(f.done), f.next(f.values))
 	}
 	secrets, err := f.secrets(v, res)
 	if err != nil {
@@ -207,7 +218,39 @@ type secretsPage struct {
 	Back   string
 }
 
+// checkRequest catches likely mistakes, which the API would report only to the approver. The asker
+// may know of a path that is hidden from them, so submitting the same paths again is accepted.
+func (f *form) checkRequest(v *visit) error {
+	var unseen []string
+	var first string
+	for _, in := range f.inputs {
+		text := f.values[in.name()]
+		if in.inclusive && text != "" && text < time.Now().UTC().Format(time.DateOnly) {
+			return fault.Invalid.New("this day has passed").With("field", in.name())
+		}
+		if in.under == "" || in.creates {
+			continue
+		}
+		for _, path := range in.paths(f.newRequest(), text) {
+			switch visible, err := v.can("View", path); {
+			case err != nil:
+				return err
+			case !visible:
+				unseen, first = append(unseen, path), cmp.Or(first, in.name())
+			}
+		}
+	}
+	warned := f.Unseen
+	if f.Unseen = strings.Join(unseen, ", "); f.Unseen == "" || f.Unseen == warned {
+		return nil
+	}
+	return fault.NotFound.New("nothing that you can see is at %s: correct it, or press Request again if it is right", f.Unseen).With("field", first)
+}
+
 func (f *form) ask(v *visit, req proto.Message) error {
+	if err := f.checkRequest(v); err != nil {
+		return err
+	}
 	command, err := anypb.New(req)
 	if err != nil {
 		return fault.Invalid.New("%v", err)
@@ -257,12 +300,16 @@ func (f *form) blame(refusal *fault.Fault) {
 			best, most = c, score
 		}
 	}
+	message := stepNumber.ReplaceAllString(refusal.Message, "")
 	if best == nil {
-		f.Refusal = refusal.Message
+		f.Refusal = message
 		return
 	}
-	best.Refusal = refusal.Message
+	best.Refusal = message
 }
+
+// stepNumber is how a refusal names a part of the API's request, which means nothing on a form.
+var stepNumber = regexp.MustCompile(`^(change|step) \d+: `)
 
 // mentions reports whether a message has text as a whole word or phrase.
 func mentions(message, text string) bool {

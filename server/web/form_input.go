@@ -24,6 +24,8 @@ type input struct {
 	fixed bool
 	// under is the directory that a value without a leading slash is in.
 	under string
+	// creates marks a path below under that does not exist yet.
+	creates bool
 	// choices are all valid values, and suggest returns likely ones.
 	choices []string
 	suggest func(*visit) ([]string, error)
@@ -87,18 +89,26 @@ func (in input) control(request protoreflect.Message, text string) control {
 	return c
 }
 
-// qualify turns names into paths.
-func (in input) qualify(text string) string {
-	if in.under == "" {
-		return text
+// qualify turns a name into a path below a directory, unless it is a path already.
+func qualify(under, name string) string {
+	if name = strings.TrimSpace(name); name == "" || strings.HasPrefix(name, "/") {
+		return name
 	}
-	names := strings.Split(text, ",")
-	for i, name := range names {
-		if names[i] = strings.TrimSpace(name); names[i] != "" && !strings.HasPrefix(names[i], "/") {
-			names[i] = in.under + "/" + names[i]
+	return under + "/" + name
+}
+
+// paths returns the paths that text stands for, in an input with a directory.
+func (in input) paths(request protoreflect.Message, text string) (paths []string) {
+	names := []string{text}
+	if _, f := in.locate(request); f.IsList() {
+		names = strings.Split(text, ",")
+	}
+	for _, name := range names {
+		if path := qualify(in.under, name); path != "" {
+			paths = append(paths, path)
 		}
 	}
-	return strings.Join(names, ", ")
+	return paths
 }
 
 // set parses text into the input's field of request.

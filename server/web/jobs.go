@@ -1,10 +1,14 @@
 package web
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
+	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -22,16 +26,45 @@ var jobActions = map[string]action{
 		done:    "Cancelled the job. A running job ends when its worker has stopped it.", next: toJob,
 	},
 	"retry-job": {
-		title: "Run job {id} again", call: pb.Job_Retry_FullMethodName, inputs: []input{ofJob}, facts: jobFacts, button: "Retry job",
+		title: "Run job {id} again", call: pb.Job_Retry_FullMethodName, inputs: []input{ofJob}, facts: jobFacts, button: "Retry job", prepare: retryTasks,
 		done: "The job is queued again.", next: toJob,
 	},
 }
+
+// retryTasks replaces an array by its tasks that did not succeed.
+func retryTasks(v *visit, m proto.Message) error {
+	req := m.(*pb.RetryJobsRequest)
+	j, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: req.Ids[0]})
+	if err != nil || j.Tasks == nil {
+		return err
+	}
+	want := unsuccessful(j.Tasks)
+	if want == 0 || want > maxItems {
+		return fault.Conflict.New("array %s has %d tasks to retry: the console retries 1 to %d, and acquired job retry any number", j.Id, want, maxItems)
+	}
+	req.Ids = nil
+	for _, outcome := range jobOutcomes[1:] {
+		tasks, err := fetchAll("tasks", v.jobsOf(&pb.JobsRequest{Array: j.Id, Outcome: outcome}))
+		if err != nil {
+			return err
+		}
+		for _, task := range tasks {
+			req.Ids = append(req.Ids, task.Id)
+		}
+	}
+	if uint64(len(req.Ids)) < want {
+		return fault.Conflict.New("some tasks of array %s were never created or are no longer kept: retry the others one by one, or submit the array again", j.Id)
+	}
+	return nil
+}
+
+func unsuccessful(t *pb.JobTasks) uint64 { return t.GetFailed() + t.GetCancelled() + t.GetExpired() }
 
 func jobFacts(v *visit, vs values) ([]field, error) {
 	j, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: vs["id"]})
 	return []field{
 		{"Name", j.GetName()}, {"Command", shellescape.QuoteCommand(j.GetSpec().GetCommand())}, {"Submitter", j.GetSubmitter()},
-		{"Project", j.GetProject()}, {"State", j.GetState()},
+		{"Project", j.GetProject()}, {"State", cmp.Or(j.GetOutcome(), j.GetState())},
 	}, err
 }
 
@@ -105,6 +138,23 @@ type jobPage struct {
 	*pb.JobDescription
 	// Why explains what the job is waiting for.
 	Command, Why string
+	// Size is what one run asks for.
+	Size string
+	// Unsuccessful counts the tasks of an array that can be retried.
+	Unsuccessful uint64
+}
+
+func jobSize(spec *pb.JobSpec) string {
+	size := spec.GetSize()
+	text := "cores: " + strconv.FormatFloat(float64(size.GetCoreThousandths())/1000, 'f', -1, 64)
+	if size.GetMemoryMib() > 0 {
+		text += ", memory: " + sizeText(size.MemoryMib<<20)
+	}
+	if size.GetGpus() > 0 {
+		text += fmt.Sprint(", GPUs: ", size.Gpus)
+	}
+	limit := spec.TimeLimitSeconds
+	return text + fmt.Sprintf(", time limit: %d:%02d:%02d", limit/3600, limit/60%60, limit%60)
 }
 
 func job(v *visit) error {
@@ -112,7 +162,10 @@ func job(v *visit) error {
 	if err != nil {
 		return err
 	}
-	page := jobPage{JobDescription: one, Command: shellescape.QuoteCommand(one.GetSpec().GetCommand())}
+	page := jobPage{JobDescription: one, Command: shellescape.QuoteCommand(one.GetSpec().GetCommand()), Unsuccessful: unsuccessful(one.Tasks)}
+	if one.Spec != nil {
+		page.Size = jobSize(one.Spec)
+	}
 	if one.State != "ended" {
 		why, err := v.job.Why(v.Context(), &pb.WhyJobRequest{Id: one.Id})
 		if err != nil && !isHidden(err) {

@@ -18,7 +18,7 @@ var (
 var resourceActions = map[string]action{
 	"create-resource": {
 		title: "New resource", call: pb.Claim_PutResource_FullMethodName, allowed: requiresOnParent("Write", "resource", "/resource"),
-		inputs: []input{{field: "path", as: "resource", label: "Name", help: "Such as cluster, or cluster/gpu.", under: "/resource"}},
+		inputs: []input{{field: "path", as: "resource", label: "Name", help: "Such as cluster, or cluster/gpu.", under: "/resource", creates: true}},
 		done:   "Created {resource}.", next: toResource,
 	},
 	"add-price": {

@@ -3,13 +3,16 @@ package web
 import (
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"net/http"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/rest"
 )
 
 // requestPage is one request, with what exactly would be done.
@@ -25,23 +28,27 @@ type requestPage struct {
 	Allocation *pb.ProjectAllocation
 	// End is when the allocation that is granted or extended would end.
 	End int64
+	// Refusal is why the answer that was just given failed.
+	Refusal string
 }
 
 // field is a value in a message, under the name of the .proto file.
 type field struct{ Name, Value string }
 
-func request(v *visit) error {
+func request(v *visit) error { return showRequest(v, http.StatusOK, "") }
+
+func showRequest(v *visit, status int, refusal string) error {
 	r, err := v.request.Describe(v.Context(), &pb.DescribeRequestRequest{Id: v.PathValue("id")})
 	if err != nil {
 		return err
 	}
-	page := requestPage{AskedCommand: r, Fields: fieldsOf(r.Message), Own: r.Asker == v.Me.Principal, Once: rand.Text()}
+	page := requestPage{AskedCommand: r, Fields: fieldsOf(r.Message), Own: r.Asker == v.Me.Principal, Once: rand.Text(), Refusal: refusal}
 	if command, err := r.Message.UnmarshalNew(); err == nil && r.State == "open" {
 		if err := page.describeMoney(v, command); err != nil {
 			return err
 		}
 	}
-	return v.show("request", "Request "+r.Id, "acquired request show "+r.Id, page)
+	return v.showWithStatus(status, "request", "Request "+r.Id, "acquired request show "+r.Id, page)
 }
 
 // fieldsOf lists all that is set in a message.
@@ -100,6 +107,9 @@ func answerRequest(v *visit) error {
 		_, err = v.request.Withdraw(v.once(), &pb.WithdrawRequestRequest{Id: id})
 	default:
 		err = fault.Invalid.New("the answer is approve, deny or withdraw")
+	}
+	if refusal, ok := errors.AsType[*fault.Fault](err); ok && refusal.Kind != fault.Unauthenticated && refusal.Kind != fault.Unavailable {
+		return showRequest(v, rest.Status(refusal), refusal.Message)
 	}
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/text/unicode/norm"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -12,14 +13,14 @@ import (
 const (
 	// searchRows is how many results of each kind a search shows.
 	searchRows = 10
-	// A search examines this many projects and files, and as many of the user's newest jobs as of those in queues.
+	// A search examines this many projects and files, and as many of the user's newest jobs as of other people's.
 	searchedProjects, searchedFiles, searchedJobs = 5000, 5000, 500
-	// searchedPlaces limits the drives and the queues that it looks into.
+	// searchedPlaces limits the drives, queues and projects that it looks into.
 	searchedPlaces = 20
 )
 
 // searched returns the text that the user searches for.
-func (v *visit) searched() string { return strings.TrimSpace(v.URL.Query().Get("q")) }
+func (v *visit) searched() string { return norm.NFC.String(strings.TrimSpace(v.URL.Query().Get("q"))) }
 
 // matches reports whether one of texts contains wanted, ignoring case.
 func matches(wanted string, texts ...string) bool {
@@ -96,6 +97,7 @@ func search(v *visit) error {
 	for i, kind := range kinds {
 		page.Results[i] = results{Kind: kind.name, More: kind.more}
 		own := v.site.newVisit(v.w, v.Request)
+		own.Me = v.Me
 		group.Go(func() error {
 			if err := kind.find(own, &page.Results[i], page.Text); !isHidden(err) {
 				return err
@@ -179,15 +181,34 @@ func searchJobs(v *visit, r *results, text string) error {
 	if _, err := scan(r, searchedJobs, maxItems, v.jobsOf(&pb.JobsRequest{}), addNamed); err != nil {
 		return err
 	}
-	queues, more, err := v.queues("", searchedPlaces)
-	r.Partial = r.Partial || more != ""
-	queues = slices.DeleteFunc(queues, func(q *pb.QueueDescription) bool { return q.CountsHidden })
-	for _, q := range queues {
-		if _, err := scan(r, searchedJobs/len(queues), maxItems, v.jobsOf(&pb.JobsRequest{Queue: q.Path}), addNamed); err != nil {
+	lists, partial, err := v.jobsOfOthers()
+	r.Partial = r.Partial || partial
+	for _, req := range lists {
+		if _, err := scan(r, searchedJobs/len(lists), maxItems, v.jobsOf(req), addNamed); err != nil {
 			return err
 		}
 	}
 	return err
+}
+
+// jobsOfOthers selects the queues that the user may Read, and the projects that they manage.
+func (v *visit) jobsOfOthers() (lists []*pb.JobsRequest, partial bool, err error) {
+	queues, moreQueues, err := v.queues("", searchedPlaces)
+	if err != nil && !isHidden(err) {
+		return nil, false, err
+	}
+	for _, q := range queues {
+		if !q.CountsHidden {
+			lists = append(lists, &pb.JobsRequest{Queue: q.Path})
+		}
+	}
+	projects, moreProjects, err := v.projectsIn(&pb.ProjectsRequest{Member: v.Me.Principal})("", searchedPlaces)
+	for _, p := range projects {
+		if p.Manager == v.Me.Principal {
+			lists = append(lists, &pb.JobsRequest{Project: p.Path})
+		}
+	}
+	return lists, moreQueues != "" || moreProjects != "", err
 }
 
 func searchFiles(v *visit, r *results, text string) error {

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"html/template"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 var functions = template.FuncMap{
 	"day":         func(nanos int64) string { return at(nanos, "2 Jan 2006") },
 	"time":        timeText,
+	"times":       readableTimes,
 	"lastday":     lastDay,
 	"runsout":     runsOut,
 	"size":        sizeText,
@@ -29,6 +31,7 @@ var functions = template.FuncMap{
 	"failure":     func(reason string) string { return cmp.Or(failureReasons[reason], reason) },
 	"fingerprint": fingerprint,
 	"unixday":     func(seconds int64) string { return at(seconds*int64(time.Second), "2 Jan 2006") },
+	"unixtime":    func(seconds int64) string { return timeText(seconds * int64(time.Second)) },
 	"base":        func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] },
 	"page":        pageOf,
 	"crumbs":      crumbs,
@@ -88,7 +91,22 @@ func at(nanos int64, layout string) string {
 	return time.Unix(0, nanos).UTC().Format(layout)
 }
 
-func timeText(nanos int64) string { return at(nanos, "2 Jan 2006, 15:04 UTC") }
+const timeLayout = "2 Jan 2006, 15:04 UTC"
+
+func timeText(nanos int64) string { return at(nanos, timeLayout) }
+
+var timestamp = regexp.MustCompile(` \d{4}-\d\d-\d\dT[\d:.]+Z`)
+
+// readableTimes rewrites the RFC 3339 times in a text from the API as the console writes them.
+func readableTimes(text string) string {
+	return timestamp.ReplaceAllStringFunc(text, func(found string) string {
+		t, err := time.Parse(time.RFC3339Nano, found[1:])
+		if err != nil {
+			return found
+		}
+		return " " + t.Format(timeLayout)
+	})
+}
 
 // lastDay returns the last day of a period that excludes its end.
 func lastDay(end int64) string { return at(max(end-1, 0), "2 Jan 2006") }

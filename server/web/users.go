@@ -2,6 +2,7 @@ package web
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
@@ -97,9 +98,12 @@ type userPage struct {
 	// Administers reports that the visitor has Admin on the user.
 	Administers bool
 	Credentials []string
-	Roles       []string
+	Roles       []heldRole
 	Projects    list[*pb.ProjectDescription]
 }
+
+// heldRole is a role of a user. Number is that of its annotation, or empty if the role is inherited.
+type heldRole struct{ Name, Number string }
 
 func user(v *visit, node *pb.DescribeResponse) error {
 	page := userPage{person: personOf(node.Node.Path, node.Annotations)}
@@ -107,9 +111,13 @@ func user(v *visit, node *pb.DescribeResponse) error {
 	for _, inherited := range node.Inherited {
 		annotations = append(annotations, inherited.Annotation)
 	}
-	for _, a := range annotations {
+	for i, a := range annotations {
 		if role := a.GetRole(); role != nil && !strings.HasPrefix(role.Path, "/role/in/") {
-			page.Roles = append(page.Roles, roleWords([]*pb.RoleName{role}))
+			held := heldRole{Name: roleWords([]*pb.RoleName{role})}
+			if i < len(node.Annotations) {
+				held.Number = strconv.FormatUint(a.Unique, 10)
+			}
+			page.Roles = append(page.Roles, held)
 		}
 	}
 	res, err := v.identity.Principals(v.Context(), &pb.PrincipalsRequest{Under: page.Path})

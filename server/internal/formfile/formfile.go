@@ -9,11 +9,14 @@ import (
 	"mime/multipart"
 	"net/http"
 
+	"golang.org/x/text/unicode/norm"
+
 	"acquired/proto/fault"
 )
 
 // Open reads a multipart body that has one part. Space is reserved before the file arrives, so
 // its size is computed from that of the body, less the part's header and the closing boundary.
+// The name is converted to Unicode NFC, as the command line does.
 func Open(r *http.Request) (name string, size int64, content io.Reader, err error) {
 	_, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	body := bufio.NewReader(r.Body)
@@ -24,7 +27,7 @@ func Open(r *http.Request) (name string, size int64, content io.Reader, err erro
 	if err != nil || !found || size < 0 || part.FileName() == "" {
 		return "", 0, nil, fault.Invalid.New("choose one file to upload")
 	}
-	return part.FileName(), size, &sizedReader{part, size}, nil
+	return norm.NFC.String(part.FileName()), size, &sizedReader{part, size}, nil
 }
 
 // sizedReader fails unless its source has exactly the expected size.

@@ -15,15 +15,15 @@ func TestUploadHasOneFile(t *testing.T) {
 		var body bytes.Buffer
 		form := multipart.NewWriter(&body)
 		for _, content := range contents {
-			part, _ := form.CreateFormFile("file", "a.txt")
+			part, _ := form.CreateFormFile("file", "e\u0301.txt")
 			_, _ = io.WriteString(part, content)
 		}
 		_ = form.Close()
 		r := httptest.NewRequest("POST", "/", &body)
 		r.Header.Set("Content-Type", form.FormDataContentType())
-		_, size, content, err := Open(r)
-		if err != nil {
-			t.Fatal(err)
+		name, size, content, err := Open(r)
+		if err != nil || name != "\u00e9.txt" {
+			t.Fatalf("got the name %+q, %v, want it in NFC", name, err)
 		}
 		got, err := io.ReadAll(io.LimitReader(content, size))
 		if one := len(contents) == 1; one != (err == nil) || one && string(got) != contents[0] {

@@ -82,7 +82,8 @@ export class Person {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize({ width, height: 860 });
       const only = size === 'narrow' ? { runOnly: ['color-contrast', 'scrollable-region-focusable', 'link-in-text-block'] } : {};
-      const { violations } = await page.evaluate((options) => window.axe.run({ resultTypes: ['violations'], preload: false, ...options }), only);
+      const { violations, passes } = await page.evaluate((options) => window.axe.run({ resultTypes: ['violations'], preload: false, ...options }), only);
+      assert.ok(passes.some(({ id }) => id === 'color-contrast'), `axe-core did not examine ${name}`);
       for (const { id, nodes } of violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')) {
         this.problems.push(`${name}, ${size}: ${id}: ${nodes[0].html}`);
       }

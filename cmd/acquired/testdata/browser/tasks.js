@@ -180,6 +180,10 @@ const administrator = {
     await user.submit('Disable user', { Note: 'left the centre' });
     await user.sees('Ada Lovelace disabled', '/role/member');
     await user.inspect('user');
+    await user.follow('Revoke /role/member');
+    await user.sees('Role /role/member');
+    await user.submit('Revoke role');
+    await user.sees('roles none');
     await user.open('Users');
     await user.inspect('users');
   },
@@ -264,6 +268,8 @@ const director = {
 
 await withPage({ baseURL: origin }, async (page) => {
   const user = new Person(page, screens);
+  await page.goto('/login');
+  await user.inspect('login');
   for (const [name, tasks] of Object.entries({ maria: manager, sam: member, admin: administrator, dora: director })) {
     await user.logIn(name);
     for (const [task, run] of Object.entries(tasks)) {
