@@ -8,8 +8,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// A chart covers chartMonths months or chartDays days.
-const chartMonths, chartDays = 12, 31
+// A chart covers chartMonths months or chartDays days. Each month requires a statement, whose cost
+// grows with the number of projects in the cluster.
+const chartMonths, chartDays = 6, 31
 
 // spending is what a project was charged.
 type spending struct {

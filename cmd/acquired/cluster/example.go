@@ -224,7 +224,7 @@ func (e *example) fillWork(ctx context.Context, c *client.Client) error {
 		hours := 160 + (day*day*37+day*211)%620
 		used.Records = append(used.Records, &pb.UsageRecord{
 			Id: fmt.Sprint("plates-", day), Project: survey, Resource: cores, Plan: "basic", Instance: "plates",
-			Consumer:     "/user/observatory/" + []string{"henrietta", "henrietta", "vera"}[day%3],
+			Consumer:     []string{henrietta, henrietta, vera}[day%3],
 			EndUnixNanos: time.Now().AddDate(0, 0, -day).Truncate(time.Second).UnixNano(),
 			Measures:     []*pb.UsageMeasure{{Name: "core", Quantity: fmt.Sprint(hours * 3_600_000_000)}},
 		})
