@@ -38,6 +38,7 @@ export class Person {
   async submit(button, fields = {}) {
     for (const [label, value] of Object.entries(fields)) {
       const field = this.page.getByRole('main').getByLabel(label).first();
+      assert.ok(await field.count(), `${this.page.url()} lacks the field ${label}:\n${await this.text()}`);
       await (value.option ? field.selectOption({ label: value.option }) : field.fill(value));
     }
     await this.leave(this.page.getByRole('button', { name: button, exact: true }));
