@@ -1,6 +1,7 @@
 // A small computing centre on the starter tree, with one user for each role.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -79,9 +80,11 @@ export async function setUp(origin) {
   return { admin, provider, sam };
 }
 
-// connectStore places a dataset in the S3 store that the environment names.
+// connectStore places a dataset in a new bucket of the S3 store that the environment names.
 export function connectStore() {
   const { S3, ROLE, AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = process.env;
+  const emptyBody = `x-amz-content-sha256: ${createHash('sha256').digest('hex')}`;
+  execFileSync('curl', ['-fsS', '-X', 'PUT', '--aws-sigv4', 'aws:amz:us-east-1:s3', '--user', `${id}:${secret}`, '-H', emptyBody, `${S3}/sky`]);
   acquired(`drive store put lab --s3 ${S3} --role-arn ${ROLE} --key-file`, [file('lab.key', `${id}\n${secret}\n`)]);
   acquired('acl create /data/sky');
   acquired('drive place /data/sky --store lab --bucket sky --prefix survey/');
