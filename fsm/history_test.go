@@ -233,6 +233,12 @@ var passwordLog = []step{
 }
 
 // lockoutLog is about failed logins and disabled principals.
+var archiveLog = []step{
+	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
+	{ledger.CreateAsset.Name, &pb.CreateAssetRequest{Code: "USD", Scale: 2}},
+	{ledger.DropAudit.Name, &pb.DropAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: "0b489622b68432ad25c598be15f64895de01deae59803fb77b470574cce718dd"}}},
+}
+
 var lockoutLog = []step{
 	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
 	{acl.Change.Name, &pb.ChangeRequest{Changes: []*pb.Change{create("/user/alice"), create("/user/bob")}}},
@@ -348,6 +354,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"keys", "2038b2f92a08e5a9cacdce9566017d34b46ec15040ece91f75705fcad8459129", command.Caller{Principal: command.System}, keysLog},
 		{"passwords", "1522cc25140efa8191f36e524ae1e757aa69b3bf9ba42e27355f1e2e5c4678bc", command.Caller{Principal: command.System}, passwordLog},
 		{"lockouts", "dd579537710ce67f68897d6d06cc92a896c24c63a8fe431308e006016a4f6778", command.Caller{Principal: command.System}, lockoutLog},
+		{"archives", "05cdbf12f8a589b91831f2ecdee843bfa12332b716043c490f3ef29848d5c05c", command.Caller{Principal: command.System}, archiveLog},
 		{"clients", "2a98fac8fe549a9a795ff218d05cf963f47714a43152d89cb2abe1f576a0e332", command.Caller{Principal: command.System}, clientLog},
 		{"sources", "d72b3a756758fd93d806e8599cfba456208fc458996ae7b783ea356f2f9a3b94", command.Caller{Principal: command.System}, sourceLog},
 		{"approvals", "60ee8c7a0f381302d5d38d1d7e1e04c7f82d6b12d3d9e956ce8a0a5b3593cf95", command.Caller{Principal: command.System}, approvalLog},
@@ -384,7 +391,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 func TestEveryCommandIsInAnOldLog(t *testing.T) {
 	t.Parallel()
 	logged := make(map[string]bool)
-	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, clientLog, sourceLog, allowanceLog, jobLog, workerLog, arrayLog, bucketLog, driveLog) {
+	for _, step := range slices.Concat(ledgerLog, documentLog, identityLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, archiveLog, clientLog, sourceLog, allowanceLog, jobLog, workerLog, arrayLog, bucketLog, driveLog) {
 		logged[step.name] = true
 	}
 	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands, &bucket.Commands, &drive.Commands, &source.Commands} {

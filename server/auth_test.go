@@ -127,6 +127,11 @@ func ledgerAccess() map[string]access {
 			request:   func(n int) proto.Message { return &pb.ClosePeriodRequest{UntilUnixNanos: int64(n)} },
 			operation: "Admin", path: "/account",
 		},
+		pb.Ledger_ExportAudit_FullMethodName: {request: fixed(&pb.ExportAuditRequest{UntilUnixNanos: 1}), operation: "Admin", path: "/"},
+		pb.Ledger_DropAudit_FullMethodName: {
+			request:   fixed(&pb.DropAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: strings.Repeat("0", 64)}}),
+			operation: "Admin", path: "/", granted: answer{fault.Conflict, "has another hash"},
+		},
 		pb.Ledger_Lookup_FullMethodName: {
 			request:   fixed(&pb.LookupRequest{Ids: []string{"t1"}, Under: "/account/a"}),
 			operation: "Read", path: "/account/a",

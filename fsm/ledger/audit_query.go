@@ -99,8 +99,16 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 	if from := beginOf(v, req.FromUnixNanos); after.Index < from.Index {
 		after = from
 	}
-	shown := auditSeenBy(v, req)
 	res := &pb.AuditResponse{}
+	if dropped := archivedOf(v); dropped.lines > 0 {
+		if after.Index <= dropped.index && req.FromUnixNanos <= dropped.time {
+			res.ArchivedUntilUnixNanos = dropped.time
+		}
+		if dropped.covers(after.Index) { // journal entries up to there have no lines
+			after = endOf(dropped.index)
+		}
+	}
+	shown := auditSeenBy(v, req)
 	looks, size := 0, 0
 	for l := range auditLines(v, req, after) {
 		switch {

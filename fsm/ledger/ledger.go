@@ -28,6 +28,7 @@ var (
 	ClosePeriod   = command.WhenRefused(command.Define(&Commands, "ledger.close_period", mayClosePeriod, closePeriod), periodRefused)
 	Transfer      = command.WhenRefused(command.Define(&Commands, "ledger.transfer", mayTransfer, transfer), transferRefused)
 	Op            = command.WhenRefused(command.Define(&Commands, "ledger.op", mayOp, op), opRefused)
+	DropAudit     = command.Since(3, command.WhenRefused(command.Define(&Commands, "ledger.drop_audit", mayDropAudit, dropAudit), dropAuditRefused))
 
 	Lookup       = command.DefineQuery(&Commands, "ledger.lookup", mayLookUp, lookup)
 	Account      = command.DefineQuery(&Commands, "ledger.account", maySeeAccount, showAccount)
@@ -43,6 +44,7 @@ var (
 	Documents    = command.DefineQuery(&Commands, "ledger.documents", maySeeDocuments, listDocuments)
 	Journal      = command.DefineQuery(&Commands, "ledger.journal", maySeeJournal, journal)
 	Audit        = command.DefineQuery(&Commands, "ledger.audit", maySeeAudit, listAudit)
+	ExportAudit  = command.DefineQuery(&Commands, "ledger.export_audit", mayExportAudit, exportAudit)
 )
 
 // Accounts is the folder of all accounts.

@@ -224,6 +224,8 @@ func trials() (all []trial) {
 	return append(all,
 		trying(ledger.CreateAsset, &pb.CreateAssetRequest{Code: "GBP"}),
 		trying(ledger.ClosePeriod, &pb.ClosePeriodRequest{Name: "x", UntilUnixNanos: 1}),
+		asking(ledger.ExportAudit, &pb.ExportAuditRequest{UntilUnixNanos: 1 << 62}),
+		trying(ledger.DropAudit, &pb.DropAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: strings.Repeat("0", 64)}}),
 		trying(ledger.RotateDocumentKey, &pb.RotateDocumentKeyRequest{}))
 }
 

@@ -7,6 +7,7 @@ import (
 	"hash"
 	"iter"
 	"slices"
+	"strings"
 
 	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
@@ -122,6 +123,11 @@ type verifier struct {
 	bytes []byte
 	head  string
 	time  int64
+
+	// archived stands for the dropped audit lines. archivedJournal chains the entries that they
+	// covered, and lastDrop has the details of the newest line that dropped any.
+	archived                  archived
+	archivedJournal, lastDrop string
 }
 
 // find adds a finding.
@@ -160,6 +166,7 @@ func (c *verifier) readJournal() error {
 	c.periods = slices.Collect(periods.All(c.v))
 	slices.Reverse(c.periods) // in the order in which they were closed
 	c.allPeriods = c.periods
+	c.skipArchived()
 	next, stop := iter.Pull(audit.Lines.All(c.v))
 	defer stop()
 	line, more := next()
@@ -173,9 +180,13 @@ func (c *verifier) readJournal() error {
 			c.index = e.id.Index
 		}
 		c.res.Entries++
-		c.made++
 		c.bytes = kv.Append(c.bytes[:0], e.fields)
-		c.sum.Write(c.bytes)
+		if c.archived.covers(e.id.Index) {
+			c.archivedJournal = chainEntry(c.archivedJournal, c.bytes)
+		} else {
+			c.made++
+			c.sum.Write(c.bytes)
+		}
 		c.readEntry(&e)
 		if err := c.proceed(); err != nil {
 			return err
@@ -197,10 +208,33 @@ func (c *verifier) readJournal() error {
 		c.find("periods: %d are closed, the audit log has lines of %d", len(c.allPeriods), c.periodsClosed)
 	}
 	c.res.Head = hex.EncodeToString([]byte(c.head))
-	if head, _ := audit.Heads.Get(c.v, audit.TheHead); head.Hash != c.head || head.Lines != c.res.Lines {
-		c.find("audit: the chain ends with %x after %d lines, its head says %x after %d", c.head, c.res.Lines, head.Hash, head.Lines)
+	lines := c.archived.lines + c.res.Lines
+	if head, _ := audit.Heads.Get(c.v, audit.TheHead); head.Hash != c.head || head.Lines != lines {
+		c.find("audit: the chain ends with %x after %d lines, its head says %x after %d", c.head, lines, head.Hash, head.Lines)
+	}
+	if c.archivedJournal != c.archived.journal {
+		c.find("journal: the entries of the archived audit lines hash to %x, not to %x", c.archivedJournal, c.archived.journal)
+	}
+	if c.archived.lines > 0 && !strings.Contains(c.lastDrop, c.archived.summary()) {
+		c.find("audit: no line records that the log was archived with %s", c.archived.summary())
 	}
 	return nil
+}
+
+// skipArchived starts the verification where the dropped audit lines end.
+func (c *verifier) skipArchived() {
+	if c.archived = archivedOf(c.v); c.archived.lines == 0 {
+		return
+	}
+	c.head, c.res.Archived = c.archived.hash, c.archived.position()
+	for _, what := range c.archived.assets {
+		c.created[what] = true
+	}
+	for _, p := range c.allPeriods {
+		if c.archived.covers(p.index) {
+			c.periodsClosed++
+		}
+	}
 }
 
 // endCommand compares the line of a command with the entries that it made.

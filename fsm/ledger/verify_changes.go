@@ -33,13 +33,19 @@ type spending struct {
 	spent money.Amount
 }
 
+func (s *spending) startDay(today int64) {
+	if s.day != today {
+		*s = spending{day: today}
+	}
+}
+
 // meet notes what an entry is about to change.
 func (c *verifier) meet(e *entry, t *tally, pays bool) {
-	if !t.met {
+	if c.archived.covers(e.id.Index) { // it is unknown where its command ends
+		t.startDay(e.time / day)
+	} else if !t.met {
 		t.met, t.before, t.placedBefore, t.spentBefore = true, t.counters, t.placed, t.spending
-		if today := e.time / day; t.day != today {
-			t.spending = spending{day: today}
-		}
+		t.startDay(e.time / day)
 		t.spentToday = t.spent
 		c.met = append(c.met, t)
 	}
@@ -72,21 +78,23 @@ func (c *verifier) beginStep(e *entry) {
 
 // readAccountLine notes what a command made of assets and accounts that has no entries.
 func (c *verifier) readAccountLine(l *audit.Line) {
-	refused, one := l.Kind != "", len(l.Accounts) == 1
-	switch {
-	case refused:
-	case l.Command == "ledger.create_asset":
-		c.created[l.What] = true
-	case l.Command == "ledger.open_account" && one:
+	name, what := carriedOut(l)
+	switch one := len(l.Accounts) == 1; {
+	case name == "ledger.create_asset":
+		c.created[what] = true
+	case name == "ledger.open_account" && one:
 		delete(c.changed, l.Accounts[0])
-	case (l.Command == "ledger.change_account" || l.Command == "ledger.close_account") && one:
+	case (name == "ledger.change_account" || name == "ledger.close_account") && one:
 		c.changed[l.Accounts[0]]++
+	case name == "ledger.drop_audit":
+		c.lastDrop = l.Details
 	}
 }
 
 // readPeriodLine wants a period that was closed to be the next of those that are kept.
 func (c *verifier) readPeriodLine(l *audit.Line) {
-	if l.Command != "ledger.close_period" || l.Kind != "" {
+	name, recorded := carriedOut(l)
+	if name != "ledger.close_period" {
 		return
 	}
 	if c.periodsClosed++; c.periodsClosed > len(c.allPeriods) {
@@ -95,7 +103,7 @@ func (c *verifier) readPeriodLine(l *audit.Line) {
 	}
 	p := c.allPeriods[c.periodsClosed-1]
 	what := audit.Clip(describePeriod(p.name, p.until), audit.MaxText)
-	if p.index != l.ID.Index || p.time != l.Time || p.principal != l.Principal || what != l.What {
+	if p.index != l.ID.Index || p.time != l.Time || p.principal != l.Principal || what != recorded {
 		c.find("audit line %s: it is to %s, what was closed at index %d is to %s, by %s at %s", l.ID.String(), l.What, p.index, what,
 			p.principal, calendar.Format(p.time))
 	}
@@ -112,6 +120,7 @@ func (c *verifier) forgetChanges(at path.Path) {
 func (c *verifier) readDay(a *account, t *tally, scale uint8) {
 	switch {
 	case t.commands == 0 && a.spent.IsZero(): // its day is any
+	case t.commands == 0 && t.spent.IsZero() && c.archived.covers(a.id.Index): // its newest entries may have changed nothing
 	case a.day != t.day:
 		c.find("account %s: its day is %d, its entries end on day %d", a.path, a.day, t.day)
 	case a.spent != t.spent:
@@ -123,6 +132,9 @@ func (c *verifier) readDay(a *account, t *tally, scale uint8) {
 // one that opened it, those about it, and those that made entries of it, and with that
 // of the one before it.
 func (c *verifier) readVersion(a *account, t *tally) {
+	if c.archived.covers(a.id.Index) {
+		return // only the audit log tells its commands apart
+	}
 	commands := 1 + c.changed[a.path] + t.commands
 	if before := versionBefore(c.v, a.path); a.version != before+commands {
 		c.find("account %s: %d commands changed it from version %d on, its version is %d", a.path, commands, before, a.version)

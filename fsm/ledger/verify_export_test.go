@@ -466,3 +466,15 @@ func DropSteps(engine kv.Engine) {
 	}
 	tx.Commit()
 }
+
+// ArchiveDamages are for books whose audit lines were all dropped.
+func ArchiveDamages() []Damage {
+	return []Damage{
+		{Name: "an entry", Do: ofEntry("split", func(e *entry) { e.description = "forged" }), Want: []string{"the entries of the archived audit lines hash to"}},
+		{Name: "the hash of the entries", Do: func(tx *kv.Tx) {
+			a := archivedOf(tx)
+			a.journal = "forged"
+			archives.Put(tx, a)
+		}, Want: []string{"no line records that the log was archived"}},
+	}
+}

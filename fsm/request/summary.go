@@ -43,6 +43,7 @@ var phrases = map[protoreflect.Name]string{
 	"ChangeAccountRequest": "change account {path}",
 	"CloseAccountRequest":  "close account {path}",
 	"ClosePeriodRequest":   "close the books until {until_unix_nanos}",
+	"DropAuditRequest":     "permanently delete the oldest lines of the audit log",
 	"Transfer":             "transfer {amount} from {debit} to {credit}",
 	"Guard":                "check a condition",
 	"PlaceHold":            "reserve {amount} of {debit} for {credit}",

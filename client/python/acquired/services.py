@@ -3922,6 +3922,36 @@ class LedgerService(Service):
             "all": all,
         }, timeout)
 
+    def export_audit(
+        self,
+        *,
+        until_unix_nanos: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.ExportAuditResponse:
+        """ExportAudit returns the oldest lines of the audit log in full, to be archived. Requires Admin on /.
+
+        until_unix_nanos: Only lines before this time.
+        """
+        return self._call(m.ExportAuditResponse, "ledger/export-audit", {
+            "until_unix_nanos": until_unix_nanos,
+        }, timeout)
+
+    def drop_audit(
+        self,
+        *,
+        through: t.Optional[m.AuditPosition] = None,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.DropAuditResponse:
+        """DropAudit permanently deletes the lines that ExportAudit returned. Store them first. Requires Admin
+        on /.
+
+        through: The point after the last line that ExportAudit returned.
+        """
+        return self._call(m.DropAuditResponse, "ledger/drop-audit", {
+            "through": through,
+        }, timeout, idempotency_key)
+
     def verify(
         self,
         *,

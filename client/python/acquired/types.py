@@ -3747,6 +3747,8 @@ class AuditRequest:
 class AuditResponse:
     lines: t.List[AuditLine] = dc.field(default_factory=builtins.list)
     cursor: str = ""
+    archived_until_unix_nanos: int = 0
+    """Set if the request reaches back to lines that were archived: the time of the newest of those."""
 
 
 @dc.dataclass
@@ -3787,6 +3789,50 @@ class AuditLine:
 
 
 @dc.dataclass
+class ExportedAuditLine:
+    """ExportedAuditLine has all that the hash of a line covers."""
+    line: t.Optional[AuditLine] = None
+    principal_id: int = 0
+    """Distinguishes principals that had the same path."""
+
+
+@dc.dataclass
+class AuditPosition:
+    """AuditPosition is a point in the hash chain of the audit log."""
+    lines: int = 0
+    """The number of lines up to this point, including archived ones."""
+    hash: str = ""
+    """The hash of the last of them; empty at the start of the chain."""
+
+
+@dc.dataclass
+class ExportAuditRequest:
+    until_unix_nanos: int = 0
+    """Only lines before this time."""
+
+
+@dc.dataclass
+class ExportAuditResponse:
+    after: t.Optional[AuditPosition] = None
+    """The point that the first line follows."""
+    lines: t.List[ExportedAuditLine] = dc.field(default_factory=builtins.list)
+    """As many lines as one DropAudit can delete."""
+    more: bool = False
+    """Further lines are before the time. Drop these to get them."""
+
+
+@dc.dataclass
+class DropAuditRequest:
+    through: t.Optional[AuditPosition] = None
+    """The point after the last line that ExportAudit returned."""
+
+
+@dc.dataclass
+class DropAuditResponse:
+    index: int = 0
+
+
+@dc.dataclass
 class VerifyRequest:
     pass
 
@@ -3807,6 +3853,8 @@ class VerifyResponse:
     head: str = ""
     """The last hash of the audit chain. It is equal on nodes with the same state."""
     done: bool = False
+    archived: t.Optional[AuditPosition] = None
+    """Where the archived lines end and the node's own begin. Unset if none were archived."""
 
 
 @dc.dataclass

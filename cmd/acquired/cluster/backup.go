@@ -16,15 +16,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/bucket"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
 )
 
 type backupFlags struct {
 	backup.Schedule
-	endpoint, region, keyFile, metrics string
-	recipients                         []string
+	destination backup.DestinationFlags
+	metrics     string
+	recipients  []string
 }
 
 func backupCommand(g *cli.Globals) *cobra.Command {
@@ -76,9 +76,7 @@ With --recipient, backups are encrypted with age, and only the recipients' ident
 	flags.IntVar(&f.Keep, "keep", 24, "how many of the newest backups to keep")
 	flags.IntVar(&f.KeepDaily, "keep-daily", 30, "for how many days to keep the day's last backup as well")
 	flags.StringArrayVar(&f.recipients, "recipient", nil, "an age public key to encrypt for; may be repeated")
-	flags.StringVar(&f.endpoint, "s3", "", "endpoint of the S3 service")
-	flags.StringVar(&f.region, "region", "us-east-1", "region of the S3 service")
-	flags.StringVar(&f.keyFile, "key-file", "", "file with the S3 access key id and secret key, readable only by you")
+	f.destination.Register(flags)
 	flags.StringVar(&f.metrics, "metrics", "", "with --every: HOST:PORT at which to serve /metrics")
 	return cmd
 }
@@ -91,14 +89,11 @@ type savedBackup struct {
 func (s savedBackup) Table(w io.Writer) { cli.Row(w, "Saved and verified "+s.Name) }
 
 func (f *backupFlags) parse(destination string, scheduled bool) (err error) {
-	isBucket := strings.HasPrefix(destination, "s3://")
 	switch {
 	case f.Keep < 1 || f.KeepDaily < 0:
 		return cli.Usage("--keep must be at least 1, and --keep-daily at least 0")
 	case scheduled && f.Every < time.Second || !scheduled && f.metrics != "":
 		return cli.Usage("--every must be at least 1s, and --metrics requires it")
-	case isBucket != (f.endpoint != "") || isBucket != (f.keyFile != ""):
-		return cli.Usage("give either a directory, or s3://BUCKET with --s3 and --key-file")
 	}
 	for i, text := range f.recipients {
 		parsed, err := age.ParseRecipients(strings.NewReader(text))
@@ -107,17 +102,8 @@ func (f *backupFlags) parse(destination string, scheduled bool) (err error) {
 		}
 		f.Recipients = append(f.Recipients, parsed...)
 	}
-	if f.To = backup.Folder(destination); !isBucket {
-		return nil
-	}
-	id, secret, err := bucket.ReadKeyFile(f.keyFile)
-	if err != nil {
-		return err
-	}
-	if f.To, err = backup.NewBucket(destination, f.endpoint, f.region, id, secret); err != nil {
-		return &cli.UsageError{Err: err}
-	}
-	return nil
+	f.To, err = f.destination.Open(destination)
+	return err
 }
 
 func (f *backupFlags) serveMetrics() (stop func(), err error) {

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -25,7 +26,7 @@ func printAudit(w io.Writer, answer *pb.AuditResponse) {
 
 // AuditCommand lists who did what, to money and to rights.
 func AuditCommand(g *cli.Globals) *cobra.Command {
-	return auditCommand(g, cli.Verb{
+	cmd := auditCommand(g, cli.Verb{
 		Short: "Show the audit log",
 		Long: `audit lists who changed permissions or moved money, including refused attempts, oldest first. You see a
 permission change if you may Read every path that it affects, and money changes as in ledger audit.
@@ -35,6 +36,8 @@ Permission changes are recorded from format 2 on: see acquired cluster upgrade.`
 		Flags:   map[string]string{"path=account": "only lines about this path (default: all)"},
 		Request: &pb.AuditRequest{All: true},
 	})
+	cmd.AddCommand(auditArchiveCommand(g), auditVerifyCommand(g))
+	return cmd
 }
 
 func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
@@ -55,6 +58,9 @@ func auditCommand(g *cli.Globals, v cli.Verb) *cobra.Command {
 	v.Flags["principal"] = "only requests of this principal (default: all)"
 	v.Flags["from"], v.Flags["until"] = fromHelp, untilHelp
 	v.Print = func(w io.Writer, answer proto.Message) {
+		if until := answer.(*pb.AuditResponse).ArchivedUntilUnixNanos; until != 0 {
+			fmt.Fprintf(w, "Lines up to %s are in the archive.\n\n", cli.FormatNanos(until))
+		}
 		if wide {
 			const shows = "index unix_nanos principal actors request=request_id command refused=refusal entries what details message"
 			cli.Answer{Message: answer.ProtoReflect(), Shows: shows}.Table(w)

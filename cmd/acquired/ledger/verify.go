@@ -34,6 +34,8 @@ type verifiedLedger struct {
 	// Head is the end of the chain of audit lines: nodes with the same state have
 	// the same.
 	Head string `json:"head"`
+
+	archived *pb.AuditPosition
 }
 
 func (v verifiedLedger) Table(w io.Writer) {
@@ -41,6 +43,9 @@ func (v verifiedLedger) Table(w io.Writer) {
 	cli.Row(w, "index", cli.Number(v.Index))
 	cli.Row(w, "journal entries", cli.Number(v.Entries), "order, times, closed periods, originating steps and running balances")
 	cli.Row(w, "audit lines", cli.Number(v.Lines), "the hash chain, and each command's entries")
+	if v.archived != nil {
+		cli.Row(w, "archived lines", cli.Number(v.archived.Lines), "not checked: run acquired audit verify")
+	}
 	cli.Row(w, "accounts", cli.Number(v.Accounts), "current and past counters, limits and open holds")
 	cli.Row(w, "holds", cli.Number(v.Holds), "amounts, states and expiry times")
 	cli.Row(w, "documents", cli.Number(v.Documents), "texts, hashes, and amounts cashed, paid, credited and refunded")
@@ -168,6 +173,6 @@ func followVerification(stream grpc.ServerStreamingClient[pb.VerifyResponse], ou
 
 func describeVerification(node string, v *pb.VerifyResponse) verifiedLedger {
 	return verifiedLedger{
-		node, v.Index, v.Entries, v.Lines, v.Accounts, v.Holds, v.Documents, v.Assets, append([]string{}, v.Findings...), v.Head,
+		node, v.Index, v.Entries, v.Lines, v.Accounts, v.Holds, v.Documents, v.Assets, append([]string{}, v.Findings...), v.Head, v.Archived,
 	}
 }

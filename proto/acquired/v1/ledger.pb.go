@@ -2447,7 +2447,7 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\baccounts\x18\x06 \x01(\x04R\baccounts\x12\x1c\n" +
 	"\ttransfers\x18\a \x01(\x04R\ttransfers\x12\x14\n" +
 	"\x05scale\x18\b \x01(\rR\x05scale\x12\x18\n" +
-	"\abalance\x18\t \x01(\tR\abalance2\xe7\x0e\n" +
+	"\abalance\x18\t \x01(\tR\abalance2\x8a\x10\n" +
 	"\x06Ledger\x12P\n" +
 	"\vCreateAsset\x12\x1f.acquired.v1.CreateAssetRequest\x1a .acquired.v1.CreateAssetResponse\x12P\n" +
 	"\vOpenAccount\x12\x1f.acquired.v1.OpenAccountRequest\x1a .acquired.v1.OpenAccountResponse\x12V\n" +
@@ -2471,7 +2471,9 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\fDocumentKeys\x12 .acquired.v1.DocumentKeysRequest\x1a!.acquired.v1.DocumentKeysResponse\"\x03\x90\x02\x01\x12I\n" +
 	"\aPeriods\x12\x1b.acquired.v1.PeriodsRequest\x1a\x1c.acquired.v1.PeriodsResponse\"\x03\x90\x02\x01\x12I\n" +
 	"\aJournal\x12\x1b.acquired.v1.JournalRequest\x1a\x1c.acquired.v1.JournalResponse\"\x03\x90\x02\x01\x12C\n" +
-	"\x05Audit\x12\x19.acquired.v1.AuditRequest\x1a\x1a.acquired.v1.AuditResponse\"\x03\x90\x02\x01\x12H\n" +
+	"\x05Audit\x12\x19.acquired.v1.AuditRequest\x1a\x1a.acquired.v1.AuditResponse\"\x03\x90\x02\x01\x12U\n" +
+	"\vExportAudit\x12\x1f.acquired.v1.ExportAuditRequest\x1a .acquired.v1.ExportAuditResponse\"\x03\x90\x02\x01\x12J\n" +
+	"\tDropAudit\x12\x1d.acquired.v1.DropAuditRequest\x1a\x1e.acquired.v1.DropAuditResponse\x12H\n" +
 	"\x06Verify\x12\x1a.acquired.v1.VerifyRequest\x1a\x1b.acquired.v1.VerifyResponse\"\x03\x90\x02\x010\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
@@ -2532,18 +2534,22 @@ var file_acquired_v1_ledger_proto_goTypes = []any{
 	(*PeriodsRequest)(nil),            // 41: acquired.v1.PeriodsRequest
 	(*JournalRequest)(nil),            // 42: acquired.v1.JournalRequest
 	(*AuditRequest)(nil),              // 43: acquired.v1.AuditRequest
-	(*VerifyRequest)(nil),             // 44: acquired.v1.VerifyRequest
-	(*OpResponse)(nil),                // 45: acquired.v1.OpResponse
-	(*RotateDocumentKeyResponse)(nil), // 46: acquired.v1.RotateDocumentKeyResponse
-	(*HoldResponse)(nil),              // 47: acquired.v1.HoldResponse
-	(*HoldsResponse)(nil),             // 48: acquired.v1.HoldsResponse
-	(*DocumentResponse)(nil),          // 49: acquired.v1.DocumentResponse
-	(*DocumentsResponse)(nil),         // 50: acquired.v1.DocumentsResponse
-	(*DocumentKeysResponse)(nil),      // 51: acquired.v1.DocumentKeysResponse
-	(*PeriodsResponse)(nil),           // 52: acquired.v1.PeriodsResponse
-	(*JournalResponse)(nil),           // 53: acquired.v1.JournalResponse
-	(*AuditResponse)(nil),             // 54: acquired.v1.AuditResponse
-	(*VerifyResponse)(nil),            // 55: acquired.v1.VerifyResponse
+	(*ExportAuditRequest)(nil),        // 44: acquired.v1.ExportAuditRequest
+	(*DropAuditRequest)(nil),          // 45: acquired.v1.DropAuditRequest
+	(*VerifyRequest)(nil),             // 46: acquired.v1.VerifyRequest
+	(*OpResponse)(nil),                // 47: acquired.v1.OpResponse
+	(*RotateDocumentKeyResponse)(nil), // 48: acquired.v1.RotateDocumentKeyResponse
+	(*HoldResponse)(nil),              // 49: acquired.v1.HoldResponse
+	(*HoldsResponse)(nil),             // 50: acquired.v1.HoldsResponse
+	(*DocumentResponse)(nil),          // 51: acquired.v1.DocumentResponse
+	(*DocumentsResponse)(nil),         // 52: acquired.v1.DocumentsResponse
+	(*DocumentKeysResponse)(nil),      // 53: acquired.v1.DocumentKeysResponse
+	(*PeriodsResponse)(nil),           // 54: acquired.v1.PeriodsResponse
+	(*JournalResponse)(nil),           // 55: acquired.v1.JournalResponse
+	(*AuditResponse)(nil),             // 56: acquired.v1.AuditResponse
+	(*ExportAuditResponse)(nil),       // 57: acquired.v1.ExportAuditResponse
+	(*DropAuditResponse)(nil),         // 58: acquired.v1.DropAuditResponse
+	(*VerifyResponse)(nil),            // 59: acquired.v1.VerifyResponse
 }
 var file_acquired_v1_ledger_proto_depIdxs = []int32{
 	3,  // 0: acquired.v1.OpenAccountRequest.metadata:type_name -> acquired.v1.Metadatum
@@ -2583,33 +2589,37 @@ var file_acquired_v1_ledger_proto_depIdxs = []int32{
 	41, // 34: acquired.v1.Ledger.Periods:input_type -> acquired.v1.PeriodsRequest
 	42, // 35: acquired.v1.Ledger.Journal:input_type -> acquired.v1.JournalRequest
 	43, // 36: acquired.v1.Ledger.Audit:input_type -> acquired.v1.AuditRequest
-	44, // 37: acquired.v1.Ledger.Verify:input_type -> acquired.v1.VerifyRequest
-	1,  // 38: acquired.v1.Ledger.CreateAsset:output_type -> acquired.v1.CreateAssetResponse
-	4,  // 39: acquired.v1.Ledger.OpenAccount:output_type -> acquired.v1.OpenAccountResponse
-	6,  // 40: acquired.v1.Ledger.ChangeAccount:output_type -> acquired.v1.ChangeAccountResponse
-	8,  // 41: acquired.v1.Ledger.CloseAccount:output_type -> acquired.v1.CloseAccountResponse
-	10, // 42: acquired.v1.Ledger.Transfer:output_type -> acquired.v1.TransferResponse
-	45, // 43: acquired.v1.Ledger.Op:output_type -> acquired.v1.OpResponse
-	15, // 44: acquired.v1.Ledger.ClosePeriod:output_type -> acquired.v1.ClosePeriodResponse
-	46, // 45: acquired.v1.Ledger.RotateDocumentKey:output_type -> acquired.v1.RotateDocumentKeyResponse
-	17, // 46: acquired.v1.Ledger.Lookup:output_type -> acquired.v1.LookupResponse
-	20, // 47: acquired.v1.Ledger.Account:output_type -> acquired.v1.AccountResponse
-	22, // 48: acquired.v1.Ledger.Accounts:output_type -> acquired.v1.AccountsResponse
-	24, // 49: acquired.v1.Ledger.Balance:output_type -> acquired.v1.BalanceResponse
-	26, // 50: acquired.v1.Ledger.RollUp:output_type -> acquired.v1.RollUpResponse
-	28, // 51: acquired.v1.Ledger.Statement:output_type -> acquired.v1.StatementResponse
-	31, // 52: acquired.v1.Ledger.TrialBalance:output_type -> acquired.v1.TrialBalanceResponse
-	47, // 53: acquired.v1.Ledger.Hold:output_type -> acquired.v1.HoldResponse
-	48, // 54: acquired.v1.Ledger.Holds:output_type -> acquired.v1.HoldsResponse
-	49, // 55: acquired.v1.Ledger.Document:output_type -> acquired.v1.DocumentResponse
-	50, // 56: acquired.v1.Ledger.Documents:output_type -> acquired.v1.DocumentsResponse
-	51, // 57: acquired.v1.Ledger.DocumentKeys:output_type -> acquired.v1.DocumentKeysResponse
-	52, // 58: acquired.v1.Ledger.Periods:output_type -> acquired.v1.PeriodsResponse
-	53, // 59: acquired.v1.Ledger.Journal:output_type -> acquired.v1.JournalResponse
-	54, // 60: acquired.v1.Ledger.Audit:output_type -> acquired.v1.AuditResponse
-	55, // 61: acquired.v1.Ledger.Verify:output_type -> acquired.v1.VerifyResponse
-	38, // [38:62] is the sub-list for method output_type
-	14, // [14:38] is the sub-list for method input_type
+	44, // 37: acquired.v1.Ledger.ExportAudit:input_type -> acquired.v1.ExportAuditRequest
+	45, // 38: acquired.v1.Ledger.DropAudit:input_type -> acquired.v1.DropAuditRequest
+	46, // 39: acquired.v1.Ledger.Verify:input_type -> acquired.v1.VerifyRequest
+	1,  // 40: acquired.v1.Ledger.CreateAsset:output_type -> acquired.v1.CreateAssetResponse
+	4,  // 41: acquired.v1.Ledger.OpenAccount:output_type -> acquired.v1.OpenAccountResponse
+	6,  // 42: acquired.v1.Ledger.ChangeAccount:output_type -> acquired.v1.ChangeAccountResponse
+	8,  // 43: acquired.v1.Ledger.CloseAccount:output_type -> acquired.v1.CloseAccountResponse
+	10, // 44: acquired.v1.Ledger.Transfer:output_type -> acquired.v1.TransferResponse
+	47, // 45: acquired.v1.Ledger.Op:output_type -> acquired.v1.OpResponse
+	15, // 46: acquired.v1.Ledger.ClosePeriod:output_type -> acquired.v1.ClosePeriodResponse
+	48, // 47: acquired.v1.Ledger.RotateDocumentKey:output_type -> acquired.v1.RotateDocumentKeyResponse
+	17, // 48: acquired.v1.Ledger.Lookup:output_type -> acquired.v1.LookupResponse
+	20, // 49: acquired.v1.Ledger.Account:output_type -> acquired.v1.AccountResponse
+	22, // 50: acquired.v1.Ledger.Accounts:output_type -> acquired.v1.AccountsResponse
+	24, // 51: acquired.v1.Ledger.Balance:output_type -> acquired.v1.BalanceResponse
+	26, // 52: acquired.v1.Ledger.RollUp:output_type -> acquired.v1.RollUpResponse
+	28, // 53: acquired.v1.Ledger.Statement:output_type -> acquired.v1.StatementResponse
+	31, // 54: acquired.v1.Ledger.TrialBalance:output_type -> acquired.v1.TrialBalanceResponse
+	49, // 55: acquired.v1.Ledger.Hold:output_type -> acquired.v1.HoldResponse
+	50, // 56: acquired.v1.Ledger.Holds:output_type -> acquired.v1.HoldsResponse
+	51, // 57: acquired.v1.Ledger.Document:output_type -> acquired.v1.DocumentResponse
+	52, // 58: acquired.v1.Ledger.Documents:output_type -> acquired.v1.DocumentsResponse
+	53, // 59: acquired.v1.Ledger.DocumentKeys:output_type -> acquired.v1.DocumentKeysResponse
+	54, // 60: acquired.v1.Ledger.Periods:output_type -> acquired.v1.PeriodsResponse
+	55, // 61: acquired.v1.Ledger.Journal:output_type -> acquired.v1.JournalResponse
+	56, // 62: acquired.v1.Ledger.Audit:output_type -> acquired.v1.AuditResponse
+	57, // 63: acquired.v1.Ledger.ExportAudit:output_type -> acquired.v1.ExportAuditResponse
+	58, // 64: acquired.v1.Ledger.DropAudit:output_type -> acquired.v1.DropAuditResponse
+	59, // 65: acquired.v1.Ledger.Verify:output_type -> acquired.v1.VerifyResponse
+	40, // [40:66] is the sub-list for method output_type
+	14, // [14:40] is the sub-list for method input_type
 	14, // [14:14] is the sub-list for extension type_name
 	14, // [14:14] is the sub-list for extension extendee
 	0,  // [0:14] is the sub-list for field type_name

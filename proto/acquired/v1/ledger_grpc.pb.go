@@ -44,6 +44,8 @@ const (
 	Ledger_Periods_FullMethodName           = "/acquired.v1.Ledger/Periods"
 	Ledger_Journal_FullMethodName           = "/acquired.v1.Ledger/Journal"
 	Ledger_Audit_FullMethodName             = "/acquired.v1.Ledger/Audit"
+	Ledger_ExportAudit_FullMethodName       = "/acquired.v1.Ledger/ExportAudit"
+	Ledger_DropAudit_FullMethodName         = "/acquired.v1.Ledger/DropAudit"
 	Ledger_Verify_FullMethodName            = "/acquired.v1.Ledger/Verify"
 )
 
@@ -117,6 +119,11 @@ type LedgerClient interface {
 	// Audit returns the audit log, including refused commands. Requires Read on the account, by
 	// default /account. Asking about your own commands, or with "all", requires no permission.
 	Audit(ctx context.Context, in *AuditRequest, opts ...grpc.CallOption) (*AuditResponse, error)
+	// ExportAudit returns the oldest lines of the audit log in full, to be archived. Requires Admin on /.
+	ExportAudit(ctx context.Context, in *ExportAuditRequest, opts ...grpc.CallOption) (*ExportAuditResponse, error)
+	// DropAudit permanently deletes the lines that ExportAudit returned. Store them first. Requires
+	// Admin on /.
+	DropAudit(ctx context.Context, in *DropAuditRequest, opts ...grpc.CallOption) (*DropAuditResponse, error)
 	// Verify makes the called node recompute the ledger from its journal. It streams progress, and
 	// the last message has the findings. Requires Read on /account.
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error)
@@ -360,6 +367,26 @@ func (c *ledgerClient) Audit(ctx context.Context, in *AuditRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *ledgerClient) ExportAudit(ctx context.Context, in *ExportAuditRequest, opts ...grpc.CallOption) (*ExportAuditResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExportAuditResponse)
+	err := c.cc.Invoke(ctx, Ledger_ExportAudit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *ledgerClient) DropAudit(ctx context.Context, in *DropAuditRequest, opts ...grpc.CallOption) (*DropAuditResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DropAuditResponse)
+	err := c.cc.Invoke(ctx, Ledger_DropAudit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *ledgerClient) Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Ledger_ServiceDesc.Streams[0], Ledger_Verify_FullMethodName, cOpts...)
@@ -449,6 +476,11 @@ type LedgerServer interface {
 	// Audit returns the audit log, including refused commands. Requires Read on the account, by
 	// default /account. Asking about your own commands, or with "all", requires no permission.
 	Audit(context.Context, *AuditRequest) (*AuditResponse, error)
+	// ExportAudit returns the oldest lines of the audit log in full, to be archived. Requires Admin on /.
+	ExportAudit(context.Context, *ExportAuditRequest) (*ExportAuditResponse, error)
+	// DropAudit permanently deletes the lines that ExportAudit returned. Store them first. Requires
+	// Admin on /.
+	DropAudit(context.Context, *DropAuditRequest) (*DropAuditResponse, error)
 	// Verify makes the called node recompute the ledger from its journal. It streams progress, and
 	// the last message has the findings. Requires Read on /account.
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error
@@ -530,6 +562,12 @@ func (UnimplementedLedgerServer) Journal(context.Context, *JournalRequest) (*Jou
 }
 func (UnimplementedLedgerServer) Audit(context.Context, *AuditRequest) (*AuditResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Audit not implemented")
+}
+func (UnimplementedLedgerServer) ExportAudit(context.Context, *ExportAuditRequest) (*ExportAuditResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExportAudit not implemented")
+}
+func (UnimplementedLedgerServer) DropAudit(context.Context, *DropAuditRequest) (*DropAuditResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DropAudit not implemented")
 }
 func (UnimplementedLedgerServer) Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error {
 	return status.Error(codes.Unimplemented, "method Verify not implemented")
@@ -969,6 +1007,42 @@ func _Ledger_Audit_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Ledger_ExportAudit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExportAuditRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LedgerServer).ExportAudit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Ledger_ExportAudit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LedgerServer).ExportAudit(ctx, req.(*ExportAuditRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Ledger_DropAudit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DropAuditRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LedgerServer).DropAudit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Ledger_DropAudit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LedgerServer).DropAudit(ctx, req.(*DropAuditRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Ledger_Verify_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(VerifyRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -1078,6 +1152,14 @@ var Ledger_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Audit",
 			Handler:    _Ledger_Audit_Handler,
+		},
+		{
+			MethodName: "ExportAudit",
+			Handler:    _Ledger_ExportAudit_Handler,
+		},
+		{
+			MethodName: "DropAudit",
+			Handler:    _Ledger_DropAudit_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -619,11 +619,13 @@ func (x *AuditRequest) GetAll() bool {
 }
 
 type AuditResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lines         []*AuditLine           `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"`
-	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Lines  []*AuditLine           `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"`
+	Cursor string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Set if the request reaches back to lines that were archived: the time of the newest of those.
+	ArchivedUntilUnixNanos int64 `protobuf:"varint,3,opt,name=archived_until_unix_nanos,json=archivedUntilUnixNanos,proto3" json:"archived_until_unix_nanos,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *AuditResponse) Reset() {
@@ -668,6 +670,13 @@ func (x *AuditResponse) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *AuditResponse) GetArchivedUntilUnixNanos() int64 {
+	if x != nil {
+		return x.ArchivedUntilUnixNanos
+	}
+	return 0
 }
 
 // AuditLine records one command. A caller sees the full line with Read on /account and on every
@@ -841,6 +850,312 @@ func (x *AuditLine) GetHash() string {
 	return ""
 }
 
+// ExportedAuditLine has all that the hash of a line covers.
+type ExportedAuditLine struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Line  *AuditLine             `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	// Distinguishes principals that had the same path.
+	PrincipalId   uint64 `protobuf:"varint,2,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedAuditLine) Reset() {
+	*x = ExportedAuditLine{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedAuditLine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedAuditLine) ProtoMessage() {}
+
+func (x *ExportedAuditLine) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedAuditLine.ProtoReflect.Descriptor instead.
+func (*ExportedAuditLine) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ExportedAuditLine) GetLine() *AuditLine {
+	if x != nil {
+		return x.Line
+	}
+	return nil
+}
+
+func (x *ExportedAuditLine) GetPrincipalId() uint64 {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return 0
+}
+
+// AuditPosition is a point in the hash chain of the audit log.
+type AuditPosition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of lines up to this point, including archived ones.
+	Lines uint64 `protobuf:"varint,1,opt,name=lines,proto3" json:"lines,omitempty"`
+	// The hash of the last of them; empty at the start of the chain.
+	Hash          string `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditPosition) Reset() {
+	*x = AuditPosition{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditPosition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditPosition) ProtoMessage() {}
+
+func (x *AuditPosition) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditPosition.ProtoReflect.Descriptor instead.
+func (*AuditPosition) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *AuditPosition) GetLines() uint64 {
+	if x != nil {
+		return x.Lines
+	}
+	return 0
+}
+
+func (x *AuditPosition) GetHash() string {
+	if x != nil {
+		return x.Hash
+	}
+	return ""
+}
+
+type ExportAuditRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only lines before this time.
+	UntilUnixNanos int64 `protobuf:"varint,1,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ExportAuditRequest) Reset() {
+	*x = ExportAuditRequest{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportAuditRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportAuditRequest) ProtoMessage() {}
+
+func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportAuditRequest.ProtoReflect.Descriptor instead.
+func (*ExportAuditRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ExportAuditRequest) GetUntilUnixNanos() int64 {
+	if x != nil {
+		return x.UntilUnixNanos
+	}
+	return 0
+}
+
+type ExportAuditResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The point that the first line follows.
+	After *AuditPosition `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	// As many lines as one DropAudit can delete.
+	Lines []*ExportedAuditLine `protobuf:"bytes,2,rep,name=lines,proto3" json:"lines,omitempty"`
+	// Further lines are before the time. Drop these to get them.
+	More          bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportAuditResponse) Reset() {
+	*x = ExportAuditResponse{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportAuditResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportAuditResponse) ProtoMessage() {}
+
+func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportAuditResponse.ProtoReflect.Descriptor instead.
+func (*ExportAuditResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ExportAuditResponse) GetAfter() *AuditPosition {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *ExportAuditResponse) GetLines() []*ExportedAuditLine {
+	if x != nil {
+		return x.Lines
+	}
+	return nil
+}
+
+func (x *ExportAuditResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+type DropAuditRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The point after the last line that ExportAudit returned.
+	Through       *AuditPosition `protobuf:"bytes,1,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DropAuditRequest) Reset() {
+	*x = DropAuditRequest{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DropAuditRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DropAuditRequest) ProtoMessage() {}
+
+func (x *DropAuditRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DropAuditRequest.ProtoReflect.Descriptor instead.
+func (*DropAuditRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *DropAuditRequest) GetThrough() *AuditPosition {
+	if x != nil {
+		return x.Through
+	}
+	return nil
+}
+
+type DropAuditResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DropAuditResponse) Reset() {
+	*x = DropAuditResponse{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DropAuditResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DropAuditResponse) ProtoMessage() {}
+
+func (x *DropAuditResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DropAuditResponse.ProtoReflect.Descriptor instead.
+func (*DropAuditResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *DropAuditResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 type VerifyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -849,7 +1164,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -861,7 +1176,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -874,7 +1189,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{15}
 }
 
 // VerifyResponse reports progress and the findings so far.
@@ -891,15 +1206,17 @@ type VerifyResponse struct {
 	// The problems found, at most 100. If the last message has none, the ledger is consistent.
 	Findings []string `protobuf:"bytes,8,rep,name=findings,proto3" json:"findings,omitempty"`
 	// The last hash of the audit chain. It is equal on nodes with the same state.
-	Head          string `protobuf:"bytes,9,opt,name=head,proto3" json:"head,omitempty"`
-	Done          bool   `protobuf:"varint,10,opt,name=done,proto3" json:"done,omitempty"`
+	Head string `protobuf:"bytes,9,opt,name=head,proto3" json:"head,omitempty"`
+	Done bool   `protobuf:"varint,10,opt,name=done,proto3" json:"done,omitempty"`
+	// Where the archived lines end and the node's own begin. Unset if none were archived.
+	Archived      *AuditPosition `protobuf:"bytes,11,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -911,7 +1228,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -924,7 +1241,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *VerifyResponse) GetIndex() uint64 {
@@ -997,11 +1314,18 @@ func (x *VerifyResponse) GetDone() bool {
 	return false
 }
 
+func (x *VerifyResponse) GetArchived() *AuditPosition {
+	if x != nil {
+		return x.Archived
+	}
+	return nil
+}
+
 var File_acquired_v1_ledger_journal_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\n" +
-	" acquired/v1/ledger_journal.proto\x12\vacquired.v1\x1a!acquired/v1/ledger_document.proto\"\x10\n" +
+	" acquired/v1/ledger_journal.proto\x12\vacquired.v1\x1a!acquired/v1/ledger_document.proto\x1a\x19acquired/v1/options.proto\"\x10\n" +
 	"\x0ePeriodsRequest\"@\n" +
 	"\x0fPeriodsResponse\x12-\n" +
 	"\aperiods\x18\x01 \x03(\v2\x13.acquired.v1.PeriodR\aperiods\"\x99\x01\n" +
@@ -1055,10 +1379,11 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\x10until_unix_nanos\x18\x04 \x01(\x03R\x0euntilUnixNanos\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x10\n" +
-	"\x03all\x18\a \x01(\bR\x03all\"U\n" +
+	"\x03all\x18\a \x01(\bR\x03all\"\x96\x01\n" +
 	"\rAuditResponse\x12,\n" +
 	"\x05lines\x18\x01 \x03(\v2\x16.acquired.v1.AuditLineR\x05lines\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x98\x03\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12?\n" +
+	"\x19archived_until_unix_nanos\x18\x03 \x01(\x03B\x04\x80\xa6&\x01R\x16archivedUntilUnixNanos\"\x98\x03\n" +
 	"\tAuditLine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acounter\x18\x02 \x01(\rR\acounter\x12\x1d\n" +
@@ -1077,8 +1402,24 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	" \x01(\tR\amessage\x12\x18\n" +
 	"\aentries\x18\v \x01(\rR\aentries\x12!\n" +
 	"\fentries_hash\x18\f \x01(\tR\ventriesHash\x12\x12\n" +
-	"\x04hash\x18\r \x01(\tR\x04hash\"\x0f\n" +
-	"\rVerifyRequest\"\x82\x02\n" +
+	"\x04hash\x18\r \x01(\tR\x04hash\"b\n" +
+	"\x11ExportedAuditLine\x12*\n" +
+	"\x04line\x18\x01 \x01(\v2\x16.acquired.v1.AuditLineR\x04line\x12!\n" +
+	"\fprincipal_id\x18\x02 \x01(\x04R\vprincipalId\"9\n" +
+	"\rAuditPosition\x12\x14\n" +
+	"\x05lines\x18\x01 \x01(\x04R\x05lines\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\tR\x04hash\">\n" +
+	"\x12ExportAuditRequest\x12(\n" +
+	"\x10until_unix_nanos\x18\x01 \x01(\x03R\x0euntilUnixNanos\"\x91\x01\n" +
+	"\x13ExportAuditResponse\x120\n" +
+	"\x05after\x18\x01 \x01(\v2\x1a.acquired.v1.AuditPositionR\x05after\x124\n" +
+	"\x05lines\x18\x02 \x03(\v2\x1e.acquired.v1.ExportedAuditLineR\x05lines\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"H\n" +
+	"\x10DropAuditRequest\x124\n" +
+	"\athrough\x18\x01 \x01(\v2\x1a.acquired.v1.AuditPositionR\athrough\")\n" +
+	"\x11DropAuditResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x0f\n" +
+	"\rVerifyRequest\"\xc0\x02\n" +
 	"\x0eVerifyResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x14\n" +
@@ -1090,7 +1431,8 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\bfindings\x18\b \x03(\tR\bfindings\x12\x12\n" +
 	"\x04head\x18\t \x01(\tR\x04head\x12\x12\n" +
 	"\x04done\x18\n" +
-	" \x01(\bR\x04doneB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	" \x01(\bR\x04done\x12<\n" +
+	"\barchived\x18\v \x01(\v2\x1a.acquired.v1.AuditPositionB\x04\x80\xa6&\x01R\barchivedB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_ledger_journal_proto_rawDescOnce sync.Once
@@ -1104,31 +1446,42 @@ func file_acquired_v1_ledger_journal_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_ledger_journal_proto_rawDescData
 }
 
-var file_acquired_v1_ledger_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_acquired_v1_ledger_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_acquired_v1_ledger_journal_proto_goTypes = []any{
-	(*PeriodsRequest)(nil),  // 0: acquired.v1.PeriodsRequest
-	(*PeriodsResponse)(nil), // 1: acquired.v1.PeriodsResponse
-	(*Period)(nil),          // 2: acquired.v1.Period
-	(*JournalRequest)(nil),  // 3: acquired.v1.JournalRequest
-	(*JournalResponse)(nil), // 4: acquired.v1.JournalResponse
-	(*JournalEntry)(nil),    // 5: acquired.v1.JournalEntry
-	(*AuditRequest)(nil),    // 6: acquired.v1.AuditRequest
-	(*AuditResponse)(nil),   // 7: acquired.v1.AuditResponse
-	(*AuditLine)(nil),       // 8: acquired.v1.AuditLine
-	(*VerifyRequest)(nil),   // 9: acquired.v1.VerifyRequest
-	(*VerifyResponse)(nil),  // 10: acquired.v1.VerifyResponse
-	(*HoldResponse)(nil),    // 11: acquired.v1.HoldResponse
+	(*PeriodsRequest)(nil),      // 0: acquired.v1.PeriodsRequest
+	(*PeriodsResponse)(nil),     // 1: acquired.v1.PeriodsResponse
+	(*Period)(nil),              // 2: acquired.v1.Period
+	(*JournalRequest)(nil),      // 3: acquired.v1.JournalRequest
+	(*JournalResponse)(nil),     // 4: acquired.v1.JournalResponse
+	(*JournalEntry)(nil),        // 5: acquired.v1.JournalEntry
+	(*AuditRequest)(nil),        // 6: acquired.v1.AuditRequest
+	(*AuditResponse)(nil),       // 7: acquired.v1.AuditResponse
+	(*AuditLine)(nil),           // 8: acquired.v1.AuditLine
+	(*ExportedAuditLine)(nil),   // 9: acquired.v1.ExportedAuditLine
+	(*AuditPosition)(nil),       // 10: acquired.v1.AuditPosition
+	(*ExportAuditRequest)(nil),  // 11: acquired.v1.ExportAuditRequest
+	(*ExportAuditResponse)(nil), // 12: acquired.v1.ExportAuditResponse
+	(*DropAuditRequest)(nil),    // 13: acquired.v1.DropAuditRequest
+	(*DropAuditResponse)(nil),   // 14: acquired.v1.DropAuditResponse
+	(*VerifyRequest)(nil),       // 15: acquired.v1.VerifyRequest
+	(*VerifyResponse)(nil),      // 16: acquired.v1.VerifyResponse
+	(*HoldResponse)(nil),        // 17: acquired.v1.HoldResponse
 }
 var file_acquired_v1_ledger_journal_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.PeriodsResponse.periods:type_name -> acquired.v1.Period
 	5,  // 1: acquired.v1.JournalResponse.entries:type_name -> acquired.v1.JournalEntry
-	11, // 2: acquired.v1.JournalResponse.holds:type_name -> acquired.v1.HoldResponse
+	17, // 2: acquired.v1.JournalResponse.holds:type_name -> acquired.v1.HoldResponse
 	8,  // 3: acquired.v1.AuditResponse.lines:type_name -> acquired.v1.AuditLine
-	4,  // [4:4] is the sub-list for method output_type
-	4,  // [4:4] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	8,  // 4: acquired.v1.ExportedAuditLine.line:type_name -> acquired.v1.AuditLine
+	10, // 5: acquired.v1.ExportAuditResponse.after:type_name -> acquired.v1.AuditPosition
+	9,  // 6: acquired.v1.ExportAuditResponse.lines:type_name -> acquired.v1.ExportedAuditLine
+	10, // 7: acquired.v1.DropAuditRequest.through:type_name -> acquired.v1.AuditPosition
+	10, // 8: acquired.v1.VerifyResponse.archived:type_name -> acquired.v1.AuditPosition
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_ledger_journal_proto_init() }
@@ -1137,13 +1490,14 @@ func file_acquired_v1_ledger_journal_proto_init() {
 		return
 	}
 	file_acquired_v1_ledger_document_proto_init()
+	file_acquired_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_ledger_journal_proto_rawDesc), len(file_acquired_v1_ledger_journal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

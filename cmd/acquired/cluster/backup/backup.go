@@ -1,4 +1,4 @@
-// Package backup saves snapshots of a cluster on a schedule, and deletes old ones.
+// Package backup keeps copies outside a cluster: scheduled snapshots, and archives of the audit log.
 package backup
 
 import (
@@ -85,7 +85,13 @@ func (s *Schedule) Once(ctx context.Context) (string, error) {
 	defer cancel()
 	content, into := io.Pipe()
 	defer content.Close()
-	go func() { into.CloseWithError(s.write(saving, into)) }()
+	go func() {
+		err := s.write(saving, into)
+		if err != nil { // a destination would take a bare io.EOF or io.ErrUnexpectedEOF for the end of the backup
+			err = fmt.Errorf("save a snapshot: %w", err)
+		}
+		into.CloseWithError(err)
+	}()
 	if err := s.To.put(ctx, name, content); err != nil {
 		return "", err
 	}
@@ -159,9 +165,6 @@ type stored struct {
 	name string
 	at   time.Time
 }
-
-// clusterOf returns the part of a backup's name before its time.
-func clusterOf(name string) string { return name[:strings.LastIndexByte(name, '-')] }
 
 // stored returns the cluster's backups, newest first. Other files are never touched.
 func (s *Schedule) stored(ctx context.Context) (all []stored, err error) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -36,10 +37,39 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+// A backup by hand can overlap with a scheduled one.
+func TestOverlappingBackupsStayApart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	abandoned := filepath.Join(dir, ".acquired-1.partial")
+	if err := errors.Join(os.WriteFile(abandoned, nil, 0o600), os.Chtimes(abandoned, time.Time{}, time.Now().Add(-24*time.Hour))); err != nil {
+		t.Fatal(err)
+	}
+	content, into := io.Pipe()
+	go func() {
+		_, _ = io.WriteString(into, "the first, ")
+		err := folder(dir).put(t.Context(), "acquired-c-2.tar", strings.NewReader("the second"))
+		_, _ = io.WriteString(into, "continued")
+		into.CloseWithError(err)
+	}()
+	if err := folder(dir).put(t.Context(), "acquired-c-1.tar", content); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	files, _ := os.ReadDir(dir)
+	for _, file := range files {
+		text, _ := os.ReadFile(filepath.Join(dir, file.Name()))
+		got = append(got, string(text))
+	}
+	if want := []string{"the first, continued", "the second"}; !slices.Equal(got, want) {
+		t.Errorf("the files hold %q, want %q", got, want)
+	}
+}
+
 func TestFailedBackupLeavesNoFile(t *testing.T) {
 	t.Parallel()
 	dir, broken := t.TempDir(), errors.New("the node died")
-	err := Folder(dir).put(t.Context(), "acquired-c-20270101T000000Z.tar", io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken)))
+	err := folder(dir).put(t.Context(), "acquired-c-20270101T000000Z.tar", io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken)))
 	if left, _ := os.ReadDir(dir); !errors.Is(err, broken) || len(left) > 0 {
 		t.Errorf("got %v and the files %v", err, left)
 	}

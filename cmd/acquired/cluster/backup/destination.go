@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -17,28 +18,34 @@ import (
 	"acquired/server/durable"
 )
 
-// A Destination keeps backups under their names.
+// A Destination keeps files under their names.
 type Destination interface {
 	// put stores all of the content, or nothing if reading it fails.
 	put(ctx context.Context, name string, content io.Reader) error
+	open(ctx context.Context, name string) (io.ReadCloser, error)
 	// list returns the names that start with a prefix.
 	list(ctx context.Context, prefix string) ([]string, error)
 	remove(ctx context.Context, name string) error
 }
 
-// Folder is a local directory.
-type Folder string
+// folder is a local directory.
+type folder string
 
-func (f Folder) put(_ context.Context, name string, content io.Reader) error {
-	if err := os.MkdirAll(string(f), 0o700); err != nil {
+const (
+	partialFiles = ".acquired-*.partial"
+	// A partial file that has not grown for this long was left by a process that was killed.
+	abandonedAfter = 6 * stallTimeout
+)
+
+func (f folder) put(_ context.Context, name string, content io.Reader) error {
+	if err := f.prepare(); err != nil {
 		return err
 	}
-	// The name is the same each time, so a killed process leaves at most one.
-	partial := filepath.Join(string(f), "."+clusterOf(name)+".partial")
-	file, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := os.CreateTemp(string(f), partialFiles)
 	if err != nil {
 		return err
 	}
+	partial := file.Name()
 	_, err = io.Copy(file, content)
 	if err = durable.Close(file, err); err == nil {
 		err = os.Rename(partial, filepath.Join(string(f), name))
@@ -49,7 +56,32 @@ func (f Folder) put(_ context.Context, name string, content io.Reader) error {
 	return durable.SyncFolder(string(f))
 }
 
-func (f Folder) list(_ context.Context, prefix string) (names []string, err error) {
+// prepare creates the directory, or deletes the abandoned partial files in it.
+func (f folder) prepare() error {
+	entries, err := os.ReadDir(string(f))
+	if errors.Is(err, os.ErrNotExist) {
+		if err := os.MkdirAll(string(f), 0o700); err != nil {
+			return err
+		}
+		return durable.SyncFolder(filepath.Dir(filepath.Clean(string(f))))
+	}
+	for _, entry := range entries {
+		if partial, _ := filepath.Match(partialFiles, entry.Name()); !partial {
+			continue
+		}
+		// Info fails if another process has just finished the file.
+		if info, gone := entry.Info(); gone == nil && time.Since(info.ModTime()) > abandonedAfter {
+			err = errors.Join(err, os.Remove(filepath.Join(string(f), entry.Name())))
+		}
+	}
+	return err
+}
+
+func (f folder) open(_ context.Context, name string) (io.ReadCloser, error) {
+	return os.Open(filepath.Join(string(f), name))
+}
+
+func (f folder) list(_ context.Context, prefix string) (names []string, err error) {
 	entries, err := os.ReadDir(string(f))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -62,20 +94,20 @@ func (f Folder) list(_ context.Context, prefix string) (names []string, err erro
 	return names, err
 }
 
-func (f Folder) remove(_ context.Context, name string) error {
+func (f folder) remove(_ context.Context, name string) error {
 	return os.Remove(filepath.Join(string(f), name))
 }
 
 // partSize is how much of a backup is in memory on its way to a bucket. It allows backups of 625 GiB.
 const partSize = 64 << 20
 
-type bucket struct {
+type s3Bucket struct {
 	client       *minio.Client
 	name, prefix string
 }
 
-// NewBucket returns the destination s3://BUCKET/PREFIX at an endpoint such as https://s3.example.org.
-func NewBucket(location, endpoint, region, keyID, secret string) (Destination, error) {
+// newBucket returns the destination s3://BUCKET/PREFIX at an endpoint such as https://s3.example.org.
+func newBucket(location, endpoint, region, keyID, secret string) (Destination, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || strings.Trim(u.Path, "/") != "" {
 		return nil, fmt.Errorf("the endpoint %q is not https://HOST", endpoint)
@@ -83,7 +115,7 @@ func NewBucket(location, endpoint, region, keyID, secret string) (Destination, e
 	if ip, _ := netip.ParseAddr(u.Hostname()); u.Scheme != "https" && (u.Scheme != "http" || !ip.IsLoopback() && u.Hostname() != "localhost") {
 		return nil, fmt.Errorf("the endpoint %q must use https, unless it is on loopback", endpoint)
 	}
-	b := &bucket{}
+	b := &s3Bucket{}
 	if b.name, b.prefix, _ = strings.Cut(strings.TrimPrefix(location, "s3://"), "/"); b.prefix != "" {
 		b.prefix = strings.TrimSuffix(b.prefix, "/") + "/"
 	}
@@ -91,21 +123,26 @@ func NewBucket(location, endpoint, region, keyID, secret string) (Destination, e
 	return b, err
 }
 
-func (b *bucket) put(ctx context.Context, name string, content io.Reader) error {
+func (b *s3Bucket) put(ctx context.Context, name string, content io.Reader) error {
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, content, -1, minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
 	return err
 }
 
-func (b *bucket) list(ctx context.Context, prefix string) (names []string, err error) {
+func (b *s3Bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
+	content, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	return content, err
+}
+
+func (b *s3Bucket) list(ctx context.Context, prefix string) (names []string, err error) {
 	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
 		if object.Err != nil {
 			return nil, object.Err
 		}
 		names = append(names, strings.TrimPrefix(object.Key, b.prefix))
 	}
-	return names, nil
+	return names, ctx.Err() // a cancelled listing ends without an error
 }
 
-func (b *bucket) remove(ctx context.Context, name string) error {
+func (b *s3Bucket) remove(ctx context.Context, name string) error {
 	return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 }

@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/audit"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// An audit archive is a chain of gzipped files of JSON lines. A file starts with the position that it
+// follows, and is named after the position at which it ends. So each file leads to the one before, and
+// neither an interrupted run nor a cluster that was restored can replace a file with other lines.
+func auditFile(end *pb.AuditPosition) string {
+	return fmt.Sprintf("audit-%012d-%.16s.jsonl.gz", end.Lines, end.Hash)
+}
+
+// maxAuditLine is more than the JSON of any audit line.
+const maxAuditLine = 16 << 20
+
+// Archived counts files of an audit archive, and their lines.
+type Archived struct {
+	Files uint64 `json:"files"`
+	Lines uint64 `json:"lines"`
+}
+
+// ArchiveAudit moves the audit lines before a time to an archive. The cluster drops lines only after
+// their file has been read back and verified. The counts are valid after an error too.
+func ArchiveAudit(ctx context.Context, api pb.LedgerClient, to Destination, untilUnixNanos int64) (done Archived, err error) {
+	for {
+		batch, err := api.ExportAudit(ctx, &pb.ExportAuditRequest{UntilUnixNanos: untilUnixNanos})
+		if err != nil || len(batch.Lines) == 0 {
+			return done, err
+		}
+		count := uint64(len(batch.Lines))
+		end := &pb.AuditPosition{Lines: batch.After.GetLines() + count, Hash: batch.Lines[count-1].Line.GetHash()}
+		content, err := encodeAudit(batch)
+		if err != nil {
+			return done, err
+		}
+		if err := to.put(ctx, auditFile(end), bytes.NewReader(content)); err != nil {
+			return done, fmt.Errorf("store %s: %w", auditFile(end), err)
+		}
+		if _, err := verifyAuditFile(ctx, to, end); err != nil {
+			return done, err
+		}
+		if _, err := api.DropAudit(ctx, &pb.DropAuditRequest{Through: end}); err != nil {
+			return done, err
+		}
+		done.Files, done.Lines = done.Files+1, done.Lines+count
+		if !batch.More {
+			return done, nil
+		}
+	}
+}
+
+func encodeAudit(batch *pb.ExportAuditResponse) ([]byte, error) {
+	messages := []proto.Message{batch.After}
+	for _, line := range batch.Lines {
+		messages = append(messages, line)
+	}
+	var content bytes.Buffer
+	zipped := gzip.NewWriter(&content)
+	for _, m := range messages {
+		text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
+		if err == nil {
+			_, err = zipped.Write(append(text, '\n'))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	err := zipped.Close()
+	return content.Bytes(), err
+}
+
+// VerifyAudit follows the hash chain through an archive, from a position back to the first line.
+func VerifyAudit(ctx context.Context, from Destination, end *pb.AuditPosition) (Archived, error) {
+	found := Archived{Lines: end.GetLines()}
+	for ; end.GetLines() > 0; found.Files++ {
+		var err error
+		if end, err = verifyAuditFile(ctx, from, end); err != nil {
+			return Archived{}, err
+		}
+	}
+	return found, nil
+}
+
+// verifyAuditFile verifies the file that ends at a position, and returns the position that it follows.
+func verifyAuditFile(ctx context.Context, from Destination, end *pb.AuditPosition) (*pb.AuditPosition, error) {
+	file, err := from.open(ctx, auditFile(end))
+	if err != nil {
+		return nil, fault.Conflict.New("cannot read %s, with the audit lines up to %d: %v", auditFile(end), end.Lines, err)
+	}
+	defer file.Close()
+	start, err := readAudit(file, end)
+	if err != nil {
+		return nil, fault.Conflict.New("%s is damaged: %v", auditFile(end), err)
+	}
+	return start, nil
+}
+
+func readAudit(file io.Reader, end *pb.AuditPosition) (*pb.AuditPosition, error) {
+	content, err := gzip.NewReader(file)
+	if err != nil {
+		return nil, err
+	}
+	lines, start := bufio.NewScanner(content), &pb.AuditPosition{}
+	lines.Buffer(nil, maxAuditLine)
+	if !lines.Scan() || protojson.Unmarshal(lines.Bytes(), start) != nil || start.Lines >= end.Lines || (start.Lines == 0) != (start.Hash == "") {
+		return nil, errors.Join(errors.New("it does not start with an earlier position"), lines.Err())
+	}
+	at := proto.CloneOf(start)
+	for lines.Scan() {
+		var line pb.ExportedAuditLine
+		if at.Lines++; protojson.Unmarshal(lines.Bytes(), &line) != nil || !audit.Follows(&line, at.Hash) {
+			return nil, fmt.Errorf("audit line %d does not match its hash", at.Lines)
+		}
+		at.Hash = line.Line.Hash
+	}
+	if err := lines.Err(); err != nil {
+		return nil, err
+	}
+	if !proto.Equal(at, end) {
+		return nil, fmt.Errorf("it ends with line %d and the hash %s, but the chain continues from line %d and %s", at.Lines, at.Hash, end.Lines, end.Hash)
+	}
+	return start, nil
+}

@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/servertest"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// truncating is a directory on a disk that loses the end of each file.
+type truncating struct{ folder }
+
+func (d truncating) put(ctx context.Context, name string, content io.Reader) error {
+	return d.folder.put(ctx, name, io.LimitReader(content, 200))
+}
+
+func TestAuditArchive(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		api, dir := servertest.Start(t, servertest.Options{Nodes: 1}).Operator().Ledger, t.TempDir()
+		ctx := client.WithRead(t.Context(), client.Latest)
+		must(api.CreateAsset(ctx, &pb.CreateAssetRequest{Code: "USD"}))
+		for _, account := range []string{"/account/a", "/account/b"} {
+			must(api.OpenAccount(ctx, &pb.OpenAccountRequest{Path: account, Asset: "USD", Overdraft: "unlimited"}))
+		}
+		for call, size := range []int{5000, 5000, 1} { // the first two fill a file
+			req := &pb.TransferRequest{}
+			for i := range size {
+				req.Transfers = append(req.Transfers, &pb.Transfer{Id: fmt.Sprint(call, "-", i), Debit: "/account/a", Credit: "/account/b", Amount: "1"})
+			}
+			must(api.Transfer(ctx, req))
+		}
+		position := func() *pb.AuditPosition {
+			return must(api.ExportAudit(ctx, &pb.ExportAuditRequest{UntilUnixNanos: 1})).After
+		}
+		if _, err := ArchiveAudit(ctx, api, truncating{folder(dir)}, math.MaxInt64); err == nil || position().Lines != 0 {
+			t.Fatalf("with a faulty disk: got %v, and %v were dropped", err, position())
+		}
+		done := must(ArchiveAudit(ctx, api, folder(dir), math.MaxInt64))
+		if found := must(VerifyAudit(ctx, folder(dir), position())); done.Files != 2 || found != done {
+			t.Fatalf("archived %+v and verified %+v, want the same in 2 files", done, found)
+		}
+
+		oldest := must(filepath.Glob(filepath.Join(dir, "*")))[0]
+		text := string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(oldest))))))))
+		lines := strings.SplitAfter(text, "\n")
+		for changed, want := range map[string]string{
+			strings.Replace(text, "USD", "EUR", 1):      "does not match its hash",
+			lines[0] + strings.Join(lines[2:], ""):      "audit line 1 does not match",
+			strings.Join(lines[:len(lines)-2], ""):      "but the chain continues from",
+			`{"hash":"00"}` + text[len(lines[0])-1:]:    "does not start with an earlier position",
+			`{"lines":"9999"}` + text[len(lines[0])-1:]: "does not start with an earlier position",
+		} {
+			var content bytes.Buffer
+			zipped := gzip.NewWriter(&content)
+			must(io.WriteString(zipped, changed))
+			must(0, zipped.Close())
+			must(0, os.WriteFile(oldest, content.Bytes(), 0o600))
+			if _, err := VerifyAudit(ctx, folder(dir), position()); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+		must(0, os.Remove(oldest))
+		if _, err := VerifyAudit(ctx, folder(dir), position()); err == nil || !strings.Contains(err.Error(), "cannot read "+filepath.Base(oldest)) {
+			t.Errorf("without the oldest file: got %v", err)
+		}
+	})
+}

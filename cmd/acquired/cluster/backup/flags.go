@@ -1,0 +1,40 @@
+package backup
+
+import (
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"acquired/cmd/acquired/bucket"
+	"acquired/cmd/acquired/cli"
+)
+
+// DestinationFlags say how to reach a bucket.
+type DestinationFlags struct{ endpoint, region, keyFile string }
+
+// Register adds the flags to a command.
+func (f *DestinationFlags) Register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.endpoint, "s3", "", "endpoint of the S3 service")
+	flags.StringVar(&f.region, "region", "us-east-1", "region of the S3 service")
+	flags.StringVar(&f.keyFile, "key-file", "", "file with the S3 access key id and secret key, readable only by you")
+}
+
+// Open returns the destination at a location: a directory, or s3://BUCKET/PREFIX.
+func (f *DestinationFlags) Open(location string) (Destination, error) {
+	isBucket := strings.HasPrefix(location, "s3://")
+	if location == "" || isBucket != (f.endpoint != "") || isBucket != (f.keyFile != "") || !isBucket && strings.Contains(location, "://") {
+		return nil, cli.Usage("give either a directory, or s3://BUCKET with --s3 and --key-file")
+	}
+	if !isBucket {
+		return folder(location), nil
+	}
+	id, secret, err := bucket.ReadKeyFile(f.keyFile)
+	if err != nil {
+		return nil, err
+	}
+	to, err := newBucket(location, f.endpoint, f.region, id, secret)
+	if err != nil {
+		return nil, &cli.UsageError{Err: err}
+	}
+	return to, nil
+}

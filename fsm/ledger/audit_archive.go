@@ -1,0 +1,185 @@
+package ledger
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"math"
+	"slices"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A batch of audit lines is exported by one query and dropped by one command. It ends with the log
+// entry that reaches one of these limits.
+const (
+	maxBatchRecords = 10_000 // lines, their accounts and their journal entries
+	maxBatchBytes   = 4 << 20
+)
+
+// archived is what Verify needs in place of the audit lines that were dropped. Those are always the
+// oldest, and the lines of a log entry are dropped together.
+type archived struct {
+	// lines counts them. The hash, log index and time are those of the last.
+	lines uint64
+	hash  string
+	index uint64
+	time  int64
+	// journal chains the journal entries that the lines covered: see chainEntry.
+	journal string
+	// assets describes the assets that they created.
+	assets []string
+}
+
+func (a *archived) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&a.lines, &a.index).Int(&a.time).Text(&a.hash, &a.journal).Texts(&a.assets, MaxAssets)
+}
+
+var archives = kv.NewTable(&Schema, "ledger/audit_archived", (*archived).fields,
+	func(archived) kv.StringKey { return audit.TheHead }, kv.Resident|kv.Bookkeeping)
+
+func archivedOf(r kv.Reader) archived {
+	a, _ := archives.Get(r, audit.TheHead)
+	return a
+}
+
+// covers reports whether the audit lines of a log index were dropped.
+func (a *archived) covers(index uint64) bool { return a.lines > 0 && index <= a.index }
+
+func (a *archived) position() *pb.AuditPosition {
+	return &pb.AuditPosition{Lines: a.lines, Hash: hex.EncodeToString([]byte(a.hash))}
+}
+
+// summary goes into the audit line of the drop, so that the chain covers both hashes.
+func (a *archived) summary() string {
+	return fmt.Sprintf("last hash %x, journal hash %x", a.hash, a.journal)
+}
+
+// chainEntry extends a hash chain by the record of a journal entry.
+func chainEntry(before string, record []byte) string {
+	sum := sha256.Sum256(append([]byte(before), record...))
+	return string(sum[:])
+}
+
+// oldestBatch returns the oldest audit lines before a time, and whether there are more of those.
+func oldestBatch(r kv.Reader, until int64) (batch []audit.Line, more bool) {
+	records, size := 0, 0
+	for l := range audit.Lines.All(r) {
+		if l.Time >= until {
+			break
+		}
+		if (records >= maxBatchRecords || size >= maxBatchBytes) && l.ID.Index != batch[len(batch)-1].ID.Index {
+			return batch, true
+		}
+		records += 1 + len(l.Accounts) + int(l.Entries)
+		size += len(kv.Append(nil, l.Fields))
+		batch = append(batch, l)
+	}
+	return batch, false
+}
+
+func mayExportAudit(_ kv.Reader, req *pb.ExportAuditRequest) ([]command.Need, error) {
+	if req.UntilUnixNanos <= 0 {
+		return nil, fault.Invalid.New("until_unix_nanos is required")
+	}
+	return needs(command.Admin, path.Root), nil
+}
+
+// exportAudit hides no names, because its caller could also save a snapshot.
+func exportAudit(v *command.Reading, req *pb.ExportAuditRequest) (*pb.ExportAuditResponse, error) {
+	done := archivedOf(v)
+	batch, more := oldestBatch(v, req.UntilUnixNanos)
+	res := &pb.ExportAuditResponse{After: done.position(), More: more}
+	for i := range batch {
+		res.Lines = append(res.Lines, batch[i].Export())
+	}
+	return res, nil
+}
+
+func mayDropAudit(_ kv.Reader, req *pb.DropAuditRequest) ([]command.Need, error) {
+	hash, err := hex.DecodeString(req.Through.GetHash())
+	if err != nil || len(hash) != sha256.Size || req.Through.Lines == 0 {
+		return nil, fault.Invalid.New("through requires the number of a line and its hash of 64 hexadecimal digits")
+	}
+	return needs(command.Admin, path.Root), nil
+}
+
+func describeDrop(req *pb.DropAuditRequest) *command.Note {
+	return &command.Note{What: fmt.Sprintf("drop the audit log up to line %d", req.Through.GetLines())}
+}
+
+func dropAuditRefused(tx *command.Tx, req *pb.DropAuditRequest, refusal *fault.Fault) *fault.Fault {
+	tx.Note(describeDrop(req))
+	return refusal
+}
+
+func dropAudit(tx *command.Tx, req *pb.DropAuditRequest) (*pb.DropAuditResponse, error) {
+	done, through := archivedOf(tx), req.Through.Lines
+	if through <= done.lines {
+		return nil, fault.Conflict.New("the audit log is already archived up to line %d", done.lines)
+	}
+	batch, _ := oldestBatch(tx, math.MaxInt64)
+	count := through - done.lines
+	if count > uint64(len(batch)) {
+		return nil, fault.Conflict.New("line %d is beyond the oldest batch of the audit log, which ends with line %d", through, done.lines+uint64(len(batch)))
+	}
+	last := &batch[count-1]
+	if hash, _ := hex.DecodeString(req.Through.Hash); string(hash) != last.Hash {
+		return nil, fault.Conflict.New("line %d of the audit log has another hash: export it again", through)
+	}
+	if last.ID.Index == tx.Index || count < uint64(len(batch)) && batch[count].ID.Index == last.ID.Index {
+		return nil, fault.Conflict.New("line %d of the audit log is not the last of its log entry", through)
+	}
+	done.assets = slices.Clone(done.assets)
+	if err := done.add(tx, batch[:count]); err != nil {
+		return nil, err
+	}
+	for _, l := range batch[:count] {
+		audit.Lines.Delete(tx.Tx, l.ID)
+	}
+	archives.Put(tx.Tx, done)
+	note := describeDrop(req)
+	note.Details = done.summary()
+	tx.Note(note)
+	return &pb.DropAuditResponse{Index: tx.Index}, nil
+}
+
+// add takes in the next lines. It checks their hashes, because dropping a line that does not match
+// the journal would destroy the evidence.
+func (a *archived) add(r kv.Reader, lines []audit.Line) error {
+	var after command.ID
+	if a.lines > 0 {
+		after = endOf(a.index)
+	}
+	var made []entry
+	for e := range entries.Between(r, after, lines[len(lines)-1].ID) {
+		made = append(made, e)
+	}
+	for i := range lines {
+		l := &lines[i]
+		var records []byte
+		for ; len(made) > 0 && made[0].id.Before(l.ID); made = made[1:] {
+			start := len(records)
+			records = kv.Append(records, made[0].fields)
+			a.journal = chainEntry(a.journal, records[start:])
+		}
+		digest := ""
+		if len(records) > 0 {
+			sum := sha256.Sum256(records)
+			digest = string(sum[:])
+		}
+		if l.Digest != digest || l.Hash != l.Chained(a.hash) {
+			return fault.Conflict.New("audit line %s does not match its hashes: run acquired ledger verify", l.ID)
+		}
+		if name, what := carriedOut(l); name == "ledger.create_asset" {
+			a.assets = append(a.assets, what)
+		}
+		a.lines, a.hash, a.index, a.time = a.lines+1, l.Hash, l.ID.Index, l.Time
+	}
+	return nil
+}
