@@ -11,7 +11,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,7 @@ import (
 	"acquired/server/internal/sourceapi"
 	"acquired/server/internal/store"
 	"acquired/server/internal/stores"
+	"acquired/server/release"
 	"acquired/server/sshlogin"
 )
 
@@ -76,7 +76,7 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 		return nil, err
 	}
 	ballast()
-	n := &Node{config: config, version: version(), renewed: make(chan struct{}, 1)}
+	n := &Node{config: config, version: release.Version(), renewed: make(chan struct{}, 1)}
 	n.log = n.recent.keep(config.Log).With(slog.String("self", config.Node))
 	n.life, n.end = context.WithCancel(context.Background())
 	n.serving, n.close = context.WithCancel(n.life)
@@ -149,13 +149,4 @@ func (n *Node) Ready(ctx context.Context) error {
 			return errors.New(reason)
 		}
 	}
-}
-
-// version is what the build says of itself. Between releases it names the commit.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	return info.Main.Version
 }

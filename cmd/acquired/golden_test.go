@@ -13,6 +13,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
+	"acquired/server/release"
 )
 
 // wantGolden compares a text with a file, which -update writes.
@@ -114,11 +115,12 @@ var unsteady = []struct {
 	{regexp.MustCompile(`\b((index|applied|lag|size)"?:? +)\d+`), "${1}N"},
 	{regexp.MustCompile(`(?m)^(\d+ |(node1 .*(yes|no)|node1) +\d+)`), "N "},
 	{regexp.MustCompile(`\b((age|clock_offset)_milliseconds"?: )-?\d+`), "${1}N"},
-	{regexp.MustCompile(`\b[\d.]+m?s( +TIME +\(devel\))`), "AGE$1"},
+	{regexp.MustCompile(regexp.QuoteMeta(release.Version())), "VERSION"},
+	{regexp.MustCompile(`\b[\d.]+m?s( +TIME +VERSION)`), "AGE$1"},
 	{regexp.MustCompile(`((?:gossip_keys|authorities)"?:[\s\["-]+)[a-z2-7]{8}`), "${1}KEY"},
 	{regexp.MustCompile(`(\S) {2,}`), "$1  "},
 	{regexp.MustCompile(`\b((open|final)  )\d{4}-\d\d-\d\d`), "${1}DAY"},
-	{regexp.MustCompile(`\d+,\d+,(\(devel\)),\d+,TIME,[a-z2-7]{8},[a-z2-7]{8},-?\d+`), "N,N,$1,AGE,TIME,KEY,KEY,N"},
+	{regexp.MustCompile(`\d+,\d+,(VERSION),\d+,TIME,[a-z2-7]{8},[a-z2-7]{8},-?\d+`), "N,N,$1,AGE,TIME,KEY,KEY,N"},
 	{regexp.MustCompile(`(\.tar),\d+,ID,node1,\d+`), "$1,N,ID,node1,N"},
 }
 

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"acquired/server/release"
 )
 
 // VersionCommand is "version".
@@ -22,7 +24,6 @@ func VersionCommand(g *Globals) *cobra.Command {
 
 // build says where a binary comes from.
 type build struct {
-	// Version is the released version, or "(devel)".
 	Version string `json:"version"`
 	// Revision is the commit; empty when the build did not record it.
 	Revision string `json:"revision"`
@@ -34,13 +35,10 @@ type build struct {
 }
 
 func readBuild() build {
-	b := build{Version: "(devel)", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := build{Version: release.Version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return b
-	}
-	if info.Main.Version != "" {
-		b.Version = info.Main.Version
 	}
 	for _, setting := range info.Settings {
 		switch setting.Key {

@@ -7,9 +7,9 @@ section: net
 priority: optional
 license: Apache-2.0
 description: |
-  identities, access and accounts of a shared computing platform
-  acquired knows who is who, who may do what, and who pays. A cluster of nodes,
-  usually three, keeps one replicated log.
+  users, quotas, billing, jobs and storage for research computing
+  acquired manages permissions, allocations and billing for research clouds and
+  HPC centres. It is replicated with Raft, usually on three nodes.
 depends: [passwd]
 scripts:
   postinstall: packaging/postinst
@@ -18,14 +18,17 @@ contents:
   - {src: bin/acquired, dst: /usr/bin/acquired}
   - {src: packaging/acquired@.service, dst: /usr/lib/systemd/system/acquired@.service}
   - {src: packaging/acquired-slurm.service, dst: /usr/lib/systemd/system/acquired-slurm.service}
+  - {src: packaging/acquired-backup.service, dst: /usr/lib/systemd/system/acquired-backup.service}
   - {src: man/acquired.1.gz, dst: /usr/share/man/man1/acquired.1.gz}
   - {src: completions/acquired.bash, dst: /usr/share/bash-completion/completions/acquired}
   - {src: completions/acquired.fish, dst: /usr/share/fish/vendor_completions.d/acquired.fish}
   - {src: completions/_acquired, dst: /usr/share/zsh/vendor-completions/_acquired}
   - {src: LICENSE, dst: /usr/share/doc/acquired/copyright}
+  - {src: CONTRIBUTING.md, dst: /usr/share/doc/acquired/CONTRIBUTING.md}
   - {src: README.md, dst: /usr/share/doc/acquired/README.md}
   - {src: packaging/monitoring, dst: /usr/share/doc/acquired/monitoring, type: tree}
   - {src: docs, dst: /usr/share/doc/acquired/docs, type: tree}
   - {src: proto, dst: /usr/share/doc/acquired/proto, type: tree}
   - {src: client, dst: /usr/share/doc/acquired/client, type: tree}
+  - {src: jepsen, dst: /usr/share/doc/acquired/jepsen, type: tree}
   - {dst: /var/lib/acquired, type: dir}

@@ -12,19 +12,19 @@ trap 'rm -rf "$work"' EXIT
 export CGO_ENABLED=0
 build() { go build -buildvcs=true -trimpath -ldflags '-s -w' -o "$1" ./cmd/acquired; }
 GOOS=linux build "$work/acquired"
-VERSION=$(go version -m "$work/acquired" | awk '$1 == "mod" { sub(/^v/, "", $3); print $3 }')
+# The program that prints the version and the completions runs on this machine.
+GOARCH='' build "$work/here"
+VERSION=$("$work/here" version | sed -n 's/^version  *v//p')
 ARCH=$(go env GOARCH)
 folder=acquired-$VERSION-linux-$ARCH
 cd "$work"
 mkdir -p "$folder/bin" "$folder/man" "$folder/completions"
 mv acquired "$folder/bin"
 cd - >/dev/null
-cp -R README.md CONTRIBUTING.md LICENSE docs cmd/acquired/packaging "$work/$folder"
-git ls-files 'proto/*.proto' client/python | tar -c -T - | tar -x -C "$work/$folder"
+cp -R cmd/acquired/packaging "$work/$folder"
+sh cmd/acquired/packaging/documents.sh "$work/$folder"
 gzip -9n <cmd/acquired/packaging/acquired.1 >"$work/$folder/man/acquired.1.gz"
 
-# The program that prints the completions runs on this machine.
-GOARCH='' build "$work/here"
 "$work/here" completion bash >"$work/$folder/completions/acquired.bash"
 "$work/here" completion fish >"$work/$folder/completions/acquired.fish"
 "$work/here" completion zsh >"$work/$folder/completions/_acquired"
