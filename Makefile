@@ -1,6 +1,6 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds schedules stores benchstores jepsen mutants scenarios forward reopen playwright screens clean
+.PHONY: help build package release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds schedules estate stores benchstores jepsen mutants scenarios forward reopen playwright screens clean
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
@@ -111,6 +111,9 @@ explore: ## the tests on CHECKS random histories each, others every time
 
 worlds: ## the access evaluator against its reference, on 10 million questions
 	ACQUIRED_LONG=1 go test -timeout 60m -v -run 'TestAgreesWithTheReference|TestWhatIsHidden' ./fsm/acl
+
+estate: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with hledger; needs root
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/estate/year -args -year
 
 stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage and Ceph, which must be installed
 	ACQUIRED_STORES='minio seaweedfs garage ceph' ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -p 1 -timeout 60m ./server/internal/blob ./jepsen/estate/buckets ./jepsen/estate/drive

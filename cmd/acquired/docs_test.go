@@ -70,6 +70,7 @@ func TestDocumentScripts(t *testing.T) {
 			"shape":      shapeOfOutput,
 			"shown":      shownOutput,
 			"sshkeys":    sshKeys,
+			"centre":     startCentre,
 			"slurm":      startSlurm,
 			"expiring":   expiringCertificates,
 		},

@@ -38,6 +38,22 @@ func (n *Node) StartWithClock() *Clock {
 	return c
 }
 
+// NewClock returns a clock, and a program for Options.Program that runs acquired on it.
+func NewClock(t testing.TB) (c *Clock, program string) {
+	t.Helper()
+	binary, err := buildWithClock()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c = &Clock{t, filepath.Join(t.TempDir(), "clock")}
+	c.Set(0)
+	program = filepath.Join(filepath.Dir(c.file), "acquired")
+	if err := os.WriteFile(program, fmt.Appendf(nil, "#!/bin/sh\nexec '%s' \"$@\" 9<'%s'\n", binary, c.file), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return c, program
+}
+
 // Set makes the clock jump: it is so far ahead of the right time from now on. Other
 // clocks, by which a process measures how long something takes, go on as before.
 func (c *Clock) Set(ahead time.Duration) {

@@ -1,0 +1,6 @@
+// Package year runs a year of a computing centre with the real programs: see make estate.
+//
+// The cluster starts eleven months ago, on a clock that the test moves, so months close and allocations
+// end as they do in production. Slurm and MinIO keep the real time. The jobs of the past months therefore
+// come from generated sacct files, and the twelfth month, which is the present one, has real jobs and S3.
+package year

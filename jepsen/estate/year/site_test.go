@@ -1,0 +1,179 @@
+package year
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"acquired/jepsen/cluster"
+	"acquired/jepsen/estate"
+)
+
+func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// site is the centre's services and its cluster, with a working directory for the command line.
+type site struct {
+	*estate.Centre
+	t       *testing.T
+	dir     string
+	clock   *cluster.Clock
+	program string
+	cluster *cluster.Cluster
+	nodes   []string
+}
+
+func startSite(t *testing.T, at time.Time) *site {
+	ldap := estate.New(t)
+	s := &site{t: t, dir: t.TempDir()}
+	certificate, key := longLivedCertificate()
+	s.write("ca.pem", certificate)
+	s.write(filepath.Join(ldap.Dir, "tls.crt"), certificate)
+	s.write(filepath.Join(ldap.Dir, "tls.key"), key)
+	s.Centre = estate.StartCentre(t, ldap)
+	s.clock, s.program = cluster.NewClock(t)
+	s.clock.Set(time.Until(at))
+	s.startCluster()
+	return s
+}
+
+// longLivedCertificate returns a certificate and key for the LDAP server that are valid all through the story.
+func longLivedCertificate() (certificate, key string) {
+	private := ed25519.NewKeyFromSeed([]byte(rand.Text() + rand.Text())[:ed25519.SeedSize])
+	template := &x509.Certificate{
+		NotBefore: time.Now().AddDate(-2, 0, 0), NotAfter: time.Now().AddDate(1, 0, 0), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	template.Subject.CommonName = "ldap"
+	encode := func(kind string, der []byte) string {
+		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	}
+	return encode("CERTIFICATE", must(x509.CreateCertificate(rand.Reader, template, template, private.Public(), private))),
+		encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(private)))
+}
+
+func (s *site) startCluster() {
+	s.cluster, s.nodes = cluster.Start(s.t, cluster.Options{Program: s.program}), []string{"node1", "node2", "node3"}
+}
+
+func (s *site) killNodes() {
+	for _, id := range s.nodes {
+		s.cluster.Node(id).Kill()
+	}
+}
+
+// skipTo cuts the power, and restores it at a later time. Running nodes would distrust the jump for a while.
+func (s *site) skipTo(at time.Time) {
+	s.killNodes()
+	s.clock.Set(time.Until(at))
+	for _, id := range s.nodes {
+		s.cluster.Node(id).Start()
+	}
+	for _, id := range s.nodes {
+		s.cluster.Node(id).WaitReady(patience)
+	}
+}
+
+func (s *site) path(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(s.dir, name)
+}
+
+func (s *site) write(name, content string) {
+	must(0, os.WriteFile(s.path(name), []byte(content), 0o600))
+}
+
+// command returns a command line, which is split at spaces. acquired runs as the operator unless it has --context.
+func (s *site) command(format string, args ...any) *exec.Cmd {
+	words := strings.Fields(fmt.Sprintf(format, args...))
+	if words[0] == "acquired" {
+		words[0] = s.program
+	}
+	cmd := s.Slurm.Command(words[0], words[1:]...)
+	cmd.Dir = s.dir
+	cmd.Env = append(cmd.Env, "ACQUIRED_CONTEXT="+s.cluster.Context(), "ACQUIRED_HOME="+s.path("home"), "TZ=UTC")
+	return cmd
+}
+
+// output runs a command and returns its standard output. The error includes all that it printed.
+func output(cmd *exec.Cmd) (string, error) {
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	stdout, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s%s", cmd, err, stdout, &stderr)
+	}
+	return string(stdout), err
+}
+
+func (s *site) run(format string, args ...any) string {
+	s.t.Helper()
+	stdout, err := output(s.command(format, args...))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return stdout
+}
+
+// query runs a command with -o json.
+func query[T any](s *site, format string, args ...any) (answer T) {
+	s.t.Helper()
+	must(0, json.Unmarshal([]byte(s.run(format+" -o json", args...)), &answer))
+	return answer
+}
+
+// start runs a service until stop is called or the test ends.
+func (s *site) start(format string, args ...any) (stop func()) {
+	cmd := s.command(format, args...)
+	cmd.Stderr = s.t.Output()
+	must(0, cmd.Start())
+	stop = func() {
+		_ = cmd.Process.Signal(syscall.SIGINT) // it may have been stopped before
+		_ = cmd.Wait()
+	}
+	s.t.Cleanup(stop)
+	return stop
+}
+
+const patience = 5 * time.Minute
+
+// await polls until check returns nil.
+func (s *site) await(check func() error) {
+	s.t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(500 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			s.t.Fatal(err)
+		}
+	}
+}
+
+// login saves a context with the name of a directory user.
+func (s *site) login(user string) error {
+	cmd := s.command("acquired identity login /user/uni/%s --password --save %[1]s", user)
+	cmd.Stdin = strings.NewReader(user + "-password\n")
+	_, err := output(cmd)
+	return err
+}
