@@ -232,13 +232,14 @@ var passwordLog = []step{
 	{identity.AnswerLogin.Name, &pb.AnswerLoginRequest{Code: "LMNP-QRST", Deny: true}},
 }
 
-// lockoutLog is about failed logins and disabled principals.
+// archiveLog drops archived audit lines.
 var archiveLog = []step{
 	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
 	{ledger.CreateAsset.Name, &pb.CreateAssetRequest{Code: "USD", Scale: 2}},
 	{ledger.DropAudit.Name, &pb.DropAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: "0b489622b68432ad25c598be15f64895de01deae59803fb77b470574cce718dd"}}},
 }
 
+// lockoutLog is about failed logins and disabled principals.
 var lockoutLog = []step{
 	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 3}},
 	{acl.Change.Name, &pb.ChangeRequest{Changes: []*pb.Change{create("/user/alice"), create("/user/bob")}}},
