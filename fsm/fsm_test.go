@@ -346,8 +346,9 @@ func TestCallersComeBack(t *testing.T) {
 	}
 	for name, field := range map[string]any{"caller": full, "actor": full.Actors[0]} {
 		for i := range reflect.ValueOf(field).NumField() {
-			// Second and Permitted are set only while a request is approved, and are not in the log.
-			if name := reflect.TypeOf(field).Field(i).Name; name == "Second" || name == "Permitted" {
+			// These are not in the log. Second and Permitted are set only while a request is approved,
+			// and a ReadOnly caller cannot write.
+			if name := reflect.TypeOf(field).Field(i).Name; name == "Second" || name == "Permitted" || name == "ReadOnly" {
 				continue
 			}
 			if reflect.ValueOf(field).Field(i).IsZero() {
