@@ -79,7 +79,9 @@ func (c *Client) HasConsent(r kv.Reader, born uint64, scopes []string) bool {
 }
 
 // Revocations returns how often the principal has revoked the client's access.
-func (c *Client) Revocations(r kv.Reader, born uint64) uint64 { return c.consentOf(r, born).revocations }
+func (c *Client) Revocations(r kv.Reader, born uint64) uint64 {
+	return c.consentOf(r, born).revocations
+}
 
 // recordConsent refuses an authorization that was given before the last revocation.
 func recordConsent(tx *command.Tx, born uint64, c *Client, scopes []string, revocations uint64) error {

@@ -124,7 +124,8 @@ func fullStore(s *site, f *front) {
 // and signs the request again.
 func laxFront(t *testing.T, store *estate.Server) string {
 	target, key, secret := must(url.Parse(store.Getenv("S3"))), store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
-	server := httptest.NewServer(&httputil.ReverseProxy{Director: func(r *http.Request) {
+	server := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(proxied *httputil.ProxyRequest) {
+		r := proxied.Out
 		r.URL.Scheme, r.URL.Host = target.Scheme, target.Host
 		switch query := r.URL.Query(); {
 		case r.Method == http.MethodPut:
