@@ -118,6 +118,9 @@ func oneRecordForEachRun(t *testing.T, slurm *estate.Server) {
 	b.run("scancel", b.submit(b.name, 1, "true", "--hold"))
 	requeued := b.submit(b.name, 5, `[ -n "$SLURM_RESTART_COUNT" ] || `+forever)
 	b.awaitUse(requeued, 2)
+	await(t, func() error { // Slurm loses the start of a run that is requeued before it is in the database
+		return differs("the stored state", b.run("sacct", "-XnP", "-j", requeued, "-o", "State"), "RUNNING")
+	})
 	b.control("root", "requeue", requeued)
 	b.wantAllPaid(33)
 	c.settle()
