@@ -15,7 +15,7 @@ func (c *Config) filesFolder() string {
 	return cmp.Or(c.FilesFolder, filepath.Join(c.DataDir, "files"))
 }
 
-// filesSite returns the URL of the host Files, or nil if there is none.
+// filesSite returns the URL of the separate file host, or nil if none is configured.
 func (c *HTTPSConfig) filesSite(console *url.URL) (*url.URL, error) {
 	if c.Files == "" {
 		return nil, nil

@@ -30,8 +30,8 @@ type HTTPSConfig struct {
 	// https://acquired.example.org. Empty disables the console. With http:// the node serves without
 	// TLS, which is allowed on loopback only.
 	URL string
-	// Files is a HOST or HOST:PORT, other than that of URL, for links and signed URLs. It serves nothing
-	// else, so uploaded content never has the console's origin. Empty is the host of URL.
+	// Files is a separate HOST or HOST:PORT for links and signed URLs. It serves nothing
+	// else, so uploaded content never has the console's origin. It defaults to the URL's host.
 	Files string
 	// AlsoTLS, with an http:// URL, serves TLS on the same port too.
 	AlsoTLS bool

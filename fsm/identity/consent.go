@@ -59,7 +59,7 @@ func consentsOf(r kv.Reader, born uint64) []consent {
 
 func (c *Client) isSubjectOf(one consent) bool { return one.clientBorn == c.Workload.Born }
 
-// consentOf returns a principal's consent to the client. It has no scopes if there is none.
+// consentOf returns a principal's consent to the client. Without a consent, the scopes are empty.
 func (c *Client) consentOf(r kv.Reader, born uint64) consent {
 	all := consentsOf(r, born)
 	if i := slices.IndexFunc(all, c.isSubjectOf); i >= 0 {

@@ -229,7 +229,7 @@ func readAnswers(tx *command.Tx, req *pb.JobAnswersRequest) (*pb.JobAnswersRespo
 	return &pb.JobAnswersResponse{Index: tx.Index, Parts: partsAfter(tx, j.id, req.After)}, nil
 }
 
-// noteRefusedRead gives a refused read a line in the audit log, which the readers of the scan's queue see.
+// noteRefusedRead records a refused read in the audit log, visible to readers of the scan's queue.
 func noteRefusedRead(tx *command.Tx, req *pb.JobAnswersRequest, refusal *fault.Fault) *fault.Fault {
 	note := &command.Note{What: "read the answers of audit scan " + fault.Quote(req.Id)}
 	ref, _ := parseJobRef(req.Id)

@@ -67,7 +67,7 @@ func TestBooksVerifyWhereverTheAuditLogIsCut(t *testing.T) {
 	wantSound(t, m)
 	dropAll(t, m)
 	if got := wantSound(t, m).Lines; got != 1 {
-		t.Errorf("%d lines are left, want only that of the drop", got)
+		t.Errorf("%d lines are left, want only the drop's own line", got)
 	}
 }
 

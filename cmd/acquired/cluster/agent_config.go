@@ -66,7 +66,7 @@ type httpsConfig struct {
 	Listen string `yaml:"listen"`
 	// URL is the address at which browsers reach the node; empty is no pages.
 	URL string `yaml:"url,omitempty"`
-	// Files is another host name, for links and signed URLs; empty is that of URL.
+	// Files is a separate host name for links and signed URLs. It defaults to the URL's host.
 	Files string `yaml:"files,omitempty"`
 	// LocalConsole serves the console at http://localhost:PORT for as long as URL is empty, Listen is
 	// a loopback address and there is no proxy.

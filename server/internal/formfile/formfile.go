@@ -15,7 +15,7 @@ import (
 )
 
 // Open reads a multipart body that has one part. Space is reserved before the file arrives, so
-// its size is computed from that of the body, less the part's header and the closing boundary.
+// its size is the body's length minus the part's header and the closing boundary.
 // The name is converted to Unicode NFC, as the command line does.
 func Open(r *http.Request) (name string, size int64, content io.Reader, err error) {
 	_, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))

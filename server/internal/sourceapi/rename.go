@@ -32,8 +32,8 @@ func (p *syncPlan) addRenames(renamed map[string]*statev1.SourceUser) {
 	}
 }
 
-// breakCycle gives a temporary name to the first of the accounts that swap their names, unless one of
-// the renames would be refused, which would leave it with that name.
+// breakCycle lets accounts swap names by giving the first one a temporary name. It does nothing if any
+// rename would be refused, because the temporary name would then stay.
 func (p *syncPlan) breakCycle(cycle []*statev1.SourceUser) {
 	aside := proto.CloneOf(cycle[0])
 	aside.Name = fmt.Sprintf("%.50s~renaming", aside.Name)
