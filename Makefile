@@ -100,8 +100,9 @@ fuzz: ## fuzz each target for FUZZTIME
 bench: ## benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-versus: build ## the program beside Debian's etcd-server and postgresql
-	cd jepsen/versus && go run . -acquired ../../bin/acquired -to ../../docs/performance && go run ./figures
+versus: build ## the program beside etcd, which it builds, and Debian's postgresql
+	go -C jepsen/versus build -o ../../bin/etcd go.etcd.io/etcd/server/v3
+	cd jepsen/versus && go run . -acquired ../../bin/acquired -etcd $(CURDIR)/bin/etcd -to ../../docs/performance && go run ./figures
 
 figures: build ## measure the program and draw the plots of docs/performance.md
 	cd jepsen/versus && go run ./figures -acquired ../../bin/acquired

@@ -13,8 +13,12 @@ import (
 // etcd has no TLS here, which acquired always has.
 type etcd struct {
 	*processes
-	client *clientv3.Client
+	// clients each have one connection to every node, and call the nodes in turn.
+	clients []*clientv3.Client
 }
+
+// etcdClients gives etcd as many connections as "acquired bench --client grpc" opens.
+const etcdClients = 3
 
 func startEtcd(ctx context.Context, s settings) (peer, error) {
 	nodes, err := newProcesses()
@@ -28,7 +32,7 @@ func startEtcd(ctx context.Context, s settings) (peer, error) {
 	return e, nil
 }
 
-func (e *etcd) begin(ctx context.Context, s settings) (err error) {
+func (e *etcd) begin(ctx context.Context, s settings) error {
 	var endpoints, members []string
 	address := func(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", s.basePort+port) }
 	for i := range 3 {
@@ -43,12 +47,16 @@ func (e *etcd) begin(ctx context.Context, s settings) (err error) {
 			return err
 		}
 	}
-	if e.client, err = clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 10 * time.Second}); err != nil {
-		return err
+	for range etcdClients {
+		client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 10 * time.Second})
+		if err != nil {
+			return err
+		}
+		e.clients = append(e.clients, client)
 	}
 	return await(ctx, func(ctx context.Context) error {
 		for i := range accounts {
-			if err := e.put(ctx, i, 0); err != nil {
+			if err := put(ctx, e.clients[i%etcdClients], i, 0); err != nil {
 				return err
 			}
 		}
@@ -58,15 +66,15 @@ func (e *etcd) begin(ctx context.Context, s settings) (err error) {
 
 func (e *etcd) stop() error {
 	var err error
-	if e.client != nil {
-		err = e.client.Close()
+	for _, client := range e.clients {
+		err = errors.Join(err, client.Close())
 	}
 	return errors.Join(err, e.processes.stop())
 }
 
 // put writes as many bytes as a transfer has.
-func (e *etcd) put(ctx context.Context, account, n int) error {
-	_, err := e.client.Put(ctx, key(account), fmt.Sprintf("%0100d", n))
+func put(ctx context.Context, client *clientv3.Client, account, n int) error {
+	_, err := client.Put(ctx, key(account), fmt.Sprintf("%0100d", n))
 	return err
 }
 
@@ -75,10 +83,11 @@ func key(account int) string { return fmt.Sprintf("/account/bench/%d", account) 
 func (e *etcd) rate(ctx context.Context, work string, callers int, duration time.Duration) (float64, error) {
 	return drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
 		account, _ := pair(caller, n)
+		client := e.clients[caller%etcdClients]
 		if work == "write" {
-			return e.put(ctx, account, n)
+			return put(ctx, client, account, n)
 		}
-		_, err := e.client.Get(ctx, key(account))
+		_, err := client.Get(ctx, key(account))
 		return err
 	})
 }

@@ -1,5 +1,6 @@
 // Versus measures acquired beside etcd and PostgreSQL: three nodes each, on the same machine, in
-// turn. It prints calls a second, as medians over the rounds.
+// turn. It prints calls a second, as medians over the rounds. acquired is measured twice: with one
+// plain gRPC call for each request, which is how etcd's client calls, and with its Go client.
 package main
 
 import (
@@ -41,15 +42,19 @@ type peer interface {
 var peers = []struct {
 	name  string
 	start func(context.Context, settings) (peer, error)
-}{{"acquired", startAcquired}, {"etcd", startEtcd}, {"PostgreSQL", startPostgres}}
+}{{"plain gRPC", startAcquired("grpc")}, {"etcd", startEtcd}, {"Go client", startAcquired("go")}, {"PostgreSQL", startPostgres}}
+
+// The places in peers of those that the ratios compare. etcd runs between the other two, since
+// the speed of a machine drifts.
+const plainAt, etcdAt, goAt = 0, 1, 2
 
 func main() {
 	s := settings{callers: []int{1, 16, 256}}
 	flag.StringVar(&s.acquired, "acquired", "acquired", "the program of acquired")
 	flag.StringVar(&s.etcd, "etcd", "etcd", "the program of etcd")
-	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with the programs of PostgreSQL")
+	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with the programs of PostgreSQL, or empty to leave it out")
 	flag.IntVar(&s.rounds, "rounds", 5, "how often to measure each")
-	flag.DurationVar(&s.duration, "duration", 1500*time.Millisecond, "how long to begin calls")
+	flag.DurationVar(&s.duration, "duration", 4*time.Second, "how long to begin calls")
 	flag.IntVar(&s.basePort, "base-port", 7600, "first of 10 ports on loopback")
 	flag.StringVar(&s.to, "to", "", "also write the medians to tables in this folder")
 	flag.Func("callers", "how many calls are in progress, several after commas (default 1,16,256)", func(list string) (err error) {
@@ -57,6 +62,9 @@ func main() {
 		return err
 	})
 	flag.Parse()
+	if s.postgres == "" {
+		peers = peers[:len(peers)-1]
+	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
 	rates, err := measure(ctx, s)
@@ -127,17 +135,14 @@ func measurePeer(ctx context.Context, s settings, start func(context.Context, se
 	return nil
 }
 
-// show prints the medians, and how many times those of the others acquired's are.
+// show prints the medians, and acquired's as multiples of etcd's.
 func show(w io.Writer, s settings, rates map[row][][]float64) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprint(table, "work\tcallers\t")
 	for _, p := range peers {
 		fmt.Fprintf(table, "%s\t", p.name)
 	}
-	for _, p := range peers[1:] {
-		fmt.Fprintf(table, "/ %s\t", p.name)
-	}
-	fmt.Fprintln(table)
+	fmt.Fprintln(table, "plain gRPC / etcd\tGo client / etcd\t")
 	for _, work := range works {
 		for _, callers := range s.callers {
 			fmt.Fprintf(table, "%s\t%d\t", work, callers)
@@ -146,10 +151,7 @@ func show(w io.Writer, s settings, rates map[row][][]float64) {
 				medians[at] = median(all)
 				fmt.Fprintf(table, "%.0f\t", medians[at])
 			}
-			for _, other := range medians[1:] {
-				fmt.Fprintf(table, "%.2f\t", medians[0]/other)
-			}
-			fmt.Fprintln(table)
+			fmt.Fprintf(table, "%.2f\t%.2f\t\n", medians[plainAt]/medians[etcdAt], medians[goAt]/medians[etcdAt])
 		}
 	}
 	_ = table.Flush()

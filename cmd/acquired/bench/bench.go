@@ -30,6 +30,8 @@ type flags struct {
 	nodes    int
 	basePort int
 	workload string
+	// client is "go" or "grpc".
+	client string
 	// list is how many transfers a call of the workload "list" makes, and stored how many
 	// there are before the first call.
 	list, stored int
@@ -40,7 +42,7 @@ type flags struct {
 
 // Command is "bench".
 func Command(g *cli.Globals) *cobra.Command {
-	f := flags{workload: "transfer", list: 1000, workers: 1000}
+	f := flags{workload: "transfer", client: "go", list: 1000, workers: 1000}
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Benchmark a cluster's throughput and latency",
@@ -64,6 +66,12 @@ Otherwise it uses the cluster of the context, as an operator, and lists the data
   workers   submits a job and waits until one of 1000 workers (or --workers) starts it;
             each worker has its own connection
 
+--client selects how the calls are sent:
+
+  go        through one Go client, which batches concurrent calls and sends writes to the leader
+  grpc      one plain gRPC call each, to all nodes in turn over up to 10 connections,
+            as a service in another language does
+
 Afterwards, all nodes must have the same state, and the balances must match the amounts moved.
 Otherwise bench fails and prints no results.`,
 		Example: "  acquired bench --nodes 1 --callers 16 --duration 5s",
@@ -85,6 +93,7 @@ Otherwise bench fails and prints no results.`,
 	cmd.Flags().IntVar(&f.nodes, "nodes", 0, "start a cluster of 1, 3 or 5 nodes (default: use the cluster of the context)")
 	cmd.Flags().IntVar(&f.basePort, "base-port", 7500, "with --nodes: first port of the first node")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records or workers")
+	cmd.Flags().Var(&cli.Choice[string]{Value: &f.client, Allowed: []string{"go", "grpc"}}, "client", "how calls are sent: go or grpc")
 	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: transfers per call")
 	cmd.Flags().IntVar(&f.workers, "workers", f.workers, "with --workload workers: number of workers")
 	cmd.Flags().IntVar(&f.stored, "stored", 0, "number of transfers to store before measuring")
@@ -147,7 +156,7 @@ func (f flags) useOwn(ctx context.Context, g *cli.Globals) (r result, err error)
 	}
 	b, to := f.newBooks(c), nodes.operator
 	b.crew.authority, b.crew.config = files.Authority, client.Config{Addresses: to.Addresses, Cluster: to.Cluster, CA: []byte(to.CA)}
-	r, err = f.measure(ctx, b)
+	r, err = f.measure(ctx, b, to, g.Read())
 	r.DiskSync = sync
 	return r, err
 }
@@ -160,12 +169,16 @@ func (f flags) useRunning(cmd *cobra.Command, g *cli.Globals) error {
 		if err := cli.Confirm(ctx, cmd.InOrStdin(), cmd.ErrOrStderr(), "nothing was measured"); err != nil {
 			return nil, err
 		}
-		return f.measure(ctx, b)
+		as, _, err := g.AwaitContextFile(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return f.measure(ctx, b, as, g.Read())
 	})
 }
 
 // measure drives the cluster and proves that it kept its books.
-func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
+func (f flags) measure(ctx context.Context, b *books, as cli.ContextFile, read client.Read) (r result, err error) {
 	if err := b.open(ctx); err != nil {
 		return r, err
 	}
@@ -180,6 +193,14 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 	do, err := workloads[f.workload](working, b)
 	if err != nil {
 		return r, err
+	}
+	if f.client == "grpc" {
+		plain, err := dialPlain(ctx, b.client, as, read, f.load.callers)
+		if err != nil {
+			return r, err
+		}
+		defer plain.Close()
+		b.conn = plain
 	}
 	before, err := usageOf(ctx, b.client)
 	if err != nil {
@@ -205,6 +226,7 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 // result is what bench found.
 type result struct {
 	Workload string `json:"workload"`
+	Client   string `json:"client"`
 	Nodes    int    `json:"nodes"`
 	Callers  int    `json:"callers"`
 	// Stored is how many transfers --stored made before.
@@ -248,7 +270,7 @@ func (f flags) result(m *measured, before, after usage) (result, error) {
 	}
 	each := func(total time.Duration) time.Duration { return total / time.Duration(calls) }
 	return result{
-		Workload: f.workload, Nodes: after.nodes, Callers: f.load.callers, Stored: f.stored, Rate: f.load.rate,
+		Workload: f.workload, Client: f.client, Nodes: after.nodes, Callers: f.load.callers, Stored: f.stored, Rate: f.load.rate,
 		Elapsed: m.elapsed, Calls: calls, NotMade: m.notMade, PerSecond: float64(calls) / m.elapsed.Seconds(),
 		P50: m.latencies.quantile(0.5), P90: m.latencies.quantile(0.9), P99: m.latencies.quantile(0.99),
 		P999: m.latencies.quantile(0.999), Max: m.latencies.max,
@@ -259,6 +281,7 @@ func (f flags) result(m *measured, before, after usage) (result, error) {
 
 func (r result) Table(w io.Writer) {
 	cli.Row(w, "workload", r.Workload)
+	cli.Row(w, "client", r.Client)
 	cli.Row(w, "callers", fmt.Sprint(r.Callers))
 	cli.Row(w, "nodes", fmt.Sprint(r.Nodes))
 	if r.Stored > 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
@@ -27,6 +28,8 @@ const (
 // books are the accounts of one run.
 type books struct {
 	client *client.Client
+	// conn makes the measured calls: the client, or a plainConn.
+	conn grpc.ClientConnInterface
 	// run is part of all ids, and folder has the accounts.
 	run, folder string
 	// list is how many transfers a call of the workload "list" makes.
@@ -40,7 +43,7 @@ type books struct {
 
 func (f flags) newBooks(c *client.Client) *books {
 	run := strings.ToLower(rand.Text()[:10])
-	return &books{client: c, run: run, folder: "/account/bench/" + run, list: f.list, crew: crew{size: f.workers}}
+	return &books{client: c, conn: c, run: run, folder: "/account/bench/" + run, list: f.list, crew: crew{size: f.workers}}
 }
 
 // open opens the accounts.

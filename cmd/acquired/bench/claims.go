@@ -35,10 +35,10 @@ func claims(count int) func(context.Context, *books) (call, error) {
 				ids[i] = fmt.Sprintf("%s:%d", b.id(caller, n/2), i)
 			}
 			if n%2 == 1 {
-				_, err := b.client.Claim.Release(ctx, &pb.ReleaseClaimsRequest{Ids: ids})
+				_, err := pb.NewClaimClient(b.conn).Release(ctx, &pb.ReleaseClaimsRequest{Ids: ids})
 				return 0, err
 			}
-			_, err := b.client.Claim.Place(ctx, &pb.PlaceClaimsRequest{
+			_, err := pb.NewClaimClient(b.conn).Place(ctx, &pb.PlaceClaimsRequest{
 				Project: project, Principal: user, Ids: ids, Items: []*pb.ClaimItem{{Resource: resource, Amount: 1}},
 			})
 			return 0, err

@@ -36,7 +36,7 @@ func records(count int) func(context.Context, *books) (call, error) {
 					Measures: []*pb.UsageMeasure{{Name: "calls", Quantity: "1"}, {Name: "bytes", Quantity: "1000"}},
 				}
 			}
-			_, err := b.client.Usage.Submit(ctx, req)
+			_, err := pb.NewUsageClient(b.conn).Submit(ctx, req)
 			return 0, err
 		}, err
 	}

@@ -26,17 +26,19 @@ type usage struct {
 	memory uint64
 }
 
+func membersOf(ctx context.Context, c *client.Client) ([]*pb.NodeStatus, error) {
+	res, err := c.Cluster.Members(ctx, &pb.MembersRequest{})
+	return slices.DeleteFunc(res.GetNodes(), func(node *pb.NodeStatus) bool { return node.Suffrage == "none" }), err
+}
+
 // usageOf asks all members.
 func usageOf(ctx context.Context, c *client.Client) (u usage, err error) {
 	ctx = client.WithRead(ctx, client.Any)
-	members, err := c.Cluster.Members(ctx, &pb.MembersRequest{})
+	members, err := membersOf(ctx, c)
 	if err != nil {
 		return u, err
 	}
-	for _, node := range members.Nodes {
-		if node.Suffrage == "none" {
-			continue
-		}
+	for _, node := range members {
 		metrics, err := metricsOf(ctx, pb.NewClusterClient(c.Node(node.Address)))
 		if err != nil {
 			return u, fmt.Errorf("metrics of %s: %w", node.Id, err)

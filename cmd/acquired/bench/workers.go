@@ -59,7 +59,7 @@ func workers(ctx context.Context, b *books) (call, error) {
 	return func(ctx context.Context, caller, n int) (uint64, error) {
 		id, started := b.id(caller, n), make(chan struct{})
 		crew.started.Store(id, started)
-		_, err := b.client.Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{{Queue: queue, Payload: []byte(id)}}})
+		_, err := pb.NewJobClient(b.conn).Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{{Queue: queue, Payload: []byte(id)}}})
 		if err != nil {
 			return 0, err
 		}

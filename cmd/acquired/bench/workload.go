@@ -57,7 +57,7 @@ func (b *books) transfer(count int) call {
 			from, to := b.pair(caller, n+i)
 			req.Transfers[i] = &pb.Transfer{Id: fmt.Sprintf("%s:%d", b.id(caller, n), i), Debit: from, Credit: to, Amount: "1"}
 		}
-		_, err := b.client.Ledger.Transfer(ctx, req)
+		_, err := pb.NewLedgerClient(b.conn).Transfer(ctx, req)
 		return uint64(count), err
 	}
 }
@@ -82,18 +82,18 @@ func (b *books) hold(ctx context.Context, caller, n int) (moved uint64, err erro
 	placed := b.id(caller, n/2) + ":hold"
 	if n%2 == 1 {
 		capture := &pb.CaptureHold{Id: b.id(caller, n/2) + ":capture", Hold: placed}
-		_, err := b.client.Ledger.Op(ctx, &pb.OpRequest{Steps: []*pb.Step{{Step: &pb.Step_Capture{Capture: capture}}}})
+		_, err := pb.NewLedgerClient(b.conn).Op(ctx, &pb.OpRequest{Steps: []*pb.Step{{Step: &pb.Step_Capture{Capture: capture}}}})
 		return 1, err
 	}
 	from, to := b.pair(caller, n)
 	place := &pb.PlaceHold{Id: placed, Debit: from, Credit: to, Amount: "1", LifetimeSeconds: 3600}
-	_, err = b.client.Ledger.Op(ctx, &pb.OpRequest{Steps: []*pb.Step{{Step: &pb.Step_Hold{Hold: place}}}})
+	_, err = pb.NewLedgerClient(b.conn).Op(ctx, &pb.OpRequest{Steps: []*pb.Step{{Step: &pb.Step_Hold{Hold: place}}}})
 	return 0, err
 }
 
 func (b *books) read(ctx context.Context, caller, n int) (moved uint64, err error) {
 	path, _ := b.pair(caller, n)
-	_, err = b.client.Ledger.Balance(ctx, &pb.BalanceRequest{Path: path})
+	_, err = pb.NewLedgerClient(b.conn).Balance(ctx, &pb.BalanceRequest{Path: path})
 	return 0, err
 }
 
@@ -120,7 +120,7 @@ func checks(ctx context.Context, b *books) (call, error) {
 		return nil, err
 	}
 	ask := func(ctx context.Context, path string) (bool, error) {
-		res, err := b.client.Acl.Check(ctx, &pb.CheckRequest{Principal: program, Operation: "Spend", Path: path})
+		res, err := pb.NewAclClient(b.conn).Check(ctx, &pb.CheckRequest{Principal: program, Operation: "Spend", Path: path})
 		return res.GetAllowed(), err
 	}
 	want, err := ask(ctx, b.account(0))

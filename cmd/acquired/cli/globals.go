@@ -99,3 +99,6 @@ func (c *Choice[T]) names() []string {
 func (c *Choice[T]) complete(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return c.names(), cobra.ShellCompDirectiveNoFileComp
 }
+
+// Read returns the value of --read.
+func (g *Globals) Read() client.Read { return g.read }
