@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
@@ -68,55 +66,35 @@ const operators = "/user/"
 // fault.Unavailable when this node cannot know, or fault.Invalid for headers that
 // make no sense.
 func (a *Authenticator) Authenticate(ctx context.Context, now time.Time) (*call.Info, error) {
-	headers, _ := metadata.FromIncomingContext(ctx)
 	c := &call.Info{}
-	if err := c.ReadHeaders(headers); err != nil {
+	if err := c.ReadHeaders(ctx); err != nil {
 		return nil, err
 	}
-	who, issued, proved, err := certificateOf(ctx)
+	conn, err := connectionOf(ctx)
 	if err != nil {
 		return nil, err
 	}
-	tokens := headers.Get(call.HeaderToken)
+	who, tokens := conn.who, metadata.ValueFromIncomingContext(ctx, call.HeaderToken)
 	switch {
-	case len(tokens) > 1, len(tokens) == 1 && proved:
+	case len(tokens) > 1, len(tokens) == 1 && conn.certified:
 		return nil, fault.Unauthenticated.New("a call needs either a certificate or one token, not both")
 	case len(tokens) == 1:
 		return c, a.byToken(ctx, c, tokens[0], now)
-	case !proved:
+	case !conn.certified:
 		return nil, fault.Unauthenticated.New("the call has neither a certificate nor a token")
 	case who.Role == pki.RoleNode:
-		if err := byNode(c, who.Name, headers.Get(call.HeaderCaller)); err != nil {
+		if err := byNode(c, who.Name, metadata.ValueFromIncomingContext(ctx, call.HeaderCaller)); err != nil {
 			return c, err
 		}
 		return c, a.store.CheckPeerIsMember(ctx, c)
 	}
 	c.Caller = command.Caller{
-		Principal: path.Path(who.Name), Operator: who.Role == pki.RoleOperator, Method: command.ByCertificate, Issued: issued.UnixNano(),
+		Principal: path.Path(who.Name), Operator: who.Role == pki.RoleOperator, Method: command.ByCertificate, Issued: conn.issued.UnixNano(),
 	}
 	if c.Caller.Operator {
 		c.Caller.Principal = path.Path(operators + who.Name)
 	}
 	return c, nil
-}
-
-func certificateOf(ctx context.Context) (who pki.Identity, issued time.Time, proved bool, err error) {
-	from, ok := peer.FromContext(ctx)
-	if !ok {
-		return who, issued, false, fault.Unauthenticated.New("the connection is not known")
-	}
-	info, ok := from.AuthInfo.(credentials.TLSInfo)
-	if !ok {
-		return who, issued, false, fault.Unauthenticated.New("the connection is not TLS")
-	}
-	if len(info.State.PeerCertificates) == 0 {
-		return who, issued, false, nil
-	}
-	who, err = pki.IdentityOf(info.State.PeerCertificates[0])
-	if err != nil {
-		return who, issued, false, fault.Unauthenticated.New("%v", err)
-	}
-	return who, pki.IssuedAt(info.State.PeerCertificates[0]), true, nil
 }
 
 func (a *Authenticator) byToken(ctx context.Context, c *call.Info, header string, now time.Time) error {
@@ -156,7 +134,7 @@ func byName(c *call.Info, name string) error {
 }
 
 // byNode takes the caller of a forwarded call from the node that forwards it: the
-// node authenticated it. Whether that is believed, see believe.
+// node authenticated it. CheckPeerIsMember decides whether that node is trusted.
 func byNode(c *call.Info, node string, forwarded []string) error {
 	c.Node = node
 	if len(forwarded) == 0 {
@@ -170,30 +148,4 @@ func byNode(c *call.Info, node string, forwarded []string) error {
 	c.Forwarded = true
 	c.Caller = fsm.CallerOf(&caller)
 	return nil
-}
-
-// ExpireWith gives the proof of a caller by certificate the end of the certificate,
-// and refuses one that has ended: its connection may be older.
-func ExpireWith(ctx context.Context, caller *command.Caller, now time.Time) error {
-	ends, ok := certificateEnd(ctx)
-	if !ok {
-		return nil
-	}
-	if !now.Before(ends) {
-		return fault.Unauthenticated.New("the certificate expired at %s", ends.UTC().Format(time.RFC3339))
-	}
-	caller.Expires = ends.UnixNano()
-	return nil
-}
-
-func certificateEnd(ctx context.Context) (ends time.Time, ok bool) {
-	from, ok := peer.FromContext(ctx)
-	if !ok {
-		return ends, false
-	}
-	info, ok := from.AuthInfo.(credentials.TLSInfo)
-	if !ok || len(info.State.PeerCertificates) == 0 {
-		return ends, false
-	}
-	return info.State.PeerCertificates[0].NotAfter, true
 }

@@ -63,14 +63,15 @@ func Of(ctx context.Context) *Info {
 	return c
 }
 
-func (c *Info) ReadHeaders(headers metadata.MD) error {
-	if ids := headers.Get(HeaderRequestID); len(ids) > 0 {
+// ReadHeaders sets the fields that the headers of an incoming call give.
+func (c *Info) ReadHeaders(ctx context.Context) error {
+	if ids := metadata.ValueFromIncomingContext(ctx, HeaderRequestID); len(ids) > 0 {
 		c.RequestID = ids[0]
 		if err := CheckRequestID(c.RequestID); err != nil {
 			return err
 		}
 	}
-	if modes := headers.Get(headerRead); len(modes) > 0 {
+	if modes := metadata.ValueFromIncomingContext(ctx, headerRead); len(modes) > 0 {
 		switch modes[0] {
 		case "seen":
 		case "latest":
@@ -81,7 +82,7 @@ func (c *Info) ReadHeaders(headers metadata.MD) error {
 			return fault.Invalid.New("header %s is %q: it must be seen, latest or any", headerRead, Truncate(modes[0]))
 		}
 	}
-	if seen := headers.Get(headerSeen); len(seen) > 0 {
+	if seen := metadata.ValueFromIncomingContext(ctx, headerSeen); len(seen) > 0 {
 		index, err := strconv.ParseUint(seen[0], 10, 64)
 		if err != nil {
 			return fault.Invalid.New("header %s is %q: it must be an index", headerSeen, Truncate(seen[0]))

@@ -7,6 +7,9 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
+// IsTraced reports whether the call of ctx is part of a trace that is recorded.
+func IsTraced(ctx context.Context) bool { return trace.SpanFromContext(ctx).IsRecording() }
+
 // TracePart begins a part of the call of ctx, if that is traced.
 func TracePart(ctx context.Context, name string) (end func()) {
 	call := trace.SpanFromContext(ctx)

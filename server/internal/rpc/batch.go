@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"errors"
 
 	"google.golang.org/protobuf/proto"
 
@@ -26,34 +25,18 @@ func (s *batchService) Execute(ctx context.Context, req *pb.BatchRequest) (*pb.B
 		return nil, err
 	}
 	defer call.TracePart(ctx, "commit")()
-	proposals := make([]*store.Proposal, len(req.Calls))
 	res := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Calls))}
-	commands := make([]*statev1.Command, len(req.Calls))
-	var err error
+	commands, places := make([]*statev1.Command, 0, len(req.Calls)), make([]int, 0, len(req.Calls))
 	for i, c := range req.Calls {
-		if commands[i], err = s.check(ctx, c); err != nil {
-			res.Answers[i] = faultAnswer(err)
-		}
-	}
-	for i, c := range commands { // one right after the other, or the batcher would begin with the first alone
-		if c == nil {
-			continue
-		}
-		if proposals[i], err = s.server.store.Submit(c); err != nil {
-			res.Answers[i] = faultAnswer(err)
+		if command, err := s.check(ctx, c); err != nil {
+			res.Answers[i] = store.AnswerOf(fsm.Result{Err: err})
+		} else {
+			commands, places = append(commands, command), append(places, i)
 		}
 	}
 	var newest uint64
-	for i, p := range proposals {
-		if p == nil {
-			continue
-		}
-		result, err := p.Wait(ctx)
-		if err != nil {
-			res.Answers[i] = faultAnswer(err)
-			continue
-		}
-		res.Answers[i] = resultAnswer(result)
+	for i, result := range s.server.store.SubmitAll(ctx, commands) {
+		res.Answers[places[i]] = store.AnswerOf(result)
 		newest = max(newest, result.Index)
 	}
 	call.SetIndex(ctx, newest)
@@ -72,7 +55,11 @@ func (s *batchService) check(ctx context.Context, c *pb.BatchCall) (*statev1.Com
 	case s.server.alone[d.Name]:
 		return nil, fault.Invalid.New("command %s cannot be in a batch", d.Name)
 	}
-	return s.server.prepareCommand(ctx, d, c.RequestId, c.Body)
+	req, err := decode(d, c.Body)
+	if err != nil {
+		return nil, err
+	}
+	return s.server.prepareCommand(ctx, d, c.RequestId, req, c.Body)
 }
 
 // Read answers each call from a state as new as the headers ask for all of them.
@@ -90,7 +77,7 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 		if fault.KindOf(err) == fault.Unauthenticated {
 			return nil, err // all calls have one caller
 		}
-		res.Answers[i] = resultAnswer(fsm.Result{Index: index, Body: body, Err: err})
+		res.Answers[i] = store.AnswerOf(fsm.Result{Index: index, Body: body, Err: err})
 		newest = max(newest, index)
 	}
 	call.SetIndex(ctx, newest)
@@ -119,21 +106,4 @@ func checkCount(req *pb.BatchRequest) error {
 		return fault.Invalid.New("%d calls: a batch holds 1 to %d", n, call.MaxBatchCalls)
 	}
 	return nil
-}
-
-func resultAnswer(r fsm.Result) *pb.BatchAnswer {
-	if r.Err != nil {
-		a := faultAnswer(r.Err)
-		a.Index = r.Index
-		return a
-	}
-	return &pb.BatchAnswer{Index: r.Index, Body: r.Body}
-}
-
-func faultAnswer(err error) *pb.BatchAnswer {
-	f, ok := errors.AsType[*fault.Fault](err)
-	if !ok {
-		f = fault.Internal.New("internal error")
-	}
-	return &pb.BatchAnswer{Fault: &pb.Fault{Kind: string(f.Kind), Message: f.Message, Details: f.Details}}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -13,13 +12,54 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/command"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/call"
+	"acquired/server/internal/store"
 )
 
-// forward hands the whole call to the leader, in the name of its caller.
-func (s *Server) forward(ctx context.Context, c *call.Info, name string, req proto.Message) (any, error) {
+// forward has the leader serve a write: in a batch with those of other callers if it can be in one.
+func (s *Server) forward(ctx context.Context, name string, req proto.Message) (any, error) {
+	if c := s.batchable(ctx, name, req); c != nil {
+		result := s.store.Forward(ctx, c)
+		if result.Index != 0 {
+			call.SetIndex(ctx, result.Index)
+		}
+		if result.Err == nil {
+			s.setLeader(ctx)
+			res := new(emptypb.Empty)
+			res.ProtoReflect().SetUnknown(result.Body)
+			return res, nil
+		}
+		if !errors.Is(result.Err, store.ErrAnswerLeftOut) {
+			return nil, result.Err
+		}
+		res, err := s.forwardWhole(ctx, call.Of(ctx), name, req)
+		if errors.Is(err, fault.Unavailable) { // Whatever became of this attempt, the first one counts.
+			return nil, result.Err
+		}
+		return res, err
+	}
+	return s.forwardWhole(ctx, call.Of(ctx), name, req)
+}
+
+// batchable returns the command of a call, or nil if the leader must see the call itself: to run a
+// handler or a guard, to reserve memory, to continue a trace, or to refuse it from its newer state.
+// Until the format is the newest, the leader may also be too old for batches.
+func (s *Server) batchable(ctx context.Context, name string, req proto.Message) *statev1.Command {
+	d := s.commands[name]
+	if d == nil || s.guards[d.Name] != nil || call.Of(ctx).Forwarded || call.IsTraced(ctx) ||
+		s.store.Position().Format < system.Format || proto.Size(req) > SmallRequestBytes {
+		return nil
+	}
+	c, _ := s.encodeCommand(ctx, d, req)
+	return c
+}
+
+// forwardWhole hands the whole call to the leader, in the name of its caller.
+func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, req proto.Message) (any, error) {
 	leader := s.store.LeaderID()
 	if c.Forwarded || leader == "" || leader == s.config.Node {
 		return nil, s.store.NotLeader()
@@ -37,45 +77,29 @@ func (s *Server) forward(ctx context.Context, c *call.Info, name string, req pro
 		return nil, err
 	}
 	out := metadata.NewOutgoingContext(ctx, metadata.Pairs(call.HeaderCaller, string(caller), call.HeaderRequestID, c.RequestID))
-	if !s.methods[name].unhurried {
-		var end func()
-		out, end = s.cancelOnLeaderChange(out, leader)
-		defer end()
-	}
 	res := new(emptypb.Empty) // it keeps the fields that it does not know, and so hands on all
 	var header metadata.MD
-	err = fault.FromGRPC(conn.Invoke(out, name, req, res, grpc.Header(&header)))
+	invoke := func(ctx context.Context) error { return conn.Invoke(ctx, name, req, res, grpc.Header(&header)) }
+	if s.methods[name].unhurried {
+		err = fault.FromGRPC(invoke(out))
+	} else {
+		err = s.store.CallLeader(out, leader, invoke)
+	}
 	if index := header.Get(call.HeaderIndex); len(index) > 0 {
 		_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderIndex, index[0]))
-	}
-	if errors.Is(err, fault.Unavailable) && out.Err() != nil && ctx.Err() == nil {
-		return nil, fault.Unserved(fault.Unknown, "the leader %s did not answer, and another node leads now", leader)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if address, ok := s.store.AddressOf(leader); ok {
-		_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderLeader, address))
-	}
+	s.setLeader(ctx)
 	return res, nil
 }
 
-// cancelOnLeaderChange returns a context that ends soon after another node leads: a leader that hangs would
-// keep a forwarded call until its deadline. One that hands over has a heartbeat to answer.
-func (s *Server) cancelOnLeaderChange(ctx context.Context, leader string) (_ context.Context, end func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	heartbeat := s.config.Timing.Heartbeat
-	late := time.AfterFunc(heartbeat, func() {
-		defer cancel()
-		for current := s.store.LeaderID(); current == leader || current == ""; current = s.store.LeaderID() {
-			select {
-			case <-time.After(heartbeat / 10):
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return ctx, func() { late.Stop(); cancel() }
+// setLeader tells the caller where to send its next write.
+func (s *Server) setLeader(ctx context.Context) {
+	if address, ok := s.store.AddressOf(s.store.LeaderID()); ok {
+		_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderLeader, address))
+	}
 }
 
 // SubmitAnywhere runs a command for the caller of ctx from a call that is not forwarded itself. A
@@ -92,7 +116,7 @@ func (s *Server) SubmitAnywhere(ctx context.Context, d *command.Definition, req 
 		return err
 	}
 	batch := &pb.BatchRequest{Calls: []*pb.BatchCall{{Command: d.Name, RequestId: c.RequestID, Body: body}}}
-	raw, err := s.forward(ctx, c, pb.Batch_Execute_FullMethodName, batch)
+	raw, err := s.forwardWhole(ctx, c, pb.Batch_Execute_FullMethodName, batch)
 	if err != nil {
 		return err
 	}
@@ -100,8 +124,5 @@ func (s *Server) SubmitAnywhere(ctx context.Context, d *command.Definition, req 
 	if err := proto.Unmarshal(raw.(proto.Message).ProtoReflect().GetUnknown(), &res); err != nil {
 		return err
 	}
-	if f := res.Answers[0].Fault; f != nil {
-		return &fault.Fault{Kind: fault.Kind(f.Kind), Message: f.Message, Details: f.Details}
-	}
-	return nil
+	return store.ResultOf(res.Answers[0]).Err
 }

@@ -23,6 +23,8 @@ type transportReader interface {
 	ReadMessageHeader(header []byte) error
 	Read(n int) (mem.BufferSlice, error)
 	RecvCompress() string
+	// WriteStatus ends the call, and with it a read that waits. It is safe beside one.
+	WriteStatus(*status.Status) error
 }
 
 // messagePrefix is the length of the compression flag and the big-endian length before each message.

@@ -109,7 +109,7 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 // forwardOrServe is where a call with one request goes once that is received.
 func (s *Server) forwardOrServe(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	if m := s.methods[info.FullMethod]; m.forward && !s.store.IsLeader() {
-		return s.forward(ctx, call.Of(ctx), info.FullMethod, req.(proto.Message))
+		return s.forward(ctx, info.FullMethod, req.(proto.Message))
 	}
 	return handle(ctx, req)
 }
@@ -210,6 +210,9 @@ func (s *Server) finishCall(ctx context.Context, name string, c *call.Info, begi
 		kind = string(fault.KindOf(err))
 	}
 	s.callSeconds.WithLabelValues(name, kind).Observe(took.Seconds())
+	if !s.Log.Enabled(ctx, slog.LevelDebug) {
+		return err
+	}
 	attrs := []slog.Attr{slog.String("method", name), slog.String("kind", kind), slog.Duration("duration", took)}
 	if c != nil {
 		attrs = append(attrs, slog.String("caller", string(c.Caller.Principal)), slog.String("request_id", c.RequestID))

@@ -98,6 +98,14 @@ func (f *frame) reserve(from *limit.Budget, n int) (release func(), err error) {
 	return release, nil
 }
 
+// late returns the error of a request that was not read by its deadline.
+func (f *frame) late() error {
+	if f.waiting.Load() {
+		return errNoRequestMemory()
+	}
+	return fault.Unserved(fault.Definite, "the request did not arrive in time")
+}
+
 func errNoRequestMemory() error { return call.Busy("too many large requests are in progress") }
 
 func (f *frame) release() {

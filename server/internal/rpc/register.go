@@ -86,6 +86,9 @@ func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.Method
 	case c.Alone || d == nil:
 		panic(fmt.Sprintf("nothing answers %s: define %s, or mark the call in the .proto as one that goes alone and write its method", c.Name, c.Command))
 	}
+	if d.Ask == nil {
+		r.server.commands[info.FullMethod] = d
+	}
 	if c.Brief {
 		r.server.brief[c.Command] = d
 	}

@@ -41,29 +41,33 @@ func (s *Server) Do(ctx context.Context, d *command.Definition, req proto.Messag
 
 // Submit makes the cluster apply a command, and gives what became of it.
 func (s *Server) Submit(ctx context.Context, d *command.Definition, req proto.Message) (fsm.Result, error) {
-	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(req)
-	if err != nil {
-		return fsm.Result{}, fault.Invalid.New("%s: %v", d.Name, err)
-	}
 	defer call.TracePart(ctx, "commit")()
-	c, err := s.prepareCommand(ctx, d, call.Of(ctx).RequestID, body)
+	c, err := s.encodeCommand(ctx, d, req)
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	p, err := s.store.Submit(c)
-	if err != nil {
-		return fsm.Result{}, err
+	result := s.store.SubmitAll(ctx, []*statev1.Command{c})[0]
+	if result.Index == 0 {
+		return fsm.Result{}, result.Err
 	}
-	return p.Wait(ctx)
+	return result, nil
 }
 
-// prepareCommand returns the command for the log. It refuses a request that is too large when decoded,
-// is malformed, is newer than the format of the cluster, or that its rule refuses in any state.
-func (s *Server) prepareCommand(ctx context.Context, d *command.Definition, requestID string, body []byte) (*statev1.Command, error) {
-	req, err := decode(d, body)
+// encodeCommand is prepareCommand for a request that is not encoded yet.
+func (s *Server) encodeCommand(ctx context.Context, d *command.Definition, req proto.Message) (*statev1.Command, error) {
+	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(req)
 	if err != nil {
+		return nil, fault.Invalid.New("%s: %v", d.Name, err)
+	}
+	if req, err = decode(d, body); err != nil { // as every node will
 		return nil, err
 	}
+	return s.prepareCommand(ctx, d, call.Of(ctx).RequestID, req, body)
+}
+
+// prepareCommand returns the command for the log. It refuses a request that is newer than the format
+// of the cluster, or that its rule refuses in any state.
+func (s *Server) prepareCommand(ctx context.Context, d *command.Definition, requestID string, req proto.Message, body []byte) (*statev1.Command, error) {
 	c := &statev1.Command{Name: d.Name, Caller: fsm.EncodeCaller(&call.Of(ctx).Caller), RequestId: requestID, Body: body}
 	view := s.View(command.Caller{})
 	defer view.Close()

@@ -55,13 +55,14 @@ type Server struct {
 	serving, life context.Context
 	running       *sync.WaitGroup
 
-	grpc    *grpc.Server
-	rest    *rest.Handler
-	health  *health.Server
-	methods map[string]method
-	alone   map[string]bool                // commands that may not be in a batch
-	brief   map[string]*command.Definition // queries that may be in a batch
-	guards  map[string]Guard
+	grpc     *grpc.Server
+	rest     *rest.Handler
+	health   *health.Server
+	methods  map[string]method
+	alone    map[string]bool                // commands that may not be in a batch
+	brief    map[string]*command.Definition // queries that may be in a batch
+	commands map[string]*command.Definition // by the full name of the call that is only this command
+	guards   map[string]Guard
 
 	calls, peerCalls chan struct{} // hold a token for each call in progress
 	openCalls        *limit.Budget
@@ -76,7 +77,8 @@ func New(config Config, backend *store.Store, authenticator *authn.Authenticator
 		Backend: backend, Log: node.Log, config: config, store: backend, authn: authenticator,
 		serving: node.Serving, life: node.Life, running: node.Running, health: health.NewServer(),
 		alone: make(map[string]bool), brief: make(map[string]*command.Definition), guards: make(map[string]Guard),
-		calls: make(chan struct{}, config.Limits.Calls), peerCalls: make(chan struct{}, maxPeerCalls),
+		commands: make(map[string]*command.Definition),
+		calls:    make(chan struct{}, config.Limits.Calls), peerCalls: make(chan struct{}, maxPeerCalls),
 		openCalls:  limit.NewBudget(maxOpenCalls, maxOpenCallsPerSource),
 		principals: newPrincipalLimiter(config.Limits), requestMemory: newRequestMemory(),
 		callSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -86,7 +88,7 @@ func New(config Config, backend *store.Store, authenticator *authn.Authenticator
 	}
 	s.SetHealthy(false)
 	s.grpc = grpc.NewServer(
-		grpc.Creds(mux.NewHandshakenCreds(config.TLS)),
+		grpc.Creds(authn.OncePerConnection(mux.NewHandshakenCreds(config.TLS))),
 		grpc.MaxRecvMsgSize(call.MaxMessage), grpc.MaxSendMsgSize(call.MaxMessage), grpc.MaxHeaderListSize(64<<10),
 		grpc.MaxConcurrentStreams(1024),
 		// Every call can buffer a stream window before the node reads from it. Reading a longer

@@ -41,8 +41,13 @@ func (s *authenticatedStream) RecvMsg(into any) error {
 	s.releaseRequest()
 	message := into.(proto.Message)
 	ctx := s.ctx
+	from, isGRPC := grpc.ServerTransportStreamFromContext(ctx).(transportReader)
+	unary := !s.info.IsClientStream && !s.info.IsServerStream
+	if isGRPC && unary {
+		return s.receiveUnary(from, message)
+	}
 	var deadline *time.Timer // a unary call has one in its context
-	if s.info.IsClientStream || s.info.IsServerStream {
+	if !unary {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
@@ -52,7 +57,7 @@ func (s *authenticatedStream) RecvMsg(into any) error {
 	f := &frame{ctx: ctx, memory: s.memory, principal: s.principal}
 	received := make(chan error, 1)
 	go func() { // it returns when the stream ends, at the latest
-		if from, ok := grpc.ServerTransportStreamFromContext(ctx).(transportReader); ok {
+		if isGRPC {
 			received <- s.readGRPC(from, f, message.ProtoReflect().Descriptor(), deadline)
 		} else {
 			received <- s.ServerStream.RecvMsg(f) // REST and the console
@@ -67,15 +72,28 @@ func (s *authenticatedStream) RecvMsg(into any) error {
 		}
 		return f.decode(message, s.limit)
 	case <-ctx.Done():
-		err = fault.Unserved(fault.Definite, "the request did not arrive in time")
-		if f.waiting.Load() {
-			err = errNoRequestMemory()
-		}
+		err = f.late()
 	case <-s.stopping:
 		err = call.ErrStopping()
 	}
 	go func() { <-received; f.release() }()
 	return err
+}
+
+// receiveUnary reads the request of a unary gRPC call. Most calls are of this kind, so it saves the
+// goroutine that RecvMsg needs to leave a read that waits: it ends the call instead.
+func (s *authenticatedStream) receiveUnary(from transportReader, into proto.Message) error {
+	f := &frame{ctx: s.ctx, memory: s.memory, principal: s.principal}
+	s.current = f
+	stop := context.AfterFunc(s.ctx, func() { _ = from.WriteStatus(status.Convert(f.late())) })
+	err := s.readGRPC(from, f, into.ProtoReflect().Descriptor(), nil)
+	if !stop() {
+		return f.late()
+	}
+	if err != nil {
+		return notReceived(err)
+	}
+	return f.decode(into, s.limit)
 }
 
 // maxIdle is how long a streaming call may take to start its next request.

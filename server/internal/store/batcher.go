@@ -26,22 +26,26 @@ const (
 // timer: a command that comes alone goes at once, and under load commands wait
 // for a place in flight, which fills entries.
 type batcher struct {
-	store   *Store
-	queue   chan *Proposal
-	bytes   atomic.Int64 // queued
-	places  chan struct{}
+	// send makes the cluster apply an entry.
+	send     func(*statev1.Entry) ([]fsm.Result, error)
+	queue    chan *proposal
+	bytes    atomic.Int64 // queued
+	maxBytes int64
+	// turn is taken by the worker that fills the next entry. It holds the proposal that did not
+	// fit into the previous one, or nil.
+	turn    chan *proposal
 	stop    chan struct{}
 	running sync.WaitGroup
 }
 
-// Proposal is a command on its way into the log.
-type Proposal struct {
+// proposal is a command on its way into the log.
+type proposal struct {
 	command *statev1.Command
 	size    int64
 	// state decides the race between the batcher, which takes the proposal, and
 	// a caller that gives up.
 	state atomic.Int32
-	done  chan outcome
+	done  chan fsm.Result
 }
 
 const (
@@ -50,27 +54,39 @@ const (
 	abandoned
 )
 
-type outcome struct {
-	result fsm.Result
-	// err says why there is no result.
-	err error
-}
-
-func newBatcher(s *Store) *batcher {
+func newBatcher(limits Limits, send func(*statev1.Entry) ([]fsm.Result, error)) *batcher {
 	b := &batcher{
-		store: s, queue: make(chan *Proposal, s.config.Limits.QueuedCommands),
-		places: make(chan struct{}, entriesInFlight), stop: make(chan struct{}),
+		send: send, queue: make(chan *proposal, limits.QueuedCommands), maxBytes: limits.QueuedBytes,
+		turn: make(chan *proposal, 1), stop: make(chan struct{}),
 	}
-	b.running.Go(b.run)
+	b.turn <- nil
+	for range entriesInFlight { // A new goroutine for each entry would first have to grow its stack.
+		b.running.Go(b.run)
+	}
 	return b
 }
 
+// submitAll queues the commands together, so that they share entries, and waits for their results.
+// A command that was not served has the index 0, and a fault that says whether it may be applied.
+func (b *batcher) submitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
+	proposals, results := make([]*proposal, len(commands)), make([]fsm.Result, len(commands))
+	for i, c := range commands {
+		proposals[i], results[i].Err = b.submit(c)
+	}
+	for i, p := range proposals {
+		if p != nil {
+			results[i] = p.wait(ctx)
+		}
+	}
+	return results
+}
+
 // submit queues the command, or refuses it when too much is waiting.
-func (b *batcher) submit(c *statev1.Command) (*Proposal, error) {
-	p := &Proposal{command: c, size: int64(proto.Size(c)), done: make(chan outcome, 1)}
-	if b.bytes.Add(p.size) > b.store.config.Limits.QueuedBytes {
+func (b *batcher) submit(c *statev1.Command) (*proposal, error) {
+	p := &proposal{command: c, size: int64(proto.Size(c)), done: make(chan fsm.Result, 1)}
+	if b.bytes.Add(p.size) > b.maxBytes {
 		b.bytes.Add(-p.size)
-		return nil, call.Busy("%d bytes of commands are waiting", b.store.config.Limits.QueuedBytes)
+		return nil, call.Busy("%d bytes of commands are waiting", b.maxBytes)
 	}
 	select {
 	case b.queue <- p:
@@ -81,48 +97,43 @@ func (b *batcher) submit(c *statev1.Command) (*Proposal, error) {
 	}
 }
 
-// Wait returns the command's result. An error is a fault that says whether the outcome is definite
-// or unknown.
-func (p *Proposal) Wait(ctx context.Context) (fsm.Result, error) {
+func (p *proposal) wait(ctx context.Context) fsm.Result {
 	select {
-	case o := <-p.done:
-		return o.result, o.err
+	case result := <-p.done:
+		return result
 	case <-ctx.Done():
 		if p.state.CompareAndSwap(waiting, abandoned) {
-			return fsm.Result{}, fault.Unserved(fault.Definite, "the deadline passed before the command was proposed")
+			return fsm.Result{Err: fault.Unserved(fault.Definite, "the deadline passed before the command was proposed")}
 		}
-		return fsm.Result{}, fault.Unserved(fault.Unknown, "the deadline passed before the command was answered")
+		return fsm.Result{Err: fault.Unserved(fault.Unknown, "the deadline passed before the command was answered")}
 	}
 }
 
+// run is a worker, which has one entry in flight at a time.
 func (b *batcher) run() {
-	var first *Proposal // taken from the queue and found too large for an entry
 	for {
-		select {
-		case b.places <- struct{}{}:
-		case <-b.stop:
-			b.refuseAll(first)
-			return
-		}
+		first := <-b.turn
 		if first == nil {
 			select {
 			case first = <-b.queue:
 			case <-b.stop:
-				b.refuseAll(nil)
-				return
 			}
 		}
-		var batch []*Proposal
-		batch, first = b.fill(first)
-		b.running.Go(func() {
-			b.commit(batch)
-			<-b.places
-		})
+		select {
+		case <-b.stop:
+			b.refuseAll(first)
+			b.turn <- nil
+			return
+		default:
+		}
+		batch, left := b.fill(first)
+		b.turn <- left
+		b.commit(batch)
 	}
 }
 
 // fill returns the proposals of one entry, and the one that did not fit.
-func (b *batcher) fill(next *Proposal) (batch []*Proposal, left *Proposal) {
+func (b *batcher) fill(next *proposal) (batch []*proposal, left *proposal) {
 	var size int64
 	for {
 		if len(batch) > 0 && size+next.size > maxEntryBytes {
@@ -144,10 +155,10 @@ func (b *batcher) fill(next *Proposal) (batch []*Proposal, left *Proposal) {
 	}
 }
 
-func (b *batcher) refuseAll(first *Proposal) {
+func (b *batcher) refuseAll(first *proposal) {
 	for p := first; ; {
 		if p != nil && p.state.CompareAndSwap(waiting, taken) {
-			p.done <- outcome{err: call.ErrStopping()}
+			p.done <- fsm.Result{Err: call.ErrStopping()}
 		}
 		select {
 		case p = <-b.queue:
@@ -157,7 +168,7 @@ func (b *batcher) refuseAll(first *Proposal) {
 	}
 }
 
-func (b *batcher) commit(batch []*Proposal) {
+func (b *batcher) commit(batch []*proposal) {
 	if len(batch) == 0 {
 		return
 	}
@@ -165,16 +176,16 @@ func (b *batcher) commit(batch []*Proposal) {
 	for _, p := range batch {
 		entry.Commands = append(entry.Commands, p.command)
 	}
-	results, err := b.store.Propose(entry)
+	results, err := b.send(entry)
 	if err == nil && len(results) != len(batch) {
 		err = fault.Unserved(fault.Unknown, "the entry was applied before")
 	}
 	for i, p := range batch {
-		o := outcome{err: err}
-		if err == nil {
-			o.result = results[i]
+		if err != nil {
+			p.done <- fsm.Result{Err: err}
+		} else {
+			p.done <- results[i]
 		}
-		p.done <- o
 	}
 }
 

@@ -132,5 +132,8 @@ func SystemCommand(name string, req proto.Message) *statev1.Command {
 // Command returns the definition of the command with the name.
 func (s *Store) Command(name string) (*command.Definition, bool) { return s.machine.Command(name) }
 
-// Submit queues a caller's command for the log, or refuses it if too much is waiting.
-func (s *Store) Submit(c *statev1.Command) (*Proposal, error) { return s.batcher.submit(c) }
+// SubmitAll puts callers' commands into the log, and returns their results. It works on the leader
+// only. A command that was not served has the index 0.
+func (s *Store) SubmitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
+	return s.batcher.submitAll(ctx, commands)
+}

@@ -26,6 +26,7 @@ func (s *Store) HandOver(ctx context.Context) {
 func (s *Store) StopProposing() {
 	if s.batcher != nil {
 		s.batcher.refuse()
+		s.forwarder.refuse()
 	}
 }
 
@@ -33,6 +34,7 @@ func (s *Store) StopProposing() {
 func (s *Store) WaitProposed() {
 	if s.batcher != nil {
 		s.batcher.wait()
+		s.forwarder.wait()
 	}
 }
 

@@ -60,7 +60,8 @@ type Store struct {
 	raftConns *raftConns
 	hungUp    chan struct{} // holds a token after a Raft connection has closed
 	refused   func(net.Addr, error)
-	batcher   *batcher
+	batcher   *batcher // of commands for the log
+	forwarder *batcher // of commands for the leader
 	reads     *readIndexer
 	transfers transferAttempts
 
@@ -99,7 +100,7 @@ func (s *Store) Open() error {
 	if err := s.openAge(); err != nil {
 		return err
 	}
-	s.batcher = newBatcher(s)
+	s.batcher, s.forwarder = newBatcher(s.config.Limits, s.Propose), newBatcher(s.config.Limits, s.forwardEntry)
 	return nil
 }
 

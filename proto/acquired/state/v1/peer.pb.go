@@ -7,6 +7,7 @@
 package statev1
 
 import (
+	v1 "acquired/proto/acquired/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -950,11 +951,56 @@ func (*RecordResponse) Descriptor() ([]byte, []int) {
 	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
+type ForwardRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Each has the caller that the follower authenticated, and a request id.
+	Commands      []*Command `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardRequest) Reset() {
+	*x = ForwardRequest{}
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardRequest) ProtoMessage() {}
+
+func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
+func (*ForwardRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ForwardRequest) GetCommands() []*Command {
+	if x != nil {
+		return x.Commands
+	}
+	return nil
+}
+
 var File_acquired_state_v1_peer_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1cacquired/state/v1/peer.proto\x12\x11acquired.state.v1\"\x0e\n" +
+	"\x1cacquired/state/v1/peer.proto\x12\x11acquired.state.v1\x1a\x1bacquired/state/v1/log.proto\x1a\x17acquired/v1/batch.proto\"\x0e\n" +
 	"\fHelloRequest\"\xb5\x04\n" +
 	"\rHelloResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
@@ -1009,7 +1055,9 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\rRecordRequest\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\tR\acommand\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\"\x10\n" +
-	"\x0eRecordResponse2\xed\x05\n" +
+	"\x0eRecordResponse\"H\n" +
+	"\x0eForwardRequest\x126\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1a.acquired.state.v1.CommandR\bcommands2\xb7\x06\n" +
 	"\x04Peer\x12J\n" +
 	"\x05Hello\x12\x1f.acquired.state.v1.HelloRequest\x1a .acquired.state.v1.HelloResponse\x12V\n" +
 	"\tReadIndex\x12#.acquired.state.v1.ReadIndexRequest\x1a$.acquired.state.v1.ReadIndexResponse\x12\\\n" +
@@ -1019,7 +1067,8 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\x05Leave\x12#.acquired.state.v1.PeerLeaveRequest\x1a$.acquired.state.v1.PeerLeaveResponse\x12\\\n" +
 	"\vSealingKeys\x12%.acquired.state.v1.SealingKeysRequest\x1a&.acquired.state.v1.SealingKeysResponse\x12J\n" +
 	"\x05Clock\x12\x1f.acquired.state.v1.ClockRequest\x1a .acquired.state.v1.ClockResponse\x12M\n" +
-	"\x06Record\x12 .acquired.state.v1.RecordRequest\x1a!.acquired.state.v1.RecordResponseB*Z(acquired/proto/acquired/state/v1;statev1b\x06proto3"
+	"\x06Record\x12 .acquired.state.v1.RecordRequest\x1a!.acquired.state.v1.RecordResponse\x12H\n" +
+	"\aForward\x12!.acquired.state.v1.ForwardRequest\x1a\x1a.acquired.v1.BatchResponseB*Z(acquired/proto/acquired/state/v1;statev1b\x06proto3"
 
 var (
 	file_acquired_state_v1_peer_proto_rawDescOnce sync.Once
@@ -1033,7 +1082,7 @@ func file_acquired_state_v1_peer_proto_rawDescGZIP() []byte {
 	return file_acquired_state_v1_peer_proto_rawDescData
 }
 
-var file_acquired_state_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_acquired_state_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_acquired_state_v1_peer_proto_goTypes = []any{
 	(*HelloRequest)(nil),        // 0: acquired.state.v1.HelloRequest
 	(*HelloResponse)(nil),       // 1: acquired.state.v1.HelloResponse
@@ -1053,31 +1102,37 @@ var file_acquired_state_v1_peer_proto_goTypes = []any{
 	(*ClockResponse)(nil),       // 15: acquired.state.v1.ClockResponse
 	(*RecordRequest)(nil),       // 16: acquired.state.v1.RecordRequest
 	(*RecordResponse)(nil),      // 17: acquired.state.v1.RecordResponse
+	(*ForwardRequest)(nil),      // 18: acquired.state.v1.ForwardRequest
+	(*Command)(nil),             // 19: acquired.state.v1.Command
+	(*v1.BatchResponse)(nil),    // 20: acquired.v1.BatchResponse
 }
 var file_acquired_state_v1_peer_proto_depIdxs = []int32{
-	0,  // 0: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
-	2,  // 1: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
-	4,  // 2: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
-	6,  // 3: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
-	8,  // 4: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
-	10, // 5: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
-	12, // 6: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
-	14, // 7: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
-	16, // 8: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
-	1,  // 9: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
-	3,  // 10: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
-	5,  // 11: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
-	7,  // 12: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
-	9,  // 13: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
-	11, // 14: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
-	13, // 15: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
-	15, // 16: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
-	17, // 17: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
-	9,  // [9:18] is the sub-list for method output_type
-	0,  // [0:9] is the sub-list for method input_type
-	0,  // [0:0] is the sub-list for extension type_name
-	0,  // [0:0] is the sub-list for extension extendee
-	0,  // [0:0] is the sub-list for field type_name
+	19, // 0: acquired.state.v1.ForwardRequest.commands:type_name -> acquired.state.v1.Command
+	0,  // 1: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
+	2,  // 2: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
+	4,  // 3: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
+	6,  // 4: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
+	8,  // 5: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
+	10, // 6: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
+	12, // 7: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
+	14, // 8: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
+	16, // 9: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
+	18, // 10: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
+	1,  // 11: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
+	3,  // 12: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
+	5,  // 13: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
+	7,  // 14: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
+	9,  // 15: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
+	11, // 16: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
+	13, // 17: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
+	15, // 18: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
+	17, // 19: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
+	20, // 20: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
+	11, // [11:21] is the sub-list for method output_type
+	1,  // [1:11] is the sub-list for method input_type
+	1,  // [1:1] is the sub-list for extension type_name
+	1,  // [1:1] is the sub-list for extension extendee
+	0,  // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_acquired_state_v1_peer_proto_init() }
@@ -1085,6 +1140,7 @@ func file_acquired_state_v1_peer_proto_init() {
 	if File_acquired_state_v1_peer_proto != nil {
 		return
 	}
+	file_acquired_state_v1_log_proto_init()
 	file_acquired_state_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1092,7 +1148,7 @@ func file_acquired_state_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_state_v1_peer_proto_rawDesc), len(file_acquired_state_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -7,6 +7,7 @@
 package statev1
 
 import (
+	v1 "acquired/proto/acquired/v1"
 	context "context"
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
@@ -28,6 +29,7 @@ const (
 	Peer_SealingKeys_FullMethodName = "/acquired.state.v1.Peer/SealingKeys"
 	Peer_Clock_FullMethodName       = "/acquired.state.v1.Peer/Clock"
 	Peer_Record_FullMethodName      = "/acquired.state.v1.Peer/Record"
+	Peer_Forward_FullMethodName     = "/acquired.state.v1.Peer/Forward"
 )
 
 // PeerClient is the client API for Peer service.
@@ -54,6 +56,9 @@ type PeerClient interface {
 	Clock(ctx context.Context, in *ClockRequest, opts ...grpc.CallOption) (*ClockResponse, error)
 	// Record makes the leader put into the log what the node found out about a login.
 	Record(ctx context.Context, in *RecordRequest, opts ...grpc.CallOption) (*RecordResponse, error)
+	// Forward has the leader apply the commands of a follower's callers. An empty answer was too
+	// large to be returned with the others. Since format 3.
+	Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*v1.BatchResponse, error)
 }
 
 type peerClient struct {
@@ -154,6 +159,16 @@ func (c *peerClient) Record(ctx context.Context, in *RecordRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *peerClient) Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*v1.BatchResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(v1.BatchResponse)
+	err := c.cc.Invoke(ctx, Peer_Forward_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServer is the server API for Peer service.
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
@@ -178,6 +193,9 @@ type PeerServer interface {
 	Clock(context.Context, *ClockRequest) (*ClockResponse, error)
 	// Record makes the leader put into the log what the node found out about a login.
 	Record(context.Context, *RecordRequest) (*RecordResponse, error)
+	// Forward has the leader apply the commands of a follower's callers. An empty answer was too
+	// large to be returned with the others. Since format 3.
+	Forward(context.Context, *ForwardRequest) (*v1.BatchResponse, error)
 	mustEmbedUnimplementedPeerServer()
 }
 
@@ -214,6 +232,9 @@ func (UnimplementedPeerServer) Clock(context.Context, *ClockRequest) (*ClockResp
 }
 func (UnimplementedPeerServer) Record(context.Context, *RecordRequest) (*RecordResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Record not implemented")
+}
+func (UnimplementedPeerServer) Forward(context.Context, *ForwardRequest) (*v1.BatchResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Forward not implemented")
 }
 func (UnimplementedPeerServer) mustEmbedUnimplementedPeerServer() {}
 func (UnimplementedPeerServer) testEmbeddedByValue()              {}
@@ -398,6 +419,24 @@ func _Peer_Record_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_Forward_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForwardRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Forward(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Forward_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Forward(ctx, req.(*ForwardRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peer_ServiceDesc is the grpc.ServiceDesc for Peer service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -440,6 +479,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Record",
 			Handler:    _Peer_Record_Handler,
+		},
+		{
+			MethodName: "Forward",
+			Handler:    _Peer_Forward_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
