@@ -102,7 +102,7 @@ func (x *Index[I, V]) Place(r Reader, term I) (Place[V], *V) {
 // PutAt is Put of a record with the key of the one that is there.
 func (t *Table[K, V]) PutAt(tx *Tx, at Place[V], v V) {
 	tx.mustBeOpen(t.t)
-	tx.root(t.t).stamp = newStamp()
+	tx.changeRoot(t.t)
 	held := t.hold(&v)
 	tx.note(t.t, at.cell.key, tx.rewrite(at.cell, held), held)
 }

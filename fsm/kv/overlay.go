@@ -8,8 +8,5 @@ import "slices"
 // The view must stay open for as long.
 func (v *View) Overlay() *Tx {
 	base := v.v
-	return &Tx{
-		base: base, roots: slices.Clone(base.roots), cloned: make([]bool, len(base.roots)),
-		workspace: newWorkspace(len(base.roots)),
-	}
+	return &Tx{base: base, roots: slices.Clone(base.roots), workspace: newWorkspace(len(base.roots))}
 }

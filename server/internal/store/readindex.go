@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -94,6 +95,7 @@ func (r *readIndexer) run() {
 		round.index, round.err = r.store.readIndex(ctx)
 		cancel()
 		close(round.done)
+		runtime.Gosched() // Reads that have arrived but not run yet join the next round.
 	}
 }
 
