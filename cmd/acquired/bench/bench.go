@@ -32,6 +32,8 @@ type flags struct {
 	workload string
 	// client is "go" or "grpc".
 	client string
+	// kill is "leader", "follower" or empty.
+	kill string
 	// list is how many transfers a call of the workload "list" makes, and stored how many
 	// there are before the first call.
 	list, stored int
@@ -94,6 +96,7 @@ Otherwise bench fails and prints no results.`,
 	cmd.Flags().IntVar(&f.basePort, "base-port", 7500, "with --nodes: first port of the first node")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records or workers")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.client, Allowed: []string{"go", "grpc"}}, "client", "how calls are sent: go or grpc")
+	cmd.Flags().Var(&cli.Choice[string]{Value: &f.kill, Allowed: []string{"leader", "follower"}}, "kill", "with --nodes 3 or 5: kill the leader or a follower after a quarter of the run; CPU and memory are then those of the other nodes")
 	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: transfers per call")
 	cmd.Flags().IntVar(&f.workers, "workers", f.workers, "with --workload workers: number of workers")
 	cmd.Flags().IntVar(&f.stored, "stored", 0, "number of transfers to store before measuring")
@@ -118,6 +121,10 @@ func (f flags) validate(cmd *cobra.Command) error {
 		return cli.Usage("--workers is for --workload workers")
 	case f.workload == "workers" && !given("nodes"):
 		return cli.Usage("--workload workers needs --nodes: only there can it make certificates for workers")
+	case f.kill != "" && f.nodes < 3:
+		return cli.Usage("--kill needs --nodes 3 or 5")
+	case f.kill != "" && f.client == "grpc":
+		return cli.Usage("--kill needs --client go, which retries calls")
 	case f.stored < 0 || f.stored > maxStored:
 		return cli.Usage("--stored %d is not 0 to %d", f.stored, maxStored)
 	case given("nodes") && given("context"):
@@ -156,7 +163,8 @@ func (f flags) useOwn(ctx context.Context, g *cli.Globals) (r result, err error)
 	}
 	b, to := f.newBooks(c), nodes.operator
 	b.crew.authority, b.crew.config = files.Authority, client.Config{Addresses: to.Addresses, Cluster: to.Cluster, CA: []byte(to.CA)}
-	r, err = f.measure(ctx, b, to, g.Read())
+	b.nodes, b.as, b.consistency = nodes, to, g.Read()
+	r, err = f.measure(ctx, b)
 	r.DiskSync = sync
 	return r, err
 }
@@ -173,12 +181,13 @@ func (f flags) useRunning(cmd *cobra.Command, g *cli.Globals) error {
 		if err != nil {
 			return nil, err
 		}
-		return f.measure(ctx, b, as, g.Read())
+		b.as, b.consistency = as, g.Read()
+		return f.measure(ctx, b)
 	})
 }
 
 // measure drives the cluster and proves that it kept its books.
-func (f flags) measure(ctx context.Context, b *books, as cli.ContextFile, read client.Read) (r result, err error) {
+func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 	if err := b.open(ctx); err != nil {
 		return r, err
 	}
@@ -195,22 +204,26 @@ func (f flags) measure(ctx context.Context, b *books, as cli.ContextFile, read c
 		return r, err
 	}
 	if f.client == "grpc" {
-		plain, err := dialPlain(ctx, b.client, as, read, f.load.callers)
+		plain, err := dialPlain(ctx, b.client, b.as, b.consistency, f.load.callers)
 		if err != nil {
 			return r, err
 		}
 		defer plain.Close()
 		b.conn = plain
 	}
-	before, err := usageOf(ctx, b.client)
+	down, err := planOutage(ctx, b.client, b.nodes, f.kill)
 	if err != nil {
 		return r, err
 	}
-	m, err := f.load.run(ctx, do)
+	before, err := usageOf(ctx, b.client, down.victim)
 	if err != nil {
 		return r, err
 	}
-	after, err := usageOf(ctx, b.client)
+	m, err := down.during(ctx, f.load, do)
+	if err != nil {
+		return r, err
+	}
+	after, err := usageOf(ctx, b.client, down.victim)
 	if err != nil {
 		return r, err
 	}
@@ -218,7 +231,10 @@ func (f flags) measure(ctx context.Context, b *books, as cli.ContextFile, read c
 		return r, err
 	}
 	r.Takes = float64(b.crew.takes.Load()) / float64(r.Calls)
-	r.Accounts = b.folder
+	r.Accounts, r.Killed = b.folder, f.kill
+	if err := errors.Join(b.crew.failure(), down.end(ctx, b.client)); err != nil {
+		return r, err
+	}
 	r.Hash, err = b.verify(ctx, m.moved+uint64(f.stored))
 	return r, err
 }
@@ -231,6 +247,8 @@ type result struct {
 	Callers  int    `json:"callers"`
 	// Stored is how many transfers --stored made before.
 	Stored int `json:"stored"`
+	// Killed is the role of the node that --kill killed, which Nodes does not count.
+	Killed string `json:"killed,omitempty"`
 	// Rate is how many calls were due in a second; 0 is as many as the callers could make.
 	Rate float64 `json:"rate"`
 	// Elapsed is from the first call to the last answer.
@@ -284,6 +302,9 @@ func (r result) Table(w io.Writer) {
 	cli.Row(w, "client", r.Client)
 	cli.Row(w, "callers", fmt.Sprint(r.Callers))
 	cli.Row(w, "nodes", fmt.Sprint(r.Nodes))
+	if r.Killed != "" {
+		cli.Row(w, "killed", "one more, the "+r.Killed)
+	}
 	if r.Stored > 0 {
 		cli.Row(w, "stored", fmt.Sprintf("%d transfers before", r.Stored))
 	}

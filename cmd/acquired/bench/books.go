@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"acquired/client"
+	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -30,6 +31,11 @@ type books struct {
 	client *client.Client
 	// conn makes the measured calls: the client, or a plainConn.
 	conn grpc.ClientConnInterface
+	// as and consistency configure a plainConn.
+	as          cli.ContextFile
+	consistency client.Read
+	// nodes is nil unless bench started the cluster.
+	nodes *nodes
 	// run is part of all ids, and folder has the accounts.
 	run, folder string
 	// list is how many transfers a call of the workload "list" makes.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"acquired/cmd/acquired/cli"
@@ -27,8 +28,11 @@ type nodes struct {
 
 type agent struct {
 	process *exec.Cmd
+	config  string
 	log     string
 	ended   chan struct{}
+	// killed is set if it ends on purpose.
+	killed atomic.Bool
 }
 
 // startNodes starts a cluster in a temporary folder. The context that it gives ends with the
@@ -54,20 +58,20 @@ func (n *nodes) start(count, basePort int) error {
 	if n.operator, err = cli.ReadContextFile(filepath.Join(n.folder, cluster.OperatorContextFile)); err != nil {
 		return err
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	for _, config := range configs {
-		if err := n.startAgent(program, config); err != nil {
+		if err := n.startAgent(config); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (n *nodes) startAgent(program, config string) error {
-	a := &agent{process: exec.Command(program, "agent", "--config", config), log: config + ".log", ended: make(chan struct{})}
+func (n *nodes) startAgent(config string) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	a := &agent{process: exec.Command(program, "agent", "--config", config), config: config, log: config + ".log", ended: make(chan struct{})}
 	log, err := os.Create(a.log)
 	if err != nil {
 		return err
@@ -85,10 +89,26 @@ func (n *nodes) startAgent(program, config string) error {
 	go func() {
 		defer close(a.ended)
 		_ = a.process.Wait() // the log says why
-		n.end(fmt.Errorf("a node ended: %s", a.lastWords()))
+		if !a.killed.Load() {
+			n.end(fmt.Errorf("a node ended: %s", a.lastWords()))
+		}
 	}()
 	return nil
 }
+
+// agentOf returns the first process of a node, whose configuration is in a folder with its id.
+func (n *nodes) agentOf(id string) *agent {
+	return n.agents[slices.IndexFunc(n.agents, func(a *agent) bool { return filepath.Base(filepath.Dir(a.config)) == id })]
+}
+
+func (n *nodes) kill(id string) {
+	a := n.agentOf(id)
+	a.killed.Store(true)
+	_ = a.process.Process.Kill() // it may have ended
+	<-a.ended
+}
+
+func (n *nodes) restart(id string) error { return n.startAgent(n.agentOf(id).config) }
 
 // lastWords gives what the agent says of its end, or the last line of its log.
 func (a *agent) lastWords() string {

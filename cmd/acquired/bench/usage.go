@@ -31,14 +31,17 @@ func membersOf(ctx context.Context, c *client.Client) ([]*pb.NodeStatus, error) 
 	return slices.DeleteFunc(res.GetNodes(), func(node *pb.NodeStatus) bool { return node.Suffrage == "none" }), err
 }
 
-// usageOf asks all members.
-func usageOf(ctx context.Context, c *client.Client) (u usage, err error) {
+// usageOf asks all members but the one with the id except.
+func usageOf(ctx context.Context, c *client.Client, except string) (u usage, err error) {
 	ctx = client.WithRead(ctx, client.Any)
 	members, err := membersOf(ctx, c)
 	if err != nil {
 		return u, err
 	}
 	for _, node := range members {
+		if node.Id == except {
+			continue
+		}
 		metrics, err := metricsOf(ctx, pb.NewClusterClient(c.Node(node.Address)))
 		if err != nil {
 			return u, fmt.Errorf("metrics of %s: %w", node.Id, err)
@@ -67,7 +70,7 @@ func settle(ctx context.Context, c *client.Client) error {
 	defer ticker.Stop()
 	before := time.Duration(0)
 	for range settleLooks {
-		now, err := usageOf(ctx, c)
+		now, err := usageOf(ctx, c, "")
 		if err != nil || now.nodesCPU-before < time.Duration(now.nodes)*calm {
 			return err
 		}

@@ -35,6 +35,8 @@ type crew struct {
 
 	running sync.WaitGroup
 	takes   atomic.Uint64
+	// failed is the error of a worker that exited.
+	failed atomic.Pointer[error]
 	// started has a channel for each job that nobody runs yet.
 	started sync.Map
 }
@@ -101,7 +103,11 @@ func (c *crew) begin(ctx context.Context, config client.Config, queue string) er
 	}
 	c.running.Go(func() {
 		defer connected.Close()
-		ended <- work.Run(ctx, connected, work.Worker{Queues: []string{queue}, Size: &pb.JobSize{CoreThousandths: 1000}}, c.run)
+		err := work.Run(ctx, connected, work.Worker{Queues: []string{queue}, Size: &pb.JobSize{CoreThousandths: 1000}}, c.run)
+		if err != nil {
+			c.failed.Store(&err)
+		}
+		ended <- err
 	})
 	select {
 	case <-waits:
@@ -109,6 +115,14 @@ func (c *crew) begin(ctx context.Context, config client.Config, queue string) er
 	case err := <-ended:
 		return cmp.Or(err, context.Cause(ctx))
 	}
+}
+
+// failure returns an error if a worker has exited.
+func (c *crew) failure() error {
+	if err := c.failed.Load(); err != nil {
+		return fmt.Errorf("a worker exited: %w", *err)
+	}
+	return nil
 }
 
 // principal makes a principal, and gives the configuration of its workers.
