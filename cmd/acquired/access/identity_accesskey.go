@@ -25,8 +25,8 @@ var accessKeyVerbs = []cli.Verb{
 		Long: `create shows the secret only once. If you lose it, create a new key. A principal can have up
 to 8 keys, and identity revoke removes them all.
 
-A key cannot outlive the credential that creates it, unless that is a certificate, or a password
-or ssh login from the last 10 minutes.`,
+A key cannot outlive the credential that creates it, unless that is a certificate, or a password,
+ssh or single sign-on login from the last 10 minutes.`,
 		Example: "  acquired identity access-key create /user/alice --expires +90d",
 		Says:    "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
 		Flags: map[string]string{

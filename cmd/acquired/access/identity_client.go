@@ -35,7 +35,7 @@ Running it again replaces all settings, and prints the same secret unless you gi
 		"trusted":                          "do not ask users for consent",
 		"public":                           "the client has no secret, and must use PKCE",
 		"device":                           "allow the device flow",
-		"api":                              "allow the scope acquired, with which the client calls the API as the user",
+		"api":                              "allow the scopes acquired and acquired.read, with which the client calls the API as the user",
 		"algorithm":                        "the algorithm of --keys: RS256, ES256 or EdDSA",
 	},
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func identityIssuerCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("issuer", "Manage the outside issuers whose tokens (JWTs) the cluster accepts",
+	return cli.Noun("issuer", "Manage the external issuers whose tokens (JWTs) the cluster accepts",
 		identityIssuerPutCommand(g),
 		identityIssuerTryCommand(g),
 		identityIssuerAbacusCommand(g),
@@ -37,7 +37,7 @@ func identityIssuerPutCommand(g *cli.Globals) *cobra.Command {
 	issuer := &pb.Issuer{}
 	cmd := &cobra.Command{
 		Use:   "put ISSUER",
-		Short: "Trust an outside issuer, or change its settings",
+		Short: "Trust an external issuer, or change its settings",
 		Long: `put makes the cluster accept tokens that have ISSUER as "iss", contain the audience in
 "aud", and are signed with one of the keys. Scopes can grant additional roles.
 

@@ -20,8 +20,8 @@ import (
 func identityIssuerTryCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "try TOKEN",
-		Short: "Show which principal an outside token maps to, and why",
-		Long: `try shows which principal the claims of an outside token map to, and whether the cluster accepts
+		Short: "Show which principal an external token maps to, and why",
+		Long: `try shows which principal the claims of an external token map to, and whether the cluster accepts
 the token. "-" reads it from standard input. It requires Read on /, and exits with status 1 if the
 token is refused.`,
 		Example: "  acquired identity issuer try - <token.txt",

@@ -171,8 +171,8 @@ var approveLogin = cli.Verb{
 	Use:    "approve-login CODE",
 	Short:  "Approve a device login",
 	Long: `approve-login lets the program that shows the code act as you until your own login expires, for
-at most 12 hours. Your login must be from the last 10 minutes. Approve only a login that you
-started yourself, just now.`,
+at most 12 hours. It requires a login from the last 10 minutes, a certificate or an access key.
+Approve only a login that you started yourself, just now.`,
 	Example:  "  acquired identity approve-login BCDF-GHJK",
 	Flags:    map[string]string{"deny": "deny the login instead"},
 	Says:     "Approved login {code}",

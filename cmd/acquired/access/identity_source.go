@@ -170,7 +170,7 @@ func readPEM(in io.Reader, name string) (string, error) {
 var listSources = cli.Verb{
 	Method:  pb.Source_List_FullMethodName,
 	Use:     "list",
-	Short:   "List identity sources, and what is wrong with them",
+	Short:   "List identity sources and their errors",
 	Long:    "list shows the sources, and the changes that their last syncs skipped. -o json shows all settings.",
 	Example: "  acquired identity source list",
 	Print: func(w io.Writer, answer proto.Message) {

@@ -35,14 +35,14 @@ expire.`,
 	listIssuers = cli.Verb{
 		Method:  pb.Identity_Issuers_FullMethodName,
 		Use:     "list",
-		Short:   "List the trusted outside issuers",
+		Short:   "List the trusted external issuers",
 		Example: "  acquired identity issuer list",
 		Print:   printIssuers,
 	}
 	removeIssuer = cli.Verb{
 		Method:  pb.Identity_RemoveIssuer_FullMethodName,
 		Use:     "rm ISSUER",
-		Short:   "Remove an outside issuer, and refuse its tokens immediately",
+		Short:   "Remove an external issuer, and refuse its tokens immediately",
 		Says:    "Removed issuer {issuer}",
 		Example: "  acquired identity issuer rm https://sso.example.org",
 		Hint:    cli.HintList("acquired identity issuer list"),

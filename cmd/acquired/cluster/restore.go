@@ -29,7 +29,7 @@ func snapshotRestoreCommand(g *cli.Globals) *cobra.Command {
 written since the snapshot is lost. The cluster keeps its members, keys and revocations, and users log
 in as before.
 
-A snapshot from another cluster may contain access keys, or outside issuers with a shared secret. To
+A snapshot from another cluster may contain access keys, or external issuers with a shared secret. To
 restore it, give that cluster's sealing.key with --sealing-key, or drop them with --forget-secrets.`,
 		Args: cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,7 +66,7 @@ restore it, give that cluster's sealing.key with --sealing-key, or drop them wit
 	secrets.identity.register(cmd)
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "sealing.key file of the cluster that saved the snapshot")
-	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the outside issuers, access keys, project certificates and keys of encrypted folders whose secrets cannot be decrypted")
+	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the external issuers, access keys, project certificates and keys of encrypted folders whose secrets cannot be decrypted")
 	return cmd
 }
 

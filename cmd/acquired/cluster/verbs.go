@@ -28,7 +28,7 @@ key. Credentials stay valid.`,
 	Example: "  acquired cluster replace-root-key",
 	Flags: map[string]string{
 		"end-access-keys": "also revoke all access keys and project certificates, which a leaked sealing key can forge",
-		"forget-secrets":  "discard secrets that no node can decrypt: revokes all credentials, access keys and project certificates, and removes outside issuers with a shared secret and the keys of encrypted folders",
+		"forget-secrets":  "discard secrets that no node can decrypt: revokes all credentials, access keys and project certificates, and removes external issuers with a shared secret and the keys of encrypted folders",
 	},
 	Print: printWithIssuers("Replaced the root key", "root_key sealing_key"),
 }}

@@ -182,7 +182,7 @@ func (f *settingsFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.size, "size", "", "fixed size, such as 2TiB, which is reserved and billed in full; 0B grows as needed")
 	flags.Uint32Var(&f.versions, "versions", 0, "how many older versions of a file to keep (100 in a new drive)")
-	flags.Uint32Var(&f.versionDays, "version-days", 0, "for how many days to keep them; 0 is no limit (30 in a new drive)")
+	flags.Uint32Var(&f.versionDays, "version-days", 0, "days to keep older versions; 0 is no limit (30 in a new drive)")
 	flags.Uint32Var(&f.trashDays, "trash-days", 0, "for how many days to keep removed files (30 in a new drive)")
 	flags.BoolVar(&f.relay, "relay", false, "pass all bytes through the nodes, so that a revoked permission stops running transfers")
 	flags.StringVar(&f.paidUntil, "paid-until", "", "prepay --size until this date, at today's price")

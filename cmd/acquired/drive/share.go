@@ -26,7 +26,7 @@ func shareCommands(g *cli.Globals) []*cobra.Command {
 			Flags: map[string]string{"inactive=only_inactive": "list only those that do not work now"}, Print: printShares,
 		},
 		{
-			Method: pb.Drive_AdoptShare_FullMethodName, Use: "adopt ID", Short: "Back a share or link with your own permissions", Says: "You now back share {id}",
+			Method: pb.Drive_AdoptShare_FullMethodName, Use: "adopt ID", Short: "Keep a share or link working under your own permissions", Says: "You now back share {id}",
 			Long: `A share works only while one of its backers has the permissions that it passes on. Adopt it to
 keep it working, at the same address, after its creator has left.`,
 		},

@@ -100,7 +100,7 @@ With --resource and --plan, jobs are charged at the prices of that plan. The pla
 the size that they request.`,
 		Example: "  acquired job create-queue /queue/short --resource /resource/cluster --plan basic --max-time 4h",
 		Flags: map[string]string{
-			"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the name of that plan",
+			"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error",
 			"audit":         "its jobs are audit scans, for \"audit ask\"",
 		},
@@ -114,7 +114,7 @@ the size that they request.`,
 		Long:    "change-queue changes only the settings that you give. New prices and limits apply to jobs submitted later.",
 		Example: "  acquired job change-queue /queue/short --paused",
 		Flags: map[string]string{
-			"resource": "the resource whose plan has the prices", "plan": "the name of that plan",
+			"resource": "the resource whose plan has the prices", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error", "paused": "start no jobs; --paused=false resumes the queue",
 		},
 		Hint: cli.HintVisible,
@@ -264,7 +264,7 @@ func receiptCommand(g *cli.Globals) *cobra.Command {
 		Use:   "receipt ID",
 		Short: "Print the signed receipt of a paid job",
 		Long: `receipt issues a receipt once the job, and all jobs submitted in the same call, have finished.
-"acquired ledger document verify FILE" checks it offline.`,
+"acquired ledger document verify FILE --key KEYS" checks it offline.`,
 		Example: "  acquired job receipt 81234.2 --save receipt.txt",
 	}, func(ctx context.Context, c *client.Client, id string) (string, error) {
 		issued, err := c.Job.Receipt(ctx, &pb.JobReceiptRequest{Id: id})

@@ -146,7 +146,7 @@ its revenue account. A refund does not count.`,
 var showHold = cli.Verb{
 	Method:  pb.Ledger_Hold_FullMethodName,
 	Use:     "show ID",
-	Short:   "Show a hold and what was done with it",
+	Short:   "Show a hold, with its captured and released amounts",
 	Example: "  acquired ledger hold show job-7",
 	Shows: "id from=debit to=credit asset state held captured released expired remaining placed_unix_nanos expires_unix_nanos " +
 		"overdraft delegate document description index",

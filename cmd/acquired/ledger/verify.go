@@ -75,7 +75,7 @@ compare them with its tables. It lists what was compared, and exits with status 
 something differs. NODE is the address of a node, or its id if you may Read /. The default
 is the node that answers.
 
-This may take long. --timeout only limits the time to connect.`,
+This can take a long time. --timeout applies only to connecting.`,
 		Example: "  acquired ledger verify node2",
 		Args:    cli.Arguments(0, 1, "at most NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {

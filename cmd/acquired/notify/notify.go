@@ -98,7 +98,7 @@ var verbs = []cli.Verb{
 		Use:     "backlog NAME",
 		Short:   "List the pending or failed messages of a destination",
 		Example: "  acquired notify backlog mail --failed",
-		Flags:   map[string]string{"failed": "list the messages that were given up"},
+		Flags:   map[string]string{"failed": "list the messages that could not be delivered"},
 		Shows:   "id to subject attempts error",
 		Hint:    hintStatus,
 	},

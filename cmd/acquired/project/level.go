@@ -13,7 +13,7 @@ var levelVerbs = []cli.Verb{{
 	Long: `set-levels sets the FIPS 199 levels of confidentiality, integrity and availability, in that order.
 Each is none, low, moderate or high. Omit LEVELS to clear them.
 
-Resources and workloads are certified for levels. Projects, queues and data require them.`,
+Resources and workloads are certified for levels. Projects, queues, drives and data require them.`,
 	Example: `  acquired project set-levels /project/physics moderate/low/low
   acquired project set-levels /resource/instance high/moderate/high --expires 2027-12-31 --evidence 'audit of May'`,
 	Flags: map[string]string{

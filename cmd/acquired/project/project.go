@@ -16,7 +16,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		createCommand(g),
 		cli.Noun("member", "Add, remove and list the members of a project", cli.Commands(g, memberVerbs)...),
 		cli.Noun("role", "Grant, revoke and list roles in a project", cli.Commands(g, roleVerbs)...),
-		cli.Noun("payer", "Say which accounts pay for what projects use", cli.Commands(g, payerVerbs)...),
+		cli.Noun("payer", "Manage the accounts that pay for projects, and monthly budgets", cli.Commands(g, payerVerbs)...),
 		certificateCommand(g),
 		credentialsCommand(g),
 		actionsCommand(g),
@@ -89,8 +89,8 @@ var verbs = []cli.Verb{{
 	Use:    "rm PATH",
 	Short:  "Remove a project",
 	Says:   "Removed project {path}",
-	Long: `rm removes a project and its roles. It fails if the project has subprojects, or if an access rule
-elsewhere names one of its roles.`,
+	Long: `rm removes a project and its roles. It fails if the project has subprojects, claims for users,
+unfinished jobs, unpaid bills or running instances, or if an access rule elsewhere names one of its roles.`,
 	Example: "  acquired project rm /project/physics/lab",
 	Hint:    cli.HintVisible,
 }}
@@ -119,7 +119,8 @@ var memberVerbs = []cli.Verb{{
 }}
 
 const roleHelp = `The role is developer, netadmin or sysadmin.
-It takes effect only while the principal also holds the global role of that name below /role.`
+For a service's actions (project may), it takes effect only while the principal also holds the
+global role of that name below /role. Access rules do not require the global role.`
 
 var roleVerbs = []cli.Verb{{
 	Method:  pb.Project_GiveRole_FullMethodName,
@@ -170,7 +171,7 @@ open debts.`,
 }, {
 	Method:  pb.Project_Payers_FullMethodName,
 	Use:     "list PROJECT",
-	Short:   "List who pays for a project: its payer, then those of the projects above",
+	Short:   "List the payers of a project and its parent projects",
 	Example: "  acquired project payer list /project/physics --resource /resource/cores",
 	Flags:   map[string]string{"resource": "only who pays for this resource now"},
 	Shows:   "project accounts resources budget=most asset from_unix_nanos until_unix_nanos",

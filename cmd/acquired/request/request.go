@@ -15,7 +15,7 @@ import (
 
 // Command is "request".
 func Command(g *cli.Globals) *cobra.Command {
-	return cli.Noun("request", "Ask for a command to be approved, and decide requests of others",
+	return cli.Noun("request", "Request approval for a command, and approve or deny requests",
 		append(cli.Commands(g, verbs), makeCommand(g))...)
 }
 

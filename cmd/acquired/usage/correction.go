@@ -16,7 +16,7 @@ var (
 	void = cli.Verb{
 		Method: pb.Usage_Void_FullMethodName,
 		Use:    "void RESOURCE --id ID --reason TEXT",
-		Short:  "Take back counted records, and refund them",
+		Short:  "Void usage records, and refund their charges",
 		Long: `void recomputes the bills as if the records had never been sent, and refunds what was overpaid.
 If their month is closed, the difference appears on the current month's bill. A corrected record
 may reuse the id.`,
@@ -87,7 +87,7 @@ may reuse the id.`,
 	release = cli.Verb{
 		Method:  pb.Usage_HoldMonth_FullMethodName,
 		Use:     "release",
-		Short:   "Let a month that is held open close",
+		Short:   "Allow a month that was held open to close",
 		Says:    "Month {month} closes at {closes_unix_nanos}",
 		Example: "  acquired usage release --month 2027-01",
 	}
