@@ -24,7 +24,7 @@ const (
 	// maxAnonymous those of them without a certificate. Each limit is shared fairly among source
 	// addresses. Further connections are reserved for the nodes of the cluster.
 	maxHandshakes  = 1024
-	maxCallers     = 4096
+	maxCallers     = 6144
 	maxAnonymous   = 2048
 	maxConnections = maxCallers + maxHandshakes + 256
 )

@@ -79,8 +79,8 @@ type Timing struct {
 
 // Limits bound a node's load. Zero fields use the documented defaults.
 type Limits struct {
-	// Calls in progress at once: 4096. PrincipalCalls are those of one principal: a
-	// quarter of Calls.
+	// Calls in progress at once: 8192, which leaves room when a worker waits on each of a node's
+	// connections. PrincipalCalls are those of one principal: a quarter of Calls.
 	Calls, PrincipalCalls int
 	// QueuedCommands waiting for the log: 8192; QueuedBytes: 64 MiB.
 	QueuedCommands int
@@ -108,7 +108,7 @@ func DefaultTiming(t Timing) Timing {
 
 // DefaultLimits fills in the zero fields.
 func DefaultLimits(l Limits) Limits {
-	orDefault(&l.Calls, 4096)
+	orDefault(&l.Calls, 8192)
 	orDefault(&l.PrincipalCalls, max(1, l.Calls/4))
 	orDefault(&l.QueuedCommands, 8192)
 	orDefault(&l.QueuedBytes, 64<<20)
