@@ -64,10 +64,9 @@ func (s *Schedule) step(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// A backup from the future, made with a wrong clock, must not put off the next.
-	if i := slices.IndexFunc(all, func(b stored) bool { return !b.at.After(time.Now()) }); i >= 0 {
-		s.LastSuccess.Set(float64(all[i].at.Unix()))
-		if pause := time.Until(all[i].at.Add(s.Every)); pause > 0 {
+	if len(all) > 0 {
+		s.LastSuccess.Set(float64(all[0].at.Unix()))
+		if pause := time.Until(all[0].at.Add(s.Every)); pause > 0 {
 			return pause, nil
 		}
 	}
@@ -166,13 +165,14 @@ type stored struct {
 	at   time.Time
 }
 
-// stored returns the cluster's backups, newest first. Other files are never touched.
+// stored returns the cluster's backups, newest first. Other files are never touched. Backups dated in the
+// future by a wrong clock are left out, so that they neither delay the next backup nor displace real ones.
 func (s *Schedule) stored(ctx context.Context) (all []stored, err error) {
 	prefix := "acquired-" + s.Cluster + "-"
 	names, err := s.To.list(ctx, prefix)
 	for _, name := range names {
 		stamp, ok := strings.CutSuffix(strings.TrimSuffix(strings.TrimPrefix(name, prefix), ".age"), ".tar")
-		if at, err := time.Parse(timeInName, stamp); ok && err == nil {
+		if at, err := time.Parse(timeInName, stamp); ok && err == nil && !at.After(time.Now()) {
 			all = append(all, stored{name, at})
 		}
 	}

@@ -3,13 +3,18 @@ package backup
 import (
 	"errors"
 	"io"
+	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
+
+	"acquired/server/servertest"
 )
 
 func TestRetention(t *testing.T) {
@@ -34,6 +39,59 @@ func TestRetention(t *testing.T) {
 		if !slices.Equal(got, test.want) {
 			t.Errorf("keep %d and %d daily: deletes %q, want %q", test.keep, test.daily, got, test.want)
 		}
+	}
+}
+
+func TestBackupsFromTheFutureDoNotDisplaceOthers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := folder(t.TempDir())
+		s := Schedule{
+			Cluster: "c", API: servertest.Start(t, servertest.Options{Nodes: 1}).Operator().Cluster,
+			To: dir, Keep: 2, KeepDaily: 2, Log: slog.New(slog.DiscardHandler),
+		}
+		var names []string
+		for _, days := range []int{-2, -1, 365, 366} {
+			names = append(names, "acquired-c-"+time.Now().UTC().AddDate(0, 0, days).Format(timeInName)+".tar")
+			must(0, dir.put(t.Context(), names[len(names)-1], strings.NewReader("")))
+		}
+		want := []string{names[1], must(s.Once(t.Context())), names[2], names[3]}
+		if got := must(dir.list(t.Context(), "")); !slices.Equal(got, want) {
+			t.Errorf("kept %q, want %q", got, want)
+		}
+	})
+}
+
+func TestOnlyAStalledUploadTimesOut(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		conn, response := idleTimeoutConn{near}, make(chan error, 1)
+		go func() {
+			_, err := conn.Read(make([]byte, 1))
+			response <- err
+		}()
+		go func() {
+			for range 5 {
+				time.Sleep(idleTimeout / 2)
+				must(far.Read(make([]byte, 1)))
+			}
+		}()
+		for range 5 {
+			if _, err := conn.Write([]byte{0}); err != nil || len(response) > 0 {
+				t.Fatalf("a slow upload was interrupted: %v", err)
+			}
+		}
+		if _, err := conn.Write([]byte{0}); !errors.Is(err, os.ErrDeadlineExceeded) || !errors.Is(<-response, os.ErrDeadlineExceeded) {
+			t.Errorf("a stalled upload: got %v", err)
+		}
+	})
+}
+
+func TestStandardOutputIsNotADestination(t *testing.T) {
+	t.Parallel()
+	if to, err := new(DestinationFlags).Open("-"); err == nil {
+		t.Errorf("got the directory %v", to)
 	}
 }
 

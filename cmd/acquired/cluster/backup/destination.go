@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
 	"net/url"
 	"os"
@@ -119,8 +120,39 @@ func newBucket(location, endpoint, region, keyID, secret string) (Destination, e
 	if b.name, b.prefix, _ = strings.Cut(strings.TrimPrefix(location, "s3://"), "/"); b.prefix != "" {
 		b.prefix = strings.TrimSuffix(b.prefix, "/") + "/"
 	}
-	b.client, err = minio.New(u.Host, &minio.Options{Creds: credentials.NewStaticV4(keyID, secret, ""), Secure: u.Scheme == "https", Region: region})
+	transport, err := minio.DefaultTransport(u.Scheme == "https")
+	if err != nil {
+		return nil, err
+	}
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return idleTimeoutConn{conn}, nil
+	}
+	b.client, err = minio.New(u.Host, &minio.Options{
+		Creds: credentials.NewStaticV4(keyID, secret, ""), Secure: u.Scheme == "https", Region: region, Transport: transport,
+	})
 	return b, err
+}
+
+// idleTimeout limits one attempt of an S3 request that makes no progress. The client makes ten attempts.
+const idleTimeout = time.Minute
+
+// idleTimeoutConn fails when no data moves in either direction. Without it, a service that stops in the
+// middle of a body blocks the schedule forever, because HTTP only times out the wait for a response's header.
+type idleTimeoutConn struct{ net.Conn }
+
+func (c idleTimeoutConn) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(idleTimeout)) // if the connection is closed, Read reports it
+	return c.Conn.Read(p)
+}
+
+func (c idleTimeoutConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(idleTimeout)) // also extends the pending Read of the response
+	return c.Conn.Write(p)
 }
 
 func (b *s3Bucket) put(ctx context.Context, name string, content io.Reader) error {

@@ -25,6 +25,9 @@ func (f *DestinationFlags) Open(location string) (Destination, error) {
 	if location == "" || isBucket != (f.endpoint != "") || isBucket != (f.keyFile != "") || !isBucket && strings.Contains(location, "://") {
 		return nil, cli.Usage("give either a directory, or s3://BUCKET with --s3 and --key-file")
 	}
+	if location == "-" {
+		return nil, cli.Usage("give a directory or s3://BUCKET: only cluster snapshot save can write to standard output")
+	}
 	if !isBucket {
 		return folder(location), nil
 	}
