@@ -24,12 +24,13 @@ func (a archivedAudit) Table(w io.Writer) {
 func auditArchiveCommand(g *cli.Globals) *cobra.Command {
 	var flags backup.DestinationFlags
 	var until string
+	var force bool
 	cmd := &cobra.Command{
 		Use:   "archive DESTINATION --until TIME",
 		Short: "Move old audit lines to a directory or S3 bucket",
 		Long: `archive stores the audit lines before a time in a directory or in s3://BUCKET/PREFIX, reads them
-back, and then permanently deletes them from the cluster. Use the same destination each time. If it
-is interrupted, run it again. It requires Admin on /.`,
+back, and then permanently deletes them from the cluster. It refuses a destination that lacks the
+file that was archived last. If it is interrupted, run it again. It requires Admin on /.`,
 		Example: `  acquired audit archive /srv/audit --until -400d
   acquired audit archive s3://backups/audit --until 2027-01-01 --s3 https://s3.example.org --key-file s3.key`,
 		Args: cli.Arguments(1, 1, "DESTINATION"),
@@ -47,7 +48,7 @@ is interrupted, run it again. It requires Admin on /.`,
 				return err
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				done, err := backup.ArchiveAudit(client.WithRead(ctx, client.Latest), c.Ledger, to, nanos)
+				done, err := backup.ArchiveAudit(client.WithRead(ctx, client.Latest), c.Ledger, to, nanos, force)
 				if err != nil && done.Files > 0 {
 					err = cli.WithHint(err, "%s were archived; run the command again to continue", cli.Count(done.Lines, "line"))
 				}
@@ -57,6 +58,7 @@ is interrupted, run it again. It requires Admin on /.`,
 	}
 	cmd.Flags().StringVar(&until, "until", "", "archive the lines before this time, such as -400d or 2027-01-01")
 	cli.RequireFlag(cmd, "until")
+	cmd.Flags().BoolVar(&force, "force", false, "archive even if the destination lacks the earlier files")
 	flags.Register(cmd.Flags())
 	return cmd
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/cmd/acquired/cli"
 	"acquired/fsm/audit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -34,12 +35,19 @@ type Archived struct {
 }
 
 // ArchiveAudit moves the audit lines before a time to an archive. The cluster drops lines only after
-// their file has been read back and verified. The counts are valid after an error too.
-func ArchiveAudit(ctx context.Context, api pb.LedgerClient, to Destination, untilUnixNanos int64) (done Archived, err error) {
+// their file has been read back and verified. Unless force is set, the destination must have the file
+// that was archived last. The counts are valid after an error too.
+func ArchiveAudit(ctx context.Context, api pb.LedgerClient, to Destination, untilUnixNanos int64, force bool) (done Archived, err error) {
 	for {
 		batch, err := api.ExportAudit(ctx, &pb.ExportAuditRequest{UntilUnixNanos: untilUnixNanos})
 		if err != nil || len(batch.Lines) == 0 {
 			return done, err
+		}
+		// A mistyped path or an unmounted disk would otherwise get the only copy of the lines.
+		if done.Files == 0 && batch.After.GetLines() > 0 && !force {
+			if _, err := verifyAuditFile(ctx, to, batch.After); err != nil {
+				return done, cli.WithHint(err, "use the same destination as last time, or add --force to continue without the earlier files")
+			}
 		}
 		count := uint64(len(batch.Lines))
 		end := &pb.AuditPosition{Lines: batch.After.GetLines() + count, Hash: batch.Lines[count-1].Line.GetHash()}
@@ -120,7 +128,7 @@ func readAudit(file io.Reader, end *pb.AuditPosition) (*pb.AuditPosition, error)
 		return nil, errors.Join(errors.New("it does not start with an earlier position"), lines.Err())
 	}
 	at := proto.CloneOf(start)
-	for lines.Scan() {
+	for lines.Scan() && lines.Err() == nil { // after a read error, the last line is incomplete
 		var line pb.ExportedAuditLine
 		if at.Lines++; protojson.Unmarshal(lines.Bytes(), &line) != nil || !audit.Follows(&line, at.Hash) {
 			return nil, fmt.Errorf("audit line %d does not match its hash", at.Lines)

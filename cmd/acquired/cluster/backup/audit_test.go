@@ -51,16 +51,23 @@ func TestAuditArchive(t *testing.T) {
 		position := func() *pb.AuditPosition {
 			return must(api.ExportAudit(ctx, &pb.ExportAuditRequest{UntilUnixNanos: 1})).After
 		}
-		if _, err := ArchiveAudit(ctx, api, truncating{folder(dir)}, math.MaxInt64); err == nil || position().Lines != 0 {
+		if _, err := ArchiveAudit(ctx, api, truncating{folder(dir)}, math.MaxInt64, false); err == nil || position().Lines != 0 {
 			t.Fatalf("with a faulty disk: got %v, and %v were dropped", err, position())
 		}
-		done := must(ArchiveAudit(ctx, api, folder(dir), math.MaxInt64))
+		done := must(ArchiveAudit(ctx, api, folder(dir), math.MaxInt64, false))
 		if found := must(VerifyAudit(ctx, folder(dir), position())); done.Files != 2 || found != done {
 			t.Fatalf("archived %+v and verified %+v, want the same in 2 files", done, found)
 		}
 
+		elsewhere := folder(t.TempDir())
+		if _, err := ArchiveAudit(ctx, api, elsewhere, math.MaxInt64, false); err == nil || position().Lines != done.Lines {
+			t.Fatalf("with another destination: got %v, and %v were dropped", err, position())
+		}
+		must(ArchiveAudit(ctx, api, folder(dir), math.MaxInt64, false))
+
 		oldest := must(filepath.Glob(filepath.Join(dir, "*")))[0]
-		text := string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(oldest))))))))
+		intact := must(os.ReadFile(oldest))
+		text := string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(intact))))))
 		lines := strings.SplitAfter(text, "\n")
 		for changed, want := range map[string]string{
 			strings.Replace(text, "USD", "EUR", 1):      "does not match its hash",
@@ -78,9 +85,16 @@ func TestAuditArchive(t *testing.T) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
+		must(0, os.WriteFile(oldest, intact[:len(intact)/2], 0o600))
+		if _, err := VerifyAudit(ctx, folder(dir), position()); err == nil || !strings.Contains(err.Error(), "unexpected EOF") {
+			t.Errorf("with half of the oldest file: got %v", err)
+		}
 		must(0, os.Remove(oldest))
 		if _, err := VerifyAudit(ctx, folder(dir), position()); err == nil || !strings.Contains(err.Error(), "cannot read "+filepath.Base(oldest)) {
 			t.Errorf("without the oldest file: got %v", err)
+		}
+		if forced := must(ArchiveAudit(ctx, api, elsewhere, math.MaxInt64, true)); forced.Files != 1 {
+			t.Errorf("with force: archived %+v, want 1 file", forced)
 		}
 	})
 }
