@@ -7,11 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
 	pb "acquired/proto/acquired/v1"
@@ -121,7 +121,7 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 		Use:     "save FILE",
 		Short:   "Back up the cluster's state to a new file",
 		Example: `  acquired cluster snapshot save backup.tar`,
-		Long:    "save writes FILE.partial, verifies it and renames it to FILE, so FILE is always a complete snapshot.\nFILE - is the standard output, which is complete only if save exits with 0.",
+		Long:    "save writes FILE.partial-N, verifies it and renames it to FILE, so FILE is always a complete snapshot.\nFILE - is the standard output, which is complete only if save exits with 0.",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && cli.IsTerminal(cmd.OutOrStdout()) {
@@ -138,7 +138,7 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 			if args[0] == "-" {
 				return cli.HintRead(backup.Copy(cmd.Context(), c.Cluster, cmd.OutOrStdout()))
 			}
-			s, err := saveSnapshot(cmd.Context(), c, args[0])
+			s, err := saveSnapshot(cmd.Context(), c.Cluster, args[0])
 			if err != nil {
 				return cli.HintRead(err)
 			}
@@ -147,39 +147,49 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 	}
 }
 
-func saveSnapshot(ctx context.Context, c *client.Client, path string) (snapshot, error) {
-	partial := path + ".partial"
-	if err := receiveSnapshot(ctx, c, partial); err != nil {
-		return snapshot{}, errors.Join(err, os.Remove(partial))
-	}
-	s, err := inspectSnapshot(partial, "")
+func saveSnapshot(ctx context.Context, api pb.ClusterClient, path string) (snapshot, error) {
+	// Each save has its own partial file, so that overlapping ones cannot damage each other's.
+	dir, prefix := filepath.Dir(path), filepath.Base(path)+".partial-"
+	file, err := os.CreateTemp(dir, prefix+"*")
 	if err != nil {
-		return s, err
+		return snapshot{}, &cli.UsageError{Err: err}
+	}
+	defer os.Remove(file.Name())
+	if err := durable.Close(file, receiveSnapshot(ctx, api, file)); err != nil {
+		return snapshot{}, err
+	}
+	s, err := inspectSnapshot(file.Name(), "")
+	if err == nil {
+		// A link, unlike a rename, does not replace a file that came to be meanwhile.
+		err = os.Link(file.Name(), path)
+	}
+	if err != nil && cli.FileExists(path) {
+		err = fault.Exists.New("%s exists", path)
+	}
+	if err != nil {
+		return snapshot{}, err
 	}
 	s.File = path
-	// A link, unlike a rename, does not replace a file that came to be meanwhile.
-	if err := os.Link(partial, path); err != nil {
-		return s, err
+	// Other partial files were left by saves that were killed, or belong to saves that can no longer succeed.
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if number, ok := strings.CutPrefix(entry.Name(), prefix); ok && strings.Trim(number, "0123456789") == "" {
+			_ = os.Remove(filepath.Join(dir, entry.Name())) // the backup is complete either way
+		}
 	}
-	return s, errors.Join(os.Remove(partial), durable.SyncFolder(filepath.Dir(path)))
+	return s, durable.SyncFolder(dir)
 }
 
-// receiveSnapshot writes the stream to the file and to the disk. The file is
-// there when it returns, whatever the error.
-func receiveSnapshot(ctx context.Context, c *client.Client, path string) error {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return &cli.UsageError{Err: err}
-	}
-	stream, err := c.Cluster.SaveSnapshot(ctx, &pb.SaveSnapshotRequest{})
+func receiveSnapshot(ctx context.Context, api pb.ClusterClient, to io.Writer) error {
+	stream, err := api.SaveSnapshot(ctx, &pb.SaveSnapshotRequest{})
 	for err == nil {
 		var chunk *pb.SnapshotChunk
 		if chunk, err = stream.Recv(); err == nil {
-			_, err = file.Write(chunk.Data)
+			_, err = to.Write(chunk.Data)
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		err = nil
+		return nil
 	}
-	return durable.Close(file, err)
+	return err
 }
