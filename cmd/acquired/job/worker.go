@@ -84,6 +84,7 @@ lease expires or, with --state, as soon as it restarts.`,
 	}
 	flags := cmd.Flags()
 	f.size.register(flags, "the worker offers", strconv.Itoa(runtime.NumCPU()))
+	flags.Lookup("cores").DefValue = "all" // so that the help is the same on every machine
 	cli.DurationVar(flags, &f.lease, "lease", time.Minute, "how long the worker may be unreachable before its jobs are requeued, 15s to 7d")
 	cli.DurationVar(flags, &f.grace, "grace", 0, "how long jobs may continue after the worker is interrupted")
 	flags.StringVar(&f.state, "state", "", "file for the worker's number, so that its jobs are requeued as soon as it restarts after a crash")

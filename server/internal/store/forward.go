@@ -19,10 +19,6 @@ import (
 // much less than a gRPC call for each. A second batcher gathers them, just as the leader's gathers
 // commands into log entries.
 
-// maxForwardedAnswers is how many bytes of answers the leader returns for one batch. It leaves out
-// the others, so that the response always fits into a message.
-const maxForwardedAnswers = call.MaxMessage / 2
-
 // ErrAnswerLeftOut means that a forwarded command has an answer, which was too large for the
 // batch. Sending the command again under its request id returns that answer.
 var ErrAnswerLeftOut = fault.Unserved(fault.Unknown, "the answer was too large for a batch")
@@ -77,10 +73,12 @@ func (p *peerService) Forward(ctx context.Context, req *statev1.ForwardRequest) 
 			return nil, err
 		}
 	}
-	res, size := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Commands))}, 0
+	res := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Commands))}
+	// The response must fit into a message, and takes no more memory than the waiting commands may.
+	room := min(call.MaxMessage/2, p.store.config.Limits.QueuedBytes)
 	for i, result := range p.store.SubmitAll(ctx, req.Commands) {
 		res.Answers[i] = AnswerOf(result)
-		if size += proto.Size(res.Answers[i]); size > maxForwardedAnswers {
+		if room -= int64(proto.Size(res.Answers[i])); room < 0 {
 			res.Answers[i].Reset()
 		}
 	}
