@@ -32,6 +32,9 @@ func Month(nanos int64) (start, next int64) {
 	return first * Day, (first + 32 - over) * Day
 }
 
+// NextDay returns the first midnight after a time since 1970.
+func NextDay(nanos int64) int64 { return (nanos/Day + 1) * Day }
+
 // split gives the days since 1970, and the nanoseconds of the day.
 func split(nanos int64) (days, rest int64) {
 	days, rest = nanos/Day, nanos%Day

@@ -58,8 +58,6 @@ func (b *billing) fields(f kv.Fields) kv.Fields {
 	return f.Int(&t.from, &t.until).With(t.plan.Fields).Path(&t.payer).Text(&t.asset).Amount(&t.held, &t.paid)
 }
 
-func nextMidnight(after int64) int64 { return (after/calendar.Day + 1) * calendar.Day }
-
 func wholeMilliseconds(nanos int64) int64 { return nanos - nanos%millisecond }
 
 func storageOver(bytes uint64, nanos int64) *big.Int {
@@ -68,14 +66,14 @@ func storageOver(bytes uint64, nanos int64) *big.Int {
 
 func (d *drive) startBilling(tx *command.Tx) {
 	now := wholeMilliseconds(tx.Time)
-	d.billing = billing{start: now, end: now, due: reschedule(tx, billingDue, d.root, 0, nextMidnight(now))}
+	d.billing = billing{start: now, end: now, due: reschedule(tx, billingDue, d.root, 0, calendar.NextDay(now))}
 }
 
 // accrue accounts for the time until now. It must be called before the claims change.
 func (d *drive) accrue(tx *command.Tx) {
 	b := &d.billing
 	for now := wholeMilliseconds(tx.Time); b.end < now; {
-		boundary := nextMidnight(b.end)
+		boundary := calendar.NextDay(b.end)
 		if b.term.until > b.end {
 			boundary = min(boundary, b.term.until)
 		}
@@ -125,7 +123,7 @@ func (d *drive) closeDay(tx *command.Tx) {
 	} else {
 		_ = d.endTerm(tx)
 	}
-	d.billing.due = reschedule(tx, billingDue, d.root, 0, nextMidnight(tx.Time))
+	d.billing.due = reschedule(tx, billingDue, d.root, 0, calendar.NextDay(tx.Time))
 }
 
 func (d *drive) endBilling(tx *command.Tx) error {

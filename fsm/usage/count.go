@@ -104,7 +104,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	if slices.ContainsFunc(quantities, func(q *big.Int) bool { return q.BitLen() > maxBits }) {
 		return tooLarge
 	}
-	if s.end >= tomorrow(c.tx.Time) {
+	if s.end >= calendar.NextDay(c.tx.Time) {
 		return future
 	}
 	strict := c.tx.Format >= 3 && !how.paid

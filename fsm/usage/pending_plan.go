@@ -49,7 +49,7 @@ func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlan
 	}
 	at := int(req.Version - 1)
 	from := all[at].From
-	if from < tomorrow(tx.Time) {
+	if from < calendar.NextDay(tx.Time) {
 		return nil, fault.Conflict.New("version %d of plan %s has started or starts today, so it cannot be withdrawn: use acquired usage plan correct", req.Version, req.Name)
 	}
 	plans.Delete(tx.Tx, all[len(all)-1].ID)
@@ -64,7 +64,7 @@ func (all versions) insert(tx *command.Tx, next Plan) (*Plan, error) {
 	if last := &all[len(all)-1]; last.says(next) {
 		return last, nil
 	}
-	from := cmp.Or(next.From, tomorrow(tx.Time))
+	from := cmp.Or(next.From, calendar.NextDay(tx.Time))
 	if same := all.at(from); same != nil && same.says(next) {
 		return same, nil
 	}
@@ -72,7 +72,7 @@ func (all versions) insert(tx *command.Tx, next Plan) (*Plan, error) {
 		return nil, fault.Exhausted.New("plan %s has reached the limit of %d versions", next.ID.Name, MaxVersions)
 	}
 	at := len(all)
-	for at > 0 && all[at-1].From > from && all[at-1].From >= tomorrow(tx.Time) {
+	for at > 0 && all[at-1].From > from && all[at-1].From >= calendar.NextDay(tx.Time) {
 		at--
 	}
 	if at > 0 {

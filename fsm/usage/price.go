@@ -153,7 +153,7 @@ func (c *counting) reprice(req *pb.CorrectPriceRequest) error {
 					continue
 				}
 			}
-			if w.from >= tomorrow(c.tx.Time) {
+			if w.from >= calendar.NextDay(c.tx.Time) {
 				continue
 			}
 			plan, m := all.priced(c.tx, req.Metric, w.revision, month)

@@ -251,7 +251,7 @@ func (m *metric) counts(other *metric) bool {
 // begin says when the version begins that follows another. Usage may be reported until the end
 // of the day, so a price that began today could change what was counted.
 func (p *Plan) begin(last *Plan, now int64) error {
-	tomorrow := tomorrow(now)
+	tomorrow := calendar.NextDay(now)
 	if p.From == 0 {
 		p.From = max(tomorrow, last.From)
 	}

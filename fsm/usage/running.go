@@ -112,7 +112,7 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	at := cmp.Or(req.AtUnixNanos, tx.Time)
 	at -= at % millisecond
 	switch {
-	case at >= tomorrow(tx.Time):
+	case at >= calendar.NextDay(tx.Time):
 		return nil, fault.Invalid.New("the stop at %s is after today (UTC)", calendar.Format(at))
 	case tx.Time >= recordKeptUntil(tx, resource.Born, at):
 		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", monthName(at))
@@ -177,6 +177,3 @@ func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at
 	}
 	return running, nil
 }
-
-// tomorrow returns the start of the next day. Records may end at any time before it.
-func tomorrow(now int64) int64 { return (now/calendar.Day + 1) * calendar.Day }
