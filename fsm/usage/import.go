@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"errors"
 	"strconv"
 	"strings"
 
@@ -50,19 +49,11 @@ func noteImport(req *pb.ImportUsageRequest) *command.Note {
 }
 
 func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageResponse, error) {
-	c, res := newCounting(tx), &pb.SubmitUsageResponse{Index: tx.Index}
+	c := newCounting(tx)
 	c.rewriteBills = req.Charge
-	for _, r := range req.Records {
-		s, err := parseRecord(r, tx.Caller.Principal)
-		if f, ok := errors.AsType[*fault.Fault](err); ok {
-			res.Results = append(res.Results, &pb.UsageResult{State: refused, Reason: f.Message})
-			continue
-		}
-		result, err := c.take(&s, how{imported: true, uncharged: !req.Charge})
-		if err != nil {
-			return nil, err
-		}
-		res.Results = append(res.Results, result)
+	res, err := c.takeAll(req.Records, how{imported: true, uncharged: !req.Charge})
+	if err != nil {
+		return nil, err
 	}
 	if err := c.recount(c.stale); err != nil {
 		return nil, err

@@ -44,22 +44,32 @@ func maySubmit(_ kv.Reader, req *pb.SubmitUsageRequest) ([]command.Need, error) 
 }
 
 func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse, error) {
-	c, res := newCounting(tx), &pb.SubmitUsageResponse{Index: tx.Index}
-	for _, r := range req.Records {
-		s, err := parseRecord(r, tx.Caller.Principal)
-		if f, ok := errors.AsType[*fault.Fault](err); ok {
-			res.Results = append(res.Results, &pb.UsageResult{State: refused, Reason: f.Message})
-			continue
-		}
-		result, err := c.take(&s, how{})
-		if err != nil {
-			return nil, err
-		}
-		res.Results = append(res.Results, result)
+	c := newCounting(tx)
+	res, err := c.takeAll(req.Records, how{})
+	if err != nil {
+		return nil, err
 	}
 	c.bookCorrections()
 	if req.OnlyIfFunded {
 		return res, c.mustBePaid()
+	}
+	return res, nil
+}
+
+// takeAll returns a result for each record. An invalid record is refused without failing the others.
+func (c *counting) takeAll(records []*pb.UsageRecord, h how) (*pb.SubmitUsageResponse, error) {
+	res := &pb.SubmitUsageResponse{Index: c.tx.Index}
+	for _, r := range records {
+		s, err := parseRecord(r, c.tx.Caller.Principal)
+		if f, ok := errors.AsType[*fault.Fault](err); ok {
+			res.Results = append(res.Results, &pb.UsageResult{State: refused, Reason: f.Message})
+			continue
+		}
+		result, err := c.take(&s, h)
+		if err != nil {
+			return nil, err
+		}
+		res.Results = append(res.Results, result)
 	}
 	return res, nil
 }
