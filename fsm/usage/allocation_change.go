@@ -46,7 +46,7 @@ func checkAllocationTerms(start, end int64, atEnd string) error {
 }
 
 func mayGrant(_ kv.Reader, req *pb.GrantAllocationRequest) ([]command.Need, error) {
-	to, err := path.ParseBelow(tree.Projects, "project", req.Project)
+	to, err := parseProject(req.Project)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 // records, and the points of gauges.
 func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) error {
 	if !isKept(b.v, from, b.v.Time) {
-		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", calendar.Format(from)[:7])
+		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", monthName(from))
 	}
 	known, err := b.seriesOf(in, reads, func(s *series, all versions, name string) { b.addGaugeDays(s, all, name, from, until) })
 	if err != nil {
@@ -71,7 +71,7 @@ func (b *reporting) records(in scope, from int64, add func(*record)) error {
 
 func (b *reporting) addGaugeDays(s *series, all versions, name string, from, until int64) {
 	for day := from; day < min(until, b.v.Time); day += calendar.Day {
-		b.day = calendar.Format(day)[:10]
+		b.day = dayName(day)
 		month, _ := calendar.Month(day)
 		for _, w := range all.windows(name, month) {
 			if n := ran(b.v, pointKey{s.id, name, min(w.to, day+calendar.Day, b.v.Time)}, max(w.from, day)); n.Sign() != 0 {
@@ -134,7 +134,7 @@ func (d *days) add(r *record, s *series) {
 			d.greatest[key], n = n, new(big.Int).Sub(n, was)
 		}
 		if d.from <= booked && booked < d.until {
-			d.day = calendar.Format(day)[:10]
+			d.day = dayName(day)
 			d.enter(s, all, m.name, window{month: booked, revision: m.revision}, n, totalIn(s, m, month, r.month).late)
 		}
 	}
@@ -146,7 +146,7 @@ func (d *days) show(one *intervalDays, until int64) {
 	for ; one.next < min(until, over); one.next += calendar.Day {
 		is := one.atMonth(min(one.next+calendar.Day, d.v.Time))
 		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.key.month && one.key.month < d.until {
-			d.day = calendar.Format(one.next)[:10]
+			d.day = dayName(one.next)
 			d.enter(one.s, d.versions(one.s), one.key.metric, window{month: one.key.month, revision: one.key.revision}, n, 0)
 		}
 		one.shown = is

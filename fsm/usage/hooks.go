@@ -61,7 +61,7 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 		b.assignPayer(tx, all, tx.Time)
 		if b.hasPayer() && b.outstanding(clamped(b.payable(tx, all, tx.Time)).Big()).Sign() != 0 {
 			return fault.Conflict.New("%s has bills that are not settled, such as that of %s for %s: see acquired usage bills and acquired usage settle",
-				n.Path, b.projectPath, calendar.Format(b.key.month)[:7]).With("path", string(n.Path))
+				n.Path, b.projectPath, monthName(b.key.month)).With("path", string(n.Path))
 		}
 	}
 	return nil

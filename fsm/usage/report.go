@@ -127,7 +127,7 @@ type scope struct{ project, resource path.Path }
 
 func scopeOf(of, resource string) (s scope, err error) {
 	if of != "" && of != string(tree.Projects) {
-		if s.project, err = path.ParseBelow(tree.Projects, "project", of); err != nil {
+		if s.project, err = parseProject(of); err != nil {
 			return s, err
 		}
 	}
@@ -364,7 +364,7 @@ func (b *reporting) enter(s *series, all versions, name string, w window, n *big
 	plan, m := all.priced(b.v, name, w.revision, usageMonth(w.month, late))
 	r := row{asset: b.asset(s, m, w.month), correction: late != 0}
 	for i, value := range [...]string{
-		calendar.Format(w.month)[:7], b.day, string(s.projectPath), string(s.resourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
+		monthName(w.month), b.day, string(s.projectPath), string(s.resourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
 	} {
 		if slices.Contains(b.by, columns[i]) {
 			r.of[i] = value

@@ -10,7 +10,6 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -91,7 +90,7 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 
 func mayStop(_ kv.Reader, req *pb.StopUsageRequest) ([]command.Need, error) {
 	if req.Project != "" {
-		if _, err := path.ParseBelow(tree.Projects, "project", req.Project); err != nil {
+		if _, err := parseProject(req.Project); err != nil {
 			return nil, err
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -50,7 +49,7 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 	if s.start == 0 {
 		s.start = s.end
 	}
-	if s.project, err = path.ParseBelow(tree.Projects, "project", req.Project); err != nil {
+	if s.project, err = parseProject(req.Project); err != nil {
 		return s, err
 	}
 	if s.resource, err = parseResource(req.Resource); err != nil {

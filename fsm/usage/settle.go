@@ -32,12 +32,12 @@ const (
 )
 
 func maySettle(_ kv.Reader, req *pb.SettleUsageRequest) ([]command.Need, error) {
-	p, err := path.ParseBelow(tree.Projects, "project", req.Project)
+	p, err := parseProject(req.Project)
 	return []command.Need{{Operation: command.Admin, Path: p}}, err
 }
 
 func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageResponse, error) {
-	p, _ := path.ParseBelow(tree.Projects, "project", req.Project)
+	p, _ := parseProject(req.Project)
 	n := tree.Find(tx, p)
 	if n == nil {
 		return nil, command.NotFound(p)

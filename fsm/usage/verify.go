@@ -161,7 +161,7 @@ func (f *verifying) compareTotals() {
 			continue
 		}
 		if n := valueAt(f.totals, t.key); n.Cmp(t.atMonth(maxTime)) != 0 {
-			f.find("of %s, %s of %s has %s of %s in %s, and its records have %s", s.resourcePath, s.instance, s.projectPath, t.atMonth(maxTime), t.key.metric, calendar.Format(t.key.month)[:7], n)
+			f.find("of %s, %s of %s has %s of %s in %s, and its records have %s", s.resourcePath, s.instance, s.projectPath, t.atMonth(maxTime), t.key.metric, monthName(t.key.month), n)
 		}
 		delete(f.totals, t.key)
 	}
@@ -188,7 +188,7 @@ func (f *verifying) compareLines() {
 			}
 		}
 		if is.Cmp(want) != 0 {
-			f.find("the line of plan %s for %s in %s has %s, and its records have %s", l.key.plan, l.key.metric, calendar.Format(l.key.month)[:7], is, want)
+			f.find("the line of plan %s for %s in %s has %s, and its records have %s", l.key.plan, l.key.metric, monthName(l.key.month), is, want)
 		}
 		delete(f.lines, l.key)
 	}

@@ -17,7 +17,7 @@ import (
 var WriteOff = command.Since(3, command.Audited(command.Define(&Commands, "usage.write_off", mayWriteOff, writeOff), noteWriteOff))
 
 func mayWriteOff(_ kv.Reader, req *pb.WriteOffRequest) ([]command.Need, error) {
-	if _, err := path.ParseBelow(tree.Projects, "project", req.Project); err != nil {
+	if _, err := parseProject(req.Project); err != nil {
 		return nil, err
 	}
 	if req.MonthUnixNanos < 0 {
