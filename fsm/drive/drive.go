@@ -121,7 +121,8 @@ func globalsOf(r kv.Reader) globals {
 	return g
 }
 
-func checkBatch(what string, n int) error {
+// CheckBatch refuses a call with no items, or with more than MaxBatch.
+func CheckBatch(what string, n int) error {
 	if n < 1 || n > MaxBatch {
 		return fault.Invalid.New("%d %s: a call takes 1 to %d", n, what, MaxBatch)
 	}

@@ -16,7 +16,7 @@ import (
 var Op = command.Since(3, command.Define(&Commands, "drive.op", mayOp, op))
 
 func mayOp(_ kv.Reader, req *pb.DriveOpRequest) ([]command.Need, error) {
-	err := checkBatch("steps", len(req.Steps))
+	err := CheckBatch("steps", len(req.Steps))
 	for _, step := range req.Steps {
 		err = cmp.Or(err, checkStep(step))
 	}

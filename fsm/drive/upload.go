@@ -115,7 +115,7 @@ var (
 )
 
 func mayBegin(_ kv.Reader, req *pb.BeginUploadsRequest) ([]command.Need, error) {
-	if err := checkBatch("uploads", len(req.Uploads)); err != nil {
+	if err := CheckBatch("uploads", len(req.Uploads)); err != nil {
 		return nil, err
 	}
 	for _, u := range req.Uploads {
@@ -267,7 +267,7 @@ func (a *Access) ownUpload(id, instead string) (u Upload, to place, err error) {
 func (d *drive) relays(r kv.Reader) bool { return d.relay || d.confidentiality(r) == high }
 
 func mayAbandon(_ kv.Reader, req *pb.AbandonUploadsRequest) ([]command.Need, error) {
-	err := checkBatch("uploads", len(req.Ids))
+	err := CheckBatch("uploads", len(req.Ids))
 	for _, id := range req.Ids {
 		_, malformed := parseID("upload", id)
 		err = cmp.Or(err, malformed)

@@ -45,7 +45,7 @@ func downloadOf(c *drive.Content) stores.Download {
 
 // Sign signs a GET for each file.
 func (a *API) Sign(ctx context.Context, req *pb.SignDownloadRequest) (*pb.SignDownloadResponse, error) {
-	if err := checkBatch("files", len(req.Files)); err != nil {
+	if err := drive.CheckBatch("files", len(req.Files)); err != nil {
 		return nil, err
 	}
 	v, err := a.latest(ctx, call.Of(ctx).Caller)

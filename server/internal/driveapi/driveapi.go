@@ -129,13 +129,6 @@ func inParallel(tasks []func() error) error {
 	return group.Wait()
 }
 
-func checkBatch(what string, n int) error {
-	if n < 1 || n > drive.MaxBatch {
-		return fault.Invalid.New("%d %s: a call takes 1 to %d", n, what, drive.MaxBatch)
-	}
-	return nil
-}
-
 func transferOf(signed blob.Request) *pb.DriveTransfer {
 	t := &pb.DriveTransfer{Url: signed.URL, ExpiresUnixNanos: signed.Expires.UnixNano()}
 	for key := range signed.Header {

@@ -129,7 +129,7 @@ func isStored(ctx context.Context, tier *stores.Tier, u *drive.Upload) (bool, er
 
 // SignUpload signs a PUT for exactly the bytes of each part.
 func (a *API) SignUpload(ctx context.Context, req *pb.SignUploadRequest) (*pb.SignUploadResponse, error) {
-	if err := checkBatch("parts", len(req.Parts)); err != nil {
+	if err := drive.CheckBatch("parts", len(req.Parts)); err != nil {
 		return nil, err
 	}
 	v, err := a.latest(ctx, call.Of(ctx).Caller)
