@@ -72,6 +72,15 @@ func Services() (all []protoreflect.ServiceDescriptor) {
 	return all
 }
 
+// MessageType returns the generated type of a message of the API.
+func MessageType(m protoreflect.MessageDescriptor) protoreflect.MessageType {
+	t, err := protoregistry.GlobalTypes.FindMessageByName(m.FullName())
+	if err != nil {
+		panic(err) // it was generated with its descriptor
+	}
+	return t
+}
+
 // snakeCase turns "CreateAsset" into "create_asset".
 func snakeCase(name string) string {
 	var b strings.Builder

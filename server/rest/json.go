@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"acquired/proto/fault"
@@ -59,15 +58,6 @@ func elements(b []byte) (n int) {
 		}
 	}
 	return n
-}
-
-// typeOf gives the generated type of a message.
-func typeOf(m protoreflect.MessageDescriptor) protoreflect.MessageType {
-	t, err := protoregistry.GlobalTypes.FindMessageByName(m.FullName())
-	if err != nil {
-		panic(err) // it was generated with the service
-	}
-	return t
 }
 
 // flat says whether an address can carry the request: it has plain fields and lists of them.

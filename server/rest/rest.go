@@ -97,7 +97,7 @@ func (h *Handler) Add(name string, serve func(grpc.ServerStream) error) {
 		return
 	}
 	known, _ := api.Find(name)
-	c := &call{Call: known, method: m, path: pathOf(m), input: typeOf(m.Input()), output: typeOf(m.Output()), serve: serve}
+	c := &call{Call: known, method: m, path: pathOf(m), input: api.MessageType(m.Input()), output: api.MessageType(m.Output()), serve: serve}
 	c.get = known.Read && flat(m.Input()) && !secret(m.Input(), nil) && !secret(m.Output(), nil)
 	h.calls[c.path], h.named[name] = c, c
 }

@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	pb "acquired/proto/acquired/v1"
@@ -106,17 +105,9 @@ func newForm(name string, given url.Values) (*form, error) {
 	return f, nil
 }
 
-func newMessage(d protoreflect.MessageDescriptor) protoreflect.Message {
-	t, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
-	if err != nil {
-		panic(err) // the descriptors are those of the generated code
-	}
-	return t.New()
-}
-
 func (a *action) newRequest() protoreflect.Message {
 	method, _ := api.Method(a.call)
-	return newMessage(method.Input())
+	return api.MessageType(method.Input()).New()
 }
 
 // requestable reports whether the call can be stored until somebody approves it.
@@ -197,7 +188,7 @@ func (f *form) submit(v *visit) error {
 		return f.ask(v, req)
 	}
 	method, _ := api.Method(f.call)
-	res := newMessage(method.Output()).Interface()
+	res := api.MessageType(method.Output()).New().Interface()
 	if err := v.Invoke(v.once(), f.call, req, res); err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"acquired/client"
 	"acquired/proto/api"
@@ -68,14 +67,14 @@ func (v Verb) method() protoreflect.MethodDescriptor {
 
 // Command makes the command.
 func (v Verb) Command(g *Globals) *cobra.Command {
-	return v.With(g, newMessage(v.method().Input()).Interface())
+	return v.With(g, api.MessageType(v.method().Input()).New().Interface())
 }
 
 // With makes the command of a request of which a check, added with Check, can fill more. It
 // has --request-id if the call writes to the state, and --limit and --cursor if it lists.
 func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 	call, _ := api.Find(v.Method)
-	request, answer := filled.ProtoReflect(), newMessage(v.method().Output())
+	request, answer := filled.ProtoReflect(), api.MessageType(v.method().Output()).New()
 	writes := !call.Read && !call.Unhurried
 	once := RequestFlag{Alone: call.Alone}
 	var list ListFlags
@@ -240,14 +239,6 @@ func setField(message protoreflect.Message, field protoreflect.FieldDescriptor, 
 	}
 	message.Set(field, value)
 	return nil
-}
-
-func newMessage(of protoreflect.MessageDescriptor) protoreflect.Message {
-	found, err := protoregistry.GlobalTypes.FindMessageByName(of.FullName())
-	if err != nil {
-		panic(err)
-	}
-	return found.New()
 }
 
 // fieldOf gives the field with a name, or the time with it.
