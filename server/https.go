@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"acquired/server/internal/proxy"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/stores"
+	"acquired/server/pki"
 	"acquired/server/web"
 )
 
@@ -86,8 +86,7 @@ func (c *HTTPSConfig) site() (*url.URL, error) {
 
 func loopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
-	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return pki.IsLoopback(host)
 }
 
 func (c *HTTPSConfig) proxies() (*proxy.Trusted, error) {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 )
 
@@ -147,4 +148,10 @@ func (c *Credentials) call(protocol, nodeID string) *tls.Config {
 			return nil
 		},
 	}
+}
+
+// IsLoopback reports whether a host is localhost or a loopback address, for which TLS is optional.
+func IsLoopback(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.IsLoopback()
 }

@@ -225,7 +225,7 @@ func (c AgentConfig) https() (*server.HTTPSConfig, error) {
 // localConsole returns the URL of the console for browsers on the node's machine, if that is on.
 func (c httpsConfig) localConsole() string {
 	host, port, _ := net.SplitHostPort(c.Listen)
-	if !c.LocalConsole || c.URL != "" || len(c.TrustedProxies) > 0 || !isLoopback(host) {
+	if !c.LocalConsole || c.URL != "" || len(c.TrustedProxies) > 0 || !pki.IsLoopback(host) {
 		return ""
 	}
 	if host == "127.0.0.1" {

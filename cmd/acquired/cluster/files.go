@@ -40,7 +40,7 @@ func addressesOf(id, host string, port int) nodeAddresses {
 	at := func(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 	// Who is to log in from elsewhere has to say so in agent.yaml.
 	here := "127.0.0.1"
-	if isLoopback(host) {
+	if pki.IsLoopback(host) {
 		here = host
 	}
 	return nodeAddresses{id, at(host, port), at(host, port+1), at(host, port+2), at(here, port+3), at(here, port+4)}

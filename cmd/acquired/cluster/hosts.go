@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/server/pki"
 )
 
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9._-]{0,251}[A-Za-z0-9_])?\.?$`)
@@ -29,8 +30,8 @@ func parseHosts(list string) ([]string, error) {
 
 // checkReach refuses hosts of which some are on loopback and others are not.
 func checkReach(hosts []string) error {
-	here := slices.IndexFunc(hosts, isLoopback)
-	away := slices.IndexFunc(hosts, func(host string) bool { return !isLoopback(host) })
+	here := slices.IndexFunc(hosts, pki.IsLoopback)
+	away := slices.IndexFunc(hosts, func(host string) bool { return !pki.IsLoopback(host) })
 	if here >= 0 && away >= 0 {
 		return cli.Usage("--host: the node at %s cannot reach the one at %s, which is on loopback", hosts[away], hosts[here])
 	}
@@ -55,9 +56,4 @@ func parseHost(text string) (string, error) {
 		return "", cli.Usage("--host %q is not a name or an address; the port is for --base-port", text)
 	}
 	return "", cli.Usage("--host %q is not a name or an address", text)
-}
-
-func isLoopback(host string) bool {
-	address, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && address.IsLoopback()
 }

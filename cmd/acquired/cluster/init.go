@@ -141,7 +141,7 @@ type madeNode struct {
 // where says which machine the node is for, if it is not this one.
 func (n madeNode) where() string {
 	host, _, _ := net.SplitHostPort(n.Address)
-	if isLoopback(host) {
+	if pki.IsLoopback(host) {
 		return ""
 	}
 	return fmt.Sprintf("  # at %s, with a copy of %s", host, filepath.Dir(n.Config))

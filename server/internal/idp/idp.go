@@ -16,7 +16,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"time"
 
 	"acquired/proto/fault"
+	"acquired/server/pki"
 )
 
 // Timeout is how long a provider may take to answer while a user waits.
@@ -118,8 +118,7 @@ func checkHTTPS(address string) error {
 	if err != nil || u.Host == "" || u.User != nil {
 		return fault.Invalid.New("the URL of a provider must have a host, and no user name or password")
 	}
-	ip, _ := netip.ParseAddr(u.Hostname())
-	if u.Scheme != "https" && (u.Scheme != "http" || u.Hostname() != "localhost" && !ip.IsLoopback()) {
+	if u.Scheme != "https" && (u.Scheme != "http" || !pki.IsLoopback(u.Hostname())) {
 		return fault.Invalid.New("%s must be an https URL", fault.Quote(address))
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -22,6 +21,7 @@ import (
 	"acquired/proto/fault"
 	"acquired/server/internal/limit"
 	"acquired/server/internal/rpc"
+	"acquired/server/pki"
 	"acquired/server/token"
 )
 
@@ -78,10 +78,7 @@ func isRegistrable(address string, public bool) bool {
 	return u.Scheme == "https" && u.Hostname() != "" || isLoopback(u) || public && strings.Contains(u.Scheme, ".")
 }
 
-func isLoopback(u *url.URL) bool {
-	ip, err := netip.ParseAddr(u.Hostname())
-	return u.Scheme == "http" && (u.Hostname() == "localhost" || err == nil && ip.IsLoopback())
-}
+func isLoopback(u *url.URL) bool { return u.Scheme == "http" && pki.IsLoopback(u.Hostname()) }
 
 // isRegistered reports whether the address is one of the registered ones, byte for byte. Only the
 // port of a loopback address may differ.
