@@ -122,22 +122,6 @@ func (p *reservedPart) freed(tx *command.Tx, amount money.Amount) {
 	updateAllocationOf(tx, p.account)
 }
 
-// Resize brings the reservation as close to an amount as the funds allow, and returns what it holds.
-// It first releases what the funds no longer cover: holds on ended allocations and former payers,
-// and holds that count against an earlier month's budget or exceed a lowered one.
-func (res *Reservation) Resize(tx *command.Tx, f *Funds, amount money.Amount, description string) money.Amount {
-	accounts := f.accounts()
-	res.releaseWhere(tx, res.Held(), func(p *reservedPart) bool {
-		return !slices.Contains(accounts, p.account) || p.budget != f.budgetOf(p.account, tx.Time)
-	})
-	month, _ := calendar.Month(tx.Time)
-	used, _ := allSpent.Get(tx, spentKey{month, f.Of})
-	res.releaseWhere(tx, reduced(used.amount, f.payer.Most), func(p *reservedPart) bool { return p.budget.payer != "" })
-	res.Shrink(tx, reduced(res.Held(), amount))
-	res.Grow(tx, f, reduced(amount, res.Held()), description)
-	return res.Held()
-}
-
 // Capture pays an amount to the payee and releases the rest. It calls paid for each account. If a
 // payment is refused, the remaining holds stay, and the caller can capture the unpaid amount later.
 func (res *Reservation) Capture(tx *command.Tx, amount money.Amount, paid func(account path.Path, amount money.Amount)) error {
