@@ -11,6 +11,8 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/ledger"
+	"acquired/fsm/bucket"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -18,7 +20,7 @@ import (
 // Command is "claim".
 func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("claim", "Set quotas, and claim resources against them",
-		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g), putResourceCommand(g))
+		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g), putResourceCommand(g), limitCommand(g))
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	return noun
 }
@@ -61,6 +63,24 @@ func keepCommand(g *cli.Globals) *cobra.Command {
 func releaseCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ReleaseClaimsRequest{}
 	return withMore(release.With(g, req), "ID", maxIDs, func(ids []string) error { req.Ids = ids; return nil })
+}
+
+// limitCommand accepts sizes such as 1TiB for storage. Other resources need not count bytes.
+func limitCommand(g *cli.Globals) *cobra.Command {
+	cmd := limit.Command(g)
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) (err error) {
+		if !bucket.Resource.Covers(path.Path(args[1])) {
+			return nil
+		}
+		for _, name := range []string{"total", "each-project", "each-principal", "largest"} {
+			value := cmd.Flag(name).Value
+			if size, notSize := cli.ParseSize(name, value.String()); notSize == nil {
+				err = errors.Join(err, value.Set(cli.Number(size)))
+			}
+		}
+		return err
+	})
+	return cmd
 }
 
 func putResourceCommand(g *cli.Globals) *cobra.Command {

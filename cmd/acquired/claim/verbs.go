@@ -106,7 +106,7 @@ ports or addresses: each unit belongs to one claim at a time.`,
 	}
 )
 
-var verbs = []cli.Verb{{
+var limit = cli.Verb{
 	Method: pb.Claim_SetLimit_FullMethodName,
 	Use:    "limit PROJECT RESOURCE",
 	Short:  "Set a project's quotas for a resource",
@@ -126,7 +126,9 @@ Lowering a quota below current use keeps existing claims, and refuses new ones.`
 		"for=principal":  "set --total for this member only",
 	},
 	Hint: cli.HintVisible,
-}, {
+}
+
+var verbs = []cli.Verb{{
 	Method:  pb.Claim_Limits_FullMethodName,
 	Use:     "limits [PROJECT]",
 	Short:   "List the quotas of a project or resource, with current use",

@@ -1,0 +1,27 @@
+package claim
+
+import (
+	"testing"
+
+	"acquired/cmd/acquired/cli"
+)
+
+func TestOnlyStorageQuotasAcceptSizes(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ resource, flag, given, want string }{
+		{"/resource/storage", "total", "1TiB", "1099511627776"},
+		{"/resource/storage/hot", "largest", "1.5K", "1536"},
+		{"/resource/storage", "each-project", "1024", "1024"},
+		{"/resource/storage", "each-principal", "unlimited", "unlimited"},
+		{"/resource/ram", "total", "4G", "4G"}, // which the cluster refuses
+	} {
+		cmd := limitCommand(&cli.Globals{})
+		if err := cmd.Flags().Set(test.flag, test.given); err != nil {
+			t.Fatal(err)
+		}
+		err := cmd.PreRunE(cmd, []string{"/project/a", test.resource})
+		if got := cmd.Flag(test.flag).Value.String(); err != nil || got != test.want {
+			t.Errorf("%s --%s %s: got %q, %v, want %q", test.resource, test.flag, test.given, got, err, test.want)
+		}
+	}
+}
