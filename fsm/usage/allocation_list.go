@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -55,7 +56,11 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 		}
 		after, looked = a.id, looked+1
 		if reads.Reads(a.project) || isOpen(v, a.source) && readsSource(a.source.Path) {
-			res.Allocations = append(res.Allocations, a.describe(v, told, v.Time))
+			shown := a.describe(v, told, v.Time)
+			if shown.State == "active" && ledger.IsFrozen(v, a.account.Path) { // not in describe, whose result commands store
+				shown.State = "frozen"
+			}
+			res.Allocations = append(res.Allocations, shown)
 		}
 	}
 	switch {

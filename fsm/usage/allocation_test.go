@@ -213,6 +213,17 @@ func TestRemainderWaitsForAFrozenSource(t *testing.T) {
 	e.wantBalance(pool, "1000.00")
 }
 
+func TestFrozenAllocationIsListedAsFrozen(t *testing.T) {
+	t.Parallel()
+	e := centre(t)
+	e.grant(grantOf("10", "03-01", "04-01"))
+	account := e.allocations()[0].Account
+	fsmtest.Must(e.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: account, Frozen: new(true)})
+	e.wantAllocations("frozen 0.00 10.00")
+	fsmtest.Must(e.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: account, Frozen: new(false)})
+	e.wantAllocations("active 0.00 10.00")
+}
+
 func TestScopeOfAnAllocation(t *testing.T) {
 	t.Parallel()
 	e := centre(t)

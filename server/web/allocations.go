@@ -38,7 +38,7 @@ const (
 	chartedProjects = 10
 )
 
-// funding sums a project's active allocations in one asset. Asset is empty if it has none.
+// funding sums a project's active and frozen allocations in one asset. Asset is empty if it has none.
 type funding struct {
 	Project, Title, Manager, Asset string
 	// Granted includes what was carried over from earlier allocations.
@@ -94,7 +94,7 @@ func fundings(v *visit) ([]*funding, error) {
 		byProject[p.Path] = []*funding{{Project: p.Path, Title: p.Title, Manager: p.Manager}}
 	}
 	for _, a := range granted {
-		if a.State != "active" {
+		if a.State != "active" && a.State != "frozen" {
 			continue
 		}
 		known := byProject[a.Project]
