@@ -10,7 +10,6 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -91,7 +90,7 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 
 func mayStop(_ kv.Reader, req *pb.StopUsageRequest) ([]command.Need, error) {
 	if req.Project != "" {
-		if _, err := path.ParseBelow(tree.Projects, "project", req.Project); err != nil {
+		if _, err := parseProject(req.Project); err != nil {
 			return nil, err
 		}
 	}
@@ -112,7 +111,7 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	at := cmp.Or(req.AtUnixNanos, tx.Time)
 	at -= at % millisecond
 	switch {
-	case at >= tomorrow(tx.Time):
+	case at >= calendar.NextDay(tx.Time):
 		return nil, fault.Invalid.New("the stop at %s is after today (UTC)", calendar.Format(at))
 	case tx.Time >= recordKeptUntil(tx, resource.Born, at):
 		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", monthName(at))
@@ -177,6 +176,3 @@ func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at
 	}
 	return running, nil
 }
-
-// tomorrow returns the start of the next day. Records may end at any time before it.
-func tomorrow(now int64) int64 { return (now/calendar.Day + 1) * calendar.Day }
