@@ -578,7 +578,7 @@ func (c *caller) call(ctx context.Context, name string, m protoreflect.MethodDes
 	if err := stream.RecvMsg(response); err != nil {
 		return fault.FromGRPC(err)
 	}
-	if batch, ok := response.(*pb.BatchResponse); ok {
+	if batch, ok := response.(*pb.BatchResponse); ok && len(batch.Answers) > 0 {
 		if f := batch.Answers[0].Fault; f != nil {
 			return &fault.Fault{Kind: fault.Kind(f.Kind), Message: f.Message}
 		}

@@ -22,6 +22,9 @@ const snapshotChunk = 256 << 10
 func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.ServerStreamingServer[pb.SnapshotChunk]) error {
 	ctx := stream.Context()
 	if err := s.mayAdminister(ctx); err != nil {
+		if errors.Is(err, fault.Denied) {
+			err = fault.In("a backup requires Backup or Admin on /", err)
+		}
 		if _, refused := rpc.ReadLocal(ctx, s.node.rpc, system.BackUp, &pb.StatusRequest{}); refused != nil {
 			return err
 		}

@@ -101,8 +101,9 @@ func TestEveryCallIsGuarded(t *testing.T) {
 		handed := logs.handedOn(t, leader, follower)
 		for name, m := range methodsIn("acquired.v1") {
 			c, _ := api.Find(name)
-			if want := !c.Read && !c.Open && !m.IsStreamingClient(); handed[name] != want {
-				t.Errorf("%s went from a follower to the leader: %t, want %t", name, handed[name], want)
+			got := handed[name] || !c.Alone && handed[c.Command]
+			if want := !c.Read && !c.Open && !m.IsStreamingClient(); got != want {
+				t.Errorf("%s went from a follower to the leader: %t, want %t", name, got, want)
 			}
 		}
 	})
@@ -131,19 +132,19 @@ func withSecrets(of protoreflect.MessageDescriptor) []byte {
 	return b
 }
 
-// handedOn gives the methods that a node called of another for somebody else.
+// handedOn returns the methods and commands that one node forwarded to another.
 func (l *hostileLogs) handedOn(t *testing.T, to, from string) map[string]bool {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	methods := make(map[string]bool)
 	for line := range strings.Lines(l.json.String()) {
-		var record struct{ Self, Node, Method string }
+		var record struct{ Self, Node, Method, Command string }
 		if err := json.Unmarshal([]byte(line), &record); err != nil {
 			t.Fatal(err)
 		}
 		if record.Self == to && record.Node == from {
-			methods[record.Method] = true
+			methods[record.Method+record.Command] = true
 		}
 	}
 	return methods

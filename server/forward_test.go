@@ -30,7 +30,7 @@ func TestForwardedWritesShareBatches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var w ways
-		cluster := servertest.Start(t, servertest.Options{Configure: w.configure(nil)})
+		cluster := servertest.Start(t, servertest.Options{Configure: w.configure(withHTTP)})
 		operator := cluster.Operator()
 		seed(t, operator, "/account/a")
 		cluster.Principal("/user/teller", "/role/teller")
@@ -47,6 +47,7 @@ func TestForwardedWritesShareBatches(t *testing.T) {
 			id := fmt.Sprint("t", i)
 			return callers[i%2].Transfer(client.WithRequestID(t.Context(), id), onePayment(id))
 		}
+		credits(t, cluster.Dial(follower), client.Latest, "/account/a") // The follower catches up.
 
 		thaw := w.freeze(cluster, leader) // No time passes, so it stays the leader.
 		var sent sync.WaitGroup
@@ -81,10 +82,11 @@ func TestForwardedWritesShareBatches(t *testing.T) {
 func TestAnswerTooLargeForABatch(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := servertest.Start(t, limited(server.Limits{QueuedBytes: 2000}))
+		cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) { withHTTP(c); c.Limits.QueuedBytes = 2000 }})
 		operator := cluster.Operator()
 		seed(t, operator, "/account/a", "/account/empty")
 		leader, follower := leaderOf(t, operator), followerOf(t, cluster, operator)
+		credits(t, cluster.Dial(follower), client.Latest, "/account/a") // The follower learns the format.
 		req := onePayment("paid")
 		req.Chains = true
 		for i := range 30 {

@@ -64,7 +64,11 @@ func TestScripts(t *testing.T) {
 			env.Setenv("ACQUIRED_HOME", filepath.Join(env.WorkDir, "home"))
 			env.Setenv("ACQUIRED_CONTEXT", "")
 			env.Setenv("SSH_AUTH_SOCK", "")
-			env.Setenv("BASE_PORT", strconv.Itoa(clitest.FreePorts(t, 1)))
+			nodes := 1
+			if filepath.Base(env.WorkDir) == "script-bench" {
+				nodes = 3
+			}
+			env.Setenv("BASE_PORT", strconv.Itoa(clitest.FreePorts(t, nodes)))
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){

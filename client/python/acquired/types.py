@@ -476,7 +476,9 @@ class ProjectAllocation:
     id: str = ""
     project: str = ""
     state: str = ""
-    """"pending", "active", "ended" or "cancelled"."""
+    """"pending", "active", "ended" or "cancelled". List reports "frozen" for an active allocation whose
+    account is frozen.
+    """
     asset: str = ""
     granted: t.Optional[Decimal] = None
     used: t.Optional[Decimal] = None

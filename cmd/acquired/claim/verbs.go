@@ -119,7 +119,7 @@ Lowering a quota below current use keeps existing claims, and refuses new ones.`
 	Example: `  acquired claim limit /project/physics /resource/cores --total 64 --each-principal 16
   acquired claim limit /project/physics /resource/cores --for /user/u2 --total 32`,
 	Flags: map[string]string{
-		"total":          "maximum that the project may hold at one time",
+		"total":          "maximum that the project may hold at one time; for storage, a size such as 10TiB",
 		"each-project":   "default total for each subproject",
 		"each-principal": "maximum for each member",
 		"largest":        "maximum size of one claim",

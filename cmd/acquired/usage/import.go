@@ -61,6 +61,9 @@ error. The exit status is 1 if a line was refused, failed, or differs from the r
 	flags.BoolVar(&f.noConnector, "no-connector", false, "the Slurm connector does not report these jobs, so Submit and JobIDRaw may be missing")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "read the file and show its totals, but send nothing")
 	flags.BoolVar(&f.listAll, "list-all", false, "also list the lines that are part of another, such as job steps")
+	for _, name := range []string{"account", "map", "measure", "usage-factor"} {
+		flags.Lookup(name).DefValue = "" // or the help says (default [])
+	}
 	for _, name := range []string{"format", "resource", "plan"} {
 		cli.RequireFlag(cmd, name)
 	}

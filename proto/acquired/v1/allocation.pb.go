@@ -465,7 +465,8 @@ type ProjectAllocation struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Project string                 `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
-	// "pending", "active", "ended" or "cancelled".
+	// "pending", "active", "ended" or "cancelled". List reports "frozen" for an active allocation
+	// whose account is frozen.
 	State   string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	Asset   string `protobuf:"bytes,4,opt,name=asset,proto3" json:"asset,omitempty"`
 	Granted string `protobuf:"bytes,5,opt,name=granted,proto3" json:"granted,omitempty"`
