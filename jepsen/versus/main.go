@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -53,7 +54,7 @@ func main() {
 	flag.StringVar(&s.acquired, "acquired", "acquired", "the program of acquired")
 	flag.StringVar(&s.etcd, "etcd", "etcd", "the program of etcd")
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with the programs of PostgreSQL, or empty to leave it out")
-	flag.IntVar(&s.rounds, "rounds", 5, "how often to measure each")
+	flag.IntVar(&s.rounds, "rounds", 3, "how often to measure each")
 	flag.DurationVar(&s.duration, "duration", 4*time.Second, "how long to begin calls")
 	flag.IntVar(&s.basePort, "base-port", 7600, "first of 10 ports on loopback")
 	flag.StringVar(&s.to, "to", "", "also write the medians to tables in this folder")
@@ -95,44 +96,37 @@ type row struct {
 	callers int
 }
 
-// measure gives the rates of each peer in each round.
+// measure gives the rates of each peer in each round. The rates that are compared are taken one
+// right after the other, each from a new cluster.
 func measure(ctx context.Context, s settings) (map[row][][]float64, error) {
 	rates := make(map[row][][]float64)
 	for range s.rounds {
-		for at, p := range peers {
-			if err := measurePeer(ctx, s, p.start, func(r row, rate float64) {
+		for _, work := range works {
+			for _, callers := range s.callers {
+				r := row{work, callers}
 				if rates[r] == nil {
 					rates[r] = make([][]float64, len(peers))
 				}
-				rates[r][at] = append(rates[r][at], rate)
-			}); err != nil {
-				return nil, fmt.Errorf("%s: %w", p.name, err)
+				for at, p := range peers {
+					rate, err := measurePeer(ctx, s, p.start, r)
+					if err != nil {
+						return nil, fmt.Errorf("%s: %s with %d callers: %w", p.name, work, callers, err)
+					}
+					rates[r][at] = append(rates[r][at], rate)
+				}
 			}
 		}
 	}
 	return rates, nil
 }
 
-func measurePeer(ctx context.Context, s settings, start func(context.Context, settings) (peer, error), add func(row, float64)) (err error) {
+func measurePeer(ctx context.Context, s settings, start func(context.Context, settings) (peer, error), r row) (float64, error) {
 	p, err := start(ctx, s)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	defer func() {
-		if stopped := p.stop(); err == nil {
-			err = stopped
-		}
-	}()
-	for _, work := range works {
-		for _, callers := range s.callers {
-			rate, err := p.rate(ctx, work, callers, s.duration)
-			if err != nil {
-				return fmt.Errorf("%s with %d callers: %w", work, callers, err)
-			}
-			add(row{work, callers}, rate)
-		}
-	}
-	return nil
+	rate, err := p.rate(ctx, r.work, r.callers, s.duration)
+	return rate, errors.Join(err, p.stop())
 }
 
 // show prints the medians, and acquired's as multiples of etcd's.

@@ -22,9 +22,9 @@ const (
 	entriesInFlight = 3
 )
 
-// batcher puts the commands that are waiting into one log entry. It has no
-// timer: a command that comes alone goes at once, and under load commands wait
-// for a place in flight, which fills entries.
+// batcher puts the commands that are waiting into one log entry, or on a follower into one call
+// to the leader. It has no timer: a command that comes alone goes at once, and under load commands
+// wait for a place in flight, which fills entries.
 type batcher struct {
 	// send makes the cluster apply an entry.
 	send     func(*statev1.Entry) ([]fsm.Result, error)
