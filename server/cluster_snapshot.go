@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 
 	"google.golang.org/grpc"
 
@@ -11,6 +12,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/engine"
+	"acquired/server/internal/call"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 	"acquired/server/seal"
@@ -37,6 +39,7 @@ func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.Ser
 		return err
 	}
 	defer state.Close()
+	s.node.log.LogAttrs(ctx, slog.LevelInfo, "sending a backup", slog.String("caller", string(call.Of(ctx).Caller.Principal)), slog.String("source", call.Source(ctx)))
 	buffer := make([]byte, snapshotChunk)
 	for {
 		read, err := io.ReadFull(state, buffer)

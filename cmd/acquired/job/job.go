@@ -138,7 +138,7 @@ var verbs = []cli.Verb{{
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Job_SetShare_FullMethodName,
-	Use:     "set-share PROJECT --weight",
+	Use:     "set-share PROJECT --weight N",
 	Short:   "Set the fair-share weight of a project in all queues",
 	Says:    "Updated the fair share of {project}[ to weight {weight}]",
 	Long:    "set-share gives a project its own share. While both have jobs waiting, a project with weight 3 gets\nthree times as much as one with weight 1.",
