@@ -3,6 +3,7 @@ package server_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -131,6 +132,44 @@ func TestLeaderChecksForwardedCommands(t *testing.T) {
 			if !errors.Is(fault.FromGRPC(err), test.want) {
 				t.Errorf("%s: got %v, want %s", name, err, test.want)
 			}
+		}
+	})
+}
+
+// TestForwardedWritesWithoutAMajority: a follower that is left alone returns the writes that it has
+// sent, and those that wait behind them, before their deadline or the connection's keepalive.
+func TestForwardedWritesWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var w ways
+		cluster := servertest.Start(t, servertest.Options{Configure: w.configure(nil)})
+		operator := cluster.Operator()
+		seed(t, operator, "/account/a")
+		leader, follower := leaderOf(t, operator), followerOf(t, cluster, operator)
+		credits(t, cluster.Dial(follower), client.Latest, "/account/a") // The follower catches up.
+		h := &held{client: pb.NewLedgerClient(cluster.Dial(follower).Node(servertest.Address(follower)))}
+		for _, id := range cluster.IDs() {
+			if id != leader && id != follower {
+				cluster.Cut(id)
+			}
+		}
+		defer w.freeze(cluster, leader)()
+		begin := time.Now()
+		for range inFlight + 1 {
+			h.pay(t.Context())
+		}
+		for i, c := range h.calls {
+			<-c.done
+			want := fault.Unknown
+			if i == inFlight {
+				want = fault.Definite
+			}
+			if fault.OutcomeOf(c.err) != want || !strings.Contains(fmt.Sprint(c.err), "no leader now") {
+				t.Errorf("write %d: got %v (%s), want that there is no leader, and the outcome %s", i, c.err, fault.OutcomeOf(c.err), want)
+			}
+		}
+		if took := time.Since(begin); took > 9*time.Second {
+			t.Errorf("the writes returned after %s of virtual time", took)
 		}
 	})
 }

@@ -96,7 +96,7 @@ Otherwise bench fails and prints no results.`,
 	cmd.Flags().IntVar(&f.basePort, "base-port", 7500, "with --nodes: first port of the first node")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records or workers")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.client, Allowed: []string{"go", "grpc"}}, "client", "how calls are sent: go or grpc")
-	cmd.Flags().Var(&cli.Choice[string]{Value: &f.kill, Allowed: []string{"leader", "follower"}}, "kill", "with --nodes 3 or 5: kill the leader or a follower after a quarter of the run; CPU and memory are then those of the other nodes")
+	cmd.Flags().Var(&cli.Choice[string]{Value: &f.kill, Allowed: []string{"leader", "follower"}}, "kill", "with --nodes 3 or 5 and --client go: kill the leader or a follower after a quarter of the run; CPU and memory are then those of the other nodes")
 	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: transfers per call")
 	cmd.Flags().IntVar(&f.workers, "workers", f.workers, "with --workload workers: number of workers")
 	cmd.Flags().IntVar(&f.stored, "stored", 0, "number of transfers to store before measuring")
@@ -231,7 +231,7 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 		return r, err
 	}
 	r.Takes = float64(b.crew.takes.Load()) / float64(r.Calls)
-	r.Accounts, r.Killed = b.folder, f.kill
+	r.Accounts, r.Killed, r.Nodes = b.folder, f.kill, max(r.Nodes, f.nodes)
 	if err := errors.Join(b.crew.failure(), down.end(ctx, b.client)); err != nil {
 		return r, err
 	}
@@ -247,7 +247,7 @@ type result struct {
 	Callers  int    `json:"callers"`
 	// Stored is how many transfers --stored made before.
 	Stored int `json:"stored"`
-	// Killed is the role of the node that --kill killed, which Nodes does not count.
+	// Killed is the role of the node that --kill killed.
 	Killed string `json:"killed,omitempty"`
 	// Rate is how many calls were due in a second; 0 is as many as the callers could make.
 	Rate float64 `json:"rate"`
@@ -303,7 +303,7 @@ func (r result) Table(w io.Writer) {
 	cli.Row(w, "callers", fmt.Sprint(r.Callers))
 	cli.Row(w, "nodes", fmt.Sprint(r.Nodes))
 	if r.Killed != "" {
-		cli.Row(w, "killed", "one more, the "+r.Killed)
+		cli.Row(w, "killed", "the "+r.Killed)
 	}
 	if r.Stored > 0 {
 		cli.Row(w, "stored", fmt.Sprintf("%d transfers before", r.Stored))

@@ -72,11 +72,25 @@ func allocations() Workload {
 
 // allocationModel has no clock, so it cannot know which allocations have ended. It knows where all
 // money must be in total.
-type allocationModel struct{ deposited, granted, charged int }
+type allocationModel struct {
+	deposited, granted, charged int
+	// restored is set from a restore until the next write. A restore keeps the cluster's time, and
+	// allocations that have ended since the backup return their money only with the next log entry.
+	restored bool
+}
 
 func (m *allocationModel) Clone() history.Model { return new(*m) }
 
+func (m *allocationModel) Restore(backup history.Model) history.Model {
+	restored := *backup.(*allocationModel)
+	restored.restored = true
+	return &restored
+}
+
 func (m *allocationModel) Step(op *history.Op) error {
+	if op.Write() {
+		m.restored = false
+	}
 	switch req := op.Request.(type) {
 	case *pb.TransferRequest:
 		m.deposited += number(req.Transfers[0].Amount)
@@ -104,7 +118,7 @@ func (m *allocationModel) Step(op *history.Op) error {
 	case *pb.ListAllocationsRequest:
 		var granted, used, stranded int
 		for _, a := range response[pb.ListAllocationsResponse](op).GetAllocations() {
-			if granted, used = granted+number(a.Granted), used+number(a.Used); a.State == "ended" && a.AtEnd == "return" {
+			if granted, used = granted+number(a.Granted), used+number(a.Used); a.State == "ended" && a.AtEnd == "return" && !m.restored {
 				stranded += number(a.Left)
 			}
 		}

@@ -103,16 +103,26 @@ func (s *Store) checkForwarded(c *statev1.Command) error {
 	return call.CheckRequestID(c.RequestId)
 }
 
+// leaderlessElections is how many election timeouts a call outlasts its leader if there is no other.
+const leaderlessElections = 4
+
 // CallLeader makes a gRPC call to the leader, and returns its error as a fault. It cancels the call
-// soon after another node leads, since a leader that hangs would keep it until its deadline. One
-// that hands over has a heartbeat to answer.
+// soon after another node leads, or when none has for a few elections, since a leader that hangs would
+// keep it until its deadline. One that hands over has a heartbeat to answer.
 func (s *Store) CallLeader(ctx context.Context, leader string, do func(context.Context) error) error {
-	calling, cancel := context.WithCancel(ctx)
-	defer cancel()
+	calling, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	heartbeat := s.config.Timing.Heartbeat
 	late := time.AfterFunc(heartbeat, func() {
-		defer cancel()
-		for current := s.LeaderID(); current == leader || current == ""; current = s.LeaderID() {
+		for led := time.Now(); ; {
+			switch current := s.LeaderID(); {
+			case current == leader:
+				led = time.Now()
+			case current != "":
+				cancel(errors.New("another node leads now"))
+			case time.Since(led) > leaderlessElections*s.config.Timing.Election:
+				cancel(errors.New("the cluster has no leader now"))
+			}
 			select {
 			case <-time.After(heartbeat / 10):
 			case <-calling.Done():
@@ -123,7 +133,7 @@ func (s *Store) CallLeader(ctx context.Context, leader string, do func(context.C
 	defer late.Stop()
 	err := fault.FromGRPC(do(calling))
 	if errors.Is(err, fault.Unavailable) && calling.Err() != nil && ctx.Err() == nil {
-		return fault.Unserved(fault.Unknown, "the leader %s did not answer, and another node leads now", leader)
+		return fault.Unserved(fault.Unknown, "the leader %s did not answer, and %v", leader, context.Cause(calling))
 	}
 	return err
 }
