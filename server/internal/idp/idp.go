@@ -16,6 +16,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
@@ -23,7 +24,6 @@ import (
 	"time"
 
 	"acquired/proto/fault"
-	"acquired/server/pki"
 )
 
 // Timeout is how long a provider may take to answer while a user waits.
@@ -118,7 +118,8 @@ func checkHTTPS(address string) error {
 	if err != nil || u.Host == "" || u.User != nil {
 		return fault.Invalid.New("the URL of a provider must have a host, and no user name or password")
 	}
-	if u.Scheme != "https" && (u.Scheme != "http" || !pki.IsLoopback(u.Hostname())) {
+	ip, _ := netip.ParseAddr(u.Hostname())
+	if u.Scheme != "https" && (u.Scheme != "http" || u.Hostname() != "localhost" && !ip.IsLoopback()) {
 		return fault.Invalid.New("%s must be an https URL", fault.Quote(address))
 	}
 	return nil
