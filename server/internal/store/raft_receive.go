@@ -40,6 +40,8 @@ func (r *receiver) handleHeartbeat(rpc raft.RPC) {
 	select {
 	case r.requests <- rpc:
 		return
+	case <-r.closed:
+		return
 	case <-busy.C:
 	}
 	term := rpc.Command.(*raft.AppendEntriesRequest).Term
