@@ -17,7 +17,7 @@ type etcd struct {
 	clients []*clientv3.Client
 }
 
-// etcdClients gives etcd as many connections as "acquired bench --client grpc" opens.
+// etcdClients is chosen to match the nine connections of "acquired bench --client grpc".
 const etcdClients = 3
 
 func startEtcd(ctx context.Context, s settings) (peer, error) {

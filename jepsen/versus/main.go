@@ -96,8 +96,8 @@ type row struct {
 	callers int
 }
 
-// measure gives the rates of each peer in each round. The rates that are compared are taken one
-// right after the other, each from a new cluster.
+// measure returns each peer's rate in each round. It measures the peers of a row back to back, each
+// on a new cluster.
 func measure(ctx context.Context, s settings) (map[row][][]float64, error) {
 	rates := make(map[row][][]float64)
 	for range s.rounds {

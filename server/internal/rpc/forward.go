@@ -37,7 +37,8 @@ func (s *Server) forward(ctx context.Context, name string, req proto.Message) (a
 			return nil, result.Err
 		}
 		res, err := s.forwardWhole(ctx, call.Of(ctx), name, req)
-		if errors.Is(err, fault.Unavailable) { // Whatever became of this attempt, the first one counts.
+		// These two come before the stored answer is read, and say nothing about the first attempt.
+		if errors.Is(err, fault.Unavailable) || errors.Is(err, fault.Unauthenticated) {
 			return nil, result.Err
 		}
 		return res, err

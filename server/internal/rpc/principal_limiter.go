@@ -10,8 +10,9 @@ import (
 )
 
 // principalLimiter limits each principal's concurrent calls and streams, so that one cannot starve
-// the others. Forwarded calls count towards their original caller. The last slots are reserved for
-// operators, who are needed most when a node is full.
+// the others. A call that is forwarded whole counts towards its original caller on the leader too; a
+// write in a follower's batch counts only on the follower. The last slots are reserved for operators,
+// who are needed most when a node is full.
 type principalLimiter struct {
 	each, notOperators int
 
