@@ -4311,12 +4311,15 @@ class LedgerService(Service):
         cursor: str = "",
         limit: int = 0,
         all: bool = False,
+        newest_first: bool = False,
+        follow: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.AuditResponse:
         """Audit returns the audit log, including refused commands. Requires Read on the account, by default
         /account. Asking about your own commands, or with "all", requires no permission.
 
-        account: Only commands that changed this account, or moved or tried to move its money.
+        account: Only commands that changed this account, or moved or tried to move its money. With "all",
+        the lines that concern this path, also under its former names.
 
         principal: Only this principal's commands.
 
@@ -4325,6 +4328,10 @@ class LedgerService(Service):
         all: Include changes to permissions: clauses, roles, principals, issuers and keys. Account may then
         be any path that the caller may Read. Without an account, anyone may call, and gets the lines that
         they may see.
+
+        newest_first: Start with the newest line. The cursor then leads to older ones.
+
+        follow: Set resume_cursor in the response. It excludes newest_first and until_unix_nanos.
         """
         return self._call(m.AuditResponse, "ledger/audit", {
             "account": account,
@@ -4334,6 +4341,8 @@ class LedgerService(Service):
             "cursor": cursor,
             "limit": limit,
             "all": all,
+            "newest_first": newest_first,
+            "follow": follow,
         }, timeout)
 
     def iter_audit(
@@ -4345,11 +4354,14 @@ class LedgerService(Service):
         until_unix_nanos: int = 0,
         limit: int = 0,
         all: bool = False,
+        newest_first: bool = False,
+        follow: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.AuditLine]:
         """Yields the lines of all pages of audit().
 
-        account: Only commands that changed this account, or moved or tried to move its money.
+        account: Only commands that changed this account, or moved or tried to move its money. With "all",
+        the lines that concern this path, also under its former names.
 
         principal: Only this principal's commands.
 
@@ -4358,6 +4370,10 @@ class LedgerService(Service):
         all: Include changes to permissions: clauses, roles, principals, issuers and keys. Account may then
         be any path that the caller may Read. Without an account, anyone may call, and gets the lines that
         they may see.
+
+        newest_first: Start with the newest line. The cursor then leads to older ones.
+
+        follow: Set resume_cursor in the response. It excludes newest_first and until_unix_nanos.
         """
         return self._pages(m.AuditLine, "lines", "ledger/audit", {
             "account": account,
@@ -4366,6 +4382,8 @@ class LedgerService(Service):
             "until_unix_nanos": until_unix_nanos,
             "limit": limit,
             "all": all,
+            "newest_first": newest_first,
+            "follow": follow,
         }, timeout)
 
     def export_audit(

@@ -4210,7 +4210,9 @@ class JournalEntry:
 @dc.dataclass
 class AuditRequest:
     account: str = ""
-    """Only commands that changed this account, or moved or tried to move its money."""
+    """Only commands that changed this account, or moved or tried to move its money. With "all", the lines
+    that concern this path, also under its former names.
+    """
     principal: str = ""
     """Only this principal's commands."""
     from_unix_nanos: int = 0
@@ -4223,6 +4225,10 @@ class AuditRequest:
     path that the caller may Read. Without an account, anyone may call, and gets the lines that they may
     see.
     """
+    newest_first: bool = False
+    """Start with the newest line. The cursor then leads to older ones."""
+    follow: bool = False
+    """Set resume_cursor in the response. It excludes newest_first and until_unix_nanos."""
 
 
 @dc.dataclass
@@ -4231,6 +4237,8 @@ class AuditResponse:
     cursor: str = ""
     archived_until_unix_nanos: int = 0
     """Set if the request reaches back to lines that were archived: the time of the newest of those."""
+    resume_cursor: str = ""
+    """With follow: the cursor for the lines after these, including those that are not written yet."""
 
 
 @dc.dataclass
@@ -4249,12 +4257,10 @@ class AuditLine:
     command: str = ""
     """The command: "ledger.op"."""
     what: str = ""
-    """A summary of at most 256 bytes. For several steps or transfers, shown only in a full line or to the
-    principal.
-    """
+    """A summary. For several steps or transfers, shown only in a full line or to the principal."""
     details: str = ""
-    """The request in at most 512 bytes: "ID: FIELD VALUE, FIELD VALUE" for each step or transfer that fits,
-    with the length of each list. Only in a full line.
+    """The request, which is only in a full line, and then a sentence for each change. For money it has "ID:
+    FIELD VALUE, FIELD VALUE" for the steps or transfers that fit in 512 bytes: the journal has all.
     """
     accounts: t.List[str] = dc.field(default_factory=builtins.list)
     """The accounts that it names, apart from those of its entries; at most 64. For a refusal, those of the
@@ -4268,6 +4274,35 @@ class AuditLine:
     entries_hash: str = ""
     hash: str = ""
     """The SHA-256 of this line and the hash of the line before."""
+    changes: t.List[AuditChange] = dc.field(default_factory=builtins.list)
+    """What the command changed, as far as the caller may see it. Recorded from format 4."""
+    part: int = 0
+    """A command with many changes continues in further lines, which are numbered from 1."""
+
+
+@dc.dataclass
+class AuditChange:
+    """AuditChange says how a command changed one object."""
+    path: str = ""
+    """The node that the object belongs to, under its name at the time. Settings of the cluster have "/"."""
+    kind: str = ""
+    """The type of the object, such as "role", "clause", "plan" or "quota"."""
+    name: str = ""
+    """Distinguishes the node's objects of one kind."""
+    action: str = ""
+    """"add", "change", "rename" or "remove"."""
+    fields: t.List[AuditField] = dc.field(default_factory=builtins.list)
+    """The fields that differ."""
+    related: t.List[str] = dc.field(default_factory=builtins.list)
+    """Other nodes that the object names, such as the roles of a clause."""
+
+
+@dc.dataclass
+class AuditField:
+    """AuditField is a value before and after a change. Empty means unset."""
+    name: str = ""
+    before: str = ""
+    after: str = ""
 
 
 @dc.dataclass
@@ -4276,6 +4311,20 @@ class ExportedAuditLine:
     line: t.Optional[AuditLine] = None
     principal_id: int = 0
     """Distinguishes principals that had the same path."""
+    account_ids: t.List[int] = dc.field(default_factory=builtins.list)
+    """The same for the line's accounts, if they were recorded."""
+    changes: t.List[ExportedAuditChange] = dc.field(default_factory=builtins.list)
+    """One for each of the line's changes."""
+
+
+@dc.dataclass
+class ExportedAuditChange:
+    """ExportedAuditChange has what the hash of a line covers beyond an AuditChange."""
+    path_id: int = 0
+    """Distinguish nodes that had the same path."""
+    related_ids: t.List[int] = dc.field(default_factory=builtins.list)
+    audience: int = 0
+    """Who may see the change."""
 
 
 @dc.dataclass

@@ -531,7 +531,8 @@ func (x *JournalEntry) GetCreditGone() bool {
 
 type AuditRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only commands that changed this account, or moved or tried to move its money.
+	// Only commands that changed this account, or moved or tried to move its money. With "all", the
+	// lines that concern this path, also under its former names.
 	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	// Only this principal's commands.
 	Principal      string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -543,7 +544,11 @@ type AuditRequest struct {
 	// Include changes to permissions: clauses, roles, principals, issuers and keys. Account may then
 	// be any path that the caller may Read. Without an account, anyone may call, and gets the lines
 	// that they may see.
-	All           bool `protobuf:"varint,7,opt,name=all,proto3" json:"all,omitempty"`
+	All bool `protobuf:"varint,7,opt,name=all,proto3" json:"all,omitempty"`
+	// Start with the newest line. The cursor then leads to older ones.
+	NewestFirst bool `protobuf:"varint,8,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
+	// Set resume_cursor in the response. It excludes newest_first and until_unix_nanos.
+	Follow        bool `protobuf:"varint,9,opt,name=follow,proto3" json:"follow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -627,14 +632,30 @@ func (x *AuditRequest) GetAll() bool {
 	return false
 }
 
+func (x *AuditRequest) GetNewestFirst() bool {
+	if x != nil {
+		return x.NewestFirst
+	}
+	return false
+}
+
+func (x *AuditRequest) GetFollow() bool {
+	if x != nil {
+		return x.Follow
+	}
+	return false
+}
+
 type AuditResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Lines  []*AuditLine           `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"`
 	Cursor string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Set if the request reaches back to lines that were archived: the time of the newest of those.
 	ArchivedUntilUnixNanos int64 `protobuf:"varint,3,opt,name=archived_until_unix_nanos,json=archivedUntilUnixNanos,proto3" json:"archived_until_unix_nanos,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// With follow: the cursor for the lines after these, including those that are not written yet.
+	ResumeCursor  string `protobuf:"bytes,4,opt,name=resume_cursor,json=resumeCursor,proto3" json:"resume_cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AuditResponse) Reset() {
@@ -688,6 +709,13 @@ func (x *AuditResponse) GetArchivedUntilUnixNanos() int64 {
 	return 0
 }
 
+func (x *AuditResponse) GetResumeCursor() string {
+	if x != nil {
+		return x.ResumeCursor
+	}
+	return ""
+}
+
 // AuditLine records one command. A caller sees the full line with Read on /account and on every
 // account involved. A caller that ran the command, or may Read one of its accounts, sees who ran
 // which command and when. Malformed commands never reach the log, and have no line.
@@ -702,11 +730,10 @@ type AuditLine struct {
 	RequestId string   `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The command: "ledger.op".
 	Command string `protobuf:"bytes,7,opt,name=command,proto3" json:"command,omitempty"`
-	// A summary of at most 256 bytes. For several steps or transfers, shown only in a full line or to
-	// the principal.
+	// A summary. For several steps or transfers, shown only in a full line or to the principal.
 	What string `protobuf:"bytes,8,opt,name=what,proto3" json:"what,omitempty"`
-	// The request in at most 512 bytes: "ID: FIELD VALUE, FIELD VALUE" for each step or transfer that
-	// fits, with the length of each list. Only in a full line.
+	// The request, which is only in a full line, and then a sentence for each change. For money it has
+	// "ID: FIELD VALUE, FIELD VALUE" for the steps or transfers that fit in 512 bytes: the journal has all.
 	Details string `protobuf:"bytes,14,opt,name=details,proto3" json:"details,omitempty"`
 	// The accounts that it names, apart from those of its entries; at most 64. For a refusal, those
 	// of the refused step and the first 16 steps. Only in a full line.
@@ -719,7 +746,11 @@ type AuditLine struct {
 	Entries     uint32 `protobuf:"varint,11,opt,name=entries,proto3" json:"entries,omitempty"`
 	EntriesHash string `protobuf:"bytes,12,opt,name=entries_hash,json=entriesHash,proto3" json:"entries_hash,omitempty"`
 	// The SHA-256 of this line and the hash of the line before.
-	Hash          string `protobuf:"bytes,13,opt,name=hash,proto3" json:"hash,omitempty"`
+	Hash string `protobuf:"bytes,13,opt,name=hash,proto3" json:"hash,omitempty"`
+	// What the command changed, as far as the caller may see it. Recorded from format 4.
+	Changes []*AuditChange `protobuf:"bytes,16,rep,name=changes,proto3" json:"changes,omitempty"`
+	// A command with many changes continues in further lines, which are numbered from 1.
+	Part          uint32 `protobuf:"varint,17,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -859,19 +890,189 @@ func (x *AuditLine) GetHash() string {
 	return ""
 }
 
+func (x *AuditLine) GetChanges() []*AuditChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *AuditLine) GetPart() uint32 {
+	if x != nil {
+		return x.Part
+	}
+	return 0
+}
+
+// AuditChange says how a command changed one object.
+type AuditChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node that the object belongs to, under its name at the time. Settings of the cluster have "/".
+	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// The type of the object, such as "role", "clause", "plan" or "quota".
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Distinguishes the node's objects of one kind.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// "add", "change", "rename" or "remove".
+	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
+	// The fields that differ.
+	Fields []*AuditField `protobuf:"bytes,5,rep,name=fields,proto3" json:"fields,omitempty"`
+	// Other nodes that the object names, such as the roles of a clause.
+	Related       []string `protobuf:"bytes,6,rep,name=related,proto3" json:"related,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditChange) Reset() {
+	*x = AuditChange{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditChange) ProtoMessage() {}
+
+func (x *AuditChange) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditChange.ProtoReflect.Descriptor instead.
+func (*AuditChange) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AuditChange) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *AuditChange) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AuditChange) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AuditChange) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *AuditChange) GetFields() []*AuditField {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+func (x *AuditChange) GetRelated() []string {
+	if x != nil {
+		return x.Related
+	}
+	return nil
+}
+
+// AuditField is a value before and after a change. Empty means unset.
+type AuditField struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Before        string                 `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditField) Reset() {
+	*x = AuditField{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditField) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditField) ProtoMessage() {}
+
+func (x *AuditField) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditField.ProtoReflect.Descriptor instead.
+func (*AuditField) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *AuditField) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AuditField) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *AuditField) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
 // ExportedAuditLine has all that the hash of a line covers.
 type ExportedAuditLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Line  *AuditLine             `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	// Distinguishes principals that had the same path.
-	PrincipalId   uint64 `protobuf:"varint,2,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	PrincipalId uint64 `protobuf:"varint,2,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// The same for the line's accounts, if they were recorded.
+	AccountIds []uint64 `protobuf:"varint,3,rep,packed,name=account_ids,json=accountIds,proto3" json:"account_ids,omitempty"`
+	// One for each of the line's changes.
+	Changes       []*ExportedAuditChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExportedAuditLine) Reset() {
 	*x = ExportedAuditLine{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +1084,7 @@ func (x *ExportedAuditLine) String() string {
 func (*ExportedAuditLine) ProtoMessage() {}
 
 func (x *ExportedAuditLine) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +1097,7 @@ func (x *ExportedAuditLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedAuditLine.ProtoReflect.Descriptor instead.
 func (*ExportedAuditLine) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ExportedAuditLine) GetLine() *AuditLine {
@@ -909,6 +1110,83 @@ func (x *ExportedAuditLine) GetLine() *AuditLine {
 func (x *ExportedAuditLine) GetPrincipalId() uint64 {
 	if x != nil {
 		return x.PrincipalId
+	}
+	return 0
+}
+
+func (x *ExportedAuditLine) GetAccountIds() []uint64 {
+	if x != nil {
+		return x.AccountIds
+	}
+	return nil
+}
+
+func (x *ExportedAuditLine) GetChanges() []*ExportedAuditChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// ExportedAuditChange has what the hash of a line covers beyond an AuditChange.
+type ExportedAuditChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Distinguish nodes that had the same path.
+	PathId     uint64   `protobuf:"varint,1,opt,name=path_id,json=pathId,proto3" json:"path_id,omitempty"`
+	RelatedIds []uint64 `protobuf:"varint,2,rep,packed,name=related_ids,json=relatedIds,proto3" json:"related_ids,omitempty"`
+	// Who may see the change.
+	Audience      uint32 `protobuf:"varint,3,opt,name=audience,proto3" json:"audience,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedAuditChange) Reset() {
+	*x = ExportedAuditChange{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedAuditChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedAuditChange) ProtoMessage() {}
+
+func (x *ExportedAuditChange) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedAuditChange.ProtoReflect.Descriptor instead.
+func (*ExportedAuditChange) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ExportedAuditChange) GetPathId() uint64 {
+	if x != nil {
+		return x.PathId
+	}
+	return 0
+}
+
+func (x *ExportedAuditChange) GetRelatedIds() []uint64 {
+	if x != nil {
+		return x.RelatedIds
+	}
+	return nil
+}
+
+func (x *ExportedAuditChange) GetAudience() uint32 {
+	if x != nil {
+		return x.Audience
 	}
 	return 0
 }
@@ -926,7 +1204,7 @@ type AuditPosition struct {
 
 func (x *AuditPosition) Reset() {
 	*x = AuditPosition{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1216,7 @@ func (x *AuditPosition) String() string {
 func (*AuditPosition) ProtoMessage() {}
 
 func (x *AuditPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1229,7 @@ func (x *AuditPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditPosition.ProtoReflect.Descriptor instead.
 func (*AuditPosition) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AuditPosition) GetLines() uint64 {
@@ -978,7 +1256,7 @@ type ExportAuditRequest struct {
 
 func (x *ExportAuditRequest) Reset() {
 	*x = ExportAuditRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -990,7 +1268,7 @@ func (x *ExportAuditRequest) String() string {
 func (*ExportAuditRequest) ProtoMessage() {}
 
 func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1003,7 +1281,7 @@ func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAuditRequest.ProtoReflect.Descriptor instead.
 func (*ExportAuditRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportAuditRequest) GetUntilUnixNanos() int64 {
@@ -1027,7 +1305,7 @@ type ExportAuditResponse struct {
 
 func (x *ExportAuditResponse) Reset() {
 	*x = ExportAuditResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1317,7 @@ func (x *ExportAuditResponse) String() string {
 func (*ExportAuditResponse) ProtoMessage() {}
 
 func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1330,7 @@ func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAuditResponse.ProtoReflect.Descriptor instead.
 func (*ExportAuditResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ExportAuditResponse) GetAfter() *AuditPosition {
@@ -1086,7 +1364,7 @@ type DropAuditRequest struct {
 
 func (x *DropAuditRequest) Reset() {
 	*x = DropAuditRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1376,7 @@ func (x *DropAuditRequest) String() string {
 func (*DropAuditRequest) ProtoMessage() {}
 
 func (x *DropAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1389,7 @@ func (x *DropAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuditRequest.ProtoReflect.Descriptor instead.
 func (*DropAuditRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DropAuditRequest) GetThrough() *AuditPosition {
@@ -1130,7 +1408,7 @@ type DropAuditResponse struct {
 
 func (x *DropAuditResponse) Reset() {
 	*x = DropAuditResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1420,7 @@ func (x *DropAuditResponse) String() string {
 func (*DropAuditResponse) ProtoMessage() {}
 
 func (x *DropAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1433,7 @@ func (x *DropAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuditResponse.ProtoReflect.Descriptor instead.
 func (*DropAuditResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DropAuditResponse) GetIndex() uint64 {
@@ -1173,7 +1451,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1185,7 +1463,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1198,7 +1476,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{18}
 }
 
 // VerifyResponse reports progress and the findings so far.
@@ -1225,7 +1503,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1237,7 +1515,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1250,7 +1528,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *VerifyResponse) GetIndex() uint64 {
@@ -1383,7 +1661,7 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\n" +
 	"debit_gone\x18\x10 \x01(\bR\tdebitGone\x12\x1f\n" +
 	"\vcredit_gone\x18\x11 \x01(\bR\n" +
-	"creditGone\"\xd8\x01\n" +
+	"creditGone\"\x93\x02\n" +
 	"\fAuditRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12&\n" +
@@ -1391,11 +1669,14 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\x10until_unix_nanos\x18\x04 \x01(\x03R\x0euntilUnixNanos\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x10\n" +
-	"\x03all\x18\a \x01(\bR\x03all\"\x96\x01\n" +
+	"\x03all\x18\a \x01(\bR\x03all\x12!\n" +
+	"\fnewest_first\x18\b \x01(\bR\vnewestFirst\x12\x16\n" +
+	"\x06follow\x18\t \x01(\bR\x06follow\"\xc1\x01\n" +
 	"\rAuditResponse\x12,\n" +
 	"\x05lines\x18\x01 \x03(\v2\x16.acquired.v1.AuditLineR\x05lines\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12?\n" +
-	"\x19archived_until_unix_nanos\x18\x03 \x01(\x03B\x04\x80\xa6&\x01R\x16archivedUntilUnixNanos\"\x98\x03\n" +
+	"\x19archived_until_unix_nanos\x18\x03 \x01(\x03B\x04\x80\xa6&\x01R\x16archivedUntilUnixNanos\x12)\n" +
+	"\rresume_cursor\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\fresumeCursor\"\xec\x03\n" +
 	"\tAuditLine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acounter\x18\x02 \x01(\rR\acounter\x12\x1d\n" +
@@ -1414,10 +1695,32 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	" \x01(\tR\amessage\x12\x18\n" +
 	"\aentries\x18\v \x01(\rR\aentries\x12!\n" +
 	"\fentries_hash\x18\f \x01(\tR\ventriesHash\x12\x12\n" +
-	"\x04hash\x18\r \x01(\tR\x04hash\"b\n" +
+	"\x04hash\x18\r \x01(\tR\x04hash\x128\n" +
+	"\achanges\x18\x10 \x03(\v2\x18.acquired.v1.AuditChangeB\x04\x80\xa6&\x01R\achanges\x12\x18\n" +
+	"\x04part\x18\x11 \x01(\rB\x04\x80\xa6&\x01R\x04part\"\xac\x01\n" +
+	"\vAuditChange\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
+	"\x06action\x18\x04 \x01(\tR\x06action\x12/\n" +
+	"\x06fields\x18\x05 \x03(\v2\x17.acquired.v1.AuditFieldR\x06fields\x12\x18\n" +
+	"\arelated\x18\x06 \x03(\tR\arelated\"N\n" +
+	"\n" +
+	"AuditField\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\xbf\x01\n" +
 	"\x11ExportedAuditLine\x12*\n" +
 	"\x04line\x18\x01 \x01(\v2\x16.acquired.v1.AuditLineR\x04line\x12!\n" +
-	"\fprincipal_id\x18\x02 \x01(\x04R\vprincipalId\"9\n" +
+	"\fprincipal_id\x18\x02 \x01(\x04R\vprincipalId\x12\x1f\n" +
+	"\vaccount_ids\x18\x03 \x03(\x04R\n" +
+	"accountIds\x12:\n" +
+	"\achanges\x18\x04 \x03(\v2 .acquired.v1.ExportedAuditChangeR\achanges\"k\n" +
+	"\x13ExportedAuditChange\x12\x17\n" +
+	"\apath_id\x18\x01 \x01(\x04R\x06pathId\x12\x1f\n" +
+	"\vrelated_ids\x18\x02 \x03(\x04R\n" +
+	"relatedIds\x12\x1a\n" +
+	"\baudience\x18\x03 \x01(\rR\baudience\"9\n" +
 	"\rAuditPosition\x12\x14\n" +
 	"\x05lines\x18\x01 \x01(\x04R\x05lines\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\tR\x04hash\">\n" +
@@ -1458,7 +1761,7 @@ func file_acquired_v1_ledger_journal_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_ledger_journal_proto_rawDescData
 }
 
-var file_acquired_v1_ledger_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_acquired_v1_ledger_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_acquired_v1_ledger_journal_proto_goTypes = []any{
 	(*PeriodsRequest)(nil),      // 0: acquired.v1.PeriodsRequest
 	(*PeriodsResponse)(nil),     // 1: acquired.v1.PeriodsResponse
@@ -1469,31 +1772,37 @@ var file_acquired_v1_ledger_journal_proto_goTypes = []any{
 	(*AuditRequest)(nil),        // 6: acquired.v1.AuditRequest
 	(*AuditResponse)(nil),       // 7: acquired.v1.AuditResponse
 	(*AuditLine)(nil),           // 8: acquired.v1.AuditLine
-	(*ExportedAuditLine)(nil),   // 9: acquired.v1.ExportedAuditLine
-	(*AuditPosition)(nil),       // 10: acquired.v1.AuditPosition
-	(*ExportAuditRequest)(nil),  // 11: acquired.v1.ExportAuditRequest
-	(*ExportAuditResponse)(nil), // 12: acquired.v1.ExportAuditResponse
-	(*DropAuditRequest)(nil),    // 13: acquired.v1.DropAuditRequest
-	(*DropAuditResponse)(nil),   // 14: acquired.v1.DropAuditResponse
-	(*VerifyRequest)(nil),       // 15: acquired.v1.VerifyRequest
-	(*VerifyResponse)(nil),      // 16: acquired.v1.VerifyResponse
-	(*HoldResponse)(nil),        // 17: acquired.v1.HoldResponse
+	(*AuditChange)(nil),         // 9: acquired.v1.AuditChange
+	(*AuditField)(nil),          // 10: acquired.v1.AuditField
+	(*ExportedAuditLine)(nil),   // 11: acquired.v1.ExportedAuditLine
+	(*ExportedAuditChange)(nil), // 12: acquired.v1.ExportedAuditChange
+	(*AuditPosition)(nil),       // 13: acquired.v1.AuditPosition
+	(*ExportAuditRequest)(nil),  // 14: acquired.v1.ExportAuditRequest
+	(*ExportAuditResponse)(nil), // 15: acquired.v1.ExportAuditResponse
+	(*DropAuditRequest)(nil),    // 16: acquired.v1.DropAuditRequest
+	(*DropAuditResponse)(nil),   // 17: acquired.v1.DropAuditResponse
+	(*VerifyRequest)(nil),       // 18: acquired.v1.VerifyRequest
+	(*VerifyResponse)(nil),      // 19: acquired.v1.VerifyResponse
+	(*HoldResponse)(nil),        // 20: acquired.v1.HoldResponse
 }
 var file_acquired_v1_ledger_journal_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.PeriodsResponse.periods:type_name -> acquired.v1.Period
 	5,  // 1: acquired.v1.JournalResponse.entries:type_name -> acquired.v1.JournalEntry
-	17, // 2: acquired.v1.JournalResponse.holds:type_name -> acquired.v1.HoldResponse
+	20, // 2: acquired.v1.JournalResponse.holds:type_name -> acquired.v1.HoldResponse
 	8,  // 3: acquired.v1.AuditResponse.lines:type_name -> acquired.v1.AuditLine
-	8,  // 4: acquired.v1.ExportedAuditLine.line:type_name -> acquired.v1.AuditLine
-	10, // 5: acquired.v1.ExportAuditResponse.after:type_name -> acquired.v1.AuditPosition
-	9,  // 6: acquired.v1.ExportAuditResponse.lines:type_name -> acquired.v1.ExportedAuditLine
-	10, // 7: acquired.v1.DropAuditRequest.through:type_name -> acquired.v1.AuditPosition
-	10, // 8: acquired.v1.VerifyResponse.archived:type_name -> acquired.v1.AuditPosition
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	9,  // 4: acquired.v1.AuditLine.changes:type_name -> acquired.v1.AuditChange
+	10, // 5: acquired.v1.AuditChange.fields:type_name -> acquired.v1.AuditField
+	8,  // 6: acquired.v1.ExportedAuditLine.line:type_name -> acquired.v1.AuditLine
+	12, // 7: acquired.v1.ExportedAuditLine.changes:type_name -> acquired.v1.ExportedAuditChange
+	13, // 8: acquired.v1.ExportAuditResponse.after:type_name -> acquired.v1.AuditPosition
+	11, // 9: acquired.v1.ExportAuditResponse.lines:type_name -> acquired.v1.ExportedAuditLine
+	13, // 10: acquired.v1.DropAuditRequest.through:type_name -> acquired.v1.AuditPosition
+	13, // 11: acquired.v1.VerifyResponse.archived:type_name -> acquired.v1.AuditPosition
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_ledger_journal_proto_init() }
@@ -1509,7 +1818,7 @@ func file_acquired_v1_ledger_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_ledger_journal_proto_rawDesc), len(file_acquired_v1_ledger_journal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

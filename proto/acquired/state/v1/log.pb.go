@@ -755,6 +755,104 @@ func (*SetStandbyResponse) Descriptor() ([]byte, []int) {
 	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
+// RecordBackupRequest tells the audit log that a node is about to send a backup.
+type RecordBackupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Who asked for it, and from which address.
+	Principal     string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	Address       string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Node          string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordBackupRequest) Reset() {
+	*x = RecordBackupRequest{}
+	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordBackupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordBackupRequest) ProtoMessage() {}
+
+func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
+func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RecordBackupRequest) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *RecordBackupRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *RecordBackupRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+type RecordBackupResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordBackupResponse) Reset() {
+	*x = RecordBackupResponse{}
+	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordBackupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordBackupResponse) ProtoMessage() {}
+
+func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
+func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{13}
+}
+
 // RecordRenewalRequest extends the validity of the certificate that authenticated the caller.
 type RecordRenewalRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -767,7 +865,7 @@ type RecordRenewalRequest struct {
 
 func (x *RecordRenewalRequest) Reset() {
 	*x = RecordRenewalRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +877,7 @@ func (x *RecordRenewalRequest) String() string {
 func (*RecordRenewalRequest) ProtoMessage() {}
 
 func (x *RecordRenewalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +890,7 @@ func (x *RecordRenewalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRenewalRequest.ProtoReflect.Descriptor instead.
 func (*RecordRenewalRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RecordRenewalRequest) GetSerial() string {
@@ -817,7 +915,7 @@ type RecordRenewalResponse struct {
 
 func (x *RecordRenewalResponse) Reset() {
 	*x = RecordRenewalResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +927,7 @@ func (x *RecordRenewalResponse) String() string {
 func (*RecordRenewalResponse) ProtoMessage() {}
 
 func (x *RecordRenewalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +940,7 @@ func (x *RecordRenewalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRenewalResponse.ProtoReflect.Descriptor instead.
 func (*RecordRenewalResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 // PutRootKeyRequest keeps the cluster's root key, wrapped by a key that is in no
@@ -859,7 +957,7 @@ type PutRootKeyRequest struct {
 
 func (x *PutRootKeyRequest) Reset() {
 	*x = PutRootKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -871,7 +969,7 @@ func (x *PutRootKeyRequest) String() string {
 func (*PutRootKeyRequest) ProtoMessage() {}
 
 func (x *PutRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -884,7 +982,7 @@ func (x *PutRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PutRootKeyRequest) GetId() string {
@@ -916,7 +1014,7 @@ type PutRootKeyResponse struct {
 
 func (x *PutRootKeyResponse) Reset() {
 	*x = PutRootKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1026,7 @@ func (x *PutRootKeyResponse) String() string {
 func (*PutRootKeyResponse) ProtoMessage() {}
 
 func (x *PutRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1039,7 @@ func (x *PutRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 // PutSigningKeyRequest adds a key that signs credentials.
@@ -962,7 +1060,7 @@ type PutSigningKeyRequest struct {
 
 func (x *PutSigningKeyRequest) Reset() {
 	*x = PutSigningKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1072,7 @@ func (x *PutSigningKeyRequest) String() string {
 func (*PutSigningKeyRequest) ProtoMessage() {}
 
 func (x *PutSigningKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1085,7 @@ func (x *PutSigningKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSigningKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutSigningKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutSigningKeyRequest) GetId() string {
@@ -1040,7 +1138,7 @@ type PutSigningKeyResponse struct {
 
 func (x *PutSigningKeyResponse) Reset() {
 	*x = PutSigningKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1150,7 @@ func (x *PutSigningKeyResponse) String() string {
 func (*PutSigningKeyResponse) ProtoMessage() {}
 
 func (x *PutSigningKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1163,7 @@ func (x *PutSigningKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSigningKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutSigningKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 // PutDocumentKeyRequest adds a key that signs documents from then on.
@@ -1082,7 +1180,7 @@ type PutDocumentKeyRequest struct {
 
 func (x *PutDocumentKeyRequest) Reset() {
 	*x = PutDocumentKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1094,7 +1192,7 @@ func (x *PutDocumentKeyRequest) String() string {
 func (*PutDocumentKeyRequest) ProtoMessage() {}
 
 func (x *PutDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1107,7 +1205,7 @@ func (x *PutDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutDocumentKeyRequest) GetVerifier() string {
@@ -1139,7 +1237,7 @@ type PutDocumentKeyResponse struct {
 
 func (x *PutDocumentKeyResponse) Reset() {
 	*x = PutDocumentKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1151,7 +1249,7 @@ func (x *PutDocumentKeyResponse) String() string {
 func (*PutDocumentKeyResponse) ProtoMessage() {}
 
 func (x *PutDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1164,7 +1262,7 @@ func (x *PutDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 // RecordIssuerRequest is PutIssuerRequest as a node checked it: a secret is
@@ -1182,7 +1280,7 @@ type RecordIssuerRequest struct {
 
 func (x *RecordIssuerRequest) Reset() {
 	*x = RecordIssuerRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1194,7 +1292,7 @@ func (x *RecordIssuerRequest) String() string {
 func (*RecordIssuerRequest) ProtoMessage() {}
 
 func (x *RecordIssuerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1207,7 +1305,7 @@ func (x *RecordIssuerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordIssuerRequest.ProtoReflect.Descriptor instead.
 func (*RecordIssuerRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RecordIssuerRequest) GetIssuer() *v1.Issuer {
@@ -1253,7 +1351,7 @@ type ReplaceRootKeyRequest struct {
 
 func (x *ReplaceRootKeyRequest) Reset() {
 	*x = ReplaceRootKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1265,7 +1363,7 @@ func (x *ReplaceRootKeyRequest) String() string {
 func (*ReplaceRootKeyRequest) ProtoMessage() {}
 
 func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1278,7 +1376,7 @@ func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReplaceRootKeyRequest) GetRootKey() *PutRootKeyRequest {
@@ -1338,7 +1436,7 @@ type ReplaceRootKeyResponse struct {
 
 func (x *ReplaceRootKeyResponse) Reset() {
 	*x = ReplaceRootKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1448,7 @@ func (x *ReplaceRootKeyResponse) String() string {
 func (*ReplaceRootKeyResponse) ProtoMessage() {}
 
 func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1461,7 @@ func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{22}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{24}
 }
 
 // PutSeedRequest keeps the random bytes from which the secrets of access keys follow.
@@ -1380,7 +1478,7 @@ type PutSeedRequest struct {
 
 func (x *PutSeedRequest) Reset() {
 	*x = PutSeedRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1392,7 +1490,7 @@ func (x *PutSeedRequest) String() string {
 func (*PutSeedRequest) ProtoMessage() {}
 
 func (x *PutSeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1405,7 +1503,7 @@ func (x *PutSeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSeedRequest.ProtoReflect.Descriptor instead.
 func (*PutSeedRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{23}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PutSeedRequest) GetId() uint64 {
@@ -1437,7 +1535,7 @@ type PutSeedResponse struct {
 
 func (x *PutSeedResponse) Reset() {
 	*x = PutSeedResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1547,7 @@ func (x *PutSeedResponse) String() string {
 func (*PutSeedResponse) ProtoMessage() {}
 
 func (x *PutSeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1560,7 @@ func (x *PutSeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSeedResponse.ProtoReflect.Descriptor instead.
 func (*PutSeedResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{24}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{26}
 }
 
 type SealedSecret struct {
@@ -1475,7 +1573,7 @@ type SealedSecret struct {
 
 func (x *SealedSecret) Reset() {
 	*x = SealedSecret{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1585,7 @@ func (x *SealedSecret) String() string {
 func (*SealedSecret) ProtoMessage() {}
 
 func (x *SealedSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1598,7 @@ func (x *SealedSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSecret.ProtoReflect.Descriptor instead.
 func (*SealedSecret) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{25}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SealedSecret) GetOwner() string {
@@ -1530,7 +1628,7 @@ type SealDocumentKeyRequest struct {
 
 func (x *SealDocumentKeyRequest) Reset() {
 	*x = SealDocumentKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1640,7 @@ func (x *SealDocumentKeyRequest) String() string {
 func (*SealDocumentKeyRequest) ProtoMessage() {}
 
 func (x *SealDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1653,7 @@ func (x *SealDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*SealDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{26}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SealDocumentKeyRequest) GetVerifier() string {
@@ -1587,7 +1685,7 @@ type SealDocumentKeyResponse struct {
 
 func (x *SealDocumentKeyResponse) Reset() {
 	*x = SealDocumentKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1697,7 @@ func (x *SealDocumentKeyResponse) String() string {
 func (*SealDocumentKeyResponse) ProtoMessage() {}
 
 func (x *SealDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1710,7 @@ func (x *SealDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*SealDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{27}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{29}
 }
 
 // RecordPasswordRequest is SetPasswordRequest as a node checked it.
@@ -1629,7 +1727,7 @@ type RecordPasswordRequest struct {
 
 func (x *RecordPasswordRequest) Reset() {
 	*x = RecordPasswordRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1641,7 +1739,7 @@ func (x *RecordPasswordRequest) String() string {
 func (*RecordPasswordRequest) ProtoMessage() {}
 
 func (x *RecordPasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1654,7 +1752,7 @@ func (x *RecordPasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPasswordRequest.ProtoReflect.Descriptor instead.
 func (*RecordPasswordRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{28}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RecordPasswordRequest) GetPrincipal() string {
@@ -1693,7 +1791,7 @@ type RecordCodesRequest struct {
 
 func (x *RecordCodesRequest) Reset() {
 	*x = RecordCodesRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1803,7 @@ func (x *RecordCodesRequest) String() string {
 func (*RecordCodesRequest) ProtoMessage() {}
 
 func (x *RecordCodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1816,7 @@ func (x *RecordCodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCodesRequest.ProtoReflect.Descriptor instead.
 func (*RecordCodesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{29}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RecordCodesRequest) GetPrincipal() string {
@@ -1768,7 +1866,7 @@ type TakeCodeRequest struct {
 
 func (x *TakeCodeRequest) Reset() {
 	*x = TakeCodeRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1878,7 @@ func (x *TakeCodeRequest) String() string {
 func (*TakeCodeRequest) ProtoMessage() {}
 
 func (x *TakeCodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1891,7 @@ func (x *TakeCodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeCodeRequest.ProtoReflect.Descriptor instead.
 func (*TakeCodeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{30}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TakeCodeRequest) GetPrincipal() string {
@@ -1853,7 +1951,7 @@ type TakeCodeResponse struct {
 
 func (x *TakeCodeResponse) Reset() {
 	*x = TakeCodeResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1865,7 +1963,7 @@ func (x *TakeCodeResponse) String() string {
 func (*TakeCodeResponse) ProtoMessage() {}
 
 func (x *TakeCodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1878,7 +1976,7 @@ func (x *TakeCodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeCodeResponse.ProtoReflect.Descriptor instead.
 func (*TakeCodeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{31}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{33}
 }
 
 // RecordLoginRequest is the outcome of a password check.
@@ -1898,7 +1996,7 @@ type RecordLoginRequest struct {
 
 func (x *RecordLoginRequest) Reset() {
 	*x = RecordLoginRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +2008,7 @@ func (x *RecordLoginRequest) String() string {
 func (*RecordLoginRequest) ProtoMessage() {}
 
 func (x *RecordLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +2021,7 @@ func (x *RecordLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordLoginRequest.ProtoReflect.Descriptor instead.
 func (*RecordLoginRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{32}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RecordLoginRequest) GetPrincipal() string {
@@ -1962,7 +2060,7 @@ type RecordLoginResponse struct {
 
 func (x *RecordLoginResponse) Reset() {
 	*x = RecordLoginResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2072,7 @@ func (x *RecordLoginResponse) String() string {
 func (*RecordLoginResponse) ProtoMessage() {}
 
 func (x *RecordLoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2085,7 @@ func (x *RecordLoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordLoginResponse.ProtoReflect.Descriptor instead.
 func (*RecordLoginResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{33}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{35}
 }
 
 // RecordAskedLoginRequest keeps that somebody asks for a login.
@@ -2007,7 +2105,7 @@ type RecordAskedLoginRequest struct {
 
 func (x *RecordAskedLoginRequest) Reset() {
 	*x = RecordAskedLoginRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2019,7 +2117,7 @@ func (x *RecordAskedLoginRequest) String() string {
 func (*RecordAskedLoginRequest) ProtoMessage() {}
 
 func (x *RecordAskedLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2032,7 +2130,7 @@ func (x *RecordAskedLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAskedLoginRequest.ProtoReflect.Descriptor instead.
 func (*RecordAskedLoginRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{34}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RecordAskedLoginRequest) GetCode() string {
@@ -2085,7 +2183,7 @@ type RecordAskedLoginResponse struct {
 
 func (x *RecordAskedLoginResponse) Reset() {
 	*x = RecordAskedLoginResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2195,7 @@ func (x *RecordAskedLoginResponse) String() string {
 func (*RecordAskedLoginResponse) ProtoMessage() {}
 
 func (x *RecordAskedLoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2208,7 @@ func (x *RecordAskedLoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAskedLoginResponse.ProtoReflect.Descriptor instead.
 func (*RecordAskedLoginResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{35}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{37}
 }
 
 // RenewLeasesRequest says which workers are there.
@@ -2126,7 +2224,7 @@ type RenewLeasesRequest struct {
 
 func (x *RenewLeasesRequest) Reset() {
 	*x = RenewLeasesRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2138,7 +2236,7 @@ func (x *RenewLeasesRequest) String() string {
 func (*RenewLeasesRequest) ProtoMessage() {}
 
 func (x *RenewLeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2151,7 +2249,7 @@ func (x *RenewLeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeasesRequest.ProtoReflect.Descriptor instead.
 func (*RenewLeasesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{36}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RenewLeasesRequest) GetElapsedNanos() uint64 {
@@ -2179,7 +2277,7 @@ type WorkerBeat struct {
 
 func (x *WorkerBeat) Reset() {
 	*x = WorkerBeat{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2191,7 +2289,7 @@ func (x *WorkerBeat) String() string {
 func (*WorkerBeat) ProtoMessage() {}
 
 func (x *WorkerBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2204,7 +2302,7 @@ func (x *WorkerBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerBeat.ProtoReflect.Descriptor instead.
 func (*WorkerBeat) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{37}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WorkerBeat) GetWorker() uint64 {
@@ -2229,7 +2327,7 @@ type RenewLeasesResponse struct {
 
 func (x *RenewLeasesResponse) Reset() {
 	*x = RenewLeasesResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2339,7 @@ func (x *RenewLeasesResponse) String() string {
 func (*RenewLeasesResponse) ProtoMessage() {}
 
 func (x *RenewLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2352,7 @@ func (x *RenewLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeasesResponse.ProtoReflect.Descriptor instead.
 func (*RenewLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{38}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{40}
 }
 
 var File_acquired_state_v1_log_proto protoreflect.FileDescriptor
@@ -2310,7 +2408,12 @@ const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"\x11SetStandbyRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\astandby\x18\x02 \x01(\bR\astandby\"\x14\n" +
-	"\x12SetStandbyResponse\"\\\n" +
+	"\x12SetStandbyResponse\"a\n" +
+	"\x13RecordBackupRequest\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\"\x16\n" +
+	"\x14RecordBackupResponse\"\\\n" +
 	"\x14RecordRenewalRequest\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12,\n" +
 	"\x12expires_unix_nanos\x18\x02 \x01(\x03R\x10expiresUnixNanos\"\x17\n" +
@@ -2415,7 +2518,7 @@ func file_acquired_state_v1_log_proto_rawDescGZIP() []byte {
 	return file_acquired_state_v1_log_proto_rawDescData
 }
 
-var file_acquired_state_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_acquired_state_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_acquired_state_v1_log_proto_goTypes = []any{
 	(*Entry)(nil),                    // 0: acquired.state.v1.Entry
 	(*Command)(nil),                  // 1: acquired.state.v1.Command
@@ -2429,45 +2532,47 @@ var file_acquired_state_v1_log_proto_goTypes = []any{
 	(*RaiseFormatResponse)(nil),      // 9: acquired.state.v1.RaiseFormatResponse
 	(*SetStandbyRequest)(nil),        // 10: acquired.state.v1.SetStandbyRequest
 	(*SetStandbyResponse)(nil),       // 11: acquired.state.v1.SetStandbyResponse
-	(*RecordRenewalRequest)(nil),     // 12: acquired.state.v1.RecordRenewalRequest
-	(*RecordRenewalResponse)(nil),    // 13: acquired.state.v1.RecordRenewalResponse
-	(*PutRootKeyRequest)(nil),        // 14: acquired.state.v1.PutRootKeyRequest
-	(*PutRootKeyResponse)(nil),       // 15: acquired.state.v1.PutRootKeyResponse
-	(*PutSigningKeyRequest)(nil),     // 16: acquired.state.v1.PutSigningKeyRequest
-	(*PutSigningKeyResponse)(nil),    // 17: acquired.state.v1.PutSigningKeyResponse
-	(*PutDocumentKeyRequest)(nil),    // 18: acquired.state.v1.PutDocumentKeyRequest
-	(*PutDocumentKeyResponse)(nil),   // 19: acquired.state.v1.PutDocumentKeyResponse
-	(*RecordIssuerRequest)(nil),      // 20: acquired.state.v1.RecordIssuerRequest
-	(*ReplaceRootKeyRequest)(nil),    // 21: acquired.state.v1.ReplaceRootKeyRequest
-	(*ReplaceRootKeyResponse)(nil),   // 22: acquired.state.v1.ReplaceRootKeyResponse
-	(*PutSeedRequest)(nil),           // 23: acquired.state.v1.PutSeedRequest
-	(*PutSeedResponse)(nil),          // 24: acquired.state.v1.PutSeedResponse
-	(*SealedSecret)(nil),             // 25: acquired.state.v1.SealedSecret
-	(*SealDocumentKeyRequest)(nil),   // 26: acquired.state.v1.SealDocumentKeyRequest
-	(*SealDocumentKeyResponse)(nil),  // 27: acquired.state.v1.SealDocumentKeyResponse
-	(*RecordPasswordRequest)(nil),    // 28: acquired.state.v1.RecordPasswordRequest
-	(*RecordCodesRequest)(nil),       // 29: acquired.state.v1.RecordCodesRequest
-	(*TakeCodeRequest)(nil),          // 30: acquired.state.v1.TakeCodeRequest
-	(*TakeCodeResponse)(nil),         // 31: acquired.state.v1.TakeCodeResponse
-	(*RecordLoginRequest)(nil),       // 32: acquired.state.v1.RecordLoginRequest
-	(*RecordLoginResponse)(nil),      // 33: acquired.state.v1.RecordLoginResponse
-	(*RecordAskedLoginRequest)(nil),  // 34: acquired.state.v1.RecordAskedLoginRequest
-	(*RecordAskedLoginResponse)(nil), // 35: acquired.state.v1.RecordAskedLoginResponse
-	(*RenewLeasesRequest)(nil),       // 36: acquired.state.v1.RenewLeasesRequest
-	(*WorkerBeat)(nil),               // 37: acquired.state.v1.WorkerBeat
-	(*RenewLeasesResponse)(nil),      // 38: acquired.state.v1.RenewLeasesResponse
-	(*v1.Issuer)(nil),                // 39: acquired.v1.Issuer
+	(*RecordBackupRequest)(nil),      // 12: acquired.state.v1.RecordBackupRequest
+	(*RecordBackupResponse)(nil),     // 13: acquired.state.v1.RecordBackupResponse
+	(*RecordRenewalRequest)(nil),     // 14: acquired.state.v1.RecordRenewalRequest
+	(*RecordRenewalResponse)(nil),    // 15: acquired.state.v1.RecordRenewalResponse
+	(*PutRootKeyRequest)(nil),        // 16: acquired.state.v1.PutRootKeyRequest
+	(*PutRootKeyResponse)(nil),       // 17: acquired.state.v1.PutRootKeyResponse
+	(*PutSigningKeyRequest)(nil),     // 18: acquired.state.v1.PutSigningKeyRequest
+	(*PutSigningKeyResponse)(nil),    // 19: acquired.state.v1.PutSigningKeyResponse
+	(*PutDocumentKeyRequest)(nil),    // 20: acquired.state.v1.PutDocumentKeyRequest
+	(*PutDocumentKeyResponse)(nil),   // 21: acquired.state.v1.PutDocumentKeyResponse
+	(*RecordIssuerRequest)(nil),      // 22: acquired.state.v1.RecordIssuerRequest
+	(*ReplaceRootKeyRequest)(nil),    // 23: acquired.state.v1.ReplaceRootKeyRequest
+	(*ReplaceRootKeyResponse)(nil),   // 24: acquired.state.v1.ReplaceRootKeyResponse
+	(*PutSeedRequest)(nil),           // 25: acquired.state.v1.PutSeedRequest
+	(*PutSeedResponse)(nil),          // 26: acquired.state.v1.PutSeedResponse
+	(*SealedSecret)(nil),             // 27: acquired.state.v1.SealedSecret
+	(*SealDocumentKeyRequest)(nil),   // 28: acquired.state.v1.SealDocumentKeyRequest
+	(*SealDocumentKeyResponse)(nil),  // 29: acquired.state.v1.SealDocumentKeyResponse
+	(*RecordPasswordRequest)(nil),    // 30: acquired.state.v1.RecordPasswordRequest
+	(*RecordCodesRequest)(nil),       // 31: acquired.state.v1.RecordCodesRequest
+	(*TakeCodeRequest)(nil),          // 32: acquired.state.v1.TakeCodeRequest
+	(*TakeCodeResponse)(nil),         // 33: acquired.state.v1.TakeCodeResponse
+	(*RecordLoginRequest)(nil),       // 34: acquired.state.v1.RecordLoginRequest
+	(*RecordLoginResponse)(nil),      // 35: acquired.state.v1.RecordLoginResponse
+	(*RecordAskedLoginRequest)(nil),  // 36: acquired.state.v1.RecordAskedLoginRequest
+	(*RecordAskedLoginResponse)(nil), // 37: acquired.state.v1.RecordAskedLoginResponse
+	(*RenewLeasesRequest)(nil),       // 38: acquired.state.v1.RenewLeasesRequest
+	(*WorkerBeat)(nil),               // 39: acquired.state.v1.WorkerBeat
+	(*RenewLeasesResponse)(nil),      // 40: acquired.state.v1.RenewLeasesResponse
+	(*v1.Issuer)(nil),                // 41: acquired.v1.Issuer
 }
 var file_acquired_state_v1_log_proto_depIdxs = []int32{
 	1,  // 0: acquired.state.v1.Entry.commands:type_name -> acquired.state.v1.Command
 	2,  // 1: acquired.state.v1.Command.caller:type_name -> acquired.state.v1.Caller
 	3,  // 2: acquired.state.v1.Caller.actors:type_name -> acquired.state.v1.Actor
 	5,  // 3: acquired.state.v1.Fault.details:type_name -> acquired.state.v1.Detail
-	39, // 4: acquired.state.v1.RecordIssuerRequest.issuer:type_name -> acquired.v1.Issuer
-	14, // 5: acquired.state.v1.ReplaceRootKeyRequest.root_key:type_name -> acquired.state.v1.PutRootKeyRequest
-	25, // 6: acquired.state.v1.ReplaceRootKeyRequest.signing_keys:type_name -> acquired.state.v1.SealedSecret
-	25, // 7: acquired.state.v1.ReplaceRootKeyRequest.issuers:type_name -> acquired.state.v1.SealedSecret
-	37, // 8: acquired.state.v1.RenewLeasesRequest.beats:type_name -> acquired.state.v1.WorkerBeat
+	41, // 4: acquired.state.v1.RecordIssuerRequest.issuer:type_name -> acquired.v1.Issuer
+	16, // 5: acquired.state.v1.ReplaceRootKeyRequest.root_key:type_name -> acquired.state.v1.PutRootKeyRequest
+	27, // 6: acquired.state.v1.ReplaceRootKeyRequest.signing_keys:type_name -> acquired.state.v1.SealedSecret
+	27, // 7: acquired.state.v1.ReplaceRootKeyRequest.issuers:type_name -> acquired.state.v1.SealedSecret
+	39, // 8: acquired.state.v1.RenewLeasesRequest.beats:type_name -> acquired.state.v1.WorkerBeat
 	9,  // [9:9] is the sub-list for method output_type
 	9,  // [9:9] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -2486,7 +2591,7 @@ func file_acquired_state_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_state_v1_log_proto_rawDesc), len(file_acquired_state_v1_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
