@@ -8,7 +8,8 @@
 // least one. What a caller may not View does not exist for it, so without View nothing is
 // allowed.
 //
-// An operator, who shows a certificate of that role, may do everything.
+// An operator, who shows a certificate of that role, may do everything. For auditors, see
+// IsAuditor.
 package acl
 
 import (
@@ -37,7 +38,7 @@ func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need)
 	}
 	who := subject{
 		r: r, now: now, principal: caller.Principal, second: caller.Second, operator: caller.Operator || caller.Principal == command.System,
-		permitted: caller.Permitted,
+		permitted: caller.Permitted, querying: isQuery(r),
 	}
 	for _, need := range needs {
 		switch {
@@ -73,6 +74,8 @@ type subject struct {
 	principal path.Path
 	// operator may do everything with what exists.
 	operator bool
+	// querying is set for the caller of a query, who may be an auditor.
+	querying bool
 	// second is who asked for what the principal approves.
 	second path.Path
 	// permitted is Caller.Permitted.
@@ -107,7 +110,7 @@ func callerOf(v *command.Reading) subject { return subjectOf(v, v.Time, &v.Calle
 func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
 	return subject{
 		r: r, now: now, principal: caller.Principal, second: caller.Second, operator: caller.Operator || caller.Principal == command.System,
-		permitted: caller.Permitted, closure: identity.ClosureOf(r, caller, now),
+		permitted: caller.Permitted, querying: isQuery(r), closure: identity.ClosureOf(r, caller, now),
 	}
 }
 

@@ -27,10 +27,14 @@ func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible
 		return true, true
 	}
 	rights := rightsOf(s.r, n, s.now)
-	if !s.closure.May(command.View, rights) {
-		return false, false
+	visible = s.closure.May(command.View, rights)
+	switch {
+	case visible && s.closure.May(o, rights):
+		return true, true
+	case s.isAuditor():
+		return auditorMay(o, n.Path), true
 	}
-	return s.closure.May(o, rights), true
+	return false, visible
 }
 
 // sees says whether the path exists and the subject may View it.
@@ -47,7 +51,7 @@ func (s *subject) meets(o command.Operation, p path.Path) bool {
 		return true
 	}
 	rights := rightsAt(s.r, p, s.now)
-	return s.closure.May(command.View, rights) && s.closure.May(o, rights)
+	return s.closure.May(command.View, rights) && s.closure.May(o, rights) || s.isAuditor() && auditorMay(o, p)
 }
 
 // knows says whether the subject may be told a name: it may View what has it or, when
@@ -57,7 +61,7 @@ func (s *subject) knows(p path.Path) bool { return p == s.principal || s.meets(c
 // need returns nil when the subject may do the operation at the path.
 func (s *subject) need(o command.Operation, p path.Path) error {
 	switch allowed, visible := s.check(o, p); {
-	case allowed && o != command.View && o != command.Read:
+	case allowed && o != command.View && o != command.Read && o != command.Audit:
 		s.notePermitted(o)
 		return s.checkSecond(o, p)
 	case allowed:

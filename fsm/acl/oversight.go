@@ -65,13 +65,13 @@ func HistoryFor(v *command.Reading) *History {
 }
 
 // Reads reports whether the caller may Read the node of ref. A removed project stays readable for
-// the roles that oversaw it, and any other removed node only for operators.
+// the roles that oversaw it, and any other removed node only for operators and auditors.
 func (h *History) Reads(ref tree.Ref) bool {
 	if n := ref.Find(h.who.r); n != nil {
 		allowed, _ := h.who.checkNode(command.Read, n)
 		return allowed
 	}
-	return h.who.operator || tree.IsProject(ref.Path) && h.oversees(tree.NearestAsOf(h.who.r, ref.Path.Parent(), tree.IndexOfBirth(ref.Born)))
+	return h.who.operator || h.audits(ref.Path) || tree.IsProject(ref.Path) && h.oversees(tree.NearestAsOf(h.who.r, ref.Path.Parent(), tree.IndexOfBirth(ref.Born)))
 }
 
 // ReadsAsOf reports whether the caller may read what a log index recorded about a path. If the
@@ -79,11 +79,13 @@ func (h *History) Reads(ref tree.Ref) bool {
 func (h *History) ReadsAsOf(p path.Path, index uint64) bool {
 	n := tree.NearestAsOf(h.who.r, p, index)
 	if tree.IsProject(p) && n.Path != p {
-		return h.who.operator || h.oversees(n)
+		return h.who.isAuditor() || h.oversees(n)
 	}
 	allowed, _ := h.who.checkNode(command.Read, n)
 	return allowed
 }
+
+func (h *History) audits(p path.Path) bool { return auditorMay(command.Read, p) && h.who.isAuditor() }
 
 func (h *History) oversees(parent *tree.Node) bool {
 	return slices.ContainsFunc(overseers(command.Read, parent.Path), func(role path.Path) bool { return slices.Contains(h.roles, role) })

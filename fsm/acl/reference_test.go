@@ -13,7 +13,8 @@ import (
 // plain description of a world. It remembers nothing and shares nothing with what
 // it is compared with.
 
-// operations are all that clauses can name, in the order of the API.
+// operations are all that clauses can name, in the order of the API, but for Audit: a world has no
+// auditors.
 var operations = []string{
 	"View", "Read", "Write", "Admin", "UseRole", "ApplyRole", "VouchFor", "Spend", "Submit", "Work", "Meter", "Share", "Publish", "Backup",
 }
@@ -155,6 +156,9 @@ func (w world) capabilities(who somebody, p string, now int64) (all []string) {
 		if who.operator || met(w.governing(o, p, now), roles) {
 			all = append(all, o)
 		}
+	}
+	if who.operator {
+		all = append(all, "Audit")
 	}
 	return all
 }

@@ -47,7 +47,7 @@ func (q *question) barren(o command.Operation, p path.Path) bool {
 // path, where there is a node. What is below can only narrow a policy; where there
 // is none, a clause is needed.
 func (s *subject) barren(p path.Path, operations ...command.Operation) bool {
-	if s.operator {
+	if s.isAuditor() {
 		return false
 	}
 	below := rightsOf(s.r, tree.Find(s.r, p), s.now).Below

@@ -41,6 +41,9 @@ const (
 	Publish
 	// Backup is to save a snapshot of the cluster. It counts only on the root.
 	Backup
+	// Audit is to read the history of permissions. On the root it also makes its holder an auditor: see
+	// acl.IsAuditor.
+	Audit
 
 	// operationsEnd is behind the last that a clause can name.
 	operationsEnd
@@ -62,6 +65,7 @@ const OperationCount = int(operationsEnd)
 var operationNames = [OperationCount]string{
 	View: "View", Read: "Read", Write: "Write", Admin: "Admin", UseRole: "UseRole", ApplyRole: "ApplyRole",
 	VouchFor: "VouchFor", Spend: "Spend", Submit: "Submit", Work: "Work", Meter: "Meter", Share: "Share", Publish: "Publish", Backup: "Backup",
+	Audit: "Audit",
 }
 
 // Operations lists the operations that clauses name, in order.
@@ -92,8 +96,11 @@ func ParseOperation(name string) (Operation, error) { return parseOperation(name
 
 // ParseOperation is the function of that name for the operations of the format in force.
 func (tx *Tx) ParseOperation(name string) (Operation, error) {
-	if tx.Format < 3 {
+	switch {
+	case tx.Format < 3:
 		return parseOperation(name, Share)
+	case tx.Format < 4:
+		return parseOperation(name, Audit)
 	}
 	return ParseOperation(name)
 }

@@ -12,7 +12,7 @@ import (
 // TestOperationsKeepTheirNumbers: they are in the records of clauses.
 func TestOperationsKeepTheirNumbers(t *testing.T) {
 	t.Parallel()
-	const want = "1 View, 2 Read, 3 Write, 4 Admin, 5 UseRole, 6 ApplyRole, 7 VouchFor, 8 Spend, 9 Submit, 10 Work, 11 Meter, 12 Share, 13 Publish, 14 Backup"
+	const want = "1 View, 2 Read, 3 Write, 4 Admin, 5 UseRole, 6 ApplyRole, 7 VouchFor, 8 Spend, 9 Submit, 10 Work, 11 Meter, 12 Share, 13 Publish, 14 Backup, 15 Audit"
 	var all []string
 	for _, o := range command.Operations() {
 		all = append(all, fmt.Sprintf("%d %s", uint8(o), o))
@@ -48,7 +48,7 @@ func TestParseOperationRefuses(t *testing.T) {
 		switch {
 		case fault.KindOf(err) != fault.Invalid || got != 0:
 			t.Errorf("ParseOperation(%.30q) gives %s, %v; want a fault.Invalid", name, got, err)
-		case !strings.HasSuffix(err.Error(), "it is one of View, Read, Write, Admin, UseRole, ApplyRole, VouchFor, Spend, Submit, Work, Meter, Share, Publish, Backup"):
+		case !strings.HasSuffix(err.Error(), "it is one of View, Read, Write, Admin, UseRole, ApplyRole, VouchFor, Spend, Submit, Work, Meter, Share, Publish, Backup, Audit"):
 			t.Errorf("ParseOperation(%.30q) says %.300s", name, err)
 		case len(err.Error()) > 300:
 			t.Errorf("ParseOperation(%.30q) says %d bytes", name, len(err.Error()))
@@ -59,7 +59,7 @@ func TestParseOperationRefuses(t *testing.T) {
 func TestWhatIsNoOperationOfAClause(t *testing.T) {
 	t.Parallel()
 	for o, want := range map[command.Operation]string{
-		0: "none", command.Backup + 1: "none", 0xfd: "none", command.Anyone: "Anyone", command.ClusterItself: "ClusterItself",
+		0: "none", command.Audit + 1: "none", 0xfd: "none", command.Anyone: "Anyone", command.ClusterItself: "ClusterItself",
 	} {
 		if got := o.String(); got != want {
 			t.Errorf("operation %d is called %s, want %s", uint8(o), got, want)

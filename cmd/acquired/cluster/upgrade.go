@@ -25,8 +25,8 @@ func upgradeCommand(g *cli.Globals) *cobra.Command {
 It fails, and names the nodes, if any node is down or runs an older release. After the
 upgrade, older releases cannot run in the cluster.
 
-If the access tree was created before projects existed, upgrade prints the commands that
-prepare it for them. It never changes permissions itself.`,
+If the access tree has no auditor role, or was created before projects existed, upgrade
+prints the commands that add what it lacks. It never changes permissions itself.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return upgrade(ctx, c) })
@@ -38,12 +38,17 @@ type upgraded struct {
 	Format uint32 `json:"format"`
 	// Steps are the shell commands that prepare the access tree for projects.
 	Steps []string `json:"steps,omitempty"`
+	// AuditorSteps are those that add the auditor role.
+	AuditorSteps []string `json:"auditor_steps,omitempty"`
 }
 
 func (u upgraded) Table(w io.Writer) {
 	fmt.Fprintf(w, "The cluster is at format %d.\n", u.Format)
 	if len(u.Steps) > 0 {
 		fmt.Fprintf(w, "\nIts access tree is not ready for projects. To use them, run as an operator:\n\n  %s\n", strings.Join(u.Steps, "\n  "))
+	}
+	if len(u.AuditorSteps) > 0 {
+		fmt.Fprintf(w, "\nTo add a role for auditors, run as an operator:\n\n  %s\n", strings.Join(u.AuditorSteps, "\n  "))
 	}
 }
 
@@ -59,11 +64,14 @@ func upgrade(ctx context.Context, c *client.Client) (upgraded, error) {
 		}
 		return upgraded{}, fault.Conflict.New("the cluster is at format %d, not %d: its leader, %s, runs an older release", res.Format, system.Format, status.Leader)
 	}
-	steps, err := projectSteps(ctx, c)
+	done := upgraded{Format: res.Format}
+	if done.Steps, err = projectSteps(ctx, c); err == nil {
+		done.AuditorSteps, err = auditorSteps(ctx, c)
+	}
 	if err != nil {
 		return upgraded{}, fault.In(fmt.Sprintf("the cluster is at format %d, but its access tree could not be checked", res.Format), err)
 	}
-	return upgraded{res.Format, steps}, nil
+	return done, nil
 }
 
 // projectSteps returns the commands that prepare an access tree for projects. A tree of format 1

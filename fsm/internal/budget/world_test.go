@@ -83,7 +83,7 @@ func newWorldAt(t testing.TB, engine kv.Engine, format uint32) *world {
 	}
 	changes = append(changes, clause("/user", "Admin", []string{"/role/staff"}), clause("/role", "Admin", []string{"/role/staff"}))
 	for _, o := range command.Operations() {
-		if o != command.View && o != command.Admin {
+		if o != command.View && o != command.Admin && o != command.Audit {
 			changes = append(changes, clause("/", o.String(), []string{"/role/staff"}))
 		}
 	}

@@ -22,6 +22,10 @@ nodes:
       # administers there. Admin is to change clauses, roles and other annotations;
       # Read on "/" is to list whom the cluster trusts: its keys and issuers.
       - {allow: [Read, Write, Admin], to: /role/admin, local: true}
+      # Auditors read the books, usage, projects, the history of permissions and the
+      # audit log, whatever the clauses below say. They read no datasets or files, and
+      # change nothing.
+      - {allow: Audit, to: /role/auditor}
 
   # Roles. To make one is Write, to name one in a clause is UseRole, to give it
   # to somebody or to take it is ApplyRole.
@@ -30,6 +34,8 @@ nodes:
       - {allow: [Read, Write, Admin, UseRole, ApplyRole], to: /role/admin}
   # Administers all of the tree but projects.
   /role/admin:
+  # For auditors and the centre's director.
+  /role/auditor:
   # See all projects. Who has the first administers them too.
   /role/cloudadmin:
   /role/itsec:
