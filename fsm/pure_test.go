@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/calendar fsm/internal/budget fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/userlimit "
 
 // nodeBase is what every part of a node may import.
 const nodeBase = "proto/... fsm fsm/kv fsm/path fsm/command fsm/system server/internal/call server/internal/clock "
@@ -149,6 +149,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/kv", "proto/... fsm/internal/budget fsm/path fsm/money", "tables know the types of fields, and no records"},
 	{"fsm/kv/kvtest", "fsm/kv", "it tests engines and layouts, and nothing else"},
 	{"fsm/money", "proto/fault", "all domains count in it"},
+	{"fsm/unit", "proto/fault", "the state machine, the console and the command line all write numbers with it"},
 	{"fsm/calendar", "", "all domains tell time by it"},
 	{"fsm/command", "proto/... fsm/kv fsm/path", "what a command is does not depend on what commands there are"},
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},
