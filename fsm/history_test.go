@@ -380,6 +380,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"buckets", "2bb365d15b4680b73cda1f542b002fba57a04776cf95e9028b8015a90bc660eb", command.Caller{Principal: command.System}, bucketLog},
 		{"drives", "a910bccea69c8670fa4f37c7772225aa2b01c35252c9340359f05fff067b9a7b", command.Caller{Principal: command.System, Operator: true}, driveLog},
 		{"WebDAV", "2417d135d85504c962dd8a790e25663586e3a0ab958b8427e80b457021d2b639", command.Caller{Principal: command.System, Operator: true}, webdavLog},
+		{"units and fields", "9685c714f961afaf088d218261edea400670cfeef59031e932411b258921e7e9", command.Caller{Principal: command.System, Operator: true}, fieldLog},
 		{"file modes and names", "8a7bf838b495bdd06d45c896523ecaa6af5f2fe78d97021668b1c58675d5969a", command.Caller{Principal: command.System, Operator: true}, fileModeLog},
 		{"operations", "8b9d2fc02e7ef8a786f9326488f444f5a1121c9c7361fc0939658d3eb6779e10", operationsCaller, operationsLog},
 		{"funds", "4995422af2e61fe77dc4e272e82d31b94787ef6b5fdd1c7430056393e8f87818", command.Caller{Principal: command.System}, fundsLog},

@@ -212,6 +212,11 @@ func projectAccess() map[string]access {
 		pb.Project_Payers_FullMethodName:       ofNone(&pb.PayersRequest{Project: none}),
 		pb.Project_May_FullMethodName:          ofNone(&pb.MayRequest{Project: none}),
 		pb.Project_Actions_FullMethodName:      {request: fixed(&pb.ActionsRequest{})},
+		pb.Project_Fields_FullMethodName:       {request: fixed(&pb.FieldsRequest{})},
+		pb.Usage_ByDepartment_FullMethodName:   {request: fixed(&pb.UsageByDepartmentRequest{})},
+		pb.Project_PutField_FullMethodName: {
+			request: fixed(&pb.PutFieldRequest{Name: "funder"}), operation: "Admin", path: "/project",
+		},
 		pb.Project_PutActions_FullMethodName: {
 			request: fixed(&pb.PutActionsRequest{Service: "ec2"}), operation: "Admin", path: "/project",
 		},

@@ -57,6 +57,7 @@ func listResources(v *command.Reading, req *pb.ResourcesRequest) (*pb.ResourcesR
 		}
 		one := &pb.ClaimResource{
 			Path: string(of.path), Ranges: of.sort.formatAll(of.ranges), RestSeconds: uint64(of.rest / 1e9), SelfService: of.selfService,
+			Unit: string(UnitOf(v, of.path)),
 		}
 		for _, part := range of.parts {
 			one.Parts = append(one.Parts, &pb.ClaimItem{Resource: told.Of(resources.Ref(v, number(part.resource)).path), Amount: part.n})
@@ -183,7 +184,7 @@ func (l *limits) describe(r kv.Reader, told *acl.Names) *pb.ClaimLimit {
 	res := &pb.ClaimLimit{
 		Project: told.Of(l.name), Resource: told.Of(resources.Ref(r, number(l.resource)).path),
 		Total: l.total.String(), EachProject: l.eachProject.String(), EachPrincipal: l.eachPrincipal.String(), Largest: l.largest.String(),
-		Used: used(r, place{l.project, l.resource, 0}),
+		Used: used(r, place{l.project, l.resource, 0}), Unit: string(UnitOf(r, resources.Ref(r, number(l.resource)).path)),
 	}
 	for _, o := range l.of {
 		res.Principals = append(res.Principals, &pb.PrincipalLimit{

@@ -36,6 +36,9 @@ func mayPutResource(r kv.Reader, req *pb.PutResourceRequest) ([]command.Need, er
 	if _, _, err := parseSpans(req.Ranges); err != nil {
 		return nil, err
 	}
+	if err := checkUnit(p, req.GetUnit()); err != nil {
+		return nil, err
+	}
 	const most = math.MaxInt64 / 1_000_000_000 / 2
 	if req.GetRestSeconds() > most {
 		return nil, fault.Invalid.New("units rest for %d seconds: it is at most %d", req.GetRestSeconds(), most)
@@ -87,6 +90,9 @@ func putResource(tx *command.Tx, req *pb.PutResourceRequest) (*pb.PutResourceRes
 	}
 	if req.RestSeconds != nil {
 		of.rest = int64(*req.RestSeconds) * 1_000_000_000
+	}
+	if req.Unit != nil {
+		of.unit = *req.Unit
 	}
 	if req.SelfService != nil {
 		of.selfService = *req.SelfService

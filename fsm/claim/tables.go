@@ -82,13 +82,18 @@ type resource struct {
 	// rest is for how many nanoseconds a unit that came back is given to nobody.
 	rest        int64
 	selfService bool
+	// unit is what its amounts count. It is empty before format 4.
+	unit string
 }
 
 func (r *resource) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&r.born).Path(&r.path).Uint(&r.above)
 	f = kv.List(f, &r.parts, MaxItems, (*amount).fields)
 	f = kv.List(f.Uint8((*uint8)(&r.sort)), &r.ranges, MaxRanges, (*span).fields)
-	return f.Int(&r.rest).Bool(&r.selfService)
+	if f = f.Int(&r.rest).Bool(&r.selfService); f.End(r.unit == "") {
+		return f
+	}
+	return f.Text(&r.unit)
 }
 
 // counter is how much of a resource the claims of a project and those in it have, or those of

@@ -18,10 +18,13 @@ func mayChange(_ kv.Reader, req *pb.ChangeProjectRequest) ([]command.Need, error
 	if err != nil {
 		return nil, err
 	}
-	if req.Title == nil && req.Description == nil && req.Manager == "" {
+	if req.Title == nil && req.Description == nil && len(req.Fields) == 0 && req.Manager == "" {
 		return nil, fault.Invalid.New("nothing is to change in %s: name a title, a description or a manager", req.Path)
 	}
 	if err := checkTexts(req.GetTitle(), req.GetDescription()); err != nil {
+		return nil, err
+	}
+	if err := checkValues(req.Fields); err != nil {
 		return nil, err
 	}
 	if req.Manager != "" {
@@ -44,6 +47,9 @@ func change(tx *command.Tx, req *pb.ChangeProjectRequest) (*pb.ChangeProjectResp
 	}
 	of, err := find(tx, p)
 	if err != nil {
+		return nil, err
+	}
+	if err := setValues(tx, p, req.Fields); err != nil {
 		return nil, err
 	}
 	if req.Title != nil {
@@ -145,9 +151,9 @@ func takeFromAll(tx *command.Tx, role path.Path) error {
 
 func noteChange(req *pb.ChangeProjectRequest) *command.Note {
 	if req.Manager == "" {
-		return note("change project "+req.Path, req.Path)
+		return note("change project "+req.Path+describeValues(req.Fields), req.Path)
 	}
-	return note("make "+req.Manager+" the manager of "+req.Path, req.Path, req.Manager)
+	return note("make "+req.Manager+" the manager of "+req.Path+describeValues(req.Fields), req.Path, req.Manager)
 }
 
 func noteRemove(req *pb.RemoveProjectRequest) *command.Note {

@@ -23,7 +23,7 @@ func mayCreate(_ kv.Reader, req *pb.CreateProjectRequest) ([]command.Need, error
 	if err := checkName(p); err != nil {
 		return nil, err
 	}
-	if err := checkTexts(req.Title, req.Description); err != nil {
+	if err := cmp.Or(checkTexts(req.Title, req.Description), checkValues(req.Fields)); err != nil {
 		return nil, err
 	}
 	switch {
@@ -81,6 +81,9 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 		path: p, title: cmp.Or(req.Title, p.Base()), description: cmp.Or(req.Description, p.Base()),
 		created: tx.Time, members: uint64(len(people)),
 	})
+	if err := setValues(tx, p, req.Fields); err != nil {
+		return nil, err
+	}
 	for _, h := range tx.Hooks {
 		if h.CreateProject == nil {
 			continue
@@ -177,7 +180,7 @@ func nodesOf(p path.Path) []path.Path {
 }
 
 func noteCreate(req *pb.CreateProjectRequest) *command.Note {
-	return note("create project "+req.Path+", manager "+req.Manager, append([]string{req.Path, req.Manager}, req.Members...)...)
+	return note("create project "+req.Path+", manager "+req.Manager+describeValues(req.Fields), append([]string{req.Path, req.Manager}, req.Members...)...)
 }
 
 // note says what a command asks for, and whom and what that is about.

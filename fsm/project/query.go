@@ -53,6 +53,7 @@ func describe(v *command.Reading, req *pb.DescribeProjectRequest) (*pb.ProjectDe
 func described(r kv.Reader, told *acl.Names, p *project) *pb.ProjectDescription {
 	return &pb.ProjectDescription{
 		Path: string(p.path), Title: p.title, Description: p.description, CreatedUnixNanos: p.created,
+		Fields:  FieldsOf(r, tree.RefTo(r, p.path)),
 		Manager: told.Of(managerOf(r, p.path)), Members: uint32(countHolders(r, role(p.path, member))),
 	}
 }

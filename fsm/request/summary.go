@@ -75,6 +75,7 @@ var phrases = map[protoreflect.Name]string{
 	"RemoveMemberRequest":       "remove {principal} from {project}",
 	"GiveRoleRequest":           "give role {role} in {project} to {principal}",
 	"TakeRoleRequest":           "take role {role} in {project} from {principal}",
+	"PutFieldRequest":           "change the project field {name}",
 	"PutActionsRequest":         "set the actions of service {service}",
 	"SetPayerRequest":           "set the paying accounts of {project} to {accounts}",
 	"SetLevelsRequest":          "set the security levels of {path} to {levels}",

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // Allocations lists allocations with their balances.
@@ -29,6 +30,9 @@ func maySeeAllocations(_ kv.Reader, req *pb.ListAllocationsRequest) ([]command.N
 	}
 	if _, err := scopeOf(req.Project, ""); err != nil {
 		return nil, err
+	}
+	if req.ByMonth && req.Allocation == "" && (req.Project == "" || req.Project == string(tree.Projects)) {
+		return nil, fault.Invalid.New("use by month requires a project or an allocation")
 	}
 	return command.Public(nil, req)
 }
@@ -55,8 +59,14 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 			break
 		}
 		after, looked = a.id, looked+1
+		if req.Current && (a.cancelled || a.end <= v.Time) {
+			continue
+		}
 		if reads.Reads(a.project) || isOpen(v, a.source) && readsSource(a.source.Path) {
 			shown := a.describe(v, told, v.Time)
+			if shown.State == "active" && req.ByMonth {
+				shown.UsedByMonth = a.usedByMonth(v)
+			}
 			if shown.State == "active" && ledger.IsFrozen(v, a.account.Path) { // not in describe, whose result commands store
 				shown.State = "frozen"
 			}

@@ -28,6 +28,9 @@ func maySeeBills(_ kv.Reader, req *pb.UsageBillsRequest) ([]command.Need, error)
 	if req.MonthUnixNanos < 0 {
 		return nil, fault.Invalid.New("the month is before 1970")
 	}
+	if req.Overdue && req.Project == "" {
+		return command.Public(nil, req)
+	}
 	return mayReadSome(req.Project, "")
 }
 
@@ -48,15 +51,27 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 	res, told, reads := &pb.UsageBillsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	last := after
 	end := month + 1
-	if req.Unpaid && req.MonthUnixNanos == 0 {
+	unpaid := req.Unpaid || req.Overdue
+	if unpaid && req.MonthUnixNanos == 0 {
 		month, end = 0, maxTime
 	}
-	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), month, end, after) {
-		if req.Unpaid && b.next == 0 && at.project != "" || !b.readable(reads, b.key.planOf) { // a debt keeps its bill scheduled
+	firstMonth := func(uint64) (int64, bool) { return month, true }
+	if req.Overdue && in.project == "" { // most projects have no bill to look at
+		scheduled := scheduledSince(v)
+		firstMonth = func(born uint64) (int64, bool) {
+			oldest, ok := scheduled[born]
+			return max(oldest, month), ok && oldest < end
+		}
+	}
+	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), firstMonth, end, after) {
+		if unpaid && b.next == 0 && at.project != "" || !b.readable(reads, b.key.planOf) { // a debt keeps its bill scheduled
+			continue
+		}
+		if req.Overdue && !b.isOverdue(v) {
 			continue
 		}
 		rows := b.rows(v, told)
-		if req.Unpaid {
+		if unpaid {
 			rows = slices.DeleteFunc(rows, func(row billRow) bool { return minorUnits(row.Due).Sign() == 0 })
 		}
 		if len(res.Bills) > 0 && len(res.Bills)+len(rows) > most {
@@ -75,10 +90,15 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 }
 
 // billsAfter returns the bills of some months that follow the cursor: first those of the projects at
-// and below top, then those of the projects that were removed from there.
-func billsAfter(r kv.Reader, top path.Path, month, end int64, after billCursor) iter.Seq2[billCursor, bill] {
+// and below top, then those of the projects that were removed from there. firstMonth returns where
+// to begin for a project, or false to skip it.
+func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64, bool), end int64, after billCursor) iter.Seq2[billCursor, bill] {
 	return func(yield func(billCursor, bill) bool) {
 		each := func(p path.Path, born uint64) bool {
+			month, wanted := firstMonth(born)
+			if !wanted {
+				return true
+			}
 			for b := range bills.Between(r, billKey{month, planOf{project: born}}, billKey{end, planOf{project: born}}) {
 				given := p == after.project && string(b.key.AppendKey(nil)) <= string(after.bill.AppendKey(nil))
 				if !given && !yield(billCursor{p, b.key}, b) {

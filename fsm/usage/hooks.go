@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
@@ -118,6 +119,10 @@ func onRemove(tx *command.Tx, p path.Path) {
 	if tx.Format >= 4 && (tree.IsProject(p) || tree.IsResource(p)) {
 		removeBindings(tx, p)
 	}
+	if tx.Format >= 4 && tree.IsProject(p) {
+		of := tree.RefTo(tx, p)
+		project.RetireFields(tx, of, hasLines(tx, of))
+	}
 	if tx.Format >= 3 && tree.IsProject(p) {
 		month, _ := calendar.Month(tx.Time)
 		allSpent.Delete(tx.Tx, spentKey{month, p})
@@ -131,4 +136,10 @@ func onRemove(tx *command.Tx, p path.Path) {
 // readable reports whether the caller may Read the project or the resource that usage belongs to.
 func (w where) readable(by *acl.History, of planOf) bool {
 	return by.Reads(tree.Ref{Path: w.projectPath, Born: of.project}) || by.Reads(tree.Ref{Path: w.resourcePath, Born: of.resource})
+}
+
+// hasLines reports whether any usage of a project is on record.
+func hasLines(r kv.Reader, of tree.Ref) bool {
+	l, ok := firstLine(r, lineKey{planOf: planOf{project: of.Born}, month: maxTime})
+	return ok && l.key.project == of.Born
 }

@@ -240,7 +240,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 	if err != nil {
 		return nil, err
 	}
-	b := &reporting{v: v, by: req.By, rows: make(map[row]*sums), plans: make(map[planOf]versions), assets: make(map[billKey]string), months: make(map[billKey]billedMonth)}
+	b := newReporting(v, req.By)
 	reads, looked := acl.HistoryFor(v), 0
 	if slices.Contains(req.By, byPeriod) {
 		if err := b.addPeriods(in, reads, cmp.Or(req.AtUnixNanos, v.Time)); err != nil {
@@ -287,6 +287,16 @@ type reporting struct {
 	day, period string
 	// last is the gauge of which all months were added.
 	last lineKey
+	// A report by department puts department in the column of the project. Its shortcut may take a
+	// quantity that corrects nothing, to price it later.
+	department string
+	shortcut   func(s *series, plan *Plan, m *metric, month int64, n *big.Int) (taken bool)
+}
+
+func newReporting(v *command.Reading, by []string) *reporting {
+	return &reporting{
+		v: v, by: by, rows: make(map[row]*sums), plans: make(map[planOf]versions), assets: make(map[billKey]string), months: make(map[billKey]billedMonth),
+	}
 }
 
 // addLine adds a line, or all those of a gauge, which need not have a row for each month.

@@ -17,7 +17,11 @@ type pricedShare struct {
 // enter adds a quantity to its rows, one for each asset. late is the closed month that it corrects, or 0.
 func (b *reporting) enter(s *series, all versions, name string, w window, n *big.Int, late int64) {
 	plan, m := all.priced(b.v, s.project, name, w.revision, usageMonth(w.month, late))
+	if b.shortcut != nil && late == 0 && b.shortcut(s, plan, m, w.month, n) {
+		return
+	}
 	r := row{correction: late != 0}
+	r.of[2] = b.department
 	for i, value := range [...]string{
 		monthName(w.month), b.day, string(s.projectPath), string(s.resourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
 	} {
@@ -26,16 +30,21 @@ func (b *reporting) enter(s *series, all versions, name string, w window, n *big
 		}
 	}
 	for _, share := range b.tariffs(s, m, w.month, lineOnBill{name, w.revision, late}) {
-		r.asset = share.asset
-		sum := b.rows[r]
-		if sum == nil {
-			sum = &sums{new(big.Rat), new(big.Rat), name, m.unit, false}
-			b.rows[r], b.order = sum, append(b.order, r)
-		}
-		sum.mixed = sum.mixed || sum.metric != name || sum.unit != m.unit
-		sum.quantity.Add(sum.quantity, new(big.Rat).Mul(share.fraction, m.units(n, plan.digits)))
-		sum.amount.Add(sum.amount, new(big.Rat).Mul(share.fraction, plan.price(m.forClass(share.class), r.asset, n)))
+		b.addShare(r, plan, m, share, n)
 	}
+}
+
+// addShare adds a share of a quantity to the row of its asset.
+func (b *reporting) addShare(r row, plan *Plan, m *metric, share pricedShare, n *big.Int) {
+	r.asset = share.asset
+	sum := b.rows[r]
+	if sum == nil {
+		sum = &sums{new(big.Rat), new(big.Rat), m.name, m.unit, false}
+		b.rows[r], b.order = sum, append(b.order, r)
+	}
+	sum.mixed = sum.mixed || sum.metric != m.name || sum.unit != m.unit
+	sum.quantity.Add(sum.quantity, new(big.Rat).Mul(share.fraction, m.units(n, plan.digits)))
+	sum.amount.Add(sum.amount, new(big.Rat).Mul(share.fraction, plan.price(m.forClass(share.class), r.asset, n)))
 }
 
 // tariffs returns how a line is charged in a month, or could be. If the bill has it in several tariffs,

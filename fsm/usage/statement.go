@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
+	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -74,7 +75,13 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 			res.Cursor = cursorAt(after.fields)
 			break
 		}
+		before := s.size()
 		s.addProject(of)
+		if (of.Path == top || s.size() > before) && s.reads.Reads(of) {
+			if details := project.DetailsOf(v, of); details != nil {
+				res.Projects = append(res.Projects, details)
+			}
+		}
 		if after = at; !req.Paged && s.size() > maxStatementLines {
 			return nil, fault.Exhausted.New("the statement of %s has more than %d lines: ask for it in pages, or for each of its subprojects", top, maxStatementLines)
 		}

@@ -29,15 +29,24 @@ func merge(pages iter.Seq2[*pb.UsageStatementResponse, error]) (*pb.UsageStateme
 type merger struct {
 	whole  *pb.UsageStatementResponse
 	assets map[string]*pb.UsageAssetStatement
+	// described are the projects whose details the whole has.
+	described map[string]bool
 }
 
 func (m *merger) add(part *pb.UsageStatementResponse) {
 	if m.whole == nil {
 		m.whole = &pb.UsageStatementResponse{Project: part.Project, Month: part.Month, LastMonth: part.LastMonth}
 		m.assets = make(map[string]*pb.UsageAssetStatement)
+		m.described = make(map[string]bool)
 	}
 	m.whole.Provisional = m.whole.Provisional || part.Provisional
 	m.whole.Incomplete = m.whole.Incomplete || part.Incomplete
+	for _, details := range part.Projects {
+		if !m.described[details.Project] {
+			m.described[details.Project] = true
+			m.whole.Projects = append(m.whole.Projects, details)
+		}
+	}
 	for _, a := range part.Assets {
 		sum := m.assets[a.Asset]
 		if sum == nil {

@@ -67,7 +67,7 @@ func New(config Config) (http.Handler, error) {
 		return nil, err
 	}
 	for _, name := range names {
-		if s.pages[name.Name()], err = template.New(name.Name()).Funcs(functions).ParseFS(files, "templates/layout.html", "templates/"+name.Name()); err != nil {
+		if s.pages[name.Name()], err = template.New(name.Name()).Funcs(functions).ParseFS(files, "templates/layout.html", "templates/part_*.html", "templates/"+name.Name()); err != nil {
 			return nil, err
 		}
 	}

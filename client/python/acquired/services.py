@@ -500,6 +500,8 @@ class AllocationService(Service):
         allocation: str = "",
         limit: int = 0,
         cursor: str = "",
+        current: bool = False,
+        by_month: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.ListAllocationsResponse:
         """List returns allocations, oldest first. It includes those whose project or source the caller may
@@ -513,12 +515,18 @@ class AllocationService(Service):
         limit: At most 1000; 0 is 100.
 
         cursor: The cursor of the previous page.
+
+        current: Leaves out the allocations that have ended or were cancelled.
+
+        by_month: Fills in used_by_month. Requires a project or an allocation.
         """
         return self._call(m.ListAllocationsResponse, "allocation/list", {
             "project": project,
             "allocation": allocation,
             "limit": limit,
             "cursor": cursor,
+            "current": current,
+            "by_month": by_month,
         }, timeout)
 
     def iter_list(
@@ -527,6 +535,8 @@ class AllocationService(Service):
         project: str = "",
         allocation: str = "",
         limit: int = 0,
+        current: bool = False,
+        by_month: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.ProjectAllocation]:
         """Yields the allocations of all pages of list().
@@ -537,11 +547,17 @@ class AllocationService(Service):
         allocation: Lists only this allocation.
 
         limit: At most 1000; 0 is 100.
+
+        current: Leaves out the allocations that have ended or were cancelled.
+
+        by_month: Fills in used_by_month. Requires a project or an allocation.
         """
         return self._pages(m.ProjectAllocation, "allocations", "allocation/list", {
             "project": project,
             "allocation": allocation,
             "limit": limit,
+            "current": current,
+            "by_month": by_month,
         }, timeout)
 
 
@@ -898,6 +914,7 @@ class ClaimService(Service):
         ranges: t.Sequence[str] = (),
         rest_seconds: t.Optional[int] = None,
         self_service: t.Optional[bool] = None,
+        unit: t.Optional[str] = None,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.PutResourceResponse:
@@ -914,6 +931,9 @@ class ClaimService(Service):
         rest_seconds: How long a released unit waits before it is reused.
 
         self_service: Lets project admins place and release their project's claims on this resource.
+
+        unit: What the amounts count, in at most 32 bytes: "bytes", a multiple such as "MiB", or a name such
+        as "cores". Empty is the unit of the resource above. /resource/storage always counts bytes.
         """
         return self._call(m.PutResourceResponse, "claim/put-resource", {
             "path": path,
@@ -922,6 +942,7 @@ class ClaimService(Service):
             "ranges": ranges,
             "rest_seconds": rest_seconds,
             "self_service": self_service,
+            "unit": unit,
         }, timeout, idempotency_key)
 
     def remove_resource(
@@ -4730,6 +4751,7 @@ class ProjectService(Service):
         manager: str = "",
         members: t.Sequence[str] = (),
         claims: t.Sequence[m.ClaimItem] = (),
+        fields: t.Sequence[m.ProjectField] = (),
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreateProjectResponse:
@@ -4748,6 +4770,8 @@ class ProjectService(Service):
 
         claims: Resources to claim for the lifetime of the project, such as a port. If any is unavailable,
         the project is not created.
+
+        fields: The department, the award number and the site's own fields.
         """
         return self._call(m.CreateProjectResponse, "project/create", {
             "path": path,
@@ -4756,6 +4780,7 @@ class ProjectService(Service):
             "manager": manager,
             "members": members,
             "claims": claims,
+            "fields": fields,
         }, timeout, idempotency_key)
 
     def add_member(
@@ -4795,6 +4820,7 @@ class ProjectService(Service):
         title: t.Optional[str] = None,
         description: t.Optional[str] = None,
         manager: str = "",
+        fields: t.Sequence[m.ProjectField] = (),
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ChangeProjectResponse:
@@ -4803,12 +4829,15 @@ class ProjectService(Service):
 
         manager: The new manager, who becomes a member. The old one stays a member. Empty keeps the current
         manager.
+
+        fields: The fields to set or clear. The others stay.
         """
         return self._call(m.ChangeProjectResponse, "project/change", {
             "path": path,
             "title": title,
             "description": description,
             "manager": manager,
+            "fields": fields,
         }, timeout, idempotency_key)
 
     def remove(
@@ -5102,6 +5131,41 @@ class ProjectService(Service):
             "project": project,
             "limit": limit,
         }, timeout)
+
+    def put_field(
+        self,
+        *,
+        name: str = "",
+        label: str = "",
+        choices: t.Sequence[str] = (),
+        remove: bool = False,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.PutFieldResponse:
+        """PutField adds a field to all projects, or changes or removes it. Requires Admin on /project.
+
+        name: 1 to 32 characters a-z, 0-9 and -, beginning with a letter. A site can add 16 fields.
+
+        label: At most 64 bytes. Empty keeps the label, which is at first the name.
+
+        choices: Up to 500 values, one of which a project must choose. Empty allows any text.
+
+        remove: Removes a field that the site has added, with its values.
+        """
+        return self._call(m.PutFieldResponse, "project/put-field", {
+            "name": name,
+            "label": label,
+            "choices": choices,
+            "remove": remove,
+        }, timeout, idempotency_key)
+
+    def fields(
+        self,
+        *,
+        timeout: t.Optional[float] = None,
+    ) -> m.FieldsResponse:
+        """Fields lists the fields that projects can have. Requires no permission."""
+        return self._call(m.FieldsResponse, "project/fields", {}, timeout)
 
     def set_levels(
         self,
@@ -6495,6 +6559,23 @@ class UsageService(Service):
             "at_unix_nanos": at_unix_nanos,
         }, timeout)
 
+    def by_department(
+        self,
+        *,
+        from_unix_nanos: int = 0,
+        until_unix_nanos: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.UsageReportResponse:
+        """ByDepartment is a report by month, department and resource, in one page. It covers the usage whose
+        project or resource the caller may Read, that of removed projects included.
+
+        from_unix_nanos: As in UsageReportRequest.
+        """
+        return self._call(m.UsageReportResponse, "usage/by-department", {
+            "from_unix_nanos": from_unix_nanos,
+            "until_unix_nanos": until_unix_nanos,
+        }, timeout)
+
     def bills(
         self,
         *,
@@ -6503,6 +6584,7 @@ class UsageService(Service):
         limit: int = 0,
         cursor: str = "",
         unpaid: bool = False,
+        overdue: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.UsageBillsResponse:
         """Bills lists a month's bills. Requires Read on the project or the resource of each bill; without a
@@ -6517,6 +6599,9 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
 
         unpaid: Lists only bills of which something is due. Without a month, it lists those of all months.
+
+        overdue: Like unpaid, but leaves out the bills that only wait for their hourly payment. Without a
+        project, it lists those that the caller may Read.
         """
         return self._call(m.UsageBillsResponse, "usage/bills", {
             "project": project,
@@ -6524,6 +6609,7 @@ class UsageService(Service):
             "limit": limit,
             "cursor": cursor,
             "unpaid": unpaid,
+            "overdue": overdue,
         }, timeout)
 
     def iter_bills(
@@ -6533,6 +6619,7 @@ class UsageService(Service):
         month_unix_nanos: int = 0,
         limit: int = 0,
         unpaid: bool = False,
+        overdue: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.UsageBill]:
         """Yields the bills of all pages of bills().
@@ -6544,12 +6631,16 @@ class UsageService(Service):
         limit: At most 1000; 0 is 100.
 
         unpaid: Lists only bills of which something is due. Without a month, it lists those of all months.
+
+        overdue: Like unpaid, but leaves out the bills that only wait for their hourly payment. Without a
+        project, it lists those that the caller may Read.
         """
         return self._pages(m.UsageBill, "bills", "usage/bills", {
             "project": project,
             "month_unix_nanos": month_unix_nanos,
             "limit": limit,
             "unpaid": unpaid,
+            "overdue": overdue,
         }, timeout)
 
     def statement(

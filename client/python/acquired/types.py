@@ -467,6 +467,10 @@ class ListAllocationsRequest:
     """At most 1000; 0 is 100."""
     cursor: str = ""
     """The cursor of the previous page."""
+    current: bool = False
+    """Leaves out the allocations that have ended or were cancelled."""
+    by_month: bool = False
+    """Fills in used_by_month. Requires a project or an allocation."""
 
 
 @dc.dataclass
@@ -513,6 +517,10 @@ class ProjectAllocation:
     renew: str = ""
     """"month" or "year" if another period follows, and the end of the last period."""
     renews_until_unix_nanos: int = 0
+    used_by_month: t.List[UsageSubtotal] = dc.field(default_factory=builtins.list)
+    """With by_month, for an active allocation: what it has paid for the usage of each of its months so far,
+    such as "2027-01". Empty if its months times its project's subprojects exceed 5000.
+    """
 
 
 @dc.dataclass
@@ -868,6 +876,10 @@ class PutResourceRequest:
     """How long a released unit waits before it is reused."""
     self_service: t.Optional[bool] = None
     """Lets project admins place and release their project's claims on this resource."""
+    unit: t.Optional[str] = None
+    """What the amounts count, in at most 32 bytes: "bytes", a multiple such as "MiB", or a name such as
+    "cores". Empty is the unit of the resource above. /resource/storage always counts bytes.
+    """
 
 
 @dc.dataclass
@@ -1038,6 +1050,8 @@ class ClaimResource:
     ranges: t.List[str] = dc.field(default_factory=builtins.list)
     rest_seconds: int = 0
     self_service: bool = False
+    unit: str = ""
+    """What the amounts count, if it or a resource above it has a unit."""
 
 
 @dc.dataclass
@@ -1071,6 +1085,8 @@ class ClaimLimit:
     """Current use."""
     principals: t.List[PrincipalLimit] = dc.field(default_factory=builtins.list)
     """Principals with their own quota."""
+    unit: str = ""
+    """The unit of the resource."""
 
 
 @dc.dataclass
@@ -5044,6 +5060,8 @@ class CreateProjectRequest:
     """Resources to claim for the lifetime of the project, such as a port. If any is unavailable, the
     project is not created.
     """
+    fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
+    """The department, the award number and the site's own fields."""
 
 
 @dc.dataclass
@@ -5091,6 +5109,8 @@ class ProjectDescription:
     members: int = 0
     """How many members there are, the manager included."""
     created_unix_nanos: int = 0
+    fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
+    """The fields that have a value. A project without a department has that of the project above it."""
 
 
 @dc.dataclass
@@ -5144,6 +5164,8 @@ class ChangeProjectRequest:
     description: t.Optional[str] = None
     manager: str = ""
     """The new manager, who becomes a member. The old one stays a member. Empty keeps the current manager."""
+    fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
+    """The fields to set or clear. The others stay."""
 
 
 @dc.dataclass
@@ -5397,6 +5419,62 @@ class RevokeCertificatesRequest:
 @dc.dataclass
 class RevokeCertificatesResponse:
     index: int = 0
+
+
+@dc.dataclass
+class ProjectField:
+    """ProjectField is a project's value of a field."""
+    name: str = ""
+    """"department", "award", or a field that the site has added with Project.PutField."""
+    value: str = ""
+    """One line of at most 255 bytes. In a request, empty clears the field."""
+    label: str = ""
+    """What people call the field. Only in responses."""
+
+
+@dc.dataclass
+class ProjectDetails:
+    """ProjectDetails identifies a project on a statement."""
+    project: str = ""
+    title: str = ""
+    """Empty for a removed project."""
+    fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class PutFieldRequest:
+    """PutFieldRequest replaces the definition of a field. The values that projects have stay."""
+    name: str = ""
+    """1 to 32 characters a-z, 0-9 and -, beginning with a letter. A site can add 16 fields."""
+    label: str = ""
+    """At most 64 bytes. Empty keeps the label, which is at first the name."""
+    choices: t.List[str] = dc.field(default_factory=builtins.list)
+    """Up to 500 values, one of which a project must choose. Empty allows any text."""
+    remove: bool = False
+    """Removes a field that the site has added, with its values."""
+
+
+@dc.dataclass
+class PutFieldResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class FieldsRequest:
+    pass
+
+
+@dc.dataclass
+class FieldsResponse:
+    fields: t.List[ProjectFieldDefinition] = dc.field(default_factory=builtins.list)
+    """"department" and "award", and then the site's fields, oldest first."""
+
+
+@dc.dataclass
+class ProjectFieldDefinition:
+    name: str = ""
+    label: str = ""
+    choices: t.List[str] = dc.field(default_factory=builtins.list)
 
 
 @dc.dataclass
@@ -6084,6 +6162,15 @@ class UsageRow:
     """The usage was in a month that had been closed."""
     day: str = ""
     period: str = ""
+    department: str = ""
+    """Only from ByDepartment: the department that the projects have today."""
+
+
+@dc.dataclass
+class UsageByDepartmentRequest:
+    from_unix_nanos: int = 0
+    """As in UsageReportRequest."""
+    until_unix_nanos: int = 0
 
 
 @dc.dataclass
@@ -6098,6 +6185,10 @@ class UsageBillsRequest:
     """The cursor of the previous page."""
     unpaid: bool = False
     """Lists only bills of which something is due. Without a month, it lists those of all months."""
+    overdue: bool = False
+    """Like unpaid, but leaves out the bills that only wait for their hourly payment. Without a project, it
+    lists those that the caller may Read.
+    """
 
 
 @dc.dataclass
@@ -7512,6 +7603,10 @@ class UsageStatementResponse:
     """The last month of a range."""
     cursor: str = ""
     """Where the next page begins; empty when there is none. A page may be empty."""
+    projects: t.List[ProjectDetails] = dc.field(default_factory=builtins.list)
+    """The project and the subprojects on this page, if they have a department, an award number or other
+    fields. The values are today's.
+    """
 
 
 @dc.dataclass

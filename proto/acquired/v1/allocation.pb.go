@@ -363,7 +363,11 @@ type ListAllocationsRequest struct {
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The cursor of the previous page.
-	Cursor        string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Leaves out the allocations that have ended or were cancelled.
+	Current bool `protobuf:"varint,5,opt,name=current,proto3" json:"current,omitempty"`
+	// Fills in used_by_month. Requires a project or an allocation.
+	ByMonth       bool `protobuf:"varint,6,opt,name=by_month,json=byMonth,proto3" json:"by_month,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -424,6 +428,20 @@ func (x *ListAllocationsRequest) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *ListAllocationsRequest) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+func (x *ListAllocationsRequest) GetByMonth() bool {
+	if x != nil {
+		return x.ByMonth
+	}
+	return false
 }
 
 type ListAllocationsResponse struct {
@@ -513,8 +531,11 @@ type ProjectAllocation struct {
 	// "month" or "year" if another period follows, and the end of the last period.
 	Renew                string `protobuf:"bytes,20,opt,name=renew,proto3" json:"renew,omitempty"`
 	RenewsUntilUnixNanos int64  `protobuf:"varint,21,opt,name=renews_until_unix_nanos,json=renewsUntilUnixNanos,proto3" json:"renews_until_unix_nanos,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// With by_month, for an active allocation: what it has paid for the usage of each of its months so
+	// far, such as "2027-01". Empty if its months times its project's subprojects exceed 5000.
+	UsedByMonth   []*UsageSubtotal `protobuf:"bytes,30,rep,name=used_by_month,json=usedByMonth,proto3" json:"used_by_month,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ProjectAllocation) Reset() {
@@ -694,11 +715,18 @@ func (x *ProjectAllocation) GetRenewsUntilUnixNanos() int64 {
 	return 0
 }
 
+func (x *ProjectAllocation) GetUsedByMonth() []*UsageSubtotal {
+	if x != nil {
+		return x.UsedByMonth
+	}
+	return nil
+}
+
 var File_acquired_v1_allocation_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\n" +
-	"\x1cacquired/v1/allocation.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x9f\x02\n" +
+	"\x1cacquired/v1/allocation.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_statement.proto\"\x9f\x02\n" +
 	"\x16GrantAllocationRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\tR\x06amount\x12\x16\n" +
@@ -729,17 +757,19 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\n" +
 	"allocation\x18\x01 \x01(\v2\x1e.acquired.v1.ProjectAllocationR\n" +
 	"allocation\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"\x80\x01\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"\xb5\x01\n" +
 	"\x16ListAllocationsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x02 \x01(\tR\n" +
 	"allocation\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"s\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x18\n" +
+	"\acurrent\x18\x05 \x01(\bR\acurrent\x12\x19\n" +
+	"\bby_month\x18\x06 \x01(\bR\abyMonth\"s\n" +
 	"\x17ListAllocationsResponse\x12@\n" +
 	"\vallocations\x18\x01 \x03(\v2\x1e.acquired.v1.ProjectAllocationR\vallocations\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x8a\x05\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xd0\x05\n" +
 	"\x11ProjectAllocation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x14\n" +
@@ -764,7 +794,8 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\tresources\x18\x12 \x03(\tR\tresources\x12&\n" +
 	"\vdescription\x18\x13 \x01(\tB\x04\x80\xa6&\x01R\vdescription\x12\x1a\n" +
 	"\x05renew\x18\x14 \x01(\tB\x04\x80\xa6&\x01R\x05renew\x12;\n" +
-	"\x17renews_until_unix_nanos\x18\x15 \x01(\x03B\x04\x80\xa6&\x01R\x14renewsUntilUnixNanos2\xd5\x02\n" +
+	"\x17renews_until_unix_nanos\x18\x15 \x01(\x03B\x04\x80\xa6&\x01R\x14renewsUntilUnixNanos\x12D\n" +
+	"\rused_by_month\x18\x1e \x03(\v2\x1a.acquired.v1.UsageSubtotalB\x04\x80\xa6&\x01R\vusedByMonth2\xd5\x02\n" +
 	"\n" +
 	"Allocation\x12M\n" +
 	"\x05Grant\x12#.acquired.v1.GrantAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +
@@ -793,23 +824,25 @@ var file_acquired_v1_allocation_proto_goTypes = []any{
 	(*ListAllocationsRequest)(nil),  // 4: acquired.v1.ListAllocationsRequest
 	(*ListAllocationsResponse)(nil), // 5: acquired.v1.ListAllocationsResponse
 	(*ProjectAllocation)(nil),       // 6: acquired.v1.ProjectAllocation
+	(*UsageSubtotal)(nil),           // 7: acquired.v1.UsageSubtotal
 }
 var file_acquired_v1_allocation_proto_depIdxs = []int32{
 	6, // 0: acquired.v1.AllocationResponse.allocation:type_name -> acquired.v1.ProjectAllocation
 	6, // 1: acquired.v1.ListAllocationsResponse.allocations:type_name -> acquired.v1.ProjectAllocation
-	0, // 2: acquired.v1.Allocation.Grant:input_type -> acquired.v1.GrantAllocationRequest
-	1, // 3: acquired.v1.Allocation.Change:input_type -> acquired.v1.ChangeAllocationRequest
-	2, // 4: acquired.v1.Allocation.Cancel:input_type -> acquired.v1.CancelAllocationRequest
-	4, // 5: acquired.v1.Allocation.List:input_type -> acquired.v1.ListAllocationsRequest
-	3, // 6: acquired.v1.Allocation.Grant:output_type -> acquired.v1.AllocationResponse
-	3, // 7: acquired.v1.Allocation.Change:output_type -> acquired.v1.AllocationResponse
-	3, // 8: acquired.v1.Allocation.Cancel:output_type -> acquired.v1.AllocationResponse
-	5, // 9: acquired.v1.Allocation.List:output_type -> acquired.v1.ListAllocationsResponse
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	7, // 2: acquired.v1.ProjectAllocation.used_by_month:type_name -> acquired.v1.UsageSubtotal
+	0, // 3: acquired.v1.Allocation.Grant:input_type -> acquired.v1.GrantAllocationRequest
+	1, // 4: acquired.v1.Allocation.Change:input_type -> acquired.v1.ChangeAllocationRequest
+	2, // 5: acquired.v1.Allocation.Cancel:input_type -> acquired.v1.CancelAllocationRequest
+	4, // 6: acquired.v1.Allocation.List:input_type -> acquired.v1.ListAllocationsRequest
+	3, // 7: acquired.v1.Allocation.Grant:output_type -> acquired.v1.AllocationResponse
+	3, // 8: acquired.v1.Allocation.Change:output_type -> acquired.v1.AllocationResponse
+	3, // 9: acquired.v1.Allocation.Cancel:output_type -> acquired.v1.AllocationResponse
+	5, // 10: acquired.v1.Allocation.List:output_type -> acquired.v1.ListAllocationsResponse
+	7, // [7:11] is the sub-list for method output_type
+	3, // [3:7] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_allocation_proto_init() }
@@ -818,6 +851,7 @@ func file_acquired_v1_allocation_proto_init() {
 		return
 	}
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_usage_statement_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

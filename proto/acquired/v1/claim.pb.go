@@ -33,7 +33,10 @@ type PutResourceRequest struct {
 	// How long a released unit waits before it is reused.
 	RestSeconds *uint64 `protobuf:"varint,5,opt,name=rest_seconds,json=restSeconds,proto3,oneof" json:"rest_seconds,omitempty"`
 	// Lets project admins place and release their project's claims on this resource.
-	SelfService   *bool `protobuf:"varint,6,opt,name=self_service,json=selfService,proto3,oneof" json:"self_service,omitempty"`
+	SelfService *bool `protobuf:"varint,6,opt,name=self_service,json=selfService,proto3,oneof" json:"self_service,omitempty"`
+	// What the amounts count, in at most 32 bytes: "bytes", a multiple such as "MiB", or a name such as
+	// "cores". Empty is the unit of the resource above. /resource/storage always counts bytes.
+	Unit          *string `protobuf:"bytes,7,opt,name=unit,proto3,oneof" json:"unit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -108,6 +111,13 @@ func (x *PutResourceRequest) GetSelfService() bool {
 		return *x.SelfService
 	}
 	return false
+}
+
+func (x *PutResourceRequest) GetUnit() string {
+	if x != nil && x.Unit != nil {
+		return *x.Unit
+	}
+	return ""
 }
 
 type PutResourceResponse struct {
@@ -1199,12 +1209,14 @@ func (x *ResourcesResponse) GetCursor() string {
 }
 
 type ClaimResource struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Parts         []*ClaimItem           `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
-	Ranges        []string               `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	RestSeconds   uint64                 `protobuf:"varint,4,opt,name=rest_seconds,json=restSeconds,proto3" json:"rest_seconds,omitempty"`
-	SelfService   bool                   `protobuf:"varint,5,opt,name=self_service,json=selfService,proto3" json:"self_service,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Path        string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Parts       []*ClaimItem           `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
+	Ranges      []string               `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	RestSeconds uint64                 `protobuf:"varint,4,opt,name=rest_seconds,json=restSeconds,proto3" json:"rest_seconds,omitempty"`
+	SelfService bool                   `protobuf:"varint,5,opt,name=self_service,json=selfService,proto3" json:"self_service,omitempty"`
+	// What the amounts count, if it or a resource above it has a unit.
+	Unit          string `protobuf:"bytes,6,opt,name=unit,proto3" json:"unit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1272,6 +1284,13 @@ func (x *ClaimResource) GetSelfService() bool {
 		return x.SelfService
 	}
 	return false
+}
+
+func (x *ClaimResource) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
 }
 
 type LimitsRequest struct {
@@ -1410,7 +1429,9 @@ type ClaimLimit struct {
 	// Current use.
 	Used uint64 `protobuf:"varint,7,opt,name=used,proto3" json:"used,omitempty"`
 	// Principals with their own quota.
-	Principals    []*PrincipalLimit `protobuf:"bytes,8,rep,name=principals,proto3" json:"principals,omitempty"`
+	Principals []*PrincipalLimit `protobuf:"bytes,8,rep,name=principals,proto3" json:"principals,omitempty"`
+	// The unit of the resource.
+	Unit          string `protobuf:"bytes,9,opt,name=unit,proto3" json:"unit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1499,6 +1520,13 @@ func (x *ClaimLimit) GetPrincipals() []*PrincipalLimit {
 		return x.Principals
 	}
 	return nil
+}
+
+func (x *ClaimLimit) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
 }
 
 type PrincipalLimit struct {
@@ -2159,16 +2187,18 @@ var File_acquired_v1_claim_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/claim.proto\x12\vacquired.v1\x1a\x1cacquired/v1/claim_item.proto\x1a\x1bacquired/v1/ledger_op.proto\x1a\x19acquired/v1/options.proto\"\xfb\x01\n" +
+	"\x17acquired/v1/claim.proto\x12\vacquired.v1\x1a\x1cacquired/v1/claim_item.proto\x1a\x1bacquired/v1/ledger_op.proto\x1a\x19acquired/v1/options.proto\"\x9d\x02\n" +
 	"\x12PutResourceRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12,\n" +
 	"\x05parts\x18\x02 \x03(\v2\x16.acquired.v1.ClaimItemR\x05parts\x12\x19\n" +
 	"\bno_parts\x18\x03 \x01(\bR\anoParts\x12\x16\n" +
 	"\x06ranges\x18\x04 \x03(\tR\x06ranges\x12&\n" +
 	"\frest_seconds\x18\x05 \x01(\x04H\x00R\vrestSeconds\x88\x01\x01\x12&\n" +
-	"\fself_service\x18\x06 \x01(\bH\x01R\vselfService\x88\x01\x01B\x0f\n" +
+	"\fself_service\x18\x06 \x01(\bH\x01R\vselfService\x88\x01\x01\x12\x17\n" +
+	"\x04unit\x18\a \x01(\tH\x02R\x04unit\x88\x01\x01B\x0f\n" +
 	"\r_rest_secondsB\x0f\n" +
-	"\r_self_service\"+\n" +
+	"\r_self_serviceB\a\n" +
+	"\x05_unit\"+\n" +
 	"\x13PutResourceResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"+\n" +
 	"\x15RemoveResourceRequest\x12\x12\n" +
@@ -2243,13 +2273,14 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"e\n" +
 	"\x11ResourcesResponse\x128\n" +
 	"\tresources\x18\x01 \x03(\v2\x1a.acquired.v1.ClaimResourceR\tresources\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xaf\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xc9\x01\n" +
 	"\rClaimResource\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12,\n" +
 	"\x05parts\x18\x02 \x03(\v2\x16.acquired.v1.ClaimItemR\x05parts\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\tR\x06ranges\x12!\n" +
 	"\frest_seconds\x18\x04 \x01(\x04R\vrestSeconds\x12!\n" +
-	"\fself_service\x18\x05 \x01(\bR\vselfService\"s\n" +
+	"\fself_service\x18\x05 \x01(\bR\vselfService\x12\x18\n" +
+	"\x04unit\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x04unit\"s\n" +
 	"\rLimitsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x14\n" +
@@ -2257,7 +2288,7 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"Y\n" +
 	"\x0eLimitsResponse\x12/\n" +
 	"\x06limits\x18\x01 \x03(\v2\x17.acquired.v1.ClaimLimitR\x06limits\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x8d\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xa7\x02\n" +
 	"\n" +
 	"ClaimLimit\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
@@ -2269,7 +2300,8 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x04used\x18\a \x01(\x04R\x04used\x12;\n" +
 	"\n" +
 	"principals\x18\b \x03(\v2\x1b.acquired.v1.PrincipalLimitR\n" +
-	"principals\"X\n" +
+	"principals\x12\x18\n" +
+	"\x04unit\x18\t \x01(\tB\x04\x80\xa6&\x01R\x04unit\"X\n" +
 	"\x0ePrincipalLimit\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\tR\x05total\x12\x12\n" +

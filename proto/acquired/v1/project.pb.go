@@ -35,7 +35,9 @@ type CreateProjectRequest struct {
 	Members []string `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
 	// Resources to claim for the lifetime of the project, such as a port. If any is unavailable, the
 	// project is not created.
-	Claims        []*ClaimItem `protobuf:"bytes,6,rep,name=claims,proto3" json:"claims,omitempty"`
+	Claims []*ClaimItem `protobuf:"bytes,6,rep,name=claims,proto3" json:"claims,omitempty"`
+	// The department, the award number and the site's own fields.
+	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -108,6 +110,13 @@ func (x *CreateProjectRequest) GetMembers() []string {
 func (x *CreateProjectRequest) GetClaims() []*ClaimItem {
 	if x != nil {
 		return x.Claims
+	}
+	return nil
+}
+
+func (x *CreateProjectRequest) GetFields() []*ProjectField {
+	if x != nil {
+		return x.Fields
 	}
 	return nil
 }
@@ -411,8 +420,10 @@ type ProjectDescription struct {
 	// How many members there are, the manager included.
 	Members          uint32 `protobuf:"varint,5,opt,name=members,proto3" json:"members,omitempty"`
 	CreatedUnixNanos int64  `protobuf:"varint,6,opt,name=created_unix_nanos,json=createdUnixNanos,proto3" json:"created_unix_nanos,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The fields that have a value. A project without a department has that of the project above it.
+	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ProjectDescription) Reset() {
@@ -485,6 +496,13 @@ func (x *ProjectDescription) GetCreatedUnixNanos() int64 {
 		return x.CreatedUnixNanos
 	}
 	return 0
+}
+
+func (x *ProjectDescription) GetFields() []*ProjectField {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
 }
 
 type ProjectsRequest struct {
@@ -788,7 +806,9 @@ type ChangeProjectRequest struct {
 	Description *string                `protobuf:"bytes,3,opt,name=description,proto3,oneof" json:"description,omitempty"`
 	// The new manager, who becomes a member. The old one stays a member. Empty keeps the current
 	// manager.
-	Manager       string `protobuf:"bytes,4,opt,name=manager,proto3" json:"manager,omitempty"`
+	Manager string `protobuf:"bytes,4,opt,name=manager,proto3" json:"manager,omitempty"`
+	// The fields to set or clear. The others stay.
+	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -849,6 +869,13 @@ func (x *ChangeProjectRequest) GetManager() string {
 		return x.Manager
 	}
 	return ""
+}
+
+func (x *ChangeProjectRequest) GetFields() []*ProjectField {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
 }
 
 type ChangeProjectResponse struct {
@@ -2211,14 +2238,15 @@ var File_acquired_v1_project_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_project_proto_rawDesc = "" +
 	"\n" +
-	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_level.proto\"\xc6\x01\n" +
+	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\"\xf9\x01\n" +
 	"\x14CreateProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
 	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x18\n" +
 	"\amanager\x18\x04 \x01(\tR\amanager\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12.\n" +
-	"\x06claims\x18\x06 \x03(\v2\x16.acquired.v1.ClaimItemR\x06claims\"-\n" +
+	"\x06claims\x18\x06 \x03(\v2\x16.acquired.v1.ClaimItemR\x06claims\x121\n" +
+	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\"-\n" +
 	"\x15CreateProjectResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"J\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
@@ -2234,14 +2262,15 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\n" +
 	"granted_by\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\",\n" +
 	"\x16DescribeProjectRequest\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\"\xc2\x01\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\"\xfb\x01\n" +
 	"\x12ProjectDescription\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
 	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x18\n" +
 	"\amanager\x18\x04 \x01(\tR\amanager\x12\x18\n" +
 	"\amembers\x18\x05 \x01(\rR\amembers\x12,\n" +
-	"\x12created_unix_nanos\x18\x06 \x01(\x03R\x10createdUnixNanos\"m\n" +
+	"\x12created_unix_nanos\x18\x06 \x01(\x03R\x10createdUnixNanos\x127\n" +
+	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldB\x04\x80\xa6&\x01R\x06fields\"m\n" +
 	"\x0fProjectsRequest\x12\x14\n" +
 	"\x05under\x18\x01 \x01(\tR\x05under\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
@@ -2259,12 +2288,13 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"C\n" +
 	"\rProjectMember\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
-	"\x05roles\x18\x02 \x03(\tR\x05roles\"\xa0\x01\n" +
+	"\x05roles\x18\x02 \x03(\tR\x05roles\"\xd3\x01\n" +
 	"\x14ChangeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x19\n" +
 	"\x05title\x18\x02 \x01(\tH\x00R\x05title\x88\x01\x01\x12%\n" +
 	"\vdescription\x18\x03 \x01(\tH\x01R\vdescription\x88\x01\x01\x12\x18\n" +
-	"\amanager\x18\x04 \x01(\tR\amanagerB\b\n" +
+	"\amanager\x18\x04 \x01(\tR\amanager\x121\n" +
+	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fieldsB\b\n" +
 	"\x06_titleB\x0e\n" +
 	"\f_description\"-\n" +
 	"\x15ChangeProjectResponse\x12\x14\n" +
@@ -2348,7 +2378,7 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x05asset\x18\x05 \x01(\tR\x05asset\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x06 \x01(\x03R\rfromUnixNanos\x12(\n" +
 	"\x10until_unix_nanos\x18\a \x01(\x03R\x0euntilUnixNanos\x12\x1c\n" +
-	"\x06shares\x18\b \x03(\tB\x04\x80\xa6&\x01R\x06shares2\xa6\r\n" +
+	"\x06shares\x18\b \x03(\tB\x04\x80\xa6&\x01R\x06shares2\xb7\x0e\n" +
 	"\aProject\x12O\n" +
 	"\x06Create\x12!.acquired.v1.CreateProjectRequest\x1a\".acquired.v1.CreateProjectResponse\x12J\n" +
 	"\tAddMember\x12\x1d.acquired.v1.AddMemberRequest\x1a\x1e.acquired.v1.AddMemberResponse\x12S\n" +
@@ -2366,7 +2396,9 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x06Payers\x12\x1a.acquired.v1.PayersRequest\x1a\x1b.acquired.v1.PayersResponse\"\x03\x90\x02\x01\x12U\n" +
 	"\bDescribe\x12#.acquired.v1.DescribeProjectRequest\x1a\x1f.acquired.v1.ProjectDescription\"\x03\x90\x02\x01\x12L\n" +
 	"\bProjects\x12\x1c.acquired.v1.ProjectsRequest\x1a\x1d.acquired.v1.ProjectsResponse\"\x03\x90\x02\x01\x12W\n" +
-	"\aMembers\x12\".acquired.v1.ProjectMembersRequest\x1a#.acquired.v1.ProjectMembersResponse\"\x03\x90\x02\x01\x12J\n" +
+	"\aMembers\x12\".acquired.v1.ProjectMembersRequest\x1a#.acquired.v1.ProjectMembersResponse\"\x03\x90\x02\x01\x12G\n" +
+	"\bPutField\x12\x1c.acquired.v1.PutFieldRequest\x1a\x1d.acquired.v1.PutFieldResponse\x12F\n" +
+	"\x06Fields\x12\x1a.acquired.v1.FieldsRequest\x1a\x1b.acquired.v1.FieldsResponse\"\x03\x90\x02\x01\x12J\n" +
 	"\tSetLevels\x12\x1d.acquired.v1.SetLevelsRequest\x1a\x1e.acquired.v1.SetLevelsResponse\x12F\n" +
 	"\x06Levels\x12\x1a.acquired.v1.LevelsRequest\x1a\x1b.acquired.v1.LevelsResponse\"\x03\x90\x02\x01\x12g\n" +
 	"\x10IssueCertificate\x12$.acquired.v1.IssueCertificateRequest\x1a%.acquired.v1.IssueCertificateResponse\"\x06\xfa\xa5&\x02\b\x01\x12X\n" +
@@ -2426,74 +2458,86 @@ var file_acquired_v1_project_proto_goTypes = []any{
 	(*PayersResponse)(nil),             // 36: acquired.v1.PayersResponse
 	(*Payer)(nil),                      // 37: acquired.v1.Payer
 	(*ClaimItem)(nil),                  // 38: acquired.v1.ClaimItem
-	(*SetLevelsRequest)(nil),           // 39: acquired.v1.SetLevelsRequest
-	(*LevelsRequest)(nil),              // 40: acquired.v1.LevelsRequest
-	(*IssueCertificateRequest)(nil),    // 41: acquired.v1.IssueCertificateRequest
-	(*CertificatesRequest)(nil),        // 42: acquired.v1.CertificatesRequest
-	(*RevokeCertificatesRequest)(nil),  // 43: acquired.v1.RevokeCertificatesRequest
-	(*SetLevelsResponse)(nil),          // 44: acquired.v1.SetLevelsResponse
-	(*LevelsResponse)(nil),             // 45: acquired.v1.LevelsResponse
-	(*IssueCertificateResponse)(nil),   // 46: acquired.v1.IssueCertificateResponse
-	(*CertificatesResponse)(nil),       // 47: acquired.v1.CertificatesResponse
-	(*RevokeCertificatesResponse)(nil), // 48: acquired.v1.RevokeCertificatesResponse
+	(*ProjectField)(nil),               // 39: acquired.v1.ProjectField
+	(*PutFieldRequest)(nil),            // 40: acquired.v1.PutFieldRequest
+	(*FieldsRequest)(nil),              // 41: acquired.v1.FieldsRequest
+	(*SetLevelsRequest)(nil),           // 42: acquired.v1.SetLevelsRequest
+	(*LevelsRequest)(nil),              // 43: acquired.v1.LevelsRequest
+	(*IssueCertificateRequest)(nil),    // 44: acquired.v1.IssueCertificateRequest
+	(*CertificatesRequest)(nil),        // 45: acquired.v1.CertificatesRequest
+	(*RevokeCertificatesRequest)(nil),  // 46: acquired.v1.RevokeCertificatesRequest
+	(*PutFieldResponse)(nil),           // 47: acquired.v1.PutFieldResponse
+	(*FieldsResponse)(nil),             // 48: acquired.v1.FieldsResponse
+	(*SetLevelsResponse)(nil),          // 49: acquired.v1.SetLevelsResponse
+	(*LevelsResponse)(nil),             // 50: acquired.v1.LevelsResponse
+	(*IssueCertificateResponse)(nil),   // 51: acquired.v1.IssueCertificateResponse
+	(*CertificatesResponse)(nil),       // 52: acquired.v1.CertificatesResponse
+	(*RevokeCertificatesResponse)(nil), // 53: acquired.v1.RevokeCertificatesResponse
 }
 var file_acquired_v1_project_proto_depIdxs = []int32{
 	38, // 0: acquired.v1.CreateProjectRequest.claims:type_name -> acquired.v1.ClaimItem
-	7,  // 1: acquired.v1.ProjectsResponse.projects:type_name -> acquired.v1.ProjectDescription
-	12, // 2: acquired.v1.ProjectMembersResponse.members:type_name -> acquired.v1.ProjectMember
-	23, // 3: acquired.v1.RolesOfResponse.roles:type_name -> acquired.v1.RoleInProject
-	26, // 4: acquired.v1.PutActionsRequest.actions:type_name -> acquired.v1.Action
-	27, // 5: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
-	26, // 6: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
-	32, // 7: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
-	37, // 8: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
-	0,  // 9: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
-	2,  // 10: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
-	4,  // 11: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
-	13, // 12: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
-	15, // 13: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
-	17, // 14: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
-	19, // 15: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
-	21, // 16: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
-	24, // 17: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
-	28, // 18: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
-	30, // 19: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
-	33, // 20: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
-	35, // 21: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
-	6,  // 22: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
-	8,  // 23: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
-	10, // 24: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
-	39, // 25: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
-	40, // 26: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
-	41, // 27: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
-	42, // 28: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
-	43, // 29: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
-	1,  // 30: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
-	3,  // 31: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
-	5,  // 32: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
-	14, // 33: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
-	16, // 34: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
-	18, // 35: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
-	20, // 36: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
-	22, // 37: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
-	25, // 38: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
-	29, // 39: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
-	31, // 40: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
-	34, // 41: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
-	36, // 42: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
-	7,  // 43: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
-	9,  // 44: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
-	11, // 45: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
-	44, // 46: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
-	45, // 47: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
-	46, // 48: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
-	47, // 49: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
-	48, // 50: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
-	30, // [30:51] is the sub-list for method output_type
-	9,  // [9:30] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	39, // 1: acquired.v1.CreateProjectRequest.fields:type_name -> acquired.v1.ProjectField
+	39, // 2: acquired.v1.ProjectDescription.fields:type_name -> acquired.v1.ProjectField
+	7,  // 3: acquired.v1.ProjectsResponse.projects:type_name -> acquired.v1.ProjectDescription
+	12, // 4: acquired.v1.ProjectMembersResponse.members:type_name -> acquired.v1.ProjectMember
+	39, // 5: acquired.v1.ChangeProjectRequest.fields:type_name -> acquired.v1.ProjectField
+	23, // 6: acquired.v1.RolesOfResponse.roles:type_name -> acquired.v1.RoleInProject
+	26, // 7: acquired.v1.PutActionsRequest.actions:type_name -> acquired.v1.Action
+	27, // 8: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
+	26, // 9: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
+	32, // 10: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
+	37, // 11: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
+	0,  // 12: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
+	2,  // 13: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
+	4,  // 14: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
+	13, // 15: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
+	15, // 16: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
+	17, // 17: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
+	19, // 18: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
+	21, // 19: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
+	24, // 20: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
+	28, // 21: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
+	30, // 22: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
+	33, // 23: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
+	35, // 24: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
+	6,  // 25: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
+	8,  // 26: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
+	10, // 27: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
+	40, // 28: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
+	41, // 29: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
+	42, // 30: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
+	43, // 31: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
+	44, // 32: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
+	45, // 33: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
+	46, // 34: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
+	1,  // 35: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
+	3,  // 36: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
+	5,  // 37: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
+	14, // 38: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
+	16, // 39: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
+	18, // 40: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
+	20, // 41: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
+	22, // 42: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
+	25, // 43: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
+	29, // 44: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
+	31, // 45: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
+	34, // 46: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
+	36, // 47: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
+	7,  // 48: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
+	9,  // 49: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
+	11, // 50: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
+	47, // 51: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
+	48, // 52: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
+	49, // 53: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
+	50, // 54: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
+	51, // 55: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
+	52, // 56: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
+	53, // 57: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
+	35, // [35:58] is the sub-list for method output_type
+	12, // [12:35] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_project_proto_init() }
@@ -2504,6 +2548,7 @@ func file_acquired_v1_project_proto_init() {
 	file_acquired_v1_claim_item_proto_init()
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_project_certificate_proto_init()
+	file_acquired_v1_project_field_proto_init()
 	file_acquired_v1_project_level_proto_init()
 	file_acquired_v1_project_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}

@@ -35,6 +35,8 @@ const (
 	Project_Describe_FullMethodName           = "/acquired.v1.Project/Describe"
 	Project_Projects_FullMethodName           = "/acquired.v1.Project/Projects"
 	Project_Members_FullMethodName            = "/acquired.v1.Project/Members"
+	Project_PutField_FullMethodName           = "/acquired.v1.Project/PutField"
+	Project_Fields_FullMethodName             = "/acquired.v1.Project/Fields"
 	Project_SetLevels_FullMethodName          = "/acquired.v1.Project/SetLevels"
 	Project_Levels_FullMethodName             = "/acquired.v1.Project/Levels"
 	Project_IssueCertificate_FullMethodName   = "/acquired.v1.Project/IssueCertificate"
@@ -96,6 +98,10 @@ type ProjectClient interface {
 	// Members lists the principals with a role in a project, sorted. Requires View on the project.
 	// Members that the caller may not View are omitted.
 	Members(ctx context.Context, in *ProjectMembersRequest, opts ...grpc.CallOption) (*ProjectMembersResponse, error)
+	// PutField adds a field to all projects, or changes or removes it. Requires Admin on /project.
+	PutField(ctx context.Context, in *PutFieldRequest, opts ...grpc.CallOption) (*PutFieldResponse, error)
+	// Fields lists the fields that projects can have. Requires no permission.
+	Fields(ctx context.Context, in *FieldsRequest, opts ...grpc.CallOption) (*FieldsResponse, error)
 	// SetLevels sets the security levels that a resource or workload is certified for, or that a
 	// project, queue or data set requires. Requires Admin on the parent; raising a requirement needs
 	// only Admin on the node.
@@ -280,6 +286,26 @@ func (c *projectClient) Members(ctx context.Context, in *ProjectMembersRequest, 
 	return out, nil
 }
 
+func (c *projectClient) PutField(ctx context.Context, in *PutFieldRequest, opts ...grpc.CallOption) (*PutFieldResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutFieldResponse)
+	err := c.cc.Invoke(ctx, Project_PutField_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) Fields(ctx context.Context, in *FieldsRequest, opts ...grpc.CallOption) (*FieldsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FieldsResponse)
+	err := c.cc.Invoke(ctx, Project_Fields_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *projectClient) SetLevels(ctx context.Context, in *SetLevelsRequest, opts ...grpc.CallOption) (*SetLevelsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetLevelsResponse)
@@ -384,6 +410,10 @@ type ProjectServer interface {
 	// Members lists the principals with a role in a project, sorted. Requires View on the project.
 	// Members that the caller may not View are omitted.
 	Members(context.Context, *ProjectMembersRequest) (*ProjectMembersResponse, error)
+	// PutField adds a field to all projects, or changes or removes it. Requires Admin on /project.
+	PutField(context.Context, *PutFieldRequest) (*PutFieldResponse, error)
+	// Fields lists the fields that projects can have. Requires no permission.
+	Fields(context.Context, *FieldsRequest) (*FieldsResponse, error)
 	// SetLevels sets the security levels that a resource or workload is certified for, or that a
 	// project, queue or data set requires. Requires Admin on the parent; raising a requirement needs
 	// only Admin on the node.
@@ -455,6 +485,12 @@ func (UnimplementedProjectServer) Projects(context.Context, *ProjectsRequest) (*
 }
 func (UnimplementedProjectServer) Members(context.Context, *ProjectMembersRequest) (*ProjectMembersResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Members not implemented")
+}
+func (UnimplementedProjectServer) PutField(context.Context, *PutFieldRequest) (*PutFieldResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutField not implemented")
+}
+func (UnimplementedProjectServer) Fields(context.Context, *FieldsRequest) (*FieldsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Fields not implemented")
 }
 func (UnimplementedProjectServer) SetLevels(context.Context, *SetLevelsRequest) (*SetLevelsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetLevels not implemented")
@@ -780,6 +816,42 @@ func _Project_Members_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Project_PutField_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutFieldRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).PutField(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_PutField_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).PutField(ctx, req.(*PutFieldRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_Fields_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FieldsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).Fields(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_Fields_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).Fields(ctx, req.(*FieldsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Project_SetLevels_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetLevelsRequest)
 	if err := dec(in); err != nil {
@@ -940,6 +1012,14 @@ var Project_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Members",
 			Handler:    _Project_Members_Handler,
+		},
+		{
+			MethodName: "PutField",
+			Handler:    _Project_PutField_Handler,
+		},
+		{
+			MethodName: "Fields",
+			Handler:    _Project_Fields_Handler,
 		},
 		{
 			MethodName: "SetLevels",

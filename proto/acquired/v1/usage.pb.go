@@ -1492,9 +1492,11 @@ type UsageRow struct {
 	Amount string `protobuf:"bytes,11,opt,name=amount,proto3" json:"amount,omitempty"`
 	Asset  string `protobuf:"bytes,12,opt,name=asset,proto3" json:"asset,omitempty"`
 	// The usage was in a month that had been closed.
-	Correction    bool   `protobuf:"varint,13,opt,name=correction,proto3" json:"correction,omitempty"`
-	Day           string `protobuf:"bytes,14,opt,name=day,proto3" json:"day,omitempty"`
-	Period        string `protobuf:"bytes,15,opt,name=period,proto3" json:"period,omitempty"`
+	Correction bool   `protobuf:"varint,13,opt,name=correction,proto3" json:"correction,omitempty"`
+	Day        string `protobuf:"bytes,14,opt,name=day,proto3" json:"day,omitempty"`
+	Period     string `protobuf:"bytes,15,opt,name=period,proto3" json:"period,omitempty"`
+	// Only from ByDepartment: the department that the projects have today.
+	Department    string `protobuf:"bytes,16,opt,name=department,proto3" json:"department,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1634,6 +1636,66 @@ func (x *UsageRow) GetPeriod() string {
 	return ""
 }
 
+func (x *UsageRow) GetDepartment() string {
+	if x != nil {
+		return x.Department
+	}
+	return ""
+}
+
+type UsageByDepartmentRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in UsageReportRequest.
+	FromUnixNanos  int64 `protobuf:"varint,1,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	UntilUnixNanos int64 `protobuf:"varint,2,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *UsageByDepartmentRequest) Reset() {
+	*x = UsageByDepartmentRequest{}
+	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsageByDepartmentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsageByDepartmentRequest) ProtoMessage() {}
+
+func (x *UsageByDepartmentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsageByDepartmentRequest.ProtoReflect.Descriptor instead.
+func (*UsageByDepartmentRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *UsageByDepartmentRequest) GetFromUnixNanos() int64 {
+	if x != nil {
+		return x.FromUnixNanos
+	}
+	return 0
+}
+
+func (x *UsageByDepartmentRequest) GetUntilUnixNanos() int64 {
+	if x != nil {
+		return x.UntilUnixNanos
+	}
+	return 0
+}
+
 type UsageBillsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty is all projects.
@@ -1645,14 +1707,17 @@ type UsageBillsRequest struct {
 	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Lists only bills of which something is due. Without a month, it lists those of all months.
-	Unpaid        bool `protobuf:"varint,5,opt,name=unpaid,proto3" json:"unpaid,omitempty"`
+	Unpaid bool `protobuf:"varint,5,opt,name=unpaid,proto3" json:"unpaid,omitempty"`
+	// Like unpaid, but leaves out the bills that only wait for their hourly payment. Without a project,
+	// it lists those that the caller may Read.
+	Overdue       bool `protobuf:"varint,6,opt,name=overdue,proto3" json:"overdue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UsageBillsRequest) Reset() {
 	*x = UsageBillsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	mi := &file_acquired_v1_usage_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1729,7 @@ func (x *UsageBillsRequest) String() string {
 func (*UsageBillsRequest) ProtoMessage() {}
 
 func (x *UsageBillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[22]
+	mi := &file_acquired_v1_usage_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1742,7 @@ func (x *UsageBillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBillsRequest.ProtoReflect.Descriptor instead.
 func (*UsageBillsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UsageBillsRequest) GetProject() string {
@@ -1715,6 +1780,13 @@ func (x *UsageBillsRequest) GetUnpaid() bool {
 	return false
 }
 
+func (x *UsageBillsRequest) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
+	}
+	return false
+}
+
 type UsageBillsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Bills []*UsageBill           `protobuf:"bytes,1,rep,name=bills,proto3" json:"bills,omitempty"`
@@ -1726,7 +1798,7 @@ type UsageBillsResponse struct {
 
 func (x *UsageBillsResponse) Reset() {
 	*x = UsageBillsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[23]
+	mi := &file_acquired_v1_usage_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1810,7 @@ func (x *UsageBillsResponse) String() string {
 func (*UsageBillsResponse) ProtoMessage() {}
 
 func (x *UsageBillsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[23]
+	mi := &file_acquired_v1_usage_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1823,7 @@ func (x *UsageBillsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBillsResponse.ProtoReflect.Descriptor instead.
 func (*UsageBillsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UsageBillsResponse) GetBills() []*UsageBill {
@@ -1802,7 +1874,7 @@ type UsageBill struct {
 
 func (x *UsageBill) Reset() {
 	*x = UsageBill{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[24]
+	mi := &file_acquired_v1_usage_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +1886,7 @@ func (x *UsageBill) String() string {
 func (*UsageBill) ProtoMessage() {}
 
 func (x *UsageBill) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[24]
+	mi := &file_acquired_v1_usage_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +1899,7 @@ func (x *UsageBill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBill.ProtoReflect.Descriptor instead.
 func (*UsageBill) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UsageBill) GetProject() string {
@@ -1961,7 +2033,7 @@ type UsageLine struct {
 
 func (x *UsageLine) Reset() {
 	*x = UsageLine{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[25]
+	mi := &file_acquired_v1_usage_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1973,7 +2045,7 @@ func (x *UsageLine) String() string {
 func (*UsageLine) ProtoMessage() {}
 
 func (x *UsageLine) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[25]
+	mi := &file_acquired_v1_usage_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2058,7 @@ func (x *UsageLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageLine.ProtoReflect.Descriptor instead.
 func (*UsageLine) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UsageLine) GetMetric() string {
@@ -2067,7 +2139,7 @@ type UsageRecordsRequest struct {
 
 func (x *UsageRecordsRequest) Reset() {
 	*x = UsageRecordsRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[26]
+	mi := &file_acquired_v1_usage_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2079,7 +2151,7 @@ func (x *UsageRecordsRequest) String() string {
 func (*UsageRecordsRequest) ProtoMessage() {}
 
 func (x *UsageRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[26]
+	mi := &file_acquired_v1_usage_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2092,7 +2164,7 @@ func (x *UsageRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRecordsRequest.ProtoReflect.Descriptor instead.
 func (*UsageRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UsageRecordsRequest) GetProject() string {
@@ -2162,7 +2234,7 @@ type UsageRecordsResponse struct {
 
 func (x *UsageRecordsResponse) Reset() {
 	*x = UsageRecordsResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[27]
+	mi := &file_acquired_v1_usage_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2246,7 @@ func (x *UsageRecordsResponse) String() string {
 func (*UsageRecordsResponse) ProtoMessage() {}
 
 func (x *UsageRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[27]
+	mi := &file_acquired_v1_usage_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2259,7 @@ func (x *UsageRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageRecordsResponse.ProtoReflect.Descriptor instead.
 func (*UsageRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UsageRecordsResponse) GetRecords() []*CountedUsage {
@@ -2235,7 +2307,7 @@ type CountedUsage struct {
 
 func (x *CountedUsage) Reset() {
 	*x = CountedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[28]
+	mi := &file_acquired_v1_usage_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2319,7 @@ func (x *CountedUsage) String() string {
 func (*CountedUsage) ProtoMessage() {}
 
 func (x *CountedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[28]
+	mi := &file_acquired_v1_usage_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2332,7 @@ func (x *CountedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountedUsage.ProtoReflect.Descriptor instead.
 func (*CountedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CountedUsage) GetSource() string {
@@ -2409,7 +2481,7 @@ type FailedUsageRequest struct {
 
 func (x *FailedUsageRequest) Reset() {
 	*x = FailedUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[29]
+	mi := &file_acquired_v1_usage_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2421,7 +2493,7 @@ func (x *FailedUsageRequest) String() string {
 func (*FailedUsageRequest) ProtoMessage() {}
 
 func (x *FailedUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[29]
+	mi := &file_acquired_v1_usage_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2434,7 +2506,7 @@ func (x *FailedUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsageRequest.ProtoReflect.Descriptor instead.
 func (*FailedUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FailedUsageRequest) GetResource() string {
@@ -2469,7 +2541,7 @@ type FailedUsageResponse struct {
 
 func (x *FailedUsageResponse) Reset() {
 	*x = FailedUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[30]
+	mi := &file_acquired_v1_usage_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2553,7 @@ func (x *FailedUsageResponse) String() string {
 func (*FailedUsageResponse) ProtoMessage() {}
 
 func (x *FailedUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[30]
+	mi := &file_acquired_v1_usage_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2566,7 @@ func (x *FailedUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsageResponse.ProtoReflect.Descriptor instead.
 func (*FailedUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FailedUsageResponse) GetFailed() []*FailedUsage {
@@ -2523,7 +2595,7 @@ type FailedUsage struct {
 
 func (x *FailedUsage) Reset() {
 	*x = FailedUsage{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[31]
+	mi := &file_acquired_v1_usage_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2607,7 @@ func (x *FailedUsage) String() string {
 func (*FailedUsage) ProtoMessage() {}
 
 func (x *FailedUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[31]
+	mi := &file_acquired_v1_usage_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2620,7 @@ func (x *FailedUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailedUsage.ProtoReflect.Descriptor instead.
 func (*FailedUsage) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FailedUsage) GetRecord() *UsageRecord {
@@ -2580,7 +2652,7 @@ type VerifyUsageRequest struct {
 
 func (x *VerifyUsageRequest) Reset() {
 	*x = VerifyUsageRequest{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[32]
+	mi := &file_acquired_v1_usage_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2664,7 @@ func (x *VerifyUsageRequest) String() string {
 func (*VerifyUsageRequest) ProtoMessage() {}
 
 func (x *VerifyUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[32]
+	mi := &file_acquired_v1_usage_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,7 +2677,7 @@ func (x *VerifyUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyUsageRequest.ProtoReflect.Descriptor instead.
 func (*VerifyUsageRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{32}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{33}
 }
 
 type VerifyUsageResponse struct {
@@ -2621,7 +2693,7 @@ type VerifyUsageResponse struct {
 
 func (x *VerifyUsageResponse) Reset() {
 	*x = VerifyUsageResponse{}
-	mi := &file_acquired_v1_usage_proto_msgTypes[33]
+	mi := &file_acquired_v1_usage_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2633,7 +2705,7 @@ func (x *VerifyUsageResponse) String() string {
 func (*VerifyUsageResponse) ProtoMessage() {}
 
 func (x *VerifyUsageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_proto_msgTypes[33]
+	mi := &file_acquired_v1_usage_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2646,7 +2718,7 @@ func (x *VerifyUsageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyUsageResponse.ProtoReflect.Descriptor instead.
 func (*VerifyUsageResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{33}
+	return file_acquired_v1_usage_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *VerifyUsageResponse) GetIndex() uint64 {
@@ -2791,7 +2863,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\rat_unix_nanos\x18\b \x01(\x03R\vatUnixNanos\"X\n" +
 	"\x13UsageReportResponse\x12)\n" +
 	"\x04rows\x18\x01 \x03(\v2\x15.acquired.v1.UsageRowR\x04rows\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xc6\x03\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xec\x03\n" +
 	"\bUsageRow\x12\x1a\n" +
 	"\x05month\x18\x01 \x01(\tB\x04\x80\xa6&\x01R\x05month\x12\x1e\n" +
 	"\aproject\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\aproject\x12 \n" +
@@ -2810,13 +2882,20 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"correction\x18\r \x01(\bB\x04\x80\xa6&\x01R\n" +
 	"correction\x12\x16\n" +
 	"\x03day\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\x03day\x12\x1c\n" +
-	"\x06period\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\x06period\"\x9d\x01\n" +
+	"\x06period\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\x06period\x12$\n" +
+	"\n" +
+	"department\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"department\"l\n" +
+	"\x18UsageByDepartmentRequest\x12&\n" +
+	"\x0ffrom_unix_nanos\x18\x01 \x01(\x03R\rfromUnixNanos\x12(\n" +
+	"\x10until_unix_nanos\x18\x02 \x01(\x03R\x0euntilUnixNanos\"\xb7\x01\n" +
 	"\x11UsageBillsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12(\n" +
 	"\x10month_unix_nanos\x18\x02 \x01(\x03R\x0emonthUnixNanos\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x16\n" +
-	"\x06unpaid\x18\x05 \x01(\bR\x06unpaid\"Z\n" +
+	"\x06unpaid\x18\x05 \x01(\bR\x06unpaid\x12\x18\n" +
+	"\aoverdue\x18\x06 \x01(\bR\aoverdue\"Z\n" +
 	"\x12UsageBillsResponse\x12,\n" +
 	"\x05bills\x18\x01 \x03(\v2\x16.acquired.v1.UsageBillR\x05bills\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xe3\x03\n" +
@@ -2904,7 +2983,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05lines\x18\x03 \x01(\x04R\x05lines\x12\x1a\n" +
-	"\bfindings\x18\x04 \x03(\tR\bfindings2\xb0!\n" +
+	"\bfindings\x18\x04 \x03(\tR\bfindings2\x8e\"\n" +
 	"\x05Usage\x12D\n" +
 	"\aPutPlan\x12\x1b.acquired.v1.PutPlanRequest\x1a\x1c.acquired.v1.PutPlanResponse\x12K\n" +
 	"\x06Submit\x12\x1f.acquired.v1.SubmitUsageRequest\x1a .acquired.v1.SubmitUsageResponse\x12H\n" +
@@ -2937,7 +3016,8 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\fPreviewPrice\x12 .acquired.v1.CorrectPriceRequest\x1a!.acquired.v1.CorrectPriceResponse\"\x03\x90\x02\x01\x12S\n" +
 	"\aRunning\x12 .acquired.v1.RunningUsageRequest\x1a!.acquired.v1.RunningUsageResponse\"\x03\x90\x02\x01\x12C\n" +
 	"\x05Plans\x12\x19.acquired.v1.PlansRequest\x1a\x1a.acquired.v1.PlansResponse\"\x03\x90\x02\x01\x12P\n" +
-	"\x06Report\x12\x1f.acquired.v1.UsageReportRequest\x1a .acquired.v1.UsageReportResponse\"\x03\x90\x02\x01\x12M\n" +
+	"\x06Report\x12\x1f.acquired.v1.UsageReportRequest\x1a .acquired.v1.UsageReportResponse\"\x03\x90\x02\x01\x12\\\n" +
+	"\fByDepartment\x12%.acquired.v1.UsageByDepartmentRequest\x1a .acquired.v1.UsageReportResponse\"\x03\x90\x02\x01\x12M\n" +
 	"\x05Bills\x12\x1e.acquired.v1.UsageBillsRequest\x1a\x1f.acquired.v1.UsageBillsResponse\"\x03\x90\x02\x01\x12Y\n" +
 	"\tStatement\x12\".acquired.v1.UsageStatementRequest\x1a#.acquired.v1.UsageStatementResponse\"\x03\x90\x02\x01\x12S\n" +
 	"\aRecords\x12 .acquired.v1.UsageRecordsRequest\x1a!.acquired.v1.UsageRecordsResponse\"\x03\x90\x02\x01\x12P\n" +
@@ -2974,7 +3054,7 @@ func file_acquired_v1_usage_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_proto_rawDescData
 }
 
-var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_acquired_v1_usage_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_acquired_v1_usage_proto_goTypes = []any{
 	(*UsageRecord)(nil),               // 0: acquired.v1.UsageRecord
 	(*UsageMeasure)(nil),              // 1: acquired.v1.UsageMeasure
@@ -2998,226 +3078,229 @@ var file_acquired_v1_usage_proto_goTypes = []any{
 	(*UsageReportRequest)(nil),        // 19: acquired.v1.UsageReportRequest
 	(*UsageReportResponse)(nil),       // 20: acquired.v1.UsageReportResponse
 	(*UsageRow)(nil),                  // 21: acquired.v1.UsageRow
-	(*UsageBillsRequest)(nil),         // 22: acquired.v1.UsageBillsRequest
-	(*UsageBillsResponse)(nil),        // 23: acquired.v1.UsageBillsResponse
-	(*UsageBill)(nil),                 // 24: acquired.v1.UsageBill
-	(*UsageLine)(nil),                 // 25: acquired.v1.UsageLine
-	(*UsageRecordsRequest)(nil),       // 26: acquired.v1.UsageRecordsRequest
-	(*UsageRecordsResponse)(nil),      // 27: acquired.v1.UsageRecordsResponse
-	(*CountedUsage)(nil),              // 28: acquired.v1.CountedUsage
-	(*FailedUsageRequest)(nil),        // 29: acquired.v1.FailedUsageRequest
-	(*FailedUsageResponse)(nil),       // 30: acquired.v1.FailedUsageResponse
-	(*FailedUsage)(nil),               // 31: acquired.v1.FailedUsage
-	(*VerifyUsageRequest)(nil),        // 32: acquired.v1.VerifyUsageRequest
-	(*VerifyUsageResponse)(nil),       // 33: acquired.v1.VerifyUsageResponse
-	(*ImportLabel)(nil),               // 34: acquired.v1.ImportLabel
-	(*AllowanceSize)(nil),             // 35: acquired.v1.AllowanceSize
-	(*ProjectAliases)(nil),            // 36: acquired.v1.ProjectAliases
-	(*ConnectorPosition)(nil),         // 37: acquired.v1.ConnectorPosition
-	(*MemberRunning)(nil),             // 38: acquired.v1.MemberRunning
-	(*AllowanceState)(nil),            // 39: acquired.v1.AllowanceState
-	(*PutPlanRequest)(nil),            // 40: acquired.v1.PutPlanRequest
-	(*VoidUsageRequest)(nil),          // 41: acquired.v1.VoidUsageRequest
-	(*StopUsageRequest)(nil),          // 42: acquired.v1.StopUsageRequest
-	(*UndoImportRequest)(nil),         // 43: acquired.v1.UndoImportRequest
-	(*UsageImportsRequest)(nil),       // 44: acquired.v1.UsageImportsRequest
-	(*ReportQueueRequest)(nil),        // 45: acquired.v1.ReportQueueRequest
-	(*SlurmJobsRequest)(nil),          // 46: acquired.v1.SlurmJobsRequest
-	(*RefundSlurmJobsRequest)(nil),    // 47: acquired.v1.RefundSlurmJobsRequest
-	(*MoveSlurmJobsRequest)(nil),      // 48: acquired.v1.MoveSlurmJobsRequest
-	(*WithdrawPlanRequest)(nil),       // 49: acquired.v1.WithdrawPlanRequest
-	(*CorrectPriceRequest)(nil),       // 50: acquired.v1.CorrectPriceRequest
-	(*WriteOffRequest)(nil),           // 51: acquired.v1.WriteOffRequest
-	(*HoldMonthRequest)(nil),          // 52: acquired.v1.HoldMonthRequest
-	(*CreditRequest)(nil),             // 53: acquired.v1.CreditRequest
-	(*PayDebtsRequest)(nil),           // 54: acquired.v1.PayDebtsRequest
-	(*ReassignRequest)(nil),           // 55: acquired.v1.ReassignRequest
-	(*SetClassRequest)(nil),           // 56: acquired.v1.SetClassRequest
-	(*UsageReceiptRequest)(nil),       // 57: acquired.v1.UsageReceiptRequest
-	(*ClassesRequest)(nil),            // 58: acquired.v1.ClassesRequest
-	(*RechargesRequest)(nil),          // 59: acquired.v1.RechargesRequest
-	(*RunningUsageRequest)(nil),       // 60: acquired.v1.RunningUsageRequest
-	(*PlansRequest)(nil),              // 61: acquired.v1.PlansRequest
-	(*UsageStatementRequest)(nil),     // 62: acquired.v1.UsageStatementRequest
-	(*UnixNamesRequest)(nil),          // 63: acquired.v1.UnixNamesRequest
-	(*PinUnixNamesRequest)(nil),       // 64: acquired.v1.PinUnixNamesRequest
-	(*SetMemberCapRequest)(nil),       // 65: acquired.v1.SetMemberCapRequest
-	(*RemoveMemberCapRequest)(nil),    // 66: acquired.v1.RemoveMemberCapRequest
-	(*MemberCapsRequest)(nil),         // 67: acquired.v1.MemberCapsRequest
-	(*DropAllowancesRequest)(nil),     // 68: acquired.v1.DropAllowancesRequest
-	(*BindAccountRequest)(nil),        // 69: acquired.v1.BindAccountRequest
-	(*EnforceProjectRequest)(nil),     // 70: acquired.v1.EnforceProjectRequest
-	(*SchedulerAccountsRequest)(nil),  // 71: acquired.v1.SchedulerAccountsRequest
-	(*SaveAssociationsRequest)(nil),   // 72: acquired.v1.SaveAssociationsRequest
-	(*SavedAssociationsRequest)(nil),  // 73: acquired.v1.SavedAssociationsRequest
-	(*ConfirmHeldRequest)(nil),        // 74: acquired.v1.ConfirmHeldRequest
-	(*RosterRequest)(nil),             // 75: acquired.v1.RosterRequest
-	(*AllowancesRequest)(nil),         // 76: acquired.v1.AllowancesRequest
-	(*PutPlanResponse)(nil),           // 77: acquired.v1.PutPlanResponse
-	(*VoidUsageResponse)(nil),         // 78: acquired.v1.VoidUsageResponse
-	(*StopUsageResponse)(nil),         // 79: acquired.v1.StopUsageResponse
-	(*UndoImportResponse)(nil),        // 80: acquired.v1.UndoImportResponse
-	(*UsageImportsResponse)(nil),      // 81: acquired.v1.UsageImportsResponse
-	(*ReportQueueResponse)(nil),       // 82: acquired.v1.ReportQueueResponse
-	(*SlurmJobsResponse)(nil),         // 83: acquired.v1.SlurmJobsResponse
-	(*CorrectSlurmJobsResponse)(nil),  // 84: acquired.v1.CorrectSlurmJobsResponse
-	(*WithdrawPlanResponse)(nil),      // 85: acquired.v1.WithdrawPlanResponse
-	(*CorrectPriceResponse)(nil),      // 86: acquired.v1.CorrectPriceResponse
-	(*WriteOffResponse)(nil),          // 87: acquired.v1.WriteOffResponse
-	(*HoldMonthResponse)(nil),         // 88: acquired.v1.HoldMonthResponse
-	(*CreditResponse)(nil),            // 89: acquired.v1.CreditResponse
-	(*PayDebtsResponse)(nil),          // 90: acquired.v1.PayDebtsResponse
-	(*ReassignResponse)(nil),          // 91: acquired.v1.ReassignResponse
-	(*SetClassResponse)(nil),          // 92: acquired.v1.SetClassResponse
-	(*UsageReceiptResponse)(nil),      // 93: acquired.v1.UsageReceiptResponse
-	(*ClassesResponse)(nil),           // 94: acquired.v1.ClassesResponse
-	(*RechargesResponse)(nil),         // 95: acquired.v1.RechargesResponse
-	(*RunningUsageResponse)(nil),      // 96: acquired.v1.RunningUsageResponse
-	(*PlansResponse)(nil),             // 97: acquired.v1.PlansResponse
-	(*UsageStatementResponse)(nil),    // 98: acquired.v1.UsageStatementResponse
-	(*UnixNamesResponse)(nil),         // 99: acquired.v1.UnixNamesResponse
-	(*PinUnixNamesResponse)(nil),      // 100: acquired.v1.PinUnixNamesResponse
-	(*SetMemberCapResponse)(nil),      // 101: acquired.v1.SetMemberCapResponse
-	(*RemoveMemberCapResponse)(nil),   // 102: acquired.v1.RemoveMemberCapResponse
-	(*MemberCapsResponse)(nil),        // 103: acquired.v1.MemberCapsResponse
-	(*DropAllowancesResponse)(nil),    // 104: acquired.v1.DropAllowancesResponse
-	(*BindAccountResponse)(nil),       // 105: acquired.v1.BindAccountResponse
-	(*EnforceProjectResponse)(nil),    // 106: acquired.v1.EnforceProjectResponse
-	(*SchedulerAccountsResponse)(nil), // 107: acquired.v1.SchedulerAccountsResponse
-	(*SaveAssociationsResponse)(nil),  // 108: acquired.v1.SaveAssociationsResponse
-	(*SavedAssociationsResponse)(nil), // 109: acquired.v1.SavedAssociationsResponse
-	(*ConfirmHeldResponse)(nil),       // 110: acquired.v1.ConfirmHeldResponse
-	(*RosterResponse)(nil),            // 111: acquired.v1.RosterResponse
-	(*AllowancesResponse)(nil),        // 112: acquired.v1.AllowancesResponse
+	(*UsageByDepartmentRequest)(nil),  // 22: acquired.v1.UsageByDepartmentRequest
+	(*UsageBillsRequest)(nil),         // 23: acquired.v1.UsageBillsRequest
+	(*UsageBillsResponse)(nil),        // 24: acquired.v1.UsageBillsResponse
+	(*UsageBill)(nil),                 // 25: acquired.v1.UsageBill
+	(*UsageLine)(nil),                 // 26: acquired.v1.UsageLine
+	(*UsageRecordsRequest)(nil),       // 27: acquired.v1.UsageRecordsRequest
+	(*UsageRecordsResponse)(nil),      // 28: acquired.v1.UsageRecordsResponse
+	(*CountedUsage)(nil),              // 29: acquired.v1.CountedUsage
+	(*FailedUsageRequest)(nil),        // 30: acquired.v1.FailedUsageRequest
+	(*FailedUsageResponse)(nil),       // 31: acquired.v1.FailedUsageResponse
+	(*FailedUsage)(nil),               // 32: acquired.v1.FailedUsage
+	(*VerifyUsageRequest)(nil),        // 33: acquired.v1.VerifyUsageRequest
+	(*VerifyUsageResponse)(nil),       // 34: acquired.v1.VerifyUsageResponse
+	(*ImportLabel)(nil),               // 35: acquired.v1.ImportLabel
+	(*AllowanceSize)(nil),             // 36: acquired.v1.AllowanceSize
+	(*ProjectAliases)(nil),            // 37: acquired.v1.ProjectAliases
+	(*ConnectorPosition)(nil),         // 38: acquired.v1.ConnectorPosition
+	(*MemberRunning)(nil),             // 39: acquired.v1.MemberRunning
+	(*AllowanceState)(nil),            // 40: acquired.v1.AllowanceState
+	(*PutPlanRequest)(nil),            // 41: acquired.v1.PutPlanRequest
+	(*VoidUsageRequest)(nil),          // 42: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),          // 43: acquired.v1.StopUsageRequest
+	(*UndoImportRequest)(nil),         // 44: acquired.v1.UndoImportRequest
+	(*UsageImportsRequest)(nil),       // 45: acquired.v1.UsageImportsRequest
+	(*ReportQueueRequest)(nil),        // 46: acquired.v1.ReportQueueRequest
+	(*SlurmJobsRequest)(nil),          // 47: acquired.v1.SlurmJobsRequest
+	(*RefundSlurmJobsRequest)(nil),    // 48: acquired.v1.RefundSlurmJobsRequest
+	(*MoveSlurmJobsRequest)(nil),      // 49: acquired.v1.MoveSlurmJobsRequest
+	(*WithdrawPlanRequest)(nil),       // 50: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),       // 51: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),           // 52: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),          // 53: acquired.v1.HoldMonthRequest
+	(*CreditRequest)(nil),             // 54: acquired.v1.CreditRequest
+	(*PayDebtsRequest)(nil),           // 55: acquired.v1.PayDebtsRequest
+	(*ReassignRequest)(nil),           // 56: acquired.v1.ReassignRequest
+	(*SetClassRequest)(nil),           // 57: acquired.v1.SetClassRequest
+	(*UsageReceiptRequest)(nil),       // 58: acquired.v1.UsageReceiptRequest
+	(*ClassesRequest)(nil),            // 59: acquired.v1.ClassesRequest
+	(*RechargesRequest)(nil),          // 60: acquired.v1.RechargesRequest
+	(*RunningUsageRequest)(nil),       // 61: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),              // 62: acquired.v1.PlansRequest
+	(*UsageStatementRequest)(nil),     // 63: acquired.v1.UsageStatementRequest
+	(*UnixNamesRequest)(nil),          // 64: acquired.v1.UnixNamesRequest
+	(*PinUnixNamesRequest)(nil),       // 65: acquired.v1.PinUnixNamesRequest
+	(*SetMemberCapRequest)(nil),       // 66: acquired.v1.SetMemberCapRequest
+	(*RemoveMemberCapRequest)(nil),    // 67: acquired.v1.RemoveMemberCapRequest
+	(*MemberCapsRequest)(nil),         // 68: acquired.v1.MemberCapsRequest
+	(*DropAllowancesRequest)(nil),     // 69: acquired.v1.DropAllowancesRequest
+	(*BindAccountRequest)(nil),        // 70: acquired.v1.BindAccountRequest
+	(*EnforceProjectRequest)(nil),     // 71: acquired.v1.EnforceProjectRequest
+	(*SchedulerAccountsRequest)(nil),  // 72: acquired.v1.SchedulerAccountsRequest
+	(*SaveAssociationsRequest)(nil),   // 73: acquired.v1.SaveAssociationsRequest
+	(*SavedAssociationsRequest)(nil),  // 74: acquired.v1.SavedAssociationsRequest
+	(*ConfirmHeldRequest)(nil),        // 75: acquired.v1.ConfirmHeldRequest
+	(*RosterRequest)(nil),             // 76: acquired.v1.RosterRequest
+	(*AllowancesRequest)(nil),         // 77: acquired.v1.AllowancesRequest
+	(*PutPlanResponse)(nil),           // 78: acquired.v1.PutPlanResponse
+	(*VoidUsageResponse)(nil),         // 79: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),         // 80: acquired.v1.StopUsageResponse
+	(*UndoImportResponse)(nil),        // 81: acquired.v1.UndoImportResponse
+	(*UsageImportsResponse)(nil),      // 82: acquired.v1.UsageImportsResponse
+	(*ReportQueueResponse)(nil),       // 83: acquired.v1.ReportQueueResponse
+	(*SlurmJobsResponse)(nil),         // 84: acquired.v1.SlurmJobsResponse
+	(*CorrectSlurmJobsResponse)(nil),  // 85: acquired.v1.CorrectSlurmJobsResponse
+	(*WithdrawPlanResponse)(nil),      // 86: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),      // 87: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),          // 88: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),         // 89: acquired.v1.HoldMonthResponse
+	(*CreditResponse)(nil),            // 90: acquired.v1.CreditResponse
+	(*PayDebtsResponse)(nil),          // 91: acquired.v1.PayDebtsResponse
+	(*ReassignResponse)(nil),          // 92: acquired.v1.ReassignResponse
+	(*SetClassResponse)(nil),          // 93: acquired.v1.SetClassResponse
+	(*UsageReceiptResponse)(nil),      // 94: acquired.v1.UsageReceiptResponse
+	(*ClassesResponse)(nil),           // 95: acquired.v1.ClassesResponse
+	(*RechargesResponse)(nil),         // 96: acquired.v1.RechargesResponse
+	(*RunningUsageResponse)(nil),      // 97: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),             // 98: acquired.v1.PlansResponse
+	(*UsageStatementResponse)(nil),    // 99: acquired.v1.UsageStatementResponse
+	(*UnixNamesResponse)(nil),         // 100: acquired.v1.UnixNamesResponse
+	(*PinUnixNamesResponse)(nil),      // 101: acquired.v1.PinUnixNamesResponse
+	(*SetMemberCapResponse)(nil),      // 102: acquired.v1.SetMemberCapResponse
+	(*RemoveMemberCapResponse)(nil),   // 103: acquired.v1.RemoveMemberCapResponse
+	(*MemberCapsResponse)(nil),        // 104: acquired.v1.MemberCapsResponse
+	(*DropAllowancesResponse)(nil),    // 105: acquired.v1.DropAllowancesResponse
+	(*BindAccountResponse)(nil),       // 106: acquired.v1.BindAccountResponse
+	(*EnforceProjectResponse)(nil),    // 107: acquired.v1.EnforceProjectResponse
+	(*SchedulerAccountsResponse)(nil), // 108: acquired.v1.SchedulerAccountsResponse
+	(*SaveAssociationsResponse)(nil),  // 109: acquired.v1.SaveAssociationsResponse
+	(*SavedAssociationsResponse)(nil), // 110: acquired.v1.SavedAssociationsResponse
+	(*ConfirmHeldResponse)(nil),       // 111: acquired.v1.ConfirmHeldResponse
+	(*RosterResponse)(nil),            // 112: acquired.v1.RosterResponse
+	(*AllowancesResponse)(nil),        // 113: acquired.v1.AllowancesResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,   // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
 	0,   // 1: acquired.v1.SubmitUsageRequest.records:type_name -> acquired.v1.UsageRecord
-	34,  // 2: acquired.v1.SubmitUsageRequest.label:type_name -> acquired.v1.ImportLabel
+	35,  // 2: acquired.v1.SubmitUsageRequest.label:type_name -> acquired.v1.ImportLabel
 	0,   // 3: acquired.v1.ImportUsageRequest.records:type_name -> acquired.v1.UsageRecord
-	34,  // 4: acquired.v1.ImportUsageRequest.label:type_name -> acquired.v1.ImportLabel
+	35,  // 4: acquired.v1.ImportUsageRequest.label:type_name -> acquired.v1.ImportLabel
 	5,   // 5: acquired.v1.SubmitUsageResponse.results:type_name -> acquired.v1.UsageResult
 	0,   // 6: acquired.v1.AllowRequest.records:type_name -> acquired.v1.UsageRecord
-	35,  // 7: acquired.v1.AllowRequest.sizes:type_name -> acquired.v1.AllowanceSize
-	36,  // 8: acquired.v1.AllowRequest.aliases:type_name -> acquired.v1.ProjectAliases
-	37,  // 9: acquired.v1.AllowRequest.position:type_name -> acquired.v1.ConnectorPosition
-	38,  // 10: acquired.v1.AllowRequest.members:type_name -> acquired.v1.MemberRunning
+	36,  // 7: acquired.v1.AllowRequest.sizes:type_name -> acquired.v1.AllowanceSize
+	37,  // 8: acquired.v1.AllowRequest.aliases:type_name -> acquired.v1.ProjectAliases
+	38,  // 9: acquired.v1.AllowRequest.position:type_name -> acquired.v1.ConnectorPosition
+	39,  // 10: acquired.v1.AllowRequest.members:type_name -> acquired.v1.MemberRunning
 	5,   // 11: acquired.v1.AllowResponse.results:type_name -> acquired.v1.UsageResult
-	39,  // 12: acquired.v1.AllowResponse.allowances:type_name -> acquired.v1.AllowanceState
+	40,  // 12: acquired.v1.AllowResponse.allowances:type_name -> acquired.v1.AllowanceState
 	10,  // 13: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
 	21,  // 14: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
-	24,  // 15: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
-	25,  // 16: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
-	28,  // 17: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
+	25,  // 15: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
+	26,  // 16: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
+	29,  // 17: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
 	1,   // 18: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
-	31,  // 19: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
+	32,  // 19: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
 	0,   // 20: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
-	40,  // 21: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
+	41,  // 21: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
 	2,   // 22: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
 	8,   // 23: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
 	11,  // 24: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
 	13,  // 25: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
 	15,  // 26: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	41,  // 27: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
-	42,  // 28: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
+	42,  // 27: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
+	43,  // 28: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
 	3,   // 29: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
-	43,  // 30: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
-	44,  // 31: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
-	45,  // 32: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
-	46,  // 33: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
-	47,  // 34: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
-	48,  // 35: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
-	49,  // 36: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
-	50,  // 37: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
-	51,  // 38: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
-	52,  // 39: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
-	53,  // 40: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
-	54,  // 41: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
-	55,  // 42: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
-	56,  // 43: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
-	57,  // 44: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
-	55,  // 45: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
-	58,  // 46: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
-	59,  // 47: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
-	50,  // 48: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
-	60,  // 49: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
-	61,  // 50: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	44,  // 30: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
+	45,  // 31: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
+	46,  // 32: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
+	47,  // 33: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
+	48,  // 34: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
+	49,  // 35: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
+	50,  // 36: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
+	51,  // 37: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
+	52,  // 38: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
+	53,  // 39: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
+	54,  // 40: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
+	55,  // 41: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
+	56,  // 42: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
+	57,  // 43: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
+	58,  // 44: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
+	56,  // 45: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
+	59,  // 46: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
+	60,  // 47: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
+	51,  // 48: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
+	61,  // 49: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
+	62,  // 50: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
 	19,  // 51: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	22,  // 52: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	62,  // 53: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
-	26,  // 54: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	29,  // 55: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	17,  // 56: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	32,  // 57: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	63,  // 58: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
-	64,  // 59: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
-	65,  // 60: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
-	66,  // 61: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
-	67,  // 62: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
-	6,   // 63: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
-	68,  // 64: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
-	69,  // 65: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
-	70,  // 66: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
-	71,  // 67: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
-	72,  // 68: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
-	73,  // 69: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
-	74,  // 70: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
-	75,  // 71: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
-	76,  // 72: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
-	77,  // 73: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,   // 74: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	9,   // 75: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	12,  // 76: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	14,  // 77: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	16,  // 78: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	78,  // 79: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
-	79,  // 80: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
-	4,   // 81: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
-	80,  // 82: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
-	81,  // 83: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
-	82,  // 84: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
-	83,  // 85: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
-	84,  // 86: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	84,  // 87: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	85,  // 88: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
-	86,  // 89: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
-	87,  // 90: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
-	88,  // 91: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
-	89,  // 92: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
-	90,  // 93: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
-	91,  // 94: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
-	92,  // 95: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
-	93,  // 96: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
-	91,  // 97: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
-	94,  // 98: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
-	95,  // 99: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
-	86,  // 100: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
-	96,  // 101: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
-	97,  // 102: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	20,  // 103: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	23,  // 104: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	98,  // 105: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
-	27,  // 106: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	30,  // 107: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	18,  // 108: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	33,  // 109: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	99,  // 110: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
-	100, // 111: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
-	101, // 112: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
-	102, // 113: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
-	103, // 114: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
-	7,   // 115: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
-	104, // 116: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
-	105, // 117: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
-	106, // 118: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
-	107, // 119: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
-	108, // 120: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
-	109, // 121: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
-	110, // 122: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
-	111, // 123: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
-	112, // 124: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
-	73,  // [73:125] is the sub-list for method output_type
-	21,  // [21:73] is the sub-list for method input_type
+	22,  // 52: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
+	23,  // 53: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	63,  // 54: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
+	27,  // 55: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	30,  // 56: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	17,  // 57: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	33,  // 58: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	64,  // 59: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
+	65,  // 60: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
+	66,  // 61: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
+	67,  // 62: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
+	68,  // 63: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
+	6,   // 64: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
+	69,  // 65: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
+	70,  // 66: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
+	71,  // 67: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
+	72,  // 68: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
+	73,  // 69: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
+	74,  // 70: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
+	75,  // 71: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
+	76,  // 72: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
+	77,  // 73: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
+	78,  // 74: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,   // 75: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	9,   // 76: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	12,  // 77: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	14,  // 78: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	16,  // 79: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	79,  // 80: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	80,  // 81: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,   // 82: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	81,  // 83: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
+	82,  // 84: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
+	83,  // 85: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
+	84,  // 86: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
+	85,  // 87: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	85,  // 88: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	86,  // 89: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	87,  // 90: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	88,  // 91: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	89,  // 92: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	90,  // 93: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
+	91,  // 94: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
+	92,  // 95: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
+	93,  // 96: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
+	94,  // 97: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
+	92,  // 98: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
+	95,  // 99: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
+	96,  // 100: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
+	87,  // 101: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	97,  // 102: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	98,  // 103: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	20,  // 104: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	20,  // 105: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
+	24,  // 106: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	99,  // 107: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
+	28,  // 108: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	31,  // 109: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	18,  // 110: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	34,  // 111: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	100, // 112: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
+	101, // 113: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
+	102, // 114: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
+	103, // 115: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
+	104, // 116: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
+	7,   // 117: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
+	105, // 118: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
+	106, // 119: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
+	107, // 120: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
+	108, // 121: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
+	109, // 122: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
+	110, // 123: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
+	111, // 124: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
+	112, // 125: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
+	113, // 126: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
+	74,  // [74:127] is the sub-list for method output_type
+	21,  // [21:74] is the sub-list for method input_type
 	21,  // [21:21] is the sub-list for extension type_name
 	21,  // [21:21] is the sub-list for extension extendee
 	0,   // [0:21] is the sub-list for field type_name
@@ -3245,7 +3328,7 @@ func file_acquired_v1_usage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_proto_rawDesc), len(file_acquired_v1_usage_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -50,6 +50,7 @@ const (
 	Usage_Running_FullMethodName           = "/acquired.v1.Usage/Running"
 	Usage_Plans_FullMethodName             = "/acquired.v1.Usage/Plans"
 	Usage_Report_FullMethodName            = "/acquired.v1.Usage/Report"
+	Usage_ByDepartment_FullMethodName      = "/acquired.v1.Usage/ByDepartment"
 	Usage_Bills_FullMethodName             = "/acquired.v1.Usage/Bills"
 	Usage_Statement_FullMethodName         = "/acquired.v1.Usage/Statement"
 	Usage_Records_FullMethodName           = "/acquired.v1.Usage/Records"
@@ -160,6 +161,9 @@ type UsageClient interface {
 	// Report sums usage and its cost. Requires Read on the project or the resource; without either, on
 	// `/project`. Usage that the caller may not read is left out.
 	Report(ctx context.Context, in *UsageReportRequest, opts ...grpc.CallOption) (*UsageReportResponse, error)
+	// ByDepartment is a report by month, department and resource, in one page. It covers the usage
+	// whose project or resource the caller may Read, that of removed projects included.
+	ByDepartment(ctx context.Context, in *UsageByDepartmentRequest, opts ...grpc.CallOption) (*UsageReportResponse, error)
 	// Bills lists a month's bills. Requires Read on the project or the resource of each bill; without
 	// a project, on `/project`.
 	Bills(ctx context.Context, in *UsageBillsRequest, opts ...grpc.CallOption) (*UsageBillsResponse, error)
@@ -535,6 +539,16 @@ func (c *usageClient) Report(ctx context.Context, in *UsageReportRequest, opts .
 	return out, nil
 }
 
+func (c *usageClient) ByDepartment(ctx context.Context, in *UsageByDepartmentRequest, opts ...grpc.CallOption) (*UsageReportResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UsageReportResponse)
+	err := c.cc.Invoke(ctx, Usage_ByDepartment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *usageClient) Bills(ctx context.Context, in *UsageBillsRequest, opts ...grpc.CallOption) (*UsageBillsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UsageBillsResponse)
@@ -832,6 +846,9 @@ type UsageServer interface {
 	// Report sums usage and its cost. Requires Read on the project or the resource; without either, on
 	// `/project`. Usage that the caller may not read is left out.
 	Report(context.Context, *UsageReportRequest) (*UsageReportResponse, error)
+	// ByDepartment is a report by month, department and resource, in one page. It covers the usage
+	// whose project or resource the caller may Read, that of removed projects included.
+	ByDepartment(context.Context, *UsageByDepartmentRequest) (*UsageReportResponse, error)
 	// Bills lists a month's bills. Requires Read on the project or the resource of each bill; without
 	// a project, on `/project`.
 	Bills(context.Context, *UsageBillsRequest) (*UsageBillsResponse, error)
@@ -989,6 +1006,9 @@ func (UnimplementedUsageServer) Plans(context.Context, *PlansRequest) (*PlansRes
 }
 func (UnimplementedUsageServer) Report(context.Context, *UsageReportRequest) (*UsageReportResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Report not implemented")
+}
+func (UnimplementedUsageServer) ByDepartment(context.Context, *UsageByDepartmentRequest) (*UsageReportResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ByDepartment not implemented")
 }
 func (UnimplementedUsageServer) Bills(context.Context, *UsageBillsRequest) (*UsageBillsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Bills not implemented")
@@ -1632,6 +1652,24 @@ func _Usage_Report_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Usage_ByDepartment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UsageByDepartmentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).ByDepartment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_ByDepartment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).ByDepartment(ctx, req.(*UsageByDepartmentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Usage_Bills_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UsageBillsRequest)
 	if err := dec(in); err != nil {
@@ -2140,6 +2178,10 @@ var Usage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Report",
 			Handler:    _Usage_Report_Handler,
+		},
+		{
+			MethodName: "ByDepartment",
+			Handler:    _Usage_ByDepartment_Handler,
 		},
 		{
 			MethodName: "Bills",

@@ -126,7 +126,10 @@ type UsageStatementResponse struct {
 	// The last month of a range.
 	LastMonth string `protobuf:"bytes,5,opt,name=last_month,json=lastMonth,proto3" json:"last_month,omitempty"`
 	// Where the next page begins; empty when there is none. A page may be empty.
-	Cursor        string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The project and the subprojects on this page, if they have a department, an award number or other
+	// fields. The values are today's.
+	Projects      []*ProjectDetails `protobuf:"bytes,7,rep,name=projects,proto3" json:"projects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -208,6 +211,13 @@ func (x *UsageStatementResponse) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *UsageStatementResponse) GetProjects() []*ProjectDetails {
+	if x != nil {
+		return x.Projects
+	}
+	return nil
 }
 
 // UsageAssetStatement is the part of a statement in one asset. A balance is what the project owes:
@@ -568,14 +578,14 @@ var File_acquired_v1_usage_statement_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_statement_proto_rawDesc = "" +
 	"\n" +
-	"!acquired/v1/usage_statement.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xe7\x01\n" +
+	"!acquired/v1/usage_statement.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x1facquired/v1/project_field.proto\"\xe7\x01\n" +
 	"\x15UsageStatementRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12(\n" +
 	"\x10month_unix_nanos\x18\x02 \x01(\x03R\x0emonthUnixNanos\x121\n" +
 	"\x15last_month_unix_nanos\x18\x03 \x01(\x03R\x12lastMonthUnixNanos\x12\x14\n" +
 	"\x05paged\x18\x04 \x01(\bR\x05paged\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x12)\n" +
-	"\x10without_payments\x18\x06 \x01(\bR\x0fwithoutPayments\"\x8d\x02\n" +
+	"\x10without_payments\x18\x06 \x01(\bR\x0fwithoutPayments\"\xcc\x02\n" +
 	"\x16UsageStatementResponse\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
 	"\x05month\x18\x02 \x01(\tR\x05month\x12 \n" +
@@ -586,7 +596,8 @@ const file_acquired_v1_usage_statement_proto_rawDesc = "" +
 	"\x06assets\x18\x04 \x03(\v2 .acquired.v1.UsageAssetStatementR\x06assets\x12#\n" +
 	"\n" +
 	"last_month\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\tlastMonth\x12\x1c\n" +
-	"\x06cursor\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x06cursor\"\xc1\x03\n" +
+	"\x06cursor\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x06cursor\x12=\n" +
+	"\bprojects\x18\a \x03(\v2\x1b.acquired.v1.ProjectDetailsB\x04\x80\xa6&\x01R\bprojects\"\xc1\x03\n" +
 	"\x13UsageAssetStatement\x12\x14\n" +
 	"\x05asset\x18\x01 \x01(\tR\x05asset\x12'\n" +
 	"\x0fopening_balance\x18\x02 \x01(\tR\x0eopeningBalance\x12\x18\n" +
@@ -643,17 +654,19 @@ var file_acquired_v1_usage_statement_proto_goTypes = []any{
 	(*UsageAssetStatement)(nil),    // 2: acquired.v1.UsageAssetStatement
 	(*UsageSubtotal)(nil),          // 3: acquired.v1.UsageSubtotal
 	(*UsageStatementLine)(nil),     // 4: acquired.v1.UsageStatementLine
+	(*ProjectDetails)(nil),         // 5: acquired.v1.ProjectDetails
 }
 var file_acquired_v1_usage_statement_proto_depIdxs = []int32{
 	2, // 0: acquired.v1.UsageStatementResponse.assets:type_name -> acquired.v1.UsageAssetStatement
-	3, // 1: acquired.v1.UsageAssetStatement.by_resource:type_name -> acquired.v1.UsageSubtotal
-	3, // 2: acquired.v1.UsageAssetStatement.by_person:type_name -> acquired.v1.UsageSubtotal
-	4, // 3: acquired.v1.UsageAssetStatement.lines:type_name -> acquired.v1.UsageStatementLine
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	5, // 1: acquired.v1.UsageStatementResponse.projects:type_name -> acquired.v1.ProjectDetails
+	3, // 2: acquired.v1.UsageAssetStatement.by_resource:type_name -> acquired.v1.UsageSubtotal
+	3, // 3: acquired.v1.UsageAssetStatement.by_person:type_name -> acquired.v1.UsageSubtotal
+	4, // 4: acquired.v1.UsageAssetStatement.lines:type_name -> acquired.v1.UsageStatementLine
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_statement_proto_init() }
@@ -662,6 +675,7 @@ func file_acquired_v1_usage_statement_proto_init() {
 		return
 	}
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_project_field_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -1,0 +1,33 @@
+package claim
+
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	units "acquired/fsm/unit"
+	"acquired/proto/fault"
+)
+
+// storageResource is where drives and buckets count their bytes.
+const storageResource = tree.Resources + "/storage"
+
+// UnitOf returns the unit of a resource, or else of the nearest one above it that has a unit.
+func UnitOf(r kv.Reader, p path.Path) units.Unit {
+	if storageResource.Covers(p) {
+		return units.Bytes
+	}
+	for ; p.Under(tree.Resources) && p != tree.Resources; p = p.Parent() {
+		if of, ok := resourcesByPath.Find(r, p); ok && of.unit != "" {
+			return units.Unit(of.unit)
+		}
+	}
+	return ""
+}
+
+func checkUnit(p path.Path, name string) error {
+	u := units.Unit(name)
+	if storageResource.Covers(p) && u != "" && u != units.Bytes {
+		return fault.Invalid.New("%s counts bytes, and cannot have the unit %s", p, fault.Quote(name))
+	}
+	return u.Check()
+}

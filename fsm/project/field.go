@@ -1,0 +1,156 @@
+package project
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+var (
+	// PutField adds a field to all projects, or changes or removes it.
+	PutField = command.Since(4, command.Audited(command.Define(&Commands, "project.put_field", mayPutField, putField), notePutField))
+	// Fields lists the fields that projects can have.
+	Fields = command.DefineQuery(&Commands, "project.fields", command.Public, listFields)
+)
+
+const (
+	maxSiteFields   = 16
+	maxFieldChoices = 500
+	maxFieldName    = 32
+	maxFieldLabel   = 64
+	maxFieldValue   = 255
+)
+
+// The ids of the built-in fields.
+const (
+	departmentField = iota + 1
+	awardField
+)
+
+// fieldDefinition is a field that projects can have. Values refer to its id, which is never used
+// again, so that a later field with the same name starts empty.
+type fieldDefinition struct {
+	id          uint64
+	name, label string
+	choices     []string
+}
+
+// fieldSet has all definitions, in one row.
+type fieldSet struct {
+	lastID uint64
+	all    []fieldDefinition
+}
+
+func (s *fieldSet) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Uint(&s.lastID), &s.all, awardField+maxSiteFields, func(d *fieldDefinition, f kv.Fields) kv.Fields {
+		return kv.List(f.Uint(&d.id).Text(&d.name, &d.label), &d.choices, maxFieldChoices, func(choice *string, f kv.Fields) kv.Fields { return f.Text(choice) })
+	})
+}
+
+var fieldSets = kv.NewTable(&Schema, "project/field", (*fieldSet).fields, func(fieldSet) birth { return 0 }, kv.Resident)
+
+func definedFields(r kv.Reader) fieldSet {
+	if set, ok := fieldSets.Get(r, 0); ok {
+		return set
+	}
+	return fieldSet{awardField, []fieldDefinition{
+		{id: departmentField, name: "department", label: "Department"},
+		{id: awardField, name: "award", label: "Award number"},
+	}}
+}
+
+func (s *fieldSet) position(name string) int {
+	return slices.IndexFunc(s.all, func(d fieldDefinition) bool { return d.name == name })
+}
+
+func (s *fieldSet) errUnknown(name string) error {
+	var names []string
+	for _, d := range s.all {
+		names = append(names, d.name)
+	}
+	return fault.NotFound.New("projects have no field %s, only %s", fault.Quote(name), strings.Join(names, ", "))
+}
+
+func checkFieldName(name string) error {
+	if name == "" || len(name) > maxFieldName || name[0] < 'a' || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
+		return fault.Invalid.New("field %s: a name has 1 to %d characters a-z, 0-9 and -, and begins with a letter", fault.Quote(name), maxFieldName)
+	}
+	return nil
+}
+
+// checkFieldText refuses a text that does not fit on one line of a statement.
+func checkFieldText(what, text string, most int) error {
+	switch {
+	case len(text) > most:
+		return fault.Invalid.New("%s has %d bytes, and the limit is %d", what, len(text), most)
+	case strings.ContainsFunc(text, unicode.IsControl) || strings.TrimSpace(text) != text:
+		return fault.Invalid.New("%s, %s, must be one line without spaces at its ends", what, fault.Quote(text))
+	}
+	return nil
+}
+
+func mayPutField(_ kv.Reader, req *pb.PutFieldRequest) ([]command.Need, error) {
+	if err := cmp.Or(checkFieldName(req.Name), checkFieldText("the label", req.Label, maxFieldLabel)); err != nil {
+		return nil, err
+	}
+	if req.Remove && (req.Label != "" || len(req.Choices) > 0) {
+		return nil, fault.Invalid.New("field %s cannot be both changed and removed", req.Name)
+	}
+	if len(req.Choices) > maxFieldChoices {
+		return nil, fault.Invalid.New("field %s has %d choices, and the limit is %d", req.Name, len(req.Choices), maxFieldChoices)
+	}
+	for i, choice := range req.Choices {
+		if err := checkFieldText("a choice", choice, maxFieldValue); err != nil {
+			return nil, err
+		}
+		if choice == "" || slices.Contains(req.Choices[:i], choice) {
+			return nil, fault.Invalid.New("field %s: the choice %s is empty or repeated", req.Name, fault.Quote(choice))
+		}
+	}
+	return []command.Need{{Operation: command.Admin, Path: tree.Projects}}, nil
+}
+
+func putField(tx *command.Tx, req *pb.PutFieldRequest) (*pb.PutFieldResponse, error) {
+	set := definedFields(tx)
+	set.all = slices.Clone(set.all) // records are shared
+	i := set.position(req.Name)
+	switch {
+	case req.Remove && i < 0:
+		return nil, set.errUnknown(req.Name)
+	case req.Remove && set.all[i].id <= awardField:
+		return nil, fault.Conflict.New("field %s is built in, and cannot be removed", req.Name)
+	case req.Remove:
+		set.all = slices.Delete(set.all, i, i+1)
+	case i >= 0:
+		set.all[i].label, set.all[i].choices = cmp.Or(req.Label, set.all[i].label), req.Choices
+	case len(set.all) == awardField+maxSiteFields:
+		return nil, fault.Exhausted.New("the site has added %d fields, which is the limit", maxSiteFields)
+	default:
+		set.lastID++
+		set.all = append(set.all, fieldDefinition{set.lastID, req.Name, cmp.Or(req.Label, req.Name), req.Choices})
+	}
+	fieldSets.Put(tx.Tx, set)
+	return &pb.PutFieldResponse{Index: tx.Index}, nil
+}
+
+func notePutField(req *pb.PutFieldRequest) *command.Note {
+	if req.Remove {
+		return note("remove the project field "+req.Name, string(tree.Projects))
+	}
+	return note("define the project field "+req.Name, string(tree.Projects))
+}
+
+func listFields(v *command.Reading, _ *pb.FieldsRequest) (*pb.FieldsResponse, error) {
+	res := &pb.FieldsResponse{}
+	for _, d := range definedFields(v).all {
+		res.Fields = append(res.Fields, &pb.ProjectFieldDefinition{Name: d.name, Label: d.label, Choices: slices.Clone(d.choices)})
+	}
+	return res, nil
+}

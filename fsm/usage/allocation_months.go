@@ -1,0 +1,38 @@
+package usage
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// maxProjectMonths bounds the work of usedByMonth, for one allocation.
+const maxProjectMonths = 5000
+
+// usedByMonth returns what an allocation has paid for the usage of each of its months, whenever it
+// paid. It returns nothing if that is too much work.
+func (a *allocation) usedByMonth(v *command.Reading) (months []*pb.UsageSubtotal) {
+	if a.project.Find(v) == nil {
+		return nil
+	}
+	var used tally[int64]
+	looked := 0
+	for n := range tree.Subtree(v, a.project.Path, "") {
+		for month, _ := calendar.Month(a.start); month <= v.Time; _, month = calendar.Month(month) {
+			if looked++; looked > maxProjectMonths {
+				return nil
+			}
+			paid := rechargesOf(v, tree.Ref{Path: n.Path, Born: n.Born}, month)
+			for _, key := range paid.keys {
+				if key.account == a.account {
+					used.add(month, paid.sums[key])
+				}
+			}
+		}
+	}
+	for month, _ := calendar.Month(a.start); month <= v.Time; _, month = calendar.Month(month) {
+		months = append(months, &pb.UsageSubtotal{Name: monthName(month), Amount: formatSigned(used.total(month), a.scale)})
+	}
+	return months
+}

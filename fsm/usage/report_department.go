@@ -1,0 +1,153 @@
+package usage
+
+import (
+	"math"
+	"math/big"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/project"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// ByDepartment is the report by month, department and resource.
+var ByDepartment = command.DefineQuery(&Commands, "usage.by_department", maySeeDepartments, reportDepartments)
+
+// maxDepartmentRows keeps the one page of the report within the size of a response.
+const maxDepartmentRows = 20_000
+
+func departmentMonths(req *pb.UsageByDepartmentRequest, now int64) (from, until int64, err error) {
+	return monthsOf(&pb.UsageReportRequest{FromUnixNanos: req.FromUnixNanos, UntilUnixNanos: req.UntilUnixNanos}, now)
+}
+
+// maySeeDepartments leaves the permissions to the body, which checks each project.
+func maySeeDepartments(_ kv.Reader, req *pb.UsageByDepartmentRequest) ([]command.Need, error) {
+	if _, _, err := departmentMonths(req, 0); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+// departmentReport gives the same figures as a report, with the department in place of the project.
+// It has all projects of a centre, so it adds up the quantities that have the same price before it
+// prices them, and reads of most bills only the sheet.
+type departmentReport struct {
+	*reporting
+	from, until int64
+	pooled      tally[pricePool]
+
+	// of is the project whose lines are being added, and tariffs has those of its bills that have only one.
+	of      uint64
+	tariffs map[billKey]tariff
+}
+
+// pricePool identifies the quantities of one row that have the same price.
+type pricePool struct {
+	department string
+	month      int64
+	where
+	plan   *Plan
+	metric *metric
+	tariff
+}
+
+func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*pb.UsageReportResponse, error) {
+	from, until, err := departmentMonths(req, v.Time)
+	if err != nil {
+		return nil, err
+	}
+	d := &departmentReport{reporting: newReporting(v, []string{"month", "resource"}), from: from, until: until, tariffs: make(map[billKey]tariff)}
+	reads := acl.HistoryFor(v)
+	for next, more := (lineKey{month: maxTime}), true; more; {
+		next, more = d.addFrom(next, reads)
+	}
+	d.pricePools()
+	if len(d.order) > maxDepartmentRows {
+		return nil, fault.Exhausted.New("the report has %d rows, and the limit is %d: ask for fewer months", len(d.order), maxDepartmentRows)
+	}
+	res := d.page("", maxDepartmentRows)
+	for _, row := range res.Rows {
+		row.Department, row.Project = row.Project, ""
+	}
+	return res, nil
+}
+
+// addFrom adds lines from a key on, until it meets some that are not wanted. It returns the key after those.
+func (d *departmentReport) addFrom(first lineKey, reads *acl.History) (next lineKey, more bool) {
+	var readable planOf
+	for l := range lines.From(d.v, first) {
+		next = lineKey{planOf: l.key.planOf, metric: l.key.metric + "\x01", month: math.MaxInt64, revision: math.MaxUint32}
+		if l.key.planOf != readable && !l.readable(reads, l.key.planOf) {
+			return next, true
+		}
+		readable = l.key.planOf
+		d.turnTo(tree.Ref{Path: l.projectPath, Born: l.key.project})
+		all := d.versions(&series{seriesNames: seriesNames{resource: l.key.resource, plan: l.key.plan}})
+		switch _, m := all.revision(l.key.metric, l.key.revision); {
+		case m.function == gauge:
+			d.addLine(&l, d.from, d.until)
+		case l.key.month >= d.until: // the newest line is first
+			next.metric, next.month = l.key.metric, d.until-1
+			return next, true
+		case l.key.month < d.from:
+			return next, true
+		default:
+			d.addLine(&l, d.from, d.until)
+		}
+	}
+	return next, false
+}
+
+// turnTo prepares for the lines of a project.
+func (d *departmentReport) turnTo(of tree.Ref) {
+	if of.Born == d.of {
+		return
+	}
+	d.of, d.department, d.shortcut = of.Born, project.DepartmentOf(d.v, of), d.pool
+	clear(d.tariffs)
+	clear(d.months)
+	if system.CurrentFormat(d.v) < 4 {
+		return
+	}
+	for s := range sheets.Between(d.v, billKey{d.from, planOf{project: of.Born}}, billKey{d.until, planOf{project: of.Born}}) {
+		if only, ok := s.onlyTariff(); ok {
+			d.tariffs[s.key] = only
+		}
+	}
+}
+
+// onlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
+func (s *sheet) onlyTariff() (only tariff, ok bool) {
+	if _, end := calendar.Month(s.key.month); len(s.parts) == 0 || len(s.segments) > 0 && s.sealed < end {
+		return only, false
+	}
+	only = s.parts[0].funds.tariff
+	for i := range s.parts {
+		if funds := &s.parts[i].funds; !funds.isCharged() || funds.tariff != only {
+			return only, false
+		}
+	}
+	return only, true
+}
+
+// pool takes a quantity of a bill with one tariff, to be priced later.
+func (d *departmentReport) pool(s *series, plan *Plan, m *metric, month int64, n *big.Int) bool {
+	only, ok := d.tariffs[billKey{month, s.planOf()}]
+	if ok {
+		d.pooled.add(pricePool{d.department, month, where{resourcePath: s.resourcePath}, plan, m, only}, n)
+	}
+	return ok
+}
+
+func (d *departmentReport) pricePools() {
+	for _, p := range d.pooled.keys {
+		r := row{asset: p.asset}
+		r.of[0], r.of[2], r.of[3] = monthName(p.month), p.department, string(p.resourcePath)
+		d.addShare(r, p.plan, p.metric, pricedShare{p.tariff, big.NewRat(1, 1)}, d.pooled.sums[p])
+	}
+}

@@ -1,0 +1,48 @@
+package statement
+
+import (
+	"slices"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// fieldColumns are the fields of a statement's projects, as columns.
+type fieldColumns struct {
+	names     []string
+	byProject map[string][]*pb.ProjectField
+}
+
+func fieldColumnsOf(s *pb.UsageStatementResponse) fieldColumns {
+	c := fieldColumns{byProject: make(map[string][]*pb.ProjectField)}
+	var siteFields []string
+	for _, details := range s.Projects {
+		c.byProject[details.Project] = details.Fields
+		for _, f := range details.Fields {
+			if f.Name != "department" && f.Name != "award" && !slices.Contains(siteFields, f.Name) {
+				siteFields = append(siteFields, f.Name)
+			}
+		}
+	}
+	if len(s.Projects) > 0 {
+		slices.Sort(siteFields)
+		c.names = append([]string{"department", "award"}, siteFields...)
+	}
+	return c
+}
+
+// headers prefixes the site's fields, which could have the name of another column.
+func (c fieldColumns) headers() []string {
+	headers := slices.Clone(c.names)
+	for i := 2; i < len(headers); i++ {
+		headers[i] = "field:" + headers[i]
+	}
+	return headers
+}
+
+func (c fieldColumns) cells(project string) []string {
+	cells := make([]string, len(c.names))
+	for _, f := range c.byProject[project] {
+		cells[slices.Index(c.names, f.Name)] = f.Value
+	}
+	return cells
+}
