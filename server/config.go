@@ -30,6 +30,9 @@ type Config struct {
 	// DemoProject is for trying things out: an operator's first drive in /drive/demo creates
 	// /project/demo, managed by /user/admin.
 	DemoProject bool
+	// History is for sample data. A node that forms a new cluster alone calls it before any other
+	// write, to fill the log with entries of past times. Nil is none.
+	History func(Backdate)
 	// Listen is the host:port for gRPC and raft; port 0 is any. Required.
 	Listen string
 	// Advertise is the host:port at which other nodes reach this one; empty is
@@ -111,6 +114,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fault.Invalid.New("config: no key-encryption key")
 	case c.Timing.KeyRotation != 0 && c.Timing.KeyRotation < minKeyRotation:
 		return c, fault.Invalid.New("config: key rotation of %s is below %s", c.Timing.KeyRotation, minKeyRotation)
+	case c.History != nil && len(c.InitialNodes) != 1:
+		return c, fault.Invalid.New("config: a history requires a cluster of one node")
 	case c.Fatal == nil:
 		return c, fault.Invalid.New("config: no Fatal")
 	case c.Standby && slices.Contains(c.InitialNodes, c.Node):
@@ -166,6 +171,9 @@ type Timing = store.Timing
 
 // Limits bound the work that a node accepts. Zero fields have defaults.
 type Limits = store.Limits
+
+// A Backdate applies commands as one log entry that has a time in the past. The times must not decrease.
+type Backdate = store.Backdate
 
 // RaftTransport carries the Raft messages of one node.
 type RaftTransport = store.RaftTransport

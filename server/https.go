@@ -49,6 +49,8 @@ type HTTPSConfig struct {
 	// Start is for trying things out: the page /start/KEY logs the browser in with the credential
 	// that it gives. Nil is no such page.
 	Start func(ctx context.Context, key string) (credential string, err error)
+	// Sample makes every page of the console say that it shows sample data.
+	Sample bool
 }
 
 const (
@@ -140,7 +142,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux.Handle("/dav/", webDAV)
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
-		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sources: n.sources})
+		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample, Sources: n.sources})
 		if err != nil {
 			return err
 		}

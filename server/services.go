@@ -38,7 +38,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		Credentials: c.Credentials, SealingKeys: c.KeyEncryptionKey.IDs(), Gossip: c.Gossip, Peers: c.Peers,
 		DialFunc: c.DialFunc, PeerDialOption: n.traceMade(), WrapTransport: c.WrapTransport,
 		Timing: c.Timing, Limits: c.Limits, Clock: c.Clock, Fatal: c.Fatal, Left: c.Left,
-		Standby: c.Standby, HTTPSURL: n.advertisedRESTURL,
+		Standby: c.Standby, History: c.History, HTTPSURL: n.advertisedRESTURL,
 		Hooks: store.Hooks{
 			Lead: n.beginLeading, Applied: n.applied, MayForward: n.isSystemCommand,
 			Health: func(healthy bool) { n.rpc.SetHealthy(healthy) },

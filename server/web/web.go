@@ -40,6 +40,8 @@ type Config struct {
 	// Start, for development mode, returns the credential with which /start/KEY logs the browser in.
 	// Nil disables that page.
 	Start func(ctx context.Context, key string) (credential string, err error)
+	// Sample makes every page say that it shows sample data.
+	Sample bool
 }
 
 //go:embed templates/*.html style.css
@@ -269,6 +271,8 @@ type content struct {
 	Command string
 	// Notice confirms the action that led here.
 	Notice string
+	// Sample is Config.Sample.
+	Sample bool
 	Data   any
 }
 
@@ -310,7 +314,7 @@ func (v *visit) goTo(address string) error {
 func (v *visit) remember() { v.site.setCookie(v.w, seenCookie, v.Index, 60) }
 
 func (s *site) write(w http.ResponseWriter, status int, name string, c content) {
-	c.Style = s.styleName
+	c.Style, c.Sample = s.styleName, s.Sample
 	var b strings.Builder
 	if err := s.pages[name+".html"].ExecuteTemplate(&b, "layout.html", c); err != nil {
 		s.Log.Error("page", slog.String("name", name), slog.Any("error", err))

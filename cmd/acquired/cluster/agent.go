@@ -33,9 +33,9 @@ func AgentCommand() *cobra.Command {
 	var dev bool
 	var flags devFlags
 	cmd := &cobra.Command{
-		Use:   "agent --config FILE | --dev",
+		Use:   "agent --config FILE | --dev [--sample]",
 		Short: "Run a node",
-		Example: `  acquired agent --dev
+		Example: `  acquired agent --dev --sample
   acquired agent --config demo/node1/agent.yaml`,
 		Long: `agent runs a node until SIGINT or SIGTERM, then hands over leadership and exits. A second signal
 stops it immediately. It reloads its certificate and gossip key when their files change, or on SIGHUP.
@@ -43,7 +43,8 @@ It exits with status 4 if it cannot trust its storage or its state.
 
 Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 sets gossip.join.
 
---dev runs a single-node trial cluster that needs no configuration.`,
+--dev runs a single-node trial cluster that needs no configuration. With --sample, it is a centre
+with a year of generated history, and a login for each role.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if config == "" && !dev {
@@ -55,6 +56,9 @@ Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 se
 			if dev {
 				flags.basePortGiven = cmd.Flags().Changed("base-port")
 				return flags.run(cmd)
+			}
+			if flags.sample {
+				return cli.Usage("--sample is for --dev: sample data does not belong in a real cluster")
 			}
 			if cmd.Flags().Changed("base-port") || cmd.Flags().Changed("data") {
 				return cli.Usage("--base-port and --data are for --dev; the configuration file has its own")
@@ -73,6 +77,7 @@ Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 se
 	}
 	cmd.Flags().StringVar(&config, "config", "", "the agent.yaml of the node (default: $ACQUIRED_CONFIG)")
 	cmd.Flags().BoolVar(&dev, "dev", false, "run one node on loopback, with a generated configuration")
+	cmd.Flags().BoolVar(&flags.sample, "sample", false, "with --dev: start with a sample centre, and print a login for each role")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", defaultBasePort, "with --dev: the node's first port")
 	cmd.Flags().StringVar(&flags.data, "data", "", "with --dev: store the data in this directory, and reuse it next time (default: a temporary directory)")
 	return cmd
@@ -166,6 +171,7 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 		DataDir:          c.Path(c.Data),
 		FilesFolder:      files,
 		DemoProject:      c.dev,
+		History:          c.history,
 		Listen:           c.Listen,
 		Advertise:        c.Advertise,
 		HTTPListen:       c.HTTP,
@@ -219,7 +225,7 @@ func (c AgentConfig) https() (*server.HTTPSConfig, error) {
 	certificate, err := c.webCertificate()
 	local := c.HTTPS.localConsole()
 	return &server.HTTPSConfig{
-		Listen: c.HTTPS.Listen, URL: cmp.Or(c.HTTPS.URL, local), Files: c.HTTPS.Files, AlsoTLS: local != "", Certificate: certificate, Start: c.start,
+		Listen: c.HTTPS.Listen, URL: cmp.Or(c.HTTPS.URL, local), Files: c.HTTPS.Files, AlsoTLS: local != "", Certificate: certificate, Start: c.start, Sample: c.sample,
 		TrustedProxies: c.HTTPS.TrustedProxies, ProxyProtocol: c.HTTPS.ProxyProtocol, AllowedOrigins: c.HTTPS.AllowedOrigins,
 	}, err
 }

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/server"
 )
 
 // AgentConfig is agent.yaml. An unknown key is an error; relative paths start
@@ -56,6 +57,9 @@ type AgentConfig struct {
 	start func(ctx context.Context, key string) (credential string, err error)
 	// dev is set by agent --dev.
 	dev bool
+	// sample is set if the data is that of agent --dev --sample, and history until it has been generated.
+	sample  bool
+	history func(server.Backdate)
 }
 
 type filesConfig struct {

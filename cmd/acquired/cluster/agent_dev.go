@@ -30,7 +30,8 @@ type devFlags struct {
 	basePort      int
 	basePortGiven bool
 	// data is the folder to keep; empty is a temporary one.
-	data string
+	data   string
+	sample bool
 }
 
 // run runs a cluster of one node and makes it the current context, if there is
@@ -54,6 +55,10 @@ func (d devFlags) run(cmd *cobra.Command) error {
 		defer os.RemoveAll(temporary)
 		folder = temporary
 	}
+	centre, err := openSample(folder, d.sample)
+	if err != nil {
+		return err
+	}
 	config, err := d.config(folder)
 	if err != nil {
 		return err
@@ -71,7 +76,10 @@ func (d devFlags) run(cmd *cobra.Command) error {
 		}
 		config.HTTPS.URL, config.start = "http://localhost:"+port, shown.open
 	}
-	lend := &lentContext{}
+	if centre != nil {
+		return centre.run(cmd, config, operator, contexts, announced)
+	}
+	lend := &lentContext{name: devContext}
 	started := func(node *server.Node) error {
 		if err := node.Ready(cmd.Context()); err != nil {
 			return err
@@ -159,8 +167,9 @@ func (d devFlags) reuse(path string) (AgentConfig, error) {
 	return c, nil
 }
 
-// lentContext is the context "dev", while the node runs.
+// lentContext is a context that exists while the node runs.
 type lentContext struct {
+	name     string
 	contexts cli.ContextStore
 	content  []byte
 	// current is set when it was made the current one.
@@ -174,18 +183,23 @@ func (l *lentContext) lend(contexts cli.ContextStore, operator cli.ContextFile) 
 	if err != nil {
 		return err
 	}
-	if l.content, err = operator.Encode(); err != nil {
+	if err := l.save(contexts, operator); err != nil {
 		return err
 	}
-	l.contexts = contexts
-	if err := contexts.Save(devContext, operator); err != nil {
-		return err
-	}
-	if current != "" && current != devContext {
+	if current != "" && current != l.name {
 		return nil
 	}
 	l.current = true
-	return contexts.SetCurrent(devContext)
+	return contexts.SetCurrent(l.name)
+}
+
+// save writes the context.
+func (l *lentContext) save(contexts cli.ContextStore, file cli.ContextFile) (err error) {
+	if l.content, err = file.Encode(); err != nil {
+		return err
+	}
+	l.contexts = contexts
+	return contexts.Save(l.name, file)
 }
 
 // takeBack removes what lend made, unless another node has put its own there.
@@ -193,14 +207,14 @@ func (l *lentContext) takeBack() error {
 	if l.content == nil {
 		return nil
 	}
-	path := l.contexts.Path(devContext)
+	path := l.contexts.Path(l.name)
 	if content, err := os.ReadFile(path); err != nil || !bytes.Equal(content, l.content) {
 		return nil
 	}
 	if err := os.Remove(path); err != nil {
 		return err
 	}
-	if current, err := l.contexts.Current(); err != nil || current != devContext {
+	if current, err := l.contexts.Current(); err != nil || current != l.name {
 		return err
 	}
 	return l.contexts.SetCurrent("")
@@ -211,6 +225,7 @@ func (d devFlags) welcome(w io.Writer, c AgentConfig, current bool, key string) 
 	fmt.Fprintf(w, "acquired runs: %s of cluster %s at %s, health and metrics at http://%s\n", c.Node, c.Cluster, c.Listen, c.HTTP)
 	if d.data == "" {
 		fmt.Fprintf(w, "Everything is removed when it ends. To keep it, use --data DIR.\n")
+		fmt.Fprintf(w, "To start with a centre that has a year of history, use --sample.\n")
 	}
 	if c.start != nil {
 		fmt.Fprintf(w, "\nOpen an example in a browser:\n\n  %s/start/%s\n", c.HTTPS.URL, key)

@@ -32,6 +32,7 @@ type Config struct {
 	Clock          func() time.Time
 	Fatal          func(error)
 	Left           func()
+	History        func(Backdate)
 	Hooks          Hooks
 }
 

@@ -79,6 +79,9 @@ func (s *Store) lead(ctx context.Context) {
 	defer ticker.Stop()
 	serviceTick := s.config.Hooks.Lead()
 	isNew := s.machine.Position().Index == 0
+	if isNew && s.config.History != nil {
+		s.writeHistory(ctx)
+	}
 	for {
 		if isNew { // the format of a new cluster is the newest that all its nodes know
 			_, err := s.raiseFormat(ctx)

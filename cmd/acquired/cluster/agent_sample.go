@@ -1,0 +1,239 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/sample"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server"
+)
+
+// sampleMarker is a file in the data directory of agent --dev --sample. It is written when the sample
+// is complete.
+const sampleMarker = "sample"
+
+// sampleCentre is a node of agent --dev --sample.
+type sampleCentre struct {
+	folder string
+	// isNew is set if the data has yet to be generated.
+	isNew    bool
+	operator cli.ContextFile
+	// key is in the addresses that log a browser in. All sample logins have the same password.
+	key, password string
+	lent          []*lentContext
+}
+
+// openSample returns nil unless the folder holds a sample, or one is wanted.
+func openSample(folder string, wanted bool) (*sampleCentre, error) {
+	s := &sampleCentre{folder: folder, key: rand.Text(), password: strings.ToLower(rand.Text()[:16])}
+	switch {
+	case cli.FileExists(filepath.Join(folder, sampleMarker)):
+		return s, nil
+	case !wanted:
+		return nil, nil
+	case cli.FileExists(filepath.Join(folder, OperatorContextFile)):
+		return nil, cli.Usage("%s holds other data, or a sample that was interrupted: --sample requires a new directory", folder)
+	}
+	s.isNew = true
+	return s, nil
+}
+
+// run runs the node, and lends the operator and each role a context for as long.
+func (s *sampleCentre) run(cmd *cobra.Command, config AgentConfig, operator cli.ContextFile, contexts cli.ContextStore, announced func()) error {
+	ctx, stop := context.WithCancel(cmd.Context())
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer stop()
+
+	s.operator = operator
+	config.sample = true
+	config.Log.Level = "warn" // the logins would scroll out of sight
+	if config.start != nil {
+		config.start = s.logIn
+	}
+	generated := make(chan error, 1)
+	if s.isNew {
+		config.history = func(backdate server.Backdate) { generated <- sample.WriteHistory(backdate, time.Now()) }
+	} else {
+		generated <- nil
+	}
+	err := config.run(ctx, cmd.ErrOrStderr(), func(node *server.Node) error {
+		select {
+		case err := <-generated:
+			if err != nil {
+				return fmt.Errorf("generate the sample: %w", err)
+			}
+		case <-ctx.Done():
+			return nil
+		}
+		if err := node.Ready(ctx); err != nil {
+			return err
+		}
+		if err := s.complete(ctx); err != nil {
+			return fmt.Errorf("generate the sample: %w", err)
+		}
+		if err := s.startSlurm(ctx, &background, cmd.ErrOrStderr()); err != nil {
+			return err
+		}
+		if err := s.lendContexts(contexts); err != nil {
+			return err
+		}
+		announced()
+		s.welcome(cmd.OutOrStdout(), config)
+		return nil
+	})
+	for _, lent := range s.lent {
+		err = errors.Join(err, lent.takeBack())
+	}
+	return err
+}
+
+// complete adds what only a running node can: files and passwords.
+func (s *sampleCentre) complete(ctx context.Context) error {
+	c, err := cli.DefaultGlobals().DialAs(ctx, s.operator, "")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for _, login := range sample.Logins() {
+		_, err := c.Identity.SetPassword(ctx, &pb.SetPasswordRequest{Principal: login.Principal, Password: s.password})
+		if err != nil && !errors.Is(err, fault.NotFound) { // removed in an earlier run
+			return err
+		}
+	}
+	if !s.isNew {
+		return nil
+	}
+	if err := putLocalStore(ctx, s.operator); err != nil {
+		return err
+	}
+	if err := sample.AddFiles(ctx, c, func(principal string) (*client.Client, error) { return s.dial(ctx, principal) }, s.operator); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(s.folder, sampleMarker), []byte("This directory holds generated sample data.\n"), 0o600)
+}
+
+// startSlurm reports the sample's queue once, and keeps doing so in the background.
+func (s *sampleCentre) startSlurm(ctx context.Context, background *sync.WaitGroup, warnings io.Writer) error {
+	c, err := s.dial(ctx, sample.Connector)
+	if err == nil {
+		slurm := sample.NewSlurm(c)
+		if err = slurm.Report(ctx); err == nil {
+			background.Go(func() {
+				defer c.Close()
+				slurm.KeepReporting(ctx)
+			})
+			return nil
+		}
+		_ = c.Close()
+	}
+	if s.isNew {
+		return fmt.Errorf("generate the sample: %w", err)
+	}
+	fmt.Fprintf(warnings, "warning: the sample has no Slurm queue: %v\n", err) // an earlier run has changed what it needs
+	return nil
+}
+
+// contextOf issues a certificate.
+func (s *sampleCentre) contextOf(principal string) (cli.ContextFile, error) {
+	folder, err := ReadClusterFolder(s.folder)
+	if err != nil {
+		return cli.ContextFile{}, err
+	}
+	pair, err := folder.Authority.IssuePrincipal(principal, time.Now())
+	if err != nil {
+		return cli.ContextFile{}, err
+	}
+	file := s.operator.Stranger()
+	file.Certificate, file.Key = string(pair.CertificatePEM), string(pair.KeyPEM)
+	return file, nil
+}
+
+func (s *sampleCentre) dial(ctx context.Context, principal string) (*client.Client, error) {
+	file, err := s.contextOf(principal)
+	if err != nil {
+		return nil, err
+	}
+	return cli.DefaultGlobals().DialAs(ctx, file, "")
+}
+
+func contextName(login sample.Login) string { return "sample-" + login.Role }
+
+// lendContexts writes the operator's context last, because commands wait for that one.
+func (s *sampleCentre) lendContexts(contexts cli.ContextStore) error {
+	for _, login := range sample.Logins() {
+		file, err := s.contextOf(login.Principal)
+		if err != nil {
+			return err
+		}
+		lent := &lentContext{name: contextName(login)}
+		s.lent = append(s.lent, lent)
+		if err := lent.save(contexts, file); err != nil {
+			return err
+		}
+	}
+	dev := &lentContext{name: devContext}
+	s.lent = append(s.lent, dev)
+	return dev.lend(contexts, s.operator)
+}
+
+func (s *sampleCentre) keyOf(login sample.Login) string { return s.key + "_" + login.Role }
+
+// logIn returns a credential for the browser that opened one of the printed addresses.
+func (s *sampleCentre) logIn(ctx context.Context, key string) (string, error) {
+	for _, login := range sample.Logins() {
+		if subtle.ConstantTimeCompare([]byte(key), []byte(s.keyOf(login))) != 1 {
+			continue
+		}
+		c, err := cli.DefaultGlobals().DialAs(ctx, s.operator, "")
+		if err != nil {
+			return "", err
+		}
+		defer c.Close()
+		credential, err := c.Identity.LoginPassword(ctx, &pb.LoginPasswordRequest{Principal: login.Principal, Password: s.password})
+		return credential.GetToken(), err
+	}
+	return "", fault.NotFound.New("the address is not one that the node printed")
+}
+
+func (s *sampleCentre) welcome(w io.Writer, c AgentConfig) {
+	fmt.Fprintf(w, "acquired runs a sample centre at %s. Its people, projects and jobs are generated.\n\n", c.Listen)
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	cli.Row(table, "ROLE", "LOGIN", "OPEN IN A BROWSER")
+	for _, login := range sample.Logins() {
+		address := "-"
+		if c.start != nil {
+			address = c.HTTPS.URL + "/start/" + s.keyOf(login)
+		}
+		cli.Row(table, login.Role, path.Base(login.Principal), address)
+	}
+	_ = table.Flush()
+	fmt.Fprintf(w, `
+Each address logs you in. The password of these logins is %s.
+
+In another terminal, act as one of them with --context sample-ROLE:
+
+  acquired --context sample-member slurm jobs
+  acquired --context sample-manager allocation list climate
+  acquired --context sample-admin request list
+
+Press Ctrl-C to stop.
+`, s.password)
+}

@@ -1,0 +1,38 @@
+// Package sample generates the centre of "acquired agent --dev --sample".
+//
+// The centre's past is a log of ordinary commands with past times, so its books, statements, requests
+// and audit log are what a real year would have left. All dates are relative to the present, and the
+// random numbers have a fixed seed.
+package sample
+
+import "time"
+
+// Connector is the workload that reports the Slurm jobs.
+const Connector = "/workload/slurm"
+
+const (
+	asset   = "SU"
+	pool    = "/account/centre/pool/hpc"
+	revenue = "/account/centre/revenue/hpc"
+
+	hpc     = "/resource/hpc"
+	cloud   = "/resource/cloud"
+	storage = "/resource/storage"
+	queue   = "/queue/short"
+
+	slurmCluster = "aurora"
+	slurmPlan    = "slurm"
+	meter        = "/workload/cloud"
+
+	day = 24 * time.Hour
+)
+
+// A Login is a person to try the centre as.
+type Login struct{ Role, Principal string }
+
+// Logins returns one for each role.
+func Logins() []Login {
+	return []Login{
+		{"member", member.path()}, {"manager", manager.path()}, {"admin", admin.path()}, {"director", director.path()},
+	}
+}

@@ -1,0 +1,59 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"acquired/fsm"
+	"acquired/fsm/command"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+)
+
+// A Backdate applies commands as one log entry that has a time in the past. The times must not decrease.
+type Backdate func(at time.Time, commands ...*statev1.Command) ([]fsm.Result, error)
+
+// writeHistory lets Config.History fill the empty log of a single node. Other writes are refused
+// meanwhile, because the first of them would move the log time to the present.
+func (s *Store) writeHistory(ctx context.Context) {
+	s.membership.Lock()
+	defer s.membership.Unlock()
+	<-s.writes.shut()
+	defer s.writes.open()
+	s.config.History(func(at time.Time, commands ...*statev1.Command) ([]fsm.Result, error) {
+		if at.After(s.clock.Now()) || at.UnixNano() < s.machine.Position().Time {
+			return nil, errors.New("an entry of the history must be dated between the previous one and now")
+		}
+		if err := s.advanceTo(ctx, at); err != nil {
+			return nil, err
+		}
+		return s.appendAt(at, commands...)
+	})
+}
+
+// advanceTo does what a leader would have done by itself until a time.
+func (s *Store) advanceTo(ctx context.Context, at time.Time) error {
+	if s.machine.Position().Index == 0 {
+		if _, err := s.appendAt(at, SystemCommand(system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: system.Format})); err != nil {
+			return err
+		}
+	}
+	for ctx.Err() == nil && s.isDueAt(at) {
+		if _, err := s.appendAt(at, SystemCommand(system.Tick.Name, &statev1.TickRequest{})); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *Store) isDueAt(at time.Time) bool {
+	view := s.machine.View(command.Caller{})
+	defer view.Close()
+	due, ok := fsm.Due(view)
+	return ok && due <= at.UnixNano()
+}
+
+func (s *Store) appendAt(at time.Time, commands ...*statev1.Command) ([]fsm.Result, error) {
+	return s.appendEntry(s.raft.Load(), &statev1.Entry{UnixNanos: at.UnixNano(), Commands: commands})
+}
