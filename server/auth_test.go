@@ -321,6 +321,7 @@ func usageAccess() map[string]access {
 		pb.Usage_SetClass_FullMethodName:          nothing(&pb.SetClassRequest{Project: project, Class: "a"}),
 		pb.Allocation_Grant_FullMethodName:        nothing(&pb.GrantAllocationRequest{Project: project, Amount: "1", Source: "/account/none", EndUnixNanos: 8e18}),
 		pb.Allocation_Change_FullMethodName:       noAllocation(&pb.ChangeAllocationRequest{Allocation: "1", Add: "1"}),
+		pb.Allocation_Renew_FullMethodName:        noAllocation(&pb.RenewAllocationRequest{Allocation: "1"}),
 		pb.Allocation_Cancel_FullMethodName:       noAllocation(&pb.CancelAllocationRequest{Allocation: "1"}),
 		pb.Allocation_List_FullMethodName:         nothing(&pb.ListAllocationsRequest{Project: project}),
 		pb.Usage_SchedulerAccounts_FullMethodName: {request: fixed(&pb.SchedulerAccountsRequest{Cluster: "a"})},
@@ -402,12 +403,15 @@ func requestAccess() map[string]access {
 		return access{request: fixed(request), granted: answer{fault.NotFound, "no request 1000"}}
 	}
 	return map[string]access{
-		pb.Request_Make_FullMethodName:     {request: fixed(&pb.MakeRequestRequest{Command: command})},
-		pb.Request_Approve_FullMethodName:  unknown(&pb.ApproveRequestRequest{Id: "1000"}),
-		pb.Request_Deny_FullMethodName:     unknown(&pb.DenyRequestRequest{Id: "1000"}),
-		pb.Request_Withdraw_FullMethodName: unknown(&pb.WithdrawRequestRequest{Id: "1000"}),
-		pb.Request_Describe_FullMethodName: unknown(&pb.DescribeRequestRequest{Id: "1000"}),
-		pb.Request_Requests_FullMethodName: {request: fixed(&pb.RequestsRequest{})},
+		pb.Request_Make_FullMethodName:      {request: fixed(&pb.MakeRequestRequest{Command: command})},
+		pb.Request_Approve_FullMethodName:   unknown(&pb.ApproveRequestRequest{Id: "1000"}),
+		pb.Request_Deny_FullMethodName:      unknown(&pb.DenyRequestRequest{Id: "1000"}),
+		pb.Request_Comment_FullMethodName:   unknown(&pb.CommentOnRequestRequest{Id: "1000", Text: "Why?"}),
+		pb.Request_Policy_FullMethodName:    {request: fixed(&pb.RequestPolicyRequest{})},
+		pb.Request_SetPolicy_FullMethodName: {request: fixed(&pb.SetRequestPolicyRequest{ReasonHelp: new("Why?")}), operation: "Admin", path: "/"},
+		pb.Request_Withdraw_FullMethodName:  unknown(&pb.WithdrawRequestRequest{Id: "1000"}),
+		pb.Request_Describe_FullMethodName:  unknown(&pb.DescribeRequestRequest{Id: "1000"}),
+		pb.Request_Requests_FullMethodName:  {request: fixed(&pb.RequestsRequest{})},
 	}
 }
 

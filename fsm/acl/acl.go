@@ -38,7 +38,7 @@ func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need)
 	}
 	who := subject{
 		r: r, now: now, principal: caller.Principal, second: caller.Second, operator: caller.Operator || caller.Principal == command.System,
-		permitted: caller.Permitted, querying: isQuery(r),
+		permitted: caller.Permitted, supposing: caller.Supposing, querying: isQuery(r),
 	}
 	for _, need := range needs {
 		switch {
@@ -80,6 +80,8 @@ type subject struct {
 	second path.Path
 	// permitted is Caller.Permitted.
 	permitted *bool
+	// supposing is Caller.Supposing.
+	supposing func(path.Path)
 	closure   *policy.Closure
 }
 
@@ -110,7 +112,7 @@ func callerOf(v *command.Reading) subject { return subjectOf(v, v.Time, &v.Calle
 func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
 	return subject{
 		r: r, now: now, principal: caller.Principal, second: caller.Second, operator: caller.Operator || caller.Principal == command.System,
-		permitted: caller.Permitted, querying: isQuery(r), closure: identity.ClosureOf(r, caller, now),
+		permitted: caller.Permitted, supposing: caller.Supposing, querying: isQuery(r), closure: identity.ClosureOf(r, caller, now),
 	}
 }
 

@@ -29,7 +29,7 @@ func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible
 	rights := rightsOf(s.r, n, s.now)
 	visible = s.closure.May(command.View, rights)
 	switch {
-	case visible && s.closure.May(o, rights):
+	case visible && (s.suppose(o, n.Path, rights) || s.closure.May(o, rights)):
 		return true, true
 	case s.isAuditor():
 		return auditorMay(o, n.Path), true
@@ -51,7 +51,7 @@ func (s *subject) meets(o command.Operation, p path.Path) bool {
 		return true
 	}
 	rights := rightsAt(s.r, p, s.now)
-	return s.closure.May(command.View, rights) && s.closure.May(o, rights) || s.isAuditor() && auditorMay(o, p)
+	return s.closure.May(command.View, rights) && (s.suppose(o, p, rights) || s.closure.May(o, rights)) || s.isAuditor() && auditorMay(o, p)
 }
 
 // knows says whether the subject may be told a name: it may View what has it or, when

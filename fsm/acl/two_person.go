@@ -53,7 +53,7 @@ func (s *subject) checkSecondOfChanged(need command.Need) error {
 
 // checkSecondFor is checkSecond once the node that carries the rule is known.
 func (s *subject) checkSecondFor(guarded path.Path, o command.Operation, p path.Path) error {
-	if s.operator {
+	if s.operator || s.supposing != nil {
 		return nil
 	}
 	if s.second == "" {

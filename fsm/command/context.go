@@ -41,6 +41,9 @@ type Caller struct {
 	// Permitted, if not nil, is set when the caller passes a check for a permission other than View
 	// and Read. It tells who could approve a command that is then refused for another reason.
 	Permitted *bool
+	// Supposing, if not nil, lets the caller do everything with what it may View, for a dry run. It is
+	// called with each path that the caller uses in this way, and may not Read.
+	Supposing func(unreadable path.Path)
 	// Issuer is the outside issuer of the token, as it was at IssuerIndex; Scopes
 	// are those of the token.
 	Issuer      string

@@ -76,7 +76,7 @@ func maySetContact(_ kv.Reader, req *pb.SetContactRequest) ([]command.Need, erro
 	p, err := identity.ParsePrincipal(req.Principal)
 	switch name := req.GetDisplayName(); {
 	case err != nil:
-	case req.Email == nil && req.DisplayName == nil:
+	case req.Email == nil && req.DisplayName == nil && req.Digest == nil:
 		err = fault.Invalid.New("nothing to set: give an e-mail address, a display name, or both")
 	case len(name) > maxDisplayName || !isOneLine(name):
 		err = fault.Invalid.New("display name %s: it must be one line of at most %d bytes", fault.Quote(name), maxDisplayName)
@@ -105,7 +105,18 @@ func setContact(tx *command.Tx, req *pb.SetContactRequest) (*pb.SetContactRespon
 	if err == nil && req.DisplayName != nil {
 		err = replaceText(tx, p, tagDisplayName, *req.DisplayName)
 	}
+	if err == nil && req.Digest != nil {
+		err = replaceText(tx, p, tagDigest, digestText(*req.Digest))
+	}
 	return &pb.SetContactResponse{Index: tx.Index}, err
+}
+
+// digestText returns the value of the annotation, of which the default needs none.
+func digestText(wanted bool) string {
+	if wanted {
+		return ""
+	}
+	return digestOff
 }
 
 // replaceText makes the value the only annotation with the tag. An empty value leaves none.
@@ -138,6 +149,9 @@ func noteContact(req *pb.SetContactRequest) *command.Note {
 	if req.DisplayName != nil {
 		changed = append(changed, tagDisplayName+" "+fault.Quote(*req.DisplayName))
 	}
+	if req.Digest != nil {
+		changed = append(changed, tagDigest+" "+cmp.Or(digestText(*req.Digest), "on"))
+	}
 	note.Details = strings.Join(changed, ", ")
 	return note
 }
@@ -159,7 +173,7 @@ func readContact(v *command.Reading, req *pb.ContactRequest) (*pb.ContactRespons
 		return nil, fault.Denied.New("%s may not Read %s, and shares no project with it", v.Caller.Principal, p).
 			With("operation", command.Read.String()).With("path", string(p))
 	}
-	res := &pb.ContactResponse{Principal: string(p)}
+	res := &pb.ContactResponse{Principal: string(p), NoDigest: !wantsDigest(v, p, v.Time)}
 	res.DisplayName, res.Email = ContactOf(v, p, v.Time)
 	return res, checkPrincipal(v, p)
 }

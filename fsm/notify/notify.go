@@ -31,6 +31,8 @@ type Type string
 const (
 	RequestWaiting      Type = "request.waiting"
 	RequestDecided      Type = "request.decided"
+	RequestQuestion     Type = "request.question"
+	RequestAnswered     Type = "request.answered"
 	AllocationLow       Type = "allocation.low"
 	AllocationExhausted Type = "allocation.exhausted"
 	AllocationEnding    Type = "allocation.ending"
@@ -45,6 +47,7 @@ const (
 var types = []Type{
 	RequestWaiting, RequestDecided, AllocationLow, AllocationExhausted, AllocationEnding,
 	BudgetLow, BudgetExhausted, BillUnpaid, JobsWaiting, JobEnded, ChangesHeld,
+	RequestQuestion, RequestAnswered,
 }
 
 // leaderFindsRecipients reports whether the mail goes to whoever has a permission when it is sent: the

@@ -34,19 +34,26 @@ func isRepeated(tx *command.Tx, e *Event) bool {
 	if e.Once == "" {
 		return false
 	}
-	digest := sha256.Sum256([]byte(string(e.Type) + " " + e.Once))
-	s, found := suppressions.Get(tx, kv.StringKey(hex.EncodeToString(digest[:16])))
-	if found && s.until > tx.Time {
+	key := suppressionKey(string(e.Type) + " " + e.Once)
+	if s, found := suppressions.Get(tx, kv.StringKey(key)); found && s.until > tx.Time {
 		return true
-	}
-	if found {
+	} else if found {
 		suppressionsByTime.Delete(tx.Tx, s)
 	}
+	suppress(tx, suppression{key, tx.Time + calendar.Day})
+	return false
+}
+
+func suppressionKey(what string) string {
+	sum := sha256.Sum256([]byte(what))
+	return hex.EncodeToString(sum[:16])
+}
+
+// suppress stores a suppression. An earlier one with its key must be out of suppressionsByTime.
+func suppress(tx *command.Tx, s suppression) {
 	pruneSuppressions(tx)
-	s = suppression{hex.EncodeToString(digest[:16]), tx.Time + calendar.Day}
 	suppressions.Put(tx.Tx, s)
 	suppressionsByTime.Put(tx.Tx, s)
-	return false
 }
 
 // pruneSuppressions deletes two expired records for each new one, so the table never holds more than

@@ -35,14 +35,19 @@ type Message struct {
 	lastError string
 	// cause is the user for whom a pending message counts. Since format 4.
 	cause userlimit.User
+	// Digest is set for a mail of routine warnings. Since format 4.
+	Digest Digest
 }
 
 func (m *Message) fields(f kv.Fields) kv.Fields {
 	f = f.With(m.position.fields, m.Event.fields, m.Recipient.Fields).Text(&m.ID, &m.lastError)
-	if f = f.Int(&m.Time).Uint(&m.aboutBorn).Uint32(&m.attempts); f.End(m.cause == userlimit.User{}) {
+	if f = f.Int(&m.Time).Uint(&m.aboutBorn).Uint32(&m.attempts); f.End(m.cause == userlimit.User{} && m.Digest.opened == 0) {
 		return f
 	}
-	return f.With(m.cause.Fields)
+	if f = f.With(m.cause.Fields); f.End(m.Digest.opened == 0) {
+		return f
+	}
+	return m.Digest.fields(f)
 }
 
 // position orders the messages of a queue.
@@ -107,7 +112,9 @@ func nextSequence(tx *command.Tx) uint64 { return sequence.Next(tx.Tx) }
 
 // enqueue adds a message that is due now. If the queue is full, or its user has too many, the
 // message fails instead.
-func (d *Destination) enqueue(tx *command.Tx, m Message) {
+func (d *Destination) enqueue(tx *command.Tx, m Message) { d.enqueueAt(tx, m, tx.Time) }
+
+func (d *Destination) enqueueAt(tx *command.Tx, m Message, due int64) {
 	if d.Pending >= maxPending {
 		d.fail(tx, m, "the backlog was full")
 		return
@@ -116,7 +123,7 @@ func (d *Destination) enqueue(tx *command.Tx, m Message) {
 		d.failOverLimit(tx, m)
 		return
 	}
-	d.schedule(tx, m, tx.Time)
+	d.schedule(tx, m, due)
 }
 
 // enqueueMail adds a copy of the message for each recipient who has an e-mail address.
@@ -125,7 +132,11 @@ func (d *Destination) enqueueMail(tx *command.Tx, m Message, to []path.Path) {
 	for i, p := range to {
 		if _, email := ContactOf(tx, p, tx.Time); email != "" && !slices.Contains(to[:i], p) {
 			m.Recipient = tree.RefTo(tx, p)
-			d.enqueue(tx, m)
+			if tx.Format >= 4 && m.Type.isRoutine() {
+				d.addToDigest(tx, m)
+			} else {
+				d.enqueue(tx, m)
+			}
 		}
 	}
 }

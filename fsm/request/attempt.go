@@ -95,9 +95,12 @@ func dryRun(tx *command.Tx, do func()) {
 	tx.TakeNote()
 }
 
-// run runs the command as the caller, with the asker as the second person.
+// run runs the command as the caller, with the asker as the second person. The asker has not agreed
+// to an amended command, and so does not count for it.
 func (r *request) run(tx *command.Tx, d *command.Definition, req proto.Message) (proto.Message, error) {
-	tx.Caller.Second = r.asker.Current(tx)
+	if r.amendment == (amendment{}) {
+		tx.Caller.Second = r.asker.Current(tx)
+	}
 	defer func() { tx.Caller.Second = "" }()
 	answer, err := acl.Perform(tx, d, req)
 	if err == nil && d.Describe != nil {

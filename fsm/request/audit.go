@@ -28,7 +28,7 @@ func (r *request) auditApproval(tx *command.Tx) {
 	if n == nil {
 		n = r.commandNote(tx)
 	}
-	n.What = "asked for by " + r.askerText(tx) + ": " + n.What
+	n.What = "asked for by " + r.askerText(tx) + r.amendmentText(tx) + ": " + n.What
 	tx.Note(n)
 }
 

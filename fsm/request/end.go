@@ -66,7 +66,12 @@ func approve(tx *command.Tx, req *pb.ApproveRequestRequest) (*pb.ApproveRequestR
 	// The people are checked first, because the command may revoke, remove or rename them.
 	refusal := r.checkPeople(tx)
 	r.setDecider(tx, "")
-	o := r.attempt(tx)
+	var o outcome
+	if wanted := amendmentIn(req); wanted == (amendment{}) {
+		o = r.attempt(tx)
+	} else {
+		o = r.attemptAmended(tx, wanted)
+	}
 	switch {
 	case !o.concerned:
 		return nil, unknown(req.Id)
@@ -112,6 +117,9 @@ func (r *request) setDecider(tx *command.Tx, answer string) {
 
 // keepRefusal records in the request why its approval was refused.
 func keepRefusal(tx *command.Tx, req *pb.ApproveRequestRequest, refusal *fault.Fault) *fault.Fault {
+	if amendmentIn(req) != (amendment{}) { // the refusal is not about what was asked for
+		return refusal
+	}
 	r, err := findOpen(tx, req.Id)
 	// Whoever is not concerned was refused with "not found", and must leave no trace.
 	if err == nil && refusal.Kind != fault.NotFound && refusal.Kind != fault.Denied && !r.isOwn(tx) {
@@ -122,7 +130,7 @@ func keepRefusal(tx *command.Tx, req *pb.ApproveRequestRequest, refusal *fault.F
 }
 
 func mayDeny(_ kv.Reader, req *pb.DenyRequestRequest) ([]command.Need, error) {
-	if err := checkReason(req.Reason); err != nil {
+	if err := checkReason(req.Reason, MaxReason); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -69,9 +70,9 @@ func refusePersonal(name string) error {
 	return fault.Invalid.New("%s cannot be asked for: it would act on the approver's own login or worker", name)
 }
 
-func checkReason(reason string) error {
-	if len(reason) > MaxReason {
-		return fault.Invalid.New("the reason has %d bytes, at most %d are allowed", len(reason), MaxReason)
+func checkReason(reason string, limit int) error {
+	if len(reason) > limit {
+		return fault.Invalid.New("the reason has %d bytes, at most %d are allowed", len(reason), limit)
 	}
 	return nil
 }
@@ -86,7 +87,11 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 	case until > tx.Time+mostAge:
 		return nil, fault.Invalid.New("a request is open for at most %d days", int64(mostAge/day))
 	}
-	if err := checkReason(req.Reason); err != nil {
+	reasonLimit := MaxReason
+	if tx.Format >= 4 {
+		reasonLimit = maxJustification
+	}
+	if err := checkReason(req.Reason, reasonLimit); err != nil {
 		return nil, err
 	}
 	r := request{
@@ -97,7 +102,7 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 	if err != nil {
 		return nil, err
 	}
-	if err := makeRoom(tx); err != nil {
+	if err := r.makeRoom(tx); err != nil {
 		return nil, err
 	}
 	if tx.Format >= 3 {
@@ -105,6 +110,16 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 		if err := r.fixSources(wanted); err != nil {
 			return nil, err
 		}
+	}
+	var warnings []string
+	if tx.Format >= 4 {
+		if warnings, err = r.checkApprovable(tx); err != nil {
+			return nil, err
+		}
+		if err := r.checkJustified(tx); err != nil {
+			return nil, err
+		}
+		warnings = append(warnings, r.twinWarning(tx)...)
 	}
 	c, _ := counts.Get(tx, theCount)
 	if c.kept >= MaxRequests {
@@ -119,7 +134,7 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 		return nil, err
 	}
 	r.notifyWaiting(tx)
-	return &pb.MakeRequestResponse{Id: r.id(), UntilUnixNanos: until, Index: tx.Index}, nil
+	return &pb.MakeRequestResponse{Id: r.id(), UntilUnixNanos: until, Index: tx.Index, Warnings: warnings}, nil
 }
 
 // check returns the decoded command, unless it would be refused in any state.
@@ -167,8 +182,8 @@ func (r *request) fixSources(req proto.Message) (err error) {
 	return checkSize(r.message)
 }
 
-// makeRoom enforces openLimit and MaxKept for one more request of the caller.
-func makeRoom(tx *command.Tx) error {
+// makeRoom enforces openLimit and MaxKept for one more request of the caller, and finds its twin.
+func (r *request) makeRoom(tx *command.Tx) error {
 	pending := 0
 	var ended []number
 	for _, n := range numbersOf(tx, 0, MaxRequests) {
@@ -176,6 +191,9 @@ func makeRoom(tx *command.Tx) error {
 		case tx.Format >= 3 && !other.isOwn(tx):
 		case other.current(tx) == open:
 			pending++
+			if tx.Format >= 4 && other.kind == r.kind && bytes.Equal(other.message, r.message) {
+				r.twin = other.number
+			}
 		default:
 			ended = append(ended, n)
 		}
@@ -190,6 +208,18 @@ func makeRoom(tx *command.Tx) error {
 	if tx.Format >= 3 && pending+len(ended) >= MaxKept {
 		oldest, _ := requests.Get(tx, ended[0])
 		oldest.forget(tx)
+	}
+	return nil
+}
+
+// twinWarning tells of an earlier request for the same, unless that has come to nothing.
+func (r *request) twinWarning(tx *command.Tx) []string {
+	if r.twin == 0 {
+		return nil
+	}
+	twin, ok := requests.Get(tx, number(r.twin))
+	if state := twin.current(tx); ok && (state == open || state == approved) {
+		return []string{"request " + twin.id() + " is for the same, and is " + stateNames[state]}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"
@@ -15,8 +16,12 @@ func (r *request) notifyWaiting(tx *command.Tx) {
 	notify.Emit(tx, notify.Event{
 		Type: notify.RequestWaiting, Request: r.id(), Subject: "Request " + r.id() + " is waiting for approval",
 		Details: r.details(tx),
-		Hint:    "To decide, run: acquired request approve " + r.id() + ", or: acquired request deny " + r.id(),
+		Hint:    r.decisionHint(),
 	})
+}
+
+func (r *request) decisionHint() string {
+	return "To decide, run: acquired request approve " + r.id() + ", or: acquired request deny " + r.id()
 }
 
 // notifyDecided tells the asker that the request was approved or denied, or has expired.
@@ -34,6 +39,15 @@ func (r *request) notifyDecided(tx *command.Tx) {
 		e.Details = append(e.Details,
 			notify.Detail{Key: "decider", Value: string(r.decider.Current(tx))},
 			notify.Detail{Key: "answer", Value: r.answer, Verbatim: true})
+	}
+	if r.amendment != (amendment{}) {
+		e.Subject += " with changes"
+	}
+	if r.amendment.amount != "" {
+		e.Details = append(e.Details, notify.Detail{Key: "approved_amount", Value: r.amendment.amount})
+	}
+	if r.amendment.end != 0 {
+		e.Details = append(e.Details, notify.Detail{Key: "approved_end", Value: calendar.Format(r.amendment.end)})
 	}
 	if asker != nil {
 		e.To = []path.Path{asker.Path}

@@ -30,8 +30,9 @@ var (
 const (
 	// MaxMessage is how many bytes the message of a command has.
 	MaxMessage = 64 << 10
-	// MaxReason is in bytes.
-	MaxReason = 1024
+	// MaxReason is in bytes. From format 4, the asker's reason can have maxJustification.
+	MaxReason        = 1024
+	maxJustification = 8192
 	// MaxOpen is how many open requests a principal has, MaxRequests how many there are, those
 	// that ended included.
 	MaxOpen     = 100
@@ -83,6 +84,12 @@ type request struct {
 	// Since format 3: who vouched for the asker, and what the command referred to.
 	vouchers []tree.Ref
 	targets  targets
+
+	// Since format 4. twin is an open request of the asker that had the same command, or 0.
+	twin     uint64
+	comments []comment
+	// amendment is what the approver changed.
+	amendment amendment
 }
 
 func (r *request) fields(f kv.Fields) kv.Fields {
@@ -92,7 +99,11 @@ func (r *request) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = kv.List(f.Uint(&r.decider.Born), &r.vouchers, identity.MaxActors, (*tree.Ref).Fields)
-	return r.targets.fields(f)
+	if f = r.targets.fields(f); f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{}) {
+		return f
+	}
+	f = kv.List(f.Uint(&r.twin), &r.comments, 2*maxComments, (*comment).fields)
+	return f.Text(&r.amendment.amount).Int(&r.amendment.end)
 }
 
 var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)

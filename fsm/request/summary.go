@@ -142,6 +142,7 @@ var phrases = map[protoreflect.Name]string{
 
 	"GrantAllocationRequest":  "allocate {amount} from {source} to {project} until {end_unix_nanos}",
 	"ChangeAllocationRequest": "change allocation {allocation}",
+	"RenewAllocationRequest":  "renew allocation {allocation}",
 	"CancelAllocationRequest": "cancel allocation {allocation}",
 
 	"CreateQueueRequest":    "create queue {path}",

@@ -324,6 +324,8 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	switch {
 	case a.cancelled:
 		return nil, fault.Conflict.New("allocation %s was cancelled: grant a new one", a.name())
+	case req.OnlyExtend && req.EndUnixNanos <= a.lastEnd():
+		return nil, fault.Conflict.New("allocation %s already lasts until %s: an extension needs a later day", a.name(), dayName(a.lastEnd()-1)).With("field", "end")
 	case req.StartUnixNanos > a.start && !added(used, in.Reserved).IsZero():
 		return nil, fault.Conflict.New("allocation %s is already in use, so it cannot start later than %s", a.name(), calendar.Format(a.start))
 	}
@@ -351,6 +353,14 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 		*a, _ = allocations.Get(tx, number(^a.id))
 	}
 	return a.commit(tx), nil
+}
+
+// lastEnd returns the end of the allocation or, if it renews, of its last period.
+func (a *allocation) lastEnd() int64 {
+	if a.renews() {
+		return a.renewal.until
+	}
+	return a.end
 }
 
 // setEnd moves the end. An allocation that had ended gets back what it returned to its source, and

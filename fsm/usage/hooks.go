@@ -13,7 +13,7 @@ import (
 
 // Hooks keep a project or a resource from being removed while money is due for it or its usage
 // still accrues. Records, totals and bills stay as history.
-var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds}
+var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: grantFirst}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
 	if err := checkNoJobsRun(tx, p); err != nil {

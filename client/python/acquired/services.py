@@ -445,6 +445,7 @@ class AllocationService(Service):
         end_unix_nanos: int = 0,
         at_end: str = "",
         renew: str = "",
+        only_extend: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AllocationResponse:
@@ -463,6 +464,8 @@ class AllocationService(Service):
         For an allocation that renews, it is the end of the last period.
 
         renew: "none" stops the renewals after this period.
+
+        only_extend: Refuses an end that is not later than the present one.
         """
         return self._call(m.AllocationResponse, "allocation/change", {
             "allocation": allocation,
@@ -473,6 +476,38 @@ class AllocationService(Service):
             "end_unix_nanos": end_unix_nanos,
             "at_end": at_end,
             "renew": renew,
+            "only_extend": only_extend,
+        }, timeout, idempotency_key)
+
+    def renew(
+        self,
+        *,
+        allocation: str = "",
+        project: str = "",
+        amount: t.Union[Decimal, int, str, None] = None,
+        start_unix_nanos: int = 0,
+        end_unix_nanos: int = 0,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.AllocationResponse:
+        """Renew grants the next allocation after one, with its source, resources, description and handling of
+        the remainder. It is refused if there already is a next one. Requires what Grant does.
+
+        project: As in ChangeAllocationRequest.
+
+        amount: Empty is what the allocation was granted.
+
+        start_unix_nanos: 0 is the end of the allocation, or the start of today (UTC) if it is active and
+        used up.
+
+        end_unix_nanos: 0 is a year after the end of the allocation, or after the start if that is later.
+        """
+        return self._call(m.AllocationResponse, "allocation/renew", {
+            "allocation": allocation,
+            "project": project,
+            "amount": amount,
+            "start_unix_nanos": start_unix_nanos,
+            "end_unix_nanos": end_unix_nanos,
         }, timeout, idempotency_key)
 
     def cancel(
@@ -4629,18 +4664,22 @@ class NotifyService(Service):
         principal: str = "",
         email: t.Optional[str] = None,
         display_name: t.Optional[str] = None,
+        digest: t.Optional[bool] = None,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SetContactResponse:
         """SetContact sets the e-mail address or the display name of a principal. It requires Admin on the
-        principal, except that principals may set their own display name.
+        principal, except that principals may set their own display name and digest.
 
         email: A field that is not set stays as it is, and an empty one is removed.
+
+        digest: Whether the principal gets the daily digest of routine warnings, which is the default.
         """
         return self._call(m.SetContactResponse, "notify/set-contact", {
             "principal": principal,
             "email": email,
             "display_name": display_name,
+            "digest": digest,
         }, timeout, idempotency_key)
 
     def contact(
@@ -4751,6 +4790,7 @@ class ProjectService(Service):
         manager: str = "",
         members: t.Sequence[str] = (),
         claims: t.Sequence[m.ClaimItem] = (),
+        allocation: t.Optional[m.GrantAllocationRequest] = None,
         fields: t.Sequence[m.ProjectField] = (),
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
@@ -4771,6 +4811,9 @@ class ProjectService(Service):
         claims: Resources to claim for the lifetime of the project, such as a port. If any is unavailable,
         the project is not created.
 
+        allocation: The project's first allocation; leave its project empty. It requires what
+        Allocation.Grant does. If it is refused, the project is not created.
+
         fields: The department, the award number and the site's own fields.
         """
         return self._call(m.CreateProjectResponse, "project/create", {
@@ -4780,6 +4823,7 @@ class ProjectService(Service):
             "manager": manager,
             "members": members,
             "claims": claims,
+            "allocation": allocation,
             "fields": fields,
         }, timeout, idempotency_key)
 
@@ -5290,11 +5334,12 @@ class RequestService(Service):
         idempotency_key: str = "",
     ) -> m.MakeRequestResponse:
         """Make creates a request. Requires no permission. Reads, calls with secrets and cluster administration
-        cannot be requested.
+        cannot be requested. From format 4, the command is tried first, and refused if nobody could approve
+        it now. A lack of funds or quota does not refuse it.
 
         command: The request message of the call, such as an AddMemberRequest. At most 64 KiB.
 
-        reason: At most 1024 bytes.
+        reason: The justification, which the site can require. At most 8192 bytes; 1024 before format 4.
 
         until_unix_nanos: When the request expires, at most 366 days from now; 0 means in 30 days.
         """
@@ -5308,14 +5353,23 @@ class RequestService(Service):
         self,
         *,
         id: str = "",
+        amount: t.Union[Decimal, int, str, None] = None,
+        end_unix_nanos: int = 0,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ApproveRequestResponse:
         """Approve runs the whole command, or none of it. It requires the command's permissions, and a caller
         who had no part in asking. If the command is refused, the request stays open and says why.
+
+        amount: Approves another amount than AskedCommand.amount. A changed command is the approver's alone,
+        so it is refused where two people are required.
+
+        end_unix_nanos: Approves another end than AskedCommand.end_unix_nanos, under the same rule.
         """
         return self._call(m.ApproveRequestResponse, "request/approve", {
             "id": id,
+            "amount": amount,
+            "end_unix_nanos": end_unix_nanos,
         }, timeout, idempotency_key)
 
     def deny(
@@ -5346,6 +5400,57 @@ class RequestService(Service):
         return self._call(m.WithdrawRequestResponse, "request/withdraw", {
             "id": id,
         }, timeout, idempotency_key)
+
+    def comment(
+        self,
+        *,
+        id: str = "",
+        text: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.CommentOnRequestResponse:
+        """Comment adds a question or an answer to an open request. It requires that the caller made the request
+        or could approve it.
+
+        text: At most 4096 bytes. The asker and the approvers can each add 20 comments to a request.
+        """
+        return self._call(m.CommentOnRequestResponse, "request/comment", {
+            "id": id,
+            "text": text,
+        }, timeout, idempotency_key)
+
+    def set_policy(
+        self,
+        *,
+        require_reason: t.Optional[str] = None,
+        reason_help: t.Optional[str] = None,
+        pools: t.Optional[str] = None,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.SetRequestPolicyResponse:
+        """SetPolicy sets the site's rules for requests. Requires Admin on "/".
+
+        require_reason: Which requests need a reason: "never" (the default), "allocations" (those that create
+        a project, or grant, renew or change an allocation) or "always".
+
+        reason_help: Tells requesters what to write. At most 1024 bytes.
+
+        pools: The directory whose accounts are offered as sources of allocations. Empty is
+        /account/centre/pool.
+        """
+        return self._call(m.SetRequestPolicyResponse, "request/set-policy", {
+            "require_reason": require_reason,
+            "reason_help": reason_help,
+            "pools": pools,
+        }, timeout, idempotency_key)
+
+    def policy(
+        self,
+        *,
+        timeout: t.Optional[float] = None,
+    ) -> m.RequestPolicy:
+        """Policy returns those rules, and the pools that the caller may View. Requires no permission."""
+        return self._call(m.RequestPolicy, "request/policy", {}, timeout)
 
     def describe(
         self,

@@ -440,6 +440,21 @@ class ChangeAllocationRequest:
     at_end: str = ""
     renew: str = ""
     """"none" stops the renewals after this period."""
+    only_extend: bool = False
+    """Refuses an end that is not later than the present one."""
+
+
+@dc.dataclass
+class RenewAllocationRequest:
+    allocation: str = ""
+    project: str = ""
+    """As in ChangeAllocationRequest."""
+    amount: t.Optional[Decimal] = None
+    """Empty is what the allocation was granted."""
+    start_unix_nanos: int = 0
+    """0 is the end of the allocation, or the start of today (UTC) if it is active and used up."""
+    end_unix_nanos: int = 0
+    """0 is a year after the end of the allocation, or after the start if that is later."""
 
 
 @dc.dataclass
@@ -4909,6 +4924,8 @@ class SetContactRequest:
     email: t.Optional[str] = None
     """A field that is not set stays as it is, and an empty one is removed."""
     display_name: t.Optional[str] = None
+    digest: t.Optional[bool] = None
+    """Whether the principal gets the daily digest of routine warnings, which is the default."""
 
 
 @dc.dataclass
@@ -4927,6 +4944,8 @@ class ContactResponse:
     principal: str = ""
     display_name: str = ""
     email: str = ""
+    no_digest: bool = False
+    """The principal has opted out of the daily digest."""
 
 
 @dc.dataclass
@@ -5059,6 +5078,10 @@ class CreateProjectRequest:
     claims: t.List[ClaimItem] = dc.field(default_factory=builtins.list)
     """Resources to claim for the lifetime of the project, such as a port. If any is unavailable, the
     project is not created.
+    """
+    allocation: t.Optional[GrantAllocationRequest] = None
+    """The project's first allocation; leave its project empty. It requires what Allocation.Grant does. If
+    it is refused, the project is not created.
     """
     fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
     """The department, the award number and the site's own fields."""
@@ -5521,7 +5544,7 @@ class MakeRequestRequest:
     command: t.Optional[t.Dict[str, object]] = None
     """The request message of the call, such as an AddMemberRequest. At most 64 KiB."""
     reason: str = ""
-    """At most 1024 bytes."""
+    """The justification, which the site can require. At most 8192 bytes; 1024 before format 4."""
     until_unix_nanos: int = 0
     """When the request expires, at most 366 days from now; 0 means in 30 days."""
 
@@ -5531,11 +5554,19 @@ class MakeRequestResponse:
     id: str = ""
     until_unix_nanos: int = 0
     index: int = 0
+    warnings: t.List[str] = dc.field(default_factory=builtins.list)
+    """For example, that the command could not be tried, or was asked for before."""
 
 
 @dc.dataclass
 class ApproveRequestRequest:
     id: str = ""
+    amount: t.Optional[Decimal] = None
+    """Approves another amount than AskedCommand.amount. A changed command is the approver's alone, so it is
+    refused where two people are required.
+    """
+    end_unix_nanos: int = 0
+    """Approves another end than AskedCommand.end_unix_nanos, under the same rule."""
 
 
 @dc.dataclass
@@ -5613,6 +5644,103 @@ class AskedCommand:
     """The request message of the call."""
     summary: t.List[str] = dc.field(default_factory=builtins.list)
     """What the command would do, in words: one line for each change, transfer or step."""
+    headline: str = ""
+    """The request as one sentence, with names, titles and units."""
+    asker_name: str = ""
+    """The full names of asker and decider, or else their logins."""
+    decider_name: str = ""
+    project: str = ""
+    """The project that the request is about, if there is one and the caller may View it."""
+    changes: t.List[RequestedChange] = dc.field(default_factory=builtins.list)
+    """What approving an open request would change, as far as the caller may read the present values."""
+    warnings: t.List[str] = dc.field(default_factory=builtins.list)
+    """What an approver should know first, such as that an allocation would end earlier."""
+    amount: t.Optional[Decimal] = None
+    """The amount and the end that were asked for, if an approver can change them."""
+    end_unix_nanos: int = 0
+    asset: str = ""
+    """The asset of the amount, or the resource if it is a quota."""
+    resource: str = ""
+    approved_amount: str = ""
+    """What the approver changed them to."""
+    approved_end_unix_nanos: int = 0
+    comments: t.List[RequestComment] = dc.field(default_factory=builtins.list)
+    """Questions and answers, the oldest first."""
+    awaits_answer: bool = False
+    """The request is open, and its last comment is a question to the asker."""
+
+
+@dc.dataclass
+class RequestedChange:
+    """RequestedChange is one value, in words, before and after approval."""
+    what: str = ""
+    before: str = ""
+    """Empty if there is none yet."""
+    after: str = ""
+
+
+@dc.dataclass
+class RequestComment:
+    author: str = ""
+    author_name: str = ""
+    """The author's full name, or else the login."""
+    unix_nanos: int = 0
+    text: str = ""
+
+
+@dc.dataclass
+class CommentOnRequestRequest:
+    id: str = ""
+    text: str = ""
+    """At most 4096 bytes. The asker and the approvers can each add 20 comments to a request."""
+
+
+@dc.dataclass
+class CommentOnRequestResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class SetRequestPolicyRequest:
+    """SetRequestPolicyRequest leaves unchanged what is not set."""
+    require_reason: t.Optional[str] = None
+    """Which requests need a reason: "never" (the default), "allocations" (those that create a project, or
+    grant, renew or change an allocation) or "always".
+    """
+    reason_help: t.Optional[str] = None
+    """Tells requesters what to write. At most 1024 bytes."""
+    pools: t.Optional[str] = None
+    """The directory whose accounts are offered as sources of allocations. Empty is /account/centre/pool."""
+
+
+@dc.dataclass
+class SetRequestPolicyResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class RequestPolicyRequest:
+    pass
+
+
+@dc.dataclass
+class RequestPolicy:
+    require_reason: str = ""
+    """As in SetRequestPolicyRequest."""
+    reason_help: str = ""
+    pools: str = ""
+    offered: t.List[RequestPool] = dc.field(default_factory=builtins.list)
+    """The first 200 open accounts in that directory."""
+    allocation_commands: t.List[str] = dc.field(default_factory=builtins.list)
+    """The commands that need a reason under "allocations"."""
+    supported: bool = False
+    """The cluster has format 4, which changed approvals, comments, renewals and this policy require."""
+
+
+@dc.dataclass
+class RequestPool:
+    account: str = ""
+    asset: str = ""
 
 
 @dc.dataclass

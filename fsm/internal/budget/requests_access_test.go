@@ -258,6 +258,7 @@ func (w *world) askFor(req proto.Message) *pb.MakeRequestRequest {
 func approvalRequests(w *world) {
 	many := w.askFor(changes(each(numbered("/data/asked/n", w.most(2000)), create)...))
 	id := fits(w, "the largest command", colleague, request.Make, many).GetId()
+	fits(w, "the largest command", member, request.Comment, &pb.CommentOnRequestRequest{Id: id, Text: strings.Repeat("?", 4096)})
 	fits(w, "the largest command", member, request.Approve, &pb.ApproveRequestRequest{Id: id})
 
 	deep := w.askFor(changes(times(w.most(700), func(i int) *pb.Change {
@@ -269,6 +270,7 @@ func approvalRequests(w *world) {
 	extreme(w, "an expensive command", request.Approve, &pb.ApproveRequestRequest{Id: id})
 	id = prepare(w, member, request.Make, many).Id
 	simple(w, member, request.Withdraw, &pb.WithdrawRequestRequest{Id: id})
+	simple(w, operator, request.SetPolicy, &pb.SetRequestPolicyRequest{ReasonHelp: new(strings.Repeat("?", request.MaxReason))})
 }
 
 func projectRequests(w *world) {

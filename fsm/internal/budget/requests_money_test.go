@@ -265,6 +265,7 @@ func fundsRequests(w *world) {
 	}
 	fits(w, "beside many others", member, usage.GrantAllocation, grant(projects[0]))
 	simple(w, member, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Add: "1"})
+	fits(w, "beside many others", member, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: "1"})
 	simple(w, member, usage.CancelAllocation, &pb.CancelAllocationRequest{Allocation: "2"})
 	for _, p := range projects[1:] {
 		prepare(w, operator, usage.GrantAllocation, grant(p))

@@ -157,7 +157,9 @@ type ChangeAllocationRequest struct {
 	EndUnixNanos int64  `protobuf:"varint,6,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	AtEnd        string `protobuf:"bytes,7,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
 	// "none" stops the renewals after this period.
-	Renew         string `protobuf:"bytes,8,opt,name=renew,proto3" json:"renew,omitempty"`
+	Renew string `protobuf:"bytes,8,opt,name=renew,proto3" json:"renew,omitempty"`
+	// Refuses an end that is not later than the present one.
+	OnlyExtend    bool `protobuf:"varint,15,opt,name=only_extend,json=onlyExtend,proto3" json:"only_extend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,6 +250,93 @@ func (x *ChangeAllocationRequest) GetRenew() string {
 	return ""
 }
 
+func (x *ChangeAllocationRequest) GetOnlyExtend() bool {
+	if x != nil {
+		return x.OnlyExtend
+	}
+	return false
+}
+
+type RenewAllocationRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Allocation string                 `protobuf:"bytes,1,opt,name=allocation,proto3" json:"allocation,omitempty"`
+	// As in ChangeAllocationRequest.
+	Project string `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
+	// Empty is what the allocation was granted.
+	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	// 0 is the end of the allocation, or the start of today (UTC) if it is active and used up.
+	StartUnixNanos int64 `protobuf:"varint,4,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
+	// 0 is a year after the end of the allocation, or after the start if that is later.
+	EndUnixNanos  int64 `protobuf:"varint,5,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewAllocationRequest) Reset() {
+	*x = RenewAllocationRequest{}
+	mi := &file_acquired_v1_allocation_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewAllocationRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewAllocationRequest) ProtoMessage() {}
+
+func (x *RenewAllocationRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_allocation_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewAllocationRequest.ProtoReflect.Descriptor instead.
+func (*RenewAllocationRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RenewAllocationRequest) GetAllocation() string {
+	if x != nil {
+		return x.Allocation
+	}
+	return ""
+}
+
+func (x *RenewAllocationRequest) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *RenewAllocationRequest) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *RenewAllocationRequest) GetStartUnixNanos() int64 {
+	if x != nil {
+		return x.StartUnixNanos
+	}
+	return 0
+}
+
+func (x *RenewAllocationRequest) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
+	}
+	return 0
+}
+
 type CancelAllocationRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Allocation string                 `protobuf:"bytes,1,opt,name=allocation,proto3" json:"allocation,omitempty"`
@@ -259,7 +348,7 @@ type CancelAllocationRequest struct {
 
 func (x *CancelAllocationRequest) Reset() {
 	*x = CancelAllocationRequest{}
-	mi := &file_acquired_v1_allocation_proto_msgTypes[2]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -271,7 +360,7 @@ func (x *CancelAllocationRequest) String() string {
 func (*CancelAllocationRequest) ProtoMessage() {}
 
 func (x *CancelAllocationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_allocation_proto_msgTypes[2]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -284,7 +373,7 @@ func (x *CancelAllocationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAllocationRequest.ProtoReflect.Descriptor instead.
 func (*CancelAllocationRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{2}
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CancelAllocationRequest) GetAllocation() string {
@@ -311,7 +400,7 @@ type AllocationResponse struct {
 
 func (x *AllocationResponse) Reset() {
 	*x = AllocationResponse{}
-	mi := &file_acquired_v1_allocation_proto_msgTypes[3]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -323,7 +412,7 @@ func (x *AllocationResponse) String() string {
 func (*AllocationResponse) ProtoMessage() {}
 
 func (x *AllocationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_allocation_proto_msgTypes[3]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -336,7 +425,7 @@ func (x *AllocationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllocationResponse.ProtoReflect.Descriptor instead.
 func (*AllocationResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{3}
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *AllocationResponse) GetAllocation() *ProjectAllocation {
@@ -374,7 +463,7 @@ type ListAllocationsRequest struct {
 
 func (x *ListAllocationsRequest) Reset() {
 	*x = ListAllocationsRequest{}
-	mi := &file_acquired_v1_allocation_proto_msgTypes[4]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -386,7 +475,7 @@ func (x *ListAllocationsRequest) String() string {
 func (*ListAllocationsRequest) ProtoMessage() {}
 
 func (x *ListAllocationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_allocation_proto_msgTypes[4]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -399,7 +488,7 @@ func (x *ListAllocationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllocationsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllocationsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{4}
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListAllocationsRequest) GetProject() string {
@@ -455,7 +544,7 @@ type ListAllocationsResponse struct {
 
 func (x *ListAllocationsResponse) Reset() {
 	*x = ListAllocationsResponse{}
-	mi := &file_acquired_v1_allocation_proto_msgTypes[5]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -467,7 +556,7 @@ func (x *ListAllocationsResponse) String() string {
 func (*ListAllocationsResponse) ProtoMessage() {}
 
 func (x *ListAllocationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_allocation_proto_msgTypes[5]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -480,7 +569,7 @@ func (x *ListAllocationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllocationsResponse.ProtoReflect.Descriptor instead.
 func (*ListAllocationsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListAllocationsResponse) GetAllocations() []*ProjectAllocation {
@@ -540,7 +629,7 @@ type ProjectAllocation struct {
 
 func (x *ProjectAllocation) Reset() {
 	*x = ProjectAllocation{}
-	mi := &file_acquired_v1_allocation_proto_msgTypes[6]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +641,7 @@ func (x *ProjectAllocation) String() string {
 func (*ProjectAllocation) ProtoMessage() {}
 
 func (x *ProjectAllocation) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_allocation_proto_msgTypes[6]
+	mi := &file_acquired_v1_allocation_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +654,7 @@ func (x *ProjectAllocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectAllocation.ProtoReflect.Descriptor instead.
 func (*ProjectAllocation) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ProjectAllocation) GetId() string {
@@ -736,7 +825,7 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\tresources\x18\x06 \x03(\tR\tresources\x12\x15\n" +
 	"\x06at_end\x18\a \x01(\tR\x05atEnd\x12 \n" +
 	"\vdescription\x18\b \x01(\tR\vdescription\x12\x14\n" +
-	"\x05renew\x18\t \x01(\tR\x05renew\"\xfa\x01\n" +
+	"\x05renew\x18\t \x01(\tR\x05renew\"\x9b\x02\n" +
 	"\x17ChangeAllocationRequest\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x01 \x01(\tR\n" +
@@ -747,7 +836,17 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\x10start_unix_nanos\x18\x05 \x01(\x03R\x0estartUnixNanos\x12$\n" +
 	"\x0eend_unix_nanos\x18\x06 \x01(\x03R\fendUnixNanos\x12\x15\n" +
 	"\x06at_end\x18\a \x01(\tR\x05atEnd\x12\x14\n" +
-	"\x05renew\x18\b \x01(\tR\x05renew\"S\n" +
+	"\x05renew\x18\b \x01(\tR\x05renew\x12\x1f\n" +
+	"\vonly_extend\x18\x0f \x01(\bR\n" +
+	"onlyExtend\"\xba\x01\n" +
+	"\x16RenewAllocationRequest\x12\x1e\n" +
+	"\n" +
+	"allocation\x18\x01 \x01(\tR\n" +
+	"allocation\x12\x18\n" +
+	"\aproject\x18\x02 \x01(\tR\aproject\x12\x16\n" +
+	"\x06amount\x18\x03 \x01(\tR\x06amount\x12(\n" +
+	"\x10start_unix_nanos\x18\x04 \x01(\x03R\x0estartUnixNanos\x12$\n" +
+	"\x0eend_unix_nanos\x18\x05 \x01(\x03R\fendUnixNanos\"S\n" +
 	"\x17CancelAllocationRequest\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x01 \x01(\tR\n" +
@@ -795,11 +894,12 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\vdescription\x18\x13 \x01(\tB\x04\x80\xa6&\x01R\vdescription\x12\x1a\n" +
 	"\x05renew\x18\x14 \x01(\tB\x04\x80\xa6&\x01R\x05renew\x12;\n" +
 	"\x17renews_until_unix_nanos\x18\x15 \x01(\x03B\x04\x80\xa6&\x01R\x14renewsUntilUnixNanos\x12D\n" +
-	"\rused_by_month\x18\x1e \x03(\v2\x1a.acquired.v1.UsageSubtotalB\x04\x80\xa6&\x01R\vusedByMonth2\xd5\x02\n" +
+	"\rused_by_month\x18\x1e \x03(\v2\x1a.acquired.v1.UsageSubtotalB\x04\x80\xa6&\x01R\vusedByMonth2\xa4\x03\n" +
 	"\n" +
 	"Allocation\x12M\n" +
 	"\x05Grant\x12#.acquired.v1.GrantAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +
-	"\x06Change\x12$.acquired.v1.ChangeAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +
+	"\x06Change\x12$.acquired.v1.ChangeAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12M\n" +
+	"\x05Renew\x12#.acquired.v1.RenewAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +
 	"\x06Cancel\x12$.acquired.v1.CancelAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12V\n" +
 	"\x04List\x12#.acquired.v1.ListAllocationsRequest\x1a$.acquired.v1.ListAllocationsResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
@@ -815,31 +915,34 @@ func file_acquired_v1_allocation_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_allocation_proto_rawDescData
 }
 
-var file_acquired_v1_allocation_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_acquired_v1_allocation_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_acquired_v1_allocation_proto_goTypes = []any{
 	(*GrantAllocationRequest)(nil),  // 0: acquired.v1.GrantAllocationRequest
 	(*ChangeAllocationRequest)(nil), // 1: acquired.v1.ChangeAllocationRequest
-	(*CancelAllocationRequest)(nil), // 2: acquired.v1.CancelAllocationRequest
-	(*AllocationResponse)(nil),      // 3: acquired.v1.AllocationResponse
-	(*ListAllocationsRequest)(nil),  // 4: acquired.v1.ListAllocationsRequest
-	(*ListAllocationsResponse)(nil), // 5: acquired.v1.ListAllocationsResponse
-	(*ProjectAllocation)(nil),       // 6: acquired.v1.ProjectAllocation
-	(*UsageSubtotal)(nil),           // 7: acquired.v1.UsageSubtotal
+	(*RenewAllocationRequest)(nil),  // 2: acquired.v1.RenewAllocationRequest
+	(*CancelAllocationRequest)(nil), // 3: acquired.v1.CancelAllocationRequest
+	(*AllocationResponse)(nil),      // 4: acquired.v1.AllocationResponse
+	(*ListAllocationsRequest)(nil),  // 5: acquired.v1.ListAllocationsRequest
+	(*ListAllocationsResponse)(nil), // 6: acquired.v1.ListAllocationsResponse
+	(*ProjectAllocation)(nil),       // 7: acquired.v1.ProjectAllocation
+	(*UsageSubtotal)(nil),           // 8: acquired.v1.UsageSubtotal
 }
 var file_acquired_v1_allocation_proto_depIdxs = []int32{
-	6, // 0: acquired.v1.AllocationResponse.allocation:type_name -> acquired.v1.ProjectAllocation
-	6, // 1: acquired.v1.ListAllocationsResponse.allocations:type_name -> acquired.v1.ProjectAllocation
-	7, // 2: acquired.v1.ProjectAllocation.used_by_month:type_name -> acquired.v1.UsageSubtotal
+	7, // 0: acquired.v1.AllocationResponse.allocation:type_name -> acquired.v1.ProjectAllocation
+	7, // 1: acquired.v1.ListAllocationsResponse.allocations:type_name -> acquired.v1.ProjectAllocation
+	8, // 2: acquired.v1.ProjectAllocation.used_by_month:type_name -> acquired.v1.UsageSubtotal
 	0, // 3: acquired.v1.Allocation.Grant:input_type -> acquired.v1.GrantAllocationRequest
 	1, // 4: acquired.v1.Allocation.Change:input_type -> acquired.v1.ChangeAllocationRequest
-	2, // 5: acquired.v1.Allocation.Cancel:input_type -> acquired.v1.CancelAllocationRequest
-	4, // 6: acquired.v1.Allocation.List:input_type -> acquired.v1.ListAllocationsRequest
-	3, // 7: acquired.v1.Allocation.Grant:output_type -> acquired.v1.AllocationResponse
-	3, // 8: acquired.v1.Allocation.Change:output_type -> acquired.v1.AllocationResponse
-	3, // 9: acquired.v1.Allocation.Cancel:output_type -> acquired.v1.AllocationResponse
-	5, // 10: acquired.v1.Allocation.List:output_type -> acquired.v1.ListAllocationsResponse
-	7, // [7:11] is the sub-list for method output_type
-	3, // [3:7] is the sub-list for method input_type
+	2, // 5: acquired.v1.Allocation.Renew:input_type -> acquired.v1.RenewAllocationRequest
+	3, // 6: acquired.v1.Allocation.Cancel:input_type -> acquired.v1.CancelAllocationRequest
+	5, // 7: acquired.v1.Allocation.List:input_type -> acquired.v1.ListAllocationsRequest
+	4, // 8: acquired.v1.Allocation.Grant:output_type -> acquired.v1.AllocationResponse
+	4, // 9: acquired.v1.Allocation.Change:output_type -> acquired.v1.AllocationResponse
+	4, // 10: acquired.v1.Allocation.Renew:output_type -> acquired.v1.AllocationResponse
+	4, // 11: acquired.v1.Allocation.Cancel:output_type -> acquired.v1.AllocationResponse
+	6, // 12: acquired.v1.Allocation.List:output_type -> acquired.v1.ListAllocationsResponse
+	8, // [8:13] is the sub-list for method output_type
+	3, // [3:8] is the sub-list for method input_type
 	3, // [3:3] is the sub-list for extension type_name
 	3, // [3:3] is the sub-list for extension extendee
 	0, // [0:3] is the sub-list for field type_name
@@ -858,7 +961,7 @@ func file_acquired_v1_allocation_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_allocation_proto_rawDesc), len(file_acquired_v1_allocation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

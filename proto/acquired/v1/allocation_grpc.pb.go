@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Allocation_Grant_FullMethodName  = "/acquired.v1.Allocation/Grant"
 	Allocation_Change_FullMethodName = "/acquired.v1.Allocation/Change"
+	Allocation_Renew_FullMethodName  = "/acquired.v1.Allocation/Renew"
 	Allocation_Cancel_FullMethodName = "/acquired.v1.Allocation/Cancel"
 	Allocation_List_FullMethodName   = "/acquired.v1.Allocation/List"
 )
@@ -40,6 +41,9 @@ type AllocationClient interface {
 	// Change changes the amount, the period or what happens at the end. Requires Spend on the source
 	// and View on the project.
 	Change(ctx context.Context, in *ChangeAllocationRequest, opts ...grpc.CallOption) (*AllocationResponse, error)
+	// Renew grants the next allocation after one, with its source, resources, description and handling
+	// of the remainder. It is refused if there already is a next one. Requires what Grant does.
+	Renew(ctx context.Context, in *RenewAllocationRequest, opts ...grpc.CallOption) (*AllocationResponse, error)
 	// Cancel ends an allocation now, and returns the remainder to the source. Earlier usage, and jobs that
 	// have reserved money, are still paid. Requires Spend on the source and View on the project.
 	Cancel(ctx context.Context, in *CancelAllocationRequest, opts ...grpc.CallOption) (*AllocationResponse, error)
@@ -70,6 +74,16 @@ func (c *allocationClient) Change(ctx context.Context, in *ChangeAllocationReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AllocationResponse)
 	err := c.cc.Invoke(ctx, Allocation_Change_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *allocationClient) Renew(ctx context.Context, in *RenewAllocationRequest, opts ...grpc.CallOption) (*AllocationResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AllocationResponse)
+	err := c.cc.Invoke(ctx, Allocation_Renew_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -111,6 +125,9 @@ type AllocationServer interface {
 	// Change changes the amount, the period or what happens at the end. Requires Spend on the source
 	// and View on the project.
 	Change(context.Context, *ChangeAllocationRequest) (*AllocationResponse, error)
+	// Renew grants the next allocation after one, with its source, resources, description and handling
+	// of the remainder. It is refused if there already is a next one. Requires what Grant does.
+	Renew(context.Context, *RenewAllocationRequest) (*AllocationResponse, error)
 	// Cancel ends an allocation now, and returns the remainder to the source. Earlier usage, and jobs that
 	// have reserved money, are still paid. Requires Spend on the source and View on the project.
 	Cancel(context.Context, *CancelAllocationRequest) (*AllocationResponse, error)
@@ -132,6 +149,9 @@ func (UnimplementedAllocationServer) Grant(context.Context, *GrantAllocationRequ
 }
 func (UnimplementedAllocationServer) Change(context.Context, *ChangeAllocationRequest) (*AllocationResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Change not implemented")
+}
+func (UnimplementedAllocationServer) Renew(context.Context, *RenewAllocationRequest) (*AllocationResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Renew not implemented")
 }
 func (UnimplementedAllocationServer) Cancel(context.Context, *CancelAllocationRequest) (*AllocationResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Cancel not implemented")
@@ -196,6 +216,24 @@ func _Allocation_Change_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Allocation_Renew_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewAllocationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AllocationServer).Renew(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Allocation_Renew_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AllocationServer).Renew(ctx, req.(*RenewAllocationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Allocation_Cancel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CancelAllocationRequest)
 	if err := dec(in); err != nil {
@@ -246,6 +284,10 @@ var Allocation_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Change",
 			Handler:    _Allocation_Change_Handler,
+		},
+		{
+			MethodName: "Renew",
+			Handler:    _Allocation_Renew_Handler,
 		},
 		{
 			MethodName: "Cancel",

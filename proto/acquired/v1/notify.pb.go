@@ -1020,8 +1020,10 @@ type SetContactRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	// A field that is not set stays as it is, and an empty one is removed.
-	Email         *string `protobuf:"bytes,2,opt,name=email,proto3,oneof" json:"email,omitempty"`
-	DisplayName   *string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
+	Email       *string `protobuf:"bytes,2,opt,name=email,proto3,oneof" json:"email,omitempty"`
+	DisplayName *string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
+	// Whether the principal gets the daily digest of routine warnings, which is the default.
+	Digest        *bool `protobuf:"varint,4,opt,name=digest,proto3,oneof" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1075,6 +1077,13 @@ func (x *SetContactRequest) GetDisplayName() string {
 		return *x.DisplayName
 	}
 	return ""
+}
+
+func (x *SetContactRequest) GetDigest() bool {
+	if x != nil && x.Digest != nil {
+		return *x.Digest
+	}
+	return false
 }
 
 type SetContactResponse struct {
@@ -1167,10 +1176,12 @@ func (x *ContactRequest) GetPrincipal() string {
 }
 
 type ContactResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	DisplayName   string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	Email         string                 `protobuf:"bytes,3,opt,name=email,proto3" json:"email,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Principal   string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	DisplayName string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	Email       string                 `protobuf:"bytes,3,opt,name=email,proto3" json:"email,omitempty"`
+	// The principal has opted out of the daily digest.
+	NoDigest      bool `protobuf:"varint,4,opt,name=no_digest,json=noDigest,proto3" json:"no_digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1224,6 +1235,13 @@ func (x *ContactResponse) GetEmail() string {
 		return x.Email
 	}
 	return ""
+}
+
+func (x *ContactResponse) GetNoDigest() bool {
+	if x != nil {
+		return x.NoDigest
+	}
+	return false
 }
 
 var File_acquired_v1_notify_proto protoreflect.FileDescriptor
@@ -1297,21 +1315,24 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"J\n" +
 	"\x1aRetryNotificationsResponse\x12\x16\n" +
 	"\x06queued\x18\x01 \x01(\x04R\x06queued\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"\x8f\x01\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"\xb7\x01\n" +
 	"\x11SetContactRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x19\n" +
 	"\x05email\x18\x02 \x01(\tH\x00R\x05email\x88\x01\x01\x12&\n" +
-	"\fdisplay_name\x18\x03 \x01(\tH\x01R\vdisplayName\x88\x01\x01B\b\n" +
+	"\fdisplay_name\x18\x03 \x01(\tH\x01R\vdisplayName\x88\x01\x01\x12\x1b\n" +
+	"\x06digest\x18\x04 \x01(\bH\x02R\x06digest\x88\x01\x01B\b\n" +
 	"\x06_emailB\x0f\n" +
-	"\r_display_name\"*\n" +
+	"\r_display_nameB\t\n" +
+	"\a_digest\"*\n" +
 	"\x12SetContactResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\".\n" +
 	"\x0eContactRequest\x12\x1c\n" +
-	"\tprincipal\x18\x01 \x01(\tR\tprincipal\"h\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\"\x8b\x01\n" +
 	"\x0fContactResponse\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x14\n" +
-	"\x05email\x18\x03 \x01(\tR\x05email2\xb5\x06\n" +
+	"\x05email\x18\x03 \x01(\tR\x05email\x12!\n" +
+	"\tno_digest\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\bnoDigest2\xb5\x06\n" +
 	"\x06Notify\x12y\n" +
 	"\rPutMailServer\x12!.acquired.v1.PutMailServerRequest\x1a\".acquired.v1.PutMailServerResponse\"!\xfa\xa5&\x1d\b\x01\x1a\x19notify.record_mail_server\x12U\n" +
 	"\n" +

@@ -52,7 +52,7 @@ type NotifyClient interface {
 	// Retry queues the failed messages of a destination again, and ends its backoff.
 	Retry(ctx context.Context, in *RetryNotificationsRequest, opts ...grpc.CallOption) (*RetryNotificationsResponse, error)
 	// SetContact sets the e-mail address or the display name of a principal. It requires Admin on
-	// the principal, except that principals may set their own display name.
+	// the principal, except that principals may set their own display name and digest.
 	SetContact(ctx context.Context, in *SetContactRequest, opts ...grpc.CallOption) (*SetContactResponse, error)
 	// Contact returns them. It requires that the caller is the principal, has Read or Admin on it,
 	// or is a member or an admin of one of its projects.
@@ -179,7 +179,7 @@ type NotifyServer interface {
 	// Retry queues the failed messages of a destination again, and ends its backoff.
 	Retry(context.Context, *RetryNotificationsRequest) (*RetryNotificationsResponse, error)
 	// SetContact sets the e-mail address or the display name of a principal. It requires Admin on
-	// the principal, except that principals may set their own display name.
+	// the principal, except that principals may set their own display name and digest.
 	SetContact(context.Context, *SetContactRequest) (*SetContactResponse, error)
 	// Contact returns them. It requires that the caller is the principal, has Read or Admin on it,
 	// or is a member or an admin of one of its projects.

@@ -36,6 +36,9 @@ type CreateProjectRequest struct {
 	// Resources to claim for the lifetime of the project, such as a port. If any is unavailable, the
 	// project is not created.
 	Claims []*ClaimItem `protobuf:"bytes,6,rep,name=claims,proto3" json:"claims,omitempty"`
+	// The project's first allocation; leave its project empty. It requires what Allocation.Grant does.
+	// If it is refused, the project is not created.
+	Allocation *GrantAllocationRequest `protobuf:"bytes,15,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	// The department, the award number and the site's own fields.
 	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -110,6 +113,13 @@ func (x *CreateProjectRequest) GetMembers() []string {
 func (x *CreateProjectRequest) GetClaims() []*ClaimItem {
 	if x != nil {
 		return x.Claims
+	}
+	return nil
+}
+
+func (x *CreateProjectRequest) GetAllocation() *GrantAllocationRequest {
+	if x != nil {
+		return x.Allocation
 	}
 	return nil
 }
@@ -2238,14 +2248,17 @@ var File_acquired_v1_project_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_project_proto_rawDesc = "" +
 	"\n" +
-	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\"\xf9\x01\n" +
+	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/allocation.proto\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\"\xbe\x02\n" +
 	"\x14CreateProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
 	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x18\n" +
 	"\amanager\x18\x04 \x01(\tR\amanager\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12.\n" +
-	"\x06claims\x18\x06 \x03(\v2\x16.acquired.v1.ClaimItemR\x06claims\x121\n" +
+	"\x06claims\x18\x06 \x03(\v2\x16.acquired.v1.ClaimItemR\x06claims\x12C\n" +
+	"\n" +
+	"allocation\x18\x0f \x01(\v2#.acquired.v1.GrantAllocationRequestR\n" +
+	"allocation\x121\n" +
 	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\"-\n" +
 	"\x15CreateProjectResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"J\n" +
@@ -2458,86 +2471,88 @@ var file_acquired_v1_project_proto_goTypes = []any{
 	(*PayersResponse)(nil),             // 36: acquired.v1.PayersResponse
 	(*Payer)(nil),                      // 37: acquired.v1.Payer
 	(*ClaimItem)(nil),                  // 38: acquired.v1.ClaimItem
-	(*ProjectField)(nil),               // 39: acquired.v1.ProjectField
-	(*PutFieldRequest)(nil),            // 40: acquired.v1.PutFieldRequest
-	(*FieldsRequest)(nil),              // 41: acquired.v1.FieldsRequest
-	(*SetLevelsRequest)(nil),           // 42: acquired.v1.SetLevelsRequest
-	(*LevelsRequest)(nil),              // 43: acquired.v1.LevelsRequest
-	(*IssueCertificateRequest)(nil),    // 44: acquired.v1.IssueCertificateRequest
-	(*CertificatesRequest)(nil),        // 45: acquired.v1.CertificatesRequest
-	(*RevokeCertificatesRequest)(nil),  // 46: acquired.v1.RevokeCertificatesRequest
-	(*PutFieldResponse)(nil),           // 47: acquired.v1.PutFieldResponse
-	(*FieldsResponse)(nil),             // 48: acquired.v1.FieldsResponse
-	(*SetLevelsResponse)(nil),          // 49: acquired.v1.SetLevelsResponse
-	(*LevelsResponse)(nil),             // 50: acquired.v1.LevelsResponse
-	(*IssueCertificateResponse)(nil),   // 51: acquired.v1.IssueCertificateResponse
-	(*CertificatesResponse)(nil),       // 52: acquired.v1.CertificatesResponse
-	(*RevokeCertificatesResponse)(nil), // 53: acquired.v1.RevokeCertificatesResponse
+	(*GrantAllocationRequest)(nil),     // 39: acquired.v1.GrantAllocationRequest
+	(*ProjectField)(nil),               // 40: acquired.v1.ProjectField
+	(*PutFieldRequest)(nil),            // 41: acquired.v1.PutFieldRequest
+	(*FieldsRequest)(nil),              // 42: acquired.v1.FieldsRequest
+	(*SetLevelsRequest)(nil),           // 43: acquired.v1.SetLevelsRequest
+	(*LevelsRequest)(nil),              // 44: acquired.v1.LevelsRequest
+	(*IssueCertificateRequest)(nil),    // 45: acquired.v1.IssueCertificateRequest
+	(*CertificatesRequest)(nil),        // 46: acquired.v1.CertificatesRequest
+	(*RevokeCertificatesRequest)(nil),  // 47: acquired.v1.RevokeCertificatesRequest
+	(*PutFieldResponse)(nil),           // 48: acquired.v1.PutFieldResponse
+	(*FieldsResponse)(nil),             // 49: acquired.v1.FieldsResponse
+	(*SetLevelsResponse)(nil),          // 50: acquired.v1.SetLevelsResponse
+	(*LevelsResponse)(nil),             // 51: acquired.v1.LevelsResponse
+	(*IssueCertificateResponse)(nil),   // 52: acquired.v1.IssueCertificateResponse
+	(*CertificatesResponse)(nil),       // 53: acquired.v1.CertificatesResponse
+	(*RevokeCertificatesResponse)(nil), // 54: acquired.v1.RevokeCertificatesResponse
 }
 var file_acquired_v1_project_proto_depIdxs = []int32{
 	38, // 0: acquired.v1.CreateProjectRequest.claims:type_name -> acquired.v1.ClaimItem
-	39, // 1: acquired.v1.CreateProjectRequest.fields:type_name -> acquired.v1.ProjectField
-	39, // 2: acquired.v1.ProjectDescription.fields:type_name -> acquired.v1.ProjectField
-	7,  // 3: acquired.v1.ProjectsResponse.projects:type_name -> acquired.v1.ProjectDescription
-	12, // 4: acquired.v1.ProjectMembersResponse.members:type_name -> acquired.v1.ProjectMember
-	39, // 5: acquired.v1.ChangeProjectRequest.fields:type_name -> acquired.v1.ProjectField
-	23, // 6: acquired.v1.RolesOfResponse.roles:type_name -> acquired.v1.RoleInProject
-	26, // 7: acquired.v1.PutActionsRequest.actions:type_name -> acquired.v1.Action
-	27, // 8: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
-	26, // 9: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
-	32, // 10: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
-	37, // 11: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
-	0,  // 12: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
-	2,  // 13: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
-	4,  // 14: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
-	13, // 15: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
-	15, // 16: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
-	17, // 17: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
-	19, // 18: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
-	21, // 19: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
-	24, // 20: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
-	28, // 21: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
-	30, // 22: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
-	33, // 23: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
-	35, // 24: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
-	6,  // 25: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
-	8,  // 26: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
-	10, // 27: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
-	40, // 28: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
-	41, // 29: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
-	42, // 30: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
-	43, // 31: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
-	44, // 32: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
-	45, // 33: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
-	46, // 34: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
-	1,  // 35: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
-	3,  // 36: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
-	5,  // 37: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
-	14, // 38: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
-	16, // 39: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
-	18, // 40: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
-	20, // 41: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
-	22, // 42: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
-	25, // 43: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
-	29, // 44: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
-	31, // 45: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
-	34, // 46: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
-	36, // 47: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
-	7,  // 48: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
-	9,  // 49: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
-	11, // 50: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
-	47, // 51: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
-	48, // 52: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
-	49, // 53: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
-	50, // 54: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
-	51, // 55: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
-	52, // 56: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
-	53, // 57: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
-	35, // [35:58] is the sub-list for method output_type
-	12, // [12:35] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	39, // 1: acquired.v1.CreateProjectRequest.allocation:type_name -> acquired.v1.GrantAllocationRequest
+	40, // 2: acquired.v1.CreateProjectRequest.fields:type_name -> acquired.v1.ProjectField
+	40, // 3: acquired.v1.ProjectDescription.fields:type_name -> acquired.v1.ProjectField
+	7,  // 4: acquired.v1.ProjectsResponse.projects:type_name -> acquired.v1.ProjectDescription
+	12, // 5: acquired.v1.ProjectMembersResponse.members:type_name -> acquired.v1.ProjectMember
+	40, // 6: acquired.v1.ChangeProjectRequest.fields:type_name -> acquired.v1.ProjectField
+	23, // 7: acquired.v1.RolesOfResponse.roles:type_name -> acquired.v1.RoleInProject
+	26, // 8: acquired.v1.PutActionsRequest.actions:type_name -> acquired.v1.Action
+	27, // 9: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
+	26, // 10: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
+	32, // 11: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
+	37, // 12: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
+	0,  // 13: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
+	2,  // 14: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
+	4,  // 15: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
+	13, // 16: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
+	15, // 17: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
+	17, // 18: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
+	19, // 19: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
+	21, // 20: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
+	24, // 21: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
+	28, // 22: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
+	30, // 23: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
+	33, // 24: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
+	35, // 25: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
+	6,  // 26: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
+	8,  // 27: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
+	10, // 28: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
+	41, // 29: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
+	42, // 30: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
+	43, // 31: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
+	44, // 32: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
+	45, // 33: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
+	46, // 34: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
+	47, // 35: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
+	1,  // 36: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
+	3,  // 37: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
+	5,  // 38: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
+	14, // 39: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
+	16, // 40: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
+	18, // 41: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
+	20, // 42: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
+	22, // 43: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
+	25, // 44: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
+	29, // 45: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
+	31, // 46: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
+	34, // 47: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
+	36, // 48: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
+	7,  // 49: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
+	9,  // 50: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
+	11, // 51: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
+	48, // 52: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
+	49, // 53: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
+	50, // 54: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
+	51, // 55: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
+	52, // 56: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
+	53, // 57: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
+	54, // 58: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
+	36, // [36:59] is the sub-list for method output_type
+	13, // [13:36] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_project_proto_init() }
@@ -2545,6 +2560,7 @@ func file_acquired_v1_project_proto_init() {
 	if File_acquired_v1_project_proto != nil {
 		return
 	}
+	file_acquired_v1_allocation_proto_init()
 	file_acquired_v1_claim_item_proto_init()
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_project_certificate_proto_init()

@@ -26,7 +26,7 @@ type MakeRequestRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The request message of the call, such as an AddMemberRequest. At most 64 KiB.
 	Command *anypb.Any `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
-	// At most 1024 bytes.
+	// The justification, which the site can require. At most 8192 bytes; 1024 before format 4.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// When the request expires, at most 366 days from now; 0 means in 30 days.
 	UntilUnixNanos int64 `protobuf:"varint,3,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
@@ -90,8 +90,10 @@ type MakeRequestResponse struct {
 	Id             string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	UntilUnixNanos int64                  `protobuf:"varint,2,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	Index          uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// For example, that the command could not be tried, or was asked for before.
+	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MakeRequestResponse) Reset() {
@@ -145,9 +147,21 @@ func (x *MakeRequestResponse) GetIndex() uint64 {
 	return 0
 }
 
+func (x *MakeRequestResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 type ApproveRequestRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Approves another amount than AskedCommand.amount. A changed command is the approver's alone, so
+	// it is refused where two people are required.
+	Amount string `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Approves another end than AskedCommand.end_unix_nanos, under the same rule.
+	EndUnixNanos  int64 `protobuf:"varint,3,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,6 +201,20 @@ func (x *ApproveRequestRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+func (x *ApproveRequestRequest) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *ApproveRequestRequest) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
+	}
+	return 0
 }
 
 type ApproveRequestResponse struct {
@@ -609,7 +637,31 @@ type AskedCommand struct {
 	// The request message of the call.
 	Message *anypb.Any `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	// What the command would do, in words: one line for each change, transfer or step.
-	Summary       []string `protobuf:"bytes,11,rep,name=summary,proto3" json:"summary,omitempty"`
+	Summary []string `protobuf:"bytes,11,rep,name=summary,proto3" json:"summary,omitempty"`
+	// The request as one sentence, with names, titles and units.
+	Headline string `protobuf:"bytes,12,opt,name=headline,proto3" json:"headline,omitempty"`
+	// The full names of asker and decider, or else their logins.
+	AskerName   string `protobuf:"bytes,13,opt,name=asker_name,json=askerName,proto3" json:"asker_name,omitempty"`
+	DeciderName string `protobuf:"bytes,14,opt,name=decider_name,json=deciderName,proto3" json:"decider_name,omitempty"`
+	// The project that the request is about, if there is one and the caller may View it.
+	Project string `protobuf:"bytes,15,opt,name=project,proto3" json:"project,omitempty"`
+	// What approving an open request would change, as far as the caller may read the present values.
+	Changes []*RequestedChange `protobuf:"bytes,16,rep,name=changes,proto3" json:"changes,omitempty"`
+	// What an approver should know first, such as that an allocation would end earlier.
+	Warnings []string `protobuf:"bytes,17,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The amount and the end that were asked for, if an approver can change them.
+	Amount       string `protobuf:"bytes,18,opt,name=amount,proto3" json:"amount,omitempty"`
+	EndUnixNanos int64  `protobuf:"varint,19,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
+	// The asset of the amount, or the resource if it is a quota.
+	Asset    string `protobuf:"bytes,20,opt,name=asset,proto3" json:"asset,omitempty"`
+	Resource string `protobuf:"bytes,21,opt,name=resource,proto3" json:"resource,omitempty"`
+	// What the approver changed them to.
+	ApprovedAmount       string `protobuf:"bytes,22,opt,name=approved_amount,json=approvedAmount,proto3" json:"approved_amount,omitempty"`
+	ApprovedEndUnixNanos int64  `protobuf:"varint,23,opt,name=approved_end_unix_nanos,json=approvedEndUnixNanos,proto3" json:"approved_end_unix_nanos,omitempty"`
+	// Questions and answers, the oldest first.
+	Comments []*RequestComment `protobuf:"bytes,24,rep,name=comments,proto3" json:"comments,omitempty"`
+	// The request is open, and its last comment is a question to the asker.
+	AwaitsAnswer  bool `protobuf:"varint,25,opt,name=awaits_answer,json=awaitsAnswer,proto3" json:"awaits_answer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -721,21 +773,635 @@ func (x *AskedCommand) GetSummary() []string {
 	return nil
 }
 
+func (x *AskedCommand) GetHeadline() string {
+	if x != nil {
+		return x.Headline
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetAskerName() string {
+	if x != nil {
+		return x.AskerName
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetDeciderName() string {
+	if x != nil {
+		return x.DeciderName
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetChanges() []*RequestedChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *AskedCommand) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *AskedCommand) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
+	}
+	return 0
+}
+
+func (x *AskedCommand) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetApprovedAmount() string {
+	if x != nil {
+		return x.ApprovedAmount
+	}
+	return ""
+}
+
+func (x *AskedCommand) GetApprovedEndUnixNanos() int64 {
+	if x != nil {
+		return x.ApprovedEndUnixNanos
+	}
+	return 0
+}
+
+func (x *AskedCommand) GetComments() []*RequestComment {
+	if x != nil {
+		return x.Comments
+	}
+	return nil
+}
+
+func (x *AskedCommand) GetAwaitsAnswer() bool {
+	if x != nil {
+		return x.AwaitsAnswer
+	}
+	return false
+}
+
+// RequestedChange is one value, in words, before and after approval.
+type RequestedChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	What  string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"`
+	// Empty if there is none yet.
+	Before        string `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	After         string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestedChange) Reset() {
+	*x = RequestedChange{}
+	mi := &file_acquired_v1_request_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestedChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestedChange) ProtoMessage() {}
+
+func (x *RequestedChange) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestedChange.ProtoReflect.Descriptor instead.
+func (*RequestedChange) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RequestedChange) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *RequestedChange) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *RequestedChange) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type RequestComment struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Author string                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
+	// The author's full name, or else the login.
+	AuthorName    string `protobuf:"bytes,2,opt,name=author_name,json=authorName,proto3" json:"author_name,omitempty"`
+	UnixNanos     int64  `protobuf:"varint,3,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
+	Text          string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestComment) Reset() {
+	*x = RequestComment{}
+	mi := &file_acquired_v1_request_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestComment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestComment) ProtoMessage() {}
+
+func (x *RequestComment) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestComment.ProtoReflect.Descriptor instead.
+func (*RequestComment) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *RequestComment) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *RequestComment) GetAuthorName() string {
+	if x != nil {
+		return x.AuthorName
+	}
+	return ""
+}
+
+func (x *RequestComment) GetUnixNanos() int64 {
+	if x != nil {
+		return x.UnixNanos
+	}
+	return 0
+}
+
+func (x *RequestComment) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+type CommentOnRequestRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// At most 4096 bytes. The asker and the approvers can each add 20 comments to a request.
+	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommentOnRequestRequest) Reset() {
+	*x = CommentOnRequestRequest{}
+	mi := &file_acquired_v1_request_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommentOnRequestRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommentOnRequestRequest) ProtoMessage() {}
+
+func (x *CommentOnRequestRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommentOnRequestRequest.ProtoReflect.Descriptor instead.
+func (*CommentOnRequestRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *CommentOnRequestRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *CommentOnRequestRequest) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+type CommentOnRequestResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommentOnRequestResponse) Reset() {
+	*x = CommentOnRequestResponse{}
+	mi := &file_acquired_v1_request_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommentOnRequestResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommentOnRequestResponse) ProtoMessage() {}
+
+func (x *CommentOnRequestResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommentOnRequestResponse.ProtoReflect.Descriptor instead.
+func (*CommentOnRequestResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *CommentOnRequestResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// SetRequestPolicyRequest leaves unchanged what is not set.
+type SetRequestPolicyRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Which requests need a reason: "never" (the default), "allocations" (those that create a project, or
+	// grant, renew or change an allocation) or "always".
+	RequireReason *string `protobuf:"bytes,1,opt,name=require_reason,json=requireReason,proto3,oneof" json:"require_reason,omitempty"`
+	// Tells requesters what to write. At most 1024 bytes.
+	ReasonHelp *string `protobuf:"bytes,2,opt,name=reason_help,json=reasonHelp,proto3,oneof" json:"reason_help,omitempty"`
+	// The directory whose accounts are offered as sources of allocations. Empty is /account/centre/pool.
+	Pools         *string `protobuf:"bytes,3,opt,name=pools,proto3,oneof" json:"pools,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRequestPolicyRequest) Reset() {
+	*x = SetRequestPolicyRequest{}
+	mi := &file_acquired_v1_request_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRequestPolicyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRequestPolicyRequest) ProtoMessage() {}
+
+func (x *SetRequestPolicyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRequestPolicyRequest.ProtoReflect.Descriptor instead.
+func (*SetRequestPolicyRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SetRequestPolicyRequest) GetRequireReason() string {
+	if x != nil && x.RequireReason != nil {
+		return *x.RequireReason
+	}
+	return ""
+}
+
+func (x *SetRequestPolicyRequest) GetReasonHelp() string {
+	if x != nil && x.ReasonHelp != nil {
+		return *x.ReasonHelp
+	}
+	return ""
+}
+
+func (x *SetRequestPolicyRequest) GetPools() string {
+	if x != nil && x.Pools != nil {
+		return *x.Pools
+	}
+	return ""
+}
+
+type SetRequestPolicyResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRequestPolicyResponse) Reset() {
+	*x = SetRequestPolicyResponse{}
+	mi := &file_acquired_v1_request_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRequestPolicyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRequestPolicyResponse) ProtoMessage() {}
+
+func (x *SetRequestPolicyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRequestPolicyResponse.ProtoReflect.Descriptor instead.
+func (*SetRequestPolicyResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *SetRequestPolicyResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+type RequestPolicyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestPolicyRequest) Reset() {
+	*x = RequestPolicyRequest{}
+	mi := &file_acquired_v1_request_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestPolicyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestPolicyRequest) ProtoMessage() {}
+
+func (x *RequestPolicyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestPolicyRequest.ProtoReflect.Descriptor instead.
+func (*RequestPolicyRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{18}
+}
+
+type RequestPolicy struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in SetRequestPolicyRequest.
+	RequireReason string `protobuf:"bytes,1,opt,name=require_reason,json=requireReason,proto3" json:"require_reason,omitempty"`
+	ReasonHelp    string `protobuf:"bytes,2,opt,name=reason_help,json=reasonHelp,proto3" json:"reason_help,omitempty"`
+	Pools         string `protobuf:"bytes,3,opt,name=pools,proto3" json:"pools,omitempty"`
+	// The first 200 open accounts in that directory.
+	Offered []*RequestPool `protobuf:"bytes,4,rep,name=offered,proto3" json:"offered,omitempty"`
+	// The commands that need a reason under "allocations".
+	AllocationCommands []string `protobuf:"bytes,5,rep,name=allocation_commands,json=allocationCommands,proto3" json:"allocation_commands,omitempty"`
+	// The cluster has format 4, which changed approvals, comments, renewals and this policy require.
+	Supported     bool `protobuf:"varint,6,opt,name=supported,proto3" json:"supported,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestPolicy) Reset() {
+	*x = RequestPolicy{}
+	mi := &file_acquired_v1_request_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestPolicy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestPolicy) ProtoMessage() {}
+
+func (x *RequestPolicy) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestPolicy.ProtoReflect.Descriptor instead.
+func (*RequestPolicy) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RequestPolicy) GetRequireReason() string {
+	if x != nil {
+		return x.RequireReason
+	}
+	return ""
+}
+
+func (x *RequestPolicy) GetReasonHelp() string {
+	if x != nil {
+		return x.ReasonHelp
+	}
+	return ""
+}
+
+func (x *RequestPolicy) GetPools() string {
+	if x != nil {
+		return x.Pools
+	}
+	return ""
+}
+
+func (x *RequestPolicy) GetOffered() []*RequestPool {
+	if x != nil {
+		return x.Offered
+	}
+	return nil
+}
+
+func (x *RequestPolicy) GetAllocationCommands() []string {
+	if x != nil {
+		return x.AllocationCommands
+	}
+	return nil
+}
+
+func (x *RequestPolicy) GetSupported() bool {
+	if x != nil {
+		return x.Supported
+	}
+	return false
+}
+
+type RequestPool struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	Asset         string                 `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestPool) Reset() {
+	*x = RequestPool{}
+	mi := &file_acquired_v1_request_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestPool) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestPool) ProtoMessage() {}
+
+func (x *RequestPool) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_request_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestPool.ProtoReflect.Descriptor instead.
+func (*RequestPool) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_request_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *RequestPool) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *RequestPool) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
+}
+
 var File_acquired_v1_request_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_request_proto_rawDesc = "" +
 	"\n" +
-	"\x19acquired/v1/request.proto\x12\vacquired.v1\x1a\x19google/protobuf/any.proto\"\x86\x01\n" +
+	"\x19acquired/v1/request.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x19google/protobuf/any.proto\"\x86\x01\n" +
 	"\x12MakeRequestRequest\x12.\n" +
 	"\acommand\x18\x01 \x01(\v2\x14.google.protobuf.AnyR\acommand\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12(\n" +
-	"\x10until_unix_nanos\x18\x03 \x01(\x03R\x0euntilUnixNanos\"e\n" +
+	"\x10until_unix_nanos\x18\x03 \x01(\x03R\x0euntilUnixNanos\"\x87\x01\n" +
 	"\x13MakeRequestResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12(\n" +
 	"\x10until_unix_nanos\x18\x02 \x01(\x03R\x0euntilUnixNanos\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\"'\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\x12 \n" +
+	"\bwarnings\x18\x04 \x03(\tB\x04\x80\xa6&\x01R\bwarnings\"e\n" +
 	"\x15ApproveRequestRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\\\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06amount\x18\x02 \x01(\tR\x06amount\x12$\n" +
+	"\x0eend_unix_nanos\x18\x03 \x01(\x03R\fendUnixNanos\"\\\n" +
 	"\x16ApproveRequestResponse\x12,\n" +
 	"\x06answer\x18\x01 \x01(\v2\x14.google.protobuf.AnyR\x06answer\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"<\n" +
@@ -756,7 +1422,7 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\"a\n" +
 	"\x10RequestsResponse\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.acquired.v1.AskedCommandR\brequests\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xcc\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x9a\a\n" +
 	"\fAskedCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -769,12 +1435,68 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\x06answer\x18\t \x01(\tR\x06answer\x12.\n" +
 	"\amessage\x18\n" +
 	" \x01(\v2\x14.google.protobuf.AnyR\amessage\x12\x18\n" +
-	"\asummary\x18\v \x03(\tR\asummary2\xe9\x03\n" +
+	"\asummary\x18\v \x03(\tR\asummary\x12 \n" +
+	"\bheadline\x18\f \x01(\tB\x04\x80\xa6&\x01R\bheadline\x12#\n" +
+	"\n" +
+	"asker_name\x18\r \x01(\tB\x04\x80\xa6&\x01R\taskerName\x12'\n" +
+	"\fdecider_name\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\vdeciderName\x12\x1e\n" +
+	"\aproject\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\aproject\x12<\n" +
+	"\achanges\x18\x10 \x03(\v2\x1c.acquired.v1.RequestedChangeB\x04\x80\xa6&\x01R\achanges\x12 \n" +
+	"\bwarnings\x18\x11 \x03(\tB\x04\x80\xa6&\x01R\bwarnings\x12\x1c\n" +
+	"\x06amount\x18\x12 \x01(\tB\x04\x80\xa6&\x01R\x06amount\x12*\n" +
+	"\x0eend_unix_nanos\x18\x13 \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanos\x12\x1a\n" +
+	"\x05asset\x18\x14 \x01(\tB\x04\x80\xa6&\x01R\x05asset\x12 \n" +
+	"\bresource\x18\x15 \x01(\tB\x04\x80\xa6&\x01R\bresource\x12-\n" +
+	"\x0fapproved_amount\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\x0eapprovedAmount\x12;\n" +
+	"\x17approved_end_unix_nanos\x18\x17 \x01(\x03B\x04\x80\xa6&\x01R\x14approvedEndUnixNanos\x12=\n" +
+	"\bcomments\x18\x18 \x03(\v2\x1b.acquired.v1.RequestCommentB\x04\x80\xa6&\x01R\bcomments\x12)\n" +
+	"\rawaits_answer\x18\x19 \x01(\bB\x04\x80\xa6&\x01R\fawaitsAnswer\"S\n" +
+	"\x0fRequestedChange\x12\x12\n" +
+	"\x04what\x18\x01 \x01(\tR\x04what\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"|\n" +
+	"\x0eRequestComment\x12\x16\n" +
+	"\x06author\x18\x01 \x01(\tR\x06author\x12\x1f\n" +
+	"\vauthor_name\x18\x02 \x01(\tR\n" +
+	"authorName\x12\x1d\n" +
+	"\n" +
+	"unix_nanos\x18\x03 \x01(\x03R\tunixNanos\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"=\n" +
+	"\x17CommentOnRequestRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"0\n" +
+	"\x18CommentOnRequestResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xb3\x01\n" +
+	"\x17SetRequestPolicyRequest\x12*\n" +
+	"\x0erequire_reason\x18\x01 \x01(\tH\x00R\rrequireReason\x88\x01\x01\x12$\n" +
+	"\vreason_help\x18\x02 \x01(\tH\x01R\n" +
+	"reasonHelp\x88\x01\x01\x12\x19\n" +
+	"\x05pools\x18\x03 \x01(\tH\x02R\x05pools\x88\x01\x01B\x11\n" +
+	"\x0f_require_reasonB\x0e\n" +
+	"\f_reason_helpB\b\n" +
+	"\x06_pools\"0\n" +
+	"\x18SetRequestPolicyResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x16\n" +
+	"\x14RequestPolicyRequest\"\xf0\x01\n" +
+	"\rRequestPolicy\x12%\n" +
+	"\x0erequire_reason\x18\x01 \x01(\tR\rrequireReason\x12\x1f\n" +
+	"\vreason_help\x18\x02 \x01(\tR\n" +
+	"reasonHelp\x12\x14\n" +
+	"\x05pools\x18\x03 \x01(\tR\x05pools\x122\n" +
+	"\aoffered\x18\x04 \x03(\v2\x18.acquired.v1.RequestPoolR\aoffered\x12/\n" +
+	"\x13allocation_commands\x18\x05 \x03(\tR\x12allocationCommands\x12\x1c\n" +
+	"\tsupported\x18\x06 \x01(\bR\tsupported\"=\n" +
+	"\vRequestPool\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x14\n" +
+	"\x05asset\x18\x02 \x01(\tR\x05asset2\xe9\x05\n" +
 	"\aRequest\x12I\n" +
 	"\x04Make\x12\x1f.acquired.v1.MakeRequestRequest\x1a .acquired.v1.MakeRequestResponse\x12R\n" +
 	"\aApprove\x12\".acquired.v1.ApproveRequestRequest\x1a#.acquired.v1.ApproveRequestResponse\x12I\n" +
 	"\x04Deny\x12\x1f.acquired.v1.DenyRequestRequest\x1a .acquired.v1.DenyRequestResponse\x12U\n" +
-	"\bWithdraw\x12#.acquired.v1.WithdrawRequestRequest\x1a$.acquired.v1.WithdrawRequestResponse\x12O\n" +
+	"\bWithdraw\x12#.acquired.v1.WithdrawRequestRequest\x1a$.acquired.v1.WithdrawRequestResponse\x12V\n" +
+	"\aComment\x12$.acquired.v1.CommentOnRequestRequest\x1a%.acquired.v1.CommentOnRequestResponse\x12X\n" +
+	"\tSetPolicy\x12$.acquired.v1.SetRequestPolicyRequest\x1a%.acquired.v1.SetRequestPolicyResponse\x12L\n" +
+	"\x06Policy\x12!.acquired.v1.RequestPolicyRequest\x1a\x1a.acquired.v1.RequestPolicy\"\x03\x90\x02\x01\x12O\n" +
 	"\bDescribe\x12#.acquired.v1.DescribeRequestRequest\x1a\x19.acquired.v1.AskedCommand\"\x03\x90\x02\x01\x12L\n" +
 	"\bRequests\x12\x1c.acquired.v1.RequestsRequest\x1a\x1d.acquired.v1.RequestsResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
@@ -790,44 +1512,62 @@ func file_acquired_v1_request_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_request_proto_rawDescData
 }
 
-var file_acquired_v1_request_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_acquired_v1_request_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_acquired_v1_request_proto_goTypes = []any{
-	(*MakeRequestRequest)(nil),      // 0: acquired.v1.MakeRequestRequest
-	(*MakeRequestResponse)(nil),     // 1: acquired.v1.MakeRequestResponse
-	(*ApproveRequestRequest)(nil),   // 2: acquired.v1.ApproveRequestRequest
-	(*ApproveRequestResponse)(nil),  // 3: acquired.v1.ApproveRequestResponse
-	(*DenyRequestRequest)(nil),      // 4: acquired.v1.DenyRequestRequest
-	(*DenyRequestResponse)(nil),     // 5: acquired.v1.DenyRequestResponse
-	(*WithdrawRequestRequest)(nil),  // 6: acquired.v1.WithdrawRequestRequest
-	(*WithdrawRequestResponse)(nil), // 7: acquired.v1.WithdrawRequestResponse
-	(*DescribeRequestRequest)(nil),  // 8: acquired.v1.DescribeRequestRequest
-	(*RequestsRequest)(nil),         // 9: acquired.v1.RequestsRequest
-	(*RequestsResponse)(nil),        // 10: acquired.v1.RequestsResponse
-	(*AskedCommand)(nil),            // 11: acquired.v1.AskedCommand
-	(*anypb.Any)(nil),               // 12: google.protobuf.Any
+	(*MakeRequestRequest)(nil),       // 0: acquired.v1.MakeRequestRequest
+	(*MakeRequestResponse)(nil),      // 1: acquired.v1.MakeRequestResponse
+	(*ApproveRequestRequest)(nil),    // 2: acquired.v1.ApproveRequestRequest
+	(*ApproveRequestResponse)(nil),   // 3: acquired.v1.ApproveRequestResponse
+	(*DenyRequestRequest)(nil),       // 4: acquired.v1.DenyRequestRequest
+	(*DenyRequestResponse)(nil),      // 5: acquired.v1.DenyRequestResponse
+	(*WithdrawRequestRequest)(nil),   // 6: acquired.v1.WithdrawRequestRequest
+	(*WithdrawRequestResponse)(nil),  // 7: acquired.v1.WithdrawRequestResponse
+	(*DescribeRequestRequest)(nil),   // 8: acquired.v1.DescribeRequestRequest
+	(*RequestsRequest)(nil),          // 9: acquired.v1.RequestsRequest
+	(*RequestsResponse)(nil),         // 10: acquired.v1.RequestsResponse
+	(*AskedCommand)(nil),             // 11: acquired.v1.AskedCommand
+	(*RequestedChange)(nil),          // 12: acquired.v1.RequestedChange
+	(*RequestComment)(nil),           // 13: acquired.v1.RequestComment
+	(*CommentOnRequestRequest)(nil),  // 14: acquired.v1.CommentOnRequestRequest
+	(*CommentOnRequestResponse)(nil), // 15: acquired.v1.CommentOnRequestResponse
+	(*SetRequestPolicyRequest)(nil),  // 16: acquired.v1.SetRequestPolicyRequest
+	(*SetRequestPolicyResponse)(nil), // 17: acquired.v1.SetRequestPolicyResponse
+	(*RequestPolicyRequest)(nil),     // 18: acquired.v1.RequestPolicyRequest
+	(*RequestPolicy)(nil),            // 19: acquired.v1.RequestPolicy
+	(*RequestPool)(nil),              // 20: acquired.v1.RequestPool
+	(*anypb.Any)(nil),                // 21: google.protobuf.Any
 }
 var file_acquired_v1_request_proto_depIdxs = []int32{
-	12, // 0: acquired.v1.MakeRequestRequest.command:type_name -> google.protobuf.Any
-	12, // 1: acquired.v1.ApproveRequestResponse.answer:type_name -> google.protobuf.Any
+	21, // 0: acquired.v1.MakeRequestRequest.command:type_name -> google.protobuf.Any
+	21, // 1: acquired.v1.ApproveRequestResponse.answer:type_name -> google.protobuf.Any
 	11, // 2: acquired.v1.RequestsResponse.requests:type_name -> acquired.v1.AskedCommand
-	12, // 3: acquired.v1.AskedCommand.message:type_name -> google.protobuf.Any
-	0,  // 4: acquired.v1.Request.Make:input_type -> acquired.v1.MakeRequestRequest
-	2,  // 5: acquired.v1.Request.Approve:input_type -> acquired.v1.ApproveRequestRequest
-	4,  // 6: acquired.v1.Request.Deny:input_type -> acquired.v1.DenyRequestRequest
-	6,  // 7: acquired.v1.Request.Withdraw:input_type -> acquired.v1.WithdrawRequestRequest
-	8,  // 8: acquired.v1.Request.Describe:input_type -> acquired.v1.DescribeRequestRequest
-	9,  // 9: acquired.v1.Request.Requests:input_type -> acquired.v1.RequestsRequest
-	1,  // 10: acquired.v1.Request.Make:output_type -> acquired.v1.MakeRequestResponse
-	3,  // 11: acquired.v1.Request.Approve:output_type -> acquired.v1.ApproveRequestResponse
-	5,  // 12: acquired.v1.Request.Deny:output_type -> acquired.v1.DenyRequestResponse
-	7,  // 13: acquired.v1.Request.Withdraw:output_type -> acquired.v1.WithdrawRequestResponse
-	11, // 14: acquired.v1.Request.Describe:output_type -> acquired.v1.AskedCommand
-	10, // 15: acquired.v1.Request.Requests:output_type -> acquired.v1.RequestsResponse
-	10, // [10:16] is the sub-list for method output_type
-	4,  // [4:10] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	21, // 3: acquired.v1.AskedCommand.message:type_name -> google.protobuf.Any
+	12, // 4: acquired.v1.AskedCommand.changes:type_name -> acquired.v1.RequestedChange
+	13, // 5: acquired.v1.AskedCommand.comments:type_name -> acquired.v1.RequestComment
+	20, // 6: acquired.v1.RequestPolicy.offered:type_name -> acquired.v1.RequestPool
+	0,  // 7: acquired.v1.Request.Make:input_type -> acquired.v1.MakeRequestRequest
+	2,  // 8: acquired.v1.Request.Approve:input_type -> acquired.v1.ApproveRequestRequest
+	4,  // 9: acquired.v1.Request.Deny:input_type -> acquired.v1.DenyRequestRequest
+	6,  // 10: acquired.v1.Request.Withdraw:input_type -> acquired.v1.WithdrawRequestRequest
+	14, // 11: acquired.v1.Request.Comment:input_type -> acquired.v1.CommentOnRequestRequest
+	16, // 12: acquired.v1.Request.SetPolicy:input_type -> acquired.v1.SetRequestPolicyRequest
+	18, // 13: acquired.v1.Request.Policy:input_type -> acquired.v1.RequestPolicyRequest
+	8,  // 14: acquired.v1.Request.Describe:input_type -> acquired.v1.DescribeRequestRequest
+	9,  // 15: acquired.v1.Request.Requests:input_type -> acquired.v1.RequestsRequest
+	1,  // 16: acquired.v1.Request.Make:output_type -> acquired.v1.MakeRequestResponse
+	3,  // 17: acquired.v1.Request.Approve:output_type -> acquired.v1.ApproveRequestResponse
+	5,  // 18: acquired.v1.Request.Deny:output_type -> acquired.v1.DenyRequestResponse
+	7,  // 19: acquired.v1.Request.Withdraw:output_type -> acquired.v1.WithdrawRequestResponse
+	15, // 20: acquired.v1.Request.Comment:output_type -> acquired.v1.CommentOnRequestResponse
+	17, // 21: acquired.v1.Request.SetPolicy:output_type -> acquired.v1.SetRequestPolicyResponse
+	19, // 22: acquired.v1.Request.Policy:output_type -> acquired.v1.RequestPolicy
+	11, // 23: acquired.v1.Request.Describe:output_type -> acquired.v1.AskedCommand
+	10, // 24: acquired.v1.Request.Requests:output_type -> acquired.v1.RequestsResponse
+	16, // [16:25] is the sub-list for method output_type
+	7,  // [7:16] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_request_proto_init() }
@@ -835,13 +1575,15 @@ func file_acquired_v1_request_proto_init() {
 	if File_acquired_v1_request_proto != nil {
 		return
 	}
+	file_acquired_v1_options_proto_init()
+	file_acquired_v1_request_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_request_proto_rawDesc), len(file_acquired_v1_request_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,12 +19,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Request_Make_FullMethodName     = "/acquired.v1.Request/Make"
-	Request_Approve_FullMethodName  = "/acquired.v1.Request/Approve"
-	Request_Deny_FullMethodName     = "/acquired.v1.Request/Deny"
-	Request_Withdraw_FullMethodName = "/acquired.v1.Request/Withdraw"
-	Request_Describe_FullMethodName = "/acquired.v1.Request/Describe"
-	Request_Requests_FullMethodName = "/acquired.v1.Request/Requests"
+	Request_Make_FullMethodName      = "/acquired.v1.Request/Make"
+	Request_Approve_FullMethodName   = "/acquired.v1.Request/Approve"
+	Request_Deny_FullMethodName      = "/acquired.v1.Request/Deny"
+	Request_Withdraw_FullMethodName  = "/acquired.v1.Request/Withdraw"
+	Request_Comment_FullMethodName   = "/acquired.v1.Request/Comment"
+	Request_SetPolicy_FullMethodName = "/acquired.v1.Request/SetPolicy"
+	Request_Policy_FullMethodName    = "/acquired.v1.Request/Policy"
+	Request_Describe_FullMethodName  = "/acquired.v1.Request/Describe"
+	Request_Requests_FullMethodName  = "/acquired.v1.Request/Requests"
 )
 
 // RequestClient is the client API for Request service.
@@ -36,7 +39,8 @@ const (
 // it as the approver. Only the asker and possible approvers can see a request.
 type RequestClient interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
-	// administration cannot be requested.
+	// administration cannot be requested. From format 4, the command is tried first, and refused if
+	// nobody could approve it now. A lack of funds or quota does not refuse it.
 	Make(ctx context.Context, in *MakeRequestRequest, opts ...grpc.CallOption) (*MakeRequestResponse, error)
 	// Approve runs the whole command, or none of it. It requires the command's permissions, and a
 	// caller who had no part in asking. If the command is refused, the request stays open and says why.
@@ -45,6 +49,13 @@ type RequestClient interface {
 	Deny(ctx context.Context, in *DenyRequestRequest, opts ...grpc.CallOption) (*DenyRequestResponse, error)
 	// Withdraw withdraws one of the caller's requests.
 	Withdraw(ctx context.Context, in *WithdrawRequestRequest, opts ...grpc.CallOption) (*WithdrawRequestResponse, error)
+	// Comment adds a question or an answer to an open request. It requires that the caller made the
+	// request or could approve it.
+	Comment(ctx context.Context, in *CommentOnRequestRequest, opts ...grpc.CallOption) (*CommentOnRequestResponse, error)
+	// SetPolicy sets the site's rules for requests. Requires Admin on "/".
+	SetPolicy(ctx context.Context, in *SetRequestPolicyRequest, opts ...grpc.CallOption) (*SetRequestPolicyResponse, error)
+	// Policy returns those rules, and the pools that the caller may View. Requires no permission.
+	Policy(ctx context.Context, in *RequestPolicyRequest, opts ...grpc.CallOption) (*RequestPolicy, error)
 	// Describe returns a request that the caller made or could approve. Requests are kept for 90 days
 	// after they close.
 	Describe(ctx context.Context, in *DescribeRequestRequest, opts ...grpc.CallOption) (*AskedCommand, error)
@@ -101,6 +112,36 @@ func (c *requestClient) Withdraw(ctx context.Context, in *WithdrawRequestRequest
 	return out, nil
 }
 
+func (c *requestClient) Comment(ctx context.Context, in *CommentOnRequestRequest, opts ...grpc.CallOption) (*CommentOnRequestResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CommentOnRequestResponse)
+	err := c.cc.Invoke(ctx, Request_Comment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *requestClient) SetPolicy(ctx context.Context, in *SetRequestPolicyRequest, opts ...grpc.CallOption) (*SetRequestPolicyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetRequestPolicyResponse)
+	err := c.cc.Invoke(ctx, Request_SetPolicy_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *requestClient) Policy(ctx context.Context, in *RequestPolicyRequest, opts ...grpc.CallOption) (*RequestPolicy, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RequestPolicy)
+	err := c.cc.Invoke(ctx, Request_Policy_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *requestClient) Describe(ctx context.Context, in *DescribeRequestRequest, opts ...grpc.CallOption) (*AskedCommand, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AskedCommand)
@@ -130,7 +171,8 @@ func (c *requestClient) Requests(ctx context.Context, in *RequestsRequest, opts 
 // it as the approver. Only the asker and possible approvers can see a request.
 type RequestServer interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
-	// administration cannot be requested.
+	// administration cannot be requested. From format 4, the command is tried first, and refused if
+	// nobody could approve it now. A lack of funds or quota does not refuse it.
 	Make(context.Context, *MakeRequestRequest) (*MakeRequestResponse, error)
 	// Approve runs the whole command, or none of it. It requires the command's permissions, and a
 	// caller who had no part in asking. If the command is refused, the request stays open and says why.
@@ -139,6 +181,13 @@ type RequestServer interface {
 	Deny(context.Context, *DenyRequestRequest) (*DenyRequestResponse, error)
 	// Withdraw withdraws one of the caller's requests.
 	Withdraw(context.Context, *WithdrawRequestRequest) (*WithdrawRequestResponse, error)
+	// Comment adds a question or an answer to an open request. It requires that the caller made the
+	// request or could approve it.
+	Comment(context.Context, *CommentOnRequestRequest) (*CommentOnRequestResponse, error)
+	// SetPolicy sets the site's rules for requests. Requires Admin on "/".
+	SetPolicy(context.Context, *SetRequestPolicyRequest) (*SetRequestPolicyResponse, error)
+	// Policy returns those rules, and the pools that the caller may View. Requires no permission.
+	Policy(context.Context, *RequestPolicyRequest) (*RequestPolicy, error)
 	// Describe returns a request that the caller made or could approve. Requests are kept for 90 days
 	// after they close.
 	Describe(context.Context, *DescribeRequestRequest) (*AskedCommand, error)
@@ -166,6 +215,15 @@ func (UnimplementedRequestServer) Deny(context.Context, *DenyRequestRequest) (*D
 }
 func (UnimplementedRequestServer) Withdraw(context.Context, *WithdrawRequestRequest) (*WithdrawRequestResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Withdraw not implemented")
+}
+func (UnimplementedRequestServer) Comment(context.Context, *CommentOnRequestRequest) (*CommentOnRequestResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Comment not implemented")
+}
+func (UnimplementedRequestServer) SetPolicy(context.Context, *SetRequestPolicyRequest) (*SetRequestPolicyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetPolicy not implemented")
+}
+func (UnimplementedRequestServer) Policy(context.Context, *RequestPolicyRequest) (*RequestPolicy, error) {
+	return nil, status.Error(codes.Unimplemented, "method Policy not implemented")
 }
 func (UnimplementedRequestServer) Describe(context.Context, *DescribeRequestRequest) (*AskedCommand, error) {
 	return nil, status.Error(codes.Unimplemented, "method Describe not implemented")
@@ -266,6 +324,60 @@ func _Request_Withdraw_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Request_Comment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CommentOnRequestRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RequestServer).Comment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Request_Comment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RequestServer).Comment(ctx, req.(*CommentOnRequestRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Request_SetPolicy_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetRequestPolicyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RequestServer).SetPolicy(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Request_SetPolicy_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RequestServer).SetPolicy(ctx, req.(*SetRequestPolicyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Request_Policy_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RequestPolicyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RequestServer).Policy(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Request_Policy_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RequestServer).Policy(ctx, req.(*RequestPolicyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Request_Describe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DescribeRequestRequest)
 	if err := dec(in); err != nil {
@@ -324,6 +436,18 @@ var Request_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Withdraw",
 			Handler:    _Request_Withdraw_Handler,
+		},
+		{
+			MethodName: "Comment",
+			Handler:    _Request_Comment_Handler,
+		},
+		{
+			MethodName: "SetPolicy",
+			Handler:    _Request_SetPolicy_Handler,
+		},
+		{
+			MethodName: "Policy",
+			Handler:    _Request_Policy_Handler,
 		},
 		{
 			MethodName: "Describe",

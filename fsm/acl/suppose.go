@@ -1,0 +1,18 @@
+package acl
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/fsm/policy"
+)
+
+// suppose reports whether an operation on a visible path is allowed because of Caller.Supposing.
+func (s *subject) suppose(o command.Operation, p path.Path, rights *policy.Rights) bool {
+	if s.supposing == nil {
+		return false
+	}
+	if o != command.View && !s.closure.May(command.Read, rights) {
+		s.supposing(p)
+	}
+	return true
+}

@@ -1,0 +1,111 @@
+package notify
+
+import (
+	"slices"
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// A person gets at most one mail of routine warnings a day. The first warning after a quiet day is sent
+// at once. Later ones join one message, which is due a day after the last.
+
+const (
+	// maxDigest is how many warnings a digest lists after its first. It only counts the others.
+	maxDigest = 100
+	// digestMargin closes a digest before it is due, because the leader may already be sending it.
+	digestMargin = 60 * calendar.Second
+
+	// The annotation with which a principal opts out.
+	tagDigest, digestOff = "digest", "off"
+)
+
+func (t Type) isRoutine() bool {
+	return t == AllocationLow || t == AllocationEnding || t == BudgetLow || t == JobsWaiting
+}
+
+// A Digest holds the warnings that joined a message after its own event.
+type Digest struct {
+	// opened is the log index at which the message was queued.
+	opened   uint64
+	warnings []warning
+	// Omitted counts those for which there was no room.
+	Omitted uint64
+}
+
+type warning struct {
+	event     Event
+	time      int64
+	aboutBorn uint64
+}
+
+func (d *Digest) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Uint(&d.opened, &d.Omitted), &d.warnings, maxDigest, func(w *warning, f kv.Fields) kv.Fields {
+		return w.event.fields(f).Int(&w.time).Uint(&w.aboutBorn)
+	})
+}
+
+var digestsByRecipient = kv.NewIndex(&Schema, messages, "notify/digest_by_recipient", func(m Message, add func(kv.Uint64Key)) {
+	if m.Digest.opened != 0 {
+		add(kv.Uint64Key(m.Recipient.Born))
+	}
+})
+
+// wantsDigest reports whether a principal has not opted out.
+func wantsDigest(r kv.Reader, p path.Path, now int64) bool {
+	return !slices.ContainsFunc(tree.Texts(r, p), func(text tree.Text) bool {
+		return text.Tag == tagDigest && text.Text == digestOff && text.InForce(now)
+	})
+}
+
+// addToDigest adds a routine warning to its recipient's next digest.
+func (d *Destination) addToDigest(tx *command.Tx, m Message) {
+	if !wantsDigest(tx, m.Recipient.Path, tx.Time) {
+		return
+	}
+	if digest, ok := d.openDigest(tx, m.Recipient); ok {
+		if len(digest.Digest.warnings) < maxDigest {
+			digest.Digest.warnings = append(slices.Clone(digest.Digest.warnings), warning{m.Event, m.Time, m.aboutBorn})
+		} else {
+			digest.Digest.Omitted++
+		}
+		messages.Put(tx.Tx, digest)
+		return
+	}
+	key := suppressionKey(tagDigest + " " + strconv.FormatUint(m.Recipient.Born, 10))
+	quiet, found := suppressions.Get(tx, kv.StringKey(key))
+	if found {
+		suppressionsByTime.Delete(tx.Tx, quiet)
+	}
+	due := max(tx.Time, quiet.until)
+	suppress(tx, suppression{key, due + calendar.Day})
+	m.Digest.opened = tx.Index
+	d.enqueueAt(tx, m, due)
+}
+
+// openDigest returns the recipient's last pending digest, unless the leader may have read it for sending.
+func (d *Destination) openDigest(tx *command.Tx, recipient tree.Ref) (Message, bool) {
+	before := position{queue: d.failedQueue()}
+	for m := range digestsByRecipient.Scan(tx, kv.Uint64Key(recipient.Born), before, true) {
+		unsent := m.Digest.opened == tx.Index || m.attempts == 0 && m.position.due > tx.Time+digestMargin
+		return m, m.position.queue == d.queue && unsent
+	}
+	return Message{}, false
+}
+
+// Parts returns a message for each event in this one. It returns none for a digest whose recipient has
+// opted out since it was queued.
+func (m *Message) Parts(v *command.Reading) []Message {
+	if m.Digest.opened != 0 && !wantsDigest(v, m.Recipient.Current(v), v.Time) {
+		return nil
+	}
+	parts := []Message{*m}
+	for _, w := range m.Digest.warnings {
+		parts = append(parts, Message{Event: w.event, Time: w.time, aboutBorn: w.aboutBorn, Recipient: m.Recipient})
+	}
+	return parts
+}

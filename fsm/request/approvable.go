@@ -1,0 +1,125 @@
+package request
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A new request is checked by running its command, so no command needs a check of its own. Anybody
+// can ask for anything, so the result must not reveal what the asker may not View or Read.
+
+// checkBudget leaves enough of a command's work to store the request.
+const checkBudget = budget.Command / 2
+
+// anyOperator stands for the most powerful approver. It has no node.
+var anyOperator = command.Caller{Principal: tree.Users + "/~operator", Operator: true}
+
+// checkApprovable refuses a request that nobody could approve now, and warns if it cannot tell.
+func (r *request) checkApprovable(tx *command.Tx) (warnings []string, refusal error) {
+	d, req, err := r.decode(tx.Commands)
+	if err != nil {
+		return nil, err
+	}
+	finished := tx.Within(checkBudget, func() {
+		if p := firstUncertain(tx, req); p != "" {
+			warnings = []string{"the request was not checked, because you cannot see whether " + string(p) + " exists"}
+			return
+		}
+		refusal = certainRefusal(tx, d, req)
+	})
+	if !finished {
+		return []string{"the request was not checked, because that is too much work"}, nil
+	}
+	return warnings, refusal
+}
+
+// firstUncertain returns a path in the command that the caller cannot see, but that may exist. A hidden
+// node and a missing one beside it get the same answer.
+func firstUncertain(tx *command.Tx, req proto.Message) path.Path {
+	sees := acl.MayOne(tx, &tx.Caller, tx.Time, command.View)
+	newProject, _ := req.(*pb.CreateProjectRequest)
+	searched := make(map[path.Path]bool)
+	for _, p := range namedPaths(tx, req) {
+		// Projects are hidden from all but their members, yet an applicant must learn that a name is taken.
+		if p == tx.Caller.Principal || sees(p) || string(p) == newProject.GetPath() {
+			continue
+		}
+		above := tree.Nearest(tx, p).Path
+		if !sees(above) {
+			return p
+		}
+		if searched[above] {
+			continue
+		}
+		searched[above] = true
+		for child := range tree.Children(tx, above, "") {
+			if !sees(child.Path) {
+				return p
+			}
+		}
+	}
+	return ""
+}
+
+// lasting are the kinds of refusals that waiting does not cure. Funds and quota can still arrive.
+var lasting = []fault.Kind{fault.Invalid, fault.NotFound, fault.Exists, fault.Conflict}
+
+// certainRefusal tries the command as if the asker could do everything with what it sees. It returns
+// the refusal if the asker may know it, and an operator would be refused too.
+func certainRefusal(tx *command.Tx, d *command.Definition, req proto.Message) error {
+	usedUnreadable := false
+	asker := tx.Caller
+	asker.Supposing = func(p path.Path) {
+		switch {
+		case p.Depth() <= 1, p == asker.Principal, tree.IsResource(p), tree.Roles.Covers(p): // they have no secrets
+		case ledger.Accounts.Covers(p) && !strings.HasPrefix(d.Name, "ledger."): // it only pays, or is paid
+		default:
+			usedUnreadable = true
+		}
+	}
+	refusal := refusalFor(tx, asker, d, req)
+	switch {
+	case refusal == nil || !slices.Contains(lasting, refusal.Kind):
+		return nil
+	case usedUnreadable && refusal.Kind != fault.Invalid && !isAboutMissingNode(tx, refusal, req):
+		return nil
+	}
+	if other := refusalFor(tx, anyOperator, d, req); other == nil || other.Kind != refusal.Kind {
+		return nil
+	}
+	return refusal
+}
+
+// refusalFor runs a command as a caller, undoes it, and returns its refusal or nil.
+func refusalFor(tx *command.Tx, caller command.Caller, d *command.Definition, req proto.Message) (refusal *fault.Fault) {
+	asker, entry := tx.Caller, *tx.Entry
+	tx.Caller = caller
+	dryRun(tx, func() {
+		answer, err := acl.Perform(tx, d, req)
+		if err == nil {
+			err = partialFailure(answer)
+		}
+		refusal, _ = errors.AsType[*fault.Fault](err)
+	})
+	tx.Caller, *tx.Entry = asker, entry
+	return refusal
+}
+
+// isAboutMissingNode reports whether a refusal only says that the tree lacks a path of the command.
+func isAboutMissingNode(tx *command.Tx, refusal *fault.Fault, req proto.Message) bool {
+	p := path.Path(refusal.Details["path"])
+	isFile := tree.Drives.Covers(p)
+	return refusal.Kind == fault.NotFound && !isFile && slices.Contains(namedPaths(tx, req), p) && tree.Find(tx, p) == nil
+}

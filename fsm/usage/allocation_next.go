@@ -1,0 +1,125 @@
+package usage
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// This file grants a project's first allocation, and the one that follows another.
+
+// RenewAllocation grants the next allocation after one.
+var RenewAllocation = command.Since(4, command.Audited(command.Define(&Commands, "allocation.renew", mayRenew, grantNext), noteRenew))
+
+// grantFirst grants the allocation that comes with a new project.
+func grantFirst(tx *command.Tx, req *pb.CreateProjectRequest) error {
+	asked := req.Allocation
+	if asked == nil {
+		return nil
+	}
+	if asked.Project != "" && asked.Project != req.Path {
+		return fault.Invalid.New("the first allocation of %s names the project %s: leave that empty", req.Path, fault.Quote(asked.Project))
+	}
+	first := proto.CloneOf(asked)
+	first.Project = req.Path
+	_, err := performGrant(tx, first)
+	return err
+}
+
+// performGrant runs Allocation.Grant, with its rule and its audit text, as a part of another command.
+func performGrant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {
+	needs, err := mayGrant(tx, req)
+	if err != nil {
+		return nil, err
+	}
+	if err := acl.Allow(tx, &tx.Caller, tx.Time, needs); err != nil {
+		return nil, err
+	}
+	tx.Note(noteGrant(req))
+	return grant(tx, req)
+}
+
+// mayRenew leaves the permissions to the body, because they depend on the allocation.
+func mayRenew(_ kv.Reader, req *pb.RenewAllocationRequest) ([]command.Need, error) {
+	_, err := parseAllocationID(req.Allocation)
+	if err == nil && req.Amount != "" {
+		err = money.Check(req.Amount)
+	}
+	if err := cmp.Or(err, checkAllocationTerms(req.StartUnixNanos, req.EndUnixNanos, "")); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+func noteRenew(req *pb.RenewAllocationRequest) *command.Note {
+	return &command.Note{What: "renew allocation " + req.Allocation}
+}
+
+func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationResponse, error) {
+	a, err := findToChange(tx, req.Allocation, req.Project)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.checkRenewable(tx); err != nil {
+		return nil, err
+	}
+	shown := a.describe(tx, acl.NamesFor(tx, &command.Caller{Operator: true}, tx.Time), tx.Time)
+	next := Renewal(shown, req, tx.Time)
+	if next.EndUnixNanos <= a.end {
+		return nil, fault.Invalid.New("a renewal must last longer than allocation %s, whose last day is %s: to get more for the same period, increase it",
+			a.name(), dayName(a.end-1)).With("field", "end")
+	}
+	return performGrant(tx, next)
+}
+
+// checkRenewable refuses a second renewal, such as when a manager and a deputy have both asked.
+func (a *allocation) checkRenewable(tx *command.Tx) error {
+	switch {
+	case a.renews():
+		return fault.Conflict.New("allocation %s renews by itself", a.name())
+	case !isOpen(tx, a.source):
+		return fault.Conflict.New("the source of allocation %s is closed: grant a new one from another account", a.name())
+	}
+	for _, resource := range a.resources {
+		if resource.Find(tx) == nil {
+			return fault.Conflict.New("allocation %s pays for %s, which was removed: grant a new one", a.name(), resource.Path)
+		}
+	}
+	for other := range allocationsByProject.Scan(tx, number(a.project.Born), nil, true) {
+		follows := other.id > a.id && other.end > a.end && !other.cancelled
+		if follows && other.source == a.source && slices.Equal(other.resources, a.resources) {
+			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.name(), other.name())
+		}
+	}
+	return nil
+}
+
+// Renewal returns the grant that renews an allocation at a time, with the defaults filled in.
+func Renewal(a *pb.ProjectAllocation, req *pb.RenewAllocationRequest, now int64) *pb.GrantAllocationRequest {
+	start := a.EndUnixNanos
+	usedUp := strings.Trim(a.Left, "0.") == ""
+	if usedUp && a.StartUnixNanos <= now && now < a.EndUnixNanos {
+		start = now - now%calendar.Day
+	}
+	start = cmp.Or(req.StartUnixNanos, start)
+	return &pb.GrantAllocationRequest{
+		Project: a.Project, Source: a.Source, Resources: a.Resources, AtEnd: a.AtEnd, Description: a.Description,
+		Amount: cmp.Or(req.Amount, a.Granted), StartUnixNanos: start,
+		EndUnixNanos: cmp.Or(req.EndUnixNanos, yearAfter(max(start, a.EndUnixNanos))),
+	}
+}
+
+func yearAfter(nanos int64) int64 {
+	year := renewal{first: nanos, elapsed: 12, until: latestEnd}
+	return year.periodEnd()
+}
