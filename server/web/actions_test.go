@@ -21,11 +21,11 @@ func TestActionsMatchTheAPI(t *testing.T) {
 			}
 			given.Set(in.name(), text)
 		}
-		f, err := newForm(name, given)
+		f, err := newForm(name, a, given)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if texts := f.Title + f.Warning + f.values.fill(f.done); strings.Contains(texts, "{") {
+		if texts := f.values.fill(f.title + f.warning + f.done); strings.Contains(texts, "{") {
 			t.Errorf("%s has an unknown placeholder: %s", name, texts)
 		}
 	}

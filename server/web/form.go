@@ -7,9 +7,12 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +34,12 @@ type action struct {
 	// call is the full name of the gRPC method.
 	call   string
 	inputs []input
+	// moreInputs returns inputs that depend on the site, to follow the others.
+	moreInputs func(*visit) ([]input, error)
+	// current returns the stored values that the form edits. Only those that the user changes are sent.
+	current func(*visit, values) (values, error)
+	// initial returns defaults for empty inputs, which are sent like typed values.
+	initial func(*visit, values) (values, error)
 	// button replaces "Save".
 	button string
 	// warning makes the action destructive, and says what it affects.
@@ -42,6 +51,10 @@ type action struct {
 	allowed func(*visit, values) (bool, error)
 	// prepare completes the request.
 	prepare func(*visit, proto.Message) error
+	// complete is prepare with the values of the inputs.
+	complete func(*visit, values, proto.Message) error
+	// answer words the response. An empty done keeps the action's.
+	answer func(v *visit, vs values, res proto.Message) (done string, warnings []string)
 	// done confirms the action, on the page whose address next returns.
 	done string
 	next func(values) string
@@ -64,7 +77,8 @@ func (vs values) fill(text string) string {
 // form is an action as one user has filled it in.
 type form struct {
 	action
-	values values
+	// values have the API's texts once the form is read, and typed keeps the user's.
+	values, typed values
 
 	Title, Address, Button, Warning, Back string
 	Facts                                 []field
@@ -73,27 +87,56 @@ type form struct {
 	Once string
 	// Request reports that submitting asks for approval.
 	Request bool
-	Reason  string
+	Reason  control
+	// User is who filled in the form. Only that user gets it back after a new login.
+	User string
 	// Unseen are the paths that the user cannot see, and has been warned about.
 	Unseen string
 	// Refusal is an error that belongs to no control.
 	Refusal string
 }
 
-// newForm fills in an action from a query or a submitted form.
-func newForm(name string, given url.Values) (*form, error) {
+// wasPrefix starts the names of the hidden inputs that hold control.Was.
+const wasPrefix = "was."
+
+// findAction returns the action of a /do/ page, with all its inputs.
+func (v *visit) findAction() (action, error) {
+	name := v.PathValue("action")
 	a, ok := actions[name]
 	if !ok {
-		return nil, fault.NotFound.New("the form %.60q does not exist", name)
+		return a, fault.NotFound.New("the form %.60q does not exist", name)
 	}
-	f := &form{action: a, values: values{}, Address: "/do/" + name, Once: cmp.Or(given.Get("once"), rand.Text()), Reason: given.Get("why"), Unseen: given.Get("unseen")}
+	if a.moreInputs == nil {
+		return a, nil
+	}
+	more, err := a.moreInputs(v)
+	a.inputs = slices.Concat(a.inputs, more)
+	return a, err
+}
+
+// openForm fills in the action of a /do/ page.
+func (v *visit) openForm(given url.Values) (*form, error) {
+	a, err := v.findAction()
+	if err != nil {
+		return nil, err
+	}
+	return newForm(v.PathValue("action"), a, given)
+}
+
+// newForm fills in an action from a query or a submitted form.
+func newForm(name string, a action, given url.Values) (*form, error) {
+	f := &form{
+		action: a, values: values{}, typed: values{}, Address: "/do/" + name, Once: cmp.Or(given.Get("once"), rand.Text()), Unseen: given.Get("unseen"),
+		Reason: control{Name: "why", Label: "Justification", Type: "textarea", Value: plainText(given.Get("why"))},
+	}
 	fixed := values{}
 	for _, in := range a.inputs {
 		c := in.control(f.newRequest(), given.Get(in.name()))
 		if in.fixed && c.Value == "" && !in.optional {
 			return nil, fault.Invalid.New("the address lacks the parameter %q", c.Name)
 		}
-		f.Controls, f.values[c.Name] = append(f.Controls, c), c.Value
+		c.Was, c.Edits = given.Get(wasPrefix+c.Name), given.Has(wasPrefix+c.Name)
+		f.Controls, f.values[c.Name], f.typed[c.Name] = append(f.Controls, c), c.Value, c.Value
 		if in.under != "" {
 			f.values[c.Name] = strings.Join(in.paths(f.newRequest(), c.Value), ", ")
 		}
@@ -101,8 +144,20 @@ func newForm(name string, given url.Values) (*form, error) {
 			fixed[c.Name] = c.Value
 		}
 	}
-	f.Title, f.Warning, f.Back = f.values.fill(a.title), f.values.fill(a.warning), a.next(fixed)
+	f.Back = a.next(fixed)
 	return f, nil
+}
+
+// say fills in a text of the action, with values as people read them.
+func (f *form) say(v *visit, text string) string {
+	said := maps.Clone(f.values)
+	for _, in := range f.inputs {
+		name := in.name()
+		if in.kind != nil && in.kind.say != nil && said[name] != "" && strings.Contains(text, "{"+name+"}") {
+			said[name] = in.kind.say(v, f.values, said[name])
+		}
+	}
+	return said.fill(text)
 }
 
 func (a *action) newRequest() protoreflect.Message {
@@ -117,11 +172,20 @@ func (a *action) requestable() bool {
 }
 
 func showForm(v *visit) error {
-	f, err := newForm(v.PathValue("action"), v.URL.Query())
+	if draft := v.takeDraft(); draft != nil {
+		return resumeForm(v, draft)
+	}
+	if v.URL.Query().Has(resumeInput) { // the draft has expired, or is somebody else's
+		return v.goTo("/")
+	}
+	f, err := v.openForm(v.URL.Query())
 	if err != nil {
 		return err
 	}
 	f.Once = rand.Text() // never from a link
+	if err := f.prefill(v); err != nil {
+		return err
+	}
 	if f.allowed != nil && f.requestable() {
 		allowed, err := f.allowed(v, f.values)
 		if err != nil && !isInvalid(err) && !isHidden(err) {
@@ -132,9 +196,48 @@ func showForm(v *visit) error {
 	return f.show(v, http.StatusOK)
 }
 
+// resumeForm shows a form as it was when its user's login ended. It never submits it.
+func resumeForm(v *visit, draft url.Values) error {
+	f, err := v.openForm(draft)
+	if err != nil {
+		return err
+	}
+	f.Request, f.Refusal = draft.Get("mode") == "request", draftNotice
+	return f.show(v, http.StatusOK)
+}
+
+// prefill puts the stored values and the defaults into a new form. What the user may not read stays empty.
+func (f *form) prefill(v *visit) error {
+	var stored, defaults values
+	var err error
+	if f.current != nil {
+		if stored, err = f.current(v, f.values); err != nil && !isHidden(err) {
+			return err
+		}
+	}
+	if f.initial != nil {
+		if defaults, err = f.initial(v, f.values); err != nil && !isHidden(err) {
+			return err
+		}
+	}
+	for i := range f.Controls {
+		c := &f.Controls[i]
+		if c.Was, c.Edits = stored[c.Name]; c.Edits {
+			c.Value = c.Was
+		} else {
+			c.Value = cmp.Or(c.Value, defaults[c.Name])
+		}
+	}
+	return nil
+}
+
 func (f *form) show(v *visit, status int) (err error) {
+	f.Title, f.Warning, f.User = f.say(v, f.title), f.say(v, f.warning), v.Me.Principal
 	if f.Button = cmp.Or(f.button, "Save"); f.Request {
 		f.Button = "Request"
+		if err := f.describeReason(v); err != nil {
+			return err
+		}
 	}
 	if f.facts != nil {
 		if f.Facts, err = f.facts(v, f.values); err != nil && !isHidden(err) {
@@ -142,18 +245,44 @@ func (f *form) show(v *visit, status int) (err error) {
 		}
 	}
 	for i, in := range f.inputs {
-		if in.suggest == nil {
-			continue
-		}
-		if f.Controls[i].Suggestions, err = in.suggest(v); err != nil && !isHidden(err) {
+		if err := in.complete(v, f.values, &f.Controls[i]); err != nil && !isHidden(err) && !isInvalid(err) {
 			return err
 		}
 	}
 	return v.showWithStatus(status, "form", f.Title, "", f)
 }
 
+// complete adds to a control what must be looked up.
+func (in input) complete(v *visit, vs values, c *control) (err error) {
+	if in.suggest != nil {
+		c.Suggestions, err = in.suggest(v)
+	}
+	if err == nil && in.options != nil {
+		c.Options, err = in.options(v, vs)
+	}
+	if err == nil && in.kind != nil && in.kind.adjust != nil && !in.fixed {
+		err = in.kind.adjust(v, vs, c)
+	}
+	return err
+}
+
+// describeReason applies the site's policy to the control for the reason.
+func (f *form) describeReason(v *visit) error {
+	policy, err := v.requestPolicy()
+	call, _ := api.Find(f.call)
+	forAllocation := slices.Contains(policy.GetAllocationCommands(), call.Command)
+	f.Reason.Required = policy.GetRequireReason() == "always" || policy.GetRequireReason() == "allocations" && forAllocation
+	if forAllocation || f.Reason.Required {
+		f.Reason.Help = policy.GetReasonHelp()
+	}
+	return err
+}
+
 func submitForm(v *visit) error {
-	f, err := newForm(v.PathValue("action"), v.PostForm)
+	if v.PostFormValue(resumeInput) != "" {
+		return resumeForm(v, v.PostForm)
+	}
+	f, err := v.openForm(v.PostForm)
 	if err != nil {
 		return err
 	}
@@ -171,18 +300,64 @@ func submitForm(v *visit) error {
 	return f.show(v, rest.Status(refusal))
 }
 
-func (f *form) submit(v *visit) error {
+// read returns the request that the inputs make.
+func (f *form) read(v *visit) (proto.Message, error) {
 	m := f.newRequest()
-	for _, in := range f.inputs {
-		if err := in.set(m, f.values[in.name()]); err != nil {
-			return fault.Invalid.New("%v", err).With("field", in.name())
+	for i, in := range f.inputs {
+		c := &f.Controls[i]
+		if c.unchanged() {
+			continue
+		}
+		var err error
+		if in.kind != nil && in.kind.read != nil && c.Value != "" && !in.fixed {
+			f.values[c.Name], err = in.kind.read(v, f.values, c.Value)
+		}
+		if err == nil {
+			err = in.set(m, f.values[c.Name])
+		}
+		if err != nil {
+			return nil, aboutInput(err, c.Name)
+		}
+		if c.Edits && c.Value == "" {
+			in.erase(m)
 		}
 	}
 	req := m.Interface()
 	if f.prepare != nil {
 		if err := f.prepare(v, req); err != nil {
-			return err
+			return nil, err
 		}
+	}
+	if f.complete != nil {
+		return req, f.complete(v, f.values, req)
+	}
+	return req, nil
+}
+
+// aboutInput returns an error as a refusal that belongs to an input.
+func aboutInput(err error, name string) error {
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		refusal = fault.Invalid.New("%v", err)
+	}
+	return refusal.With("field", name)
+}
+
+// untouched reports whether this is an edit form in which nothing was edited.
+func (f *form) untouched() bool {
+	edits := slices.ContainsFunc(f.Controls, func(c control) bool { return c.Edits })
+	return edits && !slices.ContainsFunc(f.Controls, func(c control) bool {
+		return c.Type != "hidden" && !c.unchanged() && (c.Edits || c.Value != "")
+	})
+}
+
+func (f *form) submit(v *visit) error {
+	if f.untouched() {
+		return v.confirm("Nothing was changed.", f.next(f.values))
+	}
+	req, err := f.read(v)
+	if err != nil {
+		return err
 	}
 	if f.Request {
 		return f.ask(v, req)
@@ -192,14 +367,60 @@ func (f *form) submit(v *visit) error {
 	if err := v.Invoke(v.once(), f.call, req, res); err != nil {
 		return err
 	}
+	var done string
+	var warnings []string
+	if f.answer != nil {
+		done, warnings = f.answer(v, f.values, res)
+	}
+	if done == "" {
+		done = f.say(v, f.done)
+	}
 	if f.secrets == nil {
-		return v.confirm(f.values.fill(f.done), f.next(f.values))
+		return v.confirmWith(done, append(warnings, warningsIn(res)...), f.next(f.values))
 	}
 	secrets, err := f.secrets(v, res)
 	if err != nil {
 		return err
 	}
-	return v.show("secrets", f.Title, "", secretsPage{f.values.fill(f.done), secrets, f.Back})
+	return v.show("secrets", f.say(v, f.title), "", secretsPage{done, secrets, f.Back})
+}
+
+// warningsIn returns the warnings of a response that has such a field.
+func warningsIn(res proto.Message) []string {
+	if warned, ok := res.(interface{ GetWarnings() []string }); ok {
+		return warned.GetWarnings()
+	}
+	return nil
+}
+
+// warningCookie carries warnings to the next page, as noticeCookie does a confirmation.
+const warningCookie, maxWarningBytes = "acquired-warning", 1200
+
+// confirmWith is confirm with warnings.
+func (v *visit) confirmWith(notice string, warnings []string, address string) error {
+	var shown []string
+	size := 0
+	for i, warning := range warnings {
+		if size += len(warning); size > maxWarningBytes {
+			shown = append(shown, fmt.Sprintf("Warnings that do not fit here: %d. The command line shows all.", len(warnings)-i))
+			break
+		}
+		shown = append(shown, sentence(strings.TrimSuffix(warning, ".")))
+	}
+	if len(shown) > 0 {
+		v.site.setCookie(v.w, warningCookie, url.QueryEscape(strings.Join(shown, "\n")), 60)
+	}
+	return v.confirm(notice, address)
+}
+
+// takeWarnings returns the warnings for this page, once.
+func (v *visit) takeWarnings() []string {
+	text, _ := url.QueryUnescape(v.site.cookie(v.Request, warningCookie))
+	if text == "" {
+		return nil
+	}
+	v.site.setCookie(v.w, warningCookie, "", -1)
+	return strings.Split(text, "\n")
 }
 
 // secretsPage shows the credentials that an action created.
@@ -209,7 +430,7 @@ type secretsPage struct {
 	Back   string
 }
 
-// checkRequest catches likely mistakes, which the API would report only to the approver. The asker
+// checkRequest catches likely mistakes that the API cannot report without revealing names. The asker
 // may know of a path that is hidden from them, so submitting the same paths again is accepted.
 func (f *form) checkRequest(v *visit) error {
 	var unseen []string
@@ -246,11 +467,11 @@ func (f *form) ask(v *visit, req proto.Message) error {
 	if err != nil {
 		return fault.Invalid.New("%v", err)
 	}
-	made, err := v.request.Make(v.once(), &pb.MakeRequestRequest{Command: command, Reason: f.Reason})
+	made, err := v.request.Make(v.once(), &pb.MakeRequestRequest{Command: command, Reason: f.Reason.Value})
 	if err != nil {
 		return err
 	}
-	return v.confirm("Your request is waiting for approval.", "/requests/"+made.Id)
+	return v.confirmWith("Your request is waiting for approval.", made.Warnings, "/requests/"+made.Id)
 }
 
 // once returns a context whose request id is the same whenever this copy of a form is submitted with
@@ -271,6 +492,10 @@ func (v *visit) once() context.Context {
 
 // blame puts a refusal beside the control that it most likely is about, or else above the form.
 func (f *form) blame(refusal *fault.Fault) {
+	if f.Request && refusal.Details["field"] == "reason" {
+		f.Reason.Refusal = refusal.Message
+		return
+	}
 	var best *control
 	most := 0
 	for i := range f.Controls {

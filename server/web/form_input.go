@@ -10,11 +10,12 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
 // An input is a field of an action's request. The field's descriptor decides how it is shown and parsed.
 type input struct {
-	// field is the path to it, such as "plan.metrics.0.name".
+	// field is the path to it, such as "plan.metrics.0.name". An input without one is for action.complete.
 	field string
 	// as replaces the last name in field as the name of the input.
 	as          string
@@ -31,15 +32,48 @@ type input struct {
 	suggest func(*visit) ([]string, error)
 	// inclusive makes a date stand for the end of its day.
 	inclusive bool
+	multiline bool
+	// options returns all valid values with their labels. Without any, the value is typed.
+	options func(*visit, values) ([]option, error)
+	kind    *kind
 }
+
+// A kind is a type of value that people write differently from the API, such as an amount or a person.
+// Each function may be nil.
+type kind struct {
+	// read turns typed text, which is not empty, into the API's. The values of earlier inputs have been read.
+	read func(v *visit, vs values, typed string) (string, error)
+	// adjust changes the control before it is shown.
+	adjust func(v *visit, vs values, c *control) error
+	// say returns how the API's text reads in titles, warnings and confirmations.
+	say func(v *visit, vs values, text string) string
+}
+
+// option is an entry of a select element.
+type option struct{ Value, Label string }
 
 // control is an input on a page.
 type control struct {
 	Name, Label, Help, Value, Refusal string
-	// Type is that of the HTML input element.
-	Type                 string
-	Required             bool
-	Choices, Suggestions []string
+	// Type is that of the HTML input element, or "textarea".
+	Type     string
+	Required bool
+	// Unit is shown after the label.
+	Unit        string
+	Options     []option
+	Suggestions []string
+	// Was is the stored value when the form was opened, if Edits is set.
+	Was   string
+	Edits bool
+}
+
+// unchanged reports whether the control still has the stored value. Browsers rewrite line breaks.
+func (c *control) unchanged() bool {
+	normal := strings.NewReplacer("\r", "", "\n", "")
+	if c.Type == "textarea" {
+		normal = strings.NewReplacer("\r", "")
+	}
+	return c.Edits && strings.TrimSpace(normal.Replace(c.Value)) == strings.TrimSpace(normal.Replace(c.Was))
 }
 
 const timeSuffix = "_unix_nanos"
@@ -70,23 +104,50 @@ func (in input) locate(m protoreflect.Message) (protoreflect.Message, protorefle
 }
 
 func (in input) control(request protoreflect.Message, text string) control {
-	_, f := in.locate(request)
-	c := control{Name: in.name(), Label: in.label, Help: in.help, Value: text, Type: "text", Required: !in.optional, Choices: in.choices}
+	c := control{Name: in.name(), Label: in.label, Help: in.help, Value: text, Type: "text", Required: !in.optional}
+	for _, choice := range in.choices {
+		c.Options = append(c.Options, option{choice, choice})
+	}
+	f := in.descriptor(request)
 	switch options, _ := f.Options().(*descriptorpb.FieldOptions); {
 	case in.fixed:
 		c.Type = "hidden"
+	case in.multiline:
+		c.Type, c.Value = "textarea", plainText(text)
 	case options.GetDebugRedact():
 		c.Type = "password"
 	case f.Kind() == protoreflect.BoolKind:
 		c.Type, c.Required = "checkbox", false
 	case strings.HasSuffix(in.field, timeSuffix):
 		c.Type = "date"
-	case f.Kind() != protoreflect.StringKind:
+	case f.Kind() != protoreflect.StringKind && in.kind == nil:
 		c.Type = "number"
 	default:
 		c.Value = strings.TrimSpace(text)
 	}
 	return c
+}
+
+// plainText undoes what browsers add to the text of a textarea.
+func plainText(text string) string { return strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n")) }
+
+// descriptor returns the input's field in a kind of request. An input without a field is a string.
+func (in input) descriptor(request protoreflect.Message) protoreflect.FieldDescriptor {
+	if in.field == "" {
+		return new(wrapperspb.StringValue).ProtoReflect().Descriptor().Fields().Get(0)
+	}
+	_, f := in.locate(request.New())
+	return f
+}
+
+// erase asks for the stored value to be removed, which an optional field does by being set and empty.
+func (in input) erase(request protoreflect.Message) {
+	if in.field == "" {
+		return
+	}
+	if m, f := in.locate(request); f.HasOptionalKeyword() {
+		m.Set(f, f.Default())
+	}
 }
 
 // qualify turns a name into a path below a directory, unless it is a path already.
@@ -100,7 +161,7 @@ func qualify(under, name string) string {
 // paths returns the paths that text stands for, in an input with a directory.
 func (in input) paths(request protoreflect.Message, text string) (paths []string) {
 	names := []string{text}
-	if _, f := in.locate(request); f.IsList() {
+	if in.descriptor(request).IsList() {
 		names = strings.Split(text, ",")
 	}
 	for _, name := range names {
@@ -114,9 +175,12 @@ func (in input) paths(request protoreflect.Message, text string) (paths []string
 // set parses text into the input's field of request.
 func (in input) set(request protoreflect.Message, text string) error {
 	if text == "" {
-		if _, f := in.locate(request.New()); !in.optional && f.Kind() != protoreflect.BoolKind {
+		if !in.optional && in.descriptor(request).Kind() != protoreflect.BoolKind {
 			return errors.New("this field is required")
 		}
+		return nil
+	}
+	if in.field == "" {
 		return nil
 	}
 	m, f := in.locate(request)

@@ -34,3 +34,7 @@ func (v *visit) openRequests(own bool) fetchFunc[*pb.AskedCommand] {
 		}), res.GetCursor(), err
 	}
 }
+
+func (v *visit) requestPolicy() (*pb.RequestPolicy, error) {
+	return v.request.Policy(v.Context(), &pb.RequestPolicyRequest{})
+}

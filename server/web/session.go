@@ -66,6 +66,8 @@ type loginForm struct {
 	Remember                 bool
 	// Again: the person is logged in, and has to prove that it is still there.
 	Again bool
+	// Expired is "kept" or "lost" if a form was submitted after the login had ended.
+	Expired string
 	// Sources are the identity providers to offer.
 	Sources []sourceapi.Link
 }
@@ -80,6 +82,7 @@ func (s *site) writeLogin(w http.ResponseWriter, status int, form loginForm) {
 func (s *site) showLogin(w http.ResponseWriter, r *http.Request) {
 	s.writeLogin(w, http.StatusOK, loginForm{
 		Next: ours(r.URL.Query().Get("next")), Principal: r.URL.Query().Get("again"), Again: r.URL.Query().Has("again"),
+		Expired: r.URL.Query().Get("expired"),
 	})
 }
 
@@ -169,6 +172,9 @@ func (s *site) logout(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.setCookie(w, sessionCookie, "", -1)
+	if s.cookie(r, draftCookie) != "" {
+		s.setCookie(w, draftCookie, "", -1)
+	}
 	http.Redirect(w, r, s.afterLogout(r), http.StatusSeeOther)
 }
 

@@ -247,11 +247,7 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 			err = show(v)
 		}
 		if errors.Is(err, fault.Unauthenticated) {
-			next := "/"
-			if r.Method == http.MethodGet {
-				next = r.URL.RequestURI()
-			}
-			http.Redirect(w, r, "/login?"+url.Values{"next": {next}}.Encode(), http.StatusSeeOther)
+			s.askForLogin(w, r)
 			return
 		}
 		if err != nil {
@@ -271,6 +267,8 @@ type content struct {
 	Command string
 	// Notice confirms the action that led here.
 	Notice string
+	// Warnings came with that action.
+	Warnings []string
 	// Sample is Config.Sample.
 	Sample bool
 	Data   any
@@ -287,7 +285,7 @@ func (v *visit) showWithStatus(status int, name, title, command string, data any
 	if notice != "" {
 		v.site.setCookie(v.w, noticeCookie, "", -1)
 	}
-	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Notice: notice, Data: data})
+	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Notice: notice, Warnings: v.takeWarnings(), Data: data})
 	return nil
 }
 
