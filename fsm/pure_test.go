@@ -163,7 +163,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/notify", base + "fsm/tree fsm/identity fsm/acl", "other domains emit events, and it knows none of them"},
 	{"fsm/notify/notifytest", "proto/... fsm/...", "it records events in tests"},
 	{"fsm/ledger", base + "fsm/tree fsm/identity fsm/acl fsm/audit", "what a step of an op needs depends on what the steps before it made: the ledger asks acl, and knows of nobody else"},
-	{"fsm/project", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
+	{"fsm/project", base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
 	{"fsm/claim", base + "fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/usage", domainRule},
 	{"fsm/usage", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project", domainRule},
 	{"fsm/bucket", base + "fsm/tree fsm/identity fsm/acl", domainRule},
@@ -172,10 +172,11 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/source", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/audit fsm/project", domainRule},
 	{"fsm/request", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/internal/explain", "it runs any command, and leaves their meaning to fsm/internal/explain"},
 	{"fsm/internal/explain", base + "fsm/unit fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", "it words commands with the queries of their domains"},
+	{"fsm/internal/people", base + "fsm/tree fsm/identity fsm/acl fsm/notify fsm/source", domainRule},
 	{"fsm/fsmtest", "proto/... fsm/...", "it tests the machine without a server"},
 	{"fsm/internal/paying", "", "it has only tests"},
 	{"fsm/visittest", "proto/... fsm/...", "it is a domain for tests"},
-	{"fsm", base + "fsm/internal/userlimit/manage fsm/system fsm/source fsm/tree fsm/identity fsm/acl fsm/notify fsm/audit fsm/ledger fsm/project fsm/claim fsm/usage fsm/bucket fsm/job fsm/drive fsm/request", "the server imports fsm, not the other way"},
+	{"fsm", base + "fsm/internal/people fsm/internal/userlimit/manage fsm/system fsm/source fsm/tree fsm/identity fsm/acl fsm/notify fsm/audit fsm/ledger fsm/project fsm/claim fsm/usage fsm/bucket fsm/job fsm/drive fsm/request", "the server imports fsm, not the other way"},
 	{"server/internal/limit", "", "it only counts"},
 	{"server/internal/proxy", "server/internal/limit", "it knows connections, and no calls"},
 	{"server/internal/call", "proto/... fsm/command", "every part of a node imports it"},
@@ -190,8 +191,8 @@ var layers = []struct{ of, may, instead string }{
 	{"server/internal/compat", "proto/... fsm/path fsm/system fsm/tree", "it translates messages, and reads no state"},
 	{"server/internal/rpc", nodeBase + "server/rest server/wire server/internal/compat server/internal/limit server/internal/mux server/internal/store server/internal/authn", "rpc knows no domain: add a field to rpc.Service"},
 	{"server/internal/...", nodeBase + "fsm/... client server/password server/pki server/signature server/sshlogin server/textfile server/token " +
-		"server/rest server/internal/dav server/internal/formfile server/internal/blob server/internal/filestore server/internal/upkeep server/internal/idp server/internal/limit server/internal/secrets server/internal/authn server/internal/rpc", "a service uses rpc.Backend, not the store or another service"},
-	{"server/...", "proto/... fsm/... client server/...", "what the command line and the server share goes into the server"},
+		"server/rest server/internal/invitation server/internal/dav server/internal/formfile server/internal/blob server/internal/filestore server/internal/upkeep server/internal/idp server/internal/limit server/internal/secrets server/internal/authn server/internal/rpc", "a service uses rpc.Backend, not the store or another service"},
+	{"server/...", "proto/... fsm/... client client/person server/...", "what the command line and the server share goes into the server"},
 }
 
 const domainRule = "domains import one way: tree, identity, acl, ledger, project, claim, usage, and then job or drive; " +

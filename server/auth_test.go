@@ -77,6 +77,7 @@ type access struct {
 // accessOf has an entry for every method of the API.
 func accessOf() map[string]access {
 	all := notifyAccess()
+	maps.Copy(all, peopleAccess())
 	maps.Copy(all, oauthAccess())
 	maps.Copy(all, sourceAccess())
 	maps.Copy(all, userLimitAccess())
@@ -198,22 +199,27 @@ func projectAccess() map[string]access {
 			},
 			operation: "Write", path: "/project",
 		},
-		pb.Project_AddMember_FullMethodName:    ofNone(&pb.AddMemberRequest{Project: none, Principal: someone}),
-		pb.Project_RemoveMember_FullMethodName: ofNone(&pb.RemoveMemberRequest{Project: none, Principal: someone}),
-		pb.Project_Describe_FullMethodName:     ofNone(&pb.DescribeProjectRequest{Path: none}),
-		pb.Project_Members_FullMethodName:      ofNone(&pb.ProjectMembersRequest{Project: none}),
-		pb.Project_Projects_FullMethodName:     {request: fixed(&pb.ProjectsRequest{})},
-		pb.Project_Change_FullMethodName:       ofNone(&pb.ChangeProjectRequest{Path: none, Title: new("x")}),
-		pb.Project_Remove_FullMethodName:       ofNone(&pb.RemoveProjectRequest{Path: none}),
-		pb.Project_GiveRole_FullMethodName:     ofNone(&pb.GiveRoleRequest{Project: none, Principal: someone, Role: "sysadmin"}),
-		pb.Project_TakeRole_FullMethodName:     ofNone(&pb.TakeRoleRequest{Project: none, Principal: someone, Role: "sysadmin"}),
-		pb.Project_RolesOf_FullMethodName:      ofNone(&pb.RolesOfRequest{Project: none}),
-		pb.Project_SetPayer_FullMethodName:     ofNone(&pb.SetPayerRequest{Project: none}),
-		pb.Project_Payers_FullMethodName:       ofNone(&pb.PayersRequest{Project: none}),
-		pb.Project_May_FullMethodName:          ofNone(&pb.MayRequest{Project: none}),
-		pb.Project_Actions_FullMethodName:      {request: fixed(&pb.ActionsRequest{})},
-		pb.Project_Fields_FullMethodName:       {request: fixed(&pb.FieldsRequest{})},
-		pb.Usage_ByDepartment_FullMethodName:   {request: fixed(&pb.UsageByDepartmentRequest{})},
+		pb.Project_AddMember_FullMethodName:        ofNone(&pb.AddMemberRequest{Project: none, Principal: someone}),
+		pb.Project_RemoveMember_FullMethodName:     ofNone(&pb.RemoveMemberRequest{Project: none, Principal: someone}),
+		pb.Project_AddMembers_FullMethodName:       ofNone(&pb.AddMembersRequest{Project: none, Members: []*pb.NewMember{{Principal: someone}}}),
+		pb.Project_ChangeMember_FullMethodName:     ofNone(&pb.ChangeMemberRequest{Project: none, Principal: someone, Deputy: new(true)}),
+		pb.Project_Invitations_FullMethodName:      ofNone(&pb.InvitationsRequest{Project: none}),
+		pb.Project_RevokeInvitation_FullMethodName: ofNone(&pb.RevokeInvitationRequest{Project: none, Address: "a@example.org"}),
+		pb.Project_InvitationLink_FullMethodName:   ofNone(&pb.InvitationLinkRequest{Project: none, Address: "a@example.org"}),
+		pb.Project_Describe_FullMethodName:         ofNone(&pb.DescribeProjectRequest{Path: none}),
+		pb.Project_Members_FullMethodName:          ofNone(&pb.ProjectMembersRequest{Project: none}),
+		pb.Project_Projects_FullMethodName:         {request: fixed(&pb.ProjectsRequest{})},
+		pb.Project_Change_FullMethodName:           ofNone(&pb.ChangeProjectRequest{Path: none, Title: new("x")}),
+		pb.Project_Remove_FullMethodName:           ofNone(&pb.RemoveProjectRequest{Path: none}),
+		pb.Project_GiveRole_FullMethodName:         ofNone(&pb.GiveRoleRequest{Project: none, Principal: someone, Role: "sysadmin"}),
+		pb.Project_TakeRole_FullMethodName:         ofNone(&pb.TakeRoleRequest{Project: none, Principal: someone, Role: "sysadmin"}),
+		pb.Project_RolesOf_FullMethodName:          ofNone(&pb.RolesOfRequest{Project: none}),
+		pb.Project_SetPayer_FullMethodName:         ofNone(&pb.SetPayerRequest{Project: none}),
+		pb.Project_Payers_FullMethodName:           ofNone(&pb.PayersRequest{Project: none}),
+		pb.Project_May_FullMethodName:              ofNone(&pb.MayRequest{Project: none}),
+		pb.Project_Actions_FullMethodName:          {request: fixed(&pb.ActionsRequest{})},
+		pb.Project_Fields_FullMethodName:           {request: fixed(&pb.FieldsRequest{})},
+		pb.Usage_ByDepartment_FullMethodName:       {request: fixed(&pb.UsageByDepartmentRequest{})},
 		pb.Project_PutField_FullMethodName: {
 			request: fixed(&pb.PutFieldRequest{Name: "funder"}), operation: "Admin", path: "/project",
 		},

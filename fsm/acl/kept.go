@@ -67,6 +67,17 @@ func ChangeRoles(tx *command.Tx, changes ...RoleChange) error {
 	})
 }
 
+// TakeRoles takes kept roles that the principals have, even if that leaves a part of the tree without an
+// administrator. It is for what expires.
+func TakeRoles(tx *command.Tx, changes ...RoleChange) {
+	for _, c := range changes {
+		c.Take = true
+		if err := c.do(tx, nil); err != nil {
+			panic("take a role: " + err.Error())
+		}
+	}
+}
+
 func (c *RoleChange) do(tx *command.Tx, lost *losses) error {
 	if !c.Take {
 		written, err := identity.Apply(tx, c.Principal, identity.AppliedRole{Role: c.Role}, tree.AnyVersion)

@@ -33,6 +33,9 @@ type Hooks struct {
 	// GrantedBy returns the name of the identity source that gave a principal a role or a project's
 	// membership, or "".
 	GrantedBy func(r kv.Reader, principal, target path.Path) string
+	// MappedBy returns the name of an identity source of a principal that maps a group to a role or a
+	// project, or "".
+	MappedBy func(r kv.Reader, principal, target path.Path) string
 	// LoginPolicy returns what identity sources require of a principal. One domain has it.
 	LoginPolicy func(r kv.Reader, principal path.Path) LoginPolicy
 	// Holds lists the money that the domain's records say is reserved in the ledger, for verification.

@@ -100,13 +100,17 @@ func setContact(tx *command.Tx, req *pb.SetContactRequest) (*pb.SetContactRespon
 	p, _ := identity.ParsePrincipal(req.Principal)
 	err := checkPrincipal(tx, p)
 	if err == nil && req.Email != nil {
-		err = replaceText(tx, p, tagEmail, *req.Email)
+		err = replaceText(tx, p, tree.Text{Tag: tagEmail, Text: *req.Email})
 	}
 	if err == nil && req.DisplayName != nil {
-		err = replaceText(tx, p, tagDisplayName, *req.DisplayName)
+		name := tree.Text{Tag: tagDisplayName, Text: *req.DisplayName}
+		if tx.Format >= 4 && !acl.MayOne(tx, &tx.Caller, tx.Time, command.Admin)(p) {
+			name.Unique = ownNameNumber
+		}
+		err = replaceText(tx, p, name)
 	}
 	if err == nil && req.Digest != nil {
-		err = replaceText(tx, p, tagDigest, digestText(*req.Digest))
+		err = replaceText(tx, p, tree.Text{Tag: tagDigest, Text: digestText(*req.Digest)})
 	}
 	return &pb.SetContactResponse{Index: tx.Index}, err
 }
@@ -119,8 +123,9 @@ func digestText(wanted bool) string {
 	return digestOff
 }
 
-// replaceText makes the value the only annotation with the tag. An empty value leaves none.
-func replaceText(tx *command.Tx, p path.Path, tag, value string) error {
+// replaceText makes next the only annotation with its tag. An empty text leaves none.
+func replaceText(tx *command.Tx, p path.Path, next tree.Text) error {
+	tag := next.Tag
 	for _, text := range tree.Texts(tx, p) {
 		if text.Tag != tag || text.Ended(tx.Time) {
 			continue
@@ -130,10 +135,10 @@ func replaceText(tx *command.Tx, p path.Path, tag, value string) error {
 		}
 		tree.NoteAnnotation(tx, tree.Unannotated, p, tag, text.Unique)
 	}
-	if value == "" {
+	if next.Text == "" {
 		return nil
 	}
-	written, err := tree.PutText(tx, p, tree.Text{Tag: tag, Text: value}, 0)
+	written, err := tree.PutText(tx, p, next, 0)
 	if err == nil {
 		tree.NoteAnnotation(tx, tree.Annotated, p, tag, written.Unique)
 	}

@@ -48,6 +48,7 @@ var types = []Type{
 	RequestWaiting, RequestDecided, AllocationLow, AllocationExhausted, AllocationEnding,
 	BudgetLow, BudgetExhausted, BillUnpaid, JobsWaiting, JobEnded, ChangesHeld,
 	RequestQuestion, RequestAnswered,
+	MemberAdded, MemberInvited,
 }
 
 // leaderFindsRecipients reports whether the mail goes to whoever has a permission when it is sent: the
@@ -122,7 +123,7 @@ func Emit(tx *command.Tx, e Event) {
 		m.cause = m.findCause(tx)
 	}
 	for _, d := range wanting {
-		if d.Name == Mail && !e.Type.leaderFindsRecipients() {
+		if d.Name == Mail && !e.Type.leaderFindsRecipients() && e.Type != MemberInvited {
 			d.enqueueMail(tx, m, e.To)
 		} else {
 			d.enqueue(tx, m)
@@ -131,7 +132,7 @@ func Emit(tx *command.Tx, e Event) {
 	}
 }
 
-// Manager returns the manager of a project, for Event.To.
+// Manager returns the manager of a project and its deputies, for Event.To.
 func Manager(r kv.Reader, project path.Path) (to []path.Path) {
 	if tree.IsProject(project) {
 		for p := range identity.AppliedTo(r, tree.ProjectRoles+project[len(tree.Projects):]+"/"+tree.ManagerRole) {

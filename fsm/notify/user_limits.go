@@ -40,6 +40,10 @@ func (m *Message) findCause(r kv.Reader) userlimit.User {
 				return userlimit.User(tree.RefTo(r, path.Path(detail.Value)))
 			}
 		}
+	case MemberAdded:
+		return userlimit.User(tree.RefTo(r, path.Path(m.Detail("added_by"))))
+	case MemberInvited:
+		return userlimit.User(tree.RefTo(r, path.Path(m.Detail("invited_by"))))
 	case RequestDecided, JobEnded:
 		if len(m.To) > 0 {
 			return userlimit.User(tree.RefTo(r, m.To[0]))

@@ -77,12 +77,19 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	if next == before {
 		return nil
 	}
-	roles := []acl.RoleChange{{Principal: next, Role: role(p.path, manager)}, {Principal: before, Role: role(p.path, manager), Take: true}}
+	var roles []acl.RoleChange
+	m := membershipOf(tx, next, p.path)
+	if !m.deputy {
+		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, manager)})
+	}
+	roles = append(roles, acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true})
+	m.forget(tx) // a manager is no deputy, and has no end date
 	if !isMember(tx, next, p.path) {
 		if err := p.admit(tx); err != nil {
 			return err
 		}
 		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, member)})
+		p.welcome(tx, one, 0)
 	}
 	return acl.ChangeRoles(tx, roles...)
 }

@@ -77,12 +77,16 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 	if err := acl.ChangeRoles(tx, roles...); err != nil {
 		return nil, err
 	}
-	projects.Put(tx.Tx, project{
+	of := project{
 		path: p, title: cmp.Or(req.Title, p.Base()), description: cmp.Or(req.Description, p.Base()),
 		created: tx.Time, members: uint64(len(people)),
-	})
+	}
+	projects.Put(tx.Tx, of)
 	if err := setValues(tx, p, req.Fields); err != nil {
 		return nil, err
+	}
+	if !req.Quiet {
+		of.welcome(tx, people, 0)
 	}
 	for _, h := range tx.Hooks {
 		if h.CreateProject == nil {

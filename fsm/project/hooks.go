@@ -10,8 +10,8 @@ import (
 	"acquired/proto/fault"
 )
 
-// Hooks keep the manager of a project from being removed, and delete the levels and payer entries
-// of removed nodes. They revoke the certificates of a removed project and of a renamed holder.
+// Hooks keep the manager of a project from being removed, and delete the levels, payer entries, end dates
+// and invitations of removed nodes. They revoke the certificates of a removed project and of a renamed holder.
 var Hooks = command.Hooks{CheckRemove: checkNotManager, Remove: onRemove, Rename: revokeOnRename}
 
 func checkNotManager(tx *command.Tx, p path.Path) error {
@@ -21,6 +21,9 @@ func checkNotManager(tx *command.Tx, p path.Path) error {
 		}
 		if n := tree.Find(tx, applied.Role); n != nil && n.Kind == tree.Kept {
 			project := tree.ProjectOf(applied.Role)
+			if membershipOf(tx, p, project).deputy {
+				continue
+			}
 			return fault.Conflict.New("%s manages %s: name another manager first", p, project).With("path", string(project))
 		}
 	}
@@ -31,6 +34,12 @@ func onRemove(tx *command.Tx, p path.Path) {
 	levelTable.Delete(tx.Tx, birth(tree.Find(tx, p).Born))
 	if tx.Format >= 3 && tree.IsProject(p) {
 		revokeAll(tx, certificatesIn.Scan(tx, birth(tree.Find(tx, p).Born), nil, false))
+	}
+	if tx.Format >= 4 && (tree.IsProject(p) || identity.IsPrincipalPath(p)) {
+		forgetMembershipsOf(tx, tree.Find(tx, p))
+	}
+	if tx.Format >= 4 && tree.IsProject(p) {
+		forgetInvitationsIn(tx, p)
 	}
 	if tx.Format >= 3 && tree.Resources.Covers(p) {
 		stopPayingFor(tx, p)

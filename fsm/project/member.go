@@ -42,11 +42,17 @@ func addMember(tx *command.Tx, req *pb.AddMemberRequest) (*pb.AddMemberResponse,
 	if isMember(tx, one[0], p) {
 		return nil, fault.Exists.New("%s is a member of %s already", one[0], p).With("path", string(one[0]))
 	}
-	if err := of.admit(tx); err != nil {
+	if err := checkEnd(tx, req.EndUnixNanos); err != nil {
+		return nil, err
+	}
+	if err := of.join(tx, one[0], req.EndUnixNanos); err != nil {
 		return nil, err
 	}
 	projects.Put(tx.Tx, of)
-	return &pb.AddMemberResponse{Index: tx.Index}, acl.ChangeRoles(tx, acl.RoleChange{Principal: one[0], Role: role(p, member)})
+	if !req.Quiet {
+		of.welcome(tx, one, req.EndUnixNanos)
+	}
+	return &pb.AddMemberResponse{Index: tx.Index}, nil
 }
 
 // admit counts one more member, if there is room.
@@ -110,17 +116,29 @@ func removeMember(tx *command.Tx, req *pb.RemoveMemberRequest) (*pb.RemoveMember
 		return nil, err
 	case !isMember(tx, principal, p):
 		return nil, fault.NotFound.New("%s is no member of %s", principal, p).With("path", string(principal))
-	case hasRole(tx, principal, role(p, manager)):
+	case isManager(tx, principal, p):
 		return nil, fault.Conflict.New("%s manages %s: name another manager first", principal, p).With("path", string(p))
 	}
-	var taken []acl.RoleChange
-	for _, role := range rolesIn(tx, principal, p) {
-		taken = append(taken, acl.RoleChange{Principal: principal, Role: role, Take: true})
+	res := &pb.RemoveMemberResponse{Index: tx.Index}
+	res.GrantedBy, res.MappedBy = sourcesOf(tx, tx.Hooks, principal, p)
+	if tx.Format < 4 {
+		res.MappedBy = ""
 	}
-	of.members--
-	projects.Put(tx.Tx, of)
-	revokeCertificatesOf(tx, p, principal)
-	return &pb.RemoveMemberResponse{Index: tx.Index, GrantedBy: tx.GrantedBy(principal, p)}, acl.ChangeRoles(tx, taken...)
+	return res, acl.ChangeRoles(tx, of.dismiss(tx, principal)...)
+}
+
+// sourcesOf returns the identity source that gave a membership, or else one that could give it.
+func sourcesOf(r kv.Reader, hooks []command.Hooks, principal, p path.Path) (grantedBy, mappedBy string) {
+	for _, h := range hooks {
+		if h.GrantedBy == nil || h.MappedBy == nil {
+			continue
+		}
+		if source := h.GrantedBy(r, principal, p); source != "" {
+			return source, ""
+		}
+		return "", h.MappedBy(r, principal, p)
+	}
+	return "", ""
 }
 
 func noteAddMember(req *pb.AddMemberRequest) *command.Note {

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
+	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -51,19 +52,22 @@ func describe(v *command.Reading, req *pb.DescribeProjectRequest) (*pb.ProjectDe
 }
 
 func described(r kv.Reader, told *acl.Names, p *project) *pb.ProjectDescription {
-	return &pb.ProjectDescription{
+	first, deputies := leadersOf(r, p.path)
+	shown := &pb.ProjectDescription{
 		Path: string(p.path), Title: p.title, Description: p.description, CreatedUnixNanos: p.created,
 		Fields:  FieldsOf(r, tree.RefTo(r, p.path)),
-		Manager: told.Of(managerOf(r, p.path)), Members: uint32(countHolders(r, role(p.path, member))),
+		Manager: told.Of(first), Members: uint32(countHolders(r, role(p.path, member))),
 	}
+	for _, one := range deputies {
+		shown.Deputies = append(shown.Deputies, told.Of(one))
+	}
+	return shown
 }
 
 // managerOf gives the manager of a project.
 func managerOf(r kv.Reader, p path.Path) path.Path {
-	for one := range identity.AppliedTo(r, role(p, manager)) {
-		return one
-	}
-	return ""
+	first, _ := leadersOf(r, p)
+	return first
 }
 
 func mayList(_ kv.Reader, req *pb.ProjectsRequest) (needs []command.Need, err error) {
@@ -145,6 +149,11 @@ func maySeeMembers(_ kv.Reader, req *pb.ProjectMembersRequest) ([]command.Need, 
 	if _, _, err := pageOf(req.Cursor, req.Limit); err != nil {
 		return nil, err
 	}
+	if req.Member != "" {
+		if _, err := identity.ParsePrincipal(req.Member); err != nil {
+			return nil, err
+		}
+	}
 	return mayView(req.Project)
 }
 
@@ -161,19 +170,35 @@ func listMembers(v *command.Reading, req *pb.ProjectMembersRequest) (*pb.Project
 		return nil, err
 	}
 	res, sees := &pb.ProjectMembersResponse{}, acl.MayOne(v, &v.Caller, v.Time, command.View)
+	isAdmin := acl.MayOne(v, &v.Caller, v.Time, command.Admin)(p)
+	only, _ := path.Parse(req.Member)
 	for principal := range identity.AppliedTo(v, role(p, member)) {
-		if principal <= after || !sees(principal) {
+		if principal <= after || req.Member != "" && principal != only || !sees(principal) {
 			continue
 		}
 		if len(res.Members) == most {
 			res.Cursor = res.Members[most-1].Principal
 			break
 		}
-		one := &pb.ProjectMember{Principal: string(principal)}
-		for _, role := range rolesIn(v, principal, p) {
-			one.Roles = append(one.Roles, nameOf(role))
+		one := describeMember(v, principal, p)
+		if isAdmin || principal == v.Caller.Principal {
+			one.GrantedBy, one.MappedBy = sourcesOf(v, v.Hooks, principal, p)
 		}
 		res.Members = append(res.Members, one)
 	}
 	return res, nil
+}
+
+func describeMember(v *command.Reading, principal, p path.Path) *pb.ProjectMember {
+	m := membershipOf(v, principal, p)
+	shown := &pb.ProjectMember{Principal: string(principal), EndUnixNanos: m.end}
+	shown.DisplayName, _ = notify.ContactOf(v, principal, v.Time)
+	for _, role := range rolesIn(v, principal, p) {
+		name := nameOf(role)
+		if m.deputy && role.Base() == manager {
+			name = "deputy"
+		}
+		shown.Roles = append(shown.Roles, name)
+	}
+	return shown
 }

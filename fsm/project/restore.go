@@ -10,12 +10,14 @@ var certificateKind = command.AccessKind{
 	Name: "project certificates", List: "project certificate list PROJECT", Revoke: "project certificate revoke PROJECT",
 }
 
-// OnRestore keeps revoked certificates revoked.
+// OnRestore keeps revoked certificates and invitations revoked. Memberships whose end has passed since the
+// backup expire with the first log entry.
 func OnRestore(tx *command.Tx, r *command.Restore) {
 	InheritCertificates(tx, r.Cluster)
 	if tx.Format < 4 {
 		return
 	}
+	restoreInvitations(tx, r)
 	for saved := range certificates.All(r.Backup) {
 		if _, revoked := saved.RevokedAt(r.Backup); revoked || saved.Expires <= tx.Time {
 			continue

@@ -63,7 +63,7 @@ func refuseKind(name string) error {
 // approver's: an approved login would let the asker in as the approver.
 var personalCommands = []string{
 	"identity.answer_login", "oauth.revoke_consent", "job.join", "job.leave", "job.complete", "job.give_back", "job.reclaim", "job.report_fault",
-	"job.append", "job.follow", "job.answers",
+	"job.append", "job.follow", "job.answers", "people.accept_terms",
 }
 
 func refusePersonal(name string) error {

@@ -17,7 +17,7 @@ import (
 )
 
 // Hooks delete the links of a removed principal, and tell other domains what a source gave.
-var Hooks = command.Hooks{Remove: dropLinks, GrantedBy: grantedBy, LoginPolicy: loginPolicy}
+var Hooks = command.Hooks{Remove: dropLinks, GrantedBy: grantedBy, MappedBy: mappedBy, LoginPolicy: loginPolicy}
 
 // link ties a principal to an account at a source. It lists what the source gave the principal,
 // because the source takes away nothing else.

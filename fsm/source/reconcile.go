@@ -257,7 +257,8 @@ func (r *reconciler) applied(target path.Path) *identity.AppliedRole {
 func (r *reconciler) grant(target path.Path) bool {
 	name := string(target)
 	if tree.IsProject(target) {
-		return r.did("join "+name, perform(r.tx, project.AddMember, &pb.AddMemberRequest{Project: name, Principal: string(r.Principal)}))
+		// Without Quiet, the first sync would mail the whole university.
+		return r.did("join "+name, perform(r.tx, project.AddMember, &pb.AddMemberRequest{Project: name, Principal: string(r.Principal), Quiet: true}))
 	}
 	return r.did("grant "+name, r.annotate(&pb.Annotation{Tag: tagRole, Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: name}}}))
 }

@@ -62,6 +62,8 @@ type control struct {
 	Unit        string
 	Options     []option
 	Suggestions []string
+	// Choices ask which users the typed names stand for.
+	Choices []personChoice
 	// Was is the stored value when the form was opened, if Edits is set.
 	Was   string
 	Edits bool

@@ -35,11 +35,12 @@ func (s *site) handleProvider(mux *http.ServeMux, protection *http.CrossOriginPr
 func relaxForClients(h http.Header, r *http.Request) {
 	under := func(prefix string) bool { return strings.HasPrefix(r.URL.Path, prefix) }
 	// This header would cut a login in a pop-up off from the page that opened it.
-	if under("/oauth/") || under("/login") || under("/session") || under("/saml/") {
+	if under("/oauth/") || under("/login") || under("/session") || under("/saml/") || under(termsPath) {
 		h.Del("Cross-Origin-Opener-Policy")
 	}
 	// Chromium applies form-action to every redirect after a form, including those that the client adds.
-	if under("/oauth/") || r.URL.Path == "/login" && strings.HasPrefix(r.FormValue("next"), oauthapi.AuthorizePath+"?") {
+	leadsOn := r.URL.Path == "/login" || r.URL.Path == termsPath
+	if under("/oauth/") || leadsOn && strings.HasPrefix(r.FormValue("next"), oauthapi.AuthorizePath+"?") {
 		h.Set("Content-Security-Policy", strings.Replace(policy, "form-action 'self'; ", "", 1))
 	}
 }
@@ -73,6 +74,9 @@ type consentPage struct {
 func (s *site) authorize(w http.ResponseWriter, r *http.Request, query url.Values, answer oauthapi.Answer) {
 	ctx, cancel := context.WithTimeout(r.Context(), pageTimeout)
 	defer cancel()
+	if s.termsComeFirst(w, r.WithContext(ctx), query) {
+		return
+	}
 	step, err := s.Provider.Authorize(ctx, query, s.cookie(r, sessionCookie), answer)
 	switch {
 	case err != nil:
@@ -89,6 +93,28 @@ func (s *site) authorize(w http.ResponseWriter, r *http.Request, query url.Value
 	default:
 		http.Redirect(w, r, step.Redirect, http.StatusSeeOther)
 	}
+}
+
+// termsComeFirst sends a user who has yet to accept the terms of use there, and reports whether it has
+// answered. With prompt=none no page may be shown, so the client is told that the user must log in.
+func (s *site) termsComeFirst(w http.ResponseWriter, r *http.Request, query url.Values) bool {
+	if s.cookie(r, sessionCookie) == "" {
+		return false
+	}
+	res, err := pb.NewPeopleClient(s.as(r)).Terms(r.Context(), &pb.TermsRequest{WithoutText: true})
+	switch {
+	case err != nil && fault.KindOf(err) != fault.Unauthenticated:
+		s.refuse(w, r, err)
+	case !res.GetPending():
+		return false
+	case query.Get("prompt") == "none":
+		anonymous := r.Clone(r.Context())
+		anonymous.Header.Del("Cookie")
+		s.authorize(w, anonymous, query, oauthapi.NotAsked)
+	default:
+		http.Redirect(w, r, address(termsPath, "next", oauthapi.AuthorizePath+"?"+query.Encode()), http.StatusSeeOther)
+	}
+	return true
 }
 
 func (s *site) answerConsent(w http.ResponseWriter, r *http.Request) {

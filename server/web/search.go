@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -113,11 +114,12 @@ func search(v *visit) error {
 }
 
 func searchUsers(v *visit, r *results, text string) error {
-	_, err := scan(r, maxUserFetches*maxNodes, maxNodes, v.people("/user"), func(p person) {
-		if p.Path != "" && matches(text, p.Path, p.Name, p.Email) {
-			r.add(hit{Address: pageOf(p.Path), Name: p.Path, Detail: strings.TrimSpace(p.Name + " " + p.Email)})
-		}
-	})
+	found, more, err := v.searchPeople(&pb.SearchPeopleRequest{Text: text})("", searchRows)
+	for _, p := range found {
+		login := strings.TrimPrefix(p.Path, "/user/")
+		r.add(hit{Address: pageOf(p.Path), Name: cmp.Or(p.DisplayName, p.Login), Detail: strings.TrimSpace(login + " " + p.Email)})
+	}
+	r.Partial = more != ""
 	return err
 }
 
@@ -204,7 +206,7 @@ func (v *visit) jobsOfOthers() (lists []*pb.JobsRequest, partial bool, err error
 	}
 	projects, moreProjects, err := v.projectsIn(&pb.ProjectsRequest{Member: v.Me.Principal})("", searchedPlaces)
 	for _, p := range projects {
-		if p.Manager == v.Me.Principal {
+		if p.Manager == v.Me.Principal || slices.Contains(p.Deputies, v.Me.Principal) {
 			lists = append(lists, &pb.JobsRequest{Project: p.Path})
 		}
 	}

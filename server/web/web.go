@@ -115,6 +115,10 @@ func New(config Config) (http.Handler, error) {
 		"POST /me/codes":            setCodes,
 		"POST /me/devices":          forgetDevice,
 		"POST /me/revoke":           revokeMe,
+		"GET " + termsPath:          terms,
+		"POST " + termsPath:         acceptTerms,
+		"GET /invitation":           showInvitation,
+		"POST /invitation":          acceptInvitation,
 		"GET /device":               device,
 		"POST /device":              answerDevice,
 		"GET /":                     missing,
@@ -207,6 +211,8 @@ type visit struct {
 	Me *pb.WhoamiResponse
 	// connection ends when the client leaves, and not with pageTimeout.
 	connection context.Context
+	// known are the users that were looked up, by path. Nil is one that was not found.
+	known map[string]*pb.Person
 
 	identity   pb.IdentityClient
 	acl        pb.AclClient
@@ -244,7 +250,7 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 		v.connection = r.Context()
 		var err error
 		if v.Me, err = v.identity.Whoami(ctx, &pb.WhoamiRequest{}); err == nil {
-			err = show(v)
+			err = v.afterTerms(show)
 		}
 		if errors.Is(err, fault.Unauthenticated) {
 			s.askForLogin(w, r)
@@ -272,6 +278,8 @@ type content struct {
 	// Sample is Config.Sample.
 	Sample bool
 	Data   any
+	// fillNames completes the rendered page. It is nil if the user is not logged in.
+	fillNames func(page string) string
 }
 
 // show answers with a page.
@@ -285,7 +293,7 @@ func (v *visit) showWithStatus(status int, name, title, command string, data any
 	if notice != "" {
 		v.site.setCookie(v.w, noticeCookie, "", -1)
 	}
-	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Notice: notice, Warnings: v.takeWarnings(), Data: data})
+	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Notice: notice, Warnings: v.takeWarnings(), Data: data, fillNames: v.fillNames})
 	return nil
 }
 
@@ -319,9 +327,13 @@ func (s *site) write(w http.ResponseWriter, status int, name string, c content) 
 		http.Error(w, "This page could not be rendered. See the node's log for details.", http.StatusInternalServerError)
 		return
 	}
+	page := b.String()
+	if c.fillNames != nil {
+		page = c.fillNames(page)
+	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write([]byte(b.String()))
+	_, _ = w.Write([]byte(page))
 }
 
 // refusal is the content of an error page.

@@ -4775,6 +4775,142 @@ class OauthService(Service):
         }, timeout, idempotency_key)
 
 
+class PeopleService(Service):
+    """People finds users by login, e-mail address or full name, and keeps the site's terms of use. Callers
+    find only the users that they may View. They see an address under the rule of Notify.Contact.
+    """
+
+    def find(
+        self,
+        *,
+        names: t.Sequence[str] = (),
+        timeout: t.Optional[float] = None,
+    ) -> m.FindPeopleResponse:
+        """Find returns the one user that each name stands for, or else the candidates. A name is a path, a
+        login, a Unix name, an e-mail address, a full name, "Name <address>" or "Name (login)". An address
+        that the caller may not see matches only if the caller manages a project.
+
+        names: At most 1000, of at most 1024 bytes each.
+        """
+        return self._call(m.FindPeopleResponse, "people/find", {
+            "names": names,
+        }, timeout)
+
+    def search(
+        self,
+        *,
+        text: str = "",
+        under: str = "",
+        disabled: bool = False,
+        cursor: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.SearchPeopleResponse:
+        """Search lists the users whose login, full name or visible address contains each word of a text,
+        ignoring case and accents. They are sorted by path.
+
+        text: At most 1024 bytes. Empty matches everybody.
+
+        under: A directory of users. Empty means /user.
+
+        disabled: Only disabled users.
+
+        cursor: The cursor of the previous page.
+
+        limit: At most 1000; 0 means 100.
+        """
+        return self._call(m.SearchPeopleResponse, "people/search", {
+            "text": text,
+            "under": under,
+            "disabled": disabled,
+            "cursor": cursor,
+            "limit": limit,
+        }, timeout)
+
+    def iter_search(
+        self,
+        *,
+        text: str = "",
+        under: str = "",
+        disabled: bool = False,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.Person]:
+        """Yields the people of all pages of search().
+
+        text: At most 1024 bytes. Empty matches everybody.
+
+        under: A directory of users. Empty means /user.
+
+        disabled: Only disabled users.
+
+        limit: At most 1000; 0 means 100.
+        """
+        return self._pages(m.Person, "people", "people/search", {
+            "text": text,
+            "under": under,
+            "disabled": disabled,
+            "limit": limit,
+        }, timeout)
+
+    def set_terms(
+        self,
+        *,
+        text: str = "",
+        correction: bool = False,
+        remove: bool = False,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.SetTermsResponse:
+        """SetTerms sets or removes the terms of use. Requires Admin on "/".
+
+        text: Plain text of at most 65536 bytes.
+
+        correction: The change is a correction: those who accepted the previous text are not asked again.
+
+        remove: Removes the terms. The text must be empty.
+        """
+        return self._call(m.SetTermsResponse, "people/set-terms", {
+            "text": text,
+            "correction": correction,
+            "remove": remove,
+        }, timeout, idempotency_key)
+
+    def terms(
+        self,
+        *,
+        principal: str = "",
+        without_text: bool = False,
+        timeout: t.Optional[float] = None,
+    ) -> m.TermsResponse:
+        """Terms returns the terms of use, and whether a user has accepted them. Requires Read on the user,
+        unless it is the caller.
+
+        principal: Empty means the caller.
+
+        without_text: Leaves the text out of the response.
+        """
+        return self._call(m.TermsResponse, "people/terms", {
+            "principal": principal,
+            "without_text": without_text,
+        }, timeout)
+
+    def accept_terms(
+        self,
+        *,
+        version: int = 0,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.AcceptTermsResponse:
+        """AcceptTerms records that the caller accepts the terms of use. Nobody can do that for another user.
+
+        version: The version that the caller has read. It must be the current one.
+        """
+        return self._call(m.AcceptTermsResponse, "people/accept-terms", {
+            "version": version,
+        }, timeout, idempotency_key)
+
+
 class ProjectService(Service):
     """Project manages projects and their members. A project is a path below /project, and projects can be
     nested. Membership is a role: the members of /project/a hold /role/in/a/+member, which any clause may
@@ -4792,6 +4928,7 @@ class ProjectService(Service):
         claims: t.Sequence[m.ClaimItem] = (),
         allocation: t.Optional[m.GrantAllocationRequest] = None,
         fields: t.Sequence[m.ProjectField] = (),
+        quiet: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreateProjectResponse:
@@ -4815,6 +4952,8 @@ class ProjectService(Service):
         Allocation.Grant does. If it is refused, the project is not created.
 
         fields: The department, the award number and the site's own fields.
+
+        quiet: Sends no welcome mail.
         """
         return self._call(m.CreateProjectResponse, "project/create", {
             "path": path,
@@ -4825,6 +4964,7 @@ class ProjectService(Service):
             "claims": claims,
             "allocation": allocation,
             "fields": fields,
+            "quiet": quiet,
         }, timeout, idempotency_key)
 
     def add_member(
@@ -4832,13 +4972,134 @@ class ProjectService(Service):
         *,
         project: str = "",
         principal: str = "",
+        end_unix_nanos: int = 0,
+        quiet: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AddMemberResponse:
-        """AddMember adds a member. Requires Admin on the project and View on the principal."""
+        """AddMember adds a member. Requires Admin on the project and View on the principal.
+
+        end_unix_nanos: The first instant at which the membership no longer holds; 0 is never.
+
+        quiet: Sends no welcome mail.
+        """
         return self._call(m.AddMemberResponse, "project/add-member", {
             "project": project,
             "principal": principal,
+            "end_unix_nanos": end_unix_nanos,
+            "quiet": quiet,
+        }, timeout, idempotency_key)
+
+    def add_members(
+        self,
+        *,
+        project: str = "",
+        members: t.Sequence[m.NewMember] = (),
+        quiet: bool = False,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.AddMembersResponse:
+        """AddMembers adds and invites many people, all or none. Those who are members already are no error:
+        their end date only ever moves to a later one. Permissions are as for AddMember.
+
+        members: 1 to 1000.
+
+        quiet: Sends no welcome mail. Invitations are still sent.
+        """
+        return self._call(m.AddMembersResponse, "project/add-members", {
+            "project": project,
+            "members": members,
+            "quiet": quiet,
+        }, timeout, idempotency_key)
+
+    def change_member(
+        self,
+        *,
+        project: str = "",
+        principal: str = "",
+        end_unix_nanos: t.Optional[int] = None,
+        deputy: t.Optional[bool] = None,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ChangeMemberResponse:
+        """ChangeMember sets when a membership ends, and whether the member is a deputy. Permissions are as for
+        AddMember.
+
+        end_unix_nanos: The first instant at which the membership no longer holds; 0 is never.
+
+        deputy: A deputy can do what the manager can. A new deputy becomes a member, and a former one stays a
+        member.
+        """
+        return self._call(m.ChangeMemberResponse, "project/change-member", {
+            "project": project,
+            "principal": principal,
+            "end_unix_nanos": end_unix_nanos,
+            "deputy": deputy,
+        }, timeout, idempotency_key)
+
+    def invitations(
+        self,
+        *,
+        project: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.InvitationsResponse:
+        """Invitations lists the open invitations of a project. Requires Admin on it."""
+        return self._call(m.InvitationsResponse, "project/invitations", {
+            "project": project,
+        }, timeout)
+
+    def revoke_invitation(
+        self,
+        *,
+        project: str = "",
+        address: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.RevokeInvitationResponse:
+        """RevokeInvitation revokes an invitation. Requires Admin on the project."""
+        return self._call(m.RevokeInvitationResponse, "project/revoke-invitation", {
+            "project": project,
+            "address": address,
+        }, timeout, idempotency_key)
+
+    def invitation_link(
+        self,
+        *,
+        project: str = "",
+        address: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.InvitationLinkResponse:
+        """InvitationLink returns the link that an invitation's mail has. Requires Admin on the project, and
+        that the caller is the inviter.
+        """
+        return self._call(m.InvitationLinkResponse, "project/invitation-link", {
+            "project": project,
+            "address": address,
+        }, timeout, idempotency_key)
+
+    def show_invitation(
+        self,
+        *,
+        code: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.Invitation:
+        """ShowInvitation describes the invitation with a code. Requires no permission."""
+        return self._call(m.Invitation, "project/show-invitation", {
+            "code": code,
+        }, timeout, idempotency_key)
+
+    def accept_invitation(
+        self,
+        *,
+        code: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.AcceptInvitationResponse:
+        """AcceptInvitation makes the caller a member, and uses up the code. Requires no permission."""
+        return self._call(m.AcceptInvitationResponse, "project/accept-invitation", {
+            "code": code,
         }, timeout, idempotency_key)
 
     def remove_member(
@@ -5145,6 +5406,7 @@ class ProjectService(Service):
         project: str = "",
         cursor: str = "",
         limit: int = 0,
+        member: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.ProjectMembersResponse:
         """Members lists the principals with a role in a project, sorted. Requires View on the project. Members
@@ -5153,11 +5415,14 @@ class ProjectService(Service):
         cursor: The cursor of the previous page.
 
         limit: At most 1000; 0 means 100.
+
+        member: Only this member.
         """
         return self._call(m.ProjectMembersResponse, "project/members", {
             "project": project,
             "cursor": cursor,
             "limit": limit,
+            "member": member,
         }, timeout)
 
     def iter_members(
@@ -5165,15 +5430,19 @@ class ProjectService(Service):
         *,
         project: str = "",
         limit: int = 0,
+        member: str = "",
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.ProjectMember]:
         """Yields the members of all pages of members().
 
         limit: At most 1000; 0 means 100.
+
+        member: Only this member.
         """
         return self._pages(m.ProjectMember, "members", "project/members", {
             "project": project,
             "limit": limit,
+            "member": member,
         }, timeout)
 
     def put_field(
@@ -7543,6 +7812,7 @@ class Services:
         self.ledger = LedgerService(transport)
         self.notify = NotifyService(transport)
         self.oauth = OauthService(transport)
+        self.people = PeopleService(transport)
         self.project = ProjectService(transport)
         self.request = RequestService(transport)
         self.source = SourceService(transport)

@@ -5064,6 +5064,114 @@ class CallOptions:
 
 
 @dc.dataclass
+class Person:
+    path: str = ""
+    login: str = ""
+    """The last segment of the path."""
+    display_name: str = ""
+    email: str = ""
+    """Empty if the caller may not see it."""
+    disabled: bool = False
+
+
+@dc.dataclass
+class FindPeopleRequest:
+    names: t.List[str] = dc.field(default_factory=builtins.list)
+    """At most 1000, of at most 1024 bytes each."""
+
+
+@dc.dataclass
+class FindPeopleResponse:
+    matches: t.List[PersonMatch] = dc.field(default_factory=builtins.list)
+    """One for each name of the request, in order."""
+
+
+@dc.dataclass
+class PersonMatch:
+    name: str = ""
+    person: t.Optional[Person] = None
+    """Set if the name stands for exactly one user."""
+    reason: str = ""
+    """Otherwise "unknown", "ambiguous", or "unverified": the one user who has that name or address could
+    have chosen it freely.
+    """
+    problem: str = ""
+    """The reason as a sentence, without the candidates."""
+    candidates: t.List[Person] = dc.field(default_factory=builtins.list)
+    """Up to 20 users who have the name or, if nobody has it, a similar one."""
+    address: str = ""
+    """The e-mail address in the name, if it has one."""
+
+
+@dc.dataclass
+class SearchPeopleRequest:
+    text: str = ""
+    """At most 1024 bytes. Empty matches everybody."""
+    under: str = ""
+    """A directory of users. Empty means /user."""
+    disabled: bool = False
+    """Only disabled users."""
+    cursor: str = ""
+    """The cursor of the previous page."""
+    limit: int = 0
+    """At most 1000; 0 means 100."""
+
+
+@dc.dataclass
+class SearchPeopleResponse:
+    people: t.List[Person] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """The cursor for the next page; empty on the last page."""
+
+
+@dc.dataclass
+class SetTermsRequest:
+    text: str = ""
+    """Plain text of at most 65536 bytes."""
+    correction: bool = False
+    """The change is a correction: those who accepted the previous text are not asked again."""
+    remove: bool = False
+    """Removes the terms. The text must be empty."""
+
+
+@dc.dataclass
+class SetTermsResponse:
+    index: int = 0
+    version: int = 0
+
+
+@dc.dataclass
+class TermsRequest:
+    principal: str = ""
+    """Empty means the caller."""
+    without_text: bool = False
+    """Leaves the text out of the response."""
+
+
+@dc.dataclass
+class TermsResponse:
+    version: int = 0
+    """0 if the site has no terms of use."""
+    text: str = ""
+    changed_unix_nanos: int = 0
+    accepted_unix_nanos: int = 0
+    """When the user accepted this version, or 0."""
+    pending: bool = False
+    """The user has yet to accept this version. It is never set for workloads and operators."""
+
+
+@dc.dataclass
+class AcceptTermsRequest:
+    version: int = 0
+    """The version that the caller has read. It must be the current one."""
+
+
+@dc.dataclass
+class AcceptTermsResponse:
+    index: int = 0
+
+
+@dc.dataclass
 class CreateProjectRequest:
     path: str = ""
     """At most 8 segments below /project, none starting with "+". A project cannot be renamed."""
@@ -5085,6 +5193,8 @@ class CreateProjectRequest:
     """
     fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
     """The department, the award number and the site's own fields."""
+    quiet: bool = False
+    """Sends no welcome mail."""
 
 
 @dc.dataclass
@@ -5096,6 +5206,10 @@ class CreateProjectResponse:
 class AddMemberRequest:
     project: str = ""
     principal: str = ""
+    end_unix_nanos: int = 0
+    """The first instant at which the membership no longer holds; 0 is never."""
+    quiet: bool = False
+    """Sends no welcome mail."""
 
 
 @dc.dataclass
@@ -5116,6 +5230,10 @@ class RemoveMemberResponse:
     """The identity source that gave the membership, and will give it again while the user is in the mapped
     group.
     """
+    mapped_by: str = ""
+    """Otherwise, a source of the user that maps a group to the project. It adds the user again if they are
+    in that group.
+    """
 
 
 @dc.dataclass
@@ -5134,6 +5252,8 @@ class ProjectDescription:
     created_unix_nanos: int = 0
     fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
     """The fields that have a value. A project without a department has that of the project above it."""
+    deputies: t.List[str] = dc.field(default_factory=builtins.list)
+    """The members who can do what the manager can."""
 
 
 @dc.dataclass
@@ -5164,6 +5284,8 @@ class ProjectMembersRequest:
     """The cursor of the previous page."""
     limit: int = 0
     """At most 1000; 0 means 100."""
+    member: str = ""
+    """Only this member."""
 
 
 @dc.dataclass
@@ -5177,7 +5299,13 @@ class ProjectMembersResponse:
 class ProjectMember:
     principal: str = ""
     roles: t.List[str] = dc.field(default_factory=builtins.list)
-    """Such as "manager"."""
+    """Such as "manager" or "deputy"."""
+    display_name: str = ""
+    end_unix_nanos: int = 0
+    """The first instant at which the membership no longer holds; 0 is never."""
+    granted_by: str = ""
+    """As in RemoveMemberResponse. Only the member and those with Admin on the project see these."""
+    mapped_by: str = ""
 
 
 @dc.dataclass
@@ -5537,6 +5665,120 @@ class LevelsResponse:
     """The effective levels: the highest requirement, or the lowest certification, on this path and its
     ancestors.
     """
+
+
+@dc.dataclass
+class AddMembersRequest:
+    project: str = ""
+    members: t.List[NewMember] = dc.field(default_factory=builtins.list)
+    """1 to 1000."""
+    quiet: bool = False
+    """Sends no welcome mail. Invitations are still sent."""
+
+
+@dc.dataclass
+class NewMember:
+    """NewMember has either a principal or an address."""
+    principal: str = ""
+    address: str = ""
+    """The e-mail address to which an invitation is sent."""
+    end_unix_nanos: int = 0
+    """The first instant at which the membership no longer holds; 0 is never."""
+
+
+@dc.dataclass
+class AddMembersResponse:
+    index: int = 0
+    added: int = 0
+    invited: int = 0
+    extended: int = 0
+    """Members whose end date became later."""
+    unchanged: int = 0
+    """Members for whom nothing changed."""
+    not_mailed: bool = False
+    """The invitations were not mailed, because no mail server sends them. Pass on their links yourself."""
+
+
+@dc.dataclass
+class ChangeMemberRequest:
+    project: str = ""
+    principal: str = ""
+    end_unix_nanos: t.Optional[int] = None
+    """The first instant at which the membership no longer holds; 0 is never."""
+    deputy: t.Optional[bool] = None
+    """A deputy can do what the manager can. A new deputy becomes a member, and a former one stays a member."""
+
+
+@dc.dataclass
+class ChangeMemberResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class InvitationsRequest:
+    project: str = ""
+
+
+@dc.dataclass
+class InvitationsResponse:
+    invitations: t.List[Invitation] = dc.field(default_factory=builtins.list)
+    """Sorted by address."""
+
+
+@dc.dataclass
+class Invitation:
+    project: str = ""
+    project_title: str = ""
+    address: str = ""
+    invited_by: str = ""
+    invited_by_name: str = ""
+    """The full name of the inviter."""
+    expires_unix_nanos: int = 0
+    """When the link stops working."""
+    end_unix_nanos: int = 0
+    """When the membership will end; 0 is never."""
+    suspended: bool = False
+    """The link does not work, because the inviter no longer administers the project."""
+
+
+@dc.dataclass
+class RevokeInvitationRequest:
+    project: str = ""
+    address: str = ""
+
+
+@dc.dataclass
+class RevokeInvitationResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class InvitationLinkRequest:
+    project: str = ""
+    address: str = ""
+
+
+@dc.dataclass
+class InvitationLinkResponse:
+    url: str = dc.field(default="", repr=False)
+    """The page of the console that accepts the invitation. Empty if the node has no console."""
+    code: str = dc.field(default="", repr=False)
+
+
+@dc.dataclass
+class ShowInvitationRequest:
+    code: str = dc.field(default="", repr=False)
+
+
+@dc.dataclass
+class AcceptInvitationRequest:
+    code: str = dc.field(default="", repr=False)
+
+
+@dc.dataclass
+class AcceptInvitationResponse:
+    index: int = 0
+    project: str = ""
 
 
 @dc.dataclass

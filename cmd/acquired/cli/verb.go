@@ -81,6 +81,9 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 	v.checkSentences(request, answer)
 	cmd := v.Fill(request, func(cmd *cobra.Command) error {
 		err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (Shape, error) {
+			if err := findPeopleIn(ctx, c, request); err != nil {
+				return nil, err
+			}
 			if writes {
 				ctx = client.WithRequestID(ctx, once.Resolve())
 			}

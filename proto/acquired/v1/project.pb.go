@@ -40,7 +40,9 @@ type CreateProjectRequest struct {
 	// If it is refused, the project is not created.
 	Allocation *GrantAllocationRequest `protobuf:"bytes,15,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	// The department, the award number and the site's own fields.
-	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	Fields []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	// Sends no welcome mail.
+	Quiet         bool `protobuf:"varint,16,opt,name=quiet,proto3" json:"quiet,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -131,6 +133,13 @@ func (x *CreateProjectRequest) GetFields() []*ProjectField {
 	return nil
 }
 
+func (x *CreateProjectRequest) GetQuiet() bool {
+	if x != nil {
+		return x.Quiet
+	}
+	return false
+}
+
 type CreateProjectResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -176,9 +185,13 @@ func (x *CreateProjectResponse) GetIndex() uint64 {
 }
 
 type AddMemberRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	Principal     string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Project   string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	Principal string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The first instant at which the membership no longer holds; 0 is never.
+	EndUnixNanos int64 `protobuf:"varint,3,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
+	// Sends no welcome mail.
+	Quiet         bool `protobuf:"varint,4,opt,name=quiet,proto3" json:"quiet,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -225,6 +238,20 @@ func (x *AddMemberRequest) GetPrincipal() string {
 		return x.Principal
 	}
 	return ""
+}
+
+func (x *AddMemberRequest) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
+	}
+	return 0
+}
+
+func (x *AddMemberRequest) GetQuiet() bool {
+	if x != nil {
+		return x.Quiet
+	}
+	return false
 }
 
 type AddMemberResponse struct {
@@ -328,7 +355,10 @@ type RemoveMemberResponse struct {
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The identity source that gave the membership, and will give it again while the user is in the
 	// mapped group.
-	GrantedBy     string `protobuf:"bytes,2,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
+	GrantedBy string `protobuf:"bytes,2,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
+	// Otherwise, a source of the user that maps a group to the project. It adds the user again if they
+	// are in that group.
+	MappedBy      string `protobuf:"bytes,3,opt,name=mapped_by,json=mappedBy,proto3" json:"mapped_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -373,6 +403,13 @@ func (x *RemoveMemberResponse) GetIndex() uint64 {
 func (x *RemoveMemberResponse) GetGrantedBy() string {
 	if x != nil {
 		return x.GrantedBy
+	}
+	return ""
+}
+
+func (x *RemoveMemberResponse) GetMappedBy() string {
+	if x != nil {
+		return x.MappedBy
 	}
 	return ""
 }
@@ -431,7 +468,9 @@ type ProjectDescription struct {
 	Members          uint32 `protobuf:"varint,5,opt,name=members,proto3" json:"members,omitempty"`
 	CreatedUnixNanos int64  `protobuf:"varint,6,opt,name=created_unix_nanos,json=createdUnixNanos,proto3" json:"created_unix_nanos,omitempty"`
 	// The fields that have a value. A project without a department has that of the project above it.
-	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	Fields []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	// The members who can do what the manager can.
+	Deputies      []string `protobuf:"bytes,15,rep,name=deputies,proto3" json:"deputies,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -511,6 +550,13 @@ func (x *ProjectDescription) GetCreatedUnixNanos() int64 {
 func (x *ProjectDescription) GetFields() []*ProjectField {
 	if x != nil {
 		return x.Fields
+	}
+	return nil
+}
+
+func (x *ProjectDescription) GetDeputies() []string {
+	if x != nil {
+		return x.Deputies
 	}
 	return nil
 }
@@ -647,7 +693,9 @@ type ProjectMembersRequest struct {
 	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// At most 1000; 0 means 100.
-	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Only this member.
+	Member        string `protobuf:"bytes,4,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -701,6 +749,13 @@ func (x *ProjectMembersRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *ProjectMembersRequest) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
 }
 
 type ProjectMembersResponse struct {
@@ -759,8 +814,14 @@ func (x *ProjectMembersResponse) GetCursor() string {
 type ProjectMember struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Such as "manager".
-	Roles         []string `protobuf:"bytes,2,rep,name=roles,proto3" json:"roles,omitempty"`
+	// Such as "manager" or "deputy".
+	Roles       []string `protobuf:"bytes,2,rep,name=roles,proto3" json:"roles,omitempty"`
+	DisplayName string   `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	// The first instant at which the membership no longer holds; 0 is never.
+	EndUnixNanos int64 `protobuf:"varint,4,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
+	// As in RemoveMemberResponse. Only the member and those with Admin on the project see these.
+	GrantedBy     string `protobuf:"bytes,5,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
+	MappedBy      string `protobuf:"bytes,6,opt,name=mapped_by,json=mappedBy,proto3" json:"mapped_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -807,6 +868,34 @@ func (x *ProjectMember) GetRoles() []string {
 		return x.Roles
 	}
 	return nil
+}
+
+func (x *ProjectMember) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *ProjectMember) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
+	}
+	return 0
+}
+
+func (x *ProjectMember) GetGrantedBy() string {
+	if x != nil {
+		return x.GrantedBy
+	}
+	return ""
+}
+
+func (x *ProjectMember) GetMappedBy() string {
+	if x != nil {
+		return x.MappedBy
+	}
+	return ""
 }
 
 type ChangeProjectRequest struct {
@@ -2248,7 +2337,7 @@ var File_acquired_v1_project_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_project_proto_rawDesc = "" +
 	"\n" +
-	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/allocation.proto\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\"\xbe\x02\n" +
+	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/allocation.proto\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\x1a acquired/v1/project_member.proto\"\xd4\x02\n" +
 	"\x14CreateProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
@@ -2259,23 +2348,27 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\n" +
 	"allocation\x18\x0f \x01(\v2#.acquired.v1.GrantAllocationRequestR\n" +
 	"allocation\x121\n" +
-	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\"-\n" +
+	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\x12\x14\n" +
+	"\x05quiet\x18\x10 \x01(\bR\x05quiet\"-\n" +
 	"\x15CreateProjectResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"J\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x86\x01\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
-	"\tprincipal\x18\x02 \x01(\tR\tprincipal\")\n" +
+	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12$\n" +
+	"\x0eend_unix_nanos\x18\x03 \x01(\x03R\fendUnixNanos\x12\x14\n" +
+	"\x05quiet\x18\x04 \x01(\bR\x05quiet\")\n" +
 	"\x11AddMemberResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"M\n" +
 	"\x13RemoveMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
-	"\tprincipal\x18\x02 \x01(\tR\tprincipal\"Q\n" +
+	"\tprincipal\x18\x02 \x01(\tR\tprincipal\"t\n" +
 	"\x14RemoveMemberResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12#\n" +
 	"\n" +
-	"granted_by\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\",\n" +
+	"granted_by\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12!\n" +
+	"\tmapped_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\",\n" +
 	"\x16DescribeProjectRequest\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\"\xfb\x01\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\"\x9d\x02\n" +
 	"\x12ProjectDescription\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
@@ -2283,7 +2376,8 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\amanager\x18\x04 \x01(\tR\amanager\x12\x18\n" +
 	"\amembers\x18\x05 \x01(\rR\amembers\x12,\n" +
 	"\x12created_unix_nanos\x18\x06 \x01(\x03R\x10createdUnixNanos\x127\n" +
-	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldB\x04\x80\xa6&\x01R\x06fields\"m\n" +
+	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldB\x04\x80\xa6&\x01R\x06fields\x12 \n" +
+	"\bdeputies\x18\x0f \x03(\tB\x04\x80\xa6&\x01R\bdeputies\"m\n" +
 	"\x0fProjectsRequest\x12\x14\n" +
 	"\x05under\x18\x01 \x01(\tR\x05under\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
@@ -2291,17 +2385,23 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x06member\x18\x04 \x01(\tR\x06member\"g\n" +
 	"\x10ProjectsResponse\x12;\n" +
 	"\bprojects\x18\x01 \x03(\v2\x1f.acquired.v1.ProjectDescriptionR\bprojects\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"_\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"w\n" +
 	"\x15ProjectMembersRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"f\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06member\x18\x04 \x01(\tR\x06member\"f\n" +
 	"\x16ProjectMembersResponse\x124\n" +
 	"\amembers\x18\x01 \x03(\v2\x1a.acquired.v1.ProjectMemberR\amembers\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"C\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xe0\x01\n" +
 	"\rProjectMember\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
-	"\x05roles\x18\x02 \x03(\tR\x05roles\"\xd3\x01\n" +
+	"\x05roles\x18\x02 \x03(\tR\x05roles\x12'\n" +
+	"\fdisplay_name\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\vdisplayName\x12*\n" +
+	"\x0eend_unix_nanos\x18\x04 \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanos\x12#\n" +
+	"\n" +
+	"granted_by\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12!\n" +
+	"\tmapped_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\"\xd3\x01\n" +
 	"\x14ChangeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x19\n" +
 	"\x05title\x18\x02 \x01(\tH\x00R\x05title\x88\x01\x01\x12%\n" +
@@ -2391,10 +2491,18 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x05asset\x18\x05 \x01(\tR\x05asset\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x06 \x01(\x03R\rfromUnixNanos\x12(\n" +
 	"\x10until_unix_nanos\x18\a \x01(\x03R\x0euntilUnixNanos\x12\x1c\n" +
-	"\x06shares\x18\b \x03(\tB\x04\x80\xa6&\x01R\x06shares2\xb7\x0e\n" +
+	"\x06shares\x18\b \x03(\tB\x04\x80\xa6&\x01R\x06shares2\xd2\x13\n" +
 	"\aProject\x12O\n" +
 	"\x06Create\x12!.acquired.v1.CreateProjectRequest\x1a\".acquired.v1.CreateProjectResponse\x12J\n" +
-	"\tAddMember\x12\x1d.acquired.v1.AddMemberRequest\x1a\x1e.acquired.v1.AddMemberResponse\x12S\n" +
+	"\tAddMember\x12\x1d.acquired.v1.AddMemberRequest\x1a\x1e.acquired.v1.AddMemberResponse\x12M\n" +
+	"\n" +
+	"AddMembers\x12\x1e.acquired.v1.AddMembersRequest\x1a\x1f.acquired.v1.AddMembersResponse\x12S\n" +
+	"\fChangeMember\x12 .acquired.v1.ChangeMemberRequest\x1a!.acquired.v1.ChangeMemberResponse\x12U\n" +
+	"\vInvitations\x12\x1f.acquired.v1.InvitationsRequest\x1a .acquired.v1.InvitationsResponse\"\x03\x90\x02\x01\x12_\n" +
+	"\x10RevokeInvitation\x12$.acquired.v1.RevokeInvitationRequest\x1a%.acquired.v1.RevokeInvitationResponse\x12a\n" +
+	"\x0eInvitationLink\x12\".acquired.v1.InvitationLinkRequest\x1a#.acquired.v1.InvitationLinkResponse\"\x06\xfa\xa5&\x02\b\x01\x12U\n" +
+	"\x0eShowInvitation\x12\".acquired.v1.ShowInvitationRequest\x1a\x17.acquired.v1.Invitation\"\x06\xfa\xa5&\x02\b\x01\x12\x82\x01\n" +
+	"\x10AcceptInvitation\x12$.acquired.v1.AcceptInvitationRequest\x1a%.acquired.v1.AcceptInvitationResponse\"!\xfa\xa5&\x1d\b\x01\x1a\x19project.record_acceptance\x12S\n" +
 	"\fRemoveMember\x12 .acquired.v1.RemoveMemberRequest\x1a!.acquired.v1.RemoveMemberResponse\x12O\n" +
 	"\x06Change\x12!.acquired.v1.ChangeProjectRequest\x1a\".acquired.v1.ChangeProjectResponse\x12O\n" +
 	"\x06Remove\x12!.acquired.v1.RemoveProjectRequest\x1a\".acquired.v1.RemoveProjectResponse\x12G\n" +
@@ -2473,20 +2581,34 @@ var file_acquired_v1_project_proto_goTypes = []any{
 	(*ClaimItem)(nil),                  // 38: acquired.v1.ClaimItem
 	(*GrantAllocationRequest)(nil),     // 39: acquired.v1.GrantAllocationRequest
 	(*ProjectField)(nil),               // 40: acquired.v1.ProjectField
-	(*PutFieldRequest)(nil),            // 41: acquired.v1.PutFieldRequest
-	(*FieldsRequest)(nil),              // 42: acquired.v1.FieldsRequest
-	(*SetLevelsRequest)(nil),           // 43: acquired.v1.SetLevelsRequest
-	(*LevelsRequest)(nil),              // 44: acquired.v1.LevelsRequest
-	(*IssueCertificateRequest)(nil),    // 45: acquired.v1.IssueCertificateRequest
-	(*CertificatesRequest)(nil),        // 46: acquired.v1.CertificatesRequest
-	(*RevokeCertificatesRequest)(nil),  // 47: acquired.v1.RevokeCertificatesRequest
-	(*PutFieldResponse)(nil),           // 48: acquired.v1.PutFieldResponse
-	(*FieldsResponse)(nil),             // 49: acquired.v1.FieldsResponse
-	(*SetLevelsResponse)(nil),          // 50: acquired.v1.SetLevelsResponse
-	(*LevelsResponse)(nil),             // 51: acquired.v1.LevelsResponse
-	(*IssueCertificateResponse)(nil),   // 52: acquired.v1.IssueCertificateResponse
-	(*CertificatesResponse)(nil),       // 53: acquired.v1.CertificatesResponse
-	(*RevokeCertificatesResponse)(nil), // 54: acquired.v1.RevokeCertificatesResponse
+	(*AddMembersRequest)(nil),          // 41: acquired.v1.AddMembersRequest
+	(*ChangeMemberRequest)(nil),        // 42: acquired.v1.ChangeMemberRequest
+	(*InvitationsRequest)(nil),         // 43: acquired.v1.InvitationsRequest
+	(*RevokeInvitationRequest)(nil),    // 44: acquired.v1.RevokeInvitationRequest
+	(*InvitationLinkRequest)(nil),      // 45: acquired.v1.InvitationLinkRequest
+	(*ShowInvitationRequest)(nil),      // 46: acquired.v1.ShowInvitationRequest
+	(*AcceptInvitationRequest)(nil),    // 47: acquired.v1.AcceptInvitationRequest
+	(*PutFieldRequest)(nil),            // 48: acquired.v1.PutFieldRequest
+	(*FieldsRequest)(nil),              // 49: acquired.v1.FieldsRequest
+	(*SetLevelsRequest)(nil),           // 50: acquired.v1.SetLevelsRequest
+	(*LevelsRequest)(nil),              // 51: acquired.v1.LevelsRequest
+	(*IssueCertificateRequest)(nil),    // 52: acquired.v1.IssueCertificateRequest
+	(*CertificatesRequest)(nil),        // 53: acquired.v1.CertificatesRequest
+	(*RevokeCertificatesRequest)(nil),  // 54: acquired.v1.RevokeCertificatesRequest
+	(*AddMembersResponse)(nil),         // 55: acquired.v1.AddMembersResponse
+	(*ChangeMemberResponse)(nil),       // 56: acquired.v1.ChangeMemberResponse
+	(*InvitationsResponse)(nil),        // 57: acquired.v1.InvitationsResponse
+	(*RevokeInvitationResponse)(nil),   // 58: acquired.v1.RevokeInvitationResponse
+	(*InvitationLinkResponse)(nil),     // 59: acquired.v1.InvitationLinkResponse
+	(*Invitation)(nil),                 // 60: acquired.v1.Invitation
+	(*AcceptInvitationResponse)(nil),   // 61: acquired.v1.AcceptInvitationResponse
+	(*PutFieldResponse)(nil),           // 62: acquired.v1.PutFieldResponse
+	(*FieldsResponse)(nil),             // 63: acquired.v1.FieldsResponse
+	(*SetLevelsResponse)(nil),          // 64: acquired.v1.SetLevelsResponse
+	(*LevelsResponse)(nil),             // 65: acquired.v1.LevelsResponse
+	(*IssueCertificateResponse)(nil),   // 66: acquired.v1.IssueCertificateResponse
+	(*CertificatesResponse)(nil),       // 67: acquired.v1.CertificatesResponse
+	(*RevokeCertificatesResponse)(nil), // 68: acquired.v1.RevokeCertificatesResponse
 }
 var file_acquired_v1_project_proto_depIdxs = []int32{
 	38, // 0: acquired.v1.CreateProjectRequest.claims:type_name -> acquired.v1.ClaimItem
@@ -2504,52 +2626,66 @@ var file_acquired_v1_project_proto_depIdxs = []int32{
 	37, // 12: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
 	0,  // 13: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
 	2,  // 14: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
-	4,  // 15: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
-	13, // 16: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
-	15, // 17: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
-	17, // 18: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
-	19, // 19: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
-	21, // 20: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
-	24, // 21: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
-	28, // 22: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
-	30, // 23: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
-	33, // 24: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
-	35, // 25: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
-	6,  // 26: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
-	8,  // 27: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
-	10, // 28: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
-	41, // 29: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
-	42, // 30: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
-	43, // 31: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
-	44, // 32: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
-	45, // 33: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
-	46, // 34: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
-	47, // 35: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
-	1,  // 36: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
-	3,  // 37: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
-	5,  // 38: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
-	14, // 39: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
-	16, // 40: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
-	18, // 41: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
-	20, // 42: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
-	22, // 43: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
-	25, // 44: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
-	29, // 45: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
-	31, // 46: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
-	34, // 47: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
-	36, // 48: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
-	7,  // 49: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
-	9,  // 50: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
-	11, // 51: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
-	48, // 52: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
-	49, // 53: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
-	50, // 54: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
-	51, // 55: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
-	52, // 56: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
-	53, // 57: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
-	54, // 58: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
-	36, // [36:59] is the sub-list for method output_type
-	13, // [13:36] is the sub-list for method input_type
+	41, // 15: acquired.v1.Project.AddMembers:input_type -> acquired.v1.AddMembersRequest
+	42, // 16: acquired.v1.Project.ChangeMember:input_type -> acquired.v1.ChangeMemberRequest
+	43, // 17: acquired.v1.Project.Invitations:input_type -> acquired.v1.InvitationsRequest
+	44, // 18: acquired.v1.Project.RevokeInvitation:input_type -> acquired.v1.RevokeInvitationRequest
+	45, // 19: acquired.v1.Project.InvitationLink:input_type -> acquired.v1.InvitationLinkRequest
+	46, // 20: acquired.v1.Project.ShowInvitation:input_type -> acquired.v1.ShowInvitationRequest
+	47, // 21: acquired.v1.Project.AcceptInvitation:input_type -> acquired.v1.AcceptInvitationRequest
+	4,  // 22: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
+	13, // 23: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
+	15, // 24: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
+	17, // 25: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
+	19, // 26: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
+	21, // 27: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
+	24, // 28: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
+	28, // 29: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
+	30, // 30: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
+	33, // 31: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
+	35, // 32: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
+	6,  // 33: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
+	8,  // 34: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
+	10, // 35: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
+	48, // 36: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
+	49, // 37: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
+	50, // 38: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
+	51, // 39: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
+	52, // 40: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
+	53, // 41: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
+	54, // 42: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
+	1,  // 43: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
+	3,  // 44: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
+	55, // 45: acquired.v1.Project.AddMembers:output_type -> acquired.v1.AddMembersResponse
+	56, // 46: acquired.v1.Project.ChangeMember:output_type -> acquired.v1.ChangeMemberResponse
+	57, // 47: acquired.v1.Project.Invitations:output_type -> acquired.v1.InvitationsResponse
+	58, // 48: acquired.v1.Project.RevokeInvitation:output_type -> acquired.v1.RevokeInvitationResponse
+	59, // 49: acquired.v1.Project.InvitationLink:output_type -> acquired.v1.InvitationLinkResponse
+	60, // 50: acquired.v1.Project.ShowInvitation:output_type -> acquired.v1.Invitation
+	61, // 51: acquired.v1.Project.AcceptInvitation:output_type -> acquired.v1.AcceptInvitationResponse
+	5,  // 52: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
+	14, // 53: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
+	16, // 54: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
+	18, // 55: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
+	20, // 56: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
+	22, // 57: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
+	25, // 58: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
+	29, // 59: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
+	31, // 60: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
+	34, // 61: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
+	36, // 62: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
+	7,  // 63: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
+	9,  // 64: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
+	11, // 65: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
+	62, // 66: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
+	63, // 67: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
+	64, // 68: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
+	65, // 69: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
+	66, // 70: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
+	67, // 71: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
+	68, // 72: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
+	43, // [43:73] is the sub-list for method output_type
+	13, // [13:43] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
 	13, // [13:13] is the sub-list for extension extendee
 	0,  // [0:13] is the sub-list for field type_name
@@ -2566,6 +2702,7 @@ func file_acquired_v1_project_proto_init() {
 	file_acquired_v1_project_certificate_proto_init()
 	file_acquired_v1_project_field_proto_init()
 	file_acquired_v1_project_level_proto_init()
+	file_acquired_v1_project_member_proto_init()
 	file_acquired_v1_project_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

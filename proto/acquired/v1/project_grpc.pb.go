@@ -21,6 +21,13 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Project_Create_FullMethodName             = "/acquired.v1.Project/Create"
 	Project_AddMember_FullMethodName          = "/acquired.v1.Project/AddMember"
+	Project_AddMembers_FullMethodName         = "/acquired.v1.Project/AddMembers"
+	Project_ChangeMember_FullMethodName       = "/acquired.v1.Project/ChangeMember"
+	Project_Invitations_FullMethodName        = "/acquired.v1.Project/Invitations"
+	Project_RevokeInvitation_FullMethodName   = "/acquired.v1.Project/RevokeInvitation"
+	Project_InvitationLink_FullMethodName     = "/acquired.v1.Project/InvitationLink"
+	Project_ShowInvitation_FullMethodName     = "/acquired.v1.Project/ShowInvitation"
+	Project_AcceptInvitation_FullMethodName   = "/acquired.v1.Project/AcceptInvitation"
 	Project_RemoveMember_FullMethodName       = "/acquired.v1.Project/RemoveMember"
 	Project_Change_FullMethodName             = "/acquired.v1.Project/Change"
 	Project_Remove_FullMethodName             = "/acquired.v1.Project/Remove"
@@ -57,6 +64,23 @@ type ProjectClient interface {
 	Create(ctx context.Context, in *CreateProjectRequest, opts ...grpc.CallOption) (*CreateProjectResponse, error)
 	// AddMember adds a member. Requires Admin on the project and View on the principal.
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
+	// AddMembers adds and invites many people, all or none. Those who are members already are no error:
+	// their end date only ever moves to a later one. Permissions are as for AddMember.
+	AddMembers(ctx context.Context, in *AddMembersRequest, opts ...grpc.CallOption) (*AddMembersResponse, error)
+	// ChangeMember sets when a membership ends, and whether the member is a deputy. Permissions are as
+	// for AddMember.
+	ChangeMember(ctx context.Context, in *ChangeMemberRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error)
+	// Invitations lists the open invitations of a project. Requires Admin on it.
+	Invitations(ctx context.Context, in *InvitationsRequest, opts ...grpc.CallOption) (*InvitationsResponse, error)
+	// RevokeInvitation revokes an invitation. Requires Admin on the project.
+	RevokeInvitation(ctx context.Context, in *RevokeInvitationRequest, opts ...grpc.CallOption) (*RevokeInvitationResponse, error)
+	// InvitationLink returns the link that an invitation's mail has. Requires Admin on the project, and
+	// that the caller is the inviter.
+	InvitationLink(ctx context.Context, in *InvitationLinkRequest, opts ...grpc.CallOption) (*InvitationLinkResponse, error)
+	// ShowInvitation describes the invitation with a code. Requires no permission.
+	ShowInvitation(ctx context.Context, in *ShowInvitationRequest, opts ...grpc.CallOption) (*Invitation, error)
+	// AcceptInvitation makes the caller a member, and uses up the code. Requires no permission.
+	AcceptInvitation(ctx context.Context, in *AcceptInvitationRequest, opts ...grpc.CallOption) (*AcceptInvitationResponse, error)
 	// RemoveMember removes a member and all their project roles. Requires Admin on the project, but
 	// any member except the manager may leave.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
@@ -140,6 +164,76 @@ func (c *projectClient) AddMember(ctx context.Context, in *AddMemberRequest, opt
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AddMemberResponse)
 	err := c.cc.Invoke(ctx, Project_AddMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) AddMembers(ctx context.Context, in *AddMembersRequest, opts ...grpc.CallOption) (*AddMembersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AddMembersResponse)
+	err := c.cc.Invoke(ctx, Project_AddMembers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) ChangeMember(ctx context.Context, in *ChangeMemberRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ChangeMemberResponse)
+	err := c.cc.Invoke(ctx, Project_ChangeMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) Invitations(ctx context.Context, in *InvitationsRequest, opts ...grpc.CallOption) (*InvitationsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InvitationsResponse)
+	err := c.cc.Invoke(ctx, Project_Invitations_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) RevokeInvitation(ctx context.Context, in *RevokeInvitationRequest, opts ...grpc.CallOption) (*RevokeInvitationResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokeInvitationResponse)
+	err := c.cc.Invoke(ctx, Project_RevokeInvitation_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) InvitationLink(ctx context.Context, in *InvitationLinkRequest, opts ...grpc.CallOption) (*InvitationLinkResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InvitationLinkResponse)
+	err := c.cc.Invoke(ctx, Project_InvitationLink_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) ShowInvitation(ctx context.Context, in *ShowInvitationRequest, opts ...grpc.CallOption) (*Invitation, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Invitation)
+	err := c.cc.Invoke(ctx, Project_ShowInvitation_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *projectClient) AcceptInvitation(ctx context.Context, in *AcceptInvitationRequest, opts ...grpc.CallOption) (*AcceptInvitationResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AcceptInvitationResponse)
+	err := c.cc.Invoke(ctx, Project_AcceptInvitation_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -369,6 +463,23 @@ type ProjectServer interface {
 	Create(context.Context, *CreateProjectRequest) (*CreateProjectResponse, error)
 	// AddMember adds a member. Requires Admin on the project and View on the principal.
 	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
+	// AddMembers adds and invites many people, all or none. Those who are members already are no error:
+	// their end date only ever moves to a later one. Permissions are as for AddMember.
+	AddMembers(context.Context, *AddMembersRequest) (*AddMembersResponse, error)
+	// ChangeMember sets when a membership ends, and whether the member is a deputy. Permissions are as
+	// for AddMember.
+	ChangeMember(context.Context, *ChangeMemberRequest) (*ChangeMemberResponse, error)
+	// Invitations lists the open invitations of a project. Requires Admin on it.
+	Invitations(context.Context, *InvitationsRequest) (*InvitationsResponse, error)
+	// RevokeInvitation revokes an invitation. Requires Admin on the project.
+	RevokeInvitation(context.Context, *RevokeInvitationRequest) (*RevokeInvitationResponse, error)
+	// InvitationLink returns the link that an invitation's mail has. Requires Admin on the project, and
+	// that the caller is the inviter.
+	InvitationLink(context.Context, *InvitationLinkRequest) (*InvitationLinkResponse, error)
+	// ShowInvitation describes the invitation with a code. Requires no permission.
+	ShowInvitation(context.Context, *ShowInvitationRequest) (*Invitation, error)
+	// AcceptInvitation makes the caller a member, and uses up the code. Requires no permission.
+	AcceptInvitation(context.Context, *AcceptInvitationRequest) (*AcceptInvitationResponse, error)
 	// RemoveMember removes a member and all their project roles. Requires Admin on the project, but
 	// any member except the manager may leave.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
@@ -443,6 +554,27 @@ func (UnimplementedProjectServer) Create(context.Context, *CreateProjectRequest)
 }
 func (UnimplementedProjectServer) AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AddMember not implemented")
+}
+func (UnimplementedProjectServer) AddMembers(context.Context, *AddMembersRequest) (*AddMembersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AddMembers not implemented")
+}
+func (UnimplementedProjectServer) ChangeMember(context.Context, *ChangeMemberRequest) (*ChangeMemberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangeMember not implemented")
+}
+func (UnimplementedProjectServer) Invitations(context.Context, *InvitationsRequest) (*InvitationsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Invitations not implemented")
+}
+func (UnimplementedProjectServer) RevokeInvitation(context.Context, *RevokeInvitationRequest) (*RevokeInvitationResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeInvitation not implemented")
+}
+func (UnimplementedProjectServer) InvitationLink(context.Context, *InvitationLinkRequest) (*InvitationLinkResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method InvitationLink not implemented")
+}
+func (UnimplementedProjectServer) ShowInvitation(context.Context, *ShowInvitationRequest) (*Invitation, error) {
+	return nil, status.Error(codes.Unimplemented, "method ShowInvitation not implemented")
+}
+func (UnimplementedProjectServer) AcceptInvitation(context.Context, *AcceptInvitationRequest) (*AcceptInvitationResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcceptInvitation not implemented")
 }
 func (UnimplementedProjectServer) RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveMember not implemented")
@@ -560,6 +692,132 @@ func _Project_AddMember_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ProjectServer).AddMember(ctx, req.(*AddMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_AddMembers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AddMembersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).AddMembers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_AddMembers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).AddMembers(ctx, req.(*AddMembersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_ChangeMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangeMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).ChangeMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_ChangeMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).ChangeMember(ctx, req.(*ChangeMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_Invitations_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InvitationsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).Invitations(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_Invitations_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).Invitations(ctx, req.(*InvitationsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_RevokeInvitation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeInvitationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).RevokeInvitation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_RevokeInvitation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).RevokeInvitation(ctx, req.(*RevokeInvitationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_InvitationLink_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InvitationLinkRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).InvitationLink(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_InvitationLink_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).InvitationLink(ctx, req.(*InvitationLinkRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_ShowInvitation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShowInvitationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).ShowInvitation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_ShowInvitation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).ShowInvitation(ctx, req.(*ShowInvitationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Project_AcceptInvitation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcceptInvitationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProjectServer).AcceptInvitation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Project_AcceptInvitation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProjectServer).AcceptInvitation(ctx, req.(*AcceptInvitationRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -956,6 +1214,34 @@ var Project_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AddMember",
 			Handler:    _Project_AddMember_Handler,
+		},
+		{
+			MethodName: "AddMembers",
+			Handler:    _Project_AddMembers_Handler,
+		},
+		{
+			MethodName: "ChangeMember",
+			Handler:    _Project_ChangeMember_Handler,
+		},
+		{
+			MethodName: "Invitations",
+			Handler:    _Project_Invitations_Handler,
+		},
+		{
+			MethodName: "RevokeInvitation",
+			Handler:    _Project_RevokeInvitation_Handler,
+		},
+		{
+			MethodName: "InvitationLink",
+			Handler:    _Project_InvitationLink_Handler,
+		},
+		{
+			MethodName: "ShowInvitation",
+			Handler:    _Project_ShowInvitation_Handler,
+		},
+		{
+			MethodName: "AcceptInvitation",
+			Handler:    _Project_AcceptInvitation_Handler,
 		},
 		{
 			MethodName: "RemoveMember",

@@ -99,6 +99,9 @@ func (a *api) sendRound(ctx context.Context, name string) (more bool, err error)
 // prepareRound renders the due messages, and adds those that are not to be sent to the report. It
 // does all the reading, so that no view is held while the network is slow.
 func (a *api) prepareRound(report *statev1.RecordDeliveriesRequest) (s sender, batch []*outgoing, err error) {
+	if err := a.ensureInvitationSeed(); err != nil {
+		return nil, nil, err
+	}
 	v := a.server.View(command.Caller{})
 	defer v.Close()
 	d, err := notify.FindDestination(v, report.Destination)
@@ -108,7 +111,11 @@ func (a *api) prepareRound(report *statev1.RecordDeliveriesRequest) (s sender, b
 	report.Version = d.Version
 	began := time.Now()
 	for _, m := range d.Due(v, a.logTime(v), roundSize) {
-		if out, ok := render(v, &d, &m); ok {
+		if d.Name == notify.Mail && m.Type == notify.MemberInvited {
+			if batch, err = a.addInvitation(v, &m, batch, report); err != nil {
+				return nil, nil, err
+			}
+		} else if out, ok := render(v, &d, &m); ok {
 			batch = append(batch, out)
 		} else {
 			result := m.Result(statev1.Delivery_REPLACED)

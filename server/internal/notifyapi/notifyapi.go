@@ -40,13 +40,15 @@ type api struct {
 	pb.UnimplementedNotifyServer
 	server  *rpc.Server
 	keyring *secrets.Keyring
+	// consoleURL returns "" if the node has no console.
+	consoleURL func() string
 	// deliveries need no retry delay: the state pauses a destination that fails.
 	deliveries *rpc.Tasks
 }
 
 // New returns the service of notifications.
-func New(server *rpc.Server, keyring *secrets.Keyring) rpc.Service {
-	a := &api{server: server, keyring: keyring, deliveries: server.NewTasks("notification", 0)}
+func New(consoleURL func() string, server *rpc.Server, keyring *secrets.Keyring) rpc.Service {
+	a := &api{server: server, keyring: keyring, consoleURL: consoleURL, deliveries: server.NewTasks("notification", 0)}
 	return rpc.Service{
 		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterNotifyServer(to, a) },
 		InsideCalls: []string{pb.Notify_PutMailServer_FullMethodName, pb.Notify_PutWebhook_FullMethodName},

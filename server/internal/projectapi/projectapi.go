@@ -1,4 +1,5 @@
 // Package projectapi signs the certificates of projects, and publishes their authorities and revocation lists.
+// It also handles the codes of invitations.
 package projectapi
 
 import (
@@ -27,11 +28,13 @@ type API struct {
 	cluster string
 	server  *rpc.Server
 	keyring *secrets.Keyring
+	// consoleURL returns "" if the node has no console.
+	consoleURL func() string
 }
 
 // New returns the service of projects.
-func New(cluster string, server *rpc.Server, keyring *secrets.Keyring) rpc.Service {
-	a := &API{cluster: cluster, server: server, keyring: keyring}
+func New(cluster string, consoleURL func() string, server *rpc.Server, keyring *secrets.Keyring) rpc.Service {
+	a := &API{cluster: cluster, server: server, keyring: keyring, consoleURL: consoleURL}
 	return rpc.Service{
 		Register: func(to grpc.ServiceRegistrar) { pb.RegisterProjectServer(to, a) },
 		Routes: func(routes *http.ServeMux) {

@@ -1,0 +1,132 @@
+package project
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/notify"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// AddMembers adds and invites many people at once, such as a class.
+var AddMembers = command.Since(4, command.Audited(command.Define(&Commands, "project.add_members", mayAddMembers, addMembers), noteAddMembers))
+
+func mayAddMembers(_ kv.Reader, req *pb.AddMembersRequest) ([]command.Need, error) {
+	needs, err := administers(req.Project)
+	if err != nil {
+		return nil, err
+	}
+	if n := len(req.Members); n < 1 || n > MaxNamed {
+		return nil, fault.Invalid.New("%d people: one call adds 1 to %d", n, MaxNamed)
+	}
+	named := make(map[string]bool)
+	for _, one := range req.Members {
+		name := strings.ToLower(one.GetAddress())
+		switch {
+		case (one.GetPrincipal() == "") == (one.GetAddress() == ""):
+			err = fault.Invalid.New("each new member needs either a principal or an e-mail address")
+		case one.Address != "":
+			err = notify.CheckEmail(one.Address)
+		default:
+			var principal path.Path
+			principal, err = identity.ParsePrincipal(one.Principal)
+			name = string(principal)
+			needs = append(needs, command.Need{Operation: command.View, Path: principal, OrSelf: true})
+		}
+		if err != nil {
+			return nil, err
+		}
+		if named[name] {
+			return nil, fault.Invalid.New("%s is listed twice", name)
+		}
+		named[name] = true
+	}
+	return needs, nil
+}
+
+func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersResponse, error) {
+	p, _ := parse(req.Project)
+	of, err := find(tx, p)
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.AddMembersResponse{Index: tx.Index}
+	// Those with the same end get the same welcome.
+	var ends []int64
+	added := make(map[int64][]path.Path)
+	for _, one := range req.Members {
+		end := one.EndUnixNanos
+		if err := checkEnd(tx, end); err != nil {
+			return nil, err
+		}
+		if one.Address != "" {
+			of.invite(tx, one.Address, end)
+			res.Invited++
+			continue
+		}
+		found, err := principals(tx, []string{one.Principal})
+		if err != nil {
+			return nil, err
+		}
+		switch principal := found[0]; {
+		case !isMember(tx, principal, p):
+			if err := of.join(tx, principal, end); err != nil {
+				return nil, fault.KindOf(err).New("cannot add %s: %v", principal, err).With("path", string(principal))
+			}
+			if !slices.Contains(ends, end) {
+				ends = append(ends, end)
+			}
+			added[end] = append(added[end], principal)
+			res.Added++
+		case extend(tx, principal, p, end):
+			res.Extended++
+		default:
+			res.Unchanged++
+		}
+	}
+	if res.Invited > 0 {
+		if err := checkInvitationRoom(tx, p); err != nil {
+			return nil, err
+		}
+		res.NotMailed = !notify.Mails(tx, notify.MemberInvited)
+	}
+	projects.Put(tx.Tx, of)
+	if !req.Quiet {
+		for _, end := range ends {
+			of.welcome(tx, added[end], end)
+		}
+	}
+	return res, nil
+}
+
+// extend moves the end of a membership to a later time, and reports whether it did. Adding a class again
+// never shortens a membership, nor gives an end to one that has none.
+func extend(tx *command.Tx, principal, p path.Path, end int64) bool {
+	m := membershipOf(tx, principal, p)
+	if m.end == 0 || end <= m.end {
+		return false
+	}
+	m.end = end
+	m.store(tx)
+	return true
+}
+
+// noteAddMembers leaves the addresses out, because all members may read the project's audit lines.
+func noteAddMembers(req *pb.AddMembersRequest) *command.Note {
+	n := note("add or invite "+strconv.Itoa(len(req.Members))+" people to "+req.Project, req.Project)
+	var added []string
+	for _, one := range req.Members {
+		if principal, err := path.Parse(one.GetPrincipal()); err == nil {
+			n.Accounts = append(n.Accounts, principal)
+			added = append(added, string(principal))
+		}
+	}
+	n.Details = strings.Join(added, ", ")
+	return n
+}

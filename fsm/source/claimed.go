@@ -1,0 +1,30 @@
+package source
+
+import (
+	"slices"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// UnverifiedContact reports whether a principal's display name and its e-mail address came from a provider
+// that may have let the user choose them. OpenID sources take only verified addresses, but SAML has no
+// way to say that one is.
+func UnverifiedContact(r kv.Reader, p path.Path, displayName, email string) (name, address bool) {
+	for _, l := range linksOf(r, tree.Find(r, p)) {
+		name = name || l.kind != LDAP && slices.Contains(l.texts, annotation{tagDisplayName, displayName})
+		address = address || l.kind == SAML && slices.Contains(l.texts, annotation{tagEmail, email})
+	}
+	return name, address
+}
+
+// mappedBy returns a source of the principal that maps a group to the target, or "".
+func mappedBy(r kv.Reader, principal, target path.Path) string {
+	for _, l := range linksOf(r, tree.Find(r, principal)) {
+		if s := speaksFor(r, l); s != nil && s.mapsTo(target) {
+			return s.Name
+		}
+	}
+	return ""
+}

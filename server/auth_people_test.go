@@ -1,0 +1,22 @@
+package server_test
+
+import (
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// peopleAccess has the calls about people, and those of invitations that need only a code.
+func peopleAccess() map[string]access {
+	noInvitation := answer{fault.NotFound, "this invitation is not valid"}
+	noTerms := answer{fault.NotFound, "no terms of use"}
+	return map[string]access{
+		pb.People_Find_FullMethodName:        {request: fixed(&pb.FindPeopleRequest{Names: []string{"nobody"}})},
+		pb.People_Search_FullMethodName:      {request: fixed(&pb.SearchPeopleRequest{})},
+		pb.People_Terms_FullMethodName:       {request: fixed(&pb.TermsRequest{Principal: someone}), operation: "Read", path: someone},
+		pb.People_SetTerms_FullMethodName:    {request: fixed(&pb.SetTermsRequest{Remove: true}), operation: "Admin", path: "/"},
+		pb.People_AcceptTerms_FullMethodName: {request: fixed(&pb.AcceptTermsRequest{}), granted: noTerms, operator: noTerms},
+
+		pb.Project_ShowInvitation_FullMethodName:   {request: fixed(&pb.ShowInvitationRequest{Code: "1.1-a"}), granted: noInvitation, operator: noInvitation},
+		pb.Project_AcceptInvitation_FullMethodName: {request: fixed(&pb.AcceptInvitationRequest{Code: "1.1-a"}), granted: noInvitation, operator: noInvitation},
+	}
+}

@@ -1,0 +1,68 @@
+package notifyapi
+
+import (
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/notify"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/invitation"
+)
+
+// addInvitation adds the mail of an invitation to a batch, or reports it as done if the invitation is no
+// longer valid. Only this mail has the code: the queue and webhooks have the invitation's id.
+func (a *api) addInvitation(v *command.Reading, m *notify.Message, batch []*outgoing, report *statev1.RecordDeliveriesRequest) ([]*outgoing, error) {
+	id := m.Detail("invitation")
+	res, err := project.ShowInvitation.Ask(v, &statev1.InvitationId{Id: id})
+	if err != nil {
+		report.Deliveries = append(report.Deliveries, m.Result(statev1.Delivery_REPLACED))
+		return batch, nil
+	}
+	if _, hasSeed := identity.CurrentSeed(v); !hasSeed { // the next round creates it
+		return batch, nil
+	}
+	shown := res.(*pb.Invitation)
+	code, err := invitation.Code(v, a.keyring, id)
+	if err != nil {
+		return nil, err
+	}
+	hint := "To accept, log in and run: acquired project invitation accept " + code
+	if link := invitation.Link(a.consoleURL(), code); link != "" {
+		hint = "To accept, open this link and log in:\n\n" + link
+	}
+	event := notify.Event{
+		Type: m.Type, Subject: m.Subject,
+		Details: []notify.Detail{
+			{Key: "project", Value: shown.ProjectTitle},
+			{Key: "invited_by", Value: notify.NameOf(v, path.Path(shown.InvitedBy), v.Time)},
+			{Key: "last_day_of_membership", Value: lastDay(shown.EndUnixNanos)},
+			{Key: "accept_by", Value: lastDay(shown.ExpiresUnixNanos)},
+		},
+		Hint: hint + "\n\nIt works once, for whoever uses it, so do not forward this mail. If you did not expect it, ignore it.",
+	}
+	out := &outgoing{id: m.ID, time: time.Unix(0, m.Time).UTC(), event: event, address: shown.Address, result: m.Result(statev1.Delivery_DEFERRED)}
+	return append(batch, out), nil
+}
+
+// lastDay returns the last day before an end, or "" for none.
+func lastDay(end int64) string {
+	if end == 0 {
+		return ""
+	}
+	return time.Unix(0, end-1).UTC().Format("2 January 2006")
+}
+
+// ensureInvitationSeed creates the cluster's seed before the first invitation is mailed.
+func (a *api) ensureInvitationSeed() error {
+	v := a.server.View(command.Caller{})
+	needed := project.HasInvitations(v)
+	v.Close()
+	if !needed {
+		return nil
+	}
+	return a.keyring.EnsureSeed()
+}
