@@ -3,16 +3,16 @@ package claim
 
 import (
 	"errors"
+	"io"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/ledger"
-	"acquired/fsm/bucket"
-	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -21,6 +21,10 @@ import (
 func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("claim", "Set quotas, and claim resources against them",
 		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g), putResourceCommand(g), limitCommand(g))
+	listClaims, _ := withUnits(g, list, &pb.ClaimsRequest{}, (*units).printClaims)
+	listResources, _ := withUnits(g, resources, &pb.ResourcesRequest{}, (*units).printResources)
+	listFitting, _ := withUnits(g, fitting, &pb.FittingRequest{}, (*units).printFitting)
+	noun.AddCommand(listClaims, listResources, listFitting)
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	return noun
 }
@@ -34,7 +38,7 @@ const (
 
 func placeCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.PlaceClaimsRequest{}
-	cmd := place.With(g, req)
+	cmd, u := withUnits(g, place, req, (*units).printPlaced)
 	pay := cmd.Flags().String("pay", "", `file of ledger steps, as for "ledger op", to apply atomically with the claims`)
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
 		if *pay != "" {
@@ -42,17 +46,19 @@ func placeCommand(g *cli.Globals) *cobra.Command {
 		}
 		return err
 	})
-	return withItems(cmd, &req.Items)
+	return withItems(cmd, u, &req.Items)
 }
 
 func changeCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ChangeClaimRequest{}
-	return withItems(change.With(g, req), &req.Items)
+	cmd, u := withUnits(g, change, req, (*units).printChanged)
+	return withItems(cmd, u, &req.Items)
 }
 
 func roomCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.RoomRequest{}
-	return withItems(room.With(g, req), &req.Items)
+	cmd, u := withUnits(g, room, req, (*units).printRoom)
+	return withItems(cmd, u, &req.Items)
 }
 
 func keepCommand(g *cli.Globals) *cobra.Command {
@@ -65,22 +71,36 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 	return withMore(release.With(g, req), "ID", maxIDs, func(ids []string) error { req.Ids = ids; return nil })
 }
 
-// limitCommand accepts sizes such as 1TiB for storage. Other resources need not count bytes.
+// limitCommand reads the quotas in the unit of the resource.
 func limitCommand(g *cli.Globals) *cobra.Command {
 	cmd := limit.Command(g)
-	cli.Check(cmd, func(cmd *cobra.Command, args []string) (err error) {
-		if !bucket.Resource.Covers(path.Path(args[1])) {
-			return nil
-		}
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
+		u := &units{g: g, cmd: cmd}
 		for _, name := range []string{"total", "each-project", "each-principal", "largest"} {
 			value := cmd.Flag(name).Value
-			if size, notSize := cli.ParseSize(name, value.String()); notSize == nil {
-				err = errors.Join(err, value.Set(cli.Number(size)))
+			plain, err := u.parseLimit(args[1], value.String())
+			if err != nil {
+				return err
+			}
+			if err := value.Set(plain); err != nil {
+				return err
 			}
 		}
-		return err
+		return nil
 	})
 	return cmd
+}
+
+// withUnits makes the command of a verb whose table needs the units of resources.
+func withUnits(g *cli.Globals, verb cli.Verb, req proto.Message, print func(*units, io.Writer, proto.Message)) (*cobra.Command, *units) {
+	u := &units{g: g}
+	verb.Print = func(w io.Writer, answer proto.Message) { print(u, w, answer) }
+	cmd := verb.With(g, req)
+	cli.Check(cmd, func(running *cobra.Command, _ []string) error {
+		u.cmd = running
+		return nil
+	})
+	return cmd, u
 }
 
 func putResourceCommand(g *cli.Globals) *cobra.Command {
@@ -100,16 +120,16 @@ func putResourceCommand(g *cli.Globals) *cobra.Command {
 		if cmd.Flags().Changed("self-service") {
 			req.SelfService = selfService
 		}
-		req.Parts, err = ParseItems(*parts)
+		req.Parts, err = (&units{g: g, cmd: cmd}).parseItems(*parts)
 		return err
 	})
 	return cmd
 }
 
 // withItems makes a command take resources after its other arguments.
-func withItems(cmd *cobra.Command, items *[]*pb.ClaimItem) *cobra.Command {
+func withItems(cmd *cobra.Command, u *units, items *[]*pb.ClaimItem) *cobra.Command {
 	return withMore(cmd, "RESOURCE[=AMOUNT]", maxItems, func(args []string) (err error) {
-		*items, err = ParseItems(args)
+		*items, err = u.parseItems(args)
 		return err
 	})
 }
@@ -158,16 +178,6 @@ func ParseItems(args []string) (items []*pb.ClaimItem, err error) {
 		items = append(items, i)
 	}
 	return items, nil
-}
-
-// formatItems gives items as parseItem reads them.
-func formatItems(items []*pb.ClaimItem) string {
-	return strings.Join(cli.Described(items, func(i *pb.ClaimItem) string {
-		if len(i.Units) > 0 {
-			return i.Resource + ":" + strings.Join(i.Units, ",")
-		}
-		return i.Resource + "=" + cli.Number(i.Amount)
-	}), " ")
 }
 
 // hintLimits says what to look at when there is no room.

@@ -6,14 +6,14 @@ import (
 	"acquired/cmd/acquired/cli"
 )
 
-func TestOnlyStorageQuotasAcceptSizes(t *testing.T) {
+func TestStorageQuotasAndPlainNumbersNeedNoLookUp(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ resource, flag, given, want string }{
 		{"/resource/storage", "total", "1TiB", "1099511627776"},
 		{"/resource/storage/hot", "largest", "1.5K", "1536"},
 		{"/resource/storage", "each-project", "1024", "1024"},
 		{"/resource/storage", "each-principal", "unlimited", "unlimited"},
-		{"/resource/ram", "total", "4G", "4G"}, // which the cluster refuses
+		{"/resource/ram", "total", "4096", "4096"},
 	} {
 		cmd := limitCommand(&cli.Globals{})
 		if err := cmd.Flags().Set(test.flag, test.given); err != nil {

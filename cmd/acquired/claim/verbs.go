@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/fsm/claim"
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -42,8 +43,7 @@ Retrying with the same id changes nothing.`,
 			"expires":       "when the claims expire, unless you run claim keep" + datehelp.End + " (default: never)",
 			"levels":        "security levels that the resources must be certified for, such as high/moderate/low",
 		},
-		Print: printPlaced,
-		Hint:  hintLimits,
+		Hint: hintLimits,
 	}
 	change = cli.Verb{
 		Method:  pb.Claim_Change_FullMethodName,
@@ -51,10 +51,7 @@ Retrying with the same id changes nothing.`,
 		Short:   "Resize a claim",
 		Long:    "change sets new amounts for a claim's resources. Only increases are checked against quotas.",
 		Example: "  acquired claim change volume-3 /resource/gigabytes=200",
-		Print: func(w io.Writer, answer proto.Message) {
-			printRows(w, []*pb.PlacedClaim{answer.(*pb.ChangeClaimResponse).Claim})
-		},
-		Hint: hintLimits,
+		Hint:    hintLimits,
 	}
 	keep = cli.Verb{
 		Method:  pb.Claim_Keep_FullMethodName,
@@ -84,8 +81,7 @@ one claim may hold.`,
 			"project":       "the project that would hold the claims",
 			"for=principal": "the member that the claims would be for (default: the project itself)",
 		},
-		Print: printRoom,
-		Hint:  cli.HintVisible,
+		Hint: cli.HintVisible,
 	}
 	putResource = cli.Verb{
 		Method: pb.Claim_PutResource_FullMethodName,
@@ -98,8 +94,10 @@ the settings that you give.
 Claiming a resource also claims its parts. A resource with --units is a pool, such as a range of
 ports or addresses: each unit belongs to one claim at a time.`,
 		Example: `  acquired claim put-resource /resource/instance/m1.large --part /resource/cores=5 --part /resource/ram=12000
+  acquired claim put-resource /resource/ram --unit MiB
   acquired claim put-resource /resource/port --units 5000-5999 --rest 10m`,
 		Flags: map[string]string{
+			"unit":         "what its amounts count: bytes, a multiple such as MiB, or a name such as cores (default: the unit of the resource above)",
 			"no-parts":     "remove the resource's parts",
 			"units=ranges": "the units of a pool, numbers or addresses, such as 5000-5999 or 192.0.2.0/28; may be repeated",
 		},
@@ -112,7 +110,7 @@ var limit = cli.Verb{
 	Use:    "limit PROJECT RESOURCE",
 	Short:  "Set a project's quotas for a resource",
 	Says:   "Set the quota for {resource} in {project}[ for {principal}][, total {total}][, each project {each_project}][, each principal {each_principal}][, largest claim {largest}]",
-	Long: `limit sets quotas for a project and a resource. Each is a whole number, "unlimited" or "none". A
+	Long: `limit sets quotas for a project and a resource. Each is a quantity, "unlimited" or "none". A
 quota covers subprojects and subresources too, and /project means all projects together. A missing
 resource is created.
 
@@ -120,7 +118,7 @@ Lowering a quota below current use keeps existing claims, and refuses new ones.`
 	Example: `  acquired claim limit /project/physics /resource/cores --total 64 --each-principal 16
   acquired claim limit /project/physics /resource/cores --for /user/u2 --total 32`,
 	Flags: map[string]string{
-		"total":          "maximum that the project may hold at one time; for storage, a size such as 10TiB",
+		"total":          "maximum that the project may hold at one time, such as 64 or, for a resource that counts a size, 10TiB",
 		"each-project":   "default total for each subproject",
 		"each-principal": "maximum for each member",
 		"largest":        "maximum size of one claim",
@@ -129,15 +127,7 @@ Lowering a quota below current use keeps existing claims, and refuses new ones.`
 	Hint: cli.HintVisible,
 }
 
-var verbs = []cli.Verb{{
-	Method:  pb.Claim_Limits_FullMethodName,
-	Use:     "limits [PROJECT]",
-	Short:   "List the quotas of a project or resource, with current use",
-	Example: "  acquired claim limits /project/physics",
-	Flags:   map[string]string{"resource": "only quotas for this resource"},
-	Print:   printLimits,
-	Hint:    cli.HintVisible,
-}, {
+var list = cli.Verb{
 	Method:  pb.Claim_Claims_FullMethodName,
 	Use:     "list",
 	Short:   "List your own claims, or those that match the flags",
@@ -148,13 +138,10 @@ var verbs = []cli.Verb{{
 		"for=principal": "claims for this principal", "within": "claims within this one",
 		"unfit": "only claims whose resources no longer have the required security levels",
 	},
-	Print: func(w io.Writer, answer proto.Message) {
-		list := answer.(*pb.ClaimsResponse)
-		printRows(w, list.Claims)
-		cli.RowCursor(w, list.Cursor)
-	},
 	Hint: cli.HintVisible,
-}, {
+}
+
+var fitting = cli.Verb{
 	Method:  pb.Claim_Fitting_FullMethodName,
 	Use:     "fitting PROJECT",
 	Short:   "List the resources that have the required security levels and free quota",
@@ -163,22 +150,25 @@ var verbs = []cli.Verb{{
 		"under": "only resources at and below this path", "for=principal": "the member that the claim would be for",
 		"levels": "security levels required in addition to the project's",
 	},
-	Print: func(w io.Writer, answer proto.Message) {
-		list := answer.(*pb.FittingResponse)
-		cli.Row(w, "RESOURCE", "LEVELS", "ROOM")
-		for _, r := range list.Resources {
-			cli.Row(w, r.Path, r.Levels, formatRoom(r.Room))
-		}
-		cli.RowCursor(w, list.Cursor)
-	},
 	Hint: cli.HintVisible,
-}, {
+}
+
+var resources = cli.Verb{
 	Method:  pb.Claim_Resources_FullMethodName,
 	Use:     "resources [PATH]",
 	Args:    "under",
 	Short:   "List the resources at and below a path",
 	Example: "  acquired claim resources /resource/instance",
-	Print:   printResources,
+	Hint:    cli.HintVisible,
+}
+
+var verbs = []cli.Verb{{
+	Method:  pb.Claim_Limits_FullMethodName,
+	Use:     "limits [PROJECT]",
+	Short:   "List the quotas of a project or resource, with current use",
+	Example: "  acquired claim limits /project/physics",
+	Flags:   map[string]string{"resource": "only quotas for this resource"},
+	Print:   printLimits,
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Claim_RemoveResource_FullMethodName,
@@ -201,18 +191,29 @@ exits with status 1 if it finds a difference.`,
 	},
 }}
 
-func printPlaced(w io.Writer, answer proto.Message) {
+func (u *units) printPlaced(w io.Writer, answer proto.Message) {
 	placed := answer.(*pb.PlaceClaimsResponse)
-	printRows(w, placed.Claims)
+	u.printRows(w, placed.Claims)
 	if b := placed.Bound; b != nil {
-		fmt.Fprintf(w, "\nNo more claims fit: the %s quota for %s in %s is %d, and %d are used\n", b.Limit, b.Resource, b.Project, b.Max, b.Used)
+		fmt.Fprintf(w, "\nNo more claims fit: the %s quota for %s in %s is %s, and %s are used\n",
+			b.Limit, b.Resource, b.Project, u.format(b.Resource, b.Max), u.format(b.Resource, b.Used))
 	}
 }
 
-func printRows(w io.Writer, claims []*pb.PlacedClaim) {
+func (u *units) printChanged(w io.Writer, answer proto.Message) {
+	u.printRows(w, []*pb.PlacedClaim{answer.(*pb.ChangeClaimResponse).Claim})
+}
+
+func (u *units) printClaims(w io.Writer, answer proto.Message) {
+	list := answer.(*pb.ClaimsResponse)
+	u.printRows(w, list.Claims)
+	cli.RowCursor(w, list.Cursor)
+}
+
+func (u *units) printRows(w io.Writer, claims []*pb.PlacedClaim) {
 	cli.Row(w, "ID", "PROJECT", "FOR", "RESOURCES", "WITHIN", "EXPIRES")
 	for _, c := range claims {
-		cli.Row(w, c.Id, c.Project, cli.OrDash(c.Principal), formatItems(c.Items), cli.OrDash(c.Within), cli.OrDash(cli.FormatNanos(c.ExpiresUnixNanos)))
+		cli.Row(w, c.Id, c.Project, cli.OrDash(c.Principal), u.formatItems(c.Items), cli.OrDash(c.Within), cli.OrDash(cli.FormatNanos(c.ExpiresUnixNanos)))
 	}
 }
 
@@ -224,7 +225,17 @@ func formatRoom(room int64) string {
 	return strconv.FormatInt(room, 10)
 }
 
-func printRoom(w io.Writer, answer proto.Message) {
+func (u *units) printFitting(w io.Writer, answer proto.Message) {
+	list := answer.(*pb.FittingResponse)
+	cli.Row(w, "RESOURCE", "LEVELS", "ROOM")
+	for _, r := range list.Resources {
+		of, _ := u.of(r.Path) // or else a plain number
+		cli.Row(w, r.Path, r.Levels, formatLimit(of, formatRoom(r.Room)))
+	}
+	cli.RowCursor(w, list.Cursor)
+}
+
+func (u *units) printRoom(w io.Writer, answer proto.Message) {
 	r := answer.(*pb.RoomResponse)
 	cli.Row(w, "room", formatRoom(r.Room))
 	cli.Row(w, "largest", formatRoom(r.Largest))
@@ -232,8 +243,8 @@ func printRoom(w io.Writer, answer proto.Message) {
 		cli.Row(w, "limit", b.Limit)
 		cli.Row(w, "project", b.Project)
 		cli.Row(w, "resource", b.Resource)
-		cli.Row(w, "max", cli.Number(b.Max))
-		cli.Row(w, "used", cli.Number(b.Used))
+		cli.Row(w, "max", u.format(b.Resource, b.Max))
+		cli.Row(w, "used", u.format(b.Resource, b.Used))
 	}
 }
 
@@ -241,20 +252,21 @@ func printLimits(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.LimitsResponse)
 	cli.Row(w, "PROJECT", "RESOURCE", "FOR", "USED", "TOTAL", "EACH PROJECT", "EACH PRINCIPAL", "LARGEST")
 	for _, l := range list.Limits {
-		cli.Row(w, l.Project, l.Resource, "-", cli.Number(l.Used),
-			cli.OrDash(l.Total), cli.OrDash(l.EachProject), cli.OrDash(l.EachPrincipal), cli.OrDash(l.Largest))
+		of := unit.Unit(l.Unit)
+		cli.Row(w, l.Project, l.Resource, "-", formatUse(of, l.Used),
+			formatLimit(of, l.Total), formatLimit(of, l.EachProject), formatLimit(of, l.EachPrincipal), formatLimit(of, l.Largest))
 		for _, p := range l.Principals {
-			cli.Row(w, l.Project, l.Resource, p.Principal, cli.Number(p.Used), p.Total, "-", "-", "-")
+			cli.Row(w, l.Project, l.Resource, p.Principal, formatUse(of, p.Used), formatLimit(of, p.Total), "-", "-", "-")
 		}
 	}
 	cli.RowCursor(w, list.Cursor)
 }
 
-func printResources(w io.Writer, answer proto.Message) {
+func (u *units) printResources(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.ResourcesResponse)
-	cli.Row(w, "PATH", "PARTS", "UNITS", "REST", "SELF-SERVICE")
+	cli.Row(w, "PATH", "UNIT", "PARTS", "POOL", "REST", "SELF-SERVICE")
 	for _, r := range list.Resources {
-		cli.Row(w, r.Path, cli.OrDash(formatItems(r.Parts)), cli.OrDash(strings.Join(r.Ranges, ",")),
+		cli.Row(w, r.Path, cli.OrDash(r.Unit), cli.OrDash(u.formatItems(r.Parts)), cli.OrDash(strings.Join(r.Ranges, ",")),
 			(time.Duration(r.RestSeconds) * time.Second).String(), cli.YesNo(r.SelfService))
 	}
 	cli.RowCursor(w, list.Cursor)

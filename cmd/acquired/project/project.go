@@ -14,6 +14,8 @@ func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("project", "Manage projects, their members and their budgets", cli.Commands(g, verbs)...)
 	noun.AddCommand(
 		createCommand(g),
+		changeCommand(g),
+		cli.Noun("field", "Define the fields that projects have, such as the department", cli.Commands(g, fieldVerbs)...),
 		cli.Noun("member", "Add, remove and list the members of a project", cli.Commands(g, memberVerbs)...),
 		cli.Noun("role", "Grant, revoke and list roles in a project", cli.Commands(g, roleVerbs)...),
 		payerCommand(g),
@@ -29,7 +31,7 @@ func Command(g *cli.Globals) *cobra.Command {
 
 func createCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateProjectRequest{}
-	cmd := create.With(g, req)
+	cmd := withFields(create.With(g, req), &req.Fields)
 	claims := cmd.Flags().StringArray("claim", nil, "a resource to claim for the project's lifetime, such as /resource/port; may be repeated")
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		req.Claims, err = claim.ParseItems(*claims)
@@ -56,6 +58,23 @@ cannot be renamed.`,
 	Hint: cli.HintVisible,
 }
 
+var change = cli.Verb{
+	Method: pb.Project_Change_FullMethodName,
+	Use:    "change PATH",
+	Short:  "Change the manager, title, description, department or other fields of a project",
+	Says:   "Updated project {path}",
+	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nAn empty value clears a field.",
+	Example: `  acquired project change /project/physics --manager /user/bo
+  acquired project change /project/physics --title 'Physics of the sun'
+  acquired project change /project/physics --department Physics --award 'DFG 4711'`,
+	Flags: map[string]string{
+		"manager":     "the new manager",
+		"title":       "a title, at most 256 bytes",
+		"description": "a description, at most 4096 bytes",
+	},
+	Hint: cli.HintVisible,
+}
+
 var verbs = []cli.Verb{{
 	Method:  pb.Project_Projects_FullMethodName,
 	Use:     "list [PATH]",
@@ -70,21 +89,8 @@ var verbs = []cli.Verb{{
 	Use:     "show PATH",
 	Short:   "Show a project",
 	Example: "  acquired project show /project/physics",
+	Print:   printProject,
 	Hint:    cli.HintVisible,
-}, {
-	Method: pb.Project_Change_FullMethodName,
-	Use:    "change PATH",
-	Short:  "Change the manager, the title or the description of a project",
-	Says:   "Updated project {path}",
-	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.",
-	Example: `  acquired project change /project/physics --manager /user/bo
-  acquired project change /project/physics --title 'Physics of the sun'`,
-	Flags: map[string]string{
-		"manager":     "the new manager",
-		"title":       "a title, at most 256 bytes",
-		"description": "a description, at most 4096 bytes",
-	},
-	Hint: cli.HintVisible,
 }, {
 	Method: pb.Project_Remove_FullMethodName,
 	Use:    "rm PATH",

@@ -76,6 +76,10 @@ func (s shownStatement) Rows() [][]string { return statement.Rows(s.statement) }
 
 func (s shownStatement) Table(w io.Writer) {
 	fmt.Fprintf(w, "Statement of %s for %s%s\n", s.statement.Project, statement.Months(s.statement), provisionalNote(s.statement.Provisional))
+	for _, details := range s.statement.Projects {
+		fields := cli.Described(details.Fields, func(f *pb.ProjectField) string { return f.Label + ": " + f.Value })
+		fmt.Fprintf(w, "%s (%s)\n", details.Project, cli.Printable(strings.Join(fields, "; ")))
+	}
 	if s.statement.Incomplete {
 		fmt.Fprintln(w, "Incomplete: projects that you may not Read are left out.")
 	}

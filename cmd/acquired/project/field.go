@@ -1,0 +1,81 @@
+package project
+
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+var fieldVerbs = []cli.Verb{{
+	Method: pb.Project_PutField_FullMethodName,
+	Use:    "put NAME",
+	Short:  "Add a field to all projects, or change its label or choices",
+	Long: `put defines a field that projects can fill in, and that appears on their statements. The fields
+department and award are built in, and you can give them another label, or choices. Without --choice,
+a field takes any text. It requires Admin on /project.`,
+	Example: `  acquired project field put funder --label 'Funding agency'
+  acquired project field put department --choice Physics --choice Chemistry`,
+	Flags: map[string]string{
+		"label":          "what forms and statements call the field (default: its label so far, or its name)",
+		"choice=choices": "a value that projects can choose; repeat it for all of them",
+	},
+	Says: "Saved the project field {name}",
+}, {
+	Method: pb.Project_Fields_FullMethodName,
+	Use:    "list",
+	Short:  "List the fields that projects can have",
+	Print: func(w io.Writer, answer proto.Message) {
+		cli.Row(w, "NAME", "LABEL", "CHOICES")
+		for _, f := range answer.(*pb.FieldsResponse).Fields {
+			cli.Row(w, f.Name, cli.Printable(f.Label), cli.OrDash(cli.Printable(strings.Join(f.Choices, ", "))))
+		}
+	},
+}, {
+	Method:  pb.Project_PutField_FullMethodName,
+	Use:     "rm NAME",
+	Short:   "Remove a field, and its values in all projects",
+	Example: "  acquired project field rm funder",
+	Request: &pb.PutFieldRequest{Remove: true},
+	Says:    "Removed the project field {name}",
+}}
+
+// withFields adds the flags that fill in a project's fields.
+func withFields(cmd *cobra.Command, fields *[]*pb.ProjectField) *cobra.Command {
+	cmd.Flags().String("department", "", "the department, for statements and reports")
+	cmd.Flags().String("award", "", "the number of the award or grant, for statements")
+	others := cmd.Flags().StringArray("field", nil, "NAME=VALUE for a field of the site, which project field list shows; may be repeated")
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		for _, name := range []string{"department", "award"} {
+			if flag := cmd.Flag(name); flag.Changed {
+				*fields = append(*fields, &pb.ProjectField{Name: name, Value: flag.Value.String()})
+			}
+		}
+		for _, pair := range *others {
+			name, value, ok := strings.Cut(pair, "=")
+			if !ok {
+				return cli.Usage("--field %q is not NAME=VALUE", pair)
+			}
+			*fields = append(*fields, &pb.ProjectField{Name: name, Value: value})
+		}
+		return nil
+	})
+	return cmd
+}
+
+func changeCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.ChangeProjectRequest{}
+	return withFields(change.With(g, req), &req.Fields)
+}
+
+// printProject adds a row for each field to the usual table.
+func printProject(w io.Writer, answer proto.Message) {
+	cli.Answer{Message: answer.ProtoReflect()}.Table(w)
+	for _, f := range answer.(*pb.ProjectDescription).Fields {
+		cli.Row(w, f.Name, cli.Printable(f.Value))
+	}
+}
