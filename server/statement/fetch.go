@@ -63,19 +63,29 @@ func needsNewerFormat(err error) bool {
 // Fetch returns a project's whole statement from the month of first through that of last, whatever its
 // size. If first is zero it is this month, and if last is zero the statement has one month.
 func Fetch(ctx context.Context, usage pb.UsageClient, project string, first, last time.Time) (*pb.UsageStatementResponse, error) {
+	return fetch(ctx, usage, project, first, last, false)
+}
+
+// FetchCharges is Fetch for callers that need neither payments nor balances, which take the most work.
+func FetchCharges(ctx context.Context, usage pb.UsageClient, project string, first, last time.Time) (*pb.UsageStatementResponse, error) {
+	return fetch(ctx, usage, project, first, last, true)
+}
+
+func fetch(ctx context.Context, usage pb.UsageClient, project string, first, last time.Time, withoutPayments bool) (*pb.UsageStatementResponse, error) {
 	if last.IsZero() {
-		return merge(Pages(ctx, usage, project, first, false))
+		return merge(Pages(ctx, usage, project, first, withoutPayments))
 	}
 	first, last = startOfMonth(cmp.Or(first, time.Now())), startOfMonth(last)
 	switch {
 	case last.Before(first):
 		return nil, fault.Invalid.New("the last month, %s, is before the first, %s", last.Format(monthLayout), first.Format(monthLayout))
 	case last.Equal(first):
-		return merge(Pages(ctx, usage, project, first, false))
+		return merge(Pages(ctx, usage, project, first, withoutPayments))
 	case !last.Before(first.AddDate(0, maxMonths, 0)):
 		return nil, fault.Invalid.New("a statement covers at most %d months", maxMonths)
 	}
-	whole, err := merge(pagesOf(ctx, usage, &pb.UsageStatementRequest{Project: project, MonthUnixNanos: first.UnixNano(), LastMonthUnixNanos: last.UnixNano()}))
+	req := &pb.UsageStatementRequest{Project: project, MonthUnixNanos: first.UnixNano(), LastMonthUnixNanos: last.UnixNano(), WithoutPayments: withoutPayments}
+	whole, err := merge(pagesOf(ctx, usage, req))
 	// One project may have too many lines for a range, and an older node ignores the last month.
 	if needsNewerFormat(err) || errors.Is(err, fault.Exhausted) || errors.Is(err, fault.Invalid) || err == nil && whole.LastMonth == "" {
 		return fetchByMonth(ctx, usage, project, first, last)

@@ -14,8 +14,13 @@ import (
 )
 
 func (v *visit) allocationsOf(project string) fetchFunc[*pb.ProjectAllocation] {
+	return v.allocationsIn(&pb.ListAllocationsRequest{Project: project})
+}
+
+func (v *visit) allocationsIn(req *pb.ListAllocationsRequest) fetchFunc[*pb.ProjectAllocation] {
 	return func(cursor string, limit uint32) ([]*pb.ProjectAllocation, string, error) {
-		res, err := v.allocation.List(v.Context(), &pb.ListAllocationsRequest{Project: project, Cursor: cursor, Limit: limit})
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.allocation.List(v.Context(), req)
 		return res.GetAllocations(), res.GetCursor(), err
 	}
 }
@@ -31,88 +36,64 @@ func (v *visit) allocationByID(id string) (*pb.ProjectAllocation, error) {
 	return res.Allocations[0], nil
 }
 
-const (
-	// endingSoon is how near its end an allocation is flagged.
-	endingSoon = 30 * 24 * time.Hour
-	// chartedProjects is how many projects the chart of each asset has.
-	chartedProjects = 10
-)
+// chartedProjects is how many projects the chart of each asset has.
+const chartedProjects = 10
 
-// funding sums a project's active and frozen allocations in one asset. Asset is empty if it has none.
-type funding struct {
-	Project, Title, Manager, Asset string
-	// Granted includes what was carried over from earlier allocations.
-	Granted, Used, Reserved, Left string
-	Percent                       int
-	// End is when the first of the allocations ends, and RunsOut when the first is used up.
-	End, RunsOut int64
-	Soon         bool
-}
-
-func (f *funding) add(a *pb.ProjectAllocation) {
-	if f.Asset == "" && approximate(a.CarriedIn) == 0 { // the usual case needs no arithmetic
-		f.Granted, f.Used, f.Reserved, f.Left = a.Granted, a.Used, a.Reserved, a.Left
-	} else {
-		f.Granted, f.Used = new(total).add(f.Granted, a.Granted, a.CarriedIn).String(), new(total).add(f.Used, a.Used).String()
-		f.Reserved, f.Left = new(total).add(f.Reserved, a.Reserved).String(), new(total).add(f.Left, a.Left).String()
-	}
-	f.Asset, f.End, f.RunsOut = a.Asset, earliest(f.End, a.EndUnixNanos), earliest(f.RunsOut, runsOut(a))
-	f.Soon = time.Until(time.Unix(0, f.End)) < endingSoon
-	if granted := approximate(f.Granted); granted > 0 {
-		f.Percent = int(100 * approximate(f.Used) / granted)
-	}
-}
-
-// runsOut returns when an allocation will be used up, or 0 if it ends before that.
-func runsOut(a *pb.ProjectAllocation) int64 {
-	if a.RunsOutUnixNanos >= a.EndUnixNanos {
-		return 0
-	}
-	return a.RunsOutUnixNanos
-}
-
-// earliest returns the earlier of two times, where 0 is never.
-func earliest(a, b int64) int64 {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
-}
-
-// fundings returns the funding of every project that the user can see.
-func fundings(v *visit) ([]*funding, error) {
+// fundings returns the funding of every project that the user can see: that of today, with its debts,
+// or that of a year, with the allocations that have ended.
+func fundings(v *visit, year int) ([]*funding, error) {
 	projects, err := fetchAll("projects", v.projectsIn(&pb.ProjectsRequest{}))
 	if err != nil {
 		return nil, err
 	}
-	granted, err := fetchAll("allocations", v.allocationsOf(""))
+	granted, err := fetchAll("allocations", v.allocationsIn(&pb.ListAllocationsRequest{Current: year == 0}))
+	if needsUpgrade(err) {
+		granted, err = fetchAll("allocations", v.allocationsOf(""))
+	}
 	if err != nil {
 		return nil, err
 	}
-	byProject := make(map[string][]*funding, len(projects))
-	for _, p := range projects {
-		byProject[p.Path] = []*funding{{Project: p.Path, Title: p.Title, Manager: p.Manager}}
+	var overdue []*pb.UsageBill
+	counted := isInYear(year)
+	if year == 0 {
+		counted = isInForce
+		if overdue, err = v.overdueBills(""); err != nil {
+			return nil, err
+		}
 	}
+
+	described := make(map[string]*pb.ProjectDescription, len(projects))
+	for _, p := range projects {
+		described[p.Path] = p
+	}
+	allocationsOf, billsOf := make(map[string][]*pb.ProjectAllocation), make(map[string][]*pb.UsageBill)
 	for _, a := range granted {
-		if a.State != "active" && a.State != "frozen" {
-			continue
+		allocationsOf[a.Project] = append(allocationsOf[a.Project], a)
+		if described[a.Project] == nil && counted(a) { // removed, or hidden
+			described[a.Project] = &pb.ProjectDescription{Path: a.Project, Title: a.Project}
 		}
-		known := byProject[a.Project]
-		i := slices.IndexFunc(known, func(f *funding) bool { return f.Asset == a.Asset || f.Asset == "" })
-		if i < 0 {
-			f := &funding{Project: a.Project, Title: a.Project}
-			if i = len(known); i > 0 {
-				f.Title, f.Manager = known[0].Title, known[0].Manager
-			}
-			byProject[a.Project] = append(known, f)
-		}
-		byProject[a.Project][i].add(a)
+	}
+	for _, b := range overdue {
+		billsOf[b.Project] = append(billsOf[b.Project], b)
 	}
 	var all []*funding
-	for _, project := range slices.Sorted(maps.Keys(byProject)) {
-		all = append(all, byProject[project]...)
+	now := time.Now()
+	for _, project := range slices.Sorted(maps.Keys(described)) {
+		sums := fundingsOf(described[project], allocationsOf[project], counted, now)
+		if year == 0 || sums[0].Asset != "" {
+			all = append(all, addDebts(sums, billsOf[project])...)
+		}
 	}
 	return all, nil
+}
+
+// isInYear selects the allocations that were valid on some day of a year.
+func isInYear(year int) func(*pb.ProjectAllocation) bool {
+	first := time.Date(year, time.January, 1, 0, 0, 0, 0, time.UTC)
+	return func(a *pb.ProjectAllocation) bool {
+		withdrawn := a.State == "cancelled" && isZero(a.Used)
+		return !withdrawn && a.StartUnixNanos < first.AddDate(1, 0, 0).UnixNano() && a.EndUnixNanos > first.UnixNano()
+	}
 }
 
 // choice is an option of a filter or a sort order.
@@ -132,9 +113,11 @@ func choose[T any](name, value string, choices []choice[T]) (chosen T, err error
 
 var fundingFilters = []choice[func(*funding) bool]{
 	{"", "All projects", func(*funding) bool { return true }},
+	{"trouble", "In trouble", func(f *funding) bool { return f.Trouble() != "" }},
+	{"debt", "In debt", func(f *funding) bool { return f.Owed != "" }},
 	{"soon", "Ending within 30 days", func(f *funding) bool { return f.Soon }},
 	{"low", "At least 80% used", func(f *funding) bool { return f.Percent >= 80 }},
-	{"none", "Without an allocation", func(f *funding) bool { return f.Asset == "" }},
+	{"none", "Without an allocation", func(f *funding) bool { return f.Granted == "" }},
 }
 
 var fundingOrders = []choice[func(a, b *funding) int]{
@@ -151,11 +134,13 @@ func mostGranted(a, b *funding) int {
 // allocationsPage compares the funding of all projects.
 type allocationsPage struct {
 	Text, Show, Sort, CSV string
-	Filters               []choice[func(*funding) bool]
-	Orders                []choice[func(a, b *funding) int]
-	Assets                []assetFunding
-	Rows                  list[*funding]
-	Count                 int
+	// Year is 0 for the allocations of today.
+	Year    int
+	Filters []choice[func(*funding) bool]
+	Orders  []choice[func(a, b *funding) int]
+	Assets  []assetFunding
+	Rows    list[*funding]
+	Count   int
 }
 
 // assetFunding has the totals of one asset, and a chart of its largest allocations.
@@ -184,11 +169,25 @@ func allocations(v *visit) error {
 	if err != nil {
 		return err
 	}
-	all, err := fundings(v)
+	if page.Year, err = yearIn(v); err != nil {
+		return err
+	}
+	all, err := fundings(v, page.Year)
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(f *funding) bool { return !keep(f) || !matches(page.Text, f.Project, f.Title, f.Manager) })
+	var names map[string]string
+	if page.Text != "" {
+		var managers []string
+		for _, f := range all {
+			managers = append(managers, f.Manager)
+		}
+		names = v.namesOf(managers)
+	}
+	all = slices.DeleteFunc(all, func(f *funding) bool {
+		return !keep(f) ||
+			!matches(page.Text, f.Project, f.Title, f.Manager, names[f.Manager], f.Department, f.Award)
+	})
 	slices.SortStableFunc(all, order)
 	switch format := query.Get("format"); format {
 	case "":
@@ -218,9 +217,10 @@ func allocations(v *visit) error {
 func byAsset(all []*funding) (assets []assetFunding) {
 	groups := make(map[string][]*funding)
 	for _, f := range all {
-		groups[f.Asset] = append(groups[f.Asset], f)
+		if f.Granted != "" {
+			groups[f.Asset] = append(groups[f.Asset], f)
+		}
 	}
-	delete(groups, "")
 	for _, asset := range slices.Sorted(maps.Keys(groups)) {
 		group := groups[asset]
 		a := assetFunding{Asset: asset, Projects: len(group)}
@@ -245,9 +245,9 @@ func byAsset(all []*funding) (assets []assetFunding) {
 
 func downloadFundings(v *visit, all []*funding) error {
 	date := func(nanos int64) string { return strings.TrimPrefix(at(max(nanos, 0), time.DateOnly), "–") }
-	text := textfile.AppendCSVRow([]byte(textfile.CSVByteOrderMark), "project", "title", "manager", "asset", "granted", "used", "reserved", "left", "last_day", "runs_out")
+	text := textfile.AppendCSVRow([]byte(textfile.CSVByteOrderMark), "project", "title", "manager", "asset", "granted", "used", "reserved", "left", "last_day", "runs_out", "owed", "department", "award")
 	for _, f := range all {
-		text = textfile.AppendCSVRow(text, f.Project, f.Title, f.Manager, f.Asset, f.Granted, f.Used, f.Reserved, f.Left, date(f.End-1), date(f.RunsOut))
+		text = textfile.AppendCSVRow(text, f.Project, f.Title, f.Manager, f.Asset, f.Granted, f.Used, f.Reserved, f.Left, date(f.End-1), date(f.RunsOut), f.Owed, f.Department, f.Award)
 	}
 	v.w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 	v.w.Header().Set("Content-Disposition", `attachment; filename="allocations.csv"`)

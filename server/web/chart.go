@@ -78,6 +78,27 @@ type columnChart struct {
 	Title, Asset, Total string
 	Axis                axis
 	Bars                []bar
+	// Layers divide the bars, from the bottom up. A chart need not have any.
+	Layers []layer
+}
+
+// layer is one part of all bars of a chart.
+type layer struct {
+	Name string
+	Bars []bar
+}
+
+// addLayer stacks a part of each bar on the parts so far.
+func (c *columnChart) addLayer(name string, bars []bar) {
+	for i := range bars {
+		base := 100.0
+		if len(c.Layers) > 0 {
+			base = c.Layers[len(c.Layers)-1].Bars[i].Y
+		}
+		height := math.Round(10_000*max(0, approximate(bars[i].Amount))/c.Axis.top) / 100
+		bars[i].X, bars[i].Height, bars[i].Y = c.Bars[i].X, height, math.Round(100*(base-height))/100
+	}
+	c.Layers = append(c.Layers, layer{name, bars})
 }
 
 // bar is one period of a columnChart. Each takes 10 units of width, and the chart is 100 high.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -39,6 +40,54 @@ type claimsPage struct {
 	Failed    list[*pb.FailedUsage]
 	// Administers reports that the user has Admin on the resource, and Reads that they have Read.
 	Administers, Reads bool
+	// Staff reports that the user administers or audits the centre.
+	Staff bool
+	units map[string]unit.Unit
+}
+
+// unitOf returns the unit of a resource, also of one that does not exist yet.
+func (v *visit) unitOf(resource string) (unit.Unit, error) {
+	if isAtOrBelow(resource, "/resource/storage") {
+		return unit.Bytes, nil
+	}
+	if known, ok := v.units[resource]; ok || !strings.HasPrefix(resource, "/resource/") {
+		return known, nil
+	}
+	res, err := v.claim.Resources(v.Context(), &pb.ResourcesRequest{Under: resource, Limit: 1})
+	if err != nil && !isHidden(err) {
+		return "", err
+	}
+	if found := res.GetResources(); len(found) > 0 && found[0].Path == resource {
+		v.units[resource] = unit.Unit(found[0].Unit)
+		return v.units[resource], nil
+	}
+	return v.unitOf(resource[:strings.LastIndexByte(resource, '/')])
+}
+
+// Amount writes the amount of an item in the unit of its resource, or as a count.
+func (p claimsPage) Amount(item *pb.ClaimItem) string {
+	if of := p.units[item.Resource]; of != "" {
+		return of.Format(item.Amount) + " of"
+	}
+	return unit.Unit("").Format(item.Amount) + " ×"
+}
+
+// findUnits looks up the units of the items on the page.
+func (p *claimsPage) findUnits(v *visit) (err error) {
+	var items []*pb.ClaimItem
+	for _, c := range p.Claims.Items {
+		items = append(items, c.Items...)
+	}
+	for _, r := range p.Resources.Items {
+		items, v.units[r.Path] = append(items, r.Parts...), unit.Unit(r.Unit)
+	}
+	p.units = make(map[string]unit.Unit)
+	for _, item := range items {
+		if p.units[item.Resource], err = v.unitOf(item.Resource); err != nil && !isInvalid(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 func resourcePage(resource string) string {
@@ -90,5 +139,13 @@ func claims(v *visit) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := page.findUnits(v); err != nil {
+		return err
+	}
+	who, err := v.audience()
+	if err != nil {
+		return err
+	}
+	page.Staff = who.Administers || who.Audits
 	return v.show("claims", "Resources", command, page)
 }

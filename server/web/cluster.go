@@ -22,7 +22,7 @@ func cluster(v *visit) error {
 		return err
 	}
 	page := clusterPage{StatusResponse: status, Keys: keys.Keys}
-	if err := page.check(v); err != nil {
+	if err := page.check(v, page.checkConnectors); err != nil {
 		return err
 	}
 	for _, n := range status.Nodes {

@@ -53,6 +53,11 @@ func (v *visit) sharesOf(drive string) fetchFunc[*pb.DriveShare] {
 	}
 }
 
+func (v *visit) datasets(cursor string, limit uint32) ([]*pb.DatasetPlacement, string, error) {
+	res, err := pb.NewBucketClient(v.Caller).Placements(v.Context(), &pb.PlacementsRequest{Cursor: cursor, Limit: limit})
+	return res.GetPlacements(), res.GetCursor(), err
+}
+
 func drives(v *visit, under string) (err error) {
 	page := drivesPage{Under: under}
 	if page.Drives, err = fetchOptionalList(v, "cursor", rows, v.drivesUnder(under)); err != nil {
@@ -61,10 +66,7 @@ func drives(v *visit, under string) (err error) {
 	if page.Shares, err = fetchList(v, "shares_cursor", rows, v.sharesOf("")); err != nil {
 		return err
 	}
-	page.Datasets, err = fetchList(v, "datasets_cursor", rows, func(cursor string, limit uint32) ([]*pb.DatasetPlacement, string, error) {
-		res, err := pb.NewBucketClient(v.Caller).Placements(v.Context(), &pb.PlacementsRequest{Cursor: cursor, Limit: limit})
-		return res.GetPlacements(), res.GetCursor(), err
-	})
+	page.Datasets, err = fetchList(v, "datasets_cursor", rows, v.datasets)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,8 @@ const (
 	checkedResources = 200
 )
 
-func (h *health) check(v *visit) error {
+// check finds the connectors with findConnectors.
+func (h *health) check(v *visit, findConnectors func(*visit) error) error {
 	sources, err := pb.NewSourceClient(v.Caller).List(v.Context(), &pb.SourcesRequest{})
 	if err != nil && !isHidden(err) {
 		return err
@@ -43,7 +44,7 @@ func (h *health) check(v *visit) error {
 		return err
 	}
 	h.Sources, h.Destinations = sources.GetSources(), destinations.GetDestinations()
-	if err := h.checkConnectors(v); err != nil && !isHidden(err) {
+	if err := findConnectors(v); err != nil && !isHidden(err) {
 		return err
 	}
 	resources, err := fetchAll("resources", v.resourcesUnder(""))
@@ -83,4 +84,28 @@ func (h *health) checkConnectors(v *visit) error {
 		c.Silent = time.Since(time.Unix(0, c.HeardFrom)) > connectorSilence
 	}
 	return err
+}
+
+// pollConnectors is checkConnectors without the waiting jobs, which require reading every project.
+func (h *health) pollConnectors(v *visit) error {
+	res, err := v.usage.SlurmJobs(v.Context(), &pb.SlurmJobsRequest{All: true, State: "running", Limit: 1})
+	if err != nil { // at an older format, or without a leader
+		return h.checkConnectors(v)
+	}
+	for _, queue := range res.Queues {
+		c := connector{Resource: queue.Resource, HeardFrom: queue.ReadUnixNanos}
+		first, err := v.usage.Allowances(v.Context(), &pb.AllowancesRequest{Resource: queue.Resource, Limit: 1})
+		if isHidden(err) || isInvalid(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		for _, a := range first.Allowances {
+			c.HeardFrom = max(c.HeardFrom, a.UpdatedUnixNanos)
+		}
+		c.Silent = time.Since(time.Unix(0, c.HeardFrom)) > connectorSilence
+		h.Connectors = append(h.Connectors, c)
+	}
+	return nil
 }

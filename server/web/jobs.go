@@ -87,8 +87,19 @@ type jobsPage struct {
 	State, Text string
 	States      []string
 
-	Jobs   list[*pb.JobDescription]
-	Queues list[*pb.QueueDescription]
+	// Title is that of the project, and Everybody asks for the Slurm jobs of all users.
+	Title     string
+	Everybody bool
+	Oversees  bool
+
+	// Jobs and Slurm are the two lists, and Rows and SlurmRows their items.
+	Jobs            list[*pb.JobDescription]
+	Slurm           list[*pb.SlurmJob]
+	Rows, SlurmRows []jobRow
+	// HasSlurm reports that the centre has a Slurm cluster, and SlurmNotes what its list may lack.
+	HasSlurm   bool
+	SlurmNotes []string
+	Queues     list[*pb.QueueDescription]
 }
 
 func (v *visit) jobsOf(req *pb.JobsRequest) fetchFunc[*pb.JobDescription] {
@@ -112,22 +123,33 @@ func jobs(v *visit) (err error) {
 	query := v.URL.Query()
 	page := jobsPage{
 		Queue: query.Get("queue"), Project: query.Get("project"), Array: query.Get("array"), State: query.Get("state"), Text: v.searched(),
-		States: slices.Concat(jobStates, jobOutcomes),
+		States: slices.Concat(jobStates, []string{"finished"}, jobOutcomes), Everybody: query.Has("all"),
 	}
 	req, shown := &pb.JobsRequest{Queue: page.Queue, Project: page.Project, Array: page.Array}, "acquired job list"
 	switch {
 	case slices.Contains(jobOutcomes, page.State):
 		req.State, req.Outcome = "ended", page.State
+	case page.State == "finished":
+		req.State = "ended"
 	case page.State == "" || slices.Contains(jobStates, page.State):
 		req.State = page.State
 	default:
 		return fault.Invalid.New("the state %.20q is not one of %s", page.State, strings.Join(page.States, ", "))
 	}
 	fetch := v.jobsOf(req)
+	person, _ := v.findPerson(page.Text) // the text need not name anybody
 	if page.Text != "" {
-		fetch = filtered(fetch, maxItems, func(j *pb.JobDescription) bool { return matches(page.Text, j.Id, j.Name, j.Submitter, j.Project) })
+		fetch = filtered(fetch, maxItems, func(j *pb.JobDescription) bool {
+			return j.Submitter == person || matches(page.Text, j.Id, j.Name, j.Submitter, j.Project)
+		})
 	}
 	if page.Jobs, err = scanList(v, "cursor", rows, maxJobFetches, fetch); err != nil {
+		return err
+	}
+	if page.Rows, err = v.queueRows(page.Jobs.Items); err != nil {
+		return err
+	}
+	if err := page.addSlurm(v, person); err != nil {
 		return err
 	}
 	if page.Queues, err = fetchOptionalList(v, "queues_cursor", rows, v.queues); err != nil {
@@ -139,6 +161,30 @@ func jobs(v *visit) (err error) {
 		}
 	}
 	return v.show("jobs", "Jobs", shown, page)
+}
+
+// addSlurm adds the Slurm jobs that the filters select. Slurm's records do not say how a job ended.
+func (p *jobsPage) addSlurm(v *visit, person string) error {
+	who, err := v.audience()
+	p.Oversees, p.Title, p.Slurm.Empty = who.Oversees, v.titleOf(p.Project), true
+	if err != nil || p.Queue != "" || p.Array != "" || slices.Contains(jobOutcomes, p.State) {
+		return err
+	}
+	listing := &slurmListing{v: v, req: &pb.SlurmJobsRequest{Project: p.Project, All: p.Project != "" || p.Everybody, State: p.State}}
+	if p.State == "ready" {
+		listing.req.State = "waiting"
+	}
+	fetch := fetchFunc[*pb.SlurmJob](listing.fetch)
+	if p.Text != "" {
+		v.lookUp([]string{person})
+		login := v.known[person].GetLogin()
+		fetch = filtered(fetch, maxItems, func(j *pb.SlurmJob) bool {
+			return j.User == login || matches(p.Text, j.Id, j.User, j.Project, j.Account, j.Partition)
+		})
+	}
+	p.Slurm, err = scanList(v, "slurm_cursor", rows, maxJobFetches, fetch)
+	p.SlurmRows, p.SlurmNotes, p.HasSlurm = v.slurmRows(p.Slurm.Items), listing.notes, listing.connected || !p.Slurm.Empty || len(listing.notes) > 0
+	return err
 }
 
 // jobPage is one job.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 	"time"
 
@@ -30,10 +31,20 @@ type statementPage struct {
 	Previous, Next, CSV string
 	// Omitted counts the lines that only the download has.
 	Omitted int
+	Title   string
+	users   map[string]string
 }
 
 // Detail says what a line is for.
-func (statementPage) Detail(l *pb.UsageStatementLine) string { return statement.Detail(l) }
+func (statementPage) Detail(l *pb.UsageStatementLine) string {
+	if l.Account != "" && isAllocationAccount(l.Account) {
+		return l.Day + ", " + strings.Replace(path.Base(l.Account), "-", " ", 1)
+	}
+	return statement.Detail(l)
+}
+
+// User returns the path of the user whom a subtotal names.
+func (p statementPage) User(name string) string { return p.users[name] }
 
 // monthIn returns the month in a parameter, or the zero time if it is empty.
 func monthIn(query url.Values, name string) (time.Time, error) {
@@ -66,11 +77,16 @@ func projectStatement(v *visit) error {
 		return err
 	}
 	page := statementPage{UsageStatementResponse: res, Months: statement.Months(res), CSV: v.with("format", "csv")}
+	var logins []string
 	for _, a := range res.Assets {
+		for _, one := range a.ByPerson {
+			logins = append(logins, one.Name)
+		}
 		shown := min(len(a.Lines), maxStatementRows)
 		page.Omitted += len(a.Lines) - shown
 		a.Lines = a.Lines[:shown]
 	}
+	page.Title, page.users = v.titleOf(res.Project), v.usersByLogin(logins)
 	command := "acquired usage statement " + res.Project + " --month " + res.Month
 	if res.LastMonth != "" {
 		command += " --to " + res.LastMonth

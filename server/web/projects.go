@@ -1,30 +1,29 @@
 package web
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // projectPage shows one project.
 type projectPage struct {
-	*pb.ProjectDescription
+	standing
 	People      list[*pb.ProjectMember]
 	Subprojects list[*pb.ProjectDescription]
-	// The remaining fields are empty if the user may not Read them.
-	Payers      []*pb.Payer
-	Quotas      list[quota]
-	Bills       list[*pb.UsageBill]
-	Allocations list[*pb.ProjectAllocation]
-	Allowances  list[*pb.Allowance]
-	spending
-	// NoSpending explains why there is no spending although the user may Read it.
+	// Requests are the user's open and denied requests about the project.
+	Requests []*pb.AskedCommand
+	// The charges and quotas are empty if the user may not Read them.
+	Charts               []columnChart
+	ByPerson, ByResource []breakdown
+	// NoSpending explains why there are no charges although the user may Read them.
 	NoSpending string
-	// Manages reports that the user has Admin on the project, and Grants that they can allocate to it.
-	Manages, Grants bool
+	Quotas     list[quota]
+	// Grants reports that the user can allocate to the project, and Staff that they administer or audit the centre.
+	Grants, Staff bool
+	// Asks reports that the user has a part in the project, and so a reason to ask for changes.
+	Asks bool
 	// Source is the account that funded the newest allocation.
 	Source string
 }
@@ -47,7 +46,10 @@ func projects(v *visit) (err error) {
 	}
 	fetch := v.projectsIn(req)
 	if page.Text != "" {
-		fetch = filtered(fetch, maxItems, func(p *pb.ProjectDescription) bool { return matches(page.Text, p.Path, p.Title, p.Manager) })
+		manager, _ := v.findPerson(page.Text) // the text need not name anybody
+		fetch = filtered(fetch, maxItems, func(p *pb.ProjectDescription) bool {
+			return p.Manager == manager || matches(page.Text, p.Path, p.Title, p.Manager, fieldOf(p, "department"), fieldOf(p, "award"))
+		})
 	}
 	if page.Projects, err = scanList(v, "cursor", rows, maxFilterFetches, fetch); err != nil {
 		return err
@@ -68,8 +70,12 @@ func (v *visit) projectsIn(req *pb.ProjectsRequest) fetchFunc[*pb.ProjectDescrip
 }
 
 func project(v *visit, path string) (err error) {
+	described, err := v.project.Describe(v.Context(), &pb.DescribeProjectRequest{Path: path})
+	if err != nil {
+		return err
+	}
 	var page projectPage
-	if page.ProjectDescription, err = v.project.Describe(v.Context(), &pb.DescribeProjectRequest{Path: path}); err != nil {
+	if page.standing, err = v.standingOf(described); err != nil {
 		return err
 	}
 	page.People, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]*pb.ProjectMember, string, error) {
@@ -82,44 +88,43 @@ func project(v *visit, path string) (err error) {
 	if page.Subprojects, err = fetchList(v, "subprojects_cursor", rows, v.projectsIn(&pb.ProjectsRequest{Under: path})); err != nil {
 		return err
 	}
-	payers, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: path})
-	if err != nil && !isHidden(err) {
-		return err
-	}
-	page.Payers = payers.GetPayers()
 	if page.Quotas, err = fetchQuotas(v, &pb.LimitsRequest{Project: path}); err != nil {
 		return err
 	}
-	if err := page.addFunds(v); err != nil {
+	if err := page.addCharges(v); isTooLarge(err) {
+		page.NoSpending = err.Error()
+	} else if err != nil && !isHidden(err) && !isInvalid(err) { // the cluster's clock may still be in the last month
 		return err
 	}
-	page.Bills, err = fetchOptionalList(v, "bills_cursor", rows, func(cursor string, limit uint32) ([]*pb.UsageBill, string, error) {
-		res, err := v.usage.Bills(v.Context(), &pb.UsageBillsRequest{Project: path, Cursor: cursor, Limit: limit})
-		return res.GetBills(), res.GetCursor(), err
-	})
-	if err != nil {
+	if err := page.addActions(v); err != nil {
 		return err
 	}
 	return v.show("project", page.Title, "acquired project show "+path, page)
 }
 
-func (p *projectPage) addFunds(v *visit) (err error) {
-	if p.spending, err = spendingOf(v, p.Path); errors.Is(err, fault.Exhausted) { // too much usage for one statement
-		p.NoSpending = err.Error()
-	} else if err != nil && !isHidden(err) {
+func (p *projectPage) addCharges(v *visit) (err error) {
+	if p.ByPerson, p.ByResource, err = v.breakdowns(&p.standing); err != nil {
 		return err
 	}
-	if p.Allocations, err = fetchOptionalList(v, "allocations_cursor", rows, v.allocationsOf(p.Path)); err != nil {
+	p.Charts, err = chartsOf(v, p.Path)
+	return err
+}
+
+// addActions works out what the user can do, and has asked for.
+func (p *projectPage) addActions(v *visit) error {
+	who, err := v.audience()
+	if err != nil {
 		return err
 	}
-	for _, a := range p.Allocations.Items {
-		p.Source = a.Source
-	}
-	if p.Allowances, err = fetchOptionalList(v, "allowances_cursor", rows, v.allowancesOf(p.Path)); err != nil {
+	p.Staff, p.Asks = who.Administers || who.Audits, p.Manages || who.works()
+	if p.Requests, err = v.unfinishedRequests(); err != nil {
 		return err
 	}
-	if p.Manages, err = v.can("Admin", p.Path); err != nil {
-		return err
+	p.Requests = slices.DeleteFunc(p.Requests, func(r *pb.AskedCommand) bool { return r.Project != p.Path })
+	if len(p.Current) > 0 {
+		p.Source = p.Current[len(p.Current)-1].Source
+	} else if len(p.Past) > 0 {
+		p.Source = p.Past[0].Source
 	}
 	if p.Grants, err = mayGrant(v, values{"project": p.Path, "source": p.Source}); isInvalid(err) {
 		return nil // the source is hidden

@@ -11,70 +11,60 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/textfile"
 )
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"day":         func(nanos int64) string { return at(nanos, "2 Jan 2006") },
-	"time":        timeText,
-	"times":       readableTimes,
-	"lastday":     lastDay,
-	"runsout":     runsOut,
-	"size":        textfile.FormatSize,
-	"do":          formAddress,
-	"address":     address,
-	"file":        filePage,
-	"filename":    fileName,
-	"filecrumbs":  fileCrumbs,
-	"resource":    resourcePage,
-	"failure":     func(reason string) string { return cmp.Or(failureReasons[reason], reason) },
-	"fingerprint": fingerprint,
-	"unixday":     func(seconds int64) string { return at(seconds*int64(time.Second), "2 Jan 2006") },
-	"unixtime":    func(seconds int64) string { return timeText(seconds * int64(time.Second)) },
-	"base":        func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] },
-	"page":        pageOf,
-	"crumbs":      crumbs,
-	"negative":    func(amount string) bool { return strings.HasPrefix(amount, "-") },
-	"groups":      groups,
-	"sentence":    sentence,
-	"person":      showPerson,
-	"personlogin": showPersonLogin,
-	"named":       showNamed,
-	"join":        strings.Join,
-	"folder":      func(path string) string { return path[:strings.LastIndexByte(path, '/')+1] },
-	"release":     func(version string) string { name, _, _ := strings.Cut(version, " "); return name },
-	"about":       about,
-	"parts":       func() []part { return parts },
+	"day":          day,
+	"money":        money,
+	"field":        fieldOf,
+	"zero":         isZero,
+	"resourcename": resourceName,
+	"quantity":     func(name string, n uint64) string { return unit.Unit(name).Round(n) },
+	"limit":        func(name, text string) string { return unit.Unit(name).FormatLimit(text) },
+	"time":         timeText,
+	"times":        readableTimes,
+	"lastday":      lastDay,
+	"size":         textfile.FormatSize,
+	"do":           formAddress,
+	"address":      address,
+	"file":         filePage,
+	"filename":     fileName,
+	"filecrumbs":   fileCrumbs,
+	"resource":     resourcePage,
+	"failure":      func(reason string) string { return cmp.Or(failureReasons[reason], reason) },
+	"fingerprint":  fingerprint,
+	"unixday":      func(seconds int64) string { return at(seconds*int64(time.Second), "2 Jan 2006") },
+	"unixtime":     func(seconds int64) string { return timeText(seconds * int64(time.Second)) },
+	"base":         func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] },
+	"page":         pageOf,
+	"crumbs":       crumbs,
+	"negative":     func(amount string) bool { return strings.HasPrefix(amount, "-") },
+	"groups":       groups,
+	"sentence":     sentence,
+	"person":       showPerson,
+	"personlogin":  showPersonLogin,
+	"named":        showNamed,
+	"join":         strings.Join,
+	"folder":       func(path string) string { return path[:strings.LastIndexByte(path, '/')+1] },
+	"release":      func(version string) string { name, _, _ := strings.Cut(version, " "); return name },
+	"about":        about,
 }
 
-// part is an entry of the main menu. Icon is an SVG path in a 16 by 16 box.
-type part struct{ At, Address, Name, Icon string }
+// money writes an amount with its asset, as forms accept it.
+func money(amount, asset string) string { return unit.Amount(amount, asset) }
 
-var parts = []part{
-	{"", "/", "Overview", "M2.5 2.5H7V7H2.5zM9 2.5h4.5V7H9zM2.5 9H7v4.5H2.5zM9 9h4.5v4.5H9z"},
-	{"projects", "/projects/", "Projects", "M2 12.5v-9h4.5l1.5 2h6v7z"},
-	{"allocations", "/allocations/", "Allocations", "M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM8 2v6l4.2 4.2"},
-	{"jobs", "/jobs/", "Jobs", "M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM6.75 5.75v4.5L10.25 8z"},
-	{"files", "/files/", "Files", "M3.5 2H9l3.5 3.5V14h-9zM9 2v3.5h3.5"},
-	{"requests", "/requests/", "Requests", "M2 9l2-6h8l2 6v4H2zM2 9h3.5l1 2h3l1-2H14"},
-	{"accounts", "/accounts/", "Accounts", "M2 4h12v8.5H2zM2 7h12M4.5 10h3"},
-	{"claims", "/claims/", "Resources", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3"},
-	{"users", "/users/", "Users", "M8 7.5A2.75 2.75 0 1 0 8 2a2.75 2.75 0 0 0 0 5.5zM2.5 14c.5-3 2.5-4.5 5.5-4.5s5 1.5 5.5 4.5"},
-	{"tree", "/tree/", "Access", "M5 13.5a2.75 2.75 0 1 0 0-5.5 2.75 2.75 0 0 0 0 5.5zM7 8.8L13 2.8M10.5 5.3l2 2"},
-	{"audit", "/audit", "Audit log", "M3 2h10v12H3zM5.5 5.5h5M5.5 8h5M5.5 10.5h3"},
-	{"cluster", "/cluster", "Cluster", "M8 5.5A1.75 1.75 0 1 0 8 2a1.75 1.75 0 0 0 0 3.5zM3.75 14a1.75 1.75 0 1 0 0-3.5 1.75 1.75 0 0 0 0 3.5zM12.25 14a1.75 1.75 0 1 0 0-3.5 1.75 1.75 0 0 0 0 3.5zM7.2 5.4l-2.6 5.3M8.8 5.4l2.6 5.3M5.5 12.25h5"},
-}
+func isZero(amount string) bool { return strings.Trim(amount, "-0.") == "" }
 
-// partOf returns the menu entry that an address belongs to.
-func partOf(address string) string {
-	at, _, _ := strings.Cut(strings.TrimPrefix(address, "/"), "/")
-	if at == "statements" {
-		return "projects"
-	}
-	return at
-}
+// resourceName is the path of a resource as people say it.
+func resourceName(resource string) string { return strings.TrimPrefix(resource, "/resource/") }
+
+func isAtOrBelow(path, top string) bool { return path == top || strings.HasPrefix(path, top+"/") }
+
+func day(nanos int64) string { return at(nanos, "2 Jan 2006") }
 
 // about returns the first line of a request's summary, and says how many more there are.
 func about(r *pb.AskedCommand) string {

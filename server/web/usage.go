@@ -1,69 +1,166 @@
 package web
 
 import (
+	"cmp"
+	"errors"
+	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"acquired/client/person"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/statement"
+	"acquired/proto/fault"
 )
 
-// A chart covers chartMonths months or chartDays days. Each month requires a statement, whose cost
-// grows with the number of projects in the cluster.
-const chartMonths, chartDays = 6, 31
+const (
+	// A chart covers chartMonths months or chartDays days.
+	chartMonths, chartDays = 12, 31
+	// maxPersonMonths is the longest period of the use by person.
+	maxPersonMonths = 36
+)
 
-// spending is what a project was charged.
-type spending struct {
-	// Month is this month's statement.
-	Month  []*pb.UsageAssetStatement
-	Charts []columnChart
+func monthStart(t time.Time) time.Time {
+	year, month, _ := t.UTC().Date()
+	return time.Date(year, month, 1, 0, 0, 0, 0, time.UTC)
 }
 
-// spendingOf charts a project's statements, and adds a chart by day until there are two months to compare.
-func spendingOf(v *visit, project string) (s spending, err error) {
+// isTooLarge reports whether there is more than one page can add up.
+func isTooLarge(err error) bool { return errors.Is(err, fault.Exhausted) }
+
+// breakdown divides charges in one asset among people, resources or departments.
+type breakdown struct {
+	Asset, Total string
+	// Since is the first month.
+	Since string
+	// Shares has the largest first.
+	Shares []share
+}
+
+type share struct {
+	Name, Amount string
+	// Page is where the name leads, if anywhere.
+	Page    string
+	Percent int
+}
+
+// Largest returns the first shares, and Rest the others.
+func (b breakdown) Largest() []share { return b.Shares[:min(len(b.Shares), overviewRows)] }
+func (b breakdown) Rest() []share    { return b.Shares[len(b.Largest()):] }
+
+func newBreakdown(asset string, amounts map[string]*total) breakdown {
+	b, sum := breakdown{Asset: asset}, &total{}
+	for _, name := range slices.Sorted(maps.Keys(amounts)) {
+		b.Shares = append(b.Shares, share{Name: name, Amount: amounts[name].String()})
+		sum.add(amounts[name].String())
+	}
+	b.Total = sum.String()
+	for i, s := range b.Shares {
+		if whole := approximate(b.Total); whole > 0 {
+			b.Shares[i].Percent = int(100*approximate(s.Amount)/whole + 0.5)
+		}
+	}
+	slices.SortStableFunc(b.Shares, func(x, y share) int { return cmp.Compare(approximate(y.Amount), approximate(x.Amount)) })
+	return b
+}
+
+// addTo adds an amount to the total of a name.
+func addTo(totals map[string]*total, name, amount string) {
+	totals[name] = cmp.Or(totals[name], &total{}).add(amount)
+}
+
+// breakdowns divides a project's charges since the start of its allocations, by person and by resource.
+func (v *visit) breakdowns(s *standing) (people, resources []breakdown, _ error) {
+	now := time.Now()
+	since := s.since(now)
+	res, err := v.charges(s.Path, since, now)
+	if isHidden(err) || isInvalid(err) { // the cluster's clock may still be in the last month
+		return nil, nil, nil
+	}
+	for _, a := range res.GetAssets() {
+		if len(a.ByResource) == 0 {
+			continue
+		}
+		var logins []string
+		for _, one := range a.ByPerson {
+			logins = append(logins, one.Name)
+		}
+		users := v.usersByLogin(logins)
+		byPerson, byResource := make(map[string]*total), make(map[string]*total)
+		for _, one := range a.ByPerson {
+			addTo(byPerson, users[one.Name], one.Amount)
+		}
+		for _, one := range a.ByResource {
+			addTo(byResource, resourceName(one.Name), one.Amount)
+		}
+		ofPeople, ofResources := newBreakdown(a.Asset, byPerson), newBreakdown(a.Asset, byResource)
+		ofPeople.Since, ofResources.Since = since.Format("Jan 2006"), since.Format("Jan 2006")
+		people, resources = append(people, ofPeople), append(resources, ofResources)
+	}
+	return people, resources, err
+}
+
+// usersByLogin maps the Unix names that Slurm reports to the paths of their users. Any other name maps
+// to itself. A page is still of use without them, so a failure is only logged.
+func (v *visit) usersByLogin(names []string) map[string]string {
+	users := make(map[string]string, len(names))
+	var logins []string
+	for _, name := range names {
+		if _, seen := users[name]; !seen && name != "" && !strings.ContainsAny(name, "/ ") {
+			logins = append(logins, name)
+		}
+		users[name] = name
+	}
+	matches, err := person.Match(v.Context(), pb.NewPeopleClient(v.Caller), logins)
+	if err != nil {
+		v.site.Log.Debug("look up Unix names", slog.Any("error", err))
+	}
+	for _, match := range matches {
+		users[match.Name] = cmp.Or(match.Person.GetPath(), match.Name)
+	}
+	return users
+}
+
+// chartsOf charts a project's charges by month, and by day until there are two months to compare.
+func chartsOf(v *visit, project string) (charts []columnChart, _ error) {
 	now := time.Now().UTC()
-	month := func(i int) time.Time {
-		return time.Date(now.Year(), now.Month()+time.Month(i+1-chartMonths), 1, 0, 0, 0, 0, time.UTC)
-	}
-	charged, decimals := make(map[string]map[int]string), make(map[string]int)
-	for i := range chartMonths {
-		res, err := statement.Fetch(v.Context(), v.usage, project, month(i), time.Time{})
-		if err != nil && i == chartMonths-1 && isInvalid(err) { // the cluster's clock is still in the last month
-			return s, nil
-		}
-		if err != nil {
-			return s, err
-		}
-		s.Month = res.Assets
-		for _, a := range res.Assets {
-			if charged[a.Asset] == nil {
-				charged[a.Asset] = make(map[int]string)
-			}
-			sum := new(total).add(a.Charges, a.Corrections)
-			if decimals[a.Asset] = sum.decimals; sum.sum.Sign() != 0 {
-				charged[a.Asset][i] = sum.String()
+	first := monthStart(now).AddDate(0, 1-chartMonths, 0)
+	res, err := v.charges(project, first, now)
+	for _, a := range res.GetAssets() {
+		charged := make(map[string]*total)
+		for _, l := range a.Lines {
+			if l.Kind != "write-off" && l.Kind != "payment" && l.Kind != "refund" && l.Kind != "uncharged" {
+				addTo(charged, l.Period, l.Amount)
 			}
 		}
-	}
-	for _, asset := range slices.Sorted(maps.Keys(charged)) {
-		bars := make([]bar, chartMonths)
-		for i := range bars {
-			bars[i] = bar{Label: month(i).Format("Jan"), Time: month(i).Format("Jan 2006"), Amount: charged[asset][i]}
+		if len(charged) > 0 {
+			charts = append(charts, newColumnChart("Charges by month", a.Asset, monthBars(first, charged)))
 		}
-		if len(charged[asset]) > 0 {
-			s.Charts = append(s.Charts, newColumnChart("Charges by month", asset, bars))
-		}
-		if len(charged[asset]) < 2 {
-			if bars, err = dailyUsage(v, project, asset, now); err != nil {
-				return s, err
+		if len(charged) < 2 {
+			bars, err := dailyUsage(v, project, a.Asset, now)
+			if err != nil {
+				return nil, err
 			}
-			chart := newColumnChart("Usage by day", asset, bars)
-			chart.round(decimals[asset])
-			s.Charts = append(s.Charts, chart)
+			chart := newColumnChart("Usage by day", a.Asset, bars)
+			chart.round(new(total).add(a.Charges).decimals)
+			charts = append(charts, chart)
 		}
 	}
-	return s, nil
+	return charts, err
+}
+
+// monthBars returns the bars of twelve months, from amounts by the names of months.
+func monthBars(first time.Time, amounts map[string]*total) []bar {
+	bars := make([]bar, chartMonths)
+	for i := range bars {
+		month := first.AddDate(0, i, 0)
+		bars[i] = bar{Label: month.Format("Jan"), Time: month.Format("Jan 2006")}
+		if sum := amounts[month.Format(monthLayout)]; sum != nil && sum.sum.Sign() != 0 {
+			bars[i].Amount = sum.String()
+		}
+	}
+	return bars
 }
 
 // dailyUsage returns the exact cost of each of the last days.

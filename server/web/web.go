@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/oauthapi"
@@ -99,6 +100,7 @@ func New(config Config) (http.Handler, error) {
 		"GET /jobs/{id}":            job,
 		"GET /jobs/{id}/output":     jobOutput,
 		"GET /allocations/{$}":      allocations,
+		"GET /usage":                centreUsage,
 		"GET /files/{$}":            browseFiles,
 		"GET /files/download":       download,
 		"POST " + uploadPath:        upload,
@@ -213,6 +215,10 @@ type visit struct {
 	connection context.Context
 	// known are the users that were looked up, by path. Nil is one that was not found.
 	known map[string]*pb.Person
+	// titles, units and knownAudience save asking twice.
+	titles        map[string]string
+	units         map[string]unit.Unit
+	knownAudience *audience
 
 	identity   pb.IdentityClient
 	acl        pb.AclClient
@@ -231,7 +237,7 @@ type visit struct {
 func (s *site) newVisit(w http.ResponseWriter, r *http.Request) *visit {
 	c := s.as(r)
 	return &visit{
-		Request: r, site: s, w: w, Caller: c,
+		Request: r, site: s, w: w, Caller: c, titles: make(map[string]string), units: make(map[string]unit.Unit),
 		identity: pb.NewIdentityClient(c), acl: pb.NewAclClient(c), ledger: pb.NewLedgerClient(c), project: pb.NewProjectClient(c),
 		claim: pb.NewClaimClient(c), request: pb.NewRequestClient(c), cluster: pb.NewClusterClient(c), job: pb.NewJobClient(c), usage: pb.NewUsageClient(c),
 		allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c),
@@ -265,8 +271,9 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 // content is what a template is given.
 type content struct {
 	Style, Title string
-	// At is the current menu entry.
-	At string
+	// At is the current entry of Menu.
+	At   string
+	Menu []part
 	// Me is nil if the user is not logged in.
 	Me *pb.WhoamiResponse
 	// Command is the equivalent command line.
@@ -293,7 +300,7 @@ func (v *visit) showWithStatus(status int, name, title, command string, data any
 	if notice != "" {
 		v.site.setCookie(v.w, noticeCookie, "", -1)
 	}
-	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Me: v.Me, Command: command, Notice: notice, Warnings: v.takeWarnings(), Data: data, fillNames: v.fillNames})
+	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Menu: v.menu(), Me: v.Me, Command: command, Notice: notice, Warnings: v.takeWarnings(), Data: data, fillNames: v.fillNames})
 	return nil
 }
 
@@ -343,11 +350,15 @@ type refusal struct {
 	Operation, Path string
 }
 
-func (v *visit) refuse(err error) { v.site.refuseTo(v.w, v.Request, v.Me, err) }
+func (v *visit) refuse(err error) {
+	v.site.refuseTo(v.w, v.Request, content{Me: v.Me, Menu: v.menu(), fillNames: v.fillNames}, err)
+}
 
-func (s *site) refuse(w http.ResponseWriter, r *http.Request, err error) { s.refuseTo(w, r, nil, err) }
+func (s *site) refuse(w http.ResponseWriter, r *http.Request, err error) {
+	s.refuseTo(w, r, content{}, err)
+}
 
-func (s *site) refuseTo(w http.ResponseWriter, request *http.Request, me *pb.WhoamiResponse, err error) {
+func (s *site) refuseTo(w http.ResponseWriter, request *http.Request, c content, err error) {
 	f, ok := errors.AsType[*fault.Fault](err)
 	if !ok {
 		s.Log.Error("page", slog.Any("error", err))
@@ -365,7 +376,8 @@ func (s *site) refuseTo(w http.ResponseWriter, request *http.Request, me *pb.Who
 	default:
 		r.Heading = "The request failed"
 	}
-	s.write(w, status, "refused", content{Title: r.Heading, At: partOf(request.URL.Path), Me: me, Data: r})
+	c.Title, c.At, c.Data = r.Heading, partOf(request.URL.Path), r
+	s.write(w, status, "refused", c)
 }
 
 func missing(v *visit) error { return fault.NotFound.New("the page %.200s does not exist", v.URL.Path) }

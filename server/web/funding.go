@@ -1,0 +1,182 @@
+package web
+
+import (
+	"slices"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// endingSoon is how near its end an allocation is flagged.
+const endingSoon = 30 * 24 * time.Hour
+
+// funding sums some allocations of a project in one asset. Asset is empty if the project has none.
+type funding struct {
+	Project, Title, Manager, Department, Award, Asset string
+	// Granted includes what was carried over from allocations that are not in the sum.
+	Granted, Used, Reserved, Left string
+	Percent                       int
+	// End is when the next of the allocations ends, and RunsOut when the project first lacks funds.
+	End, RunsOut int64
+	// Soon reports that one ends soon without a renewal, and Renewed that those that end soon have one.
+	Soon, Renewed bool
+	// Ended reports that all of them have ended.
+	Ended          bool
+	UsedUp, Frozen bool
+	// Owed is what the project cannot pay in the asset, or empty.
+	Owed string
+}
+
+func isInForce(a *pb.ProjectAllocation) bool { return a.State == "active" || a.State == "frozen" }
+
+func isUsedUp(a *pb.ProjectAllocation) bool { return isZero(a.Left) && isZero(a.Reserved) }
+
+// fundingsOf sums the counted ones of a project's allocations by asset. It returns at least one funding.
+func fundingsOf(p *pb.ProjectDescription, all []*pb.ProjectAllocation, counted func(*pb.ProjectAllocation) bool, now time.Time) []*funding {
+	blank := funding{Project: p.Path, Title: p.Title, Manager: p.Manager, Department: fieldOf(p, "department"), Award: fieldOf(p, "award")}
+	var sums []*funding
+	for _, a := range all {
+		if !counted(a) {
+			continue
+		}
+		i := slices.IndexFunc(sums, func(f *funding) bool { return f.Asset == a.Asset })
+		if i < 0 {
+			i, sums = len(sums), append(sums, new(blank))
+		}
+		sums[i].addAmounts(a)
+		sums[i].addDates(a, all, now)
+	}
+	if len(sums) == 0 {
+		return []*funding{&blank}
+	}
+	return sums
+}
+
+func fieldOf(p *pb.ProjectDescription, name string) string {
+	for _, f := range p.Fields {
+		if f.Name == name {
+			return f.Value
+		}
+	}
+	return ""
+}
+
+func (f *funding) addAmounts(a *pb.ProjectAllocation) {
+	if f.Asset == "" && isZero(a.CarriedIn) && isZero(a.CarriedOut) { // the usual case needs no arithmetic
+		f.Granted, f.Used, f.Reserved, f.Left = a.Granted, a.Used, a.Reserved, a.Left
+	} else {
+		f.Granted = new(total).add(f.Granted, a.Granted, a.CarriedIn).subtract(a.CarriedOut).String()
+		f.Used = new(total).add(f.Used, a.Used).String()
+		f.Reserved = new(total).add(f.Reserved, a.Reserved).String()
+		f.Left = new(total).add(f.Left, a.Left).String()
+	}
+	if f.Asset == "" {
+		f.Asset, f.Ended = a.Asset, true
+	}
+	if granted := approximate(f.Granted); granted > 0 {
+		f.Percent = int(100 * approximate(f.Used) / granted)
+	}
+}
+
+func (f *funding) addDates(a *pb.ProjectAllocation, all []*pb.ProjectAllocation, now time.Time) {
+	if a.EndUnixNanos <= now.UnixNano() {
+		if f.Ended {
+			f.End = max(f.End, a.EndUnixNanos)
+		}
+		return
+	}
+	if f.Ended {
+		f.Ended, f.End = false, 0
+	}
+	f.End = earliest(f.End, a.EndUnixNanos)
+	if !isInForce(a) {
+		return
+	}
+	f.Frozen = f.Frozen || a.State == "frozen"
+	if endsSoon(a.EndUnixNanos, now) {
+		f.Soon = f.Soon || !isRenewed(a, all, now)
+		f.Renewed = !f.Soon
+	}
+	// The others that can pay for the same resources take over when this one is empty.
+	own, together := approximate(a.Left)+approximate(a.Reserved), 0.0
+	for _, other := range all {
+		if other == a || other.State == "active" && replaces(other, a) {
+			together += approximate(other.Left) + approximate(other.Reserved)
+		}
+	}
+	f.UsedUp = f.UsedUp || together == 0
+	if a.RunsOutUnixNanos != 0 && own > 0 {
+		lasts := float64(a.RunsOutUnixNanos-now.UnixNano()) * together / own
+		if lasts < float64(a.EndUnixNanos-now.UnixNano()) {
+			f.RunsOut = earliest(f.RunsOut, now.UnixNano()+int64(lasts))
+		}
+	}
+}
+
+func endsSoon(end int64, now time.Time) bool { return end < now.Add(endingSoon).UnixNano() }
+
+// replaces reports whether an allocation can pay for all that another can.
+func replaces(a, other *pb.ProjectAllocation) bool {
+	if a.Asset != other.Asset || a.Project != other.Project {
+		return false
+	}
+	uncovered := func(resource string) bool {
+		return !slices.ContainsFunc(a.Resources, func(own string) bool { return isAtOrBelow(resource, own) })
+	}
+	return len(a.Resources) == 0 || len(other.Resources) > 0 && !slices.ContainsFunc(other.Resources, uncovered)
+}
+
+// isRenewed reports whether the project has funds after an allocation: it renews by itself, or another
+// with something left follows it within 30 days, and that one does not just end soon too.
+func isRenewed(a *pb.ProjectAllocation, all []*pb.ProjectAllocation, now time.Time) bool {
+	if a.Renew != "" && !endsSoon(a.RenewsUntilUnixNanos, now) {
+		return true
+	}
+	end := a.EndUnixNanos
+	for later := true; later; {
+		later = false
+		for _, next := range all {
+			follows := next.EndUnixNanos > end && next.StartUnixNanos <= end+int64(endingSoon)
+			if follows && (next.State == "pending" || next.State == "active" && !isUsedUp(next)) && replaces(next, a) {
+				end, later = max(next.EndUnixNanos, next.RenewsUntilUnixNanos), true
+			}
+		}
+	}
+	return end > a.EndUnixNanos && !endsSoon(end, now)
+}
+
+// runsOut returns when an allocation will be used up, or 0 if it ends before that.
+func runsOut(a *pb.ProjectAllocation) int64 {
+	if a.RunsOutUnixNanos >= a.EndUnixNanos {
+		return 0
+	}
+	return a.RunsOutUnixNanos
+}
+
+// earliest returns the earlier of two times, where 0 is never.
+func earliest(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// Trouble says in a few words why a project needs attention, or nothing.
+func (f *funding) Trouble() string {
+	switch {
+	case f.Owed != "":
+		return "in debt"
+	case f.UsedUp:
+		return "used up"
+	case f.Frozen:
+		return "frozen"
+	case f.RunsOut != 0 && endsSoon(f.RunsOut, time.Now()):
+		return "running out"
+	case f.Soon:
+		return "ending soon"
+	}
+	return ""
+}
+
+// troubles is the order of their urgency.
+var troubles = []string{"in debt", "used up", "frozen", "running out", "ending soon"}

@@ -1,0 +1,60 @@
+package web
+
+import (
+	"cmp"
+	"slices"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// centreStatus is what needs an administrator's attention.
+type centreStatus struct {
+	// Troubled and Debts are the most urgent ones, of TroubledCount and DebtCount.
+	Troubled, Debts          []*funding
+	TroubledCount, DebtCount int
+	// Owed has the sum of all debts in each asset.
+	Owed map[string]*total
+	health
+}
+
+func centreStatusOf(v *visit) (*centreStatus, error) {
+	all, err := fundings(v, 0)
+	if err != nil {
+		return nil, err
+	}
+	c := &centreStatus{Owed: make(map[string]*total)}
+	for _, f := range all {
+		if f.Owed != "" {
+			c.Debts = append(c.Debts, f)
+			c.Owed[f.Asset] = cmp.Or(c.Owed[f.Asset], &total{}).add(f.Owed)
+		}
+		if f.Trouble() != "" {
+			c.Troubled = append(c.Troubled, f)
+		}
+	}
+	slices.SortStableFunc(c.Troubled, mostUrgent)
+	slices.SortStableFunc(c.Debts, func(a, b *funding) int { return cmp.Compare(approximate(b.Owed), approximate(a.Owed)) })
+	c.TroubledCount, c.DebtCount = len(c.Troubled), len(c.Debts)
+	c.Troubled, c.Debts = c.Troubled[:min(len(c.Troubled), overviewRows)], c.Debts[:min(len(c.Debts), overviewRows)]
+	return c, c.check(v, c.pollConnectors)
+}
+
+func mostUrgent(a, b *funding) int {
+	return cmp.Or(
+		cmp.Compare(slices.Index(troubles, a.Trouble()), slices.Index(troubles, b.Trouble())),
+		cmp.Compare(earliest(a.RunsOut, a.End), earliest(b.RunsOut, b.End)))
+}
+
+// addDebts adds to the fundings of a project what it owes. A debt in another asset gets a funding of its own.
+func addDebts(sums []*funding, overdue []*pb.UsageBill) []*funding {
+	for _, b := range overdue {
+		i := slices.IndexFunc(sums, func(f *funding) bool { return f.Asset == b.Asset || f.Asset == "" })
+		if i < 0 {
+			first := sums[0]
+			i = len(sums)
+			sums = append(sums, &funding{Project: first.Project, Title: first.Title, Manager: first.Manager, Department: first.Department, Award: first.Award})
+		}
+		sums[i].Asset, sums[i].Owed = b.Asset, new(total).add(sums[i].Owed, b.Due).String()
+	}
+	return sums
+}
