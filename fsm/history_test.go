@@ -378,6 +378,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"Slurm jobs", "224d9998c3b480ce1347bebc892389b6ac1807546cc091b4cd57a58f5a8c2bed", command.Caller{Principal: command.System, Operator: true}, slurmJobsLog},
 		{"versions", "9602cd98c0209ac614c9b3b9e7f5f829039f135bb504a8c8703d684879e77f4b", command.Caller{Principal: command.System, Operator: true}, versionsLog},
 		{"buckets", "2bb365d15b4680b73cda1f542b002fba57a04776cf95e9028b8015a90bc660eb", command.Caller{Principal: command.System}, bucketLog},
+		{"renewals and comments", "9f5e8228870f1bf015ee5609ba9b40bdbe702f18e5aec1703b31ece8229dd16c", command.Caller{Principal: command.System, Operator: true}, renewalLog},
 		{"drives", "a910bccea69c8670fa4f37c7772225aa2b01c35252c9340359f05fff067b9a7b", command.Caller{Principal: command.System, Operator: true}, driveLog},
 		{"WebDAV", "2417d135d85504c962dd8a790e25663586e3a0ab958b8427e80b457021d2b639", command.Caller{Principal: command.System, Operator: true}, webdavLog},
 		{"units and fields", "9685c714f961afaf088d218261edea400670cfeef59031e932411b258921e7e9", command.Caller{Principal: command.System, Operator: true}, fieldLog},

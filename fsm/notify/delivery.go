@@ -120,7 +120,7 @@ const maxResumed = 1000
 func (d *Destination) resume(tx *command.Tx) {
 	d.endBackoff()
 	for _, m := range first(between(tx, position{queue: d.queue, due: tx.Time + 1}, math.MaxInt64), maxResumed) {
-		if m.Digest.opened != 0 && m.attempts == 0 { // it waits for its day, and has not failed
+		if m.IsDigest() && m.attempts == 0 { // it waits for its day, and has not failed
 			continue
 		}
 		messages.Delete(tx.Tx, m.position)

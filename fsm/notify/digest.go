@@ -49,8 +49,11 @@ func (d *Digest) fields(f kv.Fields) kv.Fields {
 	})
 }
 
+// IsDigest reports whether the message is a mail of routine warnings.
+func (m *Message) IsDigest() bool { return m.Digest.opened != 0 }
+
 var digestsByRecipient = kv.NewIndex(&Schema, messages, "notify/digest_by_recipient", func(m Message, add func(kv.Uint64Key)) {
-	if m.Digest.opened != 0 {
+	if m.IsDigest() {
 		add(kv.Uint64Key(m.Recipient.Born))
 	}
 })
@@ -100,7 +103,7 @@ func (d *Destination) openDigest(tx *command.Tx, recipient tree.Ref) (Message, b
 // Parts returns a message for each event in this one. It returns none for a digest whose recipient has
 // opted out since it was queued.
 func (m *Message) Parts(v *command.Reading) []Message {
-	if m.Digest.opened != 0 && !wantsDigest(v, m.Recipient.Current(v), v.Time) {
+	if m.IsDigest() && !wantsDigest(v, m.Recipient.Current(v), v.Time) {
 		return nil
 	}
 	parts := []Message{*m}

@@ -69,7 +69,7 @@ func emitter(t *testing.T) func(*site, ...notify.Event) {
 	}
 }
 
-var toAda = notify.Event{Type: notify.BudgetLow, To: []path.Path{"/user/ada"}, Subject: "low"}
+var toAda = notify.Event{Type: notify.BudgetExhausted, To: []path.Path{"/user/ada"}, Subject: "low"}
 
 // mail returns the mail destination, and its messages that are due after a delay.
 func (s *site) mail(delay int64) (d notify.Destination, due []notify.Message) {

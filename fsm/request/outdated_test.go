@@ -6,9 +6,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
+	"acquired/fsm/project"
 	"acquired/fsm/request"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -93,6 +95,9 @@ func TestApprovalIsAllOrNothing(t *testing.T) {
 func TestSummaries(t *testing.T) {
 	t.Parallel()
 	w := newTreeWorld(t)
+	fsmtest.Must(w.Operator, claim.PutResource, &pb.PutResourceRequest{Path: "/resource/vm"})
+	w.Clause("/resource/vm", command.View, "/role/boss") // a request for something hidden is not checked
+	fsmtest.Must(w.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/lab", Manager: "/user/boss"})
 	spoof := transfer("a", "5.00")
 	spoof.Description, spoof.UpTo = "x), and", true
 	forced := changes(removeTree("/data/lab"), rename("/user/cy", "di"))

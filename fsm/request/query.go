@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/explain"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -67,9 +68,33 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 		if reason, _ := r.outdated(v.tx, req, v.told.Known); reason != "" && v.tx.Format >= 3 {
 			res.State, res.Answer = "outdated", reason
 		}
+		res.AwaitsAnswer, res.Warnings = len(r.questioners()) > 0, r.twinWarning(v.tx)
 	}
+	v.explain(res, r, req)
 	return res
 }
+
+// explain adds what people read: names, the headline, amounts and comments.
+func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
+	amount, end := amendable(req)
+	if amount != nil {
+		res.Amount = *amount
+	}
+	if end != nil {
+		res.EndUnixNanos = *end
+	}
+	res.ApprovedAmount, res.ApprovedEndUnixNanos = r.amendment.amount, r.amendment.end
+	words := explain.New(v.Reading, v.told)
+	words.Explain(res, req)
+	res.AskerName, res.DeciderName = words.Name(res.Asker), words.Name(res.Decider)
+	for _, c := range r.comments {
+		author := v.nameOf(c.author)
+		res.Comments = append(res.Comments, &pb.RequestComment{Author: author, AuthorName: words.Name(author), UnixNanos: c.time, Text: c.text})
+	}
+}
+
+// Amendment returns what the approver of a request changed, in words, or "".
+func Amendment(v *command.Reading, r *pb.AskedCommand) string { return explain.Decision(v, r) }
 
 func (v *reader) nameOf(who tree.Ref) string { return v.told.Of(who.Current(v)) }
 

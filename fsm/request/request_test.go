@@ -233,7 +233,7 @@ func TestWhatCannotBeAskedFor(t *testing.T) {
 		"a malformed one":    {w.wish(&pb.TransferRequest{}), fault.Invalid, "transfer"},
 		"a long one":         {w.wish(&pb.TransferRequest{Transfers: []*pb.Transfer{{Id: strings.Repeat("x", request.MaxMessage)}}}), fault.Invalid, "65536"},
 		"one for two years":  {&pb.MakeRequestRequest{Command: w.payment("x").Command, UntilUnixNanos: 1 << 62}, fault.Invalid, "366 days"},
-		"one with a novel":   {&pb.MakeRequestRequest{Command: w.payment("x").Command, Reason: strings.Repeat("x", request.MaxReason+1)}, fault.Invalid, "1024"},
+		"one with a novel":   {&pb.MakeRequestRequest{Command: w.payment("x").Command, Reason: strings.Repeat("x", 8193)}, fault.Invalid, "8192"},
 		"one of a bad field": {&pb.MakeRequestRequest{Command: &anypb.Any{TypeUrl: w.payment("x").Command.TypeUrl, Value: []byte{0x7a, 1, 1}}}, fault.Invalid, "malformed"},
 	} {
 		_, err := fsmtest.Do(w.clerk, request.Make, test.req)

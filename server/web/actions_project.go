@@ -4,12 +4,18 @@ import (
 	"cmp"
 	"path"
 	"strings"
+	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/unit"
+	fsmusage "acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 var (
-	inProject = input{field: "project", fixed: true}
+	inProject = input{field: "project", fixed: true, kind: projectKind}
 	toProject = toPage("project", "/project")
 )
 
@@ -26,9 +32,9 @@ var projectActions = map[string]action{
 		done: "Created {project}.", next: to("/projects/"),
 	},
 	"change-project": {
-		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"),
+		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"), current: projectTexts,
 		inputs: []input{
-			{field: "path", as: "project", fixed: true},
+			{field: "path", as: "project", fixed: true, kind: projectKind},
 			{field: "title", label: "Title"},
 			{field: "description", label: "Description"},
 			{field: "manager", label: "New manager", help: "A user name. The current manager stays a member.", under: "/user", optional: true},
@@ -57,7 +63,7 @@ var projectActions = map[string]action{
 		inputs: []input{
 			inProject,
 			{field: "resource", label: "Resource", under: "/resource", suggest: suggestNodes("/resource", nil)},
-			{field: "total", label: "Quota", help: "The most that the project may hold at one time: a number, unlimited, or none to remove the quota."},
+			{field: "total", label: "Quota", help: "The most that the project may hold at one time, such as 64 or 20 TiB; unlimited; or none to remove the quota.", kind: quotaKind},
 		},
 		done: "Set the quota for {resource} to {total}.", next: toProject,
 	},
@@ -74,7 +80,7 @@ var allocationActions = map[string]action{
 		inputs: []input{
 			inProject,
 			{field: "source", label: "From account", help: "The account that funds the allocation.", under: "/account", suggest: suggestNodes("/account", isAllocationAccount)},
-			{field: "amount", label: "Amount", help: "In the asset of that account."},
+			{field: "amount", label: "Amount", help: "In the asset of that account.", kind: amountKind},
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is the start of this month.", optional: true},
 			lastDayInput,
 			{field: "description", label: "Description", help: "Such as the number of the award.", optional: true},
@@ -83,13 +89,21 @@ var allocationActions = map[string]action{
 	},
 	"increase-allocation": {
 		title: "Increase allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
-		inputs: []input{ofAllocation, inProject, {field: "add", label: "Amount to add"}},
-		done:   "Added {add} to allocation {allocation}.", next: toProject,
+		inputs: []input{ofAllocation, inProject, {field: "add", label: "Amount to add", kind: amountKind}},
+		done:   "Added {add} to allocation {allocation}.", answer: allocationAnswer, next: toProject,
 	},
 	"extend-allocation": {
 		title: "Extend allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
-		inputs: []input{ofAllocation, inProject, lastDayInput},
-		done:   "Allocation {allocation} now lasts until {end}.", next: toProject,
+		inputs:  []input{ofAllocation, inProject, lastDayInput},
+		prepare: onlyExtend, done: "Allocation {allocation} now lasts until {end}.", next: toProject,
+	},
+	"renew-allocation": {
+		title: "Renew the allocation of {project}", call: pb.Allocation_Renew_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
+		inputs: []input{
+			ofAllocation, inProject, {field: "amount", label: "Amount", help: "For the new period.", kind: amountKind},
+			{field: "start_unix_nanos", label: "First day", help: "In UTC."}, lastDayInput,
+		},
+		initial: renewalDefaults, button: "Renew", done: "Allocated {amount} to {project}, until {end}.", next: toProject,
 	},
 	"cancel-allocation": {
 		title: "Cancel allocation {allocation}", call: pb.Allocation_Cancel_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
@@ -128,7 +142,50 @@ func allocationFacts(v *visit, vs values) ([]field, error) {
 		return nil, err
 	}
 	return []field{
-		{"Project", a.Project}, {"Source", cmp.Or(a.Source, "hidden")}, {"Granted", a.Granted + " " + a.Asset},
-		{"Left", a.Left + " " + a.Asset}, {"Last day", lastDay(a.EndUnixNanos)},
+		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(a.Granted, a.Asset)},
+		{"Left", unit.Amount(a.Left, a.Asset)}, {"Last day", lastDay(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos))},
 	}, nil
+}
+
+func allocationAnswer(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
+	if a := res.(*pb.AllocationResponse).Allocation; a.State == "ended" {
+		warnings = []string{"this allocation has ended, so the amount only paid for earlier usage: renew or extend it to keep working"}
+	}
+	return "", warnings
+}
+
+// onlyExtend refuses a day that would shorten the allocation. From format 4, that also holds if it is
+// extended further before the request is approved.
+func onlyExtend(v *visit, m proto.Message) error {
+	req := m.(*pb.ChangeAllocationRequest)
+	a, err := v.allocationByID(req.Allocation)
+	if err != nil {
+		return err
+	}
+	if end := cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos); req.EndUnixNanos <= end {
+		return fault.Invalid.New("the allocation already lasts until %s: an extension needs a later day", lastDay(end)).With("field", "end")
+	}
+	policy, err := v.requestPolicy()
+	req.OnlyExtend = policy.GetSupported()
+	return err
+}
+
+func renewalDefaults(v *visit, vs values) (values, error) {
+	a, err := v.allocationByID(vs["allocation"])
+	if err != nil {
+		return nil, err
+	}
+	next := fsmusage.Renewal(a, &pb.RenewAllocationRequest{}, time.Now().UnixNano())
+	return values{"amount": unit.Amount(next.Amount, ""), "start": dateInput(next.StartUnixNanos), "end": dateInput(next.EndUnixNanos - 1)}, nil
+}
+
+// dateInput returns the day of a time as a date input has it.
+func dateInput(nanos int64) string { return at(nanos, time.DateOnly) }
+
+func projectTexts(v *visit, vs values) (values, error) {
+	p, err := v.project.Describe(v.Context(), &pb.DescribeProjectRequest{Path: vs["project"]})
+	if err != nil {
+		return nil, err
+	}
+	return values{"title": p.Title, "description": p.Description}, nil
 }

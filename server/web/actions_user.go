@@ -50,7 +50,7 @@ var userActions = map[string]action{
 		done:    "Revoked the role.", next: toUser,
 	},
 	"set-contact": {
-		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, allowed: requires("Admin", "principal"),
+		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, current: contactValues, allowed: requires("Admin", "principal"),
 		inputs: []input{ofPrincipal, {field: "display_name", label: "Full name", optional: true}, {field: "email", label: "E-mail address", optional: true}},
 		done:   "Saved the contact details.", next: toUser,
 	},

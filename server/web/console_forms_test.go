@@ -93,7 +93,8 @@ func TestMistakesInRequests(t *testing.T) {
 			form = manager.submit(form, "source", source, "amount", "5", "end", "2099-12-31")
 			form.want(t, 404, "Nothing that you can see is at /account/"+source+":", `aria-invalid="true"`)
 		}
-		manager.submit(form, "source", "pol", "amount", "5", "end", "2099-12-31").want(t, 200, "Request 1 ", "until 1 Jan 2100, 00:00 UTC")
+		manager.submit(form, "source", "pol", "amount", "5", "end", "2099-12-31").want(t, 404, "Nothing at /account/pol.")
+		manager.submit(form, "source", "pool", "amount", "5", "end", "2099-12-31").want(t, 200, "Request 1 ", "asks for 5 EUR until 31 Dec 2099")
 		// The operator vouched for both, so the approval is refused.
 		admin.read(admin.PostForm(console+"/requests/1", url.Values{"answer": {"approve"}})).want(t, 409, "Nothing was changed", "took part in asking", "Deny")
 	})

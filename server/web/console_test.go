@@ -73,7 +73,7 @@ func (b *browser) get(address string) page {
 }
 
 var (
-	hiddenInput = regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)"`)
+	hiddenInput = regexp.MustCompile(`<input type="hidden" name="([^"]+)" value="([^"]*)"`)
 	formAction  = regexp.MustCompile(`class="action" method="post" action="([^"]*)"`)
 )
 

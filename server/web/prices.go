@@ -1,10 +1,15 @@
 package web
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/calendar"
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -22,7 +27,7 @@ var resourceActions = map[string]action{
 		done:   "Created {resource}.", next: toResource,
 	},
 	"add-price": {
-		title: "Add a price for {resource}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), prepare: mergePrice,
+		title: "Add a price for {resource}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), complete: mergePrice,
 		inputs: []input{
 			{field: "plan.resource", fixed: true},
 			{field: "plan.name", as: "plan", label: "Plan", help: "Such as basic. An existing plan keeps its other prices, and changes tomorrow (UTC)."},
@@ -34,10 +39,10 @@ var resourceActions = map[string]action{
 			{field: "plan.metrics.0.prices.0.asset", label: "Asset", help: "Such as EUR."},
 			{field: "plan.revenue", label: "Revenue account", under: "/account", suggest: suggestNodes("/account", isAllocationAccount)},
 		},
-		done: "Saved the price of {metric}.", next: toResource,
+		answer: priceAnswer, next: toResource,
 	},
 	"change-price": {
-		title: "Change the price of {metric} in {asset}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), prepare: mergePrice,
+		title: "Change the price of {metric} in {asset}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), complete: mergePrice,
 		inputs: []input{
 			{field: "plan.resource", fixed: true}, {field: "plan.name", as: "plan", fixed: true},
 			{field: "plan.metrics.0.name", as: "metric", fixed: true}, {field: "plan.metrics.0.prices.0.asset", fixed: true},
@@ -47,18 +52,18 @@ var resourceActions = map[string]action{
 		facts: func(_ *visit, vs values) ([]field, error) {
 			return []field{{"Resource", vs["resource"]}, {"Plan", vs["plan"]}}, nil
 		},
-		done: "Saved the price of {metric}.", next: toResource,
+		answer: priceAnswer, next: toResource,
 	},
 	"retry-usage": {
 		title: "Retry the failed records of {resource}", call: pb.Usage_Retry_FullMethodName, allowed: requires("Admin", "resource"), button: "Retry",
 		inputs: []input{ofResource, {field: "into_open", label: "Count records of closed months in the first open month"}},
-		done:   "Retried up to 1000 records. Those that are still listed have failed again or come next.", next: toResource,
+		answer: retryAnswer, next: toResource,
 	},
 	"discard-usage": {
 		title: "Discard a failed record", call: pb.Usage_Discard_FullMethodName, allowed: requires("Admin", "resource"), button: "Discard record",
 		inputs:  []input{ofResource, {field: "source", fixed: true}, {field: "ids", as: "id", fixed: true}, {field: "reason", label: "Note for the audit log"}},
 		warning: "The record {id} of {source} is deleted, and its usage of {resource} is never charged.",
-		done:    "Discarded the record {id}.", next: toResource,
+		done:    "Discarded the record {id}.", answer: discardAnswer, next: toResource,
 	},
 }
 
@@ -69,8 +74,84 @@ func (v *visit) plansOf(resource, name string) fetchFunc[*pb.UsagePlan] {
 	}
 }
 
-// mergePrice turns a plan with one price into the newest version of that plan with this price in it.
-func mergePrice(v *visit, m proto.Message) error {
+func retryAnswer(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+	res := m.(*pb.RetryUsageResponse)
+	failed := 0
+	for _, r := range res.Results {
+		if r.State == "failed" {
+			failed++
+		}
+	}
+	if failed > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d of them failed again", failed))
+	}
+	if res.Next != "" {
+		warnings = append(warnings, "there are more failed records than one retry covers")
+	}
+	return fmt.Sprintf("Records retried: %d.", len(res.Results)), warnings
+}
+
+func discardAnswer(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+	if m.(*pb.DiscardUsageResponse).Discarded == 0 {
+		return "Nothing was discarded: the record is no longer among the failed ones.", nil
+	}
+	return "", nil
+}
+
+// priceAnswer says when the price applies, and warns if an announced version ends it.
+func priceAnswer(v *visit, vs values, m proto.Message) (done string, warnings []string) {
+	res := m.(*pb.PutPlanResponse)
+	done = "Saved the price of " + vs["metric"] + "."
+	if res.FromUnixNanos > time.Now().UnixNano() {
+		done += " It applies from " + at(res.FromUnixNanos, "2 Jan 2006") + " (UTC)."
+	}
+	versions, err := fetchAll("versions of the plan", v.plansOf(vs["resource"], vs["plan"]))
+	if err != nil {
+		return done, []string{"could not check whether a later version of the plan replaces this price: " + err.Error()}
+	}
+	for _, later := range versions {
+		if amount := priceIn(later, vs["metric"], vs["asset"]); later.FromUnixNanos > res.FromUnixNanos && amount != vs["price"] {
+			return done, []string{fmt.Sprintf("this lasts only until version %d of the plan starts on %s, in which the price of %s is %s: change it there too",
+				later.Version, at(later.FromUnixNanos, "2 Jan 2006"), vs["metric"], cmp.Or(amount, "missing"))}
+		}
+	}
+	return done, nil
+}
+
+// priceIn returns the price of a metric in an asset, or "".
+func priceIn(plan *pb.UsagePlan, metric, asset string) string {
+	for _, m := range plan.Metrics {
+		for _, p := range m.Prices {
+			if m.Name == metric && p.Asset == asset {
+				return p.Amount
+			}
+		}
+	}
+	return ""
+}
+
+// versionOn returns the version of a plan that is in force at a time. It is nil before the first.
+func versionOn(versions []*pb.UsagePlan, nanos int64) (found *pb.UsagePlan) {
+	for _, version := range versions {
+		if version.FromUnixNanos <= nanos {
+			found = version
+		}
+	}
+	return found
+}
+
+// readPrice replaces the typed price of a metric by a number, given the metric's unit.
+func readPrice(vs values, price *pb.UsagePrice, per string) (err error) {
+	if price.Amount, err = unit.ParsePrice(price.Amount, price.Asset, per); err != nil {
+		return aboutInput(err, "price")
+	}
+	vs["price"] = price.Amount
+	return nil
+}
+
+// mergePrice turns a plan with one price into the version that is in force on its first day, with this
+// price in it. Versions that start later stay as they were announced.
+func mergePrice(v *visit, vs values, m proto.Message) error {
 	req := m.(*pb.PutPlanRequest)
 	typed, metric := req.Plan, req.Plan.Metrics[0]
 	versions, err := fetchAll("versions of the plan", v.plansOf(typed.Resource, typed.Name))
@@ -79,10 +160,17 @@ func mergePrice(v *visit, m proto.Message) error {
 	}
 	if len(versions) == 0 {
 		typed.WithoutPrice = "fail"
-		return nil
+		return readPrice(vs, metric.Prices[0], metric.Unit)
 	}
-	plan := versions[len(versions)-1]
+	from := cmp.Or(typed.FromUnixNanos, max(calendar.NextDay(time.Now().UnixNano()), versions[0].FromUnixNanos))
+	plan := versionOn(versions, from)
+	if plan == nil {
+		return fault.Conflict.New("the plan starts on %s: choose that day or a later one", dateInput(versions[0].FromUnixNanos)).With("field", "from")
+	}
 	req.Plan, plan.Version, plan.FromUnixNanos = plan, 0, typed.FromUnixNanos
+	if typed.FromUnixNanos == 0 && plan != versions[len(versions)-1] || versions[0].FromUnixNanos == from {
+		plan.FromUnixNanos = from // without a day, a plan that equals the last version would change nothing
+	}
 	for _, account := range typed.Revenue {
 		if !slices.Contains(plan.Revenue, account) {
 			plan.Revenue = append(plan.Revenue, account)
@@ -93,15 +181,18 @@ func mergePrice(v *visit, m proto.Message) error {
 	}
 	i := slices.IndexFunc(plan.Metrics, func(old *pb.UsageMetric) bool { return old.Name == metric.Name })
 	if i < 0 {
+		if metric.Function == "" {
+			return fault.Conflict.New("the plan has no metric %s on %s: choose a day on which it has", metric.Name, dateInput(from)).With("field", "from")
+		}
 		plan.Metrics = append(plan.Metrics, metric)
-		return nil
+		return readPrice(vs, metric.Prices[0], metric.Unit)
 	}
 	old, price := plan.Metrics[i], metric.Prices[0]
 	if metric.Function != "" && (metric.Function != old.Function || metric.Unit != old.Unit || max(metric.Per, 1) != max(old.Per, 1)) {
 		return fault.Conflict.New("the plan already counts %s as the %s in %s of %d", old.Name, old.Function, old.Unit, max(old.Per, 1)).With("field", "metric")
 	}
 	old.Prices = append(slices.DeleteFunc(old.Prices, func(p *pb.UsagePrice) bool { return p.Asset == price.Asset }), price)
-	return nil
+	return readPrice(vs, price, old.Unit)
 }
 
 // currentPlans returns the versions of a resource's plans that are in force or will be.

@@ -7,7 +7,11 @@ import (
 )
 
 // requestsPage lists the requests that the user can approve, and all of the user's own.
-type requestsPage struct{ Waiting, Own list[*pb.AskedCommand] }
+type requestsPage struct {
+	Waiting, Own list[*pb.AskedCommand]
+	// SetsRules reports whether the user may change the policy.
+	SetsRules bool
+}
 
 func requests(v *visit) (err error) {
 	var page requestsPage
@@ -19,6 +23,9 @@ func requests(v *visit) (err error) {
 		return res.GetRequests(), res.GetCursor(), err
 	})
 	if err != nil {
+		return err
+	}
+	if page.SetsRules, err = v.can("Admin", "/"); err != nil {
 		return err
 	}
 	return v.show("requests", "Requests", "acquired request list", page)

@@ -16,9 +16,10 @@ type payment struct {
 // maxPayments limits the accounts whose balances a request's page looks up.
 const maxPayments = 20
 
-// describeMoney adds the amounts that a command would move, and the allocation that it would change.
+// describeMoney adds the amounts that a command would move.
 func (p *requestPage) describeMoney(v *visit, command proto.Message) (err error) {
 	var transfers []*pb.Transfer
+	var a *pb.ProjectAllocation
 	switch c := command.(type) {
 	case *pb.TransferRequest:
 		transfers = c.Transfers
@@ -26,15 +27,16 @@ func (p *requestPage) describeMoney(v *visit, command proto.Message) (err error)
 		for _, step := range c.Steps {
 			transfers = append(transfers, step.GetTransfer(), &pb.Transfer{Debit: step.GetHold().GetDebit(), Amount: step.GetHold().GetAmount()})
 		}
+	case *pb.CreateProjectRequest:
+		transfers = []*pb.Transfer{{Debit: c.Allocation.GetSource(), Amount: c.Allocation.GetAmount()}}
 	case *pb.GrantAllocationRequest:
 		transfers = []*pb.Transfer{{Debit: c.Source, Amount: c.Amount}}
-		p.End = c.EndUnixNanos
-	case *pb.CancelAllocationRequest:
-		p.Allocation, err = v.allocationByID(c.Allocation)
+	case *pb.RenewAllocationRequest:
+		a, err = v.allocationByID(c.Allocation)
+		transfers = []*pb.Transfer{{Debit: a.GetSource(), Amount: p.Amount}}
 	case *pb.ChangeAllocationRequest:
-		p.Allocation, err = v.allocationByID(c.Allocation)
-		transfers = []*pb.Transfer{{Debit: p.Allocation.GetSource(), Amount: c.Add}}
-		p.End = c.EndUnixNanos
+		a, err = v.allocationByID(c.Allocation)
+		transfers = []*pb.Transfer{{Debit: a.GetSource(), Amount: c.Add}}
 	}
 	if err != nil && !isHidden(err) && !isInvalid(err) {
 		return err

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"strings"
+	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/rest"
@@ -23,26 +27,46 @@ type requestPage struct {
 	Own bool
 	// Once identifies this copy of the page's forms.
 	Once string
-	// Payments and Allocation are set while the request is open.
-	Payments   []payment
-	Allocation *pb.ProjectAllocation
-	// End is when the allocation that is granted or extended would end.
-	End int64
+	// Payments are set while the request is open.
+	Payments []payment
 	// Refusal is why the answer that was just given failed.
 	Refusal string
+	// Typed is what the user had entered then, with the button in "answer".
+	Typed values
+	// Asked and Approved are the amount in words. Asked is empty if it cannot be changed.
+	Asked, Approved string
+	// Amends reports whether the cluster supports changed approvals and comments.
+	Amends bool
 }
+
+// LastDay returns the last day that was asked for, for a date input.
+func (p requestPage) LastDay() string { return dateInput(max(p.EndUnixNanos-1, 0)) }
 
 // field is a value in a message, under the name of the .proto file.
 type field struct{ Name, Value string }
 
-func request(v *visit) error { return showRequest(v, http.StatusOK, "") }
+func request(v *visit) error {
+	if draft := v.takeDraft(); draft != nil {
+		return showRequest(v, http.StatusOK, draftNotice, draft)
+	}
+	return showRequest(v, http.StatusOK, "", nil)
+}
 
-func showRequest(v *visit, status int, refusal string) error {
+func showRequest(v *visit, status int, refusal string, typed url.Values) error {
 	r, err := v.request.Describe(v.Context(), &pb.DescribeRequestRequest{Id: v.PathValue("id")})
 	if err != nil {
 		return err
 	}
 	page := requestPage{AskedCommand: r, Fields: fieldsOf(r.Message), Own: r.Asker == v.Me.Principal, Once: rand.Text(), Refusal: refusal}
+	page.Typed = values{}
+	for name := range typed {
+		page.Typed[name] = typed.Get(name)
+	}
+	policy, err := v.requestPolicy()
+	if err != nil {
+		return err
+	}
+	page.Amends, page.Asked, page.Approved = policy.Supported, v.sayAmount(r, r.Amount), v.sayAmount(r, r.ApprovedAmount)
 	if command, err := r.Message.UnmarshalNew(); err == nil && r.State == "open" {
 		if err := page.describeMoney(v, command); err != nil {
 			return err
@@ -92,27 +116,73 @@ func appendValue(all []field, name string, f protoreflect.FieldDescriptor, v pro
 	return append(all, field{name, v.String()})
 }
 
-var answered = map[string]string{"approve": "approved", "deny": "denied", "withdraw": "withdrawn"}
+// sayAmount writes an amount in the asset or unit of a request.
+func (v *visit) sayAmount(r *pb.AskedCommand, amount string) string {
+	switch {
+	case amount == "":
+		return ""
+	case r.Resource != "":
+		return quotaKind.say(v, values{"resource": r.Resource}, amount)
+	}
+	return unit.Amount(amount, r.Asset)
+}
 
-// answerRequest approves, denies or withdraws the request of the page.
-func answerRequest(v *visit) error {
-	id := v.PathValue("id")
-	var err error
+// amendedApproval returns an approval with the values that the approver has edited.
+func (v *visit) amendedApproval(id string) (*pb.ApproveRequestRequest, error) {
+	r, err := v.request.Describe(v.Context(), &pb.DescribeRequestRequest{Id: id})
+	if err != nil {
+		return nil, err
+	}
+	approval := &pb.ApproveRequestRequest{Id: id}
+	switch amount := strings.TrimSpace(v.PostFormValue("amount")); {
+	case amount == v.sayAmount(r, r.Amount):
+	case r.Resource != "":
+		approval.Amount, err = quotaKind.read(v, values{"resource": r.Resource}, amount)
+	default:
+		approval.Amount, err = unit.ParseAmount(amount, r.Asset)
+	}
+	if end := v.PostFormValue("end"); err == nil && end != "" && end != dateInput(r.EndUnixNanos-1) {
+		approval.EndUnixNanos, err = parseDate(end, 24*time.Hour)
+	}
+	return approval, err
+}
+
+// sendAnswer does what the pressed button says, and returns the confirmation and the next page.
+func sendAnswer(v *visit, id string) (done, next string, err error) {
 	switch v.PostFormValue("answer") {
 	case "approve":
 		_, err = v.request.Approve(v.once(), &pb.ApproveRequestRequest{Id: id})
+		return "Request " + id + " is approved.", "/requests/", err
+	case "amend":
+		approval, err := v.amendedApproval(id)
+		if err == nil {
+			_, err = v.request.Approve(v.once(), approval)
+		}
+		return "Request " + id + " is approved.", "/requests/" + id, err
+	case "comment":
+		_, err = v.request.Comment(v.once(), &pb.CommentOnRequestRequest{Id: id, Text: plainText(v.PostFormValue("text"))})
+		return "Your message is sent.", "/requests/" + id, err
 	case "deny":
 		_, err = v.request.Deny(v.once(), &pb.DenyRequestRequest{Id: id, Reason: v.PostFormValue("reason")})
+		return "Request " + id + " is denied.", "/requests/", err
 	case "withdraw":
 		_, err = v.request.Withdraw(v.once(), &pb.WithdrawRequestRequest{Id: id})
-	default:
-		err = fault.Invalid.New("the answer is approve, deny or withdraw")
+		return "Request " + id + " is withdrawn.", "/requests/", err
 	}
+	return "", "", fault.Invalid.New("the answer is approve, amend, comment, deny or withdraw")
+}
+
+// answerRequest handles the forms of a request's page.
+func answerRequest(v *visit) error {
+	if v.PostFormValue(resumeInput) != "" {
+		return showRequest(v, http.StatusOK, draftNotice, v.PostForm)
+	}
+	done, next, err := sendAnswer(v, v.PathValue("id"))
 	if refusal, ok := errors.AsType[*fault.Fault](err); ok && refusal.Kind != fault.Unauthenticated && refusal.Kind != fault.Unavailable {
-		return showRequest(v, rest.Status(refusal), refusal.Message)
+		return showRequest(v, rest.Status(refusal), refusal.Message, v.PostForm)
 	}
 	if err != nil {
 		return err
 	}
-	return v.confirm("Request "+id+" is "+answered[v.PostFormValue("answer")]+".", "/requests/")
+	return v.confirm(done, next)
 }

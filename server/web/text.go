@@ -66,8 +66,11 @@ func isAtOrBelow(path, top string) bool { return path == top || strings.HasPrefi
 
 func day(nanos int64) string { return at(nanos, "2 Jan 2006") }
 
-// about returns the first line of a request's summary, and says how many more there are.
+// about returns a request's headline, or else the first line of its summary and how many more there are.
 func about(r *pb.AskedCommand) string {
+	if r.Headline != "" {
+		return r.Headline
+	}
 	switch len(r.Summary) {
 	case 0:
 		return r.Command

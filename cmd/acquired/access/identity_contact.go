@@ -13,9 +13,12 @@ var (
 		Long: `set-contact requires Admin on the principal. You can set your own display name without it, and
 ask for a new address with request make. An empty value removes the address or name.`,
 		Example: `  acquired identity set-contact /user/ada --email ada@example.org --display-name "Ada Lovelace"`,
-		Flags:   map[string]string{"email": "where the principal's mail is sent", "display-name": "the principal's full name"},
-		Says:    "Updated the contact details of {principal}",
-		Hint:    cli.HintVisible,
+		Flags: map[string]string{
+			"email": "where the principal's mail is sent", "display-name": "the principal's full name",
+			"digest": "send the daily digest of routine warnings; --digest=false opts out, which needs no permission for yourself",
+		},
+		Says: "Updated the contact details of {principal}",
+		Hint: cli.HintVisible,
 	}
 	showContact = cli.Verb{
 		Method:  pb.Notify_Contact_FullMethodName,

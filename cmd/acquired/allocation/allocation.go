@@ -80,7 +80,7 @@ func Command(g *cli.Globals) *cobra.Command {
 	grantCommand := endflag.Add(grant.With(g, granted), &granted.EndUnixNanos)
 	cli.RequireFlag(grantCommand, "end")
 	return cli.Noun("allocation", "Grant projects an amount for a period",
-		grantCommand, list.Command(g),
+		grantCommand, list.Command(g), renewCommand(g),
 		namingProject(g, endflag.Add(change.With(g, changed), &changed.EndUnixNanos), &changed.Project),
 		namingProject(g, cancel.With(g, cancelled), &cancelled.Project))
 }

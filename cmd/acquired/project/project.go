@@ -32,6 +32,7 @@ func Command(g *cli.Globals) *cobra.Command {
 func createCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateProjectRequest{}
 	cmd := withFields(create.With(g, req), &req.Fields)
+	addFirstAllocation(g, cmd, req)
 	claims := cmd.Flags().StringArray("claim", nil, "a resource to claim for the project's lifetime, such as /resource/port; may be repeated")
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		req.Claims, err = claim.ParseItems(*claims)

@@ -18,9 +18,11 @@ var ask = cli.Verb{
 	Method: pb.Request_Make_FullMethodName,
 	Use:    "make",
 	Short:  "Ask someone with the required permissions to approve a command",
-	Says:   "Created request {id}\nIt expires at {until} unless someone approves it.",
+	Says:   "Created request {id}\nIt expires at {until} unless someone approves it.[\nWarning: {warnings}]",
 	Long: `make stores the command after -- until someone else approves it. The command then runs once, in
 the approver's name and with the approver's permissions. You need no permissions to ask.
+
+The command is tried first, and refused if nobody could approve it. Lack of funds does not refuse it.
 
 A request does exactly what you asked for, or nothing. It becomes outdated if something that it
 names is removed, renamed or replaced, and it ends if you are revoked.
@@ -30,7 +32,7 @@ the nodes of the cluster cannot be asked for.`,
 	Example: `  acquired request make --reason 'beam time in May' -- project member add /project/physics /user/u7
   acquired request make --until +7d -- ledger transfer /account/grant /account/shop 12.50`,
 	Flags: map[string]string{
-		"reason": "why you ask, for the approver; at most 1024 bytes",
+		"reason": "why you ask, for the approver; at most 8192 bytes",
 		"until":  "when the request expires, at most 366 days from now" + datehelp.End + " (default: +30d)",
 	},
 }

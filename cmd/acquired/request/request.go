@@ -2,22 +2,69 @@
 package request
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/endflag"
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
 
 // Command is "request".
 func Command(g *cli.Globals) *cobra.Command {
 	return cli.Noun("request", "Request approval for a command, and approve or deny requests",
-		append(cli.Commands(g, verbs), makeCommand(g))...)
+		append(cli.Commands(g, verbs), makeCommand(g), approveCommand(g),
+			cli.Noun("policy", "Show or set the site's rules for requests", cli.Commands(g, policyVerbs)...))...)
 }
+
+func approveCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.ApproveRequestRequest{}
+	return endflag.Add(approve.With(g, req), &req.EndUnixNanos)
+}
+
+var approve = cli.Verb{
+	Method: pb.Request_Approve_FullMethodName,
+	Use:    "approve ID",
+	Short:  "Approve a request and run its command",
+	Says:   "Approved request {id} and ran its command",
+	Long: `approve runs the whole command of the request, in your name and with your permissions. Read it
+first with "request show". If the command is refused, for example for lack of funds, nothing
+changes and the request stays open. The audit log names both you and the asker.
+
+You can approve an allocation, quota, budget, cap or single transfer with another --amount, and an
+allocation with another --end, except where two people are required.
+
+You cannot approve a request if you, or anyone who vouched for you, took part in making it.`,
+	Example: "  acquired request approve 12\n  acquired request approve 13 --amount 100000",
+	Flags:   map[string]string{"amount": "approve this amount instead of the one that was asked for"},
+}
+
+var policyVerbs = []cli.Verb{{
+	Method:  pb.Request_Policy_FullMethodName,
+	Use:     "show",
+	Short:   "Show which requests need a reason, and where the pools are",
+	Example: "  acquired request policy show",
+	Shows:   "require_reason reason_help pools",
+}, {
+	Method:  pb.Request_SetPolicy_FullMethodName,
+	Use:     "set",
+	Short:   "Require a reason for requests, or say where the pools are",
+	Says:    "Updated the policy for requests",
+	Long:    "set changes only the settings that you give. It requires Admin on /.",
+	Example: "  acquired request policy set --require-reason allocations --reason-help 'Name the grant and the codes that you run.'",
+	Flags: map[string]string{
+		"require-reason": `which requests need a reason: "never", "allocations" (new projects too) or "always"`,
+		"reason-help":    "tells requesters what to write",
+		"pools":          "the directory of the accounts that the console offers for a new project (at first /account/centre/pool)",
+	},
+}}
 
 var verbs = []cli.Verb{{
 	Method:  pb.Request_Requests_FullMethodName,
@@ -33,16 +80,17 @@ var verbs = []cli.Verb{{
 	Example: "  acquired request show 12",
 	Print:   printRequest,
 }, {
-	Method: pb.Request_Approve_FullMethodName,
-	Use:    "approve ID",
-	Short:  "Approve a request and run its command",
-	Says:   "Approved request {id} and ran its command",
-	Long: `approve runs the whole command of the request, in your name and with your permissions. Read it
-first with "request show". If the command is refused, for example for lack of funds, nothing
-changes and the request stays open. The audit log names both you and the asker.
-
-You cannot approve a request if you, or anyone who vouched for you, took part in making it.`,
-	Example: "  acquired request approve 12",
+	Method:  pb.Request_Comment_FullMethodName,
+	Use:     "ask ID TEXT",
+	Short:   "Ask the requester a question before you decide",
+	Says:    "Sent your question about request {id}",
+	Example: "  acquired request ask 12 'Does the code run on GPUs?'",
+}, {
+	Method:  pb.Request_Comment_FullMethodName,
+	Use:     "answer ID TEXT",
+	Short:   "Answer a question about one of your requests",
+	Says:    "Sent your answer about request {id}",
+	Example: "  acquired request answer 12 'Yes, since version 4.'",
 }, {
 	Method:  pb.Request_Deny_FullMethodName,
 	Use:     "deny ID",
@@ -73,11 +121,11 @@ func headline(r *pb.AskedCommand) string {
 		return r.Command
 	}
 	const most = 100
-	line := r.Summary[0]
+	line := cmp.Or(r.Headline, r.Summary[0])
 	if runes := []rune(line); len(runes) > most {
 		line = string(runes[:most]) + "..."
 	}
-	if more := len(r.Summary) - 1; more > 0 {
+	if more := len(r.Summary) - 1; more > 0 && !strings.HasSuffix(line, " more") {
 		line += fmt.Sprintf(", and %d more", more)
 	}
 	return line
@@ -88,6 +136,7 @@ func printRequest(w io.Writer, answer proto.Message) {
 	r := answer.(*pb.AskedCommand)
 	cli.Answer{Message: r.ProtoReflect(), Shows: "id state asker command reason asked_unix_nanos until_unix_nanos decider answer"}.Table(w)
 	fmt.Fprintln(w)
+	printInWords(w, r)
 	for _, line := range r.Summary {
 		fmt.Fprintln(w, "-", cli.Printable(line))
 	}
@@ -101,4 +150,28 @@ func printRequest(w io.Writer, answer proto.Message) {
 		body = fmt.Append(nil, err)
 	}
 	fmt.Fprintf(w, "\n%s\n", body)
+}
+
+// printInWords prints the headline, the changes and the conversation, if the node has sent them.
+func printInWords(w io.Writer, r *pb.AskedCommand) {
+	if r.Headline == "" {
+		return
+	}
+	fmt.Fprintf(w, "%s.\n", cli.Printable(r.Headline))
+	for _, c := range r.Changes {
+		fmt.Fprintf(w, "  %s: %s -> %s\n", cli.Printable(c.What), cli.Printable(cmp.Or(c.Before, "none")), cli.Printable(cmp.Or(c.After, "none")))
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintln(w, "warning:", cli.Printable(warning))
+	}
+	for _, c := range r.Comments {
+		fmt.Fprintf(w, "%s wrote at %s: %s\n", cli.Printable(c.AuthorName), cli.FormatNanos(c.UnixNanos), cli.Printable(c.Text))
+	}
+	if r.ApprovedAmount != "" {
+		fmt.Fprintf(w, "The approver changed the amount to %s.\n", unit.Amount(r.ApprovedAmount, r.Asset))
+	}
+	if r.ApprovedEndUnixNanos != 0 {
+		fmt.Fprintf(w, "The approver changed the end to %s.\n", cli.FormatNanos(r.ApprovedEndUnixNanos))
+	}
+	fmt.Fprintln(w)
 }

@@ -115,7 +115,7 @@ func (a *api) prepareRound(report *statev1.RecordDeliveriesRequest) (s sender, b
 			if batch, err = a.addInvitation(v, &m, batch, report); err != nil {
 				return nil, nil, err
 			}
-		} else if out, ok := render(v, &d, &m); ok {
+		} else if out, ok := a.render(v, &d, &m); ok {
 			batch = append(batch, out)
 		} else {
 			result := m.Result(statev1.Delivery_REPLACED)

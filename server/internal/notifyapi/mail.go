@@ -148,32 +148,63 @@ func (s *mailSender) compose(m *outgoing) *mail.Msg {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	msg.FromMailAddress(s.from)
 	msg.ToMailAddress(to)
-	msg.Subject(oneLine(m.event.Subject))
+	subject, eventType := m.event.Subject, string(m.event.Type)
+	if len(m.more) > 0 {
+		subject, eventType = fmt.Sprintf("%d warnings about your projects", uint64(1+len(m.more))+m.omitted), "digest"
+	}
+	msg.Subject(oneLine(subject))
 	msg.SetDateWithValue(m.time)
 	msg.SetMessageIDWithValue(fmt.Sprintf("%s.%x@%s", m.id, recipient[:6], domain))
 	msg.SetGenHeader("Auto-Submitted", "auto-generated")
-	msg.SetGenHeader("Acquired-Event", string(m.event.Type))
+	msg.SetGenHeader("Acquired-Event", eventType)
 	msg.SetBodyString(mail.TypeTextPlain, mailBody(m))
 	return msg
 }
 
-// mailBody puts each value on one line, after its label, so that a user's text cannot pass for ours.
 func mailBody(m *outgoing) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s.\n\n", oneLine(m.event.Subject))
+	writeEvent(&b, m)
+	for _, warning := range m.more {
+		b.WriteString("\n----\n\n")
+		writeEvent(&b, warning)
+	}
+	if m.omitted > 0 {
+		fmt.Fprintf(&b, "\nThere were %d more warnings, which this mail does not list.\n", m.omitted)
+	}
+	if m.routine {
+		how := cmp.Or(m.optOut, "acquired identity set-contact YOU --digest=false")
+		fmt.Fprintf(&b, "\nYou get at most one such mail a day. To turn it off: %s\n", how)
+	}
+	return b.String()
+}
+
+// writeEvent puts each value on one line, after its label, so that a user's text cannot pass for ours.
+func writeEvent(b *strings.Builder, m *outgoing) {
+	fmt.Fprintf(b, "%s.\n\n", oneLine(m.event.Subject))
+	if headline := m.request.GetHeadline(); headline != "" {
+		fmt.Fprintf(b, "  %s.\n\n", oneLine(headline))
+	}
 	for _, detail := range m.event.Details {
 		if detail.Value != "" {
-			fmt.Fprintf(&b, "  %s: %s\n", strings.ReplaceAll(detail.Key, "_", " "), oneLine(detail.Value))
+			fmt.Fprintf(b, "  %s: %s\n", strings.ReplaceAll(detail.Key, "_", " "), oneLine(detail.Value))
 		}
+	}
+	if m.routine { // it may have waited for a day
+		fmt.Fprintf(b, "  as of: %s\n", m.time.Format("2 Jan 2006, 15:04 UTC"))
+	}
+	for _, warning := range m.request.GetWarnings() {
+		fmt.Fprintf(b, "  warning: %s\n", oneLine(warning))
 	}
 	for i, line := range m.summary {
 		if i == 0 {
 			b.WriteString("\nThe request is to:\n\n")
 		}
-		fmt.Fprintf(&b, "  %s\n", oneLine(line))
+		fmt.Fprintf(b, "  %s\n", oneLine(line))
+	}
+	if m.link != "" {
+		fmt.Fprintf(b, "\nOpen it in the console: %s\n", m.link)
 	}
 	if m.event.Hint != "" {
-		fmt.Fprintf(&b, "\n%s\n", m.event.Hint)
+		fmt.Fprintf(b, "\n%s\n", m.event.Hint)
 	}
-	return b.String()
 }

@@ -3,12 +3,17 @@ package notifyapi
 import (
 	"fmt"
 	"log/slog"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -29,6 +34,16 @@ type outgoing struct {
 	event notify.Event
 	// summary says what a request would do.
 	summary []string
+	// request is the one that the event concerns, as its reader sees it, or nil.
+	request *pb.AskedCommand
+	// link is the console's page for the event, if the node has a console.
+	link string
+	// more are the other warnings of a digest, and omitted counts those that it does not list.
+	more    []*outgoing
+	omitted uint64
+	// routine is set for a mail that its recipient can opt out of, with the page for that in optOut.
+	routine bool
+	optOut  string
 	// name and address are those of a mail's recipient.
 	name, address string
 	// result starts as a deferral.
@@ -37,7 +52,80 @@ type outgoing struct {
 
 // render returns a message as its recipient may see it now, or false if it must not be sent.
 // Webhooks see what operators see.
-func render(v *command.Reading, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
+func (a *api) render(v *command.Reading, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
+	var parts []*outgoing
+	for _, part := range m.Parts(v) {
+		if out, ok := renderEvent(v, d, &part); ok {
+			parts = append(parts, out)
+		}
+	}
+	if len(parts) == 0 {
+		return nil, false
+	}
+	if d.Name == notify.Mail {
+		for _, out := range parts {
+			wordForPeople(v, out)
+			out.routine = m.IsDigest()
+			out.link = linkTo(a.consoleURL(), &out.event)
+		}
+	}
+	out := parts[0]
+	out.id, out.result = m.ID, m.Result(statev1.Delivery_DEFERRED)
+	out.more, out.omitted = parts[1:], m.Digest.Omitted
+	if console := a.consoleURL(); console != "" {
+		out.optOut = strings.TrimSuffix(console, "/") + "/do/mail-settings?principal=" + url.QueryEscape(string(m.Recipient.Current(v)))
+	}
+	return out, true
+}
+
+// wordForPeople puts names and titles into the details of a mail. Paths that its recipient may not View
+// are already masked, and so have no node.
+func wordForPeople(v *command.Reading, out *outgoing) {
+	e := &out.event
+	for i, detail := range e.Details {
+		switch p, err := path.Parse(detail.Value); {
+		case detail.Verbatim:
+		case err == nil && identity.IsPrincipal(tree.Find(v, p)):
+			e.Details[i].Value = notify.NameOf(v, p, v.Time)
+		case out.request != nil && slices.Contains(technicalDetails, detail.Key):
+			e.Details[i].Value = ""
+		}
+	}
+	if out.request != nil {
+		e.Details = append(e.Details, notify.Detail{Key: "approved", Value: request.Amendment(v, out.request)})
+	}
+	hasProject := slices.ContainsFunc(e.Details, func(d notify.Detail) bool { return d.Key == "project" })
+	if tree.IsProject(e.About) && !hasProject {
+		if res, err := project.Describe.Ask(v, &pb.DescribeProjectRequest{Path: string(e.About)}); err == nil {
+			e.Details = slices.Insert(e.Details, 0, notify.Detail{Key: "project", Value: res.(*pb.ProjectDescription).Title})
+		}
+	}
+}
+
+// technicalDetails of a request are for webhooks. A mail says them in words.
+var technicalDetails = []string{"request", "command", "state", "approved_amount", "approved_end"}
+
+// linkTo returns the address of the console's page for an event, or "" without a console.
+func linkTo(console string, e *notify.Event) string {
+	if console == "" {
+		return ""
+	}
+	page := &url.URL{Path: "/"}
+	switch {
+	case e.Request != "":
+		page.Path = "/requests/" + e.Request
+	case tree.IsProject(e.About):
+		page.Path = "/projects" + string(e.About[len(tree.Projects):])
+	case tree.IsResource(e.About):
+		page.Path = "/claims" + string(e.About[len(tree.Resources):])
+	case e.Type == notify.JobEnded:
+		page.Path = "/jobs/" + e.Details[0].Value
+	}
+	return strings.TrimSuffix(console, "/") + page.String()
+}
+
+// renderEvent is render for one event.
+func renderEvent(v *command.Reading, d *notify.Destination, m *notify.Message) (*outgoing, bool) {
 	out := &outgoing{id: m.ID, time: time.Unix(0, m.Time).UTC(), event: m.Event, result: m.Result(statev1.Delivery_DEFERRED)}
 	reader, isMail := *v, d.Name == notify.Mail
 	reader.Caller = command.Caller{Operator: true}
@@ -54,10 +142,10 @@ func render(v *command.Reading, d *notify.Destination, m *notify.Message) (*outg
 	res, err := request.Describe.Ask(&reader, &pb.DescribeRequestRequest{Id: m.Request})
 	if err != nil {
 		// Askers are told the decision even if the request is no longer stored.
-		return out, !isMail || m.Type != notify.RequestWaiting
+		return out, !isMail || m.Type == notify.RequestDecided
 	}
 	described := res.(*pb.AskedCommand)
-	out.summary = described.Summary
+	out.request, out.summary = described, described.Summary
 	if more := len(out.summary) - maxSummaryLines; more > 0 {
 		out.summary = append(out.summary[:maxSummaryLines], fmt.Sprintf("and %d more lines, which \"acquired request show %s\" lists", more, m.Request))
 	}

@@ -1,0 +1,178 @@
+// Package explain words a requested command as a person would say it. It reads with the queries of
+// other domains, as the reader, so it shows nothing that those would not. Nothing here is stored.
+package explain
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/notify"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Explainer words requests for one reader.
+type Explainer struct {
+	v     *command.Reading
+	names *acl.Names
+	// res is the request at hand.
+	res *pb.AskedCommand
+}
+
+// New returns an Explainer for the caller of a query.
+func New(v *command.Reading, names *acl.Names) *Explainer { return &Explainer{v: v, names: names} }
+
+// Explain adds the headline, project, asset and resource to a request that has its asker and summary.
+// One that has not ended also gets its changes and warnings.
+func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message) {
+	e.res = res
+	wish := e.wish(req)
+	if wish == "" && len(res.Summary) > 0 {
+		wish = "to " + e.withNames(res.Summary[0])
+		if more := len(res.Summary) - 1; more > 0 {
+			wish += ", and " + strconv.Itoa(more) + " more"
+		}
+	}
+	if about, ok := req.(interface{ GetProject() string }); ok {
+		e.setProject(about.GetProject())
+	}
+	verb := " asks "
+	if !e.isOpen() {
+		verb, res.Changes, res.Warnings = " asked ", nil, nil
+	}
+	res.Headline = e.Name(res.Asker) + verb + cmp.Or(wish, "for "+res.Command)
+}
+
+func (e *Explainer) isOpen() bool { return e.res.UntilUnixNanos != 0 }
+
+// wish returns what follows "asks", or "" if the summary says it best. It records the changes.
+func (e *Explainer) wish(req proto.Message) string {
+	switch c := req.(type) {
+	case *pb.CreateProjectRequest:
+		return e.createProject(c)
+	case *pb.GrantAllocationRequest:
+		return e.grant(c)
+	case *pb.RenewAllocationRequest:
+		return e.renew(c)
+	case *pb.ChangeAllocationRequest:
+		return e.changeAllocation(c)
+	case *pb.CancelAllocationRequest:
+		return e.cancelAllocation(c)
+	case *pb.TransferRequest:
+		return e.transfer(c)
+	case *pb.SetLimitRequest:
+		return e.setQuota(c)
+	case *pb.SetPayerRequest:
+		e.setPayer(c)
+	case *pb.SetMemberCapRequest:
+		e.setCap(c)
+	case *pb.PutPlanRequest:
+		return e.putPlan(c.Plan)
+	case *pb.ChangeProjectRequest:
+		return e.changeProject(c)
+	case *pb.SetContactRequest:
+		return e.setContact(c)
+	}
+	return ""
+}
+
+// query answers a query for the reader. It returns nil if that is refused.
+func query[Req, Res proto.Message](v *command.Reading, q command.Query[Req, Res], req Req) (res Res) {
+	needs, err := q.Needs(v, req)
+	if err != nil || acl.Allow(v, &v.Caller, v.Time, needs) != nil {
+		return res
+	}
+	answer, err := q.Ask(v, req)
+	if err != nil {
+		return res
+	}
+	return answer.(Res)
+}
+
+// change records a value that approval would change.
+func (e *Explainer) change(what, before, after string) {
+	if before != after {
+		e.res.Changes = append(e.res.Changes, &pb.RequestedChange{What: what, Before: before, After: after})
+	}
+}
+
+func (e *Explainer) warn(warning string) { e.res.Warnings = append(e.res.Warnings, warning) }
+
+// visible returns the path in a text if it has a node that the reader may View.
+func (e *Explainer) visible(text string) (path.Path, bool) {
+	p, err := path.Parse(text)
+	return p, err == nil && tree.Find(e.v, p) != nil && e.names.Known(p)
+}
+
+func (e *Explainer) setProject(text string) {
+	if p, ok := e.visible(text); ok && tree.IsProject(p) {
+		e.res.Project = text
+	}
+}
+
+// Name returns a principal's full name or, if the reader sees none, its login.
+func (e *Explainer) Name(principal string) string {
+	p, ok := e.visible(principal)
+	if !ok {
+		return strings.TrimPrefix(principal, string(tree.Users)+"/")
+	}
+	if notify.ChoseOwnName(e.v, p, e.v.Time) { // it could be anybody's
+		return notify.NameOf(e.v, p, e.v.Time)
+	}
+	name, _ := notify.ContactOf(e.v, p, e.v.Time)
+	return cmp.Or(name, p.Base())
+}
+
+// title returns a project's title or, if the reader may not View it, its path.
+func (e *Explainer) title(at string) string {
+	return cmp.Or(query(e.v, project.Describe, &pb.DescribeProjectRequest{Path: at}).GetTitle(), at)
+}
+
+// withNames replaces the principals and projects in a line of a summary.
+func (e *Explainer) withNames(line string) string {
+	words := strings.Split(line, " ")
+	for i, word := range words {
+		bare := strings.TrimRight(word, ",)]")
+		switch p, ok := e.visible(bare); {
+		case ok && tree.IsProject(p):
+			words[i] = e.title(bare) + word[len(bare):]
+		case ok && identity.IsPrincipal(tree.Find(e.v, p)):
+			words[i] = e.Name(bare) + word[len(bare):]
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+var months = strings.Fields("Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec")
+
+// day returns the day of a time in UTC, such as "2 Jan 2027".
+func day(nanos int64) string {
+	date, _, _ := strings.Cut(calendar.Format(nanos), "T")
+	parts := strings.Split(date, "-")
+	month, _ := strconv.Atoi(parts[1])
+	return strings.TrimPrefix(parts[2], "0") + " " + months[month-1] + " " + parts[0]
+}
+
+// lastDay returns the last day of a period that excludes its end.
+func lastDay(end int64) string { return day(max(end-1, 0)) }
+
+// Decision returns what an approver changed, such as "100,000 SU until 31 Dec 2027", or "".
+func Decision(v *command.Reading, r *pb.AskedCommand) string {
+	var parts []string
+	if r.ApprovedAmount != "" {
+		parts = append(parts, quantity(v, r, r.ApprovedAmount))
+	}
+	if r.ApprovedEndUnixNanos != 0 {
+		parts = append(parts, "until "+lastDay(r.ApprovedEndUnixNanos))
+	}
+	return strings.Join(parts, " ")
+}

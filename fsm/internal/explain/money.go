@@ -1,0 +1,201 @@
+package explain
+
+import (
+	"cmp"
+	"strings"
+
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/unit"
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+)
+
+// assetOf returns the asset of an account that the reader may View, or "".
+func (e *Explainer) assetOf(account string) string {
+	p, ok := e.visible(account)
+	if !ok {
+		return ""
+	}
+	_, asset, _, _ := ledger.AccountAt(e.v, p)
+	return asset
+}
+
+// amount writes an amount in the asset of the request.
+func (e *Explainer) amount(text string) string { return unit.Amount(text, e.res.Asset) }
+
+// shift records that an amount of the API grows or shrinks by another. It never shows a negative result.
+func (e *Explainer) shift(what, before, by string, grows bool) {
+	_, decimals, _ := strings.Cut(before, ".")
+	scale := uint8(len(decimals))
+	was, beforeErr := money.Parse(before, scale)
+	step, byErr := money.Parse(by, scale)
+	if beforeErr != nil || byErr != nil {
+		return
+	}
+	after, ok := was.Add(step)
+	if !grows {
+		after, ok = was.Sub(step)
+	}
+	if ok {
+		e.change(what, e.amount(before), e.amount(after.Format(scale)))
+	}
+}
+
+// allocation returns nil if the reader may not see it.
+func (e *Explainer) allocation(id string) *pb.ProjectAllocation {
+	for _, a := range query(e.v, usage.Allocations, &pb.ListAllocationsRequest{Allocation: id}).GetAllocations() {
+		e.res.Asset = a.Asset
+		e.setProject(a.Project)
+		return a
+	}
+	return nil
+}
+
+// standing says what is left, which belongs only in an open request.
+func (e *Explainer) standing(a *pb.ProjectAllocation) string {
+	if !e.isOpen() {
+		return ""
+	}
+	return " (" + unit.Amount(a.Left, "") + " of " + unit.Amount(a.Granted, "") + " left)"
+}
+
+// newAllocation records an allocation that does not exist yet, and returns its amount and end in words.
+func (e *Explainer) newAllocation(g *pb.GrantAllocationRequest) string {
+	e.res.Asset = cmp.Or(e.res.Asset, e.assetOf(g.Source))
+	amount := e.amount(g.Amount)
+	if g.Renew != "" {
+		amount += " each " + g.Renew
+	}
+	e.change("New allocation", "", amount)
+	if g.StartUnixNanos != 0 {
+		e.change("First day", "", day(g.StartUnixNanos))
+	}
+	e.change("Last day", "", lastDay(g.EndUnixNanos))
+	e.change("Only for", "", strings.Join(g.Resources, ", "))
+	if g.EndUnixNanos <= e.v.Time {
+		e.warn("the last day has passed: approve it with a later one, or deny it")
+	}
+	return amount + " until " + lastDay(g.EndUnixNanos)
+}
+
+func (e *Explainer) grant(c *pb.GrantAllocationRequest) string {
+	return "for " + e.newAllocation(c) + " for " + e.title(c.Project)
+}
+
+func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
+	a := e.allocation(c.Allocation)
+	if a == nil {
+		return ""
+	}
+	wish := "to renew the allocation of " + e.title(a.Project)
+	if !e.isOpen() && (c.Amount == "" || c.EndUnixNanos == 0) { // the defaults may have changed since
+		return wish
+	}
+	next := usage.Renewal(a, c, e.v.Time)
+	e.res.Amount, e.res.EndUnixNanos = next.Amount, next.EndUnixNanos
+	return wish + " with " + e.newAllocation(next) + e.standing(a)
+}
+
+func (e *Explainer) changeAllocation(c *pb.ChangeAllocationRequest) string {
+	a := e.allocation(c.Allocation)
+	if a == nil {
+		return ""
+	}
+	var wishes []string
+	if by := cmp.Or(c.Add, c.Reduce); by != "" {
+		e.shift("Granted", a.Granted, by, c.Add != "")
+		if a.State != "ended" {
+			e.shift("Left", a.Left, by, c.Add != "")
+		}
+		direction := " more"
+		if c.Add == "" {
+			direction = " less"
+		}
+		wishes = append(wishes, e.amount(by)+direction)
+	}
+	if c.StartUnixNanos != 0 {
+		e.change("First day", day(a.StartUnixNanos), day(c.StartUnixNanos))
+		wishes = append(wishes, "a start on "+day(c.StartUnixNanos))
+	}
+	if c.EndUnixNanos != 0 {
+		wishes = append(wishes, e.moveEnd(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos), c.EndUnixNanos))
+	}
+	if c.AtEnd != "" {
+		e.change("What is left at the end", a.AtEnd, c.AtEnd)
+		wishes = append(wishes, c.AtEnd+" of the remainder")
+	}
+	if c.Renew != "" {
+		e.change("Renews each", a.Renew, c.Renew)
+		wishes = append(wishes, "no more renewals")
+	}
+	if a.State == "ended" && c.EndUnixNanos == 0 {
+		e.warn("the allocation ended on " + lastDay(a.EndUnixNanos) + ", so an increase only pays for usage until then")
+	}
+	return "for " + strings.Join(wishes, " and ") + " for " + e.title(a.Project) + e.standing(a)
+}
+
+func (e *Explainer) moveEnd(before, after int64) string {
+	e.change("Last day", lastDay(before), lastDay(after))
+	switch {
+	case !e.isOpen():
+		return "an end on " + lastDay(after)
+	case after < before:
+		e.warn("this shortens the allocation: its last day would be " + lastDay(after) + " instead of " + lastDay(before))
+		return "an earlier end on " + lastDay(after)
+	}
+	return "an extension until " + lastDay(after)
+}
+
+func (e *Explainer) cancelAllocation(c *pb.CancelAllocationRequest) string {
+	a := e.allocation(c.Allocation)
+	if a == nil {
+		return ""
+	}
+	e.change("Left", e.amount(a.Left), e.amount("0"))
+	return "to cancel allocation " + a.Id + " of " + e.title(a.Project) + e.standing(a)
+}
+
+// transfer words a single plain transfer. The summary has all options of any other.
+func (e *Explainer) transfer(c *pb.TransferRequest) string {
+	if len(c.Transfers) != 1 {
+		return ""
+	}
+	t := c.Transfers[0]
+	e.res.Asset = e.assetOf(t.Debit)
+	if len(e.res.Summary) != 1 || !strings.HasSuffix(e.res.Summary[0], " to "+t.Credit) {
+		return ""
+	}
+	for i, account := range []string{t.Debit, t.Credit} {
+		before := query(e.v, ledger.Balance, &pb.BalanceRequest{Path: account}).GetBalance()
+		e.shift("Balance of "+account, before, t.Amount, i == 1)
+	}
+	return "to transfer " + e.amount(t.Amount) + " from " + t.Debit + " to " + t.Credit
+}
+
+func (e *Explainer) setPayer(c *pb.SetPayerRequest) {
+	if len(c.Accounts) > 0 {
+		e.res.Asset = e.assetOf(c.Accounts[0])
+	}
+	for _, payer := range query(e.v, project.Payers, &pb.PayersRequest{Project: c.Project}).GetPayers() {
+		if payer.Project == c.Project {
+			e.change("Paid by", strings.Join(payer.Accounts, ", "), cmp.Or(strings.Join(c.Accounts, ", "), "nobody"))
+			e.change("Monthly budget", unit.Amount(cmp.Or(payer.Most, "unlimited"), payer.Asset), e.amount(cmp.Or(c.Most, "unlimited")))
+			return
+		}
+	}
+}
+
+func (e *Explainer) setCap(c *pb.SetMemberCapRequest) {
+	caps := query(e.v, usage.MemberCaps, &pb.MemberCapsRequest{Project: c.Project})
+	e.res.Asset = cmp.Or(c.Asset, caps.GetAsset())
+	if c.Member == "" && caps.GetDefaultCap() != "" {
+		e.change("Cap for each member", e.amount(caps.DefaultCap), e.amount(c.Amount))
+	}
+	for _, m := range caps.GetMembers() {
+		if m.Member == c.Member && m.Cap != "" {
+			e.change("Cap for "+e.Name(m.Member), e.amount(m.Cap), e.amount(c.Amount))
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package web
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/text/unicode/norm"
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+var requestActions = map[string]action{
+	"request-project": {
+		title: "Request a project", call: pb.Project_Create_FullMethodName,
+		allowed: func(*visit, values) (bool, error) { return false, nil },
+		inputs: []input{
+			{field: "title", label: "Title"},
+			{field: "description", label: "Description", help: "What the project is about.", optional: true, multiline: true},
+			{as: "name", label: "Short name", help: "For commands and job scripts, such as climate. It cannot be changed. The default comes from the title.", optional: true},
+		},
+		moreInputs: projectRequestInputs, initial: projectRequestDefaults, complete: completeProjectRequest,
+		done: "Created {title}.", next: to("/projects/"),
+	},
+	"request-policy": {
+		title: "Rules for requests", call: pb.Request_SetPolicy_FullMethodName,
+		inputs: []input{
+			{field: "require_reason", label: "Require a justification", options: func(*visit, values) ([]option, error) {
+				return []option{{"never", "Never"}, {"allocations", "For projects and allocations"}, {"always", "For every request"}}, nil
+			}},
+			{field: "reason_help", label: "Guidance for the justification", help: "Requesters see it below the field.", optional: true},
+			{field: "pools", label: "Directory of pools", help: "Its accounts are offered in a request for a project."},
+		},
+		current: func(v *visit, _ values) (values, error) {
+			p, err := v.requestPolicy()
+			return values{"require_reason": p.GetRequireReason(), "reason_help": p.GetReasonHelp(), "pools": p.GetPools()}, err
+		},
+		done: "Saved the rules for requests.", next: to("/requests/"),
+	},
+	"mail-settings": {
+		title: "Mail settings", call: pb.Notify_SetContact_FullMethodName, current: contactValues,
+		inputs: []input{ofPrincipal, {
+			field: "digest", label: "Daily digest of warnings",
+			help: "At most one mail a day when funds run low, an allocation ends soon, or jobs wait for money. Mail about requests, unpaid bills and used-up funds is always sent.",
+		}},
+		done: "Saved the mail settings.", next: to("/me"),
+	},
+}
+
+func contactValues(v *visit, vs values) (values, error) {
+	contact, err := pb.NewNotifyClient(v.Caller).Contact(v.Context(), &pb.ContactRequest{Principal: vs["principal"]})
+	if err != nil {
+		return nil, err
+	}
+	stored := values{"display_name": contact.DisplayName, "email": contact.Email, "digest": "on"}
+	if contact.NoDigest {
+		stored["digest"] = ""
+	}
+	return stored, nil
+}
+
+// projectRequestInputs returns the site's fields and, if it has a pool, those of the first allocation.
+func projectRequestInputs(v *visit) (inputs []input, err error) {
+	policy, err := v.requestPolicy()
+	if err != nil || !policy.Supported {
+		return nil, err
+	}
+	inputs, err = fieldInputs(v)
+	if err != nil || len(policy.Offered) == 0 {
+		return inputs, err
+	}
+	var pools []option
+	for _, pool := range policy.Offered {
+		name := cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
+		pools = append(pools, option{pool.Account, name + " (in " + pool.Asset + ")"})
+	}
+	return append(inputs,
+		input{field: "allocation.source", label: "Resource", options: func(*visit, values) ([]option, error) { return pools, nil }},
+		input{field: "allocation.amount", label: "Amount", help: "How much the project needs until its last day.", kind: amountKind},
+		input{field: "allocation.end_unix_nanos", label: "Last day", help: "In UTC.", inclusive: true},
+	), nil
+}
+
+func projectRequestDefaults(*visit, values) (values, error) {
+	return values{"end": dateInput(time.Now().AddDate(1, 0, -1).UnixNano())}, nil
+}
+
+func completeProjectRequest(v *visit, vs values, m proto.Message) error {
+	req := m.(*pb.CreateProjectRequest)
+	name := cmp.Or(vs["name"], shortName(req.Title))
+	if name == "" {
+		return fault.Invalid.New("the title has no letters from a to z: choose a short name").With("field", "name")
+	}
+	req.Path, req.Manager = qualify("/project", name), v.Me.Principal
+	vs["name"] = req.Path // so that a refusal of the path appears beside this input
+	req.Fields = typedFields(v, vs)
+	return nil
+}
+
+var (
+	accents     = regexp.MustCompile(`\pM`)
+	asciiWord   = regexp.MustCompile(`[a-z0-9]+`)
+	fillerWords = []string{"a", "an", "and", "for", "in", "of", "on", "the", "to", "with"}
+)
+
+// maxShortName keeps a derived name easy to type after sbatch --account.
+const maxShortName = 24
+
+// shortName derives a project's name from the first words of its title.
+func shortName(title string) (name string) {
+	plain := accents.ReplaceAllString(norm.NFD.String(strings.ToLower(title)), "")
+	for _, word := range asciiWord.FindAllString(plain, -1) {
+		switch {
+		case slices.Contains(fillerWords, word):
+		case name == "":
+			name = word[:min(len(word), maxShortName)]
+		case len(name)+1+len(word) > maxShortName:
+			return name
+		default:
+			name += "-" + word
+		}
+	}
+	return name
+}

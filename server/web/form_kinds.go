@@ -1,0 +1,72 @@
+package web
+
+import (
+	"cmp"
+
+	"acquired/fsm/unit"
+	pb "acquired/proto/acquired/v1"
+)
+
+// projectKind reads as the project's title.
+var projectKind = &kind{say: sayProject}
+
+func sayProject(v *visit, _ values, at string) string {
+	p, _ := v.project.Describe(v.Context(), &pb.DescribeProjectRequest{Path: at}) // the path will do
+	return cmp.Or(p.GetTitle(), at)
+}
+
+// amountKind is money in the asset of the form's allocation or source account.
+var amountKind = &kind{
+	read: func(v *visit, vs values, typed string) (string, error) {
+		asset, err := v.assetOfForm(vs)
+		if err != nil {
+			return "", err
+		}
+		return unit.ParseAmount(typed, asset)
+	},
+	adjust: func(v *visit, vs values, c *control) (err error) {
+		c.Unit, err = v.assetOfForm(vs)
+		return err
+	},
+	say: func(v *visit, vs values, amount string) string {
+		asset, _ := v.assetOfForm(vs) // the number will do
+		return unit.Amount(amount, asset)
+	},
+}
+
+// assetOfForm returns "" while the asset is not known.
+func (v *visit) assetOfForm(vs values) (string, error) {
+	if vs["allocation"] != "" {
+		a, err := v.allocationByID(vs["allocation"])
+		return a.GetAsset(), err
+	}
+	policy, err := v.requestPolicy()
+	if err != nil {
+		return "", err
+	}
+	for _, pool := range policy.Offered {
+		if pool.Account == vs["source"] {
+			return pool.Asset, nil
+		}
+	}
+	account, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: vs["source"]})
+	if isHidden(err) || isInvalid(err) {
+		return "", nil
+	}
+	return account.GetAsset(), err
+}
+
+// quotaKind is a limit in the unit of the form's resource.
+var quotaKind = &kind{
+	read: func(v *visit, vs values, typed string) (string, error) {
+		counts, err := v.unitOf(vs["resource"])
+		if err != nil && !isHidden(err) {
+			return "", err
+		}
+		return counts.ParseLimit(typed)
+	},
+	say: func(v *visit, vs values, limit string) string {
+		counts, _ := v.unitOf(vs["resource"]) // the number will do
+		return counts.FormatLimit(limit)
+	},
+}
