@@ -1,12 +1,15 @@
 package web_test
 
 import (
+	"context"
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
 )
@@ -15,7 +18,52 @@ const users, projects, jobs = 10_000, 2000, 100_000
 
 func userPath(i int) string { return fmt.Sprintf("/user/u%04d", i) }
 
-// fillCentre gives each project five members and an allocation. Twenty managers submit the jobs, and
+// yearOfUsage has one record of a project for each of the last twelve months.
+func yearOfUsage(project, user string, quantity int) (records []*pb.UsageRecord) {
+	now := time.Now().UTC().Truncate(time.Second)
+	for months := 11; months >= 0; months-- {
+		end := time.Date(now.Year(), now.Month()-time.Month(months), 1, 0, 0, 0, 0, time.UTC)
+		records = append(records, &pb.UsageRecord{
+			Id: fmt.Sprint(project, "/", months), Project: project, Resource: "/resource/cluster", Plan: "basic", Instance: "node", Consumer: user,
+			EndUnixNanos: end.UnixNano(), Measures: []*pb.UsageMeasure{{Name: "start", Quantity: fmt.Sprint(quantity)}},
+		})
+	}
+	return records
+}
+
+// fillProject creates a project with five members, an allocation and a year of usage. One in twenty is in debt.
+func fillProject(ctx context.Context, c *client.Client, i int) error {
+	project := fmt.Sprintf("/project/p%04d", i)
+	members := []string{userPath(5*i + 1), userPath(5*i + 2), userPath(5*i + 3), userPath(5*i + 4)}
+	fields := []*pb.ProjectField{{Name: "department", Value: fmt.Sprint("Department ", i%40)}, {Name: "award", Value: fmt.Sprint("A-", i)}}
+	if _, err := c.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: userPath(5 * i), Members: members, Fields: fields}); err != nil {
+		return err
+	}
+	_, err := c.Allocation.Grant(ctx, &pb.GrantAllocationRequest{
+		Project: project, Source: pool, Amount: fmt.Sprint(10_000 + i),
+		StartUnixNanos: time.Now().AddDate(-1, 0, -1).UnixNano(), EndUnixNanos: time.Now().AddDate(0, 0, 1+i%365).UnixNano(),
+	})
+	if err != nil {
+		return err
+	}
+	quantity := 1 + i%300
+	if i%20 == 19 {
+		quantity = 1100
+	}
+	res, err := c.Usage.Import(ctx, &pb.ImportUsageRequest{Charge: true, Records: yearOfUsage(project, members[0], quantity)})
+	if err != nil {
+		return err
+	}
+	for _, result := range res.Results {
+		if result.State != "counted" {
+			return fmt.Errorf("the usage of %s: %v", project, result)
+		}
+	}
+	_, err = c.Usage.Settle(ctx, &pb.SettleUsageRequest{Project: project})
+	return err
+}
+
+// fillCentre creates the users and the projects. Twenty managers submit the jobs, and
 // the last job's id is returned.
 func fillCentre(b *testing.B, cluster *servertest.Cluster) (lastJob string) {
 	ctx, c, must := b.Context(), cluster.Operator(), check(b)
@@ -38,29 +86,9 @@ func fillCentre(b *testing.B, cluster *servertest.Cluster) (lastJob string) {
 	}
 	cluster.Change(servertest.Annotate("/", &pb.Annotation{Tag: "clause", Content: &pb.Annotation_Clause{Clause: &pb.Clause{Operation: "Read", Local: true}}}))
 	var group errgroup.Group
-	group.SetLimit(200)
+	group.SetLimit(20)
 	for i := range projects {
-		group.Go(func() error {
-			project := fmt.Sprintf("/project/p%04d", i)
-			members := []string{userPath(5*i + 1), userPath(5*i + 2), userPath(5*i + 3), userPath(5*i + 4)}
-			_, err := c.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: userPath(5 * i), Members: members})
-			if err == nil {
-				_, err = c.Allocation.Grant(ctx, &pb.GrantAllocationRequest{
-					Project: project, Source: pool, Amount: fmt.Sprint(10_000 + i), EndUnixNanos: time.Now().AddDate(0, 0, 1+i%365).UnixNano(),
-				})
-			}
-			if err == nil {
-				var res *pb.SubmitUsageResponse
-				res, err = c.Usage.Submit(ctx, &pb.SubmitUsageRequest{OnlyIfFunded: true, Records: []*pb.UsageRecord{{
-					Id: project, Project: project, Resource: "/resource/cluster", Plan: "basic", Instance: "node", EndUnixNanos: time.Now().Truncate(time.Second).UnixNano(),
-					Measures: []*pb.UsageMeasure{{Name: "start", Quantity: fmt.Sprint(1 + i)}},
-				}}})
-				if err == nil && res.Results[0].State != "counted" {
-					err = fmt.Errorf("the usage of %s: %v", project, res.Results[0])
-				}
-			}
-			return err
-		})
+		group.Go(func() error { return fillProject(ctx, c, i) })
 	}
 	must(nil, group.Wait())
 	for i := range 20 {
@@ -80,18 +108,34 @@ func fillCentre(b *testing.B, cluster *servertest.Cluster) (lastJob string) {
 	return lastJob
 }
 
-// BenchmarkPages fails if a page of a large centre takes more than 200 ms on average.
+func cpuTime(b *testing.B) time.Duration {
+	var used syscall.Rusage
+	check(b)(nil, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
+// BenchmarkPages fails if a page of a large centre takes more than 200 ms on average. It also reports
+// the CPU time of the node and the browser together, which other programs on the machine do not inflate.
 func BenchmarkPages(b *testing.B) {
 	cluster := startCentre(b)
 	job := fillCentre(b, cluster)
 	admin, manager := logIn(b, cluster, "/user/admin"), logIn(b, cluster, userPath(0))
+	cluster.Principal("/user/director", "/role/auditor")
+	cluster.Clause("/", "Audit", "/role/auditor")
+	member, director := logIn(b, cluster, userPath(1)), logIn(b, cluster, "/user/director")
 	for _, p := range []struct {
 		name          string
 		by            *browser
 		address, want string
 	}{
-		{"overview", admin, "/", "Good to see you"},
-		{"own-overview", manager, "/", "run-0-4999"},
+		{"home-admin", admin, "/", "in debt"},
+		{"home-manager", manager, "/", "Use by person"},
+		{"home-member", member, "/", "Person 0"},
+		{"home-director", director, "/", "Department 39"},
+		{"usage", director, "/usage?department=Department+7", "By resource"},
+		{"allocations-of-a-year", director, "/allocations/?year=" + time.Now().UTC().Format("2006"), "ended ones included"},
+		{"allocations-by-manager", director, "/allocations/?q=Person+9995", "/projects/p1999"},
+		{"projects-by-manager", admin, "/projects/?q=Person+9995", "/projects/p1999"},
 		{"projects", admin, "/projects/", "p0000"},
 		{"own-projects", manager, "/projects/", "p0000"},
 		{"projects-filtered", admin, "/projects/?q=p1999", "/projects/p1999"},
@@ -124,9 +168,11 @@ func BenchmarkPages(b *testing.B) {
 	} {
 		b.Run(p.name, func(b *testing.B) {
 			p.by.t = b
+			before := cpuTime(b)
 			for b.Loop() {
 				p.by.get(p.address).want(b, 200, p.want)
 			}
+			b.ReportMetric(float64((cpuTime(b)-before).Milliseconds())/float64(b.N), "cpu-ms/op")
 			if took := b.Elapsed() / time.Duration(b.N); took > 200*time.Millisecond {
 				b.Errorf("%s takes %v", p.address, took)
 			}

@@ -162,6 +162,7 @@ func (c *centre) statement(project string, month day) map[string]figures {
 // compareStatements checks all projects and months. The model never changes a closed month.
 func (c *centre) compareStatements(m *model) {
 	for month := firstDay.month(); month <= m.today; month = month.nextMonth() {
+		c.compareDepartments(month.nanos(), month.nextMonth().nanos())
 		c.compareStatement(m, "", month)
 		for _, project := range projectPaths {
 			c.compareStatement(m, project, month)
