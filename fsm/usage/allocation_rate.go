@@ -54,3 +54,13 @@ func (a *allocation) standing(r kv.Reader, now int64) (left, reserved, used mone
 	ahead := least(a.reservedAhead(r, now), in.Reserved)
 	return added(in.Free, ahead), reduced(in.Reserved, ahead), used
 }
+
+// unpaidRange estimates when the usage that a part still owes took place. Earlier payments covered the
+// start of its range: spreading each payment over all of it would make recent use seem older.
+func (st *billState) unpaidRange(i int) timeRange {
+	used, cost := st.parts[i].used, st.costs[i]
+	if covered := minus(cost, st.dues(i).sum()); covered.Sign() > 0 {
+		used.first += scaled(big.NewInt(used.last-used.first), covered, cost).Int64()
+	}
+	return used
+}

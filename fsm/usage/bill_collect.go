@@ -163,7 +163,7 @@ func (st *billState) collectFromAllocation(tx *command.Tx, i int, id uint64, lim
 			a.reclaim(tx, rest)
 			paid = plus(paid, st.takeFree(tx, i, by, least(rest, amountsOf(tx, a.account, tx.Time).Reservable).Big()))
 		}
-		a.backdate(st.parts[i].used, minus(paid, kept))
+		a.backdate(st.unpaidRange(i), minus(paid, kept))
 		a.update(tx)
 		return paid
 	})

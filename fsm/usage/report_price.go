@@ -17,7 +17,7 @@ type pricedShare struct {
 // enter adds a quantity to its rows, one for each asset. late is the closed month that it corrects, or 0.
 func (b *reporting) enter(s *series, all versions, name string, w window, n *big.Int, late int64) {
 	plan, m := all.priced(b.v, s.project, name, w.revision, usageMonth(w.month, late))
-	if b.shortcut != nil && late == 0 && b.shortcut(s, plan, m, w.month, n) {
+	if b.shortcut != nil && late == 0 && n.Sign() != 0 && b.shortcut(s, plan, m, w.month, n) {
 		return
 	}
 	r := row{correction: late != 0}
