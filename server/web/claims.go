@@ -15,6 +15,8 @@ type quota struct {
 	*pb.ClaimLimit
 	// Max is the total as a number, or 0 if it is unlimited.
 	Max uint64
+	// OfProject reports that the list is that of one project.
+	OfProject bool
 }
 
 // fetchQuotas lists the quotas that req selects, if the user may see them.
@@ -24,7 +26,7 @@ func fetchQuotas(v *visit, req *pb.LimitsRequest) (list[quota], error) {
 		res, err := v.claim.Limits(v.Context(), req)
 		for _, l := range res.GetLimits() {
 			total, _ := strconv.ParseUint(l.Total, 10, 64) // 0 for "unlimited" and ""
-			quotas = append(quotas, quota{l, total})
+			quotas = append(quotas, quota{l, total, req.Project != ""})
 		}
 		return quotas, res.GetCursor(), err
 	})

@@ -17,7 +17,7 @@ type jobRow struct {
 	Name, Page     string
 	State          string
 	Project, Title string
-	// User is a path, or a Unix name that is nobody's.
+	// User is a path, a Unix name that is nobody's, or empty for the user's own job.
 	User string
 	// Where is the partition or the queue.
 	Where string
@@ -114,12 +114,19 @@ func (v *visit) slurmRows(jobs []*pb.SlurmJob) (rows []jobRow) {
 	for _, j := range jobs {
 		ended := j.State == "finished" || j.State == "refunded"
 		rows = append(rows, jobRow{
-			Name: "Slurm job " + j.Id, State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: users[j.User],
+			Name: "Slurm job " + j.Id, State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(users[j.User]),
 			Where: strings.TrimSpace(path.Base(j.Resource) + " " + j.Partition), Why: whySlurmJob(j),
 			Cost: j.Cost, Asset: j.Asset, AtMost: !ended, Submitted: cmp.Or(j.SubmitUnixNanos, j.StartUnixNanos), ended: ended,
 		})
 	}
 	return rows
+}
+
+func (v *visit) unlessMe(principal string) string {
+	if principal == v.Me.Principal {
+		return ""
+	}
+	return principal
 }
 
 // maxExplainedJobs is for how many waiting jobs of a list the cluster is asked why they wait.
@@ -130,7 +137,7 @@ func (v *visit) queueRows(jobs []*pb.JobDescription) (rows []jobRow, _ error) {
 	for _, j := range jobs {
 		row := jobRow{
 			Name: cmp.Or(j.Name, j.Task, j.Id), Page: address("/jobs/" + j.Id), State: cmp.Or(j.Outcome, j.State), Project: j.Project, Title: v.titleOf(j.Project),
-			User: j.Submitter, Where: strings.TrimPrefix(j.Queue, "/queue/"), Cost: j.Cost, Asset: j.Asset, Submitted: j.SubmittedUnixNanos, ended: j.State == "ended",
+			User: v.unlessMe(j.Submitter), Where: strings.TrimPrefix(j.Queue, "/queue/"), Cost: j.Cost, Asset: j.Asset, Submitted: j.SubmittedUnixNanos, ended: j.State == "ended",
 		}
 		if (j.State == "waiting" || j.State == "ready") && explained < maxExplainedJobs {
 			explained++

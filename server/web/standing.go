@@ -157,7 +157,7 @@ func (s *standing) assessFunding(f *funding, hasPayer bool) {
 	case f.UsedUp:
 		s.alert("The allocation in %s is used up. New jobs cannot be paid from it until the project gets more.", f.Asset)
 	case f.RunsOut != 0:
-		s.Notes = append(s.Notes, "At the current rate, the "+f.Asset+" run out on "+day(f.RunsOut)+", before the allocation ends.")
+		s.Notes = append(s.Notes, "At the current rate, the allocation in "+f.Asset+" runs out on "+day(f.RunsOut)+", before it ends.")
 	}
 	if f.Soon {
 		s.Notes = append(s.Notes, "An allocation in "+f.Asset+" ends on "+lastDay(f.End)+", and has not been renewed.")

@@ -129,7 +129,7 @@ func pageOf(path string) string {
 	return address("/tree" + path)
 }
 
-// groups splits an amount at the thousands. CSS spaces the groups, so a copied amount has no gaps.
+// groups splits an amount at the thousands. CSS adds the commas, so a copied amount has none.
 func groups(amount string) (parts []string) {
 	whole, _, _ := strings.Cut(amount, ".")
 	if strings.Trim(whole, "-0123456789") != "" {

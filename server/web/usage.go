@@ -95,6 +95,7 @@ func (v *visit) breakdowns(s *standing) (people, resources []breakdown, _ error)
 			addTo(byResource, resourceName(one.Name), one.Amount)
 		}
 		ofPeople, ofResources := newBreakdown(a.Asset, byPerson), newBreakdown(a.Asset, byResource)
+		ofPeople.Shares = slices.DeleteFunc(ofPeople.Shares, func(s share) bool { return s.Name == "" && s.Percent == 0 }) // left by rounding
 		ofPeople.Since, ofResources.Since = since.Format("Jan 2006"), since.Format("Jan 2006")
 		people, resources = append(people, ofPeople), append(resources, ofResources)
 	}

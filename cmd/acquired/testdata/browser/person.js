@@ -19,7 +19,7 @@ export class Person {
     await this.page.context().clearCookies();
     await this.page.goto('/login');
     await this.submit('Log in', { 'User name': name, Password: password });
-    await this.sees(`Good to see you, ${name}`);
+    await this.sees('Good to see you');
   }
 
   // open follows an entry of the menu, and then links on the pages.

@@ -24,10 +24,15 @@ async function upload(user, name, content) {
 
 const manager = {
   async 'sees what is spent and left'(user) {
+    await user.sees('Left 3800.00 EUR', 'Use by person');
+    assert.ok(await user.page.getByRole('img', { name: /Left of allocation .* 3,800 today/ }).isVisible());
     await user.inspect('overview');
     await user.follow('Climate models');
     await user.sees('Left 3800.00 EUR', 'Used 1200.00', 'Runs out', 'Charges by month 1200.00 EUR in total');
-    await user.sees(/by resource .* \/resource\/cluster 1200.00/, /by person .* \/user\/sam 1200.00/);
+    await user.sees(/by resource .* cluster 1200.00/, /by person .* sam 1200.00/);
+    await user.follow('Edit details');
+    await user.submit('Save', { Department: 'Earth sciences', 'Award number': 'EAR-17' });
+    await user.sees('Department Earth sciences Award number EAR-17');
     await user.inspect('project');
   },
   async 'adds and removes a member'(user) {
@@ -71,6 +76,9 @@ const manager = {
 const member = {
   async 'sees why a job waits, cancels it and retries it'(user) {
     await submit('spin-up');
+    await user.open('Home');
+    await user.sees('Climate models', /spin-up.*no worker/i, 'climate/results');
+    await user.inspect('member');
     await user.open('Jobs');
     await user.submit('Filter', { State: { option: 'ready' } });
     assert.match(user.page.url(), /state=ready/);
@@ -170,6 +178,10 @@ const member = {
 };
 
 const administrator = {
+  async 'sees what needs attention'(user) {
+    await user.sees('Waiting for your approval', /Projects in trouble .*Lattice QCD/, 'Every project can pay its bills', 'Usage records of cluster failed');
+    await user.inspect('attention');
+  },
   async 'creates, finds and disables a user'(user) {
     await user.open('Users', 'New user');
     await user.submit('Save', { 'User name': 'ada', Role: 'member' });
@@ -255,6 +267,12 @@ const administrator = {
 };
 
 const director = {
+  async 'reads the year by department'(user) {
+    await user.sees('No department 7000.00', 'Earth sciences 1200.00', 'cluster 8200.00');
+    await user.inspect('usage');
+    await user.follow('Earth sciences');
+    assert.match(await user.download('Download CSV'), /asset\r\n[\d-]+,Earth sciences,cluster,1200.00,EUR\r\n$/);
+  },
   async 'sees all projects, with a chart and a CSV'(user) {
     await user.open('Allocations');
     await user.sees('Granted 30750.00 EUR', 'Used 8200.00', 'Ending within 30 days 1', 'Ocean currents maria no allocation');
@@ -262,7 +280,7 @@ const director = {
     await user.inspect('allocations');
     await user.submit('Filter', { Show: { option: 'Ending within 30 days' } });
     await user.seesNo('Climate models');
-    assert.match(await user.download('Download CSV'), /runs_out\r\n\/project\/lattice,Lattice QCD,\/user\/nina,EUR,8000.00,7000.00,0.00,1000.00,[^\n]*\n$/);
+    assert.match(await user.download('Download CSV'), /runs_out,owed,department,award\r\n\/project\/lattice,Lattice QCD,\/user\/nina,EUR,8000.00,7000.00,0.00,1000.00,[^\n]*\n$/);
   },
 };
 
