@@ -5,6 +5,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/pool"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -12,7 +13,7 @@ import (
 func addFirstAllocation(g *cli.Globals, cmd *cobra.Command, req *pb.CreateProjectRequest) {
 	first := &pb.GrantAllocationRequest{}
 	cmd.Flags().StringVar(&first.Amount, "amount", "", "also grant an allocation of this amount, until --end")
-	cmd.Flags().StringVar(&first.Source, "from", "", "the account that funds the allocation (default: the pool, if there is only one)")
+	cmd.Flags().StringVar(&first.Source, "from", "", pool.Help)
 	endflag.Add(cmd, &first.EndUnixNanos)
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
 		switch {
@@ -20,26 +21,18 @@ func addFirstAllocation(g *cli.Globals, cmd *cobra.Command, req *pb.CreateProjec
 			return nil
 		case first.Amount == "" || first.EndUnixNanos == 0:
 			return cli.Usage("a first allocation needs --amount and --end")
-		case first.Source == "":
-			first.Source, err = onlyPool(cmd, g)
 		}
+		first.Source, err = findPool(cmd, g, first.Source)
 		req.Allocation = first
 		return err
 	})
 }
 
-func onlyPool(cmd *cobra.Command, g *cli.Globals) (string, error) {
+func findPool(cmd *cobra.Command, g *cli.Globals, name string) (string, error) {
 	c, err := g.Connect(cmd.Context())
 	if err != nil {
 		return "", err
 	}
 	defer c.Close()
-	policy, err := c.Request.Policy(cmd.Context(), &pb.RequestPolicyRequest{})
-	if err != nil {
-		return "", err
-	}
-	if len(policy.Offered) != 1 {
-		return "", cli.Usage("%s has %d pools: name the account with --from", policy.Pools, len(policy.Offered))
-	}
-	return policy.Offered[0].Account, nil
+	return pool.Find(cmd.Context(), c, name)
 }

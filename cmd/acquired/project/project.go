@@ -16,6 +16,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		createCommand(g),
 		changeCommand(g),
 		cli.Noun("field", "Define the fields that projects have, such as the department", cli.Commands(g, fieldVerbs)...),
+		importCommand(g),
 		cli.Noun("member", "Add, remove and list the members of a project", cli.Commands(g, memberVerbs)...),
 		cli.Noun("role", "Grant, revoke and list roles in a project", cli.Commands(g, roleVerbs)...),
 		payerCommand(g),

@@ -1,0 +1,65 @@
+// Package pool finds the account that funds an allocation, so that --from can be left out.
+package pool
+
+import (
+	"context"
+	"path"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Help describes --from.
+const Help = "the account that funds the allocation, or the name of a pool (default: the only pool)"
+
+// Find returns the account that a name means: a path itself, the pool that has this name, or for an
+// empty name the only pool.
+func Find(ctx context.Context, c *client.Client, name string) (string, error) {
+	if strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") {
+		return cli.ParsePath(name)
+	}
+	policy, err := c.Request.Policy(ctx, &pb.RequestPolicyRequest{})
+	if err != nil {
+		return "", cli.WithHint(err, "name the account with --from /account/...")
+	}
+	var all, matching []string
+	for _, offered := range policy.Offered {
+		all = append(all, offered.Account)
+		if name == "" || path.Base(offered.Account) == name {
+			matching = append(matching, offered.Account)
+		}
+	}
+	switch {
+	case len(matching) == 1:
+		return matching[0], nil
+	case len(all) == 0:
+		return "", cli.Usage("there is no pool to fund the allocation: name an account with --from /account/...")
+	case name == "":
+		return "", cli.Usage("--from is missing: the pools are %s", strings.Join(all, ", "))
+	}
+	return "", cli.Usage("%q is not the name of one pool: the pools are %s", name, strings.Join(all, ", "))
+}
+
+// Resolve makes a command look up its --from before it runs.
+func Resolve(g *cli.Globals, cmd *cobra.Command) {
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		name := cmd.Flag("from").Value.String()
+		if strings.HasPrefix(name, "/") {
+			return nil
+		}
+		c, err := g.Connect(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		account, err := Find(cmd.Context(), c, name)
+		if err != nil {
+			return err
+		}
+		return cmd.Flags().Set("from", account)
+	})
+}

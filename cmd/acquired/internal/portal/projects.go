@@ -1,0 +1,216 @@
+package portal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// project is what the cluster has of a project, or will have once its row is applied.
+type project struct {
+	path, manager string
+	// stored is nil for a new project.
+	stored  *pb.ProjectDescription
+	members map[string]*pb.ProjectMember
+	// imported are the allocations of earlier imports that no row has matched yet, and granted the new ones.
+	imported []*pb.ProjectAllocation
+	granted  []plannedGrant
+}
+
+func projectColumn() column {
+	return column{name: "project", headings: []string{"projectname", "shortname", "slug", "account", "slurmaccount"}, required: true}
+}
+
+func (p *planner) projectColumns() []column {
+	name := projectColumn()
+	name.headings = append(name.headings, "name")
+	columns := []column{
+		name,
+		{name: "manager", headings: []string{"pi", "piusername", "principalinvestigator", "owner"}, required: true},
+		{name: "title", headings: []string{"projecttitle"}},
+		{name: "description", headings: []string{"abstract"}},
+	}
+	for _, f := range p.fields {
+		columns = append(columns, column{name: fieldColumn(f), headings: []string{normalize(f.Name), normalize(f.Label)}})
+	}
+	return columns
+}
+
+// fieldColumn cannot be the name of another column, whatever the site has called its field.
+func fieldColumn(f *pb.ProjectFieldDefinition) string { return "field " + f.Name }
+
+// projectPath returns "" if the row names no valid path.
+func projectPath(r row) string {
+	name, _ := pathBelow("/project", "project", r.cells["project"])
+	return name
+}
+
+// find returns nil if the project neither exists nor is created by a row.
+func (p *planner) find(ctx context.Context, name string) (*project, error) {
+	if found, known := p.projects[name]; known {
+		return found, nil
+	}
+	stored, err := p.client.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: name})
+	if errors.Is(err, fault.NotFound) {
+		p.projects[name] = nil
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	found := &project{path: name, manager: stored.Manager, stored: stored, members: make(map[string]*pb.ProjectMember)}
+	for page, err := range client.Pages(ctx, p.client.Project.Members, &pb.ProjectMembersRequest{Project: name, Limit: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range page.Members {
+			found.members[m.Principal] = m
+		}
+	}
+	for page, err := range client.Pages(ctx, p.client.Allocation.List, &pb.ListAllocationsRequest{Project: name, Limit: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range page.Allocations {
+			if a.Project == name && strings.Contains(a.Description, importMark) {
+				found.imported = append(found.imported, a)
+			}
+		}
+	}
+	p.projects[name] = found
+	return found, nil
+}
+
+// projectOf returns the project of a member's or an allocation's row, if the caller may change it.
+func (p *planner) projectOf(ctx context.Context, r row) (*project, error) {
+	name, err := pathBelow("/project", "project", r.cells["project"])
+	if err != nil {
+		return nil, err
+	}
+	found, err := p.find(ctx, name)
+	switch {
+	case err != nil:
+		return nil, err
+	case found == nil:
+		return nil, fmt.Errorf("%s does not exist, and no row of --projects creates it", name)
+	case found.stored != nil:
+		err = p.checkPermission(ctx, "Admin", name)
+	}
+	return found, err
+}
+
+func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
+	name, err := pathBelow("/project", "project", r.cells["project"])
+	if err != nil {
+		return Outcome{}, err
+	}
+	if err := p.checkFirst(r, name); err != nil {
+		return Outcome{}, err
+	}
+	existing, err := p.find(ctx, name)
+	if err != nil {
+		return Outcome{}, err
+	}
+	manager, errManager := p.personIn(r, "manager")
+	req := &pb.CreateProjectRequest{Path: name, Manager: manager.GetPath(), Title: r.cells["title"], Description: r.cells["description"], Quiet: true}
+	problems := []error{errManager, checkText("title", req.Title, 256), checkLength("description", req.Description, 4096), p.addFields(r, req)}
+	if existing != nil {
+		if err := errors.Join(problems...); err != nil {
+			return Outcome{}, err
+		}
+		return compareProject(existing, req)
+	}
+	// Also after an error, so that the rows of its members are checked.
+	p.projects[name] = &project{path: name, manager: req.Manager, members: map[string]*pb.ProjectMember{req.Manager: {}}}
+	if err := errors.Join(append(problems, p.checkPlace(ctx, name))...); err != nil {
+		return Outcome{}, err
+	}
+	return Outcome{Result: toChange, Detail: fmt.Sprintf("create %s, managed by %s", name, manager.Login), write: func(ctx context.Context) error {
+		_, err := p.client.Project.Create(ctx, req)
+		return err
+	}}, nil
+}
+
+// checkPlace checks that a project can be created at a path.
+func (p *planner) checkPlace(ctx context.Context, name string) error {
+	if strings.Count(name, "/") > 9 || strings.Contains(name, "/+") {
+		return fmt.Errorf(`%s: a project has at most 8 segments, and none begins with "+"`, name)
+	}
+	above := path.Dir(name)
+	if above != "/project" {
+		switch parent, err := p.find(ctx, above); {
+		case err != nil:
+			return err
+		case parent == nil:
+			return fmt.Errorf("its parent %s does not exist, and no row creates it", above)
+		case parent.stored == nil:
+			return nil
+		}
+	}
+	return p.checkPermission(ctx, "Write", above)
+}
+
+func (p *planner) addFields(r row, req *pb.CreateProjectRequest) (err error) {
+	for _, f := range p.fields {
+		value := r.cells[fieldColumn(f)]
+		if value == "" {
+			continue
+		}
+		if len(f.Choices) > 0 && !slices.Contains(f.Choices, value) {
+			err = errors.Join(err, fmt.Errorf("%s: %q is not one of its choices: see acquired project field list", f.Name, value))
+		}
+		err = errors.Join(err, checkText(f.Name, value, 255))
+		req.Fields = append(req.Fields, &pb.ProjectField{Name: f.Name, Value: value})
+	}
+	return err
+}
+
+func checkText(column, text string, most int) error {
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		return fmt.Errorf("%s: it must be one line, without tabs", column)
+	}
+	return checkLength(column, text, most)
+}
+
+func checkLength(column, text string, most int) error {
+	if len(text) > most {
+		return fmt.Errorf("%s: it has %d bytes, and at most %d are allowed", column, len(text), most)
+	}
+	return nil
+}
+
+// compareProject never changes a project. One that the row's manager is not in is probably a namesake,
+// which must not get the members and the money.
+func compareProject(existing *project, req *pb.CreateProjectRequest) (Outcome, error) {
+	if existing.members[req.Manager] == nil {
+		return Outcome{}, fmt.Errorf("%s exists, and %s is not in it: rename the row's project, or name its manager %s", req.Path, req.Manager, existing.manager)
+	}
+	var differing []string
+	compare := func(name, wanted, stored string) {
+		if wanted != "" && wanted != stored {
+			differing = append(differing, name)
+		}
+	}
+	compare("manager", req.Manager, existing.manager)
+	compare("title", req.Title, existing.stored.Title)
+	compare("description", req.Description, existing.stored.Description)
+	values := make(map[string]string)
+	for _, f := range existing.stored.Fields {
+		values[f.Name] = f.Value
+	}
+	for _, f := range req.Fields {
+		compare(f.Name, f.Value, values[f.Name])
+	}
+	if len(differing) > 0 {
+		return Outcome{Result: skipped, Detail: fmt.Sprintf("%s exists, and keeps its %s", req.Path, strings.Join(differing, ", "))}, nil
+	}
+	return Outcome{Result: unchanged, Detail: req.Path + " exists"}, nil
+}

@@ -1,0 +1,116 @@
+package project
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/pool"
+	"acquired/cmd/acquired/internal/portal"
+	"acquired/proto/fault"
+)
+
+const maxImportFile = 32 << 20
+
+func importCommand(g *cli.Globals) *cobra.Command {
+	var config portal.Config
+	var dryRun bool
+	cmd := &cobra.Command{
+		Use:   "import",
+		Short: "Load projects, members and allocations from CSV files",
+		Long: `import checks every row first, and changes nothing if one has an error. It only adds what is missing,
+so you can repeat it, or resume it after an interruption. Columns are found by their headings:
+
+  --projects     project, manager; optionally title, description, department, award and the site's fields
+  --members      project, user; optionally role, end
+  --allocations  project, amount, end; optionally start, used, resource, pool, asset, description
+
+People are named by login, e-mail address or full name, and must exist. Rows that have ended, or whose
+status is one such as expired, are skipped.`,
+		Example: "  acquired project import --projects projects.csv --members members.csv --allocations allocations.csv --dry-run",
+		Args:    cli.Arguments(0, 0, "no arguments: name the files with --projects, --members and --allocations"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if config.Projects.Name+config.Members.Name+config.Allocations.Name == "" {
+				return cli.HintHelp(cmd, cli.Usage("give at least one of --projects, --members and --allocations"))
+			}
+			for _, file := range []*portal.File{&config.Projects, &config.Members, &config.Allocations} {
+				if file.Name == "" {
+					continue
+				}
+				text, err := cli.ReadText(cmd.InOrStdin(), file.Name, maxImportFile)
+				if err != nil {
+					return err
+				}
+				file.Text = string(text)
+			}
+			return runImport(cmd, g, config, dryRun)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&config.Projects.Name, "projects", "", "a CSV file with a row for each project")
+	flags.StringVar(&config.Members.Name, "members", "", "a CSV file with a row for each member of a project")
+	flags.StringVar(&config.Allocations.Name, "allocations", "", "a CSV file with a row for each allocation")
+	flags.StringVar(&config.Pool, "from", "", pool.Help)
+	flags.Var(&cli.Choice[string]{Value: &config.DateOrder, Allowed: []string{"dmy", "mdy"}}, "date-order", "dmy or mdy: how to read a date such as 01/02/2027")
+	flags.Var(&cli.Choice[string]{Value: &config.Decimal, Allowed: []string{"point", "comma"}}, "decimal", "point or comma: the decimal mark, for an amount such as 1,500")
+	flags.StringToStringVar(&config.Columns, "column", nil, "what a heading means, as HEADING=NAME, or HEADING=- to ignore it; may be repeated")
+	flags.BoolVar(&dryRun, "dry-run", false, "show the changes without making them")
+	return cmd
+}
+
+func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun bool) error {
+	c, err := g.Connect(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	plan, err := portal.NewPlan(cmd.Context(), c, config)
+	if err != nil {
+		return err
+	}
+	for _, warning := range plan.Warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", cli.OneLine(warning))
+	}
+	report := importReport{
+		Rows:    append([]portal.Outcome{}, plan.Rows...),
+		Changes: plan.Count("change"), Unchanged: plan.Count("unchanged"), Skipped: plan.Count("skipped"), Errors: plan.Count("error"),
+	}
+	if report.Errors == 0 && !dryRun {
+		if err := plan.Apply(cmd.Context()); err != nil {
+			return err
+		}
+		report.Applied = true
+	}
+	if err := g.Output.Show(cmd.OutOrStdout(), report); err != nil || report.Errors == 0 {
+		return err
+	}
+	return fault.Conflict.New("nothing was changed, because of errors in %s", cli.Count(report.Errors, "row"))
+}
+
+type importReport struct {
+	Applied   bool             `json:"applied"`
+	Changes   int              `json:"changes"`
+	Unchanged int              `json:"unchanged"`
+	Skipped   int              `json:"skipped"`
+	Errors    int              `json:"errors"`
+	Rows      []portal.Outcome `json:"rows" csv:"rows"`
+}
+
+// Table shows only the errors, if there are any.
+func (r importReport) Table(w io.Writer) {
+	for _, o := range r.Rows {
+		if o.Result == "error" || r.Errors == 0 && o.Result != "unchanged" {
+			cli.Row(w, fmt.Sprintf("%s:%d", o.File, o.Line), o.Result, o.Detail)
+		}
+	}
+	if r.Errors > 0 {
+		return
+	}
+	done := "Dry run: would make"
+	if r.Applied {
+		done = "Made"
+	}
+	fmt.Fprintf(w, "%s %s; %s unchanged, %d skipped\n", done, cli.Count(r.Changes, "change"), cli.Count(r.Unchanged, "row"), r.Skipped)
+}
