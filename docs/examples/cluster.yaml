@@ -1,4 +1,4 @@
-# A plan for "acquired usage plan put" that charges jobs by the core-hour.
+# A plan for "acquired price put" that charges jobs by the core-hour.
 # Jobs report the measure "core" in thousandths of a core times milliseconds.
 resource: /resource/cluster
 name: basic

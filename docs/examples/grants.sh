@@ -2,9 +2,9 @@
 # grants.sh: after setup.sh, a priced resource and three grants of 1000.00 USD with their cost codes.
 set -e
 {
-	acquired claim put-resource /resource/object-storage
-	acquired claim put-resource /resource/vm
-	acquired usage plan put docs/examples/plans.yaml
+	acquired resource create /resource/object-storage
+	acquired resource create /resource/vm
+	acquired price put docs/examples/plans.yaml
 	for grant in a b c; do
 		acquired ledger open-account /account/grant-$grant --asset USD
 		acquired ledger transfer /account/bank /account/grant-$grant 1000.00

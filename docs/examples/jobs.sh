@@ -7,8 +7,8 @@ set -e
 	acquired ledger open-account /account/centre --asset USD
 	acquired ledger open-account /account/physics --asset USD
 	acquired ledger transfer /account/bank /account/physics 100.00 --id welcome-physics
-	acquired claim put-resource /resource/cluster
-	acquired usage plan put "$(dirname "$0")/plan.yaml"
+	acquired resource create /resource/cluster
+	acquired price put "$(dirname "$0")/plan.yaml"
 	acquired job create-queue /queue/short --resource /resource/cluster --plan basic --max-time 4h
 } >/dev/null
 echo "/queue/short takes jobs, /account/physics has 100.00 USD"

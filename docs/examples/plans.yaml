@@ -1,4 +1,4 @@
-# Plans for "acquired usage plan put".
+# Plans for "acquired price put".
 resource: /resource/object-storage
 name: basic
 metrics:

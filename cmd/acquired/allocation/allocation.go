@@ -13,6 +13,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/pool"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -21,13 +22,13 @@ const atEndHelp = `what happens to the remainder: "return" to the source, or "ca
 var (
 	grant = cli.Verb{
 		Method: pb.Allocation_Grant_FullMethodName,
-		Use:    "grant PROJECT AMOUNT --from ACCOUNT",
+		Use:    "grant PROJECT AMOUNT",
 		Short:  "Grant a project an amount for a period",
 		Long: `grant moves the amount into a new allocation, which pays for the bills and jobs of the project and
 its subprojects until --end. It requires Spend on the account and Admin on the project.`,
-		Example: "  acquired allocation grant /project/physics 500000 --from /account/centre/pool --start 2027-01-01 --end 2027-12-31",
+		Example: "  acquired allocation grant physics 500000 --start 2027-01-01 --end 2027-12-31",
 		Flags: map[string]string{
-			"from=source":        "the account that funds the allocation",
+			"from=source":        pool.Help,
 			"start":              "the start: " + cli.InstantForm + datehelp.Start + " (default: the start of this month)",
 			"resource=resources": "pay only for this resource and those below it; may be repeated (default: all)",
 			"at-end":             atEndHelp + " (default: return)",
@@ -51,6 +52,25 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 			"renew": `"none" stops the renewals after this period`,
 		},
 		Print: printResult("Changed"),
+	}
+	extend = cli.Verb{
+		Method:  pb.Allocation_Change_FullMethodName,
+		Use:     "extend ID",
+		Args:    "allocation",
+		Short:   "Move the end of an allocation to a later day",
+		Long:    "extend is change, but refuses an --end that is not later than the present one.",
+		Example: "  acquired allocation extend physics --end 2028-03-31",
+		Flags:   map[string]string{"add": "also move this amount from the source to the allocation"},
+		Request: &pb.ChangeAllocationRequest{OnlyExtend: true},
+		Print:   printResult("Extended"),
+	}
+	show = cli.Verb{
+		Method:  pb.Allocation_List_FullMethodName,
+		Use:     "show ID",
+		Args:    "allocation",
+		Short:   "Show one allocation",
+		Example: "  acquired allocation show 1",
+		Print:   printList,
 	}
 	cancel = cli.Verb{
 		Method:  pb.Allocation_Cancel_FullMethodName,
@@ -79,10 +99,20 @@ func Command(g *cli.Globals) *cobra.Command {
 	granted, changed, cancelled := &pb.GrantAllocationRequest{}, &pb.ChangeAllocationRequest{}, &pb.CancelAllocationRequest{}
 	grantCommand := endflag.Add(grant.With(g, granted), &granted.EndUnixNanos)
 	cli.RequireFlag(grantCommand, "end")
-	return cli.Noun("allocation", "Grant projects an amount for a period",
+	pool.Resolve(g, grantCommand)
+	noun := cli.Noun("allocation", "Grant projects an amount for a period",
 		grantCommand, list.Command(g), renewCommand(g),
 		namingProject(g, endflag.Add(change.With(g, changed), &changed.EndUnixNanos), &changed.Project),
 		namingProject(g, cancel.With(g, cancelled), &cancelled.Project))
+	noun.AddCommand(extendCommand(g), show.Command(g))
+	return acceptProjectForID(g, noun)
+}
+
+func extendCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.ChangeAllocationRequest{}
+	cmd := endflag.Add(extend.With(g, req), &req.EndUnixNanos)
+	cli.RequireFlag(cmd, "end")
+	return namingProject(g, cmd, &req.Project)
 }
 
 // namingProject adds the allocation's project to a request for approval, so that approvers see it.

@@ -19,13 +19,14 @@ import (
 
 // Command is "claim".
 func Command(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("claim", "Set quotas, and claim resources against them",
+	noun := cli.Noun("claim", "Claim resources against quotas",
 		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g), putResourceCommand(g), limitCommand(g))
 	listClaims, _ := withUnits(g, list, &pb.ClaimsRequest{}, (*units).printClaims)
 	listResources, _ := withUnits(g, resources, &pb.ResourcesRequest{}, (*units).printResources)
 	listFitting, _ := withUnits(g, fitting, &pb.FittingRequest{}, (*units).printFitting)
 	noun.AddCommand(listClaims, listResources, listFitting)
 	noun.AddCommand(cli.Commands(g, verbs)...)
+	cli.Hide(noun, "limit", "limits", "put-resource", "resources", "remove-resource")
 	return noun
 }
 
@@ -184,7 +185,7 @@ func ParseItems(args []string) (items []*pb.ClaimItem, err error) {
 func hintLimits(err error) error {
 	f, ok := errors.AsType[*fault.Fault](err)
 	if ok && f.Kind == fault.Insufficient && f.Details["project"] != "" {
-		return cli.WithHint(err, "acquired claim limits %s", f.Details["project"])
+		return cli.WithHint(err, "acquired quota list %s", f.Details["project"])
 	}
 	return cli.HintVisible(err)
 }

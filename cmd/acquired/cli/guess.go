@@ -14,9 +14,10 @@ type topic struct {
 }
 
 var topics = []topic{
-	{"quota limit", []string{"claim limit", "claim limits"}},
+	{"quota limit", []string{"quota set", "quota list"}},
 	{"cap caps student course", []string{"project cap set", "project cap list"}},
-	{"budget spending payer", []string{"project payer set", "project payer list"}},
+	{"budget spending", []string{"budget set", "budget list"}},
+	{"payer", []string{"project payer set", "project payer list"}},
 	{"user adduser useradd workload principal service-account", []string{"identity create", "identity list"}},
 	{"group team member tenant", []string{"project create", "project member", "acl grant"}},
 	{"role", []string{"acl grant", "acl revoke", "project role"}},
@@ -32,13 +33,13 @@ var topics = []topic{
 	{"api-key apikey", []string{"identity access-key"}},
 	{"s3 bucket dataset sts minio", []string{"drive lend", "drive place", "drive store"}},
 	{"unlock", []string{"identity enable"}},
-	{"award core-hours", []string{"allocation grant", "allocation list"}},
+	{"award core-hours allocation", []string{"allocation grant", "allocation list"}},
 	{"refund credit undo", []string{"usage void", "usage write-off", "ledger refund"}},
 	{"bill billing cost", []string{"usage bills", "usage report"}},
-	{"price pricing rate", []string{"usage plan"}},
+	{"price pricing rate plan tariff", []string{"price list", "price set"}},
 	{"pay deposit fund", []string{"ledger transfer"}},
 	{"reserve reservation", []string{"ledger hold", "claim place"}},
-	{"resource", []string{"claim put-resource", "claim resources"}},
+	{"resource", []string{"resource create", "resource list"}},
 	{"sbatch sacct sacctmgr sbank allowance connector", []string{"slurm run", "slurm balance"}},
 	{"queue", []string{"job create-queue", "job queues"}},
 	{"fairshare fair-share", []string{"job set-share"}},
@@ -57,10 +58,51 @@ func topicCommands(root *cobra.Command, word string) (paths []string) {
 		if !slices.ContainsFunc(strings.Fields(t.words), func(w string) bool { return word == w || word == w+"s" }) {
 			continue
 		}
-		for _, command := range t.commands {
-			if found, rest, err := root.Find(strings.Fields(command)); err == nil && len(rest) == 0 {
-				paths = append(paths, found.CommandPath())
-			}
+		paths = append(paths, existingCommands(root, t.commands)...)
+	}
+	return paths
+}
+
+// guesses are the words that people try after one noun, which topics and synonyms do not cover.
+var guesses = []topic{
+	{"allocation create add new give award", []string{"allocation grant"}},
+	{"allocation increase raise top-up topup reduce decrease set", []string{"allocation change"}},
+	{"allocation rm remove delete end revoke", []string{"allocation cancel"}},
+	{"allocation request ask", []string{"request make"}},
+	{"allocation balance left status", []string{"allocation list"}},
+	{"allocation import load", []string{"project import"}},
+	{"project add-member add-user adduser", []string{"project member add"}},
+	{"project remove-member remove-user", []string{"project member rm"}},
+	{"project balance left", []string{"allocation list"}},
+	{"project usage", []string{"usage report", "usage statement"}},
+	{"project load", []string{"project import"}},
+	{"request create new add submit", []string{"request make"}},
+	{"request accept grant", []string{"request approve"}},
+	{"request reject decline refuse", []string{"request deny"}},
+	{"request cancel rm delete", []string{"request withdraw"}},
+	{"job status", []string{"job show", "job list", "slurm jobs"}},
+	{"job run start", []string{"job submit"}},
+	{"job kill stop", []string{"job cancel"}},
+	{"budget rm remove delete create add change", []string{"budget set"}},
+	{"quota create add change increase", []string{"quota set"}},
+	{"price create add change", []string{"price set"}},
+}
+
+// guessedCommands returns the commands for a word after a noun.
+func guessedCommands(noun *cobra.Command, word string) []string {
+	for _, guess := range guesses {
+		name, words, _ := strings.Cut(guess.words, " ")
+		if noun.CommandPath() == "acquired "+name && slices.Contains(strings.Fields(words), word) {
+			return existingCommands(noun.Root(), guess.commands)
+		}
+	}
+	return nil
+}
+
+func existingCommands(root *cobra.Command, commands []string) (paths []string) {
+	for _, command := range commands {
+		if found, rest, err := root.Find(strings.Fields(command)); err == nil && len(rest) == 0 {
+			paths = append(paths, found.CommandPath())
 		}
 	}
 	return paths

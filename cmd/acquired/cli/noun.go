@@ -40,9 +40,12 @@ func runNoun(cmd *cobra.Command, args []string) error {
 }
 
 // nearCommands lists the commands that an unknown word may mean, from the best source that has
-// any: a similar subcommand of a noun, a topic, a similar noun, a verb of that name under any noun,
+// any: a known guess, a similar subcommand of a noun, a topic, a similar noun, a verb of that name under any noun,
 // or, if no noun was given, a similar verb.
 func nearCommands(cmd *cobra.Command, word string) (near []string) {
+	if guessed := guessedCommands(cmd, word); len(guessed) > 0 {
+		return guessed
+	}
 	for _, verb := range cmd.Commands() {
 		suggestForSynonyms(verb)
 	}

@@ -25,6 +25,7 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	// What is wrong before the command begins, the words are at fault.
 	begun := false
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		ExpandShortNames(cmd, args)
 		fingerprintRelativeTimes(cmd, args)
 		err := refuseEmptyFlag(cmd)
 		if limit := cmd.Flags().Lookup("limit"); g.Output == FormatCSV && limit != nil && !limit.Changed {
@@ -68,13 +69,14 @@ It is both the server and its command line.
 
 Common tasks:
 
-  start a trial node      acquired agent --dev
+  try a sample centre     acquired agent --dev --sample
   log in                  acquired identity login
-  add a user              acquired identity create
+  see what is left        acquired allocation list
   create a project        acquired project create
-  set a quota             acquired claim limit
-  set a monthly budget    acquired project payer set
+  give it core-hours      acquired allocation grant
   back up the cluster     acquired cluster snapshot save
+
+Projects, resources and queues have short names: physics is /project/physics.
 
 In scripts, use -o json: the default output is for people, and may change. Empty arguments and flags
 are refused, to catch unset variables. Only --after, --cursor and --description may be empty.
@@ -88,6 +90,7 @@ Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return HintHelp(cmd, Usage("%w", err))
 	})
+	groupByReader(root)
 	g.register(root)
 	g.completeNames(root)
 	root.InitDefaultCompletionCmd()

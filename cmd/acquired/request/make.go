@@ -82,6 +82,7 @@ func writeOf(cmd *cobra.Command, args []string) (*anypb.Any, error) {
 		return errAsked
 	}))
 	args = wanted.Flags().Args()
+	cli.ExpandShortNames(wanted, args)
 	for _, run := range []func(*cobra.Command, []string) error{wanted.Args, wanted.PreRunE, wanted.RunE} {
 		if run == nil {
 			continue

@@ -125,7 +125,7 @@ func correctPriceCommand(g *cli.Globals) *cobra.Command {
 		Short:  "Correct a price for past months or the current one",
 		Long: `correct shows how each project's charges would change. With --apply it changes them, and collects
 or refunds the difference. For a closed month, the difference appears on the current month's bill.
-Later months keep their price: change that with "acquired usage plan put".`,
+Later months keep their price: change that with "acquired price set".`,
 		Example: `  acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --month 2027-01 --to 2027-03
   acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --apply --reason 'a typo'`,
 		Flags: map[string]string{

@@ -50,7 +50,7 @@ requires Spend on the account, or on the allocation's source.`,
 		Short:  "Set the class of customer whose prices a project pays",
 		Long: `set applies to the project and its subprojects, and to usage that has not been counted yet. Where a
 plan has no price for the class, the ordinary price applies, as it does for the class "standard".
-Check the spelling with "acquired usage plan show". Without CLASS, the project inherits its
+Check the spelling with "acquired price show". Without CLASS, the project inherits its
 parent's class again. It requires Admin on /resource.`,
 		Example: "  acquired usage class set /project/spin-off external",
 		Says:    "Set the class of {project}[ to {class}], from {from_unix_nanos} on",

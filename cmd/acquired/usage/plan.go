@@ -91,7 +91,7 @@ func putPlanCommand(g *cli.Globals) *cobra.Command {
 
 The first version applies to all usage. Changing a plan adds a version that starts tomorrow (UTC),
 or later if the file has "from: 2027-02-01". Putting an unchanged plan does nothing. To fix a price
-that has already applied, use "acquired usage plan correct".`,
+that has already applied, use "acquired price correct".`,
 		Example: "  acquired usage plan put plan.yaml",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -16,7 +16,7 @@ import (
 
 // Command is "usage".
 func Command(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("usage", "Meter usage, set prices, and manage bills",
+	noun := cli.Noun("usage", "Report usage, and show statements and bills",
 		submitCommand(g), reportCommand(g), billsCommand(g), retryCommand(g), receiptCommand(g),
 		cli.Noun("plan", "Manage the price plans of a resource",
 			append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g))...))
@@ -24,6 +24,7 @@ func Command(g *cli.Globals) *cobra.Command {
 	noun.AddCommand(fundsCommands(g)...)
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	noun.AddCommand(statementCommand(g), rechargesCommand(g), departmentsCommand(g), exportCommand(g), importCommand(g), importsCommand(g))
+	cli.Hide(noun, "plan")
 	return noun
 }
 

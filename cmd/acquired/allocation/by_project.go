@@ -1,0 +1,60 @@
+package allocation
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// acceptProjectForID lets a project's name stand for its allocation in the verbs that take an ID.
+func acceptProjectForID(g *cli.Globals, noun *cobra.Command) *cobra.Command {
+	for _, cmd := range noun.Commands() {
+		if !slices.Contains(strings.Fields(cmd.Use), "ID") {
+			continue
+		}
+		cmd.Long += "\n\nID can also be a project, if only one of its allocations has not ended."
+		cmd.Long = strings.TrimSpace(cmd.Long)
+		later := cmd.PreRunE
+		cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+			if strings.Trim(args[0], "0123456789") != "" {
+				args[0], err = onlyAllocation(cmd, g, args[0])
+			}
+			if err != nil || later == nil {
+				return err
+			}
+			return later(cmd, args)
+		}
+	}
+	return noun
+}
+
+func onlyAllocation(cmd *cobra.Command, g *cli.Globals, project string) (string, error) {
+	if !strings.HasPrefix(project, "/") {
+		project = "/project/" + project
+	}
+	c, err := g.Connect(cmd.Context())
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	var ids []string
+	for page, err := range client.Pages(cmd.Context(), c.Allocation.List, &pb.ListAllocationsRequest{Project: project}) {
+		if err != nil {
+			return "", cli.HintVisible(err)
+		}
+		for _, a := range page.Allocations {
+			if a.Project == project && a.State != "ended" && a.State != "cancelled" {
+				ids = append(ids, a.Id)
+			}
+		}
+	}
+	if len(ids) != 1 {
+		return "", cli.WithHint(cli.Usage("%s has %d allocations that have not ended: name one by its ID", project, len(ids)), "acquired allocation list %s", project)
+	}
+	return ids[0], nil
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// groupByReader sorts the nouns of --help under those who use them.
+func groupByReader(root *cobra.Command) {
+	for _, group := range []struct{ title, nouns string }{
+		{"For researchers and project managers:", "allocation drive job project request slurm usage"},
+		{"For administrators:", "budget identity notify price quota resource user user-limit"},
+		{"For auditors and accountants:", "acl audit ledger"},
+		{"For operators and service providers:", "agent bench claim cluster worker"},
+	} {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+		nouns := strings.Fields(group.nouns)
+		for _, noun := range root.Commands() {
+			if slices.Contains(nouns, noun.Name()) {
+				noun.GroupID = group.title
+			}
+		}
+	}
+}
+
+// Rename gives a verb another place, such as "quota set" for "claim limit", and updates its help.
+func Rename(cmd *cobra.Command, from, to string) *cobra.Command {
+	oldName, newName := cmd.Name(), to[strings.LastIndex(to, " ")+1:]
+	cmd.Use = newName + strings.TrimPrefix(cmd.Use, oldName)
+	if rest, ok := strings.CutPrefix(cmd.Long, oldName+" "); ok {
+		cmd.Long = newName + " " + rest
+	}
+	cmd.Example = strings.ReplaceAll(cmd.Example, "acquired "+from, "acquired "+to)
+	return cmd
+}
+
+// Hide leaves verbs out of a noun's help, once they have a better name. They keep working.
+func Hide(noun *cobra.Command, verbs ...string) {
+	for _, verb := range noun.Commands() {
+		verb.Hidden = verb.Hidden || slices.Contains(verbs, verb.Name())
+	}
+}

@@ -1,0 +1,122 @@
+package usage
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/unit"
+	pb "acquired/proto/acquired/v1"
+)
+
+// PriceCommand is "price".
+func PriceCommand(g *cli.Globals) *cobra.Command {
+	noun := cli.Noun("price", "Show and set the prices of resources", listPricesCommand(g), setPriceCommand(g))
+	for _, cmd := range append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g)) {
+		if name := cmd.Name(); name != "list" {
+			noun.AddCommand(cli.Rename(cmd, "usage plan "+name, "price "+name))
+		}
+	}
+	return noun
+}
+
+type priceList struct {
+	Prices []price `json:"prices" csv:"rows"`
+}
+
+type price struct {
+	Resource string `json:"resource"`
+	Plan     string `json:"plan"`
+	Metric   string `json:"metric"`
+	Class    string `json:"class"`
+	Amount   string `json:"amount"`
+	Asset    string `json:"asset"`
+	Unit     string `json:"unit"`
+	From     string `json:"from"`
+}
+
+func (l priceList) Table(w io.Writer) {
+	cli.Row(w, "RESOURCE", "PLAN", "METRIC", "PRICE", "CLASS", "FROM")
+	for _, p := range l.Prices {
+		cli.Row(w, p.Resource, p.Plan, p.Metric, unit.Price(p.Amount, p.Asset, p.Unit), cli.OrDash(p.Class), cli.OrDash(p.From))
+	}
+}
+
+func (l *priceList) add(plan *pb.UsagePlan) {
+	for _, m := range plan.Metrics {
+		add := func(class, amount, asset string) {
+			l.Prices = append(l.Prices, price{plan.Resource, plan.Name, m.Name, class, amount, asset, m.Unit, cli.FormatNanos(plan.FromUnixNanos)})
+		}
+		for _, p := range m.Prices {
+			add("", p.Amount, p.Asset)
+		}
+		for _, p := range m.ClassPrices {
+			add(p.Class, p.Amount, p.Asset)
+		}
+	}
+}
+
+func listPricesCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:     "list [RESOURCE]",
+		Short:   "List the present and future prices of all resources, or of one and those below it",
+		Example: "  acquired price list",
+		Args:    cli.Arguments(0, 1, "at most RESOURCE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				list := priceList{Prices: []price{}}
+				for page, err := range client.Pages(ctx, c.Claim.Resources, &pb.ResourcesRequest{Under: cli.Optional(args, 0)}) {
+					if err != nil {
+						return nil, cli.HintVisible(err)
+					}
+					for _, resource := range page.Resources {
+						plans, err := plansFrom(ctx, c, resource.Path, time.Now().UnixNano())
+						if err != nil {
+							return nil, err
+						}
+						for _, plan := range plans {
+							list.add(plan)
+						}
+					}
+				}
+				return list, nil
+			})
+		},
+	}
+}
+
+// plansFrom returns the versions of a resource's plans that apply at a time or later.
+func plansFrom(ctx context.Context, c *client.Client, resource string, at int64) (plans []*pb.UsagePlan, err error) {
+	for page, err := range client.Pages(ctx, c.Usage.Plans, &pb.PlansRequest{Resource: resource}) {
+		if err != nil {
+			return nil, cli.HintVisible(err)
+		}
+		for _, plan := range page.Plans {
+			if plan.FromUnixNanos <= at {
+				plans = slices.DeleteFunc(plans, func(earlier *pb.UsagePlan) bool { return earlier.Name == plan.Name })
+			}
+			plans = append(plans, plan)
+		}
+	}
+	return plans, nil
+}
+
+// choose returns the wanted name, or the only one if none is wanted.
+func choose(flag, wanted string, names []string) (string, error) {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	switch {
+	case slices.Contains(names, wanted):
+		return wanted, nil
+	case wanted != "":
+		return "", cli.Usage("there is no %s %q: choose one of %s", flag, wanted, strings.Join(names, ", "))
+	case len(names) == 1:
+		return names[0], nil
+	}
+	return "", cli.Usage("--%s is missing: choose one of %s", flag, strings.Join(names, ", "))
+}
