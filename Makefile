@@ -37,7 +37,7 @@ docs-check:
 release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0.2.0
 	sh cmd/acquired/packaging/release.sh "$(MODULE)" "$(VERSION)"
 
-demo: build ## one node, some accounts, a transfer, a log charged: see it work
+demo: build ## a project gets an allocation, runs out, and asks for more
 	sh cmd/acquired/demo.sh bin/acquired
 
 cluster: build ## three agents on loopback, to play with; ends with ctrl-C
@@ -178,8 +178,8 @@ playwright: ## install what drives the browser in tests; needs Node.js 20
 screens: playwright ## draw the pages, with Debian's chromium, into dist/screens and docs/screens
 	mkdir -p dist/screens docs/screens
 	go test -count 1 -run '^(TestScreens|TestEverydayTasks)$$' ./cmd/acquired -screens $(CURDIR)/dist/screens
-	for page in overview account project; do cp dist/screens/$$page-light-wide.webp docs/screens/$$page.webp; done
-	cp dist/screens/task-allocations-light-wide.webp docs/screens/allocations.webp
+	for page in overview project allocations; do cp dist/screens/sample-$$page.webp docs/screens/$$page.webp; done
+	cp dist/screens/account-light-wide.webp docs/screens/account.webp
 	cp dist/screens/why-dark-wide.webp docs/screens/why.webp
 
 clean: ## remove what was built

@@ -48,10 +48,17 @@ func TestScreens(t *testing.T) {
 		t.Skip("make screens runs this")
 	}
 	browse(t, "draw.js", *screens)
+	browseWith(t, []string{"--sample"}, "sample.js", *screens)
 }
 
 // browse runs a program of testdata/browser on the example of a new node.
 func browse(t *testing.T, program, argument string, env ...string) {
+	t.Helper()
+	browseWith(t, nil, program, argument, env...)
+}
+
+// browseWith is browse with more flags for the agent.
+func browseWith(t *testing.T, agentFlags []string, program, argument string, env ...string) {
 	t.Helper()
 	needProgram(t)
 	const folder = "testdata/browser"
@@ -62,7 +69,7 @@ func browse(t *testing.T, program, argument string, env ...string) {
 	if _, err := os.Stat(filepath.Join(folder, "node_modules")); err != nil {
 		t.Skip("there is no playwright-core: make playwright installs it")
 	}
-	start, home := startExample(t)
+	start, home := startExample(t, agentFlags...)
 	node := exec.CommandContext(t.Context(), "node", filepath.Join(folder, program), start, argument)
 	node.Env = append(os.Environ(), "ACQUIRED_HOME="+home, "ACQUIRED_CONTEXT=dev", "CHROMIUM="+chromium)
 	node.Env = append(node.Env, env...)
@@ -74,10 +81,11 @@ func browse(t *testing.T, program, argument string, env ...string) {
 var startAddress = regexp.MustCompile(`http://localhost:\d+/start/\w+`)
 
 // startExample runs a node until the test ends, and gives the address that it prints.
-func startExample(t *testing.T) (address, home string) {
+func startExample(t *testing.T, flags ...string) (address, home string) {
 	t.Helper()
 	home = t.TempDir()
 	agent := exec.Command("acquired", "agent", "--dev", "--base-port", strconv.Itoa(clitest.FreePorts(t, 1)))
+	agent.Args = append(agent.Args, flags...)
 	agent.Env = append(os.Environ(), "ACQUIRED_HOME="+home, "ACQUIRED_CONTEXT=")
 	welcome := run(t, agent)
 	for lines := bufio.NewScanner(welcome); lines.Scan(); {

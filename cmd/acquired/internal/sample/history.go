@@ -149,13 +149,20 @@ func (h *history) grant(g *group, p period) *pb.GrantAllocationRequest {
 
 func (h *history) createProject(g *group) {
 	by := admin.path()
-	create := &pb.CreateProjectRequest{Path: g.path(), Title: g.title, Description: g.title, Manager: g.manager.path()}
+	create := &pb.CreateProjectRequest{Path: g.path(), Title: g.title, Description: g.title, Manager: g.manager.path(), Quiet: true}
+	create.Fields = []*pb.ProjectField{{Name: "department", Value: g.department}}
+	if g.award != "" {
+		create.Fields = append(create.Fields, &pb.ProjectField{Name: "award", Value: g.award})
+	}
 	for _, p := range h.membersAt(g, h.at, h.at) {
 		if p != g.manager {
 			create.Members = append(create.Members, p.path())
 		}
 	}
 	do(h.log, by, project.Create, create)
+	if g.deputy != "" {
+		do(h.log, g.manager.path(), project.ChangeMember, &pb.ChangeMemberRequest{Project: g.path(), Principal: g.deputy.path(), Deputy: new(true)})
+	}
 	quotas := []*pb.SetLimitRequest{{Project: g.path(), Resource: storage, Total: strconv.FormatUint(g.tebibytes<<40, 10)}}
 	if g.cores > 0 {
 		quotas = append(quotas, &pb.SetLimitRequest{Project: g.path(), Resource: cloud, Total: strconv.FormatUint(g.cores, 10)})

@@ -19,7 +19,7 @@ func (h *history) setUp() {
 	do(h.log, by, ledger.CreateAsset, &pb.CreateAssetRequest{Code: asset, Scale: 2})
 	do(h.log, by, ledger.OpenAccount,
 		&pb.OpenAccountRequest{Path: pool, Asset: asset, Overdraft: "unlimited"}, &pb.OpenAccountRequest{Path: revenue, Asset: asset})
-	do(h.log, by, claim.PutResource, &pb.PutResourceRequest{Path: hpc}, &pb.PutResourceRequest{Path: cloud})
+	do(h.log, by, claim.PutResource, &pb.PutResourceRequest{Path: hpc}, &pb.PutResourceRequest{Path: cloud, Unit: new("cores")})
 	do(h.log, by, usage.PutPlan,
 		planOf(hpc, slurmPlan,
 			&pb.UsageMetric{Name: connector.Measure, Unit: "billed core-hour", Function: "sum", Per: 3600, Prices: priceOf("1")},

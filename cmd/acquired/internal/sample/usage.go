@@ -158,7 +158,7 @@ func machineRecords(g *group, from, until time.Time, amount float64) (records []
 		start := from.AddDate(0, 0, i)
 		records = append(records, &pb.UsageRecord{
 			Id: g.name + "-" + start.Format(time.DateOnly), Project: g.path(), Resource: cloud, Plan: "machines", Instance: "machines",
-			Consumer: g.manager.path(), StartUnixNanos: start.UnixNano(), EndUnixNanos: start.Add(day - time.Second).UnixNano(),
+			StartUnixNanos: start.UnixNano(), EndUnixNanos: start.Add(day - time.Second).UnixNano(),
 			Measures: []*pb.UsageMeasure{{Name: "core", Quantity: strconv.Itoa(int(2 * amount / float64(days)))}},
 		})
 	}
