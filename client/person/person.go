@@ -29,7 +29,9 @@ func Match(ctx context.Context, people pb.PeopleClient, names []string) (matches
 }
 
 // IsPath reports whether a name is written as a path.
-func IsPath(name string) bool { return strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") }
+func IsPath(name string) bool {
+	return strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://")
+}
 
 // Find returns the path of the one user that a name stands for. It returns a path as it is, without a call.
 func Find(ctx context.Context, people pb.PeopleClient, name string) (string, error) {

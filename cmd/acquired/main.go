@@ -21,6 +21,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/drive"
+	"acquired/cmd/acquired/internal/user"
 	"acquired/cmd/acquired/internal/userlimit"
 	"acquired/cmd/acquired/job"
 	"acquired/cmd/acquired/job/supervisor"
@@ -68,6 +69,7 @@ func nouns(g *cli.Globals) []*cobra.Command {
 		claim.ResourceCommand(g),
 		slurm.Command(g),
 		usage.Command(g),
+		user.Command(g),
 		userlimit.Command(g),
 		cli.VersionCommand(g),
 		job.WorkerCommand(g),

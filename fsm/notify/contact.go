@@ -58,6 +58,14 @@ func CheckEmail(address string) error {
 	return nil
 }
 
+// CheckDisplayName refuses a name that is too long, or not one line.
+func CheckDisplayName(name string) error {
+	if len(name) > maxDisplayName || !isOneLine(name) {
+		return fault.Invalid.New("display name %s: it must be one line of at most %d bytes", fault.Quote(name), maxDisplayName)
+	}
+	return nil
+}
+
 // isDotAtom reports whether s is a dot-atom of RFC 5322, with the UTF-8 that RFC 6532 adds.
 func isDotAtom(s string) bool {
 	return !slices.Contains(strings.Split(s, "."), "") && !strings.ContainsAny(s, ` "(),:;<>@[\]`) && isOneLine(s)
@@ -78,8 +86,8 @@ func maySetContact(_ kv.Reader, req *pb.SetContactRequest) ([]command.Need, erro
 	case err != nil:
 	case req.Email == nil && req.DisplayName == nil && req.Digest == nil:
 		err = fault.Invalid.New("nothing to set: give an e-mail address, a display name, or both")
-	case len(name) > maxDisplayName || !isOneLine(name):
-		err = fault.Invalid.New("display name %s: it must be one line of at most %d bytes", fault.Quote(name), maxDisplayName)
+	case CheckDisplayName(name) != nil:
+		err = CheckDisplayName(name)
 	case req.GetEmail() != "":
 		err = CheckEmail(req.GetEmail())
 	}

@@ -19,8 +19,9 @@ import (
 
 // plainProject is a project as the manual describes it.
 type plainProject struct {
-	manager            string
-	members, sysadmins map[string]bool
+	manager                      string
+	members, sysadmins, deputies map[string]bool
+	ends                         map[string]int64
 }
 
 // plain is what a cluster has, without a tree or clauses.
@@ -28,6 +29,8 @@ type plain struct {
 	projects map[string]*plainProject
 	// global are the roles that principals have below /role.
 	global map[string]map[string]bool
+	// invitations are all that there ever were, by id.
+	invitations map[string]*plainInvitation
 }
 
 const operator = "/user/operator"
@@ -36,7 +39,7 @@ func (w *plain) superuser(who string) bool { return who == operator || w.global[
 
 func (w *plain) administers(who, p string) bool {
 	for ; p != "/project"; p = string(path.Path(p).Parent()) {
-		if above := w.projects[p]; above != nil && above.manager == who {
+		if above := w.projects[p]; above != nil && (above.manager == who || above.deputies[who]) {
 			return true
 		}
 	}
@@ -109,19 +112,22 @@ func TestAgreesWithThePlainModel(t *testing.T) {
 		fsmtest.Must(m.Operator, project.PutActions, &pb.PutActionsRequest{Service: "s", Actions: []*pb.Action{
 			{Name: "run", Guards: []*pb.ActionGuard{{Names: []string{"sysadmin"}}, {Deny: true, Names: []string{"manager"}}}},
 		}})
-		r := &run{m, &plain{make(map[string]*plainProject), make(map[string]map[string]bool)}, done}
+		r := &run{m, &plain{make(map[string]*plainProject), make(map[string]map[string]bool), make(map[string]*plainInvitation)}, done}
 		for _, who := range people {
 			r.plain.global[who] = make(map[string]bool)
 		}
 		fsmtest.Must(m.Operator, project.Create, &pb.CreateProjectRequest{Path: names[0], Manager: people[0], Members: people[1:]})
-		r.plain.projects[names[0]] = &plainProject{people[0], map[string]bool{people[0]: true, people[1]: true, people[2]: true}, make(map[string]bool)}
-		t.Repeat(map[string]func(*rapid.T){"": r.compare, "step": r.step})
+		r.plain.projects[names[0]] = newPlainProject(people[0])
+		for _, who := range people {
+			r.plain.projects[names[0]].admit(who, 0)
+		}
+		t.Repeat(map[string]func(*rapid.T){"": r.compare, "step": r.step, "member": r.memberStep})
 	})
 	if testing.Short() {
 		return // too few histories to contain every step
 	}
-	for _, what := range []string{"create", "remove", "add", "leave", "give", "take", "appoint", "forget", "global"} {
-		if done[what] == 0 || done[what+" refused"] == 0 && what != "global" {
+	for _, what := range []string{"create", "remove", "add", "leave", "give", "take", "appoint", "forget", "global", "deputy", "demote", "end", "class", "invite", "accept", "ended"} {
+		if done[what] == 0 || done[what+" refused"] == 0 && what != "global" && what != "ended" {
 			t.Errorf("%s was done %d times and refused %d times", what, done[what], done[what+" refused"])
 		}
 	}
@@ -156,12 +162,15 @@ func (r *run) step(t *rapid.T) {
 	case "create":
 		want = w.mayCreate(who, p)
 		if _, err = fsmtest.Do(c, project.Create, &pb.CreateProjectRequest{Path: p, Manager: other}); want == "" {
-			w.projects[p] = &plainProject{other, map[string]bool{other: true}, make(map[string]bool)}
+			w.projects[p] = newPlainProject(other)
 		}
 	case "remove":
 		refuse(w.hasChildren(p), fault.Conflict)
 		if _, err = fsmtest.Do(c, project.Remove, &pb.RemoveProjectRequest{Path: p}); want == "" {
 			delete(w.projects, p)
+			for _, one := range w.invitations {
+				one.open = one.open && one.project != p
+			}
 		}
 	case "add":
 		refuse(of != nil && of.members[other], fault.Exists)
@@ -175,8 +184,7 @@ func (r *run) step(t *rapid.T) {
 		refuse(of != nil && !of.members[other], fault.NotFound)
 		refuse(of != nil && of.manager == other, fault.Conflict)
 		if _, err = fsmtest.Do(c, project.RemoveMember, &pb.RemoveMemberRequest{Project: p, Principal: other}); want == "" {
-			delete(of.members, other)
-			delete(of.sysadmins, other)
+			of.dismiss(other)
 		}
 	case "give":
 		refuse(of != nil && of.sysadmins[other], fault.Exists)
@@ -190,7 +198,7 @@ func (r *run) step(t *rapid.T) {
 		}
 	case "appoint":
 		if _, err = fsmtest.Do(c, project.Change, &pb.ChangeProjectRequest{Path: p, Manager: other}); want == "" {
-			of.manager, of.members[other] = other, true
+			of.manager, of.members[other], of.deputies[other], of.ends[other] = other, true, false, 0
 		}
 	case "forget": // and make another principal of that name
 		want = ""
@@ -201,8 +209,12 @@ func (r *run) step(t *rapid.T) {
 		if want == "" {
 			w.global[other] = make(map[string]bool)
 			for _, p := range w.projects {
-				delete(p.members, other)
-				delete(p.sysadmins, other)
+				p.dismiss(other)
+			}
+			for _, one := range w.invitations {
+				if one.inviter == other {
+					one.inviter = ""
+				}
 			}
 		}
 	case "global":
@@ -253,7 +265,7 @@ func (r *run) compare(t *rapid.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			runs := w.superuser(who) || w.global[who]["sysadmin"] && of.sysadmins[who] && of.manager != who
+			runs := w.superuser(who) || w.global[who]["sysadmin"] && of.sysadmins[who] && of.manager != who && !of.deputies[who]
 			if may.Enters != w.enters(who, p) || may.Actions[0].Allowed != runs {
 				t.Fatalf("%s in %s: %v, want that it enters %t and runs %t", who, p, may, w.enters(who, p), runs)
 			}
@@ -274,5 +286,6 @@ func (r *run) compare(t *rapid.T) {
 		if want := slices.Sorted(maps.Keys(of.members)); !slices.Equal(got, want) {
 			t.Fatalf("the members of %s are %q, want %q", p, got, want)
 		}
+		r.compareMembers(t, p, res.Members)
 	}
 }

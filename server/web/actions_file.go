@@ -57,7 +57,7 @@ var fileActions = map[string]action{
 	"share-file": {
 		title: "Share {path}", call: pb.Drive_Share_FullMethodName, facts: fileFacts, allowed: mayInDrive("Share"), button: "Share",
 		inputs: []input{
-			ofFile, {field: "with", label: "With", help: "User names or paths of roles, separated by commas. They can read it.", under: "/user"}, expiry,
+			ofFile, {field: "with", label: "With", help: "They can read it. The path of a role works too.", kind: peopleKind}, expiry,
 		},
 		done: "Shared with {with}.", next: toFile,
 	},

@@ -41,23 +41,6 @@ var projectActions = map[string]action{
 		},
 		done: "Saved {project}.", next: toProject,
 	},
-	"add-member": {
-		title: "Add a member to {project}", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"),
-		inputs: []input{inProject, {field: "principal", label: "User", help: "A user name, such as ada or uni/ada.", under: "/user", suggest: suggestNodes("/user", nil)}},
-		done:   "Added {principal} to {project}.", next: toProject,
-	},
-	"remove-member": {
-		title: "Remove a member", call: pb.Project_RemoveMember_FullMethodName, button: "Remove member",
-		inputs:  []input{inProject, ofPrincipal},
-		warning: "{principal} will lose all roles in {project}, and with them access to its files and funds. Their project certificates are revoked.",
-		allowed: func(v *visit, vs values) (bool, error) {
-			if vs["principal"] == v.Me.Principal {
-				return true, nil
-			}
-			return v.can("Admin", vs["project"])
-		},
-		done: "Removed {principal} from {project}.", next: toProject,
-	},
 	"set-quota": {
 		title: "Set a quota for {project}", call: pb.Claim_SetLimit_FullMethodName, allowed: requiresOnParent("Admin", "project", "/project"),
 		inputs: []input{

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	ofPrincipal = input{field: "principal", fixed: true}
+	ofPrincipal = input{field: "principal", fixed: true, kind: personKind}
 	toUser      = toPage("principal", "/user")
 	toKeys      = to("/me/keys")
 	// Project roles are granted by membership.
@@ -38,14 +38,14 @@ var userActions = map[string]action{
 	"grant-role": {
 		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged(roleTag),
 		inputs: []input{
-			{field: "changes.0.annotate.path", as: "principal", fixed: true},
+			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.annotate.annotation.role.path", as: "role", label: "Role", under: "/role", suggest: suggestRoles},
 		},
 		done: "Granted {role} to {principal}.", next: toUser,
 	},
 	"revoke-role": {
 		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), button: "Revoke role",
-		inputs: annotationInputs, prepare: untagged(roleTag), facts: roleFacts,
+		inputs: annotationInputs, prepare: untagged(roleTag), facts: roleFacts, answer: warnOfGroupRole,
 		warning: "{principal} loses the permissions of this role at once.",
 		done:    "Revoked the role.", next: toUser,
 	},
@@ -88,7 +88,7 @@ var userActions = map[string]action{
 	"add-ssh-key": {
 		title: "Add an SSH key for {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeSSHKeys, prepare: prepareSSHKey,
 		inputs: []input{
-			{field: "changes.0.annotate.path", as: "principal", fixed: true},
+			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.annotate.annotation.text", as: "key", label: "Public key", help: "The line in a file such as ~/.ssh/id_ed25519.pub."},
 			{field: "changes.0.annotate.annotation.end_unix_nanos", as: "expires", label: "Last day", help: "In UTC. Without one, the key works until you remove it.", inclusive: true, optional: true},
 		},
@@ -120,7 +120,7 @@ func mayChangeSSHKeys(v *visit, vs values) (bool, error) {
 }
 
 // annotationInputs name the annotation that a change removes.
-var annotationInputs = []input{{field: "changes.0.unannotate.path", as: "principal", fixed: true}, {field: "changes.0.unannotate.unique", as: "number", fixed: true}}
+var annotationInputs = []input{{field: "changes.0.unannotate.path", as: "principal", fixed: true, kind: personKind}, {field: "changes.0.unannotate.unique", as: "number", fixed: true}}
 
 // untagged sets the tag of that annotation.
 func untagged(tag string) func(*visit, proto.Message) error {
@@ -128,6 +128,17 @@ func untagged(tag string) func(*visit, proto.Message) error {
 		m.(*pb.ChangeRequest).Changes[0].GetUnannotate().Tag = tag
 		return nil
 	}
+}
+
+// warnOfGroupRole says that an identity source will grant a revoked role again.
+func warnOfGroupRole(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+	for _, changed := range m.(*pb.ChangeResponse).Changed {
+		if changed.GrantedBy != "" {
+			warnings = append(warnings, "This role comes from a group in the directory "+changed.GrantedBy+
+				", which grants it again at its next sync or login. To revoke it for good, have the user removed from that group.")
+		}
+	}
+	return "", warnings
 }
 
 func roleFacts(v *visit, vs values) ([]field, error) {

@@ -29,6 +29,10 @@ const (
 // draftOf returns the submitted form without its secrets, or nil if it is not one that can be resumed.
 func draftOf(r *http.Request) url.Values {
 	a, isAction := actions[r.PathValue("action")]
+	if r.URL.Path == classPath {
+		isAction = true
+		_ = r.ParseMultipartForm(maxClassBytes) // a form that is malformed has no draft
+	}
 	if r.Method != http.MethodPost || !r.PostForm.Has(userInput) || !isAction && !strings.HasPrefix(r.URL.Path, "/requests/") {
 		return nil
 	}

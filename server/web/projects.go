@@ -10,7 +10,7 @@ import (
 // projectPage shows one project.
 type projectPage struct {
 	standing
-	People      list[*pb.ProjectMember]
+	People      membersPart
 	Subprojects list[*pb.ProjectDescription]
 	// Requests are the user's open and denied requests about the project.
 	Requests []*pb.AskedCommand
@@ -78,11 +78,7 @@ func project(v *visit, path string) (err error) {
 	if page.standing, err = v.standingOf(described); err != nil {
 		return err
 	}
-	page.People, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]*pb.ProjectMember, string, error) {
-		res, err := v.project.Members(v.Context(), &pb.ProjectMembersRequest{Project: path, Cursor: cursor, Limit: limit})
-		return res.GetMembers(), res.GetCursor(), err
-	})
-	if err != nil {
+	if page.People, err = v.membersOf(page.ProjectDescription); err != nil {
 		return err
 	}
 	if page.Subprojects, err = fetchList(v, "subprojects_cursor", rows, v.projectsIn(&pb.ProjectsRequest{Under: path})); err != nil {

@@ -67,6 +67,9 @@ func tree(v *visit) error {
 	title, shown := path, "acquired acl describe "+path
 	if q := v.URL.Query(); q.Get("operation") != "" {
 		page.Question = question{Operation: q.Get("operation"), Principal: strings.TrimSpace(q.Get("principal"))}
+		if page.Question.Principal, err = v.findPerson(page.Question.Principal); err != nil {
+			return err
+		}
 		if shown, err = page.Question.ask(v, path); err != nil {
 			return err
 		}

@@ -119,6 +119,8 @@ func New(config Config) (http.Handler, error) {
 		"POST /me/revoke":           revokeMe,
 		"GET " + termsPath:          terms,
 		"POST " + termsPath:         acceptTerms,
+		"GET " + classPath:          showClass,
+		"POST " + classPath:         submitClass,
 		"GET /invitation":           showInvitation,
 		"POST /invitation":          acceptInvitation,
 		"GET /device":               device,
@@ -160,6 +162,9 @@ func (s *site) guard(next http.Handler) http.Handler {
 		limit := int64(maxFormBytes)
 		if r.URL.Path == samlPath {
 			limit = maxSAMLBytes
+		}
+		if r.URL.Path == classPath || r.URL.Path == "/do/set-terms" {
+			limit = maxClassBytes
 		}
 		if !isUpload(r) {
 			r.Body = http.MaxBytesReader(w, r.Body, limit)

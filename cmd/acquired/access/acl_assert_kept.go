@@ -118,7 +118,10 @@ func (k *keptNodes) createProject(m *trialMachine, p path.Path) error {
 	for _, one := range people {
 		var err error
 		switch {
-		case one.role == tree.ManagerRole, one.role == tree.MemberRole && one.principal == manager:
+		case one.principal == manager && (one.role == tree.ManagerRole || one.role == tree.MemberRole):
+		case one.role == tree.ManagerRole: // a deputy, who has the same permissions
+			err = applyTrial(m, project.ChangeMember, &pb.ChangeMemberRequest{Project: string(p), Principal: one.principal, Deputy: new(true)})
+		case one.role == tree.MemberRole && slices.Contains(people, roleHolder{principal: one.principal, role: tree.ManagerRole}):
 		case one.role == tree.MemberRole:
 			err = applyTrial(m, project.AddMember, &pb.AddMemberRequest{Project: string(p), Principal: one.principal})
 		default:

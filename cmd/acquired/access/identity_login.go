@@ -18,6 +18,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/user"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -124,11 +125,26 @@ func keepLogin(g *cli.Globals, cmd *cobra.Command, to destination, logIn func(c 
 	if err != nil {
 		return err
 	}
+	if err := askForTerms(g, cmd, at, credential); err != nil {
+		return err
+	}
 	answer, err := to.keep(at, credential)
 	if err != nil {
 		return err
 	}
 	return g.Output.Show(cmd.OutOrStdout(), answer)
+}
+
+// askForTerms has the user of a new credential accept the terms of use, before the credential is kept.
+func askForTerms(g *cli.Globals, cmd *cobra.Command, at cli.ContextFile, credential *pb.Credential) error {
+	at = at.Stranger()
+	at.Token = credential.Token
+	c, err := g.DialAs(cmd.Context(), at, "")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return user.AskAtLogin(cmd, c)
 }
 
 // login tries one key after the other until one is accepted.

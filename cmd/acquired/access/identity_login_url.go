@@ -50,6 +50,9 @@ func loginAtConsole(g *cli.Globals, cmd *cobra.Command, to destination, address 
 	if err != nil {
 		return err
 	}
+	if err := askForTerms(g, cmd, at, credential); err != nil {
+		return err
+	}
 	answer, err := to.keep(at, credential)
 	if err != nil {
 		return err

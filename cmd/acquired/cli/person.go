@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
@@ -26,7 +27,7 @@ func FindPeople(ctx context.Context, c *client.Client, names []string) ([]*pb.Pe
 }
 
 // personFields are the fields of requests that hold existing principals.
-var personFields = strings.Fields("principal manager member members person asker")
+var personFields = strings.Fields("principal manager member members person asker with")
 
 // findPeopleIn replaces the names of people in a request by their paths.
 func findPeopleIn(ctx context.Context, c *client.Client, request protoreflect.Message) error {
@@ -53,4 +54,46 @@ func findPeopleIn(ctx context.Context, c *client.Client, request protoreflect.Me
 		}
 	}
 	return nil
+}
+
+// findPeopleFirst makes a command, and those below it, accept a person's name for the argument PRINCIPAL
+// and the flag --principal. Logins and certificates are left out: they come before there is a connection.
+func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
+	for _, below := range cmd.Commands() {
+		g.findPeopleFirst(below)
+	}
+	run := cmd.RunE
+	if run == nil || cmd.Name() == "login" || cmd.Name() == "certificate" {
+		return
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		for i, word := range strings.Fields(cmd.Use)[1:] {
+			if strings.Trim(word, "[]") == "PRINCIPAL" && i < len(args) && !strings.Contains(cmd.Use, "--") {
+				if args[i], err = g.findPerson(cmd.Context(), args[i]); err != nil {
+					return err
+				}
+			}
+		}
+		if flag := cmd.Flags().Lookup("principal"); flag != nil && flag.Value.Type() == "string" && flag.Usage != serviceLoginHelp {
+			found, err := g.findPerson(cmd.Context(), flag.Value.String())
+			if err != nil {
+				return err
+			}
+			_ = flag.Value.Set(found) // a string flag takes any text
+		}
+		return run(cmd, args)
+	}
+}
+
+// findPerson connects only if the name is not a path.
+func (g *Globals) findPerson(ctx context.Context, name string) (string, error) {
+	if name == "" || person.IsPath(name) {
+		return name, nil
+	}
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	return FindPerson(ctx, c, name)
 }

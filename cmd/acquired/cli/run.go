@@ -93,6 +93,7 @@ Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 	groupByReader(root)
 	g.register(root)
 	g.completeNames(root)
+	g.findPeopleFirst(root)
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" {

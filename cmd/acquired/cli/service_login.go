@@ -17,7 +17,7 @@ type ServiceLogin struct{ key, principal, prefix string }
 // Register adds the flags to the command of a service, such as "worker".
 func (l *ServiceLogin) Register(flags *pflag.FlagSet, service string) {
 	flags.StringVar(&l.key, "key", "", "private SSH key with which the "+service+" logs in, and renews its login (default: the context's credential)")
-	flags.StringVar(&l.principal, "principal", "", "the principal that --key belongs to")
+	flags.StringVar(&l.principal, "principal", "", serviceLoginHelp)
 }
 
 // RegisterPartner adds the flags for the login at a partner cluster.
@@ -86,3 +86,6 @@ func (l *ServiceLogin) dialWithKey(ctx context.Context, g *Globals, file Context
 	}
 	return g.DialWith(ctx, file.Stranger(), func(config *client.Config) { config.SSHKey, config.Principal = key, principal })
 }
+
+// serviceLoginHelp tells this --principal from those that name somebody else.
+const serviceLoginHelp = "the principal that --key belongs to"

@@ -17,7 +17,6 @@ func Command(g *cli.Globals) *cobra.Command {
 		changeCommand(g),
 		cli.Noun("field", "Define the fields that projects have, such as the department", cli.Commands(g, fieldVerbs)...),
 		importCommand(g),
-		cli.Noun("member", "Add, remove and list the members of a project", cli.Commands(g, memberVerbs)...),
 		cli.Noun("role", "Grant, revoke and list roles in a project", cli.Commands(g, roleVerbs)...),
 		payerCommand(g),
 		cli.Noun("cap", "Limit what each member of a project can spend", cli.Commands(g, capVerbs)...),
@@ -27,6 +26,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		mayCommand(g),
 	)
 	noun.AddCommand(cli.Commands(g, levelVerbs)...)
+	noun.AddCommand(peopleCommands(g)...)
 	return noun
 }
 
@@ -101,29 +101,6 @@ var verbs = []cli.Verb{{
 	Long: `rm removes a project and its roles. It fails if the project has subprojects, claims for users,
 unfinished jobs, unpaid bills or running instances, or if an access rule elsewhere names one of its roles.`,
 	Example: "  acquired project rm /project/physics/lab",
-	Hint:    cli.HintVisible,
-}}
-
-var memberVerbs = []cli.Verb{{
-	Method:  pb.Project_AddMember_FullMethodName,
-	Use:     "add PROJECT PRINCIPAL",
-	Short:   "Add a member to a project",
-	Says:    "Added {principal} to {project}",
-	Example: "  acquired project member add /project/physics /user/bo",
-	Hint:    cli.HintVisible,
-}, {
-	Method:  pb.Project_RemoveMember_FullMethodName,
-	Use:     "rm PROJECT PRINCIPAL",
-	Short:   "Remove a member from a project, or leave it",
-	Says:    "Removed {principal} from {project}[. Source {granted_by} will add the member again: remove them from the mapped group too]",
-	Long:    "rm removes a member and all their roles in the project. Any member except the manager may leave.",
-	Example: "  acquired project member rm /project/physics /user/bo",
-	Hint:    cli.HintVisible,
-}, {
-	Method:  pb.Project_Members_FullMethodName,
-	Use:     "list PROJECT",
-	Short:   "List the members of a project and their roles in it",
-	Example: "  acquired project member list /project/physics",
 	Hint:    cli.HintVisible,
 }}
 

@@ -43,6 +43,7 @@ var scenarios = []struct {
 	{"debts", debtRequests},
 	{"funds", fundsRequests},
 	{"members", memberRequests},
+	{"people", peopleRequests},
 	{"job", jobRequests},
 	{"refunds", refundRequests},
 	{"Slurm jobs", slurmJobRequests},

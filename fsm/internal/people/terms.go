@@ -22,9 +22,6 @@ var (
 	Terms       = command.DefineQuery(&Commands, "people.terms", mayReadTerms, readTerms)
 )
 
-// Hooks delete the acceptance of a removed user.
-var Hooks = command.Hooks{Remove: forgetAcceptance}
-
 // maxTerms is in bytes.
 const maxTerms = 64 << 10
 
@@ -40,7 +37,8 @@ func (t *terms) fields(f kv.Fields) kv.Fields {
 	return f.Uint(&t.version).Int(&t.changed).Text(&t.text)
 }
 
-// acceptance is the newest version that a user has accepted. The audit log has the earlier ones.
+// acceptance is the newest version that a user has accepted. The audit log has the earlier ones. It
+// outlasts the user, whose born no namesake gets.
 type acceptance struct {
 	born, version uint64
 	at            int64
@@ -56,12 +54,6 @@ var (
 )
 
 func isUser(n *tree.Node) bool { return identity.IsPrincipal(n) && n.Path.Under(tree.Users) }
-
-func forgetAcceptance(tx *command.Tx, p path.Path) {
-	if n := tree.Find(tx, p); tx.Format >= 4 && isUser(n) {
-		acceptances.Delete(tx.Tx, kv.Uint64Key(n.Born))
-	}
-}
 
 func maySetTerms(_ kv.Reader, req *pb.SetTermsRequest) ([]command.Need, error) {
 	switch {

@@ -1,0 +1,52 @@
+package person_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"acquired/client/person"
+)
+
+func TestParseList(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"ada\r\n\r\n bo \ncy":                         "ada|bo|cy",
+		"ada, bo, cy":                                 "ada|bo|cy",
+		"user1\nstudent\nuser2":                       "user1|student|user2",
+		"Lovelace, Ada\nvan Rossum, Guido":            "Lovelace, Ada|van Rossum, Guido",
+		"Ada Lovelace, Bo Berg":                       "Ada Lovelace|Bo Berg",
+		"a@x.org b@x.org":                             "a@x.org|b@x.org",
+		"Berg, Bo <b@x.org>; Ada <a@x.org>;":          "Berg, Bo <b@x.org>|Ada <a@x.org>",
+		`"Berg, Bo" <b@x.org>, Ada <a@x.org>`:         "Berg, Bo <b@x.org>|Ada <a@x.org>",
+		"Ada\tLovelace\ta@x.org\nBo\tBerg\tb@x.org":   "a@x.org|b@x.org",
+		"\ufeffName\nLovelace, Ada\nBo Berg":          "Lovelace, Ada|Bo Berg",
+		"First name,Last name,Grade\nAda,Lovelace,1":  "Ada Lovelace",
+		"sep=;\nName;E-Mail\n\"Berg; Bo\";b@x.org\n;": "b@x.org",
+		"Physics 101,,\n,,\nName,Login,Last day\nAda,ada,2027-01-31\nBo,,31.07.2027": "ada until 2027-02-01|Bo until 2027-08-01",
+
+		"\n , \n":                        "error: names nobody",
+		"Ada\tLovelace\nBo\tBerg":        "error: line 1 looks like a row of a table",
+		"login,end\nada,01/02/2027":      "error: line 2: the last day",
+		"login,name\n,\n,,x":             "error: line 3 has 3 columns",
+		"login,grade\nada,1\n,2":         "error: line 3 has no login",
+		"login,name\nada,\"Ada\nbo,Bo\n": "error: not valid CSV",
+		strings.Repeat("a\n", 1001):      "error: 1001 people",
+	} {
+		list, err := person.ParseList(text)
+		var got []string
+		for _, e := range list.Entries {
+			if e.End != 0 {
+				e.Name += " until " + time.Unix(0, e.End).UTC().Format(time.DateOnly)
+			}
+			got = append(got, e.Name)
+		}
+		if message, refused := strings.CutPrefix(want, "error: "); refused {
+			if err == nil || !strings.Contains(err.Error(), message) {
+				t.Errorf("%.60q: got %q and %v, want an error with %q", text, got, err, message)
+			}
+		} else if strings.Join(got, "|") != want {
+			t.Errorf("%q: got %q and %v, want %q", text, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+// Package user has the commands about people: finding them, their accounts, and the terms of use.
+package user
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/client/person"
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/notify"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Command has the verbs of users.
+func Command(g *cli.Globals) *cobra.Command {
+	noun := cli.Noun("user", "Find, add and disable users, and set the terms of use",
+		append(cli.Commands(g, verbs), showCommand(g), addCommand(g), termsCommand(g))...)
+	noun.Long = `Wherever a command takes a person, you can give a login, an e-mail address, a full name or a path.
+Passwords, keys and workloads are under "acquired identity".`
+	return noun
+}
+
+var verbs = []cli.Verb{{
+	Method:  pb.People_Search_FullMethodName,
+	Use:     "list [TEXT]",
+	Short:   "List users, or search them by name, login or e-mail address",
+	Long:    "list shows the users that have each word of the text, ignoring case and accents. You see the addresses of\nthe people in your projects, and of those whom you administer.",
+	Example: "  acquired user list\n  acquired user list lovelace",
+	Flags:   map[string]string{"disabled": "list only disabled users", "in=under": "only users in this directory, such as /user/uni"},
+	Shows:   "user=path name=display_name email disabled",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Notify_SetContact_FullMethodName,
+	Use:     "change PERSON",
+	Args:    "principal",
+	Short:   "Change a user's full name or e-mail address",
+	Long:    "change requires Admin on the user. You can change your own name without it.",
+	Example: `  acquired user change ada --name "Ada King" --email ada.king@example.org`,
+	Flags:   map[string]string{"name=display_name": "the full name", "email": "where the user's mail is sent"},
+	Says:    "Updated {principal}",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Identity_Disable_FullMethodName,
+	Use:     "disable PERSON",
+	Args:    "principal",
+	Short:   "Refuse all logins and keys of a user",
+	Long:    "disable is identity disable. The user keeps their roles, projects and history.",
+	Example: `  acquired user disable ada --reason "left the institute"`,
+	Flags:   map[string]string{"reason": "reason to record in the audit log"},
+	Says:    "Disabled {principal}",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Identity_Enable_FullMethodName,
+	Use:     "enable PERSON",
+	Args:    "principal",
+	Short:   "Undo disable, or lift a lockout",
+	Example: "  acquired user enable ada",
+	Says:    "Enabled {principal}",
+	Hint:    cli.HintVisible,
+}}
+
+func showCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:     "show [PERSON]",
+		Short:   "Show a user and their projects (default: you)",
+		Example: "  acquired user show ada@example.org\n  acquired user show 'Ada Lovelace'",
+		Args:    cli.Arguments(0, 1, "at most PERSON"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				if len(args) == 0 {
+					me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+					if err != nil {
+						return nil, err
+					}
+					args = []string{me.Principal}
+				}
+				return show(ctx, c, args[0])
+			})
+		},
+	}
+}
+
+func show(ctx context.Context, c *client.Client, name string) (cli.Shape, error) {
+	matches, err := cli.FindPeople(ctx, c, []string{name})
+	if err != nil {
+		return nil, err
+	}
+	if err := person.Refusal(matches[0]); err != nil {
+		return nil, err
+	}
+	p := matches[0].Person
+	// A principal has at most 256 roles, so one page has all its projects.
+	projects, err := c.Project.Projects(ctx, &pb.ProjectsRequest{Member: p.Path, Limit: 1000})
+	if err != nil {
+		return nil, err
+	}
+	printUser := func(w io.Writer, _ proto.Message) {
+		cli.Row(w, "user", p.Path)
+		cli.Row(w, "name", cli.OrDash(p.DisplayName))
+		cli.Row(w, "email", cli.OrDash(p.Email))
+		cli.Row(w, "disabled", cli.YesNo(p.Disabled))
+		for _, project := range projects.Projects {
+			cli.Row(w, roleIn(project, p.Path)+" of", project.Path)
+		}
+	}
+	return cli.Answer{Message: p.ProtoReflect(), Print: printUser}, nil
+}
+
+func roleIn(project *pb.ProjectDescription, principal string) string {
+	switch {
+	case project.Manager == principal:
+		return "manager"
+	case slices.Contains(project.Deputies, principal):
+		return "deputy"
+	}
+	return "member"
+}
+
+// newUser is what "user add" is told.
+type newUser struct {
+	name, email string
+	roles       []string
+}
+
+func addCommand(g *cli.Globals) *cobra.Command {
+	var u newUser
+	var request cli.RequestFlag
+	cmd := &cobra.Command{
+		Use:     "add LOGIN",
+		Aliases: []string{"create"},
+		Short:   "Add a user",
+		Long: `add creates /user/LOGIN. Users from a directory or a provider need no adding. To let the user log in,
+run identity password set or identity ssh-key add.`,
+		Example: `  acquired user add ada --name "Ada Lovelace" --email ada@example.org --role member`,
+		Args:    cli.Arguments(1, 1, "LOGIN"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, change, err := u.change(args[0])
+			if err != nil {
+				return err
+			}
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				res, err := c.Acl.Change(client.WithRequestID(ctx, request.Resolve()), change)
+				return cli.Say(cli.Written{Index: res.GetIndex()}, "Added %s", p), request.Explain(err)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&u.name, "name", "", "the full name")
+	cmd.Flags().StringVar(&u.email, "email", "", "where the user's mail is sent")
+	cmd.Flags().StringArrayVar(&u.roles, "role", nil, "a role to grant, such as member; may be repeated")
+	request.Register(cmd.Flags())
+	return cmd
+}
+
+// change returns the user's path, and the one write that creates the user with all details.
+func (u *newUser) change(login string) (string, *pb.ChangeRequest, error) {
+	p, err := cli.ParsePath(below("/user", login))
+	if err != nil {
+		return "", nil, err
+	}
+	if !strings.HasPrefix(p, "/user/") {
+		return "", nil, cli.Usage("a user is below /user, and %s is not", p)
+	}
+	if err := notify.CheckDisplayName(u.name); err != nil {
+		return "", nil, cli.Usage("%v", err)
+	}
+	req := &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: p, Parents: true}}}}}
+	annotate := func(a *pb.Annotation) {
+		req.Changes = append(req.Changes, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: a}}})
+	}
+	if u.name != "" {
+		annotate(&pb.Annotation{Tag: "display-name", Content: &pb.Annotation_Text{Text: u.name}})
+	}
+	if u.email != "" {
+		if err := notify.CheckEmail(u.email); err != nil {
+			return "", nil, cli.Usage("%v", err)
+		}
+		annotate(&pb.Annotation{Tag: "email", Content: &pb.Annotation_Text{Text: u.email}})
+	}
+	for _, role := range u.roles {
+		annotate(&pb.Annotation{Tag: "applied-role", Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: below("/role", role)}}})
+	}
+	return p, req, nil
+}
+
+func below(top, name string) string {
+	if person.IsPath(name) {
+		return name
+	}
+	return top + "/" + name
+}

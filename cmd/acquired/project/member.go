@@ -1,0 +1,166 @@
+package project
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/endflag"
+	pb "acquired/proto/acquired/v1"
+)
+
+// peopleCommands are the verbs about members, deputies and invitations.
+func peopleCommands(g *cli.Globals) []*cobra.Command {
+	return []*cobra.Command{
+		cli.Noun("member", "Add, remove and list the members of a project", append(cli.Commands(g, memberVerbs), addMemberCommand(g), changeMemberCommand(g))...),
+		cli.Noun("deputy", "Let others do what the manager of a project can", cli.Commands(g, deputyVerbs)...),
+		cli.Noun("invitation", "List, revoke and accept invitations to a project", cli.Commands(g, invitationVerbs)...),
+		leaveCommand(g),
+	}
+}
+
+const sourceWarning = "[. Source {granted_by} will add the member again: remove them from the mapped group too]" +
+	"[. Source {mapped_by} will add the member again if they are in a group that it maps to the project]"
+
+var memberVerbs = []cli.Verb{{
+	Method:  pb.Project_RemoveMember_FullMethodName,
+	Use:     "rm PROJECT PRINCIPAL",
+	Short:   "Remove a member from a project, or leave it",
+	Says:    "Removed {principal} from {project}" + sourceWarning,
+	Long:    "rm removes a member and all their roles in the project. Any member except the manager may leave.",
+	Example: "  acquired project member rm /project/physics /user/bo",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Project_Members_FullMethodName,
+	Use:     "list PROJECT",
+	Short:   "List the members of a project and their roles in it",
+	Example: "  acquired project member list /project/physics",
+	Print:   printMembers,
+	Hint:    cli.HintVisible,
+}}
+
+// printMembers has the columns of names and ends only if somebody has one.
+func printMembers(w io.Writer, answer proto.Message) {
+	res := answer.(*pb.ProjectMembersResponse)
+	withNames := slices.ContainsFunc(res.Members, func(m *pb.ProjectMember) bool { return m.DisplayName != "" })
+	withEnds := slices.ContainsFunc(res.Members, func(m *pb.ProjectMember) bool { return m.EndUnixNanos != 0 })
+	row := func(principal, roles, name, end string) {
+		cells := []string{principal, roles}
+		if withNames {
+			cells = append(cells, cli.OrDash(name))
+		}
+		if withEnds {
+			cells = append(cells, cli.OrDash(end))
+		}
+		cli.Row(w, cells...)
+	}
+	row("PRINCIPAL", "ROLES", "NAME", "END")
+	for _, m := range res.Members {
+		row(m.Principal, strings.Join(m.Roles, " "), m.DisplayName, cli.FormatNanos(m.EndUnixNanos))
+	}
+	cli.RowCursor(w, res.Cursor)
+}
+
+func changeMemberCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.ChangeMemberRequest{EndUnixNanos: new(int64(0))}
+	cmd := cli.Verb{
+		Method:  pb.Project_ChangeMember_FullMethodName,
+		Use:     "change PROJECT PERSON",
+		Args:    "project principal",
+		Short:   "Set or remove the end date of a membership",
+		Says:    "Changed the membership of {principal} in {project}",
+		Example: "  acquired project member change /project/course bo --end 2027-09-30\n  acquired project member change /project/course bo --no-end",
+		Hint:    cli.HintVisible,
+	}.With(g, req)
+	never := cmd.Flags().Bool("no-end", false, "the membership does not end")
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		if *never == cmd.Flags().Changed("end") {
+			return cli.Usage("change takes either --end or --no-end")
+		}
+		return nil
+	})
+	return endflag.Add(cmd, req.EndUnixNanos)
+}
+
+func leaveCommand(g *cli.Globals) *cobra.Command {
+	var request cli.RequestFlag
+	cmd := &cobra.Command{
+		Use:     "leave PROJECT",
+		Short:   "Leave a project",
+		Example: "  acquired project leave /project/course",
+		Args:    cli.Arguments(1, 1, "PROJECT"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+				if err != nil {
+					return nil, err
+				}
+				res, err := c.Project.RemoveMember(client.WithRequestID(ctx, request.Resolve()), &pb.RemoveMemberRequest{Project: args[0], Principal: me.Principal})
+				if err != nil {
+					return nil, request.Explain(cli.HintVisible(err))
+				}
+				return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "You have left %s%s", args[0], cli.Expand(sourceWarning, res.ProtoReflect())), nil
+			})
+		},
+	}
+	request.Register(cmd.Flags())
+	return cmd
+}
+
+var deputyVerbs = []cli.Verb{{
+	Method:  pb.Project_ChangeMember_FullMethodName,
+	Request: &pb.ChangeMemberRequest{Deputy: new(true)},
+	Use:     "add PROJECT PERSON",
+	Args:    "project principal",
+	Short:   "Name a deputy",
+	Long:    "add lets a person do everything that the manager can, and get the manager's mail. A deputy becomes a member.",
+	Says:    "{principal} is a deputy of {project}",
+	Example: "  acquired project deputy add /project/physics bo",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Project_ChangeMember_FullMethodName,
+	Request: &pb.ChangeMemberRequest{Deputy: new(false)},
+	Use:     "rm PROJECT PERSON",
+	Args:    "project principal",
+	Short:   "Make a deputy an ordinary member",
+	Says:    "{principal} is an ordinary member of {project}",
+	Example: "  acquired project deputy rm /project/physics bo",
+	Hint:    cli.HintVisible,
+}}
+
+var invitationVerbs = []cli.Verb{{
+	Method:  pb.Project_Invitations_FullMethodName,
+	Use:     "list PROJECT",
+	Short:   "List the open invitations of a project",
+	Long:    "list shows the invitations from project member add --invite. One is suspended while its inviter does not\nadminister the project.",
+	Shows:   "address invited_by expires end suspended",
+	Example: "  acquired project invitation list /project/course",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Project_InvitationLink_FullMethodName,
+	Use:     "link PROJECT ADDRESS",
+	Short:   "Show the link and the code of an invitation that you made",
+	Says:    "Give this to {address} only. It works once, for whoever uses it.[\nlink\t{url}]\ncode\t{code}",
+	Example: "  acquired project invitation link /project/course guest@example.org",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Project_RevokeInvitation_FullMethodName,
+	Use:     "rm PROJECT ADDRESS",
+	Short:   "Revoke an invitation",
+	Says:    "Revoked the invitation of {address} to {project}",
+	Example: "  acquired project invitation rm /project/course guest@example.org",
+	Hint:    cli.HintVisible,
+}, {
+	Method:  pb.Project_AcceptInvitation_FullMethodName,
+	Use:     "accept CODE",
+	Short:   "Join a project with the code of an invitation",
+	Long:    "accept makes you a member. The code is the end of the invitation's link, and works once.",
+	Says:    "You are a member of {project}",
+	Example: "  acquired project invitation accept 412.1-8c1f0a7d5e",
+}}

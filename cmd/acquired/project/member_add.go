@@ -1,0 +1,166 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/client/person"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/endflag"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// maxListBytes fits a course list with many columns.
+const maxListBytes = 2 << 20
+
+// adding is a run of "member add".
+type adding struct {
+	project, file         string
+	end                   int64
+	invite, quiet, dryRun bool
+	request               cli.RequestFlag
+	entries               []person.Entry
+}
+
+func addMemberCommand(g *cli.Globals) *cobra.Command {
+	a := &adding{}
+	cmd := &cobra.Command{
+		Use:   "add PROJECT [PERSON...]",
+		Short: "Add members to a project, or invite them",
+		Long: `add adds people by login, e-mail address, full name or path. If any name is unknown or ambiguous,
+it lists the candidates and adds nobody.
+
+--file has one person on each line, or is a CSV file with a column headed login, email or name, and
+perhaps one headed "last day". Those of a list who are members already never get an earlier end.`,
+		Example: `  acquired project member add /project/physics bo
+  acquired project member add /project/course --file class.csv --end 2027-07-31 --invite`,
+		Args: cli.Arguments(1, 1+person.MaxList, "PROJECT, and people or --file"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.read(cmd, args); err != nil {
+				return err
+			}
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				if len(args) == 2 && !a.invite && !a.dryRun {
+					return a.addOne(ctx, c)
+				}
+				return a.addAll(ctx, c)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&a.file, "file", "", `a list of people, or a CSV file; "-" is standard input`)
+	cmd.Flags().BoolVar(&a.invite, "invite", false, "mail an invitation to each address that no user has")
+	cmd.Flags().BoolVar(&a.quiet, "quiet", false, "send no welcome mail")
+	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "show who would be added, and change nothing")
+	a.request.Register(cmd.Flags())
+	return endflag.Add(cmd, &a.end)
+}
+
+func (a *adding) read(cmd *cobra.Command, args []string) error {
+	if (len(args) > 1) == (a.file != "") {
+		return cli.HintHelp(cmd, cli.Usage("add takes PROJECT, and either people or --file"))
+	}
+	a.project = args[0]
+	for _, name := range args[1:] {
+		a.entries = append(a.entries, person.Entry{Name: name})
+	}
+	if a.file == "" {
+		return nil
+	}
+	text, err := cli.ReadText(cmd.InOrStdin(), a.file, maxListBytes)
+	if err != nil {
+		return err
+	}
+	list, err := person.ParseList(string(text))
+	if err != nil {
+		return cli.Usage("%s: %v", a.file, err)
+	}
+	if list.HeaderLine > 1 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: the header is on line %d, and the lines above it were not read\n", a.file, list.HeaderLine)
+	}
+	a.entries = list.Entries
+	return nil
+}
+
+const inviteHint = "to invite an address that no user has, add --invite"
+
+// addOne makes the call that clusters of every format have.
+func (a *adding) addOne(ctx context.Context, c *client.Client) (cli.Shape, error) {
+	name := a.entries[0].Name
+	principal, err := cli.FindPerson(ctx, c, name)
+	if fault.KindOf(err) == fault.NotFound && strings.Contains(name, "@") {
+		return nil, cli.WithHint(err, inviteHint)
+	}
+	if err != nil {
+		return nil, err
+	}
+	req := &pb.AddMemberRequest{Project: a.project, Principal: principal, EndUnixNanos: a.end, Quiet: a.quiet}
+	res, err := c.Project.AddMember(client.WithRequestID(ctx, a.request.Resolve()), req)
+	return cli.Say(cli.Written{Index: res.GetIndex()}, "Added %s to %s", principal, a.project), a.request.Explain(cli.HintVisible(err))
+}
+
+func (a *adding) addAll(ctx context.Context, c *client.Client) (cli.Shape, error) {
+	matches, err := person.MatchEntries(ctx, c.People, a.entries)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.checkMatches(matches); err != nil {
+		return nil, err
+	}
+	req := &pb.AddMembersRequest{Project: a.project, Members: person.NewMembers(a.entries, matches, a.end), Quiet: a.quiet}
+	if a.dryRun {
+		_, err := c.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: a.project})
+		return cli.Answer{Message: req.ProtoReflect(), Print: printNewMembers}, cli.HintVisible(err)
+	}
+	res, err := c.Project.AddMembers(client.WithRequestID(ctx, a.request.Resolve()), req)
+	if err != nil {
+		return nil, a.request.Explain(cli.HintVisible(err))
+	}
+	said := cli.Expand("[, invited {invited}][, extended {extended}][; {unchanged} already members]", res.ProtoReflect())
+	if res.NotMailed {
+		said += "\nNo mail server sends invitations. Pass on each link: acquired project invitation link " + a.project + " ADDRESS"
+	}
+	return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "Added %s to %s%s", cli.Count(res.Added, "member"), a.project, said), nil
+}
+
+// checkMatches reports all names that stand for nobody, so that one round of corrections is enough.
+func (a *adding) checkMatches(matches []*pb.PersonMatch) error {
+	var problems []string
+	invitable := false
+	for i, match := range matches {
+		if match.Person != nil || a.invite && person.Invitable(match) {
+			continue
+		}
+		problem := person.Refusal(match).Error()
+		if line := a.entries[i].Line; line > 0 {
+			problem = fmt.Sprintf("line %d: %s", line, problem)
+		}
+		problems, invitable = append(problems, problem), invitable || person.Invitable(match)
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	err := fault.NotFound.New("nobody was added, because of %d of %s:\n  %s", len(problems), cli.Count(len(matches), "name"), strings.Join(problems, "\n  "))
+	if invitable {
+		return cli.WithHint(err, inviteHint)
+	}
+	return err
+}
+
+func printNewMembers(w io.Writer, answer proto.Message) {
+	cli.Row(w, "ACTION", "PERSON", "END")
+	for _, m := range answer.(*pb.AddMembersRequest).Members {
+		action := "add"
+		if m.Address != "" {
+			action = "invite"
+		}
+		cli.Row(w, action, cmp.Or(m.Principal, m.Address), cli.OrDash(cli.FormatNanos(m.EndUnixNanos)))
+	}
+}

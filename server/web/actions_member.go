@@ -1,0 +1,138 @@
+package web
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	personInput = input{field: "principal", label: "Person", kind: personKind}
+	memberUntil = input{field: "end_unix_nanos", label: "Last day", help: "The membership ends after this day (UTC). Without one, it does not end.", inclusive: true, optional: true}
+)
+
+var memberActions = map[string]action{
+	"add-member": {
+		title: "Add a member to {project}", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"),
+		inputs: []input{inProject, personInput, memberUntil},
+		done:   "Added {principal} to {project}.", next: toProject,
+	},
+	"change-member": {
+		title: "Membership of {principal}", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"),
+		inputs: []input{inProject, ofPrincipal, memberUntil}, current: currentEnd, facts: sourceFacts,
+		done: "Saved the membership of {principal}.", next: toProject,
+	},
+	"add-deputy": {
+		title: "Name a deputy for {project}", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"), prepare: setDeputy(true),
+		inputs: []input{inProject, {field: "principal", label: "Person", help: "A deputy can do everything that the manager can, and gets the manager's mail.", kind: personKind}},
+		done:   "{principal} is now a deputy.", next: toProject,
+	},
+	"remove-deputy": {
+		title: "Remove a deputy", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"), prepare: setDeputy(false),
+		inputs: []input{inProject, ofPrincipal}, button: "Remove deputy",
+		warning: "{principal} stays a member of {project}, but can no longer manage it. Their open invitations stop working.",
+		done:    "{principal} is no longer a deputy.", next: toProject,
+	},
+	"remove-member": {
+		title: "Remove a member", call: pb.Project_RemoveMember_FullMethodName, button: "Remove member",
+		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfSource,
+		warning: "{principal} will lose all roles in {project}, and with them access to its files and funds. Their project certificates are revoked.",
+		allowed: func(v *visit, vs values) (bool, error) {
+			if vs["principal"] == v.Me.Principal {
+				return true, nil
+			}
+			return v.can("Admin", vs["project"])
+		},
+		done: "Removed {principal} from {project}.", next: toProject,
+	},
+	"leave-project": {
+		title: "Leave {project}", call: pb.Project_RemoveMember_FullMethodName, button: "Leave project",
+		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfSource,
+		warning: "You will lose access to the project's files and funds, and can no longer submit jobs for it. Only its manager can add you again.",
+		done:    "You have left {project}.", next: to("/"),
+	},
+	"revoke-invitation": {
+		title: "Revoke an invitation", call: pb.Project_RevokeInvitation_FullMethodName, allowed: requires("Admin", "project"), button: "Revoke invitation",
+		inputs:  []input{inProject, {field: "address", fixed: true}},
+		warning: "The link that was sent to {address} stops working.",
+		done:    "Revoked the invitation of {address}.", next: toProject,
+	},
+	"invitation-link": {
+		title: "Invitation of {address}", call: pb.Project_InvitationLink_FullMethodName, button: "Show the link",
+		inputs: []input{inProject, {field: "address", fixed: true}},
+		done:   "Give this link to {address} only. It works once, for whoever uses it.", next: toProject,
+		secrets: func(_ *visit, m proto.Message) ([]field, error) {
+			return []field{{"Link", m.(*pb.InvitationLinkResponse).Url}}, nil
+		},
+	},
+	"set-terms": {
+		title: "Terms of use", call: pb.People_SetTerms_FullMethodName,
+		allowed: func(v *visit, _ values) (bool, error) { return v.can("Admin", "/") },
+		inputs: []input{
+			{field: "text", label: "Text", help: "Plain text. Every user must accept it before using the console.", multiline: true},
+			{field: "correction", label: "This is a correction: do not ask those who have already accepted"},
+		},
+		initial: func(v *visit, _ values) (values, error) {
+			res, err := pb.NewPeopleClient(v.Caller).Terms(v.Context(), &pb.TermsRequest{})
+			return values{"text": res.GetText()}, err
+		},
+		done: "Saved the terms of use.", next: to(termsPath),
+	},
+}
+
+func setDeputy(deputy bool) func(*visit, proto.Message) error {
+	return func(_ *visit, m proto.Message) error {
+		m.(*pb.ChangeMemberRequest).Deputy = &deputy
+		return nil
+	}
+}
+
+// membership returns nil if the principal is not a member.
+func (v *visit) membership(project, principal string) (*pb.ProjectMember, error) {
+	res, err := v.project.Members(v.Context(), &pb.ProjectMembersRequest{Project: project, Member: principal})
+	if len(res.GetMembers()) == 0 {
+		return nil, err
+	}
+	return res.Members[0], nil
+}
+
+func currentEnd(v *visit, vs values) (values, error) {
+	m, err := v.membership(vs["project"], vs["principal"])
+	if m.GetEndUnixNanos() == 0 {
+		return values{"end": ""}, err
+	}
+	return values{"end": at(m.EndUnixNanos-1, time.DateOnly)}, nil
+}
+
+// sourceWarning says that an identity source will or may undo a removal, or returns "".
+func sourceWarning(grantedBy, mappedBy string) string {
+	switch {
+	case grantedBy != "":
+		return "This membership comes from a group in the directory " + grantedBy + ", which adds the member again at its next sync or login. " +
+			"To end it for good, have the member removed from that group."
+	case mappedBy != "":
+		return "The directory " + mappedBy + " adds the people of a group to this project. If this member is in that group, they will be added again."
+	}
+	return ""
+}
+
+func sourceFacts(v *visit, vs values) ([]field, error) {
+	m, err := v.membership(vs["project"], vs["principal"])
+	if warning := sourceWarning(m.GetGrantedBy(), m.GetMappedBy()); warning != "" {
+		return []field{{"Note", warning}}, nil
+	}
+	if isInvalid(err) {
+		return nil, nil // submitting reports it
+	}
+	return nil, err
+}
+
+func warnOfSource(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+	res := m.(*pb.RemoveMemberResponse)
+	if warning := sourceWarning(res.GrantedBy, res.MappedBy); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	return "", warnings
+}

@@ -1,0 +1,199 @@
+package web
+
+import (
+	"cmp"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"acquired/client/person"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/rest"
+	"acquired/server/textfile"
+)
+
+// classPath is the page that adds many members. It shows whom it has found before it adds anybody.
+const classPath = "/members/add"
+
+// maxClassBytes fits a course list with many columns.
+const maxClassBytes = 2 << 20
+
+// classPage is the form, and the list as it was understood.
+type classPage struct {
+	Project          *pb.ProjectDescription
+	Text, End, Once  string
+	Refusal          string
+	HeaderLine       int
+	Rows, Unresolved []classRow
+	// Members is what confirming would send.
+	Members []*pb.NewMember
+	// Shown identifies Members, so that nobody is added who was not shown.
+	Shown string
+}
+
+// classRow is one entry of the list.
+type classRow struct {
+	*pb.PersonMatch
+	Line    int
+	End     int64
+	Invite  bool
+	Choices []personChoice
+}
+
+func newClassPage(v *visit, project string) (page classPage, err error) {
+	page.Once = rand.Text()
+	page.Project, err = v.project.Describe(v.Context(), &pb.DescribeProjectRequest{Path: project})
+	return page, err
+}
+
+func (p *classPage) show(v *visit, status int) error {
+	return v.showWithStatus(status, "class", "Add a class to "+p.Project.Title, "acquired project member add "+p.Project.Path+" --file class.csv --invite", p)
+}
+
+func showClass(v *visit) error {
+	if draft := v.takeDraft(); draft != nil {
+		return resumeClass(v, draft)
+	}
+	if v.URL.Query().Has(resumeInput) { // the draft has expired, or is somebody else's
+		return v.goTo("/")
+	}
+	page, err := newClassPage(v, v.URL.Query().Get("project"))
+	if err != nil {
+		return err
+	}
+	return page.show(v, http.StatusOK)
+}
+
+// resumeClass shows the form as it was when its user's login ended.
+func resumeClass(v *visit, draft url.Values) error {
+	page, err := newClassPage(v, draft.Get("project"))
+	if err != nil {
+		return err
+	}
+	page.Text, page.End, page.Refusal = draft.Get("people"), draft.Get("end"), draftNotice
+	return page.show(v, http.StatusOK)
+}
+
+func submitClass(v *visit) error {
+	if err := v.ParseMultipartForm(maxClassBytes); err != nil && !errors.Is(err, http.ErrNotMultipart) {
+		return fault.Invalid.New("the form is malformed, or over %d bytes: %v", maxClassBytes, err)
+	}
+	if v.PostFormValue(resumeInput) != "" {
+		return resumeClass(v, v.PostForm)
+	}
+	page, err := newClassPage(v, v.PostFormValue("project"))
+	if err != nil {
+		return err
+	}
+	err = page.read(v)
+	if err == nil && v.PostFormValue("confirm") == page.Shown && len(page.Members) > 0 {
+		var res *pb.AddMembersResponse
+		if res, err = v.project.AddMembers(v.once(), &pb.AddMembersRequest{Project: page.Project.Path, Members: page.Members}); err == nil {
+			return page.confirm(v, res)
+		}
+	}
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	switch {
+	case err == nil:
+		return page.show(v, http.StatusOK)
+	case !ok || refusal.Kind == fault.Unauthenticated:
+		return err
+	}
+	page.Refusal = refusal.Message
+	return page.show(v, rest.Status(refusal))
+}
+
+// read looks up the people of the submitted form.
+func (p *classPage) read(v *visit) error {
+	p.Text, p.End = v.PostFormValue("people"), v.PostFormValue("end")
+	if err := p.readFile(v); err != nil {
+		return err
+	}
+	decoded, err := textfile.Decode([]byte(p.Text))
+	if err != nil {
+		return err
+	}
+	end, err := parseDate(p.End, 24*time.Hour)
+	if err != nil {
+		return err
+	}
+	people, err := person.ParseList(string(decoded))
+	if err != nil {
+		return err
+	}
+	for _, e := range people.Entries {
+		if until := cmp.Or(e.End, end); until != 0 && until <= time.Now().UnixNano() {
+			return fault.Invalid.New("the last day of %s, %s, has passed", e.Name, lastDay(until))
+		}
+	}
+	matches, err := person.MatchEntries(v.Context(), pb.NewPeopleClient(v.Caller), people.Entries)
+	if err != nil {
+		return err
+	}
+	for i, e := range people.Entries {
+		row := classRow{PersonMatch: matches[i], Line: e.Line, End: cmp.Or(e.End, end), Invite: person.Invitable(matches[i])}
+		if !row.Invite {
+			row.Choices = v.applyChoices(matches[i : i+1])
+		}
+		if row.Invite || row.Person != nil {
+			p.Rows = append(p.Rows, row)
+		} else {
+			p.Unresolved = append(p.Unresolved, row)
+		}
+	}
+	p.HeaderLine, p.Members = people.HeaderLine, person.NewMembers(people.Entries, matches, end)
+	p.Shown = digestOfMembers(p.Members, len(p.Unresolved))
+	return nil
+}
+
+func digestOfMembers(members []*pb.NewMember, leftOut int) string {
+	sum := sha256.New()
+	for _, m := range members {
+		fmt.Fprintln(sum, m.Principal, m.Address, m.EndUnixNanos)
+	}
+	fmt.Fprintln(sum, leftOut)
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+// readFile makes an uploaded file the text of the form, where it can be corrected.
+func (p *classPage) readFile(v *visit) error {
+	file, header, err := v.FormFile("file")
+	if err != nil { // none was chosen
+		return nil
+	}
+	defer file.Close()
+	if strings.TrimSpace(p.Text) != "" {
+		return fault.Invalid.New("either paste the people or choose a file, not both")
+	}
+	content, err := io.ReadAll(textfile.NewReader(file))
+	if err != nil {
+		return fault.Invalid.New("%s: %v", fault.Quote(header.Filename), err)
+	}
+	p.Text = string(content)
+	return nil
+}
+
+func (p *classPage) confirm(v *visit, res *pb.AddMembersResponse) error {
+	done := fmt.Sprintf("Members added: %d.", res.Added)
+	for _, more := range []struct {
+		what  string
+		count int
+	}{{"Invited", int(res.Invited)}, {"Extended", int(res.Extended)}, {"Already members", int(res.Unchanged)}, {"Left out", len(p.Unresolved)}} {
+		if more.count > 0 {
+			done += fmt.Sprintf(" %s: %d.", more.what, more.count)
+		}
+	}
+	var warnings []string
+	if res.NotMailed {
+		warnings = append(warnings, "This site does not mail invitations. Pass on each link yourself: they are in the list of members.")
+	}
+	return v.confirmWith(done, warnings, pageOf(p.Project.Path))
+}
