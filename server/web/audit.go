@@ -19,8 +19,11 @@ const maxAuditFetches = 3
 func audit(v *visit) (err error) {
 	query := v.URL.Query()
 	page := auditPage{
-		Principal: qualify("/user", query.Get("principal")), Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
+		Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
 		Text: v.searched(), OnlyRefused: query.Has("refused"),
+	}
+	if page.Principal, err = v.findPerson(query.Get("principal")); err != nil {
+		return err
 	}
 	if !query.Has("from") {
 		page.From = time.Now().UTC().AddDate(0, 0, -7).Format(time.DateOnly)

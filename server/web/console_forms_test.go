@@ -68,7 +68,7 @@ func TestSaveOrRequest(t *testing.T) {
 		form.want(t, 200, "<button>Save</button>")
 
 		refused := manager.submit(form, "principal", "nobody")
-		refused.want(t, 404, `value="nobody"`, `aria-invalid="true"`, `class="refusal"`, "<button>Save</button>")
+		refused.want(t, 400, `value="nobody"`, `aria-invalid="true"`, `class="refusal"`, "<button>Save</button>")
 		manager.submit(form, "principal", " ").want(t, 400, "This field is required")
 
 		// The permission is lost while the form is open.
@@ -134,7 +134,7 @@ func TestManagerEditsProject(t *testing.T) {
 		form := manager.get("/do/create-project?project=p/")
 		manager.submit(form, "project", "p/lab", "manager", "manager", "members", "member, other,").want(t, 200, "Created /project/p/lab")
 		form = manager.get("/do/change-project?project=/project/p/lab")
-		manager.submit(form, "title", "Laboratory", "description", "Lasers", "manager", "other").want(t, 200, "<h1>Laboratory", "<strong>other</strong> <span>member, manager")
+		manager.submit(form, "title", "Laboratory", "description", "Lasers", "manager", "other").want(t, 200, "<h1>Laboratory", "<strong>other</strong>\n<small>member</small></span> <span>manager")
 	})
 }
 

@@ -125,7 +125,8 @@ func (v *visit) findPerson(text string) (string, error) {
 	}
 	found, err := person.Find(v.Context(), pb.NewPeopleClient(v.Caller), text)
 	if f, ok := err.(*fault.Fault); ok && f.Details["reason"] != "" {
-		return "", fault.Invalid.New("%s", f.Message) // NotFound would pass for an empty list
+		// NotFound would pass for an empty list.
+		return "", fault.Invalid.New("%s (for a removed user or a workload, type its path)", f.Message)
 	}
 	return found, err
 }

@@ -53,6 +53,7 @@ cannot be renamed.`,
   acquired project create /project/physics/lab --manager /user/bo --member /user/cy --member /user/di`,
 	Flags: map[string]string{
 		"manager":        "the principal who manages the project",
+		"quiet":          "send no welcome mail",
 		"member=members": "another member; may be repeated",
 		"title":          "a title, at most 256 bytes (default: the name)",
 		"description":    "a description, at most 4096 bytes (default: the name)",

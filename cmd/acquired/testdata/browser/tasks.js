@@ -37,16 +37,30 @@ const manager = {
   },
   async 'adds and removes a member'(user) {
     await user.open('Projects', 'Climate models', 'Add a member');
-    await user.submit('Save', { User: 'nena' });
+    await user.submit('Save', { Person: 'nena' });
     assert.equal(await user.page.locator('[aria-invalid=true]').inputValue(), 'nena');
     await user.inspect('refusal');
-    await user.submit('Save', { User: 'nina' });
-    await user.sees('Added /user/nina', 'Members 3');
+    await user.submit('Save', { Person: 'nina' });
+    await user.sees('Added nina', 'Members 3');
     await user.follow('Remove nina');
-    await user.sees('/user/nina will lose all roles in /project/climate');
+    await user.sees('nina will lose all roles in /project/climate');
     await user.inspect('destructive');
     await user.submit('Remove member');
     await user.sees('Members 2');
+  },
+  async 'adds a class and names a deputy'(user) {
+    await user.open('Projects', 'Climate models', 'Add a class');
+    await user.submit('Continue', { People: 'nina\nnena\nguest@example.org', 'Last day': '2099-07-31' });
+    await user.sees('Not clear 1', 'Found 2');
+    await user.inspect('class');
+    await user.submit('Add members, leaving out 1');
+    await user.sees('Members 3', 'until 31 Jul 2099', 'Invited 1');
+    await user.follow('Name a deputy');
+    await user.submit('Save', { Person: 'nina' });
+    await user.sees('nina is now a deputy');
+    await user.inspect('members');
+    await user.follow('Remove nina');
+    await user.submit('Remove member');
   },
   async 'requests a project, an allocation, more and an extension'(user) {
     await user.open('Projects');
@@ -188,7 +202,7 @@ const administrator = {
     await user.follow('Edit contact details');
     await user.submit('Save', { 'Full name': 'Ada Lovelace', 'E-mail': 'ada@example.org' });
     await user.search('lovelace');
-    await user.follow('/user/ada', 'Disable');
+    await user.follow('Ada Lovelace', 'Disable');
     await user.submit('Disable user', { Note: 'left the centre' });
     await user.sees('Ada Lovelace disabled', '/role/member');
     await user.inspect('user');

@@ -1,0 +1,101 @@
+package web_test
+
+import (
+	"bytes"
+	"mime/multipart"
+	"regexp"
+	"testing"
+	"testing/synctest"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/servertest"
+)
+
+// startUniversity is startCentre with students, two of whom have the same name.
+func startUniversity(t testing.TB) *servertest.Cluster {
+	cluster := startCentre(t)
+	cluster.Make("/user/uni/hk1", "/user/uni/am1", "/user/uni/am2")
+	cluster.Change(
+		servertest.Text("/user/uni/hk1", "display-name", "Hiro <i>Kato"), servertest.Text("/user/uni/hk1", "email", "hiro@example.org"),
+		servertest.Text("/user/uni/am1", "display-name", "Anna Meier"), servertest.Text("/user/uni/am2", "display-name", "Anna Meier"),
+	)
+	return cluster
+}
+
+var confirmButton = regexp.MustCompile(`name="confirm" value="(\w+)"`)
+
+func TestPeopleAreFoundAndShownByName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startUniversity(t)
+		manager := logIn(t, cluster, "/user/manager")
+		form := manager.get("/do/add-member?project=/project/p")
+		manager.submit(form, "principal", "hiro@example.org", "end", "2099-07-31").says(t, "Added Hiro <i>Kato", "Hiro <i>Kato hk1, until 31 Jul 2099")
+		manager.submit(manager.get("/do/change-member?project=/project/p&principal=/user/uni/hk1"), "end", "").says(t, "Saved the membership", "!until 31 Jul")
+
+		refused := manager.submit(manager.get("/do/add-deputy?project=/project/p"), "principal", "anna meier")
+		refused.want(t, 400, "2 users match", `name="choice:anna meier" value="/user/uni/am2"`)
+		manager.submit(refused, "principal", "anna meier", "choice:anna meier", "/user/other").want(t, 400, "2 users match")
+		manager.submit(refused, "principal", "anna meier", "choice:anna meier", "/user/uni/am2").says(t, "Anna Meier am2 deputy")
+
+		deputy := logIn(t, cluster, "/user/uni/am2")
+		deputy.get("/projects/p").says(t, "Add a class", "Leave project")
+		deputy.submit(deputy.get("/do/leave-project?project=/project/p&principal=/user/uni/am2")).says(t, "You have left")
+		manager.get("/projects/p").says(t, "!Anna Meier", "!Leave project")
+	})
+}
+
+func TestAClassIsShownBeforeItIsAdded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startUniversity(t)
+		manager := logIn(t, cluster, "/user/manager")
+		const class = "Name;E-Mail\r\nHiro;hiro@example.org\r\nAnna Meier;\r\nGuest;guest@example.com\r\n"
+		var body bytes.Buffer
+		upload := multipart.NewWriter(&body)
+		check(t)(nil, upload.WriteField("project", "/project/p"))
+		file, err := upload.CreateFormFile("file", "class.csv")
+		check(t)(nil, err)
+		check(t)(file.Write([]byte("\ufeff" + class)))
+		check(t)(nil, upload.Close())
+		shown := manager.read(manager.Post(console+"/members/add", upload.FormDataContentType(), &body))
+		shown.says(t, "Line 3: 2 users match", "will be invited guest@example.com", "Add members, leaving out 1")
+
+		// A confirmation is for the people that were shown, so a choice leads to the list again.
+		confirm := func(p page) page {
+			return manager.submit(p, "people", class, "choice:Anna Meier", "/user/uni/am1", "confirm", confirmButton.FindStringSubmatch(p.html)[1])
+		}
+		shown = confirm(shown)
+		shown.says(t, "Found 3", "!leaving out")
+		confirm(shown).says(t, "Members added: 2. Invited: 1.", "does not mail invitations", "Members 4", "guest@example.com")
+
+		page := manager.submit(manager.get("/do/invitation-link?project=/project/p&address=guest@example.com"))
+		link := regexp.MustCompile(`/invitation\?code=[\w.-]+`).FindString(page.html)
+		guest := logIn(t, cluster, "/user/other")
+		guest.get(link+"0").want(t, 404, "not valid")
+		offer := guest.get(link)
+		guest.get("/projects/p").want(t, 404, "nothing here")
+		guest.submit(offer).says(t, "You are now a member", "Members 5")
+		logIn(t, cluster, "/user/uni/am2").submit(offer).want(t, 404, "not valid")
+	})
+}
+
+func TestTermsComeBeforeEveryPage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startCentre(t)
+		setTerms := func(text string) {
+			check(t)(cluster.Operator().People.SetTerms(t.Context(), &pb.SetTermsRequest{Text: text}))
+		}
+		setTerms("No mining.")
+		member := logIn(t, cluster, "/user/member")
+		for _, address := range []string{"/device", "/oauth/authorize?client_id=wiki"} {
+			member.get(address).says(t, "No mining.", "Accept")
+		}
+		terms := member.get("/projects/p")
+		setTerms("No games.")
+		terms = member.submit(terms)
+		terms.want(t, 409, "have changed since you read them", "No games.")
+		member.submit(terms).says(t, "Members 2")
+	})
+}
