@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/history"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/proto/fault"
@@ -85,6 +86,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 		system.RecordRestore(tx, r.Record)
 		tx.CountWork()
 		expire(tx) // log time has moved on, and no query may see what has lapsed since the backup
+		history.AfterRestore(tx, r)
 	}
 	tx.Hash()
 	positions.Put(tx.Tx, at)

@@ -57,14 +57,19 @@ func answerExplain(v *command.Reading, req *pb.ExplainRequest) (*pb.ExplainRespo
 		return nil, command.NotFound(p)
 	}
 	asker := callerOf(v)
-	governed := q.about.explain(&asker, o, p)
+	return q.about.explanation(&asker, o, p), nil
+}
+
+// explanation is the answer of Explain about the subject, as the asker may see it.
+func (s *subject) explanation(asker *subject, o command.Operation, p path.Path) *pb.ExplainResponse {
+	governed := s.explain(asker, o, p)
 	res := &pb.ExplainResponse{Clauses: governed}
-	res.Allowed, res.Visible = q.about.check(o, p)
+	res.Allowed, res.Visible = s.check(o, p)
 	if !res.Visible && o != command.View {
-		res.Clauses = append(q.about.explain(&asker, command.View, p), governed...)
+		res.Clauses = append(s.explain(asker, command.View, p), governed...)
 	}
 	switch {
-	case q.about.operator:
+	case s.operator:
 		res.Reason = reasonOperator
 	case res.Allowed:
 		res.Reason = reasonAllowed
@@ -75,7 +80,7 @@ func answerExplain(v *command.Reading, req *pb.ExplainRequest) (*pb.ExplainRespo
 	default:
 		res.Reason, res.Operation = reasonClause, o.String()
 	}
-	return res, nil
+	return res
 }
 
 // explain gives the clauses that govern the operation at the path, with what the

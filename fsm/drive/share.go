@@ -126,16 +126,22 @@ func (s *share) resolve(r kv.Reader, now int64) (c chain, d drive, inactive stri
 	switch {
 	case !ok:
 		inactive = "its file was deleted"
-	case s.expires != 0 && s.expires <= now:
+	case s.hasExpired(now):
 		inactive = "it has expired"
 	case c.inTrash():
 		inactive = "its file is in the trash"
-	case s.isLink() && (d.confidentiality(r) == high || d.confidentiality(r) == moderate && now >= s.created+maxModerateLink):
+	case s.isForbiddenByLevel(r, now, &d):
 		inactive = forbiddenByLevel
 	case !s.allows(r, now, &d, command.Read) && !s.allows(r, now, &d, command.Write):
 		inactive = "no backer has the permissions"
 	}
 	return c, d, inactive
+}
+
+func (s *share) hasExpired(now int64) bool { return s.expires != 0 && s.expires <= now }
+
+func (s *share) isForbiddenByLevel(r kv.Reader, now int64, d *drive) bool {
+	return s.isLink() && (d.confidentiality(r) == high || d.confidentiality(r) == moderate && now >= s.created+maxModerateLink)
 }
 
 // recipientIDs returns the nodes that a share may name to include the caller.
@@ -269,6 +275,7 @@ func createShare(tx *command.Tx, req *pb.CreateShareRequest) (*pb.DriveShare, er
 	}
 	reschedule(tx, shareDue, s.id, 0, s.expires)
 	shares.Insert(tx.Tx, s)
+	rememberSharedName(tx, s.id, p.drive.pathOf(c))
 	return e.describeShare(&s, true), nil
 }
 
@@ -392,6 +399,7 @@ func endShare(tx *command.Tx, req *pb.EndShareRequest) (*pb.DriveWriteResponse, 
 func (s *share) delete(tx *command.Tx) {
 	reschedule(tx, shareDue, s.id, s.expires, 0)
 	shares.Delete(tx.Tx, s.id)
+	forgetSharedName(tx, s.id)
 	_ = countShare(tx, s.drive, -1) // only counting up can fail
 }
 

@@ -21,6 +21,7 @@ var (
 
 // OnRestore keeps the cluster's keys, and makes no credential valid that the cluster had revoked.
 func OnRestore(tx *command.Tx, r *command.Restore) {
+	keepLastLogins(tx, r)
 	if tx.Format < 4 {
 		r.Report.RemovedIssuers = Inherit(tx, r.Cluster, r.SameName, Secrets(r.Resealed))
 		return

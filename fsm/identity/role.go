@@ -100,6 +100,7 @@ func DropAll(tx *command.Tx, p path.Path) {
 		forgetUnixName(tx, p)
 		noteVacated(tx, p)
 		dropClientRecords(tx, p)
+		forgetLastLogin(tx, p)
 	}
 }
 

@@ -15,6 +15,8 @@
 // copy-on-write tree, so that reading it never waits for a disk. A hashed table is resident and
 // also finds records by the hash of their key, which is several times faster.
 //
+// A table that keeps history can also be read as it was earlier: see Table.KeepHistory and View.Past.
+//
 // Every read and write is charged to the meter of its reader, if that has one: see Tx.Within.
 //
 // No method returns an error. This package wrote everything that is stored; if it cannot read
@@ -23,7 +25,7 @@ package kv
 
 import "acquired/fsm/internal/budget"
 
-// A Reader is a View or a Tx.
+// A Reader is a View, a Tx or a PastView.
 type Reader interface {
 	// meter counts the work of the reader, or is nil.
 	meter() *budget.Meter

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/budget"
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -102,6 +103,7 @@ func (r *request) run(tx *command.Tx, d *command.Definition, req proto.Message) 
 		tx.Caller.Second = r.asker.Current(tx)
 	}
 	defer func() { tx.Caller.Second = "" }()
+	defer tx.SetCause(tx.SetCause(&kv.Cause{Request: r.id(), AskedBy: tx.Caller.Second}))
 	answer, err := acl.Perform(tx, d, req)
 	if err == nil && d.Describe != nil {
 		tx.Note(d.Describe(req))

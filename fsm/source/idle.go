@@ -36,6 +36,7 @@ func (s *Source) DisableIfIdle(tx *command.Tx, p path.Path) Outcome {
 	if s.disableAfterSeconds == 0 || s.Account(tx, p) == "" || identity.Disabled(tx, p) || directoryOf(tx, p) != nil {
 		return r.Outcome
 	}
+	defer tx.SetCause(tx.SetCause(&kv.Cause{By: tx.Caller.Principal, Source: s.Name}))
 	principal := tree.RefTo(tx, p)
 	last, known := lastLogins.Get(tx, kv.Uint64Key(principal.Born))
 	// She is enabled now, so if she was disabled since her last login, an admin has enabled her.

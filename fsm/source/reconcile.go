@@ -70,6 +70,7 @@ func (s *Source) Caller(r kv.Reader) (command.Caller, error) {
 func (s *Source) Reconcile(tx *command.Tx, user *statev1.SourceUser) Outcome {
 	r := &reconciler{tx: tx, source: s, user: user}
 	before := tx.Changes()
+	defer tx.SetCause(tx.SetCause(&kv.Cause{By: tx.Caller.Principal, Source: s.Name}))
 	if r.Refusal = checkID(user.GetId()); r.Refusal != nil {
 		return r.Outcome
 	}

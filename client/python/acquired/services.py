@@ -2331,6 +2331,226 @@ class DriveService(Service):
         }, timeout)
 
 
+class HistoryService(Service):
+    """History answers questions about permissions in the past. It needs format 4. A question about a time
+    that the history does not cover is refused as a conflict. Every question writes a line to the audit
+    log before it is answered, so it needs a leader. Paths and principals are named as they were at the
+    time. Audit on "/" allows every question. Audit on another node allows questions about that node
+    only, and not about an earlier one with its path; principals that the caller may not View are left
+    out.
+    """
+
+    def check(
+        self,
+        *,
+        principal: str = "",
+        operation: str = "",
+        path: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        timeout: t.Optional[float] = None,
+    ) -> m.PastCheckResponse:
+        """Check returns when a principal could perform an operation on a path. Requires Audit on the path.
+
+        principal: A principal or a directory of principals; empty means the caller.
+        """
+        return self._call(m.PastCheckResponse, "history/check", {
+            "principal": principal,
+            "operation": operation,
+            "path": path,
+            "period": period,
+        }, timeout)
+
+    def explain(
+        self,
+        *,
+        principal: str = "",
+        operation: str = "",
+        path: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        timeout: t.Optional[float] = None,
+    ) -> m.PastExplainResponse:
+        """Explain is Acl.Explain for the first time in the period at which the operation was allowed, or else
+        for its start. It adds who wrote each clause and granted each role. Requires Audit on the path.
+
+        principal: A principal or a directory of principals; empty means the caller.
+        """
+        return self._call(m.PastExplainResponse, "history/explain", {
+            "principal": principal,
+            "operation": operation,
+            "path": path,
+            "period": period,
+        }, timeout)
+
+    def who_can(
+        self,
+        *,
+        operation: str = "",
+        path: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        under: str = "",
+        cursor: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.PastWhoCanResponse:
+        """WhoCan lists who could perform an operation on a path, and from when to when. Requires Audit on the
+        path.
+
+        under: Only principals here and below; empty means all.
+
+        limit: At most 50,000; 0 means 1,000. All spans of one principal are on one page, which can make it
+        longer.
+        """
+        return self._call(m.PastWhoCanResponse, "history/who-can", {
+            "operation": operation,
+            "path": path,
+            "period": period,
+            "under": under,
+            "cursor": cursor,
+            "limit": limit,
+        }, timeout)
+
+    def iter_who_can(
+        self,
+        *,
+        operation: str = "",
+        path: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        under: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.PastAccess]:
+        """Yields the principals of all pages of who_can().
+
+        under: Only principals here and below; empty means all.
+
+        limit: At most 50,000; 0 means 1,000. All spans of one principal are on one page, which can make it
+        longer.
+        """
+        return self._pages(m.PastAccess, "principals", "history/who-can", {
+            "operation": operation,
+            "path": path,
+            "period": period,
+            "under": under,
+            "limit": limit,
+        }, timeout)
+
+    def members(
+        self,
+        *,
+        project: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        cursor: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.PastRolesResponse:
+        """Members lists who had which role in a project, sorted by principal. Requires Audit on the project.
+
+        limit: As in PastWhoCanRequest.
+        """
+        return self._call(m.PastRolesResponse, "history/members", {
+            "project": project,
+            "period": period,
+            "cursor": cursor,
+            "limit": limit,
+        }, timeout)
+
+    def iter_members(
+        self,
+        *,
+        project: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.PastRole]:
+        """Yields the roles of all pages of members().
+
+        limit: As in PastWhoCanRequest.
+        """
+        return self._pages(m.PastRole, "roles", "history/members", {
+            "project": project,
+            "period": period,
+            "limit": limit,
+        }, timeout)
+
+    def roles(
+        self,
+        *,
+        principal: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        timeout: t.Optional[float] = None,
+    ) -> m.PastRolesResponse:
+        """Roles lists the roles that a principal held. Requires Audit on the principal.
+
+        principal: A principal or a directory of principals; empty means the caller.
+        """
+        return self._call(m.PastRolesResponse, "history/roles", {
+            "principal": principal,
+            "period": period,
+        }, timeout)
+
+    def review(
+        self,
+        *,
+        path: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        cursor: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.AccessReviewResponse:
+        """Review lists who had which access at and below a path. For a period, it lists the access that was
+        gained or lost in it. Requires Audit on the path.
+
+        limit: As in PastWhoCanRequest.
+        """
+        return self._call(m.AccessReviewResponse, "history/review", {
+            "path": path,
+            "period": period,
+            "cursor": cursor,
+            "limit": limit,
+        }, timeout)
+
+    def iter_review(
+        self,
+        *,
+        path: str = "",
+        period: t.Optional[m.HistoryPeriod] = None,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.AccessReviewRow]:
+        """Yields the rows of all pages of review().
+
+        limit: As in PastWhoCanRequest.
+        """
+        return self._pages(m.AccessReviewRow, "rows", "history/review", {
+            "path": path,
+            "period": period,
+            "limit": limit,
+        }, timeout)
+
+    def status(
+        self,
+        *,
+        timeout: t.Optional[float] = None,
+    ) -> m.HistoryStatus:
+        """Status returns the time that the history covers. Requires no permission, and is not audited."""
+        return self._call(m.HistoryStatus, "history/status", {}, timeout)
+
+    def set_retention(
+        self,
+        *,
+        days: int = 0,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.SetHistoryRetentionResponse:
+        """SetRetention sets how long history is kept. Older history is deleted for good. Requires Admin on "/".
+
+        days: 1 to 36,500. The default is 3,660.
+        """
+        return self._call(m.SetHistoryRetentionResponse, "history/set-retention", {
+            "days": days,
+        }, timeout, idempotency_key)
+
+
 class IdentityService(Service):
     """Identity authenticates principals. A principal is a leaf below /user or /workload."""
 
@@ -7807,6 +8027,7 @@ class Services:
         self.claim = ClaimService(transport)
         self.cluster = ClusterService(transport)
         self.drive = DriveService(transport)
+        self.history = HistoryService(transport)
         self.identity = IdentityService(transport)
         self.job = JobService(transport)
         self.ledger = LedgerService(transport)

@@ -2202,6 +2202,256 @@ class DriveLinkResponse:
 
 
 @dc.dataclass
+class HistoryPeriod:
+    """HistoryPeriod is an instant or a period, in log time."""
+    from_unix_nanos: int = 0
+    """0 means now."""
+    until_unix_nanos: int = 0
+    """The end, which is excluded. 0 means the instant "from". In a request, a time in the future means up
+    to and including now.
+    """
+
+
+@dc.dataclass
+class HistorySpan:
+    """HistorySpan is the part of a question's period in which something was true."""
+    from_unix_nanos: int = 0
+    """Never before the start of the period."""
+    until_unix_nanos: int = 0
+    """When it stopped being true; 0 if it still was at the end of the period."""
+    disabled: bool = False
+    """The principal was disabled: it had the permission, but could not log in."""
+
+
+@dc.dataclass
+class ChangeOrigin:
+    """ChangeOrigin says who made a change, when and how."""
+    unix_nanos: int = 0
+    index: int = 0
+    """The log index, which the audit line has too. 0 if a grant or a clause started or expired by itself."""
+    by: str = ""
+    """The principal that made the change. For a request it is the approver."""
+    command: str = ""
+    """Such as "acl.change" or "cluster.restore"."""
+    request: str = ""
+    """The id of the approved request, and who asked."""
+    asked_by: str = ""
+    source: str = ""
+    """The identity source whose sync or login made the change."""
+    before_history: bool = False
+    """The change is older than the history, which starts at unix_nanos. No other field is set."""
+
+
+@dc.dataclass
+class PastCheckRequest:
+    principal: str = ""
+    """A principal or a directory of principals; empty means the caller."""
+    operation: str = ""
+    path: str = ""
+    period: t.Optional[HistoryPeriod] = None
+
+
+@dc.dataclass
+class PastCheckResponse:
+    period: t.Optional[HistoryPeriod] = None
+    """The period that was examined."""
+    allowed: bool = False
+    """As in CheckResponse, at some time in the period."""
+    visible: bool = False
+    spans: t.List[HistorySpan] = dc.field(default_factory=builtins.list)
+    """When it was allowed."""
+    other_paths: t.List[str] = dc.field(default_factory=builtins.list)
+    """As in PastWhoCanResponse."""
+
+
+@dc.dataclass
+class PastExplainResponse:
+    unix_nanos: int = 0
+    """The time that is explained."""
+    explanation: t.Optional[ExplainResponse] = None
+    clause_origins: t.List[ChangeOrigin] = dc.field(default_factory=builtins.list)
+    """One for each clause of the explanation, in order: its last change."""
+    grants: t.List[RoleGrant] = dc.field(default_factory=builtins.list)
+    """The grants of the roles that the explanation shows as held."""
+    disabled: bool = False
+    """The principal was disabled."""
+
+
+@dc.dataclass
+class RoleGrant:
+    """RoleGrant is how a principal came to hold a role."""
+    role: str = ""
+    applied_to: str = ""
+    """The principal, or a directory above it."""
+    start_unix_nanos: int = 0
+    """The start and expiry that the grant had; 0 is none."""
+    end_unix_nanos: int = 0
+    granted: t.Optional[ChangeOrigin] = None
+    changed: t.Optional[ChangeOrigin] = None
+    """The last change of its start or expiry, if there was one."""
+
+
+@dc.dataclass
+class PastWhoCanRequest:
+    operation: str = ""
+    path: str = ""
+    period: t.Optional[HistoryPeriod] = None
+    under: str = ""
+    """Only principals here and below; empty means all."""
+    cursor: str = ""
+    limit: int = 0
+    """At most 50,000; 0 means 1,000. All spans of one principal are on one page, which can make it longer."""
+
+
+@dc.dataclass
+class PastWhoCanResponse:
+    period: t.Optional[HistoryPeriod] = None
+    """The period that was examined. Pass it with the cursor, so that all pages cover the same one."""
+    principals: t.List[PastAccess] = dc.field(default_factory=builtins.list)
+    """Sorted by principal and time."""
+    delegated: t.List[DelegatedAccess] = dc.field(default_factory=builtins.list)
+    """The shares and public links of a drive, and the keys that were lent for a dataset. They follow the
+    last principal, and "under" does not filter them.
+    """
+    cursor: str = ""
+    """Empty at the end. A page may be short."""
+    other_paths: t.List[str] = dc.field(default_factory=builtins.list)
+    """Paths that the node also had in the period, under which its access is not listed here."""
+    incomplete: bool = False
+    """Something was left out because the caller may not View it."""
+
+
+@dc.dataclass
+class PastAccess:
+    principal: str = ""
+    span: t.Optional[HistorySpan] = None
+    renamed_to: str = ""
+    """The path that the principal has today, if it was renamed."""
+    removed: bool = False
+    """The principal was removed since. Whoever has the path today is somebody else."""
+
+
+@dc.dataclass
+class DelegatedAccess:
+    """DelegatedAccess is access that a principal passed on."""
+    kind: str = ""
+    """"share", "link", "key" or "urls" (presigned)."""
+    id: str = ""
+    """The id of the share or link, or the access key id."""
+    file: str = ""
+    """The file or folder, by the path that it had when it was shared."""
+    with_: t.List[str] = dc.field(default_factory=builtins.list)
+    """The recipients of a share: principals, directories and roles."""
+    by: t.List[str] = dc.field(default_factory=builtins.list)
+    """The backers of a share or link, or the borrower of a key."""
+    span: t.Optional[HistorySpan] = None
+
+
+@dc.dataclass
+class PastMembersRequest:
+    project: str = ""
+    period: t.Optional[HistoryPeriod] = None
+    cursor: str = ""
+    limit: int = 0
+    """As in PastWhoCanRequest."""
+
+
+@dc.dataclass
+class PastRolesRequest:
+    principal: str = ""
+    """A principal or a directory of principals; empty means the caller."""
+    period: t.Optional[HistoryPeriod] = None
+
+
+@dc.dataclass
+class PastRolesResponse:
+    period: t.Optional[HistoryPeriod] = None
+    """As in PastWhoCanResponse."""
+    roles: t.List[PastRole] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    incomplete: bool = False
+    """As in PastWhoCanResponse."""
+
+
+@dc.dataclass
+class PastRole:
+    holder: t.Optional[PastAccess] = None
+    grant: t.Optional[RoleGrant] = None
+
+
+@dc.dataclass
+class AccessReviewRequest:
+    path: str = ""
+    period: t.Optional[HistoryPeriod] = None
+    cursor: str = ""
+    limit: int = 0
+    """As in PastWhoCanRequest."""
+
+
+@dc.dataclass
+class AccessReviewResponse:
+    period: t.Optional[HistoryPeriod] = None
+    """As in PastWhoCanResponse."""
+    rows: t.List[AccessReviewRow] = dc.field(default_factory=builtins.list)
+    """Sorted by path and principal."""
+    cursor: str = ""
+    incomplete: bool = False
+    """As in PastWhoCanResponse."""
+
+
+@dc.dataclass
+class AccessReviewRow:
+    """AccessReviewRow is what one role gives one principal on one path."""
+    path: str = ""
+    """The reviewed path, or a node below it that has clauses of its own. A path that ends in "/*" stands
+    for the children of a node whose local clauses make it differ from them.
+    """
+    principal: str = ""
+    role: str = ""
+    """Empty if the clauses allow everyone."""
+    operations: t.List[str] = dc.field(default_factory=builtins.list)
+    """What the role allows there. View is left out. A role of a project may allow nothing."""
+    since_unix_nanos: int = 0
+    """Since when the principal has held the role; 0 if since before the history."""
+    grant: t.Optional[RoleGrant] = None
+    """Not set without a role."""
+    disabled: bool = False
+    last_login_unix_nanos: int = 0
+    """The principal's last login as of today, to the hour; 0 if none is known."""
+    renamed_to: str = ""
+    """As in PastAccess."""
+    removed: bool = False
+    change: str = ""
+    """For a period: "gained", "lost", "disabled" or "enabled", and what caused that."""
+    cause: t.Optional[ChangeOrigin] = None
+
+
+@dc.dataclass
+class HistoryStatusRequest:
+    pass
+
+
+@dc.dataclass
+class HistoryStatus:
+    start_unix_nanos: int = 0
+    """The earliest time that can be asked about; 0 below format 4."""
+    retention_days: int = 0
+    gaps: t.List[HistoryPeriod] = dc.field(default_factory=builtins.list)
+    """Periods that are unknown, because the cluster was rebuilt from a backup."""
+
+
+@dc.dataclass
+class SetHistoryRetentionRequest:
+    days: int = 0
+    """1 to 36,500. The default is 3,660."""
+
+
+@dc.dataclass
+class SetHistoryRetentionResponse:
+    index: int = 0
+
+
+@dc.dataclass
 class Credential:
     """Credential is a bearer token: anyone who holds it acts as its subject."""
     token: str = dc.field(default="", repr=False)

@@ -1,4 +1,5 @@
-// Package aclapi serves the streams of the access tree: watches and streamed checks.
+// Package aclapi serves the streams of the access tree: watches and streamed checks. It also audits
+// the questions about its history.
 package aclapi
 
 import (
@@ -22,6 +23,7 @@ func New(server *rpc.Server) rpc.Service {
 	a := &API{server: server}
 	return rpc.Service{
 		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterAclServer(to, a) },
+		Guards:      a.historyGuards(),
 		InsideCalls: []string{pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName},
 	}
 }

@@ -52,6 +52,7 @@ func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims to
 		return nil, err
 	}
 	a.log.LogAttrs(ctx, slog.LevelInfo, "credential issued", slog.Any("claims", claims))
+	a.noteLogin(ctx, v, &claims)
 	return &pb.Credential{Token: signed, Subject: claims.Subject, Session: claims.ID, ExpiresUnix: claims.ExpiresAt.Unix()}, nil
 }
 

@@ -71,7 +71,7 @@ func (a *API) Service() rpc.Service {
 			pb.Identity_AskLogin_FullMethodName, pb.Identity_TakeLogin_FullMethodName,
 		},
 		Routes:         func(routes *http.ServeMux) { routes.HandleFunc("GET /.well-known/jwks.json", a.jwks) },
-		SystemCommands: []string{identity.TakeCode.Name, identity.RecordAskedLogin.Name, identity.RecordLogin.Name},
+		SystemCommands: []string{identity.TakeCode.Name, identity.RecordAskedLogin.Name, identity.RecordLogin.Name, identity.NoteLogin.Name},
 		Guards:         map[string]rpc.Guard{identity.ShowAskedLogin.Name: a.limitCodeGuesses, identity.AnswerLogin.Name: a.limitCodeGuesses},
 	}
 }

@@ -1,0 +1,116 @@
+package drive
+
+import (
+	"iter"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Shares keep history, with as much of drives as decides whether a share worked. Files keep none.
+var (
+	_ = drives.KeepHistory(kv.History[drive]{Reduce: func(d drive) drive {
+		return drive{root: d.root, path: d.path, project: d.project}
+	}})
+	_ = drivesByPath.KeepHistory()
+	_ = shares.KeepHistory(kv.History[share]{Reduce: withoutUploadCount, Boundary: (*share).nextBoundary})
+	_ = sharesByDrive.KeepHistory()
+	_ = sharedNames.KeepHistory(kv.History[sharedName]{})
+)
+
+func withoutUploadCount(s share) share {
+	s.uploaded = 0
+	return s
+}
+
+// nextBoundary returns when the share expires, or becomes too old for a drive of moderate confidentiality.
+func (s *share) nextBoundary(now int64) (at int64, ok bool) {
+	tooOld := s.created + maxModerateLink
+	if s.isLink() && now < tooOld && (s.expires == 0 || tooOld < s.expires) {
+		return tooOld, true
+	}
+	return s.expires, now < s.expires
+}
+
+// sharedName is the path that a file or folder had when it was shared.
+type sharedName struct {
+	share command.ID
+	path  string
+}
+
+func (n *sharedName) fields(f kv.Fields) kv.Fields { return f.With(n.share.Fields).Text(&n.path) }
+
+// sharedNames exist only for the history. Like it, they are outside the state hash and the budget.
+var sharedNames = kv.NewTable(&Schema, "drive/shared_name", (*sharedName).fields,
+	func(n sharedName) command.ID { return n.share }, kv.Bookkeeping)
+
+func rememberSharedName(tx *command.Tx, id command.ID, file string) {
+	if tx.Format >= 4 {
+		kv.MeterOf(tx).Uncounted(func() { sharedNames.Insert(tx.Tx, sharedName{id, file}) })
+	}
+}
+
+func forgetSharedName(tx *command.Tx, id command.ID) {
+	if tx.Format >= 4 {
+		kv.MeterOf(tx).Uncounted(func() { sharedNames.Delete(tx.Tx, id) })
+	}
+}
+
+// PastShare is a share or a link at some time in the past.
+type PastShare struct {
+	// File is the path that it was shared by. It is empty for a share from before format 4.
+	File string
+	// With is empty for a link. Backers are those who had the permissions.
+	With, Backers []tree.Ref
+}
+
+// SharesIn returns the shares and links of the drive at a path. The reader may be a view of the past.
+func SharesIn(r kv.Reader, p path.Path) iter.Seq[command.ID] {
+	return func(yield func(command.ID) bool) {
+		d, ok := drivesByPath.Find(r, p)
+		if !ok {
+			return
+		}
+		for s := range sharesByDrive.Scan(r, d.root, nil, false) {
+			if !yield(s.id) {
+				return
+			}
+		}
+	}
+}
+
+// ShareAt returns a share if it allowed an operation in the drive at a path, in a view of the past. It
+// does not know whether the file was in the trash.
+func ShareAt(v *kv.PastView, now int64, id command.ID, p path.Path, o command.Operation) (past PastShare, ok bool) {
+	s, ok := shares.Get(v, id)
+	if !ok || s.hasExpired(now) {
+		return past, false
+	}
+	d, ok := drives.Get(v, s.drive)
+	if !ok || d.path != p || s.isForbiddenByLevel(v, now, &d) || !s.allows(v, now, &d, o) {
+		return past, false
+	}
+	name, _ := sharedNames.Get(v, id)
+	past = PastShare{File: name.path, With: s.with}
+	for _, b := range s.backers {
+		if b.may(v, now, d.path, o, s.passingOn()) {
+			past.Backers = append(past.Backers, b.who)
+		}
+	}
+	return past, true
+}
+
+// SharedFile returns the present path of what a share shares, or "" if the share has ended.
+func SharedFile(r kv.Reader, id command.ID) string {
+	s, ok := shares.Get(r, id)
+	if !ok {
+		return ""
+	}
+	c := chainOf(r, mustItem(r, s.item))
+	if d, ok := c.driveOf(r); ok {
+		return d.pathOf(c)
+	}
+	return ""
+}

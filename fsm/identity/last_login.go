@@ -1,0 +1,67 @@
+package identity
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+)
+
+// NoteLogin keeps the time of a successful login, for access reviews.
+var NoteLogin = command.Since(4, command.Define(&Commands, "identity.note_login", command.Internal, noteLogin))
+
+// lastLogin is when the principal with that Born last logged in.
+type lastLogin struct {
+	born uint64
+	at   int64
+}
+
+func (l *lastLogin) fields(f kv.Fields) kv.Fields { return f.Uint(&l.born).Int(&l.at) }
+
+// lastLogins are outside the state hash, like the audit log: a login changes no data.
+var lastLogins = kv.NewTable(&Schema, "identity/last_login", (*lastLogin).fields,
+	func(l lastLogin) kv.Uint64Key { return kv.Uint64Key(l.born) }, kv.Bookkeeping)
+
+// LastLogin returns the log time of the last login that was noted for a principal, or 0.
+func LastLogin(r kv.Reader, born uint64) int64 {
+	last, _ := lastLogins.Get(r, kv.Uint64Key(born))
+	return last.at
+}
+
+func noteLogin(tx *command.Tx, req *statev1.NoteLoginRequest) (*statev1.NoteLoginResponse, error) {
+	p, err := ParsePrincipal(req.Principal)
+	if err != nil {
+		return nil, err
+	}
+	if n := (tree.Ref{Path: p, Born: req.Born}).Find(tx); IsPrincipal(n) {
+		lastLogins.Put(tx.Tx, lastLogin{n.Born, tx.Time})
+	}
+	return &statev1.NoteLoginResponse{}, nil
+}
+
+// forgetLastLogin is not counted, so that removing principals costs what it did without it.
+func forgetLastLogin(tx *command.Tx, p path.Path) {
+	kv.MeterOf(tx).Uncounted(func() {
+		if n := tree.Find(tx, p); tx.Format >= 4 && IsPrincipal(n) {
+			lastLogins.Delete(tx.Tx, kv.Uint64Key(n.Born))
+		}
+	})
+}
+
+// keepLastLogins keeps a restore from making active principals look idle.
+func keepLastLogins(tx *command.Tx, r *command.Restore) {
+	if tx.Format < 4 {
+		return
+	}
+	for _, top := range []path.Path{tree.Users, tree.Workloads} {
+		for saved := range tree.Descendants(r.Backup, top, "") {
+			if !r.Knew(saved.Created) {
+				continue
+			}
+			if at := LastLogin(r.Cluster, saved.Born); at > LastLogin(r.Backup, saved.Born) {
+				lastLogins.Put(tx.Tx, lastLogin{saved.Born, at})
+			}
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package history
+
+import (
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// The questions about one principal and one path. Like all questions, they authorize in their bodies,
+// because either of two permissions suffices.
+var (
+	Check   = command.DefineQuery(&Commands, "history.check", command.Public[*pb.PastCheckRequest], answerCheck)
+	Explain = command.DefineQuery(&Commands, "history.explain", command.Public[*pb.PastCheckRequest], answerExplain)
+)
+
+// check is a PastCheckRequest with its answers over the period.
+type check struct {
+	*question
+	principal, path path.Path
+	operation       command.Operation
+	verdicts        []segment[verdict]
+}
+
+// verdict is zero while the principal did not exist.
+type verdict struct {
+	born                                   uint64
+	pathExists, allowed, visible, disabled bool
+}
+
+func runCheck(v *command.Reading, req *pb.PastCheckRequest) (c *check, err error) {
+	c = new(check)
+	if c.principal, err = parseHolder(v, req.Principal); err != nil {
+		return nil, err
+	}
+	if c.operation, err = command.ParseOperation(req.Operation); err != nil {
+		return nil, err
+	}
+	if c.path, err = path.Parse(req.Path); err != nil {
+		return nil, err
+	}
+	if c.question, err = newQuestion(v, c.path, req.Period); err != nil {
+		return nil, err
+	}
+	c.verdicts = runs(walk(c.question, c.verdictAt))
+	if len(c.verdicts) > 0 {
+		return c, nil
+	}
+	if !c.knows(tree.RefTo(v, c.principal)) {
+		return nil, command.NotFound(c.principal)
+	}
+	return nil, c.errNeverThere(c.principal)
+}
+
+func (c *check) verdictAt(v *kv.PastView, now int64) verdict {
+	holder := tree.Find(v, c.principal)
+	if holder == nil || !c.knows(tree.Ref{Path: holder.Path, Born: holder.Born}) {
+		return verdict{}
+	}
+	result := verdict{born: holder.Born, pathExists: c.findAudited(v, c.path) != nil, disabled: identity.Disabled(v, c.principal)}
+	if result.pathExists {
+		result.allowed, result.visible = acl.CheckAt(v, now, holder, c.operation, c.path)
+	}
+	return result
+}
+
+func answerCheck(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastCheckResponse, error) {
+	c, err := runCheck(v, req)
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.PastCheckResponse{Period: c.describe(), OtherPaths: c.otherPaths(c.path)}
+	for _, s := range c.verdicts {
+		res.Visible = res.Visible || s.value.visible
+		if s.value.allowed {
+			res.Allowed = true
+			res.Spans = append(res.Spans, s.span(s.value.disabled))
+		}
+	}
+	return res, nil
+}
+
+func answerExplain(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastExplainResponse, error) {
+	c, err := runCheck(v, req)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.allowed })
+	if i < 0 {
+		i = slices.IndexFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.pathExists })
+	}
+	if i < 0 {
+		return nil, c.errNeverThere(c.path)
+	}
+	at := c.verdicts[i].from
+	then := c.past.At(at)
+	res := &pb.PastExplainResponse{
+		UnixNanos: at.Time, Disabled: c.verdicts[i].value.disabled,
+		Explanation: acl.ExplainAt(then, at.Time, tree.Find(then, c.principal), c.operation, c.path),
+	}
+	var held []path.Path
+	for _, clause := range res.Explanation.Clauses {
+		res.ClauseOrigins = append(res.ClauseOrigins, c.clauseOrigin(then, path.Path(clause.At), clause.Unique))
+		for _, set := range clause.Sets {
+			set.Roles, set.Held = c.redact(then, set.Roles), c.redact(then, set.Held)
+			for _, role := range set.Held {
+				if !role.Redacted && !slices.Contains(held, path.Path(role.Path)) {
+					held = append(held, path.Path(role.Path))
+				}
+			}
+		}
+	}
+	for _, role := range held {
+		res.Grants = append(res.Grants, c.grantOf(c.principal, role, at))
+	}
+	return res, nil
+}
+
+// redact hides the roles that the caller may not View, and puts them last: their place would hint at
+// their names.
+func (q *question) redact(then kv.Reader, roles []*pb.RoleName) (shown []*pb.RoleName) {
+	for _, role := range roles {
+		if q.knows(tree.RefTo(then, path.Path(role.Path))) {
+			shown = append(shown, role)
+		}
+	}
+	for len(shown) < len(roles) {
+		shown = append(shown, &pb.RoleName{Redacted: true})
+	}
+	return shown
+}

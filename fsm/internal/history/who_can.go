@@ -1,0 +1,241 @@
+package history
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/bucket"
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// WhoCan lists who could perform an operation on a path, and when.
+var WhoCan = command.DefineQuery(&Commands, "history.who_can", command.Public[*pb.PastWhoCanRequest], answerWhoCan)
+
+// delegatedCursor, followed by a number, is a cursor that is past all principals and so many shares or loans.
+const delegatedCursor = "delegated-"
+
+// whoCan is a PastWhoCanRequest that is being answered.
+type whoCan struct {
+	*question
+	path      path.Path
+	operation command.Operation
+	// nodes has the Born of the node at the path, or 0. The root's is 0 too, but it has no loans.
+	nodes []segment[uint64]
+	page  *page
+	res   *pb.PastWhoCanResponse
+}
+
+func answerWhoCan(v *command.Reading, req *pb.PastWhoCanRequest) (res *pb.PastWhoCanResponse, err error) {
+	w := &whoCan{res: new(pb.PastWhoCanResponse)}
+	if w.operation, err = command.ParseOperation(req.Operation); err != nil {
+		return nil, err
+	}
+	if w.path, err = path.Parse(req.Path); err != nil {
+		return nil, err
+	}
+	under, err := path.Parse(cmp.Or(req.Under, string(path.Root)))
+	if err != nil {
+		return nil, err
+	}
+	if w.page, err = newPage(v, req.Limit); err != nil {
+		return nil, err
+	}
+	if w.question, err = newQuestion(v, w.path, req.Period); err != nil {
+		return nil, err
+	}
+	nodes, err := w.auditedNodes(w.path)
+	if err != nil {
+		return nil, err
+	}
+	w.nodes = nodes
+
+	done := 0
+	if number, ok := strings.CutPrefix(req.Cursor, delegatedCursor); ok {
+		if done, err = strconv.Atoi(number); err != nil || done < 0 {
+			return nil, command.BadCursor(req.Cursor)
+		}
+	} else {
+		after, err := parseCursor(req.Cursor)
+		if err != nil {
+			return nil, err
+		}
+		w.addPrincipals(under, after)
+	}
+	if w.res.Cursor == "" {
+		w.addDelegated(done)
+	}
+	w.res.Period, w.res.OtherPaths = w.describe(), w.otherPaths(w.path)
+	w.res.Incomplete = w.incomplete
+	return w.res, nil
+}
+
+// auditedNodes returns the Born of the node at a path over the period, or 0 while there was none that the
+// caller may audit. It refuses a path that never had one.
+func (q *question) auditedNodes(p path.Path) ([]segment[uint64], error) {
+	existed := false
+	nodes := walk(q, func(v *kv.PastView, _ int64) uint64 {
+		n := q.findAudited(v, p)
+		if n == nil {
+			return 0
+		}
+		existed = true
+		return n.Born
+	})
+	if !existed {
+		return nil, q.errNeverThere(p)
+	}
+	return nodes, nil
+}
+
+// addPrincipals works out once what the path required over the period, and compares that with what each
+// candidate held.
+func (w *whoCan) addPrincipals(under, after path.Path) {
+	requirements := walk(w.question, func(v *kv.PastView, now int64) *acl.Requirement {
+		if w.findAudited(v, w.path) == nil {
+			return nil
+		}
+		return acl.RequirementOf(v, now, w.path, false, w.operation)
+	})
+	candidates := w.newCandidates()
+	for _, s := range requirements {
+		candidates.addRequirement(s.value)
+	}
+	for p := range candidates.after(under, after) {
+		if w.isSafeCursor(after) && !w.page.hasRoom() {
+			w.res.Cursor = string(after)
+			return
+		}
+		allowed := overlap(w.question, requirements, w.holdings(p, false), func(required *acl.Requirement, h holding) person {
+			if h.born != 0 && required.MetBy(h.closure) {
+				return h.person
+			}
+			return person{}
+		})
+		for _, s := range runs(allowed) {
+			if who := (tree.Ref{Path: p, Born: s.value.born}); w.shows(who) {
+				row := w.describeAccess(who, s.span(s.value.disabled))
+				w.res.Principals = append(w.res.Principals, row)
+				w.page.add(proto.Size(row))
+			}
+		}
+		after = p
+	}
+}
+
+// isSafeCursor reports whether a page may end after a principal: a cursor must not name a hidden one.
+func (q *question) isSafeCursor(p path.Path) bool { return p == "" || q.seesAll || q.names.Known(p) }
+
+// addDelegated adds the shares of a drive or the loans of a dataset, after those that earlier pages had.
+func (w *whoCan) addDelegated(done int) {
+	position := 0
+	// next reports whether to add the next one, and whether to go on.
+	next := func() (add, more bool) {
+		if position++; position <= done {
+			return false, true
+		}
+		if !w.page.hasRoom() {
+			w.res.Cursor = delegatedCursor + strconv.Itoa(position-1)
+			return false, false
+		}
+		return true, true
+	}
+	for _, id := range w.shareIDs() {
+		if add, more := next(); !more {
+			return
+		} else if add {
+			w.addShare(id)
+		}
+	}
+	for _, node := range runs(w.nodes) {
+		last := w.lastTime()
+		if !node.isLast() {
+			last = node.until.Time
+		}
+		for loan := range bucket.LoansDuring(w.past.Ever(), node.value, w.operation, node.from.Time, last) {
+			if add, more := next(); !more {
+				return
+			} else if add {
+				w.addLoan(loan)
+			}
+		}
+	}
+}
+
+// shareIDs returns the shares that the drives at the path had in the period.
+func (w *whoCan) shareIDs() (ids []command.ID) {
+	if !tree.Drives.Covers(w.path) {
+		return nil
+	}
+	for _, node := range runs(w.nodes) {
+		// Each drive that had the path is the first one of its own part of the period.
+		ever := w.present.Past(node.from, kv.EndOf(w.lastTime())).Ever()
+		ids = slices.AppendSeq(ids, drive.SharesIn(ever, w.path))
+	}
+	return ids
+}
+
+func (w *whoCan) addShare(id command.ID) {
+	// Names are joined, so that equal states compare equal.
+	type state struct{ kind, file, with, by string }
+	states := walk(w.question, func(v *kv.PastView, now int64) state {
+		share, ok := drive.ShareAt(v, now, id, w.path, w.operation)
+		if !ok || w.findAudited(v, w.path) == nil {
+			return state{}
+		}
+		s := state{"share", share.File, w.joinNames(v, share.With), w.joinNames(v, share.Backers)}
+		if len(share.With) == 0 {
+			s.kind = "link"
+		}
+		return s
+	})
+	for _, s := range runs(states) {
+		file := s.value.file
+		if file == "" {
+			file = drive.SharedFile(w.present, id)
+		}
+		if !w.seesAll && !strings.HasPrefix(file, string(w.path)+"/") { // it was moved here from another drive
+			file = ""
+		}
+		w.addDelegation(&pb.DelegatedAccess{
+			Kind: s.value.kind, Id: id.String(), File: file, With: strings.Fields(s.value.with), By: strings.Fields(s.value.by), Span: s.span(false),
+		})
+	}
+}
+
+// joinNames returns the paths that nodes had in a view, separated by spaces.
+func (w *whoCan) joinNames(v kv.Reader, refs []tree.Ref) string {
+	var names []string
+	for _, ref := range refs {
+		names = append(names, w.nameOf(ref.Current(v)))
+	}
+	return strings.Join(names, " ")
+}
+
+func (w *whoCan) addLoan(loan bucket.PastLoan) {
+	row := &pb.DelegatedAccess{
+		Kind: "key", Id: loan.AccessKeyID, By: []string{w.nameOf(loan.Borrower.Path)},
+		Span: &pb.HistorySpan{FromUnixNanos: max(loan.Issued, w.from)},
+	}
+	if loan.URLs > 0 {
+		row.Kind, row.Id = "urls", loan.ID.String()
+	}
+	if loan.Expires <= w.lastTime() {
+		row.Span.UntilUnixNanos = loan.Expires
+	}
+	w.addDelegation(row)
+}
+
+func (w *whoCan) addDelegation(row *pb.DelegatedAccess) {
+	w.res.Delegated = append(w.res.Delegated, row)
+	w.page.add(proto.Size(row))
+}

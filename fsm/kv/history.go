@@ -1,0 +1,333 @@
+package kv
+
+import (
+	"bytes"
+	"cmp"
+	"hash/crc32"
+	"math"
+	"slices"
+
+	"acquired/fsm/path"
+)
+
+// History is an undo log. For each change of a table that keeps history, it has a row that turns the
+// record back into what it was. A record without such rows has not changed, so history needs no copy
+// of the state to start from, and its oldest rows can be deleted at any time.
+
+// HistorySchema has the tables of the history. A store needs it if it saves or reads history.
+var HistorySchema Schema
+
+// A Moment orders the changes in the history. Step counts those of one log time, from 1.
+type Moment struct {
+	Time int64
+	Step uint32
+}
+
+// EndOf returns the moment after all changes of a log time.
+func EndOf(time int64) Moment { return Moment{time, math.MaxUint32} }
+
+// Before reports whether m is earlier than other.
+func (m Moment) Before(other Moment) bool {
+	return m.Time < other.Time || m.Time == other.Time && m.Step < other.Step
+}
+
+// Previous returns the moment just before m, which must be that of a change.
+func (m Moment) Previous() Moment { return Moment{m.Time, m.Step - 1} }
+
+// Fields is its [Layout].
+func (m *Moment) Fields(f Fields) Fields { return f.Int(&m.Time).Uint32(&m.Step) }
+
+const momentSize = 8 + 4
+
+// AppendKey implements Key.
+func (m Moment) AppendKey(b []byte) []byte {
+	return AppendUint32Key(AppendUint64Key(b, uint64(m.Time)), m.Step)
+}
+
+// A Cause says who made a change, and how.
+type Cause struct {
+	Index   uint64
+	Command string
+	By      path.Path
+	// Request is the id of the approved request, and AskedBy is who made it.
+	Request string
+	AskedBy path.Path
+	// Source is the name of the identity source.
+	Source string
+}
+
+func (c *Cause) fields(f Fields) Fields {
+	return f.Uint(&c.Index).Text(&c.Command).Path(&c.By).Text(&c.Request).Path(&c.AskedBy).Text(&c.Source)
+}
+
+// SetCause attributes the following changes to a cause other than the command itself, which nil stands
+// for. It returns the previous cause. SaveHistory fills in Index, Command and an empty By. The state
+// must be consistent whenever the cause changes, because it can be read as of then.
+func (tx *Tx) SetCause(c *Cause) (previous *Cause) {
+	previous, tx.cause = tx.cause, c
+	return previous
+}
+
+// History says what the history of a table keeps. The zero value keeps whole records.
+type History[V any] struct {
+	// Reduce returns the part of a record that is kept, which must include its key and the terms of
+	// the indexes that keep history. Saved history depends on it, so never change what it keeps.
+	Reduce func(V) V
+	// Boundary returns the next log time after now at which a record starts or stops having an effect.
+	Boundary func(record *V, now int64) (at int64, ok bool)
+}
+
+// tableHistory is History without its type.
+type tableHistory struct {
+	append   func(b []byte, record any) []byte
+	boundary func(record any, now int64) (at int64, ok bool)
+}
+
+// KeepHistory makes the table readable in a Past. Call it at package level. A table that starts to
+// keep history in a later format seems never to have changed before.
+func (t *Table[K, V]) KeepHistory(h History[V]) *Table[K, V] {
+	if t.t.cells {
+		panic("state: table " + t.t.name + " is in cells, and cannot keep history")
+	}
+	t.t.history = &tableHistory{append: t.t.append}
+	if h.Reduce != nil {
+		t.t.history.append = func(b []byte, record any) []byte { return t.t.append(b, new(h.Reduce(*record.(*V)))) }
+	}
+	if h.Boundary != nil {
+		t.t.history.boundary = func(record any, now int64) (int64, bool) { return h.Boundary(record.(*V), now) }
+	}
+	return t
+}
+
+// KeepHistory makes the index readable in a Past. Its table must keep history too.
+func (x *Index[I, V]) KeepHistory() *Index[I, V] {
+	if x.unique && !x.t.resident() { // its removals do not say what they remove
+		panic("state: index " + x.t.name + " is unique and stored, and cannot keep history")
+	}
+	x.t.history = &tableHistory{append: x.t.append}
+	return x
+}
+
+// encode returns the bytes that history has of a record. They are nil only if there is no record.
+func (h *tableHistory) encode(record any) []byte {
+	if record == nil {
+		return nil
+	}
+	return h.append([]byte{}, record)
+}
+
+// undoRows has an undo for each changed record, under the record's full key followed by the moment.
+var undoRows = newUndoTable()
+
+func newUndoTable() *table {
+	t := NewTable(&HistorySchema, "history/undo", nil, func(undo) StringKey { panic("undo") }, Bookkeeping).t
+	t.append = func(b []byte, v any) []byte { return append(b, *v.(*undo)...) }
+	t.decode = func(b []byte) (any, error) { return new(undo(bytes.Clone(b))), nil }
+	return t
+}
+
+// undoKeys returns the prefix of the undo rows of a full key.
+func undoKeys(key string) []byte {
+	b := make([]byte, 0, len(undoRows.prefix)+len(key)+momentSize+1)
+	return append(append(b, undoRows.prefix...), key...)
+}
+
+// changeSet lists the records that changed at one moment. A long list has several parts.
+type changeSet struct {
+	changeKey
+	// cause is set in part 0.
+	cause Cause
+	keys  []string
+}
+
+// keysPerPart bounds a step of pruning.
+const keysPerPart = 256
+
+func (c *changeSet) fields(f Fields) Fields {
+	return f.With(c.moment.Fields).Uint32(&c.part).With(c.cause.fields).Texts(&c.keys, keysPerPart)
+}
+
+type changeKey struct {
+	moment Moment
+	part   uint32
+}
+
+// AppendKey implements Key.
+func (k changeKey) AppendKey(b []byte) []byte { return AppendUint32Key(k.moment.AppendKey(b), k.part) }
+
+var changeSets = NewTable(&HistorySchema, "history/change", (*changeSet).fields,
+	func(c changeSet) changeKey { return c.changeKey }, Bookkeeping)
+
+// CauseAt returns the cause of the change at a moment, if there was one and it is still kept.
+func CauseAt(r Reader, m Moment) (Cause, bool) {
+	c, ok := changeSets.Get(r, changeKey{moment: m})
+	return c.cause, ok
+}
+
+// edit is the net change of one record; nil is no record.
+type edit struct {
+	table         *table
+	key           string
+	before, after any
+}
+
+// HasUnsavedHistory reports whether a table that keeps history has changed since the last SaveHistory
+// or DiscardHistory.
+func (tx *Tx) HasUnsavedHistory() bool {
+	for ; tx.saved < len(tx.changes); tx.saved++ {
+		if tx.changes[tx.saved].table.history != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// DiscardHistory leaves the changes so far out of the history.
+func (tx *Tx) DiscardHistory() { tx.saved = len(tx.changes) }
+
+// SaveHistory adds the unsaved changes to the history, at the log time and after the moment last. It
+// returns the new last moment. Call it between commands: the changes must not be undone afterwards.
+func (tx *Tx) SaveHistory(last Moment, now int64, command Cause) Moment {
+	for tx.HasUnsavedHistory() {
+		cause := command
+		if c := tx.changes[tx.saved].cause; c != nil {
+			cause = *c
+			cause.Index, cause.Command, cause.By = command.Index, command.Command, cmp.Or(c.By, command.By)
+		}
+		last = tx.saveEdits(last, now, cause, tx.takeEdits())
+	}
+	return last
+}
+
+// takeEdits returns the net effect of the unsaved changes, up to the first that has another cause.
+func (tx *Tx) takeEdits() (edits []edit) {
+	cause := tx.changes[tx.saved].cause
+	positions := make(map[string]int)
+	for ; tx.HasUnsavedHistory() && tx.changes[tx.saved].cause == cause; tx.saved++ {
+		c := &tx.changes[tx.saved]
+		if i, ok := positions[c.key]; ok {
+			edits[i].after = c.value
+			continue
+		}
+		positions[c.key] = len(edits)
+		edits = append(edits, edit{c.table, c.key, c.before, c.value})
+	}
+	return edits
+}
+
+// wholeEvery is about how many undos of a record are applied to read it, however often it has changed:
+// one in so many has the whole record.
+const wholeEvery = 32
+
+// saveEdits returns the moment of the edits, or last if they change nothing.
+func (tx *Tx) saveEdits(last Moment, now int64, cause Cause, edits []edit) Moment {
+	moment := Moment{now, 1}
+	if !last.Before(moment) {
+		moment = Moment{last.Time, last.Step + 1}
+	}
+	var keys []string
+	for _, e := range edits {
+		if e.before == e.after {
+			continue
+		}
+		before, after := e.table.history.encode(e.before), e.table.history.encode(e.after)
+		if before != nil && after != nil && bytes.Equal(before, after) {
+			continue
+		}
+		key := moment.AppendKey(undoKeys(e.key))
+		whole := crc32.ChecksumIEEE(key)%wholeEvery == 0
+		tx.change(undoRows, string(key), nil, new(newUndo(before, after, whole)))
+		keys = append(keys, e.key)
+	}
+	if len(keys) == 0 {
+		return last
+	}
+	set := changeSet{changeKey: changeKey{moment: moment}, cause: cause}
+	for set.keys = range slices.Chunk(keys, keysPerPart) {
+		changeSets.Insert(tx, set)
+		set.part, set.cause = set.part+1, Cause{}
+	}
+	return moment
+}
+
+// PruneHistory deletes the changes up to a log time, oldest first, and stops after about limit records.
+// It starts at oldest, and returns the oldest moment that remains, or the zero value.
+func (tx *Tx) PruneHistory(oldest Moment, through int64, limit int) (remaining Moment) {
+	var expired []changeSet
+	for set := range changeSets.From(tx, changeKey{moment: oldest}) {
+		if set.moment.Time > through || limit <= 0 {
+			remaining = set.moment
+			break
+		}
+		expired = append(expired, set)
+		limit -= len(set.keys)
+	}
+	for i := range expired {
+		tx.deleteChangeSet(&expired[i])
+	}
+	return remaining
+}
+
+func (tx *Tx) deleteChangeSet(set *changeSet) {
+	tx.startLinking(undoRows)
+	for _, key := range set.keys {
+		// The state hash does not cover the row, so it need not be read.
+		tx.change(undoRows, string(set.moment.AppendKey(undoKeys(key))), new(undo), nil)
+	}
+	changeSets.Delete(tx, set.changeKey)
+}
+
+// OldestChange returns the moment of the oldest change in the history, or the zero value.
+func OldestChange(r Reader) Moment {
+	for set := range changeSets.All(r) {
+		return set.moment
+	}
+	return Moment{}
+}
+
+// ContinueHistory is for a transaction whose state replaces another. It takes over the history of that
+// state, whose last moment is last, and adds the differences between the two as one change. It returns
+// the new last moment.
+func (tx *Tx) ContinueHistory(replaced Reader, last Moment, now int64, cause Cause) Moment {
+	tx.DiscardHistory()
+	tx.copyHistory(replaced)
+	var edits []edit
+	for _, t := range tx.store.tables {
+		if t.history == nil {
+			continue
+		}
+		for key, before := range replaced.rows(t, t.prefix, t.end(), false) {
+			edits = append(edits, edit{t, string(key), before, tx.value(t, key)})
+		}
+		for key, after := range tx.rows(t, t.prefix, t.end(), false) {
+			if replaced.value(t, key) == nil {
+				edits = append(edits, edit{t, string(key), nil, after})
+			}
+		}
+	}
+	return tx.saveEdits(last, now, cause, edits)
+}
+
+// copyHistory replaces the changes after the last one that both histories have.
+func (tx *Tx) copyHistory(from Reader) {
+	var firstCopied changeKey
+	var foreign []changeSet
+	for ours := range changeSets.Backward(tx) {
+		theirs, ok := changeSets.Get(from, ours.changeKey)
+		if ok && theirs.cause == ours.cause && slices.Equal(theirs.keys, ours.keys) {
+			firstCopied = changeKey{ours.moment, ours.part + 1}
+			break
+		}
+		foreign = append(foreign, ours)
+	}
+	for i := range foreign {
+		tx.deleteChangeSet(&foreign[i])
+	}
+	for set := range changeSets.From(from, firstCopied) {
+		changeSets.Insert(tx, set)
+		for _, key := range set.keys {
+			row := set.moment.AppendKey(undoKeys(key))
+			tx.change(undoRows, string(row), nil, from.value(undoRows, row))
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package kv
+
+import (
+	"bytes"
+	"iter"
+
+	"acquired/fsm/internal/budget"
+)
+
+// A Past reads the tables that keep history, as they were at the moments of a period. Its caller must
+// know that the history covers that period. One goroutine uses it, while its view is open.
+type Past struct {
+	present     *View
+	first, last Moment
+	timelines   map[string]*timeline
+	windows     map[*table]*window
+	// cached is about the size of the timelines in bytes.
+	cached  int
+	buffers [2][]byte
+}
+
+// Past returns the past of the view, from the first moment to the last, both included.
+func (v *View) Past(first, last Moment) *Past {
+	return &Past{
+		present: v, first: first, last: last, timelines: make(map[string]*timeline), windows: make(map[*table]*window),
+		buffers: [2][]byte{{}, {}},
+	}
+}
+
+// A PastView is a Reader of the past. Reading a table that keeps no history panics, so it never
+// answers from the present by mistake. It cannot scan backward.
+type PastView struct {
+	past *Past
+	at   Moment
+	// ever is set for the view of Past.Ever.
+	ever bool
+	// next is the result of NextChange, or zero.
+	next Moment
+	// shared is the root of all tables. Its stamp keeps what is cached for one view from all others.
+	shared root
+}
+
+// costOfPastView covers working out again what is cached for the present.
+const costOfPastView = 60
+
+// At returns the state at a moment of the period.
+func (p *Past) At(m Moment) *PastView {
+	if m.Before(p.first) || p.last.Before(m) {
+		panic("state: a moment outside the period that was read")
+	}
+	p.present.work.Charge(costOfPastView)
+	v := &PastView{past: p, at: m}
+	v.shared = root{stamp: newStamp(), past: v}
+	return v
+}
+
+// Ever returns a view of every record that existed at some moment of the period, in its first version.
+// It is not a state that ever was: use it only to find out which keys to look at.
+func (p *Past) Ever() Reader {
+	v := p.At(p.first)
+	v.ever = true
+	return v
+}
+
+// NextChange returns the first later moment of the period at which anything that was read from the view
+// changes, or passes a boundary. Until then, the same reads give the same results.
+func (v *PastView) NextChange() (next Moment, ok bool) {
+	return v.next, v.next != Moment{} && !v.past.last.Before(v.next)
+}
+
+func (v *PastView) changesAt(m Moment) {
+	if v.next == (Moment{}) || m.Before(v.next) {
+		v.next = m
+	}
+}
+
+// read returns the record that a timeline has in the view, or nil.
+func (v *PastView) read(l *timeline) any {
+	v.meter().Charge(costResidentRead)
+	version := l.versionAt(v.at)
+	record := v.past.record(l, version)
+	if v.ever && record == nil && version < l.versionAt(v.past.last) {
+		return v.past.record(l, version+1) // the next change of an absent record creates it
+	}
+	if version < len(l.changes) {
+		v.changesAt(l.changes[version].moment)
+	}
+	if boundary := l.table.history.boundary; boundary != nil && record != nil {
+		if time, ok := boundary(record, v.at.Time); ok {
+			v.changesAt(Moment{Time: time})
+		}
+	}
+	return record
+}
+
+func mustKeepHistory(t *table) {
+	if t.history == nil {
+		panic("state: table " + t.name + " keeps no history")
+	}
+}
+
+func (v *PastView) meter() *budget.Meter { return v.past.present.work }
+
+func (v *PastView) room() []byte { return make([]byte, 0, keyRoom) }
+
+func (v *PastView) in(*cell) any { panic("state: a table in cells keeps no history") }
+
+func (v *PastView) root(t *table) *root {
+	mustKeepHistory(t)
+	return &v.shared
+}
+
+// find is value for the key of a hashed table.
+func (v *PastView) find(t *table, text string) any {
+	return v.read(v.past.timelineOf(t, string(t.prefix)+text+"\x00"))
+}
+
+func (v *PastView) value(t *table, key []byte) any {
+	mustKeepHistory(t)
+	return v.read(v.past.timelineOf(t, string(key)))
+}
+
+// rows merges the keys of the present with those of the records that have changed.
+func (v *PastView) rows(t *table, from, to []byte, backward bool) func(func([]byte, any) bool) {
+	mustKeepHistory(t)
+	if backward {
+		panic("state: the past cannot be scanned backward")
+	}
+	return func(yield func([]byte, any) bool) {
+		emit := func(l *timeline) bool {
+			record := v.read(l)
+			return record == nil || yield([]byte(l.key), record)
+		}
+		changed := timelineCursor{past: v.past, table: t, end: string(from)}
+		for present := range v.past.present.rows(t, from, to, false) {
+			key := string(present)
+			l := changed.next(key)
+			for ; l != nil && l.key != key; l = changed.next(key) {
+				if !emit(l) {
+					return
+				}
+			}
+			if l == nil {
+				l = &timeline{table: t, key: key}
+			}
+			if !emit(l) {
+				return
+			}
+		}
+		end := string(to)
+		for l := changed.next(end); l != nil && l.key != end; l = changed.next(end) {
+			if !emit(l) {
+				return
+			}
+		}
+	}
+}
+
+// Earlier returns the changes of a record up to the moment of the view, newest first, each with the
+// record before it, or nil. It goes back as far as the history is kept.
+func (t *Table[K, V]) Earlier(v *PastView, k K) iter.Seq2[Moment, *V] {
+	mustKeepHistory(t.t)
+	key := k.AppendKey(bytes.Clone(t.t.prefix))
+	return func(yield func(Moment, *V) bool) {
+		l := v.past.timelineOf(t.t, string(key))
+		encoded := bytes.Clone(v.past.encoded(l, l.versionAt(v.at)))
+		end := append(v.at.AppendKey(undoKeys(l.key)), 0)
+		for row, u := range v.past.present.rows(undoRows, undoKeys(l.key), end, true) {
+			var before *V
+			if encoded = u.(*undo).apply(nil, encoded); encoded != nil {
+				before = t.t.mustDecode(key, encoded).(*V)
+			}
+			v.meter().Charge(len(encoded) / bytesPerReadUnit)
+			if _, moment := splitUndoKey(row); !yield(moment, before) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package tree
+
+import (
+	"iter"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+)
+
+// The tables that decide permissions keep history.
+var (
+	_ = nodes.KeepHistory(kv.History[Node]{})
+	_ = renames.KeepHistory(kv.History[renamed]{})
+	_ = clauseTable.KeepHistory(kv.History[clauses]{Boundary: func(c *clauses, now int64) (int64, bool) {
+		return NextBoundary(c.all, clauseHeader, now)
+	}})
+)
+
+// NextBoundary returns the first log time after now at which one of the annotations starts or expires.
+func NextBoundary[A any](all []A, header func(*A) *Header, now int64) (next int64, found bool) {
+	for i := range all {
+		if at, ok := header(&all[i]).Boundary(now); ok && (!found || at < next) {
+			next, found = at, true
+		}
+	}
+	return next, found
+}
+
+// EarlierClauses returns the changes of the clauses at a path, newest first, each with the clauses
+// before it.
+func EarlierClauses(v *kv.PastView, p path.Path) iter.Seq2[kv.Moment, []Clause] {
+	return func(yield func(kv.Moment, []Clause) bool) {
+		for moment, before := range clauseTable.Earlier(v, HasClausesOf(p)) {
+			if before == nil {
+				before = new(clauses)
+			}
+			if !yield(moment, before.all) {
+				return
+			}
+		}
+	}
+}
+
+// ArrivedAt returns when the node at a path was created or renamed to it, if the history goes back so far.
+func ArrivedAt(v *kv.PastView, p path.Path) (m kv.Moment, ok bool) {
+	born := RefTo(v, p).Born
+	for moment, before := range nodes.Earlier(v, p) {
+		if before == nil || before.Born != born {
+			return moment, true
+		}
+	}
+	return m, false
+}
