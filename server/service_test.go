@@ -39,6 +39,7 @@ func TestCallsReachDefinitions(t *testing.T) {
 	calls[identity.RecordVouch.Name] = calls[identity.Vouch.Name] // its method submits the command
 	calls[drive.RecordRead.Name] = api.Call{Alone: true}          // so does a download
 	calls[identity.RecordRenewal.Name] = api.Call{Alone: true}    // and RenewCertificate
+	calls["history.record_read"] = api.Call{Alone: true}          // and each question about the past
 	view := fsm.New(kv.NewMemory()).View(command.Caller{})
 	defer view.Close()
 	for _, domain := range fsm.Domains {

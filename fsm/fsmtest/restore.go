@@ -40,3 +40,6 @@ func (m *Machine) startFrom(state []pair) {
 	m.machine = fsm.New(m.engine)
 	m.entries, m.asked = nil, nil
 }
+
+// Restart opens a copy of the stored state, as a node does that restarts or installs a snapshot.
+func (m *Machine) Restart() { m.startFrom(contents(m.engine)) }

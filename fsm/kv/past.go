@@ -13,7 +13,8 @@ type Past struct {
 	present     *View
 	first, last Moment
 	timelines   map[string]*timeline
-	windows     map[*table]*window
+	// windows are sorted by their first key.
+	windows map[*table][]*window
 	// cached is about the size of the timelines in bytes.
 	cached  int
 	buffers [2][]byte
@@ -22,7 +23,7 @@ type Past struct {
 // Past returns the past of the view, from the first moment to the last, both included.
 func (v *View) Past(first, last Moment) *Past {
 	return &Past{
-		present: v, first: first, last: last, timelines: make(map[string]*timeline), windows: make(map[*table]*window),
+		present: v, first: first, last: last, timelines: make(map[string]*timeline), windows: make(map[*table][]*window),
 		buffers: [2][]byte{{}, {}},
 	}
 }

@@ -88,6 +88,9 @@ const (
 	maxWindowRows = 4096
 )
 
+// rowsPerSeek is how many rows are skipped one by one, before a seek is the cheaper way.
+const rowsPerSeek = 16
+
 // search returns the position of the first timeline at or after a key.
 func (w *window) search(key string) (i int, found bool) {
 	return slices.BinarySearchFunc(w.lines, key, func(l *timeline, key string) int { return strings.Compare(l.key, key) })
@@ -95,16 +98,22 @@ func (w *window) search(key string) (i int, found bool) {
 
 // windowAt returns a window that covers a full key.
 func (p *Past) windowAt(t *table, key string) *window {
-	w := p.windows[t]
-	if w == nil || key < w.from || key >= w.to {
-		rows := minWindowRows
-		if w != nil && key >= w.to && 2*w.hits >= w.keys {
-			rows = min(2*w.rows, maxWindowRows)
+	all := p.windows[t]
+	next := sort.Search(len(all), func(i int) bool { return all[i].from > key })
+	rows := minWindowRows
+	if next > 0 {
+		previous := all[next-1]
+		if key < previous.to {
+			previous.hits++
+			return previous
 		}
-		w = p.readWindow(t, key, rows)
-		p.windows[t] = w
+		if 2*previous.hits >= previous.keys {
+			rows = min(2*previous.rows, maxWindowRows)
+		}
 	}
+	w := p.readWindow(t, key, rows)
 	w.hits++
+	p.windows[t] = slices.Insert(all, next, w)
 	return w
 }
 
@@ -158,7 +167,7 @@ func (r *windowReader) add(row, value []byte) (seek []byte, more bool) {
 	r.past.present.work.Charge(2 + len(value)/bytesPerReadUnit)
 
 	if r.complete || !r.past.first.Before(moment) {
-		if r.skipped++; r.skipped < minWindowRows {
+		if r.skipped++; r.skipped < rowsPerSeek {
 			return nil, true
 		}
 		r.skipped = 0
@@ -172,7 +181,7 @@ func (r *windowReader) add(row, value []byte) (seek []byte, more bool) {
 		r.window.lines = append(r.window.lines, r.line)
 	}
 	if cap(r.arena)-len(r.arena) < len(value) {
-		r.arena = make([]byte, 0, max(len(value), 1024))
+		r.arena = make([]byte, 0, max(len(value), 8*r.window.rows))
 	}
 	r.arena = append(r.arena, value...)
 	u := undo(r.arena[len(r.arena)-len(value):])
@@ -191,15 +200,21 @@ func splitUndoKey(row []byte) (key []byte, m Moment) {
 // maxCached is about how many bytes of timelines a Past holds. Then it forgets them all.
 const maxCached = 32 << 20
 
+func (p *Past) boundCache() {
+	if p.cached > maxCached {
+		clear(p.timelines)
+		clear(p.windows)
+		p.cached = 0
+	}
+}
+
 // timelineOf returns the timeline of a full key.
 func (p *Past) timelineOf(t *table, key string) *timeline {
 	if l := p.timelines[key]; l != nil {
 		return l
 	}
-	if p.cached += pairBytes + len(key); p.cached > maxCached {
-		clear(p.timelines)
-		p.cached = 0
-	}
+	p.cached += 2*pairBytes + len(key)
+	p.boundCache()
 	w := p.windowAt(t, key)
 	var l *timeline
 	if i, found := w.search(key); found {
@@ -216,8 +231,9 @@ type timelineCursor struct {
 	past  *Past
 	table *table
 	// lines are the rest of the current window, which ends before the key end.
-	lines []*timeline
-	end   string
+	window *window
+	lines  []*timeline
+	end    string
 }
 
 // next returns the next timeline if its key is at most limit, and otherwise nil.
@@ -226,15 +242,16 @@ func (c *timelineCursor) next(limit string) *timeline {
 		if c.end > limit || !strings.HasPrefix(c.end, string(c.table.prefix)) {
 			return nil
 		}
-		w := c.past.windowAt(c.table, c.end)
-		i, _ := w.search(c.end)
-		c.lines, c.end = w.lines[i:], w.to
+		c.past.boundCache()
+		c.window = c.past.windowAt(c.table, c.end)
+		i, _ := c.window.search(c.end)
+		c.lines, c.end = c.window.lines[i:], c.window.to
 	}
 	l := c.lines[0]
 	if l.key > limit {
 		return nil
 	}
 	c.lines = c.lines[1:]
-	c.past.windows[c.table].hits++
+	c.window.hits++
 	return l
 }

@@ -38,12 +38,13 @@ var phrases = map[protoreflect.Name]string{
 
 	"SetSignatureVersionsRequest": "accept the signature versions {versions}",
 
-	"SetUserLimitRequest":       "change the per-user limit {name}",
-	"RemoveClientRequest":       "remove the OpenID client {id}",
-	"RevokeConsentRequest":      "revoke the access of {client}",
-	"SetContactRequest":         "change the contact details of {principal}",
-	"RemoveDestinationRequest":  "remove the notification destination {name}",
-	"RetryNotificationsRequest": "retry the failed notifications of {name}",
+	"SetHistoryRetentionRequest": "keep the history of permissions for {days} days",
+	"SetUserLimitRequest":        "change the per-user limit {name}",
+	"RemoveClientRequest":        "remove the OpenID client {id}",
+	"RevokeConsentRequest":       "revoke the access of {client}",
+	"SetContactRequest":          "change the contact details of {principal}",
+	"RemoveDestinationRequest":   "remove the notification destination {name}",
+	"RetryNotificationsRequest":  "retry the failed notifications of {name}",
 
 	"CreateAssetRequest":   "create asset {code}",
 	"OpenAccountRequest":   "open account {path} in {asset}",

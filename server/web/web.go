@@ -105,6 +105,8 @@ func New(config Config) (http.Handler, error) {
 		"GET /files/download":       download,
 		"POST " + uploadPath:        upload,
 		"GET /users/{path...}":      users,
+		"GET /review":               review,
+		"GET /review.csv":           downloadReview,
 		"GET /audit":                audit,
 		"GET /search":               search,
 		"GET /do/{action}":          showForm,
@@ -236,6 +238,7 @@ type visit struct {
 	usage      pb.UsageClient
 	allocation pb.AllocationClient
 	drive      pb.DriveClient
+	history    pb.HistoryClient
 }
 
 // newVisit connects a request to the API. A visit is for one goroutine.
@@ -245,7 +248,7 @@ func (s *site) newVisit(w http.ResponseWriter, r *http.Request) *visit {
 		Request: r, site: s, w: w, Caller: c, titles: make(map[string]string), units: make(map[string]unit.Unit),
 		identity: pb.NewIdentityClient(c), acl: pb.NewAclClient(c), ledger: pb.NewLedgerClient(c), project: pb.NewProjectClient(c),
 		claim: pb.NewClaimClient(c), request: pb.NewRequestClient(c), cluster: pb.NewClusterClient(c), job: pb.NewJobClient(c), usage: pb.NewUsageClient(c),
-		allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c),
+		allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c), history: pb.NewHistoryClient(c),
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/past"
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -43,6 +44,9 @@ func ACLCommand(g *cli.Globals) *cobra.Command {
 		capabilities.Command(g),
 		aclWhoCanCommand(g),
 		aclWhatCanCommand(g),
+		past.RolesCommand(g),
+		past.ReviewCommand(g),
+		past.HistoryCommand(g),
 		aclSimulateCommand(g),
 		aclWatchCommand(g),
 		aclLoadCommand(g),

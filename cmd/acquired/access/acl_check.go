@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -54,6 +55,7 @@ func principalFlag(cmd *cobra.Command, principal *string) {
 
 func aclCheckCommand(g *cli.Globals) *cobra.Command {
 	var principal, batch string
+	var when *past.Flags
 	cmd := &cobra.Command{
 		Use:   "check OPERATION PATH",
 		Short: "Check whether an operation on a path is allowed",
@@ -71,16 +73,23 @@ you. The exit status is then 0, whatever the answers are.`,
 			switch {
 			case batch != "" && (len(args) > 0 || principal != ""):
 				return cli.Usage("--batch and OPERATION PATH --principal do not go together")
+			case batch != "" && when.Given():
+				return cli.Usage("--batch asks only about the present")
 			case batch != "":
 				return checkBatch(g, cmd, batch)
 			case len(args) != 2:
 				return cli.WithHint(cli.Usage("%s takes OPERATION PATH, got %d arguments", cmd.CommandPath(), len(args)),
 					"%s --help; the operations are %s", cmd.CommandPath(), strings.Join(operationNames(), ", "))
 			}
-			return checkOne(g, cmd, checked{Principal: principal, Operation: args[0], Path: args[1]})
+			question := checked{Principal: principal, Operation: args[0], Path: args[1]}
+			if when.Given() {
+				return checkPast(g, when, question)
+			}
+			return checkOne(g, cmd, question)
 		},
 	}
 	principalFlag(cmd, &principal)
+	when = past.Register(cmd)
 	cmd.Flags().StringVar(&batch, "batch", "", `file with one check per line; "-" is standard input`)
 	return cmd
 }

@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -112,17 +113,21 @@ func describeExplanation(about checked, answer *pb.ExplainResponse) explanation 
 
 func aclExplainCommand(g *cli.Globals) *cobra.Command {
 	var principal string
+	var when *past.Flags
 	cmd := &cobra.Command{
 		Use:   "explain OPERATION PATH",
 		Short: "Explain why an operation on a path is allowed or refused",
 		Long: `explain shows every clause from the root to the path, whether the principal meets it, and which
 roles are held or missing. It exits with status 0 even if access is denied, so use acl check in
-scripts.`,
+scripts. With --at, which may be "now", it also says who wrote each clause and who granted each role.`,
 		Example:           "  acquired acl explain Read /data/physics --principal /user/alice",
 		Args:              cli.Arguments(2, 2, "OPERATION PATH"),
 		ValidArgsFunction: completeOperation,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			about := checked{Principal: principal, Operation: args[0], Path: args[1]}
+			if when.Given() {
+				return explainPast(g, when, about)
+			}
 			if err := about.normalise(); err != nil {
 				return &cli.UsageError{Err: err}
 			}
@@ -136,5 +141,6 @@ scripts.`,
 		},
 	}
 	principalFlag(cmd, &principal)
+	when = past.Register(cmd)
 	return cmd
 }

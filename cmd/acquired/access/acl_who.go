@@ -8,6 +8,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -39,16 +40,22 @@ func listTable(w io.Writer, lines []string, more bool) {
 func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 	var under string
 	var limit limitFlag
+	var when *past.Flags
 	cmd := &cobra.Command{
-		Use:               "who-can OPERATION PATH",
-		Short:             "List the principals that may perform an operation on a path",
-		Example:           "  acquired acl who-can Read /data/physics --under /user",
+		Use:   "who-can OPERATION PATH",
+		Short: "List the principals that may perform an operation on a path",
+		Example: `  acquired acl who-can Read /data/physics --under /user
+  acquired acl who-can Read /data/physics --at 2027-03-03
+  acquired acl who-can Read /data/physics --from 2027-01-01 --until 2027-07-01`,
 		Args:              cli.Arguments(2, 2, "OPERATION PATH"),
 		ValidArgsFunction: completeOperation,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			operation, err := parseOperation(args[0])
 			if err != nil {
 				return err
+			}
+			if when.Given() {
+				return when.WhoCan(g, &pb.PastWhoCanRequest{Operation: operation, Path: args[1], Under: under}, limit.most)
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				principals, more, err := whoCan(ctx, c, &limit, &pb.WhoCanRequest{Operation: operation, Path: args[1], Under: under})
@@ -61,6 +68,7 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&under, "under", "", "only principals at this path and below (default: all)")
 	limit.register(cmd.Flags())
+	when = past.Register(cmd)
 	return cmd
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/past"
 	"acquired/cmd/acquired/internal/endflag"
 	pb "acquired/proto/acquired/v1"
 )
@@ -18,7 +19,7 @@ import (
 // peopleCommands are the verbs about members, deputies and invitations.
 func peopleCommands(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
-		cli.Noun("member", "Add, remove and list the members of a project", append(cli.Commands(g, memberVerbs), addMemberCommand(g), changeMemberCommand(g))...),
+		past.AddToMemberList(g, cli.Noun("member", "Add, remove and list the members of a project", append(cli.Commands(g, memberVerbs), addMemberCommand(g), changeMemberCommand(g))...)),
 		cli.Noun("deputy", "Let others do what the manager of a project can", cli.Commands(g, deputyVerbs)...),
 		cli.Noun("invitation", "List, revoke and accept invitations to a project", cli.Commands(g, invitationVerbs)...),
 		leaveCommand(g),

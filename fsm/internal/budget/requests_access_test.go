@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/history"
 	"acquired/fsm/internal/userlimit/manage"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
@@ -31,6 +32,9 @@ func systemRequests(w *world) {
 	simple(w, cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: system.Format})
 	simple(w, cluster, system.SetStandby, &statev1.SetStandbyRequest{Id: "node-1", Standby: true})
 	simple(w, administrator, manage.Set, &pb.SetUserLimitRequest{Name: "jobs", Limit: new(uint64(10))})
+	simple(w, administrator, history.SetRetention, &pb.SetHistoryRetentionRequest{Days: 400})
+	simple(w, operator, history.RecordRead, &statev1.RecordHistoryReadRequest{Query: history.Review.Name, Path: "/"})
+	simple(w, cluster, identity.NoteLogin, &statev1.NoteLoginRequest{Principal: member.Principal})
 	simple(w, operator, system.BeginDrill, &pb.BeginDrillRequest{})
 	simple(w, operator, system.Resume, &pb.ResumeRequest{})
 	simple(w, operator, system.RemoveNode, &pb.RemoveRequest{Id: "node-1"})

@@ -37,6 +37,7 @@ use_every_domain() {
 	ada="acquired --context centre/ada-$1"
 	acquired cluster resume
 	acquired user-limit set jobs /user/ada --to $((1000 + $1))
+	acquired acl review /project/physics >/dev/null
 	acquired acl create "/data/set-$1"
 	acquired ledger transfer /account/bank /account/physics 1.00 --id "gift-$1"
 	acquired project create "/project/p$1" --manager /user/ada

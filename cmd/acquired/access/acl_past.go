@@ -1,0 +1,122 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"acquired/client"
+	"acquired/client/history"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/past"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// pastChecked says whether something was allowed at some time in a period, and when.
+type pastChecked struct {
+	checked
+	Spans  []cli.Answer `json:"spans"`
+	Period cli.Answer   `json:"period"`
+}
+
+func (c pastChecked) Table(w io.Writer) {
+	c.checked.Table(w)
+	for _, s := range c.Spans {
+		span := s.Interface().(*pb.HistorySpan)
+		text := history.Time(span.FromUnixNanos)
+		if span.UntilUnixNanos != 0 {
+			text += " until " + history.Time(span.UntilUnixNanos)
+		}
+		if span.Disabled {
+			text += " (disabled, so it could not log in)"
+		}
+		cli.Row(w, "from", text)
+	}
+}
+
+func pastCheckRequest(ctx context.Context, c *client.Client, about checked, period *pb.HistoryPeriod) (*pb.PastCheckRequest, error) {
+	principal, err := cli.FindPerson(ctx, c, about.Principal)
+	return &pb.PastCheckRequest{Principal: principal, Operation: about.Operation, Path: about.Path, Period: period}, err
+}
+
+func checkPast(g *cli.Globals, when *past.Flags, question checked) (err error) {
+	if question.Operation, err = parseOperation(question.Operation); err != nil {
+		return err
+	}
+	err = when.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {
+		req, err := pastCheckRequest(ctx, c, question, period)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := c.History.Check(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		when.WarnOfOtherPaths(question.Path, answer.OtherPaths)
+		question.Principal, question.Allowed, question.Visible = req.Principal, answer.Allowed, answer.Visible
+		return pastChecked{question, cli.Answers(answer.Spans), cli.Answers([]*pb.HistoryPeriod{answer.Period})[0]}, nil
+	})
+	if err != nil || question.Allowed {
+		return err
+	}
+	who := explanation{Principal: question.Principal}.who()
+	return cli.WithHint(fault.Denied.New("%s could not %s %s at that time", who, question.Operation, question.Path), "acl explain takes the same arguments, and says why")
+}
+
+// pastExplanation is why something was allowed or not, and who arranged that.
+type pastExplanation struct {
+	explanation
+	Time     string `json:"time"`
+	Disabled bool   `json:"disabled"`
+	// ClauseOrigins has the last change of each clause.
+	ClauseOrigins []cli.Answer `json:"clause_origins"`
+	Grants        []cli.Answer `json:"grants"`
+
+	answer *pb.PastExplainResponse
+}
+
+func (e pastExplanation) Table(w io.Writer) {
+	verb := "could not"
+	if e.Allowed {
+		verb = "could"
+	}
+	fmt.Fprintf(w, "at %s, %s %s %s %s: %s\n", history.Time(e.answer.UnixNanos), e.who(), verb, e.Operation, e.Path, e.because())
+	if e.Disabled {
+		fmt.Fprintf(w, "%s was disabled, and could not log in\n", e.who())
+	}
+	for i, clause := range e.answer.Explanation.Clauses {
+		printExplained(w, clause)
+		fmt.Fprintf(w, "  the clause was written %s\n", history.Origin(e.answer.ClauseOrigins[i]))
+	}
+	for _, grant := range e.answer.Grants {
+		fmt.Fprintf(w, "\n%s was granted to %s %s\n", grant.Role, grant.AppliedTo, history.Origin(grant.Granted))
+		if grant.EndUnixNanos != 0 {
+			fmt.Fprintf(w, "  until %s\n", history.Time(grant.EndUnixNanos))
+		}
+		if grant.Changed != nil {
+			fmt.Fprintf(w, "  its dates were changed %s\n", history.Origin(grant.Changed))
+		}
+	}
+}
+
+func explainPast(g *cli.Globals, when *past.Flags, about checked) (err error) {
+	if about.Operation, err = parseOperation(about.Operation); err != nil {
+		return err
+	}
+	return when.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {
+		req, err := pastCheckRequest(ctx, c, about, period)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := c.History.Explain(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		about.Principal = req.Principal
+		return pastExplanation{
+			explanation: describeExplanation(about, answer.Explanation), Time: cli.FormatNanos(answer.UnixNanos), Disabled: answer.Disabled,
+			ClauseOrigins: cli.Answers(answer.ClauseOrigins), Grants: cli.Answers(answer.Grants), answer: answer,
+		}, nil
+	})
+}

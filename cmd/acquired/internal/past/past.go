@@ -1,0 +1,169 @@
+// Package past has the verbs and flags that ask about permissions in the past.
+package past
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/client/history"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/datehelp"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Flags say which time a question is about.
+type Flags struct {
+	cmd             *cobra.Command
+	at, from, until string
+}
+
+// Register adds --at, --from and --until to a command.
+func Register(cmd *cobra.Command) *Flags {
+	return register(cmd, "ask about the past, which requires Audit: 2027-01-31T15:04:05Z, -7d or now. A date means any time on that day (UTC)")
+}
+
+func register(cmd *cobra.Command, atHelp string) *Flags {
+	f := &Flags{cmd: cmd}
+	cmd.Flags().StringVar(&f.at, "at", "", atHelp)
+	cmd.Flags().StringVar(&f.from, "from", "", "ask about a period of the past that starts then"+datehelp.Start)
+	cmd.Flags().StringVar(&f.until, "until", "", "the end of that period"+datehelp.End+" (default: now)")
+	return f
+}
+
+// Given reports whether the question is about the past. An empty flag counts, so that an unset shell
+// variable is refused, and not answered from the present.
+func (f *Flags) Given() bool {
+	return slices.ContainsFunc([]string{"at", "from", "until"}, f.cmd.Flags().Changed)
+}
+
+// Period returns the time that the flags name. Without any, it is now.
+func (f *Flags) Period() (*pb.HistoryPeriod, error) {
+	changed, now := f.cmd.Flags().Changed, time.Now()
+	switch {
+	case changed("at") && (changed("from") || changed("until")):
+		return nil, cli.Usage("use either --at, or --from and --until")
+	case changed("until") && !changed("from"):
+		return nil, cli.Usage("--until needs --from")
+	case changed("at") && f.at == "", changed("from") && f.from == "", changed("until") && f.until == "":
+		return nil, cli.Usage("--at, --from and --until need a time: %s", cli.InstantForm)
+	case !f.Given() || f.at == "now":
+		return &pb.HistoryPeriod{}, nil
+	case changed("at"):
+		at, err := cli.ParseInstant("at", f.at, now)
+		period := &pb.HistoryPeriod{FromUnixNanos: at}
+		if isDate(f.at) {
+			period.UntilUnixNanos = at + int64(24*time.Hour)
+		}
+		return period, err
+	}
+	from, err := cli.ParseInstant("from", f.from, now)
+	period := &pb.HistoryPeriod{FromUnixNanos: from, UntilUnixNanos: math.MaxInt64}
+	if err == nil && changed("until") && f.until != "now" {
+		period.UntilUnixNanos, err = cli.ParseInstant("until", f.until, now)
+	}
+	return period, err
+}
+
+func isDate(text string) bool {
+	_, err := time.Parse(time.DateOnly, text)
+	return err == nil
+}
+
+// Ask is cli.Globals.Ask for the time that the flags name.
+func (f *Flags) Ask(g *cli.Globals, do func(context.Context, *client.Client, *pb.HistoryPeriod) (cli.Shape, error)) error {
+	period, err := f.Period()
+	if err != nil {
+		return err
+	}
+	return g.Ask(f.cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return do(ctx, c, period) })
+}
+
+// report prints an answer as it is in JSON, and as rows in a table or CSV. The first row has the names.
+type report struct {
+	cli.Answer
+	rows [][]string
+}
+
+func newReport(answer proto.Message, rows [][]string) report {
+	return report{cli.Answers([]proto.Message{answer})[0], rows}
+}
+
+// Rows implements cli.Sheet.
+func (r report) Rows() [][]string { return r.rows }
+
+// Table implements cli.Shape.
+func (r report) Table(w io.Writer) {
+	cli.Row(w, cli.Described(r.rows[0], func(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "_", " ")) })...)
+	for _, row := range r.rows[1:] {
+		cli.Row(w, cli.Described(row, func(cell string) string { return cmp.Or(cell, "-") })...)
+	}
+}
+
+// page is an answer that may continue.
+type page interface {
+	proto.Message
+	GetPeriod() *pb.HistoryPeriod
+	GetCursor() string
+	GetIncomplete() bool
+}
+
+const maxPage = 50_000
+
+// gather merges pages into all until it has most rows, or all if most is 0, and warns of what is missing.
+func (f *Flags) gather(all page, period *pb.HistoryPeriod, most int, rows func() int, ask func(*pb.HistoryPeriod, string, uint32) (page, error)) error {
+	if most < 0 {
+		return cli.Usage("--limit %d is negative", most)
+	}
+	for cursor := ""; ; {
+		limit := maxPage
+		if most > 0 {
+			limit = min(limit, most-rows())
+		}
+		next, err := ask(period, cursor, uint32(limit))
+		if err != nil {
+			return err
+		}
+		period, cursor = next.GetPeriod(), next.GetCursor()
+		all.ProtoReflect().Clear(all.ProtoReflect().Descriptor().Fields().ByName("cursor"))
+		proto.Merge(all, next)
+		if cursor == "" || most > 0 && rows() >= most {
+			break
+		}
+	}
+	if all.GetCursor() != "" {
+		f.warn("there is more: --limit cut it at %d", rows())
+	}
+	if all.GetIncomplete() {
+		f.warn("the answer leaves out what you may not see: Audit on / shows everything")
+	}
+	return nil
+}
+
+func (f *Flags) warn(format string, args ...any) {
+	fmt.Fprintf(f.cmd.ErrOrStderr(), "note: "+format+"\n", args...)
+}
+
+// WarnOfOtherPaths says that an answer does not cover the time in which a node had another path.
+func (f *Flags) WarnOfOtherPaths(p string, others []string) {
+	if len(others) > 0 {
+		f.warn("%s was renamed: for the rest of the time, ask about %s", p, strings.Join(others, ", "))
+	}
+}
+
+func spanCells(span *pb.HistorySpan) (from, until string) {
+	return history.Time(span.GetFromUnixNanos()), history.Time(span.GetUntilUnixNanos())
+}
+
+func statusOf(a *pb.PastAccess) string {
+	return history.Status(a.Span.GetDisabled(), a.Removed, a.RenamedTo)
+}

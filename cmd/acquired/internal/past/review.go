@@ -1,0 +1,59 @@
+package past
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/client/history"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// ReviewCommand is the verb "acl review".
+func ReviewCommand(g *cli.Globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "review PATH",
+		Short: "Review who has which access to a project or below a path, or what changed",
+		Long: `review lists each principal with the role that gives it access, since when, who granted it, and its last
+login. It covers the path and each node below it that has clauses of its own. View is left out. With
+--from, it lists the access that was gained or lost instead. It requires Audit on the path.`,
+		Example: `  acquired acl review /project/physics -o csv > review.csv
+  acquired acl review /data --from 2027-01-01 --until 2027-07-01`,
+		Args: cli.Arguments(1, 1, "PATH"),
+	}
+	f := register(cmd, "review an earlier time: 2027-01-31T15:04:05Z or -7d. A date means the end of that day (UTC)")
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		return f.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {
+			if isDate(f.at) {
+				period = history.EndOfDay(time.Unix(0, period.FromUnixNanos), time.Now())
+			}
+			all := new(pb.AccessReviewResponse)
+			err := f.gather(all, period, 0, nil, func(period *pb.HistoryPeriod, cursor string, limit uint32) (page, error) {
+				return c.History.Review(ctx, &pb.AccessReviewRequest{Path: args[0], Period: period, Cursor: cursor, Limit: limit})
+			})
+			rows := [][]string{history.ReviewColumns(period.UntilUnixNanos != 0)}
+			return newReport(all, append(rows, cli.Described(all.Rows, history.ReviewRecord)...)), err
+		})
+	}
+	return cmd
+}
+
+// HistoryCommand is the noun "acl history".
+func HistoryCommand(g *cli.Globals) *cobra.Command {
+	return cli.Noun("history", "Show how far back permissions are known, and set the retention", cli.Commands(g, []cli.Verb{{
+		Method:  pb.History_Status_FullMethodName,
+		Use:     "show",
+		Short:   "Show when the history of permissions starts, and its retention",
+		Example: "  acquired acl history show",
+	}, {
+		Method:  pb.History_SetRetention_FullMethodName,
+		Use:     "keep DAYS",
+		Short:   "Set for how many days the history of permissions is kept",
+		Long:    "keep requires Admin on /. History that is older than the retention is deleted at once, and for good.",
+		Says:    "The history of permissions is kept for {days} days",
+		Example: "  acquired acl history keep 2555",
+	}})...)
+}

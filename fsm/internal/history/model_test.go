@@ -1,0 +1,305 @@
+package history_test
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/history"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+var (
+	modelChanges = flag.Int("changes", 1000, "how many changes TestThePastIsWhatThePresentWas makes")
+	modelSeed    = flag.Uint64("seed", 1, "the seed of TestThePastIsWhatThePresentWas")
+)
+
+// The names are few, so that they are often renamed, removed and created again.
+var (
+	userNames   = []string{"a", "b", "c", "a-b"}
+	userFolders = []string{"/user", "/user/x", "/user/y"}
+	dataPaths   = []string{"/data", "/data/p", "/data/q", "/data/p/s", "/data/q/s"}
+	roleNames   = []string{"/role/r", "/role/s", "/role/t", "/role/u"}
+	operations  = []string{"View", "Read", "Write"}
+)
+
+// observation is what the live queries answered at a log time.
+type observation struct {
+	time int64
+	// question was asked of Check. verdict is its answer, or the kind of its refusal.
+	question *pb.CheckRequest
+	verdict  string
+	// readers has the answer of WhoCan Read for each of dataPaths; nil if there was nothing at the path.
+	readers map[string][]string
+}
+
+type model struct {
+	*fsmtest.Machine
+	t    *testing.T
+	rand *rand.Rand
+	seen []observation
+}
+
+func (m *model) pick(from []string) string { return from[m.rand.IntN(len(from))] }
+
+func (m *model) user() string { return m.pick(userFolders) + "/" + m.pick(userNames) }
+
+func (m *model) holder() string {
+	if m.rand.IntN(5) == 0 {
+		return m.pick(userFolders)
+	}
+	return m.user()
+}
+
+// timed sometimes gives an annotation a start and an end, in whole seconds like all times of the test.
+func (m *model) timed(a *pb.Annotation) *pb.Annotation {
+	now := m.Position().Time
+	if m.rand.IntN(4) == 0 {
+		a.StartUnixNanos = now + m.rand.Int64N(10)*calendar.Second
+	}
+	if m.rand.IntN(3) == 0 {
+		a.EndUnixNanos = now + (10+m.rand.Int64N(30))*calendar.Second
+	}
+	return a
+}
+
+func (m *model) randomChange() *pb.Change {
+	switch m.rand.IntN(20) {
+	case 0, 1, 2:
+		return create(m.user(), false)
+	case 3, 4:
+		return create(m.pick(dataPaths), true)
+	case 5:
+		return remove(m.pick([]string{m.user(), m.user(), m.pick(dataPaths[1:])}))
+	case 6:
+		return move(m.user(), m.pick(userNames))
+	case 7:
+		return []*pb.Change{move("/data/p", "q"), move("/data/q", "p"), move("/user/x", "y"), move("/user/y", "x")}[m.rand.IntN(4)]
+	case 8, 9, 10, 11, 12:
+		return annotate(m.holder(), m.timed(fsmtest.AppliedRole(path.Path(m.pick(roleNames)))))
+	case 13, 14, 15:
+		return unannotate(m.holder(), "applied-role", 1+m.rand.Uint64N(3))
+	case 16, 17:
+		a := clause(m.pick(operations), m.pick(roleNames), m.pick(roleNames))
+		a.Unique, a.GetClause().Local = 1+m.rand.Uint64N(2), m.rand.IntN(4) == 0
+		a = m.timed(a)
+		a.GetClause().EndWidens = a.EndUnixNanos != 0
+		return annotate(m.pick(dataPaths), a)
+	}
+	return unannotate(m.pick(dataPaths), "clause", 1+m.rand.Uint64N(2))
+}
+
+func (m *model) randomCommand() *statev1.Command {
+	switch m.rand.IntN(20) {
+	case 0:
+		return fsmtest.Command(m.Operator, identity.Disable, &pb.DisableRequest{Principal: m.user()})
+	case 1:
+		return fsmtest.Command(m.Operator, identity.Enable, &pb.EnableRequest{Principal: m.user()})
+	}
+	req := &pb.ChangeRequest{Force: true, Changes: []*pb.Change{m.randomChange()}}
+	if m.rand.IntN(5) == 0 {
+		req.Changes = append(req.Changes, m.randomChange())
+	}
+	return fsmtest.Command(m.Operator, acl.Change, req)
+}
+
+func verdictOf(allowed, visible bool, err error) string {
+	if err != nil {
+		return string(fault.KindOf(err))
+	}
+	return fmt.Sprint("allowed ", allowed, ", visible ", visible)
+}
+
+// observe records the live answers.
+func (m *model) observe() {
+	o := observation{
+		time: m.Position().Time, readers: make(map[string][]string),
+		question: &pb.CheckRequest{Principal: m.holder(), Operation: m.pick(operations), Path: m.pick(dataPaths)},
+	}
+	checked, err := fsmtest.Ask(m.Operator, acl.Check, o.question)
+	o.verdict = verdictOf(checked.GetAllowed(), checked.GetVisible(), err)
+	for _, p := range dataPaths {
+		res, err := fsmtest.Ask(m.Operator, acl.WhoCan, &pb.WhoCanRequest{Operation: "Read", Path: p})
+		if err != nil {
+			continue
+		}
+		o.readers[p] = []string{}
+		m.View(func(v *command.Reading) {
+			for _, principal := range res.Principals {
+				o.readers[p] = append(o.readers[p], readerName(principal, identity.Disabled(v, path.Path(principal))))
+			}
+		})
+	}
+	m.seen = append(m.seen, o)
+}
+
+func readerName(principal string, disabled bool) string {
+	if disabled {
+		return principal + " (disabled)"
+	}
+	return principal
+}
+
+// pastReaders asks History.WhoCan in small pages. It returns nil if nothing was at the path.
+func (m *model) pastReaders(p string, period *pb.HistoryPeriod, limit uint32) []*pb.PastAccess {
+	all := []*pb.PastAccess{}
+	req := &pb.PastWhoCanRequest{Operation: "Read", Path: p, Period: period, Limit: limit}
+	for {
+		res, err := fsmtest.Ask(m.Operator, history.WhoCan, req)
+		if errors.Is(err, fault.NotFound) {
+			return nil
+		}
+		if err != nil {
+			m.t.Fatalf("%v: %v", req, err)
+		}
+		if all = append(all, res.Principals...); res.Cursor == "" {
+			return all
+		}
+		req.Cursor = res.Cursor
+	}
+}
+
+func readersAt(spans []*pb.PastAccess, time int64) []string {
+	names := []string{}
+	for _, a := range spans {
+		if a.Span.FromUnixNanos <= time && (a.Span.UntilUnixNanos == 0 || time < a.Span.UntilUnixNanos) {
+			names = append(names, readerName(a.Principal, a.Span.Disabled))
+		}
+	}
+	return names
+}
+
+func (m *model) checkInstant(o observation) {
+	q := o.question
+	res, err := fsmtest.Ask(m.Operator, history.Check, &pb.PastCheckRequest{Principal: q.Principal, Operation: q.Operation, Path: q.Path, Period: at(o.time)})
+	if got := verdictOf(res.GetAllowed(), res.GetVisible(), err); got != o.verdict {
+		m.t.Fatalf("check %v at %d: got %s (%v), want %s", q, o.time, got, err, o.verdict)
+	}
+	var got []string
+	if spans := m.pastReaders(q.Path, at(o.time), 8); spans != nil {
+		got = readersAt(spans, o.time)
+	}
+	if want := o.readers[q.Path]; !slices.Equal(got, want) || (got == nil) != (want == nil) {
+		m.t.Fatalf("who could Read %s at %d: got %#v, want %#v", q.Path, o.time, got, want)
+	}
+}
+
+// checkPeriod compares the spans of one question with all that was observed in its period.
+func (m *model) checkPeriod(seen []observation) {
+	period := &pb.HistoryPeriod{FromUnixNanos: seen[0].time, UntilUnixNanos: seen[len(seen)-1].time + 1}
+	for _, p := range dataPaths {
+		spans := m.pastReaders(p, period, uint32(len(seen)/4))
+		for _, o := range seen {
+			if got := readersAt(spans, o.time); !slices.Equal(got, o.readers[p]) {
+				m.t.Fatalf("who could Read %s in %v, at %d: got %v, want %v", p, period, o.time, got, o.readers[p])
+			}
+		}
+	}
+}
+
+// reviewed returns a review as the set of its paths, principals, roles and operations.
+func (m *model) reviewed(period *pb.HistoryPeriod, into map[string]bool) map[string]bool {
+	req := &pb.AccessReviewRequest{Path: "/data", Period: period, Limit: 100}
+	for {
+		res := mustAsk(m.t, m.Operator, history.Review, req)
+		for _, row := range res.Rows {
+			for _, o := range row.Operations {
+				key := fmt.Sprint(row.Path, " ", row.Principal, " ", row.Role, " ", o)
+				if had := into[key]; had != slices.Contains([]string{"lost", "disabled", "enabled"}, row.Change) {
+					m.t.Fatalf("review of %v: %q of %s, which was held before: %t", period, row.Change, key, had)
+				}
+				if into[key] = true; row.Change == "lost" {
+					delete(into, key)
+				}
+			}
+		}
+		if req.Cursor = res.Cursor; req.Cursor == "" {
+			return into
+		}
+	}
+}
+
+// checkReview applies the changes between two reviews to the first.
+func (m *model) checkReview(from, until int64) {
+	got := m.reviewed(&pb.HistoryPeriod{FromUnixNanos: from + 1, UntilUnixNanos: until + 1}, m.reviewed(at(from), map[string]bool{}))
+	if diff := cmp.Diff(m.reviewed(at(until), map[string]bool{}), got); diff != "" {
+		m.t.Fatalf("the review at %d with the changes until %d (-want +got):\n%s", from, until, diff)
+	}
+}
+
+func TestThePastIsWhatThePresentWas(t *testing.T) {
+	t.Parallel()
+	m := &model{Machine: fsmtest.New(t), t: t, rand: rand.New(rand.NewPCG(*modelSeed, 45))}
+	m.EntryNanos = calendar.Second
+	// What exists before the upgrade has no history of its own.
+	fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: 3})
+	for _, role := range roleNames {
+		m.Leaf(path.Path(role))
+	}
+	m.Directory(tree.Data)
+	m.Clause(path.Root, command.View)
+	m.Clause(path.Root, command.Read, "/role/r", "/role/s", "/role/t")
+	for range 100 {
+		m.Apply(m.randomCommand())
+	}
+	m.Upgrade()
+
+	backups := []fsmtest.Backup{m.Save()}
+	changes, restarts, restores := 0, 0, 0
+	for changes < *modelChanges {
+		before := m.Hash()
+		switch n := m.rand.IntN(400); {
+		case n < 2:
+			backups = append(backups, m.Save())
+		case n < 4:
+			m.Restore(backups[m.rand.IntN(len(backups))])
+			restores++
+		case n < 6:
+			m.Restart()
+			restarts++
+		default:
+			commands := []*statev1.Command{m.randomCommand()}
+			for m.rand.IntN(4) == 0 {
+				commands = append(commands, m.randomCommand())
+			}
+			m.Apply(commands...)
+		}
+		if m.Hash() != before {
+			changes++
+		}
+		m.observe()
+	}
+
+	m.Restart()
+	readers := 0
+	for _, o := range m.seen {
+		m.checkInstant(o)
+		readers += len(o.readers["/data/p"])
+	}
+	m.checkPeriod(m.seen)
+	for part := range slices.Chunk(m.seen, 150) {
+		m.checkPeriod(part)
+		if from, until := part[0].time, part[len(part)-1].time; from < until {
+			m.checkReview(from, until)
+		}
+	}
+	t.Logf("%d changes, %d observations, %d restarts, %d restores, %d readers of /data/p", changes, len(m.seen), restarts, restores, readers)
+	if *modelChanges >= 1000 && (readers < len(m.seen)/2 || restarts == 0 || restores == 0) {
+		t.Error("the history is too dull to show anything")
+	}
+}

@@ -1,0 +1,137 @@
+package web
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"time"
+
+	"acquired/client/history"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/textfile"
+)
+
+// reviewPage is an access review, or the changes of access between two dates.
+type reviewPage struct {
+	Path, At, From, Until string
+	// Problem is why the review that the form asks for cannot be shown.
+	Problem    string
+	Incomplete bool
+	Period     *pb.HistoryPeriod
+	Rows       list[reviewRow]
+}
+
+// reviewRow has a row's texts, as the CSV has them.
+type reviewRow struct {
+	*pb.AccessReviewRow
+	Status, GrantedThrough, ChangedThrough string
+}
+
+// Download returns the address of the same review as CSV.
+func (p reviewPage) Download() string {
+	return address("/review.csv", "path", p.Path, "at", p.At, "from", p.From, "until", p.Until)
+}
+
+func reviewAskedFor(v *visit) reviewPage {
+	query := v.URL.Query()
+	return reviewPage{Path: qualify("/project", query.Get("path")), At: query.Get("at"), From: query.Get("from"), Until: query.Get("until")}
+}
+
+// request includes the last day, as the console's other date fields do.
+func (p reviewPage) request() (*pb.AccessReviewRequest, error) {
+	at, err := parseDate(p.At, 0)
+	if err != nil {
+		return nil, err
+	}
+	period := &pb.HistoryPeriod{}
+	if period.FromUnixNanos, err = parseDate(p.From, 0); err != nil {
+		return nil, err
+	}
+	if period.UntilUnixNanos, err = parseDate(p.Until, 24*time.Hour); err != nil {
+		return nil, err
+	}
+	switch {
+	case at != 0 && (p.From != "" || p.Until != ""):
+		return nil, fault.Invalid.New("fill in either the day to review, or the period of changes")
+	case at != 0:
+		period = history.EndOfDay(time.Unix(0, at), time.Now())
+	case p.From != "" && p.Until == "":
+		period.UntilUnixNanos = math.MaxInt64
+	}
+	return &pb.AccessReviewRequest{Path: p.Path, Period: period}, nil
+}
+
+func review(v *visit) error {
+	page := reviewAskedFor(v)
+	if page.Path == "" {
+		return v.show("review", "Access review", "", page)
+	}
+	req, err := page.request()
+	if err == nil {
+		page.Rows, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]reviewRow, string, error) {
+			req.Cursor, req.Limit = cursor, limit
+			res, err := v.history.Review(v.Context(), req)
+			if err != nil {
+				return nil, "", err
+			}
+			page.Period, page.Incomplete = res.Period, page.Incomplete || res.Incomplete
+			return describeReview(res.Rows), res.Cursor, nil
+		})
+	}
+	switch fault.KindOf(err) {
+	case fault.Invalid, fault.Conflict, fault.NotFound, fault.Denied:
+		page.Problem = err.Error()
+	default:
+		if err != nil {
+			return err
+		}
+	}
+	return v.show("review", "Access review", "", page)
+}
+
+func describeReview(all []*pb.AccessReviewRow) (described []reviewRow) {
+	for _, row := range all {
+		described = append(described, reviewRow{
+			row, history.Status(row.Disabled, row.Removed, row.RenamedTo), history.Through(row.Grant.GetGranted()), history.Through(row.Cause),
+		})
+	}
+	return described
+}
+
+// reviewBatchRows is large, because each batch writes an audit line.
+const reviewBatchRows = 10_000
+
+// downloadReview streams a whole review as CSV.
+func downloadReview(v *visit) error {
+	req, err := reviewAskedFor(v).request()
+	if err != nil {
+		return err
+	}
+	ctx := context.WithoutCancel(v.Context()) // a download may outlast pageTimeout; each call has its own
+	req.Limit = reviewBatchRows
+	res, err := v.history.Review(ctx, req)
+	if err != nil {
+		return err
+	}
+	v.w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	v.w.Header().Set("Content-Disposition", `attachment; filename="access-review.csv"`)
+	control := http.NewResponseController(v.w)
+	text := textfile.AppendCSVRow([]byte(textfile.CSVByteOrderMark), history.ReviewColumns(res.Period.UntilUnixNanos != 0)...)
+	for {
+		for _, row := range res.Rows {
+			text = textfile.AppendCSVRow(text, history.ReviewRecord(row)...)
+		}
+		_ = control.SetWriteDeadline(time.Now().Add(csvBatchTimeout))
+		if _, err := v.w.Write(text); err != nil || res.Cursor == "" {
+			return nil // after a failed write, net/http closes the connection
+		}
+		text, req.Cursor, req.Period = text[:0], res.Cursor, res.Period
+		if res, err = v.history.Review(ctx, req); err != nil {
+			// The status is already sent, so abort the download, as downloadStatement does.
+			_, _ = v.w.Write(textfile.AppendCSVRow(text, "ERROR: this review is incomplete: "+err.Error()))
+			_ = control.Flush()
+			panic(http.ErrAbortHandler)
+		}
+	}
+}
