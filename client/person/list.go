@@ -23,7 +23,7 @@ type Entry struct {
 	// Line is where the list has it, or 0.
 	Line int
 	Name string
-	// Address is used if Name is a login that nobody has.
+	// Address is used if Name is a login that nobody has. It must not be another user's.
 	Address string
 	// End is the end of the row's own last day, in nanoseconds since 1970, or 0.
 	End int64
@@ -296,14 +296,18 @@ func MatchEntries(ctx context.Context, people pb.PeopleClient, entries []Entry) 
 	var retried []int
 	var addresses []string
 	for i, e := range entries {
-		if matches[i].Person == nil && e.Address != "" && e.Address != e.Name {
+		if e.Address != "" && e.Address != e.Name {
 			retried, addresses = append(retried, i), append(addresses, e.Address)
 		}
 	}
 	byAddress, err := Match(ctx, people, addresses)
 	for i, match := range byAddress {
-		if match.Person != nil || matches[retried[i]].Reason == "unknown" {
+		switch byLogin := matches[retried[i]]; {
+		case byLogin.Person == nil && (match.Person != nil || byLogin.Reason == "unknown"):
 			matches[retried[i]] = match
+		case match.Person != nil && match.Person.Path != byLogin.Person.Path:
+			byLogin.Reason, byLogin.Problem = "ambiguous", "the login "+fault.Quote(byLogin.Name)+" and the address "+fault.Quote(match.Name)+" are those of two users"
+			byLogin.Person, byLogin.Candidates = nil, []*pb.Person{byLogin.Person, match.Person}
 		}
 	}
 	return matches, err

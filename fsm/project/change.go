@@ -79,6 +79,9 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	}
 	var roles []acl.RoleChange
 	m := membershipOf(tx, next, p.path)
+	if m.bindsCaller(tx) {
+		return fault.Conflict.New("a deputy with an end date cannot become the manager on their own: ask the manager").With("path", string(next))
+	}
 	if !m.deputy {
 		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, manager)})
 	}

@@ -220,7 +220,11 @@ func recordAcceptance(tx *command.Tx, req *statev1.InvitationId) (*pb.AcceptInvi
 	}
 	open.forget(tx)
 	if isMember(tx, principal, open.project) {
-		extend(tx, principal, open.project, open.end)
+		if m := membershipOf(tx, principal, open.project); open.end == 0 && !m.deputy {
+			m.forget(tx)
+		} else {
+			extend(tx, principal, open.project, open.end)
+		}
 	} else {
 		of, _ := projects.Get(tx, open.project)
 		if err := of.join(tx, principal, open.end); err != nil {

@@ -142,7 +142,11 @@ func sourcesOf(r kv.Reader, hooks []command.Hooks, principal, p path.Path) (gran
 }
 
 func noteAddMember(req *pb.AddMemberRequest) *command.Note {
-	return note("add "+req.Principal+" to "+req.Project, req.Project, req.Principal)
+	what := "add " + req.Principal + " to " + req.Project
+	if req.EndUnixNanos != 0 {
+		what += " until " + formatEnd(req.EndUnixNanos)
+	}
+	return note(what, req.Project, req.Principal)
 }
 
 func noteRemoveMember(req *pb.RemoveMemberRequest) *command.Note {

@@ -106,10 +106,10 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 }
 
 // extend moves the end of a membership to a later time, and reports whether it did. Adding a class again
-// never shortens a membership, nor gives an end to one that has none.
+// never shortens a membership, gives an end to one that has none, or prolongs a deputy's permissions.
 func extend(tx *command.Tx, principal, p path.Path, end int64) bool {
 	m := membershipOf(tx, principal, p)
-	if m.end == 0 || end <= m.end {
+	if m.end == 0 || m.deputy || end <= m.end {
 		return false
 	}
 	m.end = end

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"strings"
 
 	"acquired/fsm/acl"
@@ -56,6 +57,9 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 	}
 	m := membershipOf(tx, principal, p)
 	if req.EndUnixNanos != nil {
+		if end := *req.EndUnixNanos; m.bindsCaller(tx) && (end == 0 || end > m.end) {
+			return nil, fault.Conflict.New("a deputy cannot extend their own membership: ask the manager").With("field", "end")
+		}
 		m.end = *req.EndUnixNanos
 		if source := tx.GrantedBy(principal, p); source != "" && m.end != 0 {
 			return nil, fault.Conflict.New("%s is a member through a group of the identity source %s, which would undo an end date: remove them from the group instead",
@@ -73,6 +77,11 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 	}
 	m.store(tx)
 	return &pb.ChangeMemberResponse{Index: tx.Index}, nil
+}
+
+// bindsCaller reports whether the caller is a deputy, and this membership is what ends that.
+func (m membership) bindsCaller(tx *command.Tx) bool {
+	return m.deputy && m.end != 0 && m.member.Path == tx.Caller.Principal && !tx.Caller.Operator
 }
 
 // leadersOf returns the manager of a project, and its deputies in order.
@@ -105,7 +114,7 @@ func noteChangeMember(req *pb.ChangeMemberRequest) *command.Note {
 		changes = append(changes, "make "+req.Principal+" an ordinary member of "+req.Project)
 	}
 	if req.EndUnixNanos != nil {
-		changes = append(changes, "change when the membership of "+req.Principal+" in "+req.Project+" ends")
+		changes = append(changes, "set the end of the membership of "+req.Principal+" in "+req.Project+" to "+cmp.Or(formatEnd(*req.EndUnixNanos), "never"))
 	}
 	return note(strings.Join(changes, ", and "), req.Project, req.Principal)
 }

@@ -55,6 +55,19 @@ func TestADeputyManagesWhatWasThereBefore(t *testing.T) {
 	}
 }
 
+func TestADeputyCannotOutstayTheEnd(t *testing.T) {
+	t.Parallel()
+	m, prof, deputy := newCourse(t)
+	end := m.Position().Time + calendar.Day
+	fsmtest.Must(prof, project.ChangeMember, &pb.ChangeMemberRequest{Project: course, Principal: "/user/student", Deputy: new(true), EndUnixNanos: &end})
+	_, cleared := fsmtest.Do(deputy, project.ChangeMember, &pb.ChangeMemberRequest{Project: course, Principal: "/user/student", EndUnixNanos: new(int64(0))})
+	_, appointed := fsmtest.Do(deputy, project.Change, &pb.ChangeProjectRequest{Path: course, Manager: "/user/student"})
+	class := fsmtest.Must(prof, project.AddMembers, &pb.AddMembersRequest{Project: course, Members: []*pb.NewMember{{Principal: "/user/student", EndUnixNanos: end + calendar.Day}}})
+	if fault.KindOf(cleared) != fault.Conflict || fault.KindOf(appointed) != fault.Conflict || class.Extended != 0 {
+		t.Errorf("clearing the end: %v; becoming the manager: %v; a later class: %v", cleared, appointed, class)
+	}
+}
+
 func TestAnEndHoldsEverywhereAndAfterARestore(t *testing.T) {
 	t.Parallel()
 	m, prof, student := newCourse(t)

@@ -36,9 +36,11 @@ func (p *plainProject) dismiss(who string) {
 	delete(p.ends, who)
 }
 
+func (p *plainProject) isTemporaryDeputy(who string) bool { return p.deputies[who] && p.ends[who] != 0 }
+
 // admit adds a member, or moves an end to a later one.
 func (p *plainProject) admit(who string, end int64) {
-	if !p.members[who] || p.ends[who] != 0 && end > p.ends[who] {
+	if !p.members[who] || p.ends[who] != 0 && !p.deputies[who] && end > p.ends[who] {
 		p.members[who], p.ends[who] = true, end
 	}
 }
@@ -89,6 +91,7 @@ func (r *run) memberStep(t *rapid.T) {
 	case "end":
 		refuse(of != nil && of.manager == other, fault.Conflict)
 		refuse(of != nil && !of.members[other], fault.NotFound)
+		refuse(of != nil && who == other && of.isTemporaryDeputy(who) && (end == 0 || end > of.ends[who]), fault.Conflict)
 		if _, err = fsmtest.Do(c, project.ChangeMember, &pb.ChangeMemberRequest{Project: p, Principal: other, EndUnixNanos: &end}); want == "" {
 			of.ends[other] = end
 		}
@@ -124,7 +127,11 @@ func (r *run) memberStep(t *rapid.T) {
 		refuse(one.inviter == other, fault.Conflict)
 		if _, err = fsmtest.Do(r.as(other), project.RecordAcceptance, &statev1.InvitationId{Id: id}); want == "" {
 			one.open = false
-			w.projects[one.project].admit(other, one.end)
+			of = w.projects[one.project]
+			of.admit(other, one.end)
+			if one.end == 0 && !of.deputies[other] {
+				delete(of.ends, other)
+			}
 		}
 	case "wait":
 		want = ""

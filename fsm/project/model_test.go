@@ -197,6 +197,7 @@ func (r *run) step(t *rapid.T) {
 			delete(of.sysadmins, other)
 		}
 	case "appoint":
+		refuse(of != nil && who == other && of.isTemporaryDeputy(who), fault.Conflict)
 		if _, err = fsmtest.Do(c, project.Change, &pb.ChangeProjectRequest{Path: p, Manager: other}); want == "" {
 			of.manager, of.members[other], of.deputies[other], of.ends[other] = other, true, false, 0
 		}

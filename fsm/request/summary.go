@@ -228,6 +228,14 @@ func phraseFor(m proto.Message) string {
 		if m.Link {
 			return "publish {path} for everybody who has its link, in the approver's name"
 		}
+	case *pb.NewMember:
+		if m.Address != "" {
+			return "whoever accepts an invitation sent to {address}"
+		}
+	case *pb.ChangeMemberRequest:
+		if m.GetDeputy() {
+			return "let {principal} do all that the manager of {project} can"
+		}
 	case *pb.RemovePasswordRequest:
 		if m.Device != "" {
 			return "forget remembered device {device} of {principal}"
@@ -324,6 +332,8 @@ func valueText(m protoreflect.Message, f protoreflect.FieldDescriptor) string {
 			texts = append(texts, "["+strings.Join(fields, ", ")+"]")
 		case f.Kind() == protoreflect.BytesKind:
 			texts = append(texts, "of "+strconv.Itoa(len(v.Bytes()))+" bytes")
+		case strings.HasSuffix(string(f.Name()), timeSuffix) && f.HasPresence() && v.Int() == 0:
+			texts = append(texts, "never")
 		case strings.HasSuffix(string(f.Name()), timeSuffix):
 			texts = append(texts, calendar.Format(v.Int()))
 		default:

@@ -28,3 +28,11 @@ func mappedBy(r kv.Reader, principal, target path.Path) string {
 	}
 	return ""
 }
+
+// ChoseLogin reports whether an OpenID provider named a principal, and no directory knows it. Many providers
+// let their users choose any name.
+func ChoseLogin(r kv.Reader, p path.Path) bool {
+	all := linksOf(r, tree.Find(r, p))
+	return slices.ContainsFunc(all, func(l link) bool { return l.kind == OpenID && l.known.origin == linkedByCreation }) &&
+		!slices.ContainsFunc(all, func(l link) bool { return l.kind == LDAP })
+}

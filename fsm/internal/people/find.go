@@ -164,7 +164,14 @@ func (f *finder) matchPath(w wanted) *pb.PersonMatch {
 // only claim it as their address.
 func (f *finder) identified(w wanted) (identified, claiming []user) {
 	id := strings.ToLower(w.id)
-	identified = slices.Clone(f.byLogin[id])
+	for _, u := range f.byLogin[id] {
+		// A login that looks like an address does not show that its user has that address.
+		if w.address() != "" && !strings.EqualFold(u.email, id) && source.ChoseLogin(f.v, u.path) {
+			claiming = append(claiming, u)
+		} else {
+			identified = append(identified, u)
+		}
+	}
 	add := func(u user) {
 		if !slices.Contains(identified, u) {
 			identified = append(identified, u)

@@ -93,6 +93,14 @@ func TestAChosenNameOrAddressIsOnlyACandidate(t *testing.T) {
 		if got := find(t, manager, user.Email); got != byAddress {
 			t.Errorf("an address from %s: got %q, want %q", kind, got, byAddress)
 		}
+		if kind != source.OpenID {
+			continue
+		}
+		impostor := &statev1.SourceUser{Id: "https://localhost 2", Name: "ada@uni.example"}
+		fsmtest.Must(m.Cluster, source.UpdateUsers, &statev1.UpdateSourceUsersRequest{Source: kind, Version: put.Index, Users: []*statev1.SourceUser{impostor}})
+		if got, want := find(t, manager, impostor.Name), "unverified openid/ada@uni.example"; got != want {
+			t.Errorf("an address as a login: got %q, want %q", got, want)
+		}
 	}
 }
 
