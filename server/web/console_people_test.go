@@ -88,7 +88,11 @@ func TestTermsComeBeforeEveryPage(t *testing.T) {
 			check(t)(cluster.Operator().People.SetTerms(t.Context(), &pb.SetTermsRequest{Text: text}))
 		}
 		setTerms("No mining.")
+		// Whoever acts for a user by vouching is not asked, so the member logs in herself.
+		const password = "four-or-five-long-words"
+		check(t)(cluster.Operator().Identity.SetPassword(t.Context(), &pb.SetPasswordRequest{Principal: "/user/member", Password: password}))
 		member := logIn(t, cluster, "/user/member")
+		member.post("/login", "principal", "member", "password", password).says(t, "No mining.")
 		for _, address := range []string{"/device", "/oauth/authorize?client_id=wiki"} {
 			member.get(address).says(t, "No mining.", "Accept")
 		}
