@@ -410,7 +410,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 func TestEveryCommandIsInAnOldLog(t *testing.T) {
 	t.Parallel()
 	logged := make(map[string]bool)
-	for _, step := range slices.Concat(pastLog, versionsLog, ledgerLog, documentLog, identityLog, signatureLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, archiveLog, clientLog, sourceLog, linkLog, allowanceLog, unixNameLog, memberCapLog, jobLog, providerLog, refundLog, slurmJobsLog, workerLog, arrayLog, bucketLog, driveLog, webdavLog, schedulerLog, fundsLog, operationsLog) {
+	for _, step := range slices.Concat(renewalLog, pastLog, versionsLog, ledgerLog, documentLog, identityLog, signatureLog, secretsLog, keysLog, passwordLog, approvalLog, lockoutLog, archiveLog, clientLog, sourceLog, linkLog, allowanceLog, unixNameLog, memberCapLog, jobLog, providerLog, refundLog, slurmJobsLog, workerLog, arrayLog, bucketLog, driveLog, webdavLog, schedulerLog, fundsLog, operationsLog) {
 		logged[step.name] = true
 	}
 	for _, set := range []*command.Set{&system.Commands, &identity.Commands, &acl.Commands, &ledger.Commands, &claim.Commands, &usage.Commands, &job.Commands, &bucket.Commands, &drive.Commands, &source.Commands} {
