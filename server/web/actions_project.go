@@ -62,7 +62,7 @@ var allocationActions = map[string]action{
 		title: "New allocation for {project}", call: pb.Allocation_Grant_FullMethodName, allowed: mayGrant,
 		inputs: []input{
 			inProject,
-			{field: "source", label: "From account", help: "The account that funds the allocation.", under: "/account", suggest: suggestNodes("/account", isAllocationAccount)},
+			{field: "source", label: "From account", help: "The account that funds the allocation.", under: "/account", suggest: suggestNodes("/account", isAllocationAccount), options: sourceOptions},
 			{field: "amount", label: "Amount", help: "In the asset of that account.", kind: amountKind},
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is the start of this month.", optional: true},
 			lastDayInput,

@@ -74,16 +74,35 @@ func projectRequestInputs(v *visit) (inputs []input, err error) {
 	if err != nil || len(policy.Offered) == 0 {
 		return inputs, err
 	}
-	var pools []option
-	for _, pool := range policy.Offered {
-		name := cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
-		pools = append(pools, option{pool.Account, name + " (in " + pool.Asset + ")"})
-	}
+	pools := poolOptions(policy)
 	return append(inputs,
 		input{field: "allocation.source", label: "Resource", options: func(*visit, values) ([]option, error) { return pools, nil }},
 		input{field: "allocation.amount", label: "Amount", help: "How much the project needs until its last day.", kind: amountKind},
 		input{field: "allocation.end_unix_nanos", label: "Last day", help: "In UTC.", inclusive: true},
 	), nil
+}
+
+// poolOptions names the pools without their directory.
+func poolOptions(policy *pb.RequestPolicy) (pools []option) {
+	for _, pool := range policy.GetOffered() {
+		name := cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
+		pools = append(pools, option{pool.Account, name + " (in " + pool.Asset + ")"})
+	}
+	return pools
+}
+
+// sourceOptions lets a requester choose a pool. Those who open accounts can type any, and so can
+// somebody whose form came with another.
+func sourceOptions(v *visit, vs values) ([]option, error) {
+	if opens, err := v.can("Write", "/account"); opens || err != nil {
+		return nil, err
+	}
+	policy, err := v.requestPolicy()
+	pools := poolOptions(policy)
+	if vs["source"] != "" && !slices.ContainsFunc(pools, func(o option) bool { return o.Value == vs["source"] }) {
+		return nil, err
+	}
+	return pools, err
 }
 
 func projectRequestDefaults(*visit, values) (values, error) {

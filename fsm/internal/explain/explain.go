@@ -121,15 +121,16 @@ func (e *Explainer) setProject(text string) {
 
 // Name returns a principal's full name or, if the reader sees none, its login.
 func (e *Explainer) Name(principal string) string {
+	login := strings.TrimPrefix(principal, string(tree.Users)+"/")
 	p, ok := e.visible(principal)
 	if !ok {
-		return strings.TrimPrefix(principal, string(tree.Users)+"/")
+		return login
 	}
 	if notify.ChoseOwnName(e.v, p, e.v.Time) { // it could be anybody's
 		return notify.NameOf(e.v, p, e.v.Time)
 	}
 	name, _ := notify.ContactOf(e.v, p, e.v.Time)
-	return cmp.Or(name, p.Base())
+	return cmp.Or(name, login)
 }
 
 // title returns a project's title or, if the reader may not View it, its path.

@@ -66,7 +66,8 @@ const manager = {
     await user.open('Projects');
     await user.inspect('projects');
     await user.follow('Request a project');
-    await user.submit('Request', { Name: 'ocean', Title: 'Ocean currents', Manager: 'maria', Justification: 'A new grant' });
+    await user.inspect('request-project');
+    await user.submit('Request', { Title: 'Ocean currents', Amount: '3,000', Justification: 'A new grant' });
     await user.sees('waiting for approval', 'asks for a new project "Ocean currents"');
     await user.open('Projects', 'Climate models', 'Request an allocation');
     await user.inspect('ask');
@@ -235,7 +236,16 @@ const administrator = {
     await user.sees('Approving takes 750.00 EUR from /account/centre/pool, which has 72000.00 available and would be left with 71250.00');
     await user.inspect('request');
     await user.submit('Approve');
-    for (const reason of ['A new grant', 'Next year', 'The thesis is late']) {
+    await user.follow('A new grant');
+    await user.page.getByText('Ask a question').click();
+    await user.submit('Send question', { Question: 'Is 1000 enough to start?' });
+    await user.sees('Is 1000 enough to start?', 'Waiting for the answer');
+    await user.page.getByText('Approve with changes').click();
+    await user.inspect('amend');
+    await user.submit('Approve as changed', { Amount: '1,000' });
+    await user.sees('approved it with 1,000 EUR instead of 3,000 EUR');
+    await user.open('Requests');
+    for (const reason of ['Next year', 'The thesis is late']) {
       await user.follow(reason);
       await user.submit('Approve');
       await user.sees('is approved');
@@ -289,7 +299,7 @@ const director = {
   },
   async 'sees all projects, with a chart and a CSV'(user) {
     await user.open('Allocations');
-    await user.sees('Granted 30750.00 EUR', 'Used 8200.00', 'Ending within 30 days 1', 'Ocean currents maria no allocation');
+    await user.sees('Granted 31750.00 EUR', 'Used 8200.00', 'Ending within 30 days 1', /Ocean currents maria .*1000.00/);
     assert.ok(await user.page.getByRole('img', { name: '7000.00 of 8000.00 EUR used' }).isVisible());
     await user.inspect('allocations');
     await user.submit('Filter', { Show: { option: 'Ending within 30 days' } });
