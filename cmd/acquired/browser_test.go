@@ -12,9 +12,13 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/rogpeppe/go-internal/testscript"
+
 	"acquired/cmd/acquired/clitest"
 	"acquired/jepsen/estate"
 )
+
+const browserPrograms = "testdata/browser"
 
 var screens = flag.String("screens", "", "the folder into which TestScreens draws")
 
@@ -61,21 +65,39 @@ func browse(t *testing.T, program, argument string, env ...string) {
 func browseWith(t *testing.T, agentFlags []string, program, argument string, env ...string) {
 	t.Helper()
 	needProgram(t)
-	const folder = "testdata/browser"
-	chromium, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("there is no chromium")
-	}
-	if _, err := os.Stat(filepath.Join(folder, "node_modules")); err != nil {
-		t.Skip("there is no playwright-core: make playwright installs it")
-	}
+	chromium := needBrowser(t)
 	start, home := startExample(t, agentFlags...)
-	node := exec.CommandContext(t.Context(), "node", filepath.Join(folder, program), start, argument)
+	node := exec.CommandContext(t.Context(), "node", filepath.Join(browserPrograms, program), start, argument)
 	node.Env = append(os.Environ(), "ACQUIRED_HOME="+home, "ACQUIRED_CONTEXT=dev", "CHROMIUM="+chromium)
 	node.Env = append(node.Env, env...)
 	if output, err := node.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, output)
 	}
+}
+
+// browseScript is the script command "browse PROGRAM": it runs a program of testdata/browser on the
+// script's cluster, with the script's environment.
+func browseScript(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: browse program")
+	}
+	t := ts.Value(scriptTest{}).(testing.TB)
+	program, err := filepath.Abs(filepath.Join(browserPrograms, args[0]))
+	ts.Check(err)
+	ts.Check(ts.Exec("env", "CHROMIUM="+needBrowser(t), "HOME="+t.TempDir(), "TMPDIR="+os.TempDir(), "node", program, *screens))
+}
+
+// needBrowser returns the path of Chromium, or skips the test.
+func needBrowser(t testing.TB) string {
+	t.Helper()
+	chromium, err := exec.LookPath("chromium")
+	if err != nil {
+		t.Skip("there is no chromium")
+	}
+	if _, err := os.Stat(filepath.Join(browserPrograms, "node_modules")); err != nil {
+		t.Skip("there is no playwright-core: make playwright installs it")
+	}
+	return chromium
 }
 
 var startAddress = regexp.MustCompile(`http://localhost:\d+/start/\w+`)

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"filippo.io/age"
@@ -11,11 +14,23 @@ import (
 	"acquired/jepsen/estate"
 )
 
+// fullNames are the names that the directory has for the logins of testdata/browser/year.js.
+var fullNames = map[string]string{
+	"rosa": "Rosa Marchetti", "tomas": "Tomas Lindqvist", "man": "Manuel Ortega", "u1": "Hana Keller",
+	"u2": "Idris Bello", "u3": "Mei Tanaka", "u4": "Jonas Weber", "u5": "Priya Nair", "u6": "Dora Novak",
+}
+
 // startCentre is the script command that provides the services, files and variables that
 // docs/start/set-up-a-centre.md needs. STORE_DATA is the directory of MinIO's buckets.
 func startCentre(ts *testscript.TestScript, _ bool, _ []string) {
 	script := ts.Value(scriptTest{}).(testing.TB)
 	centre := estate.StartCentre(script, estate.New(script))
+	for _, login := range slices.Sorted(maps.Keys(fullNames)) {
+		centre.ChangeDirectory(fmt.Sprintf("dn: uid=%s,ou=people,dc=example,dc=org\nchangetype: modify\nreplace: cn\ncn: %s\n", login, fullNames[login]))
+	}
+	mail := estate.StartMailpit(script)
+	ts.Setenv("SMTP", mail.Address())
+	ts.Setenv("MAILPIT", fmt.Sprintf("127.0.0.1:%d", mail.Port+1))
 	identity, err := age.GenerateX25519Identity()
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs("ca.pem"), []byte(ts.ReadFile(centre.LDAP.Getenv("LDAPTLS_CACERT"))), 0o644))

@@ -71,6 +71,7 @@ func TestDocumentScripts(t *testing.T) {
 			"shown":      shownOutput,
 			"sshkeys":    sshKeys,
 			"centre":     startCentre,
+			"browse":     browseScript,
 			"domains":    everyDomain,
 			"slurm":      startSlurm,
 			"expiring":   expiringCertificates,

@@ -30,6 +30,7 @@ changetype: add
 objectClass: inetOrgPerson
 cn: %[1]s
 sn: %[1]s
+mail: %[1]s@example.org
 userPassword: %[1]s-password
 
 dn: cn=physics,ou=groups,dc=example,dc=org
