@@ -54,7 +54,7 @@ class Colleague extends Person {
   }
 }
 
-// sbatch submits a job of 48 cores as the student, which reserves 0.80 SU for each minute.
+// sbatch submits a job of 48 cores as the student, which reserves 1 SU for each minute.
 function sbatch(account, minutes) {
   const options = ['--parsable', '-A', account, '-c', '48', '-t', `${minutes}`, '-o', '/dev/null', '--wrap', 'sleep 3'];
   return eventually(() => run('runuser', ['-u', student, '--', 'sbatch', ...options]).trim());
@@ -99,10 +99,11 @@ const year = {
   async 'a student runs a Slurm job, and sees its cost'(user) {
     await mailTo(student, title);
     await user.arrive(student);
-    await user.waitsFor(title, 'sbatch --account=');
-    [, account] = (await user.text()).match(new RegExp(`${title}.*?sbatch --account=(\\S+)`));
+    const hint = /sbatch --account=(quantum\S+)/;
+    await user.waitsFor(title, hint);
+    [, account] = (await user.text()).match(hint);
     const job = await sbatch(account, 1);
-    await user.waitsFor(new RegExp(`${job}\\b.{0,40} finished ${title} .{0,60} 0\\.\\d\\d SU`));
+    await user.waitsFor(new RegExp(`Slurm job ${job} .{0,40} finished ${title} .{0,60} \\d\\.\\d\\d SU`));
     await user.inspect('member');
   },
   async 'the money runs out'(user) {
@@ -113,7 +114,7 @@ const year = {
     operator(`usage settle ${path}`);
     await user.waitsFor(/used up/i);
     waitingJob = await sbatch(account, 60);
-    await user.waitsFor(new RegExp(`${waitingJob}\\b.{0,80}funds`));
+    await user.waitsFor(new RegExp(`Slurm job ${waitingJob} .{0,40} Waits for funds`));
     await user.inspect('waiting');
     await mailTo(deputy, title, 'used');
   },
@@ -133,15 +134,17 @@ const year = {
   },
   async 'the waiting job runs'(user) {
     await user.arrive(student);
-    await user.waitsFor(new RegExp(`${waitingJob}\\b.{0,40} finished`), /Granted 3,?000/);
+    await user.waitsFor(new RegExp(`Slurm job ${waitingJob} hpc main finished`), 'Granted 3,000.00');
   },
   async 'the director reads the year'(user) {
     operator(`acl grant /role/auditor /user/uni/${director}`);
     await user.arrive(director);
-    await user.sees('Usage in', /By department SU Physics 1,?000\.\d\d/, /By resource SU hpc 1,?000\.\d\d/);
+    await user.sees('Usage in', /By department SU Physics 1,00\d\.\d\d/, /By resource SU hpc 1,00\d\.\d\d/);
     await user.inspect('director');
     assert.match(await user.download('Download CSV'), /Physics/);
     await user.follow('Review who has access');
+    await user.submit('Review', { 'Project or path': 'quantum-optics' });
+    await user.sees('Hana Keller', 'Idris Bello', 'Mei Tanaka');
   },
 };
 
