@@ -22,4 +22,5 @@ var operationsLog = []step{
 	{system.BeginDrill.Name, &pb.BeginDrillRequest{}},
 	{identity.RecordRenewal.Name, &statev1.RecordRenewalRequest{Serial: "01", ExpiresUnixNanos: 1000}},
 	{manage.Set.Name, &pb.SetUserLimitRequest{Name: "jobs", Limit: proto.Uint64(7)}},
+	{system.RecordBackup.Name, &statev1.RecordBackupRequest{Principal: "/user/backup", Address: "192.0.2.1", Node: "node-1"}},
 }

@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/userlimit "
 
 // nodeBase is what every part of a node may import.
 const nodeBase = "proto/... fsm fsm/kv fsm/path fsm/command fsm/system server/internal/call server/internal/clock "
@@ -152,6 +152,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/unit", "proto/fault", "the state machine, the console and the command line all write numbers with it"},
 	{"fsm/calendar", "", "all domains tell time by it"},
 	{"fsm/command", "proto/... fsm/kv fsm/path", "what a command is does not depend on what commands there are"},
+	{"fsm/internal/facts", "fsm/kv fsm/path fsm/calendar", "every domain describes its records in it, the tree included"},
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},
 	{"fsm/internal/userlimit/manage", base + "fsm/system fsm/tree fsm/identity fsm/acl", domainRule},
 	{"fsm/internal/history", base + "fsm/system fsm/policy fsm/tree fsm/identity fsm/acl fsm/bucket fsm/drive", "it reads the past of other domains, and none imports it"},

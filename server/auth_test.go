@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"acquired/client"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -689,20 +690,7 @@ func TestWhoMayCallWhat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := servertest.Start(t, servertest.Options{})
 		operator := cluster.Dial()
-		seed(t, operator, "/account/a", "/account/team/a", "/account/closed")
-		if _, err := operator.Ledger.CloseAccount(t.Context(), &pb.CloseAccountRequest{Path: "/account/closed"}); err != nil {
-			t.Fatal(err)
-		}
-		govern(t, cluster)
-		cluster.Principal(someone, roleFor("View"))
-		cluster.Make("/user/outside/someone", data)
-		cluster.Change(servertest.Text(data, "data-info", `{"delegatedAttributes":["/role/may/read"]}`))
-		if _, err := operator.Cluster.Upgrade(t.Context(), &pb.UpgradeRequest{}); err != nil { // some need the newest format
-			t.Fatal(err)
-		}
-		cluster.Change(&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/project", Directory: true}}})
-		cluster.Change(&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/resource", Directory: true}}})
-		cluster.Change(&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/queue", Directory: true}}})
+		prepareForEveryCall(t, cluster, operator)
 		table, methods := accessOf(), methodsIn("acquired.v1")
 		for name := range table {
 			if methods[name] == nil {
@@ -728,6 +716,25 @@ func TestWhoMayCallWhat(t *testing.T) {
 			}
 		}
 	})
+}
+
+// prepareForEveryCall creates what the requests of accessOf name.
+func prepareForEveryCall(t *testing.T, cluster *servertest.Cluster, operator *client.Client) {
+	t.Helper()
+	seed(t, operator, "/account/a", "/account/team/a", "/account/closed")
+	if _, err := operator.Ledger.CloseAccount(t.Context(), &pb.CloseAccountRequest{Path: "/account/closed"}); err != nil {
+		t.Fatal(err)
+	}
+	govern(t, cluster)
+	cluster.Principal(someone, roleFor("View"))
+	cluster.Make("/user/outside/someone", data)
+	cluster.Change(servertest.Text(data, "data-info", `{"delegatedAttributes":["/role/may/read"]}`))
+	if _, err := operator.Cluster.Upgrade(t.Context(), &pb.UpgradeRequest{}); err != nil { // some need the newest format
+		t.Fatal(err)
+	}
+	cluster.Change(&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/project", Directory: true}}})
+	cluster.Change(&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/resource", Directory: true}}})
+	cluster.Change(&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/queue", Directory: true}}})
 }
 
 // answers says what each caller must be told.

@@ -106,7 +106,7 @@ func (s *clusterService) ReplaceRootKey(ctx context.Context, req *pb.ReplaceRoot
 	if err := n.store.AllHaveSealingKey(ctx, n.config.KeyEncryptionKey.ID()); err != nil {
 		return nil, err
 	}
-	res, err := n.keyring.ReplaceRootKey(req.ForgetSecrets, req.EndAccessKeys)
+	res, err := n.keyring.ReplaceRootKey(call.Of(ctx).Caller.Principal, req.ForgetSecrets, req.EndAccessKeys)
 	if err != nil {
 		return nil, err
 	}

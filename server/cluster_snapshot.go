@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/engine"
@@ -36,6 +38,7 @@ func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.Ser
 	if err := s.node.store.WaitFresh(ctx); err != nil {
 		return err
 	}
+	s.auditBackup(ctx)
 	state, _, err := s.node.store.OpenArchive()
 	if err != nil {
 		return err
@@ -56,6 +59,27 @@ func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.Ser
 		case err != nil:
 			return err
 		}
+	}
+}
+
+// backupAuditTimeout is how long a backup waits for its audit line.
+const backupAuditTimeout = 5 * time.Second
+
+// auditBackup writes the audit line of a backup, and waits until this node has it, so that the backup
+// includes it. A cluster that cannot write needs a backup all the more, so a failure is only logged.
+func (s *clusterService) auditBackup(ctx context.Context) {
+	if s.node.store.Position().Format < system.RecordBackup.Since {
+		return
+	}
+	req := &statev1.RecordBackupRequest{Principal: string(call.Of(ctx).Caller.Principal), Address: call.Source(ctx), Node: s.node.config.Node}
+	ctx, cancel := context.WithTimeout(ctx, backupAuditTimeout)
+	defer cancel()
+	if err := s.node.store.ForwardSystem(ctx, system.RecordBackup.Name, req); err != nil {
+		s.node.log.LogAttrs(ctx, slog.LevelWarn, "the backup has no audit line", slog.String("caller", req.Principal), slog.Any("error", err))
+		return
+	}
+	if v, err := s.node.rpc.LatestView(ctx, call.Of(ctx).Caller); err == nil {
+		v.Close()
 	}
 }
 

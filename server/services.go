@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"acquired/fsm"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/aclapi"
 	"acquired/server/internal/authn"
@@ -97,8 +98,9 @@ func (n *Node) clusterService() rpc.Service {
 			pb.RegisterClusterServer(to, &clusterService{node: n})
 			n.store.RegisterPeerService(to)
 		},
-		Lead:        func() func(context.Context) { return n.keyring.MaintainKeys },
-		LeadsInside: true,
+		Lead:           func() func(context.Context) { return n.keyring.MaintainKeys },
+		LeadsInside:    true,
+		SystemCommands: []string{system.RecordBackup.Name},
 		InsideCalls: []string{
 			pb.Cluster_Status_FullMethodName, pb.Cluster_Members_FullMethodName, pb.Cluster_Hash_FullMethodName,
 			pb.Cluster_Admit_FullMethodName, pb.Cluster_Leave_FullMethodName, pb.Cluster_Remove_FullMethodName,

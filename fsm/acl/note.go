@@ -9,13 +9,13 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// maxTold is how many changes of a command the audit log tells in words; it has the paths of
-// all.
+// maxTold is how many changes of a command its note puts into words. From format 4, only the line of
+// a refusal has these words.
 const maxTold = 32
 
 // noteChange says what a change asks for. What texts hold it leaves out: some are secrets.
 func noteChange(req *pb.ChangeRequest) *command.Note {
-	n := &command.Note{What: "change the tree: " + strconv.Itoa(len(req.Changes)) + " changes"}
+	n := &command.Note{What: "change the tree: " + strconv.Itoa(len(req.Changes)) + " changes", Abridged: len(req.Changes) > 1}
 	if len(req.Changes) == 1 {
 		n.What, _ = tell(req.Changes[0])
 	}

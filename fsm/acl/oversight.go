@@ -85,6 +85,24 @@ func (h *History) ReadsAsOf(p path.Path, index uint64) bool {
 	return allowed
 }
 
+// MayAsOf is ReadsAsOf for any of several operations, and follows the node through renames.
+func (h *History) MayAsOf(ref tree.Ref, index uint64, operations ...command.Operation) bool {
+	n := ref.Find(h.who.r)
+	if n == nil {
+		n = tree.NearestAsOf(h.who.r, ref.Path, index)
+		if ref.Born != 0 && n.Path == ref.Path { // a namesake that was created at the same index
+			n = tree.NearestAsOf(h.who.r, ref.Path.Parent(), index)
+		}
+		if tree.IsProject(ref.Path) && n.Path != ref.Path {
+			return h.who.isAuditor() || h.oversees(n)
+		}
+	}
+	return slices.ContainsFunc(operations, func(o command.Operation) bool {
+		allowed, _ := h.who.checkNode(o, n)
+		return allowed
+	})
+}
+
 func (h *History) audits(p path.Path) bool { return auditorMay(command.Read, p) && h.who.isAuditor() }
 
 func (h *History) oversees(parent *tree.Node) bool {

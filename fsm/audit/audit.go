@@ -1,10 +1,14 @@
 // Package audit keeps one log for all domains: who did what or was refused, on whose behalf,
 // and how it ended. When a command ends, the machine writes a line from what the command said
-// about itself (command.Note).
+// about itself (command.Note), and from the records that it changed (package facts).
 package audit
 
 import (
+	"cmp"
 	"crypto/sha256"
+	"iter"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -39,16 +43,66 @@ type Line struct {
 	// Digest is the SHA-256 of the records of the entries; empty without any.
 	Digest string
 	Hash   string
+
+	// The rest is recorded from format 4.
+
+	// AccountIDs has the Born of each of Accounts, unless all are accounts of the ledger, which cannot be renamed.
+	AccountIDs []uint64
+	Changes    []Change
+	// Part counts the lines of the same command before this one, if its changes fill several.
+	Part uint32
 }
 
 // Fields is its [kv.Layout].
 func (l *Line) Fields(f kv.Fields) kv.Fields {
 	f = l.ID.Fields(f).Int(&l.Time).Path(&l.Principal).Paths(&l.Actors, MaxAccounts)
 	f = f.Text(&l.Request, &l.Command, &l.What, &l.Kind, &l.Message).Paths(&l.Accounts, MaxAccounts)
-	return f.Uint32(&l.Entries).Text(&l.Digest, &l.Hash, &l.Details).Uint(&l.Born)
+	f = f.Uint32(&l.Entries).Text(&l.Digest, &l.Hash, &l.Details).Uint(&l.Born)
+	if f.End(len(l.AccountIDs) == 0 && len(l.Changes) == 0 && l.Part == 0) {
+		return f
+	}
+	return l.format4Fields(f)
 }
 
-// Limits of a line.
+// format4Fields works on copies, because the lists would otherwise move every line that is hashed to
+// the heap.
+func (l *Line) format4Fields(f kv.Fields) kv.Fields {
+	ids, changes := l.AccountIDs, l.Changes
+	f = kv.List(f, &ids, MaxAccounts, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
+	f = kv.List(f, &changes, maxListed, (*Change).fields)
+	if f.Reading() {
+		l.AccountIDs, l.Changes = ids, changes
+	}
+	return f.Uint32(&l.Part)
+}
+
+// Concerns returns the nodes that the line names, some of them several times. Born is 0 where it was
+// not recorded.
+func (l *Line) Concerns() iter.Seq[tree.Ref] {
+	return func(yield func(tree.Ref) bool) {
+		for i, p := range l.Accounts {
+			ref := tree.Ref{Path: p}
+			if i < len(l.AccountIDs) {
+				ref.Born = l.AccountIDs[i]
+			}
+			if !yield(ref) {
+				return
+			}
+		}
+		for i := range l.Changes {
+			if !yield(l.Changes[i].Node) {
+				return
+			}
+			for _, ref := range l.Changes[i].Related {
+				if !yield(ref) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Limits of a line. The texts are cut only for refusals and routine commands, and before format 4.
 const (
 	MaxText    = 256 // of What, and of a message
 	MaxDetails = 512
@@ -75,14 +129,28 @@ var (
 	ByPrincipal = kv.NewIndex(&Schema, Lines, "ledger/audit_by_principal",
 		func(l Line, add func(path.Path)) { add(l.Principal) })
 
-	// ByAccount leads to the lines that have a path among their accounts.
+	// ByAccount leads to the lines that concern a path.
 	ByAccount = kv.NewIndex(&Schema, Lines, "ledger/audit_by_account",
 		func(l Line, add func(path.Path)) {
+			if len(l.Changes) > 0 {
+				addConcerned(l, add)
+				return
+			}
 			for _, p := range l.Accounts {
 				add(p)
 			}
 		})
 )
+
+func addConcerned(l Line, add func(path.Path)) {
+	added := make(map[path.Path]bool)
+	for ref := range l.Concerns() {
+		if !added[ref.Path] {
+			added[ref.Path] = true
+			add(ref.Path)
+		}
+	}
+}
 
 // Head is the end of the chain.
 type Head struct {
@@ -109,31 +177,67 @@ func (l *Line) Chained(before string) string {
 	return string(sum[:])
 }
 
-// End adds the line of a command that ended, if the command said anything of itself. The
-// refusal is nil when it was done.
+// End adds the line of a command that ended, if the command said anything of itself or changed a
+// watched record. The refusal is nil when it was done. A command may call it to end a part of its work.
 func End(tx *command.Tx, refusal *fault.Fault) {
 	n := tx.TakeNote()
+	if n != nil && n.Refusal != nil {
+		refusal = n.Refusal
+	}
+	if tx.Configuring && refusal == nil {
+		endInFull(tx, n)
+		return
+	}
 	if n == nil {
 		return
 	}
-	l := &Line{What: n.What, Details: n.Details, Accounts: n.Accounts, Entries: n.Entries}
-	if n.Refusal != nil {
-		refusal = n.Refusal
-	}
-	if refusal != nil && !list(tx, refusal, l) {
+	l := lineOf(tx, n)
+	if refusal != nil && !list(tx, refusal, &l) {
 		return
 	}
+	l.What, l.Message, l.Details = Clip(l.What, MaxText), Clip(l.Message, MaxText), Clip(l.Details, MaxDetails)
+	add(tx, &l)
+}
+
+// endInFull adds the lines of a command with all its changes since its last line, and cuts nothing.
+func endInFull(tx *command.Tx, n *command.Note) {
+	var named []path.Path
+	if n != nil {
+		named = slices.Concat(n.Accounts, n.Mentions)
+	}
+	parts := inLines(changesSince(tx, Lines.MarkAfterLastChange(tx.Tx, tx.ChangesFrom), named))
+	if n == nil && len(parts) == 0 {
+		return
+	}
+	if n == nil {
+		n = &command.Note{What: tx.Command}
+	}
+	first := lineOf(tx, n)
+	first.What, first.Details = Clip(n.What, math.MaxInt), Clip(n.Details, math.MaxInt)
+	if len(parts) > 0 {
+		first.Changes = parts[0]
+		if n.Abridged {
+			first.Details, first.Accounts = "", nil
+		}
+	}
+	add(tx, &first)
+	for i := 1; i < len(parts); i++ {
+		add(tx, &Line{Principal: first.Principal, What: Clip(n.What, MaxText), Changes: parts[i], Part: uint32(i)})
+	}
+}
+
+func lineOf(tx *command.Tx, n *command.Note) Line {
+	l := Line{Principal: cmp.Or(n.For, tx.Caller.Principal), What: n.What, Details: n.Details, Accounts: n.Accounts, Entries: n.Entries}
 	if l.Entries > 0 {
 		sum := sha256.Sum256(n.Written)
 		l.Digest = string(sum[:])
 	}
-	add(tx, l)
+	return l
 }
 
 // add adds a line of the command that is being applied.
 func add(tx *command.Tx, l *Line) {
-	l.ID, l.Time, l.Command = tx.NewID(), tx.Time, tx.Command
-	l.Principal, l.Request = tx.Caller.Principal, tx.RequestID
+	l.ID, l.Time, l.Command, l.Request = tx.NewID(), tx.Time, tx.Command, tx.RequestID
 	if n := tree.Find(tx, l.Principal); n != nil {
 		l.Born = n.Born
 	}
@@ -141,12 +245,18 @@ func add(tx *command.Tx, l *Line) {
 		l.Actors = append(l.Actors, a.Principal)
 	}
 	l.Accounts = l.Accounts[:min(len(l.Accounts), MaxAccounts)] // more would not be read again
-	l.What, l.Message, l.Details = Clip(l.What, MaxText), Clip(l.Message, MaxText), Clip(l.Details, MaxDetails)
+	if tx.Format >= 4 && slices.ContainsFunc(l.Accounts, canBeRenamed) {
+		for _, p := range l.Accounts {
+			l.AccountIDs = append(l.AccountIDs, tree.RefTo(tx, p).Born)
+		}
+	}
 	head, _ := Heads.Get(tx, TheHead)
 	l.Hash = l.Chained(head.Hash)
 	Heads.Put(tx.Tx, Head{Hash: l.Hash, Lines: head.Lines + 1})
 	Lines.Insert(tx.Tx, *l)
 }
+
+func canBeRenamed(p path.Path) bool { return !tree.Accounts.Covers(p) }
 
 // refusals counts the lines of what a principal was refused in an hour of log time:
 // who is refused everything could fill the disks of all nodes with them.

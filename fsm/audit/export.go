@@ -2,20 +2,58 @@ package audit
 
 import (
 	"encoding/hex"
+	"math"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/facts"
 	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
 
 // Export returns all fields of the line, for an archive.
 func (l *Line) Export() *pb.ExportedAuditLine {
-	return &pb.ExportedAuditLine{PrincipalId: l.Born, Line: &pb.AuditLine{
+	x := &pb.ExportedAuditLine{PrincipalId: l.Born, AccountIds: l.AccountIDs, Line: &pb.AuditLine{
 		Index: l.ID.Index, Counter: l.ID.Counter, UnixNanos: l.Time, Principal: string(l.Principal),
 		Actors: convert[string](l.Actors), RequestId: l.Request, Command: l.Command, What: l.What, Details: l.Details,
 		Refusal: l.Kind, Message: l.Message, Accounts: convert[string](l.Accounts), Entries: l.Entries,
-		EntriesHash: hex.EncodeToString([]byte(l.Digest)), Hash: hex.EncodeToString([]byte(l.Hash)),
+		EntriesHash: hex.EncodeToString([]byte(l.Digest)), Hash: hex.EncodeToString([]byte(l.Hash)), Part: l.Part,
 	}}
+	for i := range l.Changes {
+		c := &l.Changes[i]
+		ids := &pb.ExportedAuditChange{PathId: c.Node.Born, Audience: uint32(c.Audience)}
+		for _, ref := range c.Related {
+			ids.RelatedIds = append(ids.RelatedIds, ref.Born)
+		}
+		x.Line.Changes = append(x.Line.Changes, c.Message(func(s string) string { return s }))
+		x.Changes = append(x.Changes, ids)
+	}
+	return x
+}
+
+// importChanges is the inverse of what Export does with changes. It fails if their parts do not match.
+func importChanges(x *pb.ExportedAuditLine) (changes []Change, ok bool) {
+	if len(x.Changes) != len(x.Line.Changes) {
+		return nil, false
+	}
+	for i, m := range x.Line.Changes {
+		ids := x.Changes[i]
+		if len(ids.RelatedIds) != len(m.Related) || ids.Audience > math.MaxUint8 {
+			return nil, false
+		}
+		c := Change{
+			Node: tree.Ref{Path: path.Path(m.Path), Born: ids.PathId}, Kind: m.Kind, Name: m.Name, Action: m.Action,
+			Audience: facts.Audience(ids.Audience),
+		}
+		for _, field := range m.Fields {
+			c.Fields = append(c.Fields, FieldChange{field.Name, field.Before, field.After})
+		}
+		for n, p := range m.Related {
+			c.Related = append(c.Related, tree.Ref{Path: path.Path(p), Born: ids.RelatedIds[n]})
+		}
+		changes = append(changes, c)
+	}
+	return changes, true
 }
 
 // Follows reports whether an exported line is intact, and comes after the line with a hexadecimal hash.
@@ -26,14 +64,15 @@ func Follows(x *pb.ExportedAuditLine, hash string) bool {
 		return false
 	}
 	digest, err := hex.DecodeString(exported.EntriesHash)
+	changes, ok := importChanges(x)
 	l := Line{
 		ID: command.ID{Index: exported.Index, Counter: exported.Counter}, Time: exported.UnixNanos,
 		Principal: path.Path(exported.Principal), Born: x.PrincipalId, Actors: convert[path.Path](exported.Actors),
 		Request: exported.RequestId, Command: exported.Command, What: exported.What, Details: exported.Details,
 		Kind: exported.Refusal, Message: exported.Message, Accounts: convert[path.Path](exported.Accounts),
-		Entries: exported.Entries, Digest: string(digest),
+		Entries: exported.Entries, Digest: string(digest), AccountIDs: x.AccountIds, Changes: changes, Part: exported.Part,
 	}
-	return err == nil && hex.EncodeToString([]byte(l.Chained(string(before)))) == exported.Hash
+	return err == nil && ok && hex.EncodeToString([]byte(l.Chained(string(before)))) == exported.Hash
 }
 
 func convert[To, From ~string](all []From) (converted []To) {

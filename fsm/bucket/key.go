@@ -57,7 +57,7 @@ func recordKey(tx *command.Tx, req *statev1.RecordFileKeyRequest) (*pb.RotateFil
 }
 
 // ResealKeys follows identity.ReplaceRootKey in the same entry.
-var ResealKeys = command.Since(3, command.Essential(command.Define(&Commands, "bucket.reseal_keys", command.Internal,
+var ResealKeys = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "bucket.reseal_keys", command.Internal,
 	func(tx *command.Tx, req *statev1.ResealFileKeysRequest) (*statev1.ResealFileKeysResponse, error) {
 		if err := checkRootKey(tx, req.RootKey); err != nil {
 			return nil, err
@@ -68,7 +68,7 @@ var ResealKeys = command.Since(3, command.Essential(command.Define(&Commands, "b
 		}
 		resealKeys(tx, req.RootKey, resealed)
 		return &statev1.ResealFileKeysResponse{}, nil
-	})))
+	}))))
 
 func resealKeys(tx *command.Tx, rootKey string, resealed map[uint64][]byte) {
 	for _, k := range FileKeys(tx) {

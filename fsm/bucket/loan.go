@@ -153,7 +153,7 @@ func allowedUntil(r kv.Reader, caller *command.Caller, p path.Path, operations [
 }
 
 // RecordLoan authorizes a loan again and records it. The server reveals the key only if it succeeds.
-var RecordLoan = command.Since(3, command.Audited(command.EssentialIf(command.Define(&Commands, "bucket.record_loan", mayRecordLoan, recordLoan), onlyReads),
+var RecordLoan = command.Since(3, command.Audited(command.EssentialIf(command.Routine(command.Define(&Commands, "bucket.record_loan", mayRecordLoan, recordLoan)), onlyReads),
 	func(req *statev1.RecordLoanRequest) *command.Note {
 		what := "key " + req.AccessKeyId
 		if req.Urls > 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // Change gives a claim other amounts of what it has.
-var Change = command.Since(2, command.Define(&Commands, "claim.change", mayChange, changeClaim))
+var Change = command.Since(2, command.Routine(command.Define(&Commands, "claim.change", mayChange, changeClaim)))
 
 func mayChange(_ kv.Reader, req *pb.ChangeClaimRequest) ([]command.Need, error) {
 	if err := ledger.CheckID(req.Id); err != nil {

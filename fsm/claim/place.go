@@ -19,7 +19,7 @@ import (
 )
 
 // Place makes claims.
-var Place = command.Since(2, command.Define(&Commands, "claim.place", mayPlace, placeClaims))
+var Place = command.Since(2, command.Routine(command.Define(&Commands, "claim.place", mayPlace, placeClaims)))
 
 // mayPlace: who provides a resource places its claims. Of some resources others do too, so the
 // body asks.

@@ -12,8 +12,8 @@ import (
 
 // Who may place a claim may also release it, and keep it for good.
 var (
-	Release = command.Since(2, command.Essential(command.Define(&Commands, "claim.release", mayName[*pb.ReleaseClaimsRequest], release)))
-	Keep    = command.Since(2, command.Essential(command.Define(&Commands, "claim.keep", mayName[*pb.KeepClaimsRequest], keep)))
+	Release = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "claim.release", mayName[*pb.ReleaseClaimsRequest], release))))
+	Keep    = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "claim.keep", mayName[*pb.KeepClaimsRequest], keep))))
 )
 
 // maxReleased is how many claims a call ends, with those within them.

@@ -97,6 +97,10 @@ type Definition struct {
 	// Describe gives what the audit log says of a request since format 2, whether it was done
 	// or refused. Nil: what the command said of itself with Tx.Note, if it did.
 	Describe func(req proto.Message) *Note
+	// DescribedSince is the format from which Describe is used, if that is later than 2.
+	DescribedSince uint32
+	// Routine is set by the function of that name.
+	Routine bool
 	// Essential reports whether a request is served while the cluster is low on disk space. Nil
 	// refuses all. It is checked before a command enters the log, so it can change between releases.
 	Essential func(req proto.Message) bool
@@ -138,10 +142,30 @@ func EssentialIf[Req, Res proto.Message](c Command[Req, Res], essential func(Req
 	return c
 }
 
-// Audited gives a command that changes rights a line in the audit log: what the function says
-// of the request. It must name no secret. It returns the command.
+// Audited gives a command a line in the audit log, also when it is refused: what the function says of
+// the request. It must name no secret. The machine adds the values that the command changed. It returns
+// the command.
 func Audited[Req, Res proto.Message](c Command[Req, Res], describe func(Req) *Note) Command[Req, Res] {
 	c.Describe = func(req proto.Message) *Note { return describe(req.(Req)) }
+	return c
+}
+
+// AuditedSince is Audited for a command that had no line before a format.
+func AuditedSince[Req, Res proto.Message](format uint32, c Command[Req, Res], describe func(Req) *Note) Command[Req, Res] {
+	c.DescribedSince = format
+	return Audited(c, describe)
+}
+
+// Described reports whether Describe applies at a format.
+func (d *Definition) Described(format uint32) bool {
+	return d.Describe != nil && format >= max(2, d.DescribedSince)
+}
+
+// Routine marks a command that is everyday traffic and configures nothing, such as a transfer, a login or
+// a heartbeat. It need not write an audit line, and the machine spends no time on what it changed. It
+// returns the command.
+func Routine[Req, Res proto.Message](c Command[Req, Res]) Command[Req, Res] {
+	c.Definition.Routine = true
 	return c
 }
 

@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/proto/fault"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -145,6 +146,10 @@ type Tx struct {
 	Commands map[string]*Definition
 	// Hooks are those of all domains, in order.
 	Hooks []Hooks
+	// Configuring is set while a command runs whose audit line records what it changed, in full. That is
+	// any but a Routine one, from format 4. ChangesFrom is what Changes returned when it began.
+	Configuring bool
+	ChangesFrom int
 
 	note *Note
 }
@@ -160,6 +165,16 @@ type Note struct {
 	Written []byte
 	// Refusal is set when nothing was done though the command was not refused.
 	Refusal *fault.Fault
+	// Abridged says that Details and Accounts only list some of the changes. A line that records the
+	// changes themselves leaves both out.
+	Abridged bool
+	// Mentions are other nodes of which the changed records have only the id. They are not stored.
+	Mentions []path.Path
+	// For is the principal for whom the cluster runs one of its own commands. The line is in its name.
+	For path.Path
+
+	// laterWhat and laterDetails are those of the notes that were added to this one.
+	laterWhat, laterDetails []string
 }
 
 // NoteOn makes a note about a path. Whoever may Read the path sees it.
@@ -171,8 +186,7 @@ func NoteOn(what, at string) *Note {
 	return n
 }
 
-// maxNoteText is several times what an audit line keeps of a text. Joining more would only take
-// quadratic time.
+// maxNoteText is several times what the line of a command that is not Configuring keeps of a text.
 const maxNoteText = 4096
 
 // Note adds to what the command says of itself. The machine writes it down when the command
@@ -182,22 +196,42 @@ func (tx *Tx) Note(n *Note) {
 		tx.note = n
 		return
 	}
-	if len(tx.note.What) < maxNoteText {
-		tx.note.What += ", " + n.What
-	}
-	if len(tx.note.Details) < maxNoteText {
-		tx.note.Details += "; " + n.Details
+	if tx.Configuring {
+		tx.note.laterWhat = append(tx.note.laterWhat, n.What)
+		tx.note.laterDetails = append(tx.note.laterDetails, n.Details)
+		tx.note.Mentions = append(tx.note.Mentions, n.Mentions...)
+	} else {
+		tx.note.joinAtMost(n)
 	}
 	tx.note.Accounts = append(tx.note.Accounts, n.Accounts...)
 	tx.note.Entries += n.Entries
 	tx.note.Written = append(tx.note.Written, n.Written...)
 }
 
+func (n *Note) joinAtMost(later *Note) {
+	if len(n.What) < maxNoteText {
+		n.What += ", " + later.What
+	}
+	if len(n.Details) < maxNoteText {
+		n.Details += "; " + later.Details
+	}
+}
+
 // TakeNote gives what the command said of itself, and forgets it; nil is nothing.
 func (tx *Tx) TakeNote() *Note {
 	n := tx.note
 	tx.note = nil
+	if n != nil && len(n.laterWhat) > 0 {
+		n.What, n.laterWhat = joinTexts(n.What, n.laterWhat, ", "), nil
+		n.Details, n.laterDetails = joinTexts(n.Details, n.laterDetails, "; "), nil
+	}
 	return n
+}
+
+// joinTexts leaves out those that are empty.
+func joinTexts(first string, later []string, separator string) string {
+	all := append([]string{first}, later...)
+	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), separator)
 }
 
 // Entry counts what the commands of a log entry did together, those that were refused

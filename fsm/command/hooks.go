@@ -38,6 +38,8 @@ type Hooks struct {
 	MappedBy func(r kv.Reader, principal, target path.Path) string
 	// LoginPolicy returns what identity sources require of a principal. One domain has it.
 	LoginPolicy func(r kv.Reader, principal path.Path) LoginPolicy
+	// SeesRequest reports whether the caller may see the request for approval with an id. One domain has it.
+	SeesRequest func(v *Reading, id string) bool
 	// Holds lists the money that the domain's records say is reserved in the ledger, for verification.
 	Holds func(r kv.Reader, add func(Hold))
 }

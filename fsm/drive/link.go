@@ -69,7 +69,7 @@ func AccessByLink(r kv.Reader, now int64, l Link) (*Access, error) {
 }
 
 // LinkUpload begins, commits or abandons an upload for the holder of a link.
-var LinkUpload = command.Since(3, command.Define(&Commands, "drive.link_upload", command.Internal, linkUpload))
+var LinkUpload = command.Since(3, command.Routine(command.Define(&Commands, "drive.link_upload", command.Internal, linkUpload)))
 
 // FindLinkUpload returns the upload that LinkUpload began with a nonce.
 func FindLinkUpload(r kv.Reader, nonce []byte) (Upload, bool) {
@@ -116,7 +116,7 @@ func (e *edit) actAsLink(share string, secret int64) error {
 }
 
 // LinkOp is Op for the holder of a link that gives Read and Write.
-var LinkOp = command.Since(4, command.EssentialIf(command.Define(&Commands, "drive.link_op", command.Internal, linkOp),
+var LinkOp = command.Since(4, command.EssentialIf(command.Routine(command.Define(&Commands, "drive.link_op", command.Internal, linkOp)),
 	func(req *statev1.LinkOpRequest) bool { return req.Op != nil && onlyRemoves(req.Op) }))
 
 func linkOp(tx *command.Tx, req *statev1.LinkOpRequest) (*statev1.DriveDone, error) {

@@ -214,9 +214,9 @@ func (d *drive) pathOf(c chain) string { return string(d.path) + "/" + c.relativ
 // The cluster's commands for garbage collection and scrubbing. All are idempotent.
 var (
 	// Swept forgets garbage that was deleted. With no due time, it reports an unknown object.
-	Swept = command.Since(3, command.Essential(command.Define(&Commands, "drive.swept", command.Internal, swept)))
+	Swept = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "drive.swept", command.Internal, swept))))
 	// Checked records the damage of live objects.
-	Checked = command.Since(3, command.Essential(command.Define(&Commands, "drive.checked", command.Internal, checked)))
+	Checked = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "drive.checked", command.Internal, checked))))
 	// Salvage makes a file of an object that is unknown or condemned.
 	Salvage = command.Since(3, command.Audited(command.Define(&Commands, "drive.salvage", command.Internal, salvage),
 		func(req *statev1.SalvageObjectRequest) *command.Note {

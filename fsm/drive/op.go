@@ -13,7 +13,7 @@ import (
 )
 
 // Op changes files and folders: all steps, or none.
-var Op = command.Since(3, command.EssentialIf(command.Define(&Commands, "drive.op", mayOp, op), onlyRemoves))
+var Op = command.Since(3, command.EssentialIf(command.Routine(command.Define(&Commands, "drive.op", mayOp, op)), onlyRemoves))
 
 func mayOp(_ kv.Reader, req *pb.DriveOpRequest) ([]command.Need, error) {
 	err := CheckBatch("steps", len(req.Steps))

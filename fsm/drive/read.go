@@ -25,7 +25,7 @@ var (
 )
 
 // RecordRead writes the audit line for a download from a drive of high confidentiality.
-var RecordRead = command.Since(3, command.Essential(command.Define(&Commands, "drive.record_read", command.Public, recordRead)))
+var RecordRead = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "drive.record_read", command.Public, recordRead))))
 
 func recordRead(tx *command.Tx, req *statev1.FileReadRequest) (*statev1.DriveDone, error) {
 	p, c, v, err := newEdit(tx).locateVersion(req.File.GetPath(), req.File.GetVersion())

@@ -147,7 +147,7 @@ func (d *drive) changeTier(tx *command.Tx, tier string) error {
 }
 
 // Retier moves all versions at and below a path to a tier, a page at a time.
-var Retier = command.Since(4, command.Define(&Commands, "drive.retier", mayRetier, retier))
+var Retier = command.Since(4, command.Routine(command.Define(&Commands, "drive.retier", mayRetier, retier)))
 
 func mayRetier(_ kv.Reader, req *pb.RetierVersionsRequest) ([]command.Need, error) {
 	needs, _ := command.Public(nil, req)

@@ -116,13 +116,13 @@ func uploadKey(parts ...string) string {
 // The commands of uploads.
 var (
 	// Begin starts or resumes uploads.
-	Begin = command.Since(3, command.Define(&Commands, "drive.begin", mayBegin, begin))
+	Begin = command.Since(3, command.Routine(command.Define(&Commands, "drive.begin", mayBegin, begin)))
 	// Abandon cancels uploads.
-	Abandon = command.Since(3, command.Essential(command.Define(&Commands, "drive.abandon", mayAbandon, abandon)))
+	Abandon = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "drive.abandon", mayAbandon, abandon))))
 	// Opened records the ids of multipart uploads. Of two nodes that open one, the first wins.
-	Opened = command.Since(3, command.Define(&Commands, "drive.opened", command.Internal, opened))
+	Opened = command.Since(3, command.Routine(command.Define(&Commands, "drive.opened", command.Internal, opened)))
 	// Arrived records that objects are complete, which also finishes moves between tiers.
-	Arrived = command.Since(3, command.Define(&Commands, "drive.arrived", command.Internal, arrived))
+	Arrived = command.Since(3, command.Routine(command.Define(&Commands, "drive.arrived", command.Internal, arrived)))
 )
 
 func mayBegin(_ kv.Reader, req *pb.BeginUploadsRequest) ([]command.Need, error) {

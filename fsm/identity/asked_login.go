@@ -15,7 +15,7 @@ import (
 )
 
 // RecordAskedLogin keeps that somebody asks for a login, until somebody answers.
-var RecordAskedLogin = command.Since(2, command.Essential(command.Define(&Commands, "identity.record_asked_login", command.Internal, recordAskedLogin)))
+var RecordAskedLogin = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "identity.record_asked_login", command.Internal, recordAskedLogin))))
 
 // AnswerLogin approves or denies one.
 var AnswerLogin = command.Since(2, command.Audited(

@@ -15,9 +15,9 @@ import (
 // The commands with which nodes keep grants. They make a code or a refresh token good only once in
 // the whole cluster: StartGrant returns fault.Exists, and RefreshGrant fault.Conflict, for a reuse.
 var (
-	StartGrant   = command.Since(3, command.Define(&Commands, "oauth.start_grant", command.Internal, startGrant))
-	RefreshGrant = command.Since(3, command.Essential(command.Define(&Commands, "oauth.refresh_grant", command.Internal, refreshGrant)))
-	EndGrant     = command.Since(3, command.Essential(command.Define(&Commands, "oauth.end_grant", command.Internal, endGrant)))
+	StartGrant   = command.Since(3, command.Routine(command.Define(&Commands, "oauth.start_grant", command.Internal, startGrant)))
+	RefreshGrant = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "oauth.refresh_grant", command.Internal, refreshGrant))))
+	EndGrant     = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "oauth.end_grant", command.Internal, endGrant))))
 )
 
 // The scopes that the state machine interprets.

@@ -10,10 +10,10 @@ import (
 )
 
 // PutRootKey keeps the root key of the cluster, wrapped. There is one.
-var PutRootKey = command.Essential(command.Define(&Commands, "identity.put_root_key", command.Internal, putRootKey))
+var PutRootKey = command.Essential(command.Routine(command.Define(&Commands, "identity.put_root_key", command.Internal, putRootKey)))
 
 // PutSigningKey adds a key that signs credentials, its private part sealed.
-var PutSigningKey = command.Essential(command.Define(&Commands, "identity.put_signing_key", command.Internal, putSigningKey))
+var PutSigningKey = command.Essential(command.Routine(command.Define(&Commands, "identity.put_signing_key", command.Internal, putSigningKey)))
 
 // RevokeSigningKey ends a key at once, and so all credentials that it signed.
 var RevokeSigningKey = command.Audited(command.Essential(command.Define(&Commands, "identity.revoke_signing_key", mayRevokeSigningKey, revokeSigningKey)), noteRevokeSigningKey)

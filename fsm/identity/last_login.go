@@ -9,7 +9,7 @@ import (
 )
 
 // NoteLogin keeps the time of a successful login, for access reviews.
-var NoteLogin = command.Since(4, command.Define(&Commands, "identity.note_login", command.Internal, noteLogin))
+var NoteLogin = command.Since(4, command.Routine(command.Define(&Commands, "identity.note_login", command.Internal, noteLogin)))
 
 // lastLogin is when the principal with that Born last logged in.
 type lastLogin struct {

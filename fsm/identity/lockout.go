@@ -14,7 +14,7 @@ import (
 )
 
 // RecordLogin counts and audits a failed password check, or clears the count after a success.
-var RecordLogin = command.Since(3, command.Essential(command.Define(&Commands, "identity.record_login", command.Internal, recordLogin)))
+var RecordLogin = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "identity.record_login", command.Internal, recordLogin))))
 
 const (
 	// lockAfter consecutive failures lock a name for firstLockout. Each further one doubles that,

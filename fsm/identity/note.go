@@ -72,3 +72,13 @@ func noteRevokeSigningKey(req *pb.RevokeSigningKeyRequest) *command.Note {
 func ofCluster(what string) *command.Note {
 	return &command.Note{What: what, Accounts: []path.Path{path.Root}}
 }
+
+func noteReplaceRootKey(req *statev1.ReplaceRootKeyRequest) *command.Note {
+	note := ofCluster("replace the root key")
+	note.Details = "key " + req.Before + " -> " + req.RootKey.GetId()
+	if req.GiveUpSeed {
+		note.Details += ", with a new seed"
+	}
+	note.For, _ = path.Parse(req.By)
+	return note
+}

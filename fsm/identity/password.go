@@ -24,7 +24,7 @@ var RecordCodes = command.Since(2, command.Audited(
 
 // TakeCode spends a code, if the principal has codes, and remembers a device. Whoever is second to
 // show the code is refused, whichever node was asked.
-var TakeCode = command.Since(2, command.Essential(command.Define(&Commands, "identity.take_code", command.Internal, takeCode)))
+var TakeCode = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "identity.take_code", command.Internal, takeCode))))
 
 // ShowPassword says whether a principal has a password.
 var ShowPassword = command.DefineQuery(&Commands, "identity.password", mayShowPassword, showPassword)

@@ -10,10 +10,10 @@ import (
 )
 
 // PutIDTokenKey stores the key that signs ID tokens alongside a signing key, unless it has one.
-var PutIDTokenKey = command.Since(3, command.Essential(command.Define(&Commands, "oauth.put_id_token_key", command.Internal, putIDTokenKey)))
+var PutIDTokenKey = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "oauth.put_id_token_key", command.Internal, putIDTokenKey))))
 
 // SpendAssertion refuses a client's signed assertion that was used before.
-var SpendAssertion = command.Since(3, command.Essential(command.Define(&Commands, "oauth.spend_assertion", command.Internal, spendAssertion)))
+var SpendAssertion = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "oauth.spend_assertion", command.Internal, spendAssertion))))
 
 // idTokenKey is rotated and revoked with its signing key. It is a separate key so that an ID token
 // can never pass for a credential, and because many clients only accept RSA.

@@ -8,7 +8,7 @@ import (
 // RecordVouch writes the audit line of a vouching, whether it is allowed or refused. It changes
 // nothing else. The leader signs the credential only after this command has succeeded.
 var RecordVouch = command.Since(3, command.Audited(
-	command.Essential(command.Define(&Commands, "identity.record_vouch", mayVouch, recordVouch)), noteVouch))
+	command.Essential(command.Routine(command.Define(&Commands, "identity.record_vouch", mayVouch, recordVouch))), noteVouch))
 
 func recordVouch(tx *command.Tx, req *pb.VouchRequest) (*pb.Credential, error) {
 	return checkVouch(tx, &tx.Caller, req)

@@ -11,7 +11,8 @@ import (
 
 // ReplaceRootKey puts another root key in the place of the one there is, with all that
 // is sealed sealed anew.
-var ReplaceRootKey = command.Since(2, command.Essential(command.Define(&Commands, "identity.replace_root_key", command.Internal, replaceRootKey)))
+var ReplaceRootKey = command.Since(2, command.Essential(command.AuditedSince(4,
+	command.Define(&Commands, "identity.replace_root_key", command.Internal, replaceRootKey), noteReplaceRootKey)))
 
 func replaceRootKey(tx *command.Tx, req *statev1.ReplaceRootKeyRequest) (*statev1.ReplaceRootKeyResponse, error) {
 	before, ok := CurrentRootKey(tx)

@@ -8,7 +8,7 @@ import (
 )
 
 // PutSeed keeps the seed of the cluster. There is one.
-var PutSeed = command.Since(2, command.Essential(command.Define(&Commands, "identity.put_seed", command.Internal, putSeed)))
+var PutSeed = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "identity.put_seed", command.Internal, putSeed))))
 
 // Seed is random bytes from which nodes work out the secrets of access keys, so that none of
 // these is in the log. Who has another seed has other secrets.

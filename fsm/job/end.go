@@ -13,8 +13,8 @@ import (
 
 // The commands with which workers end runs.
 var (
-	Complete = command.Since(2, command.Essential(command.Define(&Commands, "job.complete", mayComplete, complete)))
-	GiveBack = command.Since(2, command.Essential(command.Define(&Commands, "job.give_back", mayGiveBack, giveBack)))
+	Complete = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.complete", mayComplete, complete))))
+	GiveBack = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.give_back", mayGiveBack, giveBack))))
 )
 
 // Why a job waits, or did not succeed. They are part of the state: never change one.

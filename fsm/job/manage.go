@@ -11,10 +11,10 @@ import (
 
 // The commands about jobs that were submitted.
 var (
-	Cancel  = command.Since(2, command.Essential(command.Define(&Commands, "job.cancel", mayName[*pb.CancelJobsRequest], cancel)))
-	Retry   = command.Since(2, command.Define(&Commands, "job.retry", mayName[*pb.RetryJobsRequest], retry))
-	Requeue = command.Since(2, command.Essential(command.Define(&Commands, "job.requeue", mayName[*pb.RequeueJobsRequest], requeue)))
-	Receipt = command.Since(2, command.Define(&Commands, "job.receipt", mayHaveReceipt, receipt))
+	Cancel  = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.cancel", mayName[*pb.CancelJobsRequest], cancel))))
+	Retry   = command.Since(2, command.Routine(command.Define(&Commands, "job.retry", mayName[*pb.RetryJobsRequest], retry)))
+	Requeue = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.requeue", mayName[*pb.RequeueJobsRequest], requeue))))
+	Receipt = command.Since(2, command.Routine(command.Define(&Commands, "job.receipt", mayHaveReceipt, receipt)))
 )
 
 // mayName is the rule of calls that name jobs. Whose they are the bodies find out.

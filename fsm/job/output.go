@@ -17,11 +17,11 @@ import (
 // only while somebody follows it, and the oldest parts are dropped. The parts of an audit scan are
 // its answers: all are kept, and every read is audited.
 var (
-	Follow = command.Since(3, command.Define(&Commands, "job.follow", mayNameJob[*pb.FollowJobRequest], follow))
-	Append = command.Since(3, command.Essential(command.Define(&Commands, "job.append", mayAppend, appendPart)))
+	Follow = command.Since(3, command.Routine(command.Define(&Commands, "job.follow", mayNameJob[*pb.FollowJobRequest], follow)))
+	Append = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "job.append", mayAppend, appendPart))))
 	Output = command.DefineQuery(&Commands, "job.output", mayNameJob[*pb.JobOutputRequest], readOutput)
 	// Answers is a command only because it writes an audit line.
-	Answers = command.Since(3, command.WhenRefused(command.Essential(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers)), noteRefusedRead))
+	Answers = command.Since(3, command.WhenRefused(command.Essential(command.Routine(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers))), noteRefusedRead))
 )
 
 const (

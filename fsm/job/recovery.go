@@ -9,8 +9,8 @@ import (
 
 // The commands of a worker that was cut off from the cluster, or cannot run jobs.
 var (
-	Reclaim     = command.Since(3, command.Essential(command.Define(&Commands, "job.reclaim", mayReclaim, reclaim)))
-	ReportFault = command.Since(3, command.Essential(command.Define(&Commands, "job.report_fault", mayReportFault, reportFault)))
+	Reclaim     = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "job.reclaim", mayReclaim, reclaim))))
+	ReportFault = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "job.report_fault", mayReportFault, reportFault))))
 )
 
 func mayReclaim(_ kv.Reader, req *pb.ReclaimJobRequest) ([]command.Need, error) {

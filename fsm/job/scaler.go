@@ -11,7 +11,7 @@ import (
 )
 
 // AnnounceScaler tells the broker that a queue without workers will get some when jobs wait.
-var AnnounceScaler = command.Since(4, command.Essential(command.Define(&Commands, "job.announce_scaler", mayAnnounceScaler, announceScaler)))
+var AnnounceScaler = command.Since(4, command.Essential(command.Routine(command.Define(&Commands, "job.announce_scaler", mayAnnounceScaler, announceScaler))))
 
 // maxScalers is how many scalers one queue has.
 const maxScalers = 64

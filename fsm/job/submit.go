@@ -22,7 +22,7 @@ import (
 
 // Submit hands in jobs; Quote says what it would set aside.
 var (
-	Submit = command.Since(2, command.WhenRefused(command.Define(&Commands, "job.submit", maySubmit, submit), noteRefusedScan))
+	Submit = command.Since(2, command.WhenRefused(command.Routine(command.Define(&Commands, "job.submit", maySubmit, submit)), noteRefusedScan))
 	Quote  = command.DefineQuery(&Commands, "job.quote",
 		func(_ kv.Reader, req *pb.QuoteJobsRequest) ([]command.Need, error) { return needsOfJobs(req.Jobs) }, quote)
 )

@@ -15,7 +15,7 @@ import (
 )
 
 // Take gives a worker jobs to run.
-var Take = command.Since(2, command.Define(&Commands, "job.take", mayTake, take))
+var Take = command.Since(2, command.Routine(command.Define(&Commands, "job.take", mayTake, take)))
 
 func mayTake(_ kv.Reader, req *pb.TakeJobsRequest) ([]command.Need, error) {
 	if _, err := parseSize(req.Free); err != nil {

@@ -107,9 +107,9 @@ var (
 
 // The commands of workers that say who is there.
 var (
-	Join  = command.Since(2, command.Essential(command.Define(&Commands, "job.join", mayJoin, join)))
-	Leave = command.Since(2, command.Essential(command.Define(&Commands, "job.leave", command.Public, leave)))
-	Renew = command.Since(2, command.Essential(command.Define(&Commands, "job.renew", command.Internal, renew)))
+	Join  = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.join", mayJoin, join))))
+	Leave = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.leave", command.Public, leave))))
+	Renew = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "job.renew", command.Internal, renew))))
 	Beat  = command.DefineQuery(&Commands, "job.beat", mayBeat, beat)
 )
 

@@ -23,7 +23,7 @@ const (
 )
 
 // archived is what Verify needs in place of the audit lines that were dropped. Those are always the
-// oldest, and the lines of a log entry are dropped together.
+// oldest: see mayEndBefore.
 type archived struct {
 	// lines counts them. The hash, log index and time are those of the last.
 	lines uint64
@@ -73,14 +73,33 @@ func oldestBatch(r kv.Reader, until int64) (batch []audit.Line, more bool) {
 		if l.Time >= until {
 			break
 		}
-		if (records >= maxBatchRecords || size >= maxBatchBytes) && l.ID.Index != batch[len(batch)-1].ID.Index {
+		if (records >= maxBatchRecords || size >= maxBatchBytes) && mayEndBefore(r, &batch[len(batch)-1], &l) {
 			return batch, true
 		}
-		records += 1 + len(l.Accounts) + int(l.Entries)
+		records += 1 + len(l.Accounts) + len(l.Changes) + int(l.Entries)
 		size += len(kv.Append(nil, l.Fields))
 		batch = append(batch, l)
 	}
 	return batch, false
+}
+
+// mayEndBefore reports whether a batch may end between two lines. Verify takes the journal entries and
+// periods of an archived line's log entry as archived, so a batch ends inside a log entry only if none
+// of those follow. It does that for a command with many parts, which might not fit in one response.
+func mayEndBefore(r kv.Reader, last, next *audit.Line) bool {
+	index := last.ID.Index
+	if next.ID.Index != index || next.Part == 0 {
+		return next.ID.Index != index
+	}
+	if _, found := first(entries.Between(r, last.ID, endOf(index))); found {
+		return false
+	}
+	for p := range periods.All(r) {
+		if p.index == index {
+			return false
+		}
+	}
+	return true
 }
 
 func mayExportAudit(_ kv.Reader, req *pb.ExportAuditRequest) ([]command.Need, error) {
@@ -132,7 +151,7 @@ func dropAudit(tx *command.Tx, req *pb.DropAuditRequest) (*pb.DropAuditResponse,
 	if hash, _ := hex.DecodeString(req.Through.Hash); string(hash) != last.Hash {
 		return nil, fault.Conflict.New("line %d of the audit log has another hash: export it again", through)
 	}
-	if last.ID.Index == tx.Index || count < uint64(len(batch)) && batch[count].ID.Index == last.ID.Index {
+	if last.ID.Index == tx.Index || count < uint64(len(batch)) && !mayEndBefore(tx, last, &batch[count]) {
 		return nil, fault.Conflict.New("line %d of the audit log is not the last of its log entry", through)
 	}
 	done.assets = slices.Clone(done.assets)

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/hex"
 	"iter"
 	"math"
@@ -27,13 +28,13 @@ const maxAuditLooks = 10_000
 var goneByPath = kv.NewIndex(&Schema, gone, "ledger/account_gone_by_path",
 	func(a account, add func(path.Path)) { add(a.path) })
 
-// maySeeAudit: whoever may Read what is asked about. A principal may ask about
-// itself, which the query looks at.
+// maySeeAudit: whoever may Read what is asked about. There are other ways, such as asking
+// about oneself, which mayAuditPath checks.
 func maySeeAudit(_ kv.Reader, req *pb.AuditRequest) ([]command.Need, error) {
 	if err := checkAudit(req); err != nil {
 		return nil, err
 	}
-	if req.Principal != "" || req.All && req.Account == "" {
+	if req.Principal != "" || req.All {
 		return []command.Need{{Operation: command.Anyone, Path: path.Root}}, nil
 	}
 	return needs(command.Read, auditedPath(req)), nil
@@ -58,6 +59,9 @@ func checkAudit(req *pb.AuditRequest) error {
 	}
 	if from, until := req.FromUnixNanos, req.UntilUnixNanos; from < 0 || until < 0 || until != 0 && until <= from {
 		return fault.Invalid.New("from %d until %d: it is a time since 1970 and one after it", from, until)
+	}
+	if req.Follow && (req.NewestFirst || req.UntilUnixNanos != 0) {
+		return fault.Invalid.New("follow cannot be combined with newest_first or an end time")
 	}
 	_, err := parseAuditCursor(req.Cursor)
 	return err
@@ -85,61 +89,96 @@ func parseAuditCursor(s string) (command.ID, error) {
 	return parseCursor(s)
 }
 
+// mayAuditPath checks what the rule leaves open. Whose account it was is in the lines of who asks
+// for it, whatever was refused.
+func mayAuditPath(v *command.Reading, req *pb.AuditRequest) error {
+	at := auditedPath(req)
+	switch {
+	case req.All && (req.Account == "" || acl.IsAuditor(v)): // an auditor may also ask about what was removed
+		return nil
+	case req.All && acl.MayOne(v, &v.Caller, v.Time, command.Admin, command.Audit)(at):
+		return nil
+	case req.Account == "" && (req.Principal == "" || auditedPrincipal(req) == v.Caller.Principal):
+		return nil
+	}
+	return acl.Allow(v, &v.Caller, v.Time, needs(command.Read, at))
+}
+
+// auditStart returns the id after which a search begins, or before which if the newest line is first.
+func auditStart(v *command.Reading, req *pb.AuditRequest) command.ID {
+	start, _ := parseAuditCursor(req.Cursor)
+	if !req.NewestFirst {
+		if from := beginOf(v, req.FromUnixNanos); start.Index < from.Index {
+			return from
+		}
+		return start
+	}
+	end := endOf(v.Index)
+	if req.UntilUnixNanos != 0 {
+		end = beginOf(v, req.UntilUnixNanos)
+	}
+	if req.Cursor == "" || end.Before(start) {
+		return end
+	}
+	return start
+}
+
 // listAudit gives the lines after the cursor that are as is asked.
 func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, error) {
-	// Whose account it was is in the lines of who asks for it, whatever was refused.
-	principal := tree.RefTo(v, auditedPrincipal(req))
-	if req.Principal != "" && (req.Account != "" || !req.All && principal.Path != v.Caller.Principal) {
-		if err := acl.Allow(v, &v.Caller, v.Time, needs(command.Read, auditedPath(req))); err != nil {
-			return nil, err
-		}
+	if err := mayAuditPath(v, req); err != nil {
+		return nil, err
 	}
+	start := auditStart(v, req)
+	res := auditPage(v, req, start)
+	dropped := archivedOf(v)
+	reaches := start.Before(endOf(dropped.index))
+	if req.NewestFirst {
+		reaches = res.Cursor == ""
+	}
+	if dropped.lines > 0 && reaches && req.FromUnixNanos <= dropped.time {
+		res.ArchivedUntilUnixNanos = dropped.time
+	}
+	if req.Follow {
+		end := endOf(v.Index)
+		if end.Before(start) { // the cursor is from a node that is further ahead
+			end = start
+		}
+		res.ResumeCursor = cmp.Or(res.Cursor, end.String())
+	}
+	return res, nil
+}
+
+func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
 	limit, _ := command.Lines(req.Limit)
-	after, _ := parseAuditCursor(req.Cursor)
-	if from := beginOf(v, req.FromUnixNanos); after.Index < from.Index {
-		after = from
-	}
-	res := &pb.AuditResponse{}
-	if dropped := archivedOf(v); dropped.lines > 0 {
-		if after.Index <= dropped.index && req.FromUnixNanos <= dropped.time {
-			res.ArchivedUntilUnixNanos = dropped.time
-		}
-		if dropped.covers(after.Index) { // journal entries up to there have no lines
-			after = endOf(dropped.index)
-		}
-	}
-	shown := auditSeenBy(v, req)
-	looks, size := 0, 0
-	for l := range auditLines(v, req, after) {
+	principal := tree.RefTo(v, auditedPrincipal(req))
+	res, shown := &pb.AuditResponse{}, auditSeenBy(v, req)
+	size := 0
+	for l := range auditLines(v, req, position) {
 		switch {
-		case req.UntilUnixNanos != 0 && l.Time >= req.UntilUnixNanos:
-			return res, nil
-		case len(res.Lines) == limit, looks+shown.looks >= maxAuditLooks, size >= maxAnswerBytes:
-			res.Cursor = after.String()
-			return res, nil
+		case req.UntilUnixNanos != 0 && l.Time >= req.UntilUnixNanos, req.NewestFirst && l.Time < req.FromUnixNanos:
+			return res
+		case len(res.Lines) == limit, shown.looks >= maxAuditLooks, size >= maxAnswerBytes:
+			res.Cursor = position.String()
+			return res
 		}
-		looks++
-		shown.behind, after = after, l.ID
-		if req.Principal != "" && !shown.isBy(&l, principal) {
+		shown.looks++
+		position = l.ID
+		if req.Principal != "" && !shown.isBy(&l, principal) || ofRights(&l) && !req.All || !shown.isAsked(&l) {
 			continue
 		}
-		if ofRights(&l) && !req.All {
-			continue
-		}
-		if much := shown.of(&l); much != nothing {
-			described := shown.describe(&l, much)
+		if described := shown.show(&l); described != nil {
 			size += proto.Size(described)
 			res.Lines = append(res.Lines, described)
 		}
 	}
-	return res, nil
+	return res
 }
 
 // describe describes a line to the caller, who is shown that much of it.
 func (s *auditSeen) describe(l *audit.Line, much sight) *pb.AuditLine {
 	told := &pb.AuditLine{
 		Index: l.ID.Index, Counter: l.ID.Counter, UnixNanos: l.Time, Principal: s.told.Of(l.Principal),
-		Command: l.Command, Refusal: l.Kind, Entries: l.Entries,
+		Command: l.Command, Refusal: l.Kind, Entries: l.Entries, Part: l.Part,
 	}
 	if s.told.Known(l.Principal) { // who chose it
 		told.RequestId = l.Request
@@ -174,92 +213,6 @@ func (s *auditSeen) describe(l *audit.Line, much sight) *pb.AuditLine {
 	// Hashes tell of what they are of, by trial.
 	told.EntriesHash, told.Hash = hex.EncodeToString([]byte(l.Digest)), hex.EncodeToString([]byte(l.Hash))
 	return told
-}
-
-// auditLines gives the lines after the id that the narrowest part of the request
-// is about: its account, or else its principal. The rest of it is for the caller to
-// look at.
-func auditLines(r kv.Reader, req *pb.AuditRequest, after command.ID) iter.Seq[audit.Line] {
-	switch {
-	case req.Account != "":
-		return auditOfAccount(r, auditedPath(req), after)
-	case req.Principal != "":
-		return auditOfPaths(r, tree.RefTo(r, auditedPrincipal(req)).Paths(r), after)
-	}
-	return auditsBehind(r, after)
-}
-
-// auditOfPaths returns the lines that were written under any of the paths, in order.
-func auditOfPaths(r kv.Reader, principals []path.Path, after command.ID) iter.Seq[audit.Line] {
-	if len(principals) == 1 {
-		return audit.ByPrincipal.Scan(r, principals[0], after, false)
-	}
-	return func(yield func(audit.Line) bool) {
-		for {
-			var next *audit.Line
-			for _, p := range principals {
-				if l, ok := first(audit.ByPrincipal.Scan(r, p, after, false)); ok && (next == nil || l.ID.Before(next.ID)) {
-					next = &l
-				}
-			}
-			if next == nil || !yield(*next) {
-				return
-			}
-			after = next.ID
-		}
-	}
-}
-
-func auditsBehind(r kv.Reader, after command.ID) iter.Seq[audit.Line] {
-	return func(yield func(audit.Line) bool) {
-		for l := range audit.Lines.From(r, after) {
-			if l.ID != after && !yield(l) {
-				return
-			}
-		}
-	}
-}
-
-// auditOfAccount gives the lines that name the account, and those of the commands
-// that made entries of it.
-func auditOfAccount(r kv.Reader, at path.Path, after command.ID) iter.Seq[audit.Line] {
-	return func(yield func(audit.Line) bool) {
-		for {
-			named, ok := first(audit.ByAccount.Scan(r, at, after, false))
-			if e, moved := firstEntryAt(r, at, after); moved {
-				line, found := first(auditsBehind(r, e.id)) // a command's line comes after its entries
-				if found && (!ok || line.ID.Before(named.ID)) {
-					named, ok = line, true
-				}
-			}
-			if !ok || !yield(named) {
-				return
-			}
-			after = named.ID
-		}
-	}
-}
-
-// firstEntryAt gives the first entry after the id of an account that is or was at
-// the path. One came after the other, so the accounts are in the order of their
-// entries.
-func firstEntryAt(r kv.Reader, at path.Path, after command.ID) (entry, bool) {
-	last, was := first(goneByPath.Scan(r, at, after, true))
-	if was {
-		if e, ok := first(entriesByAccount.Scan(r, last.id, after, false)); ok {
-			return e, true
-		}
-	}
-	for a := range goneByPath.Scan(r, at, after, false) {
-		if e, ok := first(entriesByAccount.Scan(r, a.id, after, false)); ok {
-			return e, true
-		}
-	}
-	a, ok := accountsByPath.Find(r, at)
-	if !ok {
-		return entry{}, false
-	}
-	return first(entriesByAccount.Scan(r, a.id, after, false))
 }
 
 func first[V any](all iter.Seq[V]) (v V, ok bool) {

@@ -1,6 +1,9 @@
 package ledger
 
 import (
+	"slices"
+	"strings"
+
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
@@ -19,8 +22,7 @@ const (
 	whole
 )
 
-// auditSeen says how much the caller of a query is shown of audit lines that come in
-// their order.
+// auditSeen says how much the caller of a query is shown of audit lines.
 type auditSeen struct {
 	*seen
 	told    *names
@@ -30,19 +32,24 @@ type auditSeen struct {
 	account path.Path
 	// all says that the caller may Read all accounts but for those that are narrower.
 	all bool
-	// behind is before the entries of the line, looks how many entries and accounts were
-	// looked at.
-	behind command.ID
-	looks  int
+	// auditor says that the caller is shown everything.
+	auditor bool
+	// node is the one at account, and lastRenamed the index at which it got that path, or 0.
+	node        tree.Ref
+	lastRenamed uint64
+	// looks is how many lines, entries, accounts and changes were looked at.
+	looks int
 }
 
 func auditSeenBy(v *command.Reading, req *pb.AuditRequest) *auditSeen {
 	s := &auditSeen{
 		seen: seenBy(v, Accounts), told: namesFor(v), self: partyOf(v, v.Caller.Principal), history: acl.HistoryFor(v),
-		all: mayNow(v, command.Read, Accounts),
+		all: mayNow(v, command.Read, Accounts), auditor: acl.IsAuditor(v),
 	}
 	if req.Account != "" {
 		s.account = auditedPath(req)
+		s.node = tree.RefTo(v, s.account)
+		s.lastRenamed = s.node.LastRenamed(v)
 	}
 	return s
 }
@@ -64,7 +71,12 @@ func (s *auditSeen) isBy(l *audit.Line, principal tree.Ref) bool {
 // of gives the whole of a line to who may Read all accounts that it is about, and part
 // of it to who may Read one, or whose own it is.
 func (s *auditSeen) of(l *audit.Line) sight {
-	if ofRights(l) {
+	switch {
+	case s.auditor:
+		return whole
+	case !s.isOwn(l) && !s.seesRequestOf(l):
+		return nothing
+	case ofRights(l):
 		return s.ofRights(l)
 	}
 	read, about := 0, 0
@@ -72,28 +84,35 @@ func (s *auditSeen) of(l *audit.Line) sight {
 		read, about = s.readable(l)
 	}
 	switch {
-	case s.all && read == about && (s.v.Caller.Operator || !isCut(l)):
+	case s.all && read == about && !isCut(l):
 		return whole
-	case read > 0, s.isOwn(l), s.account != "" && s.history.ReadsAsOf(s.account, l.ID.Index):
+	case read > 0, s.isOwn(l), s.isSubjectOf(l) && s.history.ReadsAsOf(s.account, l.ID.Index):
 		return part
 	}
 	return nothing
+}
+
+// isSubjectOf reports whether the command itself named the path that is asked about. Readers of a node
+// that only one of its changes names get no summary, which may describe what they cannot see.
+func (s *auditSeen) isSubjectOf(l *audit.Line) bool {
+	return s.account != "" && (len(l.Changes) == 0 || slices.Contains(l.Accounts, s.account) || l.Entries > 0 && Accounts.Covers(s.account))
 }
 
 // ofRights gives the whole of a line about rights to who may Read all that it is about. Who
 // was refused is told no more than that: the rest could tell what there is.
 func (s *auditSeen) ofRights(l *audit.Line) sight {
 	own := s.isOwn(l)
-	if s.v.Caller.Operator {
-		return whole
-	}
 	may := !isCut(l) && !(own && l.Kind != "")
 	if len(l.Accounts) == 0 && !own { // such as a refused change of an invalid path
 		may = may && s.history.ReadsAsOf(path.Root, l.ID.Index)
 	}
-	for _, p := range l.Accounts {
+	for i, p := range l.Accounts {
 		s.looks++
-		may = may && s.history.ReadsAsOf(p, l.ID.Index)
+		ref := tree.Ref{Path: p}
+		if i < len(l.AccountIDs) {
+			ref.Born = l.AccountIDs[i]
+		}
+		may = may && s.history.MayAsOf(ref, l.ID.Index, command.Read)
 	}
 	switch {
 	case may:
@@ -107,9 +126,6 @@ func (s *auditSeen) ofRights(l *audit.Line) sight {
 // readable gives how many accounts a line is about, and how many of those the caller may
 // Read. One counts each time that it is named.
 func (s *auditSeen) readable(l *audit.Line) (read, about int) {
-	if s.v.Caller.Operator {
-		return 0, 0
-	}
 	count := func(may bool) {
 		about++
 		if may {
@@ -144,16 +160,30 @@ func (s *auditSeen) entriesOf(l *audit.Line) (found []entry) {
 	if l.Entries == 0 {
 		return nil
 	}
-	begin := command.ID{Index: l.ID.Index}
-	if begin.Before(s.behind) {
-		begin = s.behind
-	}
-	for e := range entries.From(s.v, begin) {
-		if !e.id.Before(l.ID) {
+	for e := range entries.Before(s.v, l.ID) {
+		s.looks++
+		if found = append(found, e); len(found) == int(l.Entries) {
 			break
 		}
-		s.looks++
-		found = append(found, e)
 	}
-	return found[max(0, len(found)-int(l.Entries)):]
+	return found
+}
+
+// looksOfRequest is what it counts to find out who may see a request, which can take a trial of its command.
+const looksOfRequest = 200
+
+// seesRequestOf reports whether the caller may see the request for approval that a line describes, if
+// any. Once a request is approved, its line is that of the command which it ran.
+func (s *auditSeen) seesRequestOf(l *audit.Line) bool {
+	approves, refused := l.Command == "request.approve", l.Kind != ""
+	if !strings.HasPrefix(l.Command, "request.") || approves != refused { // other refusals name no more than an id
+		return true
+	}
+	_, id, named := strings.Cut(l.What, "request ")
+	if !named { // such as a change of the policy for requests
+		return true
+	}
+	id, _, _ = strings.Cut(id, " ")
+	s.looks += looksOfRequest
+	return slices.ContainsFunc(s.v.Hooks, func(h command.Hooks) bool { return h.SeesRequest != nil && h.SeesRequest(s.v, id) })
 }

@@ -12,7 +12,7 @@ import (
 
 // SealDocumentKey keeps the key that signs documents under another root key. Keys of
 // before need no private part any more.
-var SealDocumentKey = command.Since(2, command.Essential(command.Define(&Commands, "ledger.seal_document_key", command.Internal, sealDocumentKey)))
+var SealDocumentKey = command.Since(2, command.Essential(command.Routine(command.Define(&Commands, "ledger.seal_document_key", command.Internal, sealDocumentKey))))
 
 func sealDocumentKey(tx *command.Tx, req *statev1.SealDocumentKeyRequest) (*statev1.SealDocumentKeyResponse, error) {
 	newest, ok := CurrentDocumentKey(tx)

@@ -26,8 +26,8 @@ var (
 	ChangeAccount = command.WhenRefused(command.Essential(command.Define(&Commands, "ledger.change_account", mayChangeAccount, changeAccount)), changeRefused)
 	CloseAccount  = command.WhenRefused(command.Essential(command.Define(&Commands, "ledger.close_account", mayCloseAccount, closeAccount)), closeRefused)
 	ClosePeriod   = command.WhenRefused(command.Define(&Commands, "ledger.close_period", mayClosePeriod, closePeriod), periodRefused)
-	Transfer      = command.WhenRefused(command.Define(&Commands, "ledger.transfer", mayTransfer, transfer), transferRefused)
-	Op            = command.WhenRefused(command.EssentialIf(command.Define(&Commands, "ledger.op", mayOp, op), onlyEndsOrRenews), opRefused)
+	Transfer      = command.WhenRefused(command.Routine(command.Define(&Commands, "ledger.transfer", mayTransfer, transfer)), transferRefused)
+	Op            = command.WhenRefused(command.EssentialIf(command.Routine(command.Define(&Commands, "ledger.op", mayOp, op)), onlyEndsOrRenews), opRefused)
 	DropAudit     = command.Since(3, command.WhenRefused(command.Essential(command.Define(&Commands, "ledger.drop_audit", mayDropAudit, dropAudit)), dropAuditRefused))
 
 	Lookup       = command.DefineQuery(&Commands, "ledger.lookup", mayLookUp, lookup)

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/tree"
 )
 
 // TestRecordsComeBack: with all their fields. A field that is new is added to
@@ -51,6 +52,10 @@ func TestRecordsComeBack(t *testing.T) {
 	comesBack(t, audit.Line{
 		ID: id(1), Time: -3, Principal: "/user/a", Actors: []path.Path{"/user/b", "/user/c"}, Request: "r", Command: "ledger.op", What: "w",
 		Kind: "denied", Message: "m", Accounts: []path.Path{"/account/a"}, Entries: 5, Digest: "d", Hash: "h", Details: "e", Born: 7,
+		AccountIDs: []uint64{9}, Part: 11, Changes: []audit.Change{{
+			Node: tree.Ref{Path: "/user/d", Born: 13}, Kind: "k", Name: "n", Action: "add", Audience: 2,
+			Fields: []audit.FieldChange{{Name: "f", Before: "1", After: "2"}}, Related: []tree.Ref{{Path: "/role/a", Born: 15}},
+		}},
 	}, (*audit.Line).Fields)
 	both := posted{amount(1), amount(3)}
 	comesBack(t, backdatedSum{sumKey{id(1), 3, 5}, both}, (*backdatedSum).fields)

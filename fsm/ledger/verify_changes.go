@@ -103,7 +103,7 @@ func (c *verifier) readPeriodLine(l *audit.Line) {
 	}
 	p := c.allPeriods[c.periodsClosed-1]
 	what := audit.Clip(describePeriod(p.name, p.until), audit.MaxText)
-	if p.index != l.ID.Index || p.time != l.Time || p.principal != l.Principal || what != recorded {
+	if p.index != l.ID.Index || p.time != l.Time || p.principal != l.Principal || what != audit.Clip(recorded, audit.MaxText) {
 		c.find("audit line %s: it is to %s, what was closed at index %d is to %s, by %s at %s", l.ID.String(), l.What, p.index, what,
 			p.principal, calendar.Format(p.time))
 	}

@@ -13,7 +13,8 @@ import (
 var (
 	Destinations = command.DefineQuery(&Commands, "notify.destinations", command.Public, listDestinations)
 	Messages     = command.DefineQuery(&Commands, "notify.messages", command.Public, listMessages)
-	Retry        = command.Since(3, command.Define(&Commands, "notify.retry", command.Public, retry))
+	Retry        = command.Since(3, command.AuditedSince(4,
+		command.Define(&Commands, "notify.retry", command.Public, retry), noteRetry))
 )
 
 func listDestinations(v *command.Reading, _ *pb.DestinationsRequest) (*pb.DestinationsResponse, error) {

@@ -15,7 +15,7 @@ import (
 )
 
 // RecordDeliveries records what the leader has sent to a destination, and what it failed to send.
-var RecordDeliveries = command.Since(3, command.Essential(command.Define(&Commands, "notify.record_deliveries", command.Internal, recordDeliveries)))
+var RecordDeliveries = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "notify.record_deliveries", command.Internal, recordDeliveries))))
 
 const (
 	maxBackoff = 5 * 60 * calendar.Second

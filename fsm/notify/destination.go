@@ -208,3 +208,7 @@ func noteWebhook(req *pb.PutWebhookRequest) *command.Note {
 func noteRemoval(req *pb.RemoveDestinationRequest) *command.Note {
 	return &command.Note{What: "remove notification destination " + fault.Quote(req.Name)}
 }
+
+func noteRetry(req *pb.RetryNotificationsRequest) *command.Note {
+	return &command.Note{What: "retry the failed notifications of " + fault.Quote(req.Name)}
+}

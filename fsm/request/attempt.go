@@ -105,7 +105,7 @@ func (r *request) run(tx *command.Tx, d *command.Definition, req proto.Message) 
 	defer func() { tx.Caller.Second = "" }()
 	defer tx.SetCause(tx.SetCause(&kv.Cause{Request: r.id(), AskedBy: tx.Caller.Second}))
 	answer, err := acl.Perform(tx, d, req)
-	if err == nil && d.Describe != nil {
+	if err == nil && d.Described(tx.Format) {
 		tx.Note(d.Describe(req))
 	}
 	return answer, err

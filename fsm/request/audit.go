@@ -13,6 +13,12 @@ import (
 
 // Audit lines are hashed: change their words only with a new format.
 
+// Hooks let the audit log show the lines of a request only to those who may see it.
+var Hooks = command.Hooks{SeesRequest: func(v *command.Reading, id string) bool {
+	r, err := find(v, id)
+	return err == nil && newReader(v).sees(&r)
+}}
+
 // audit records that the caller made, denied or withdrew the request.
 func (r *request) audit(tx *command.Tx, verb string) {
 	if tx.Format >= 3 {
@@ -44,7 +50,7 @@ func (r *request) askerText(tx *command.Tx) string {
 func (r *request) commandNote(tx *command.Tx) *command.Note {
 	n := &command.Note{What: r.command()}
 	if d, req, err := r.decode(tx.Commands); err == nil {
-		if d.Describe != nil {
+		if d.Described(tx.Format) {
 			n.What = d.Describe(req).What
 		}
 		var arguments []string

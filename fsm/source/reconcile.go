@@ -279,6 +279,9 @@ func (r *reconciler) revoke(target path.Path) bool {
 // auditChanges writes an audit line of its own for each user that a command changes.
 func (s *Source) auditChanges(tx *command.Tx, o Outcome) {
 	if len(o.Actions) == 0 {
+		if tx.Configuring {
+			audit.End(tx, nil) // a link can change without an action, and belongs in no other user's line
+		}
 		return
 	}
 	tx.Note(&command.Note{

@@ -35,10 +35,10 @@ var (
 // The commands with which the cluster records what a source said.
 var (
 	UpdateUsers = command.Since(3, command.Essential(command.Define(&Commands, "source.update_users", command.Internal, updateUsers)))
-	RecordSync  = command.Since(3, command.Essential(command.Define(&Commands, "source.record_sync", command.Internal, recordSync)))
+	RecordSync  = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "source.record_sync", command.Internal, recordSync))))
 	AcceptLogin = command.Since(3, command.Essential(command.Define(&Commands, "source.accept_login", command.Internal, acceptLogin)))
-	RefuseLogin = command.Since(3, command.Essential(command.Define(&Commands, "source.refuse_login", command.Internal, refuseLogin)))
-	PutSAMLKey  = command.Since(3, command.Define(&Commands, "source.put_saml_key", command.Internal, putSAMLKey))
+	RefuseLogin = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "source.refuse_login", command.Internal, refuseLogin))))
+	PutSAMLKey  = command.Since(3, command.Routine(command.Define(&Commands, "source.put_saml_key", command.Internal, putSAMLKey)))
 )
 
 // The kinds of sources.

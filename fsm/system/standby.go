@@ -10,7 +10,8 @@ import (
 
 // SetStandby records whether a node is a standby. The leader proposes it before it adds the node, so
 // every later leader knows not to promote it.
-var SetStandby = command.Since(4, command.Essential(command.Define(&Commands, "system.set_standby", command.Internal, setStandby)))
+var SetStandby = command.Since(4, command.Essential(command.Audited(
+	command.Define(&Commands, "system.set_standby", command.Internal, setStandby), noteStandby)))
 
 // standbyNode is a member that never votes. The record outlasts its removal, until the id joins again.
 type standbyNode struct{ id string }

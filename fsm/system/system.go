@@ -25,18 +25,21 @@ var Commands command.Set
 
 // Tick changes nothing by itself: it is an entry whose log time makes what is
 // due happen, and the first entry of a leader's term.
-var Tick = command.Essential(command.Define(&Commands, "system.tick", command.Internal, tick))
+var Tick = command.Essential(command.Routine(command.Define(&Commands, "system.tick", command.Internal, tick)))
 
 // RaiseFormat raises the format number. The leader proposes it once every
 // member can apply it.
-var RaiseFormat = command.Essential(command.Define(&Commands, "system.raise_format", command.Internal, raiseFormat))
+var RaiseFormat = command.Essential(command.AuditedSince(4,
+	command.Define(&Commands, "system.raise_format", command.Internal, raiseFormat), noteFormat))
 
 // RemoveNode notes that a node was taken out, so that it does not come back by
 // itself.
-var RemoveNode = command.Essential(command.Define(&Commands, "cluster.remove", mayChangeNode[*pb.RemoveRequest], removeNode))
+var RemoveNode = command.Essential(command.AuditedSince(4,
+	command.Define(&Commands, "cluster.remove", mayChangeNode[*pb.RemoveRequest], removeNode), noteRemoveNode))
 
 // AdmitNode lets a node that was taken out come back.
-var AdmitNode = command.Essential(command.Define(&Commands, "cluster.admit", mayChangeNode[*pb.AdmitRequest], admitNode))
+var AdmitNode = command.Essential(command.AuditedSince(4,
+	command.Define(&Commands, "cluster.admit", mayChangeNode[*pb.AdmitRequest], admitNode), noteAdmitNode))
 
 // rights are queries that methods of the server ask first: no call is one of them.
 var rights command.Set

@@ -108,6 +108,12 @@ func (ref Ref) Paths(r kv.Reader) []path.Path {
 	return []path.Path{ref.Path}
 }
 
+// LastRenamed returns the log index at which the node was last renamed, or 0.
+func (ref Ref) LastRenamed(r kv.Reader) uint64 {
+	x, _ := renames.Get(r, bornKey(ref.Born))
+	return x.index
+}
+
 // renamedTo returns the record of n after it is renamed.
 func renamedTo(tx *command.Tx, n *Node, to path.Path) renamed {
 	former := slices.DeleteFunc(Ref{n.Path, n.Born}.Paths(tx), func(p path.Path) bool { return p == to })

@@ -20,7 +20,7 @@ import (
 
 var (
 	// Allow counts and pays a connector's records, and resizes allowances.
-	Allow = command.Since(3, command.Define(&Commands, "usage.allow", mayAllow, allow))
+	Allow = command.Since(3, command.Routine(command.Define(&Commands, "usage.allow", mayAllow, allow)))
 	// DropAllowances releases the allowances of a resource.
 	DropAllowances = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
 		func(req *pb.DropAllowancesRequest) *command.Note {

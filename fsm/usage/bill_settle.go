@@ -16,7 +16,7 @@ import (
 )
 
 // Settle pays what is due of the bills of a project now. The cluster does so every hour.
-var Settle = command.Since(2, command.Define(&Commands, "usage.settle", maySettle, settleNow))
+var Settle = command.Since(2, command.Routine(command.Define(&Commands, "usage.settle", maySettle, settleNow)))
 
 const hour = 3600 * calendar.Second
 

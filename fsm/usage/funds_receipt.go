@@ -17,7 +17,7 @@ import (
 )
 
 // Receipt issues receipts for all that a project paid for a resource in a month, less refunds.
-var Receipt = command.Since(4, command.Define(&Commands, "usage.receipt", mayHaveReceipt, issueReceipts))
+var Receipt = command.Since(4, command.Routine(command.Define(&Commands, "usage.receipt", mayHaveReceipt, issueReceipts)))
 
 // mayHaveReceipt leaves the check to the body, because either of two permissions is enough.
 func mayHaveReceipt(_ kv.Reader, req *pb.UsageReceiptRequest) ([]command.Need, error) {

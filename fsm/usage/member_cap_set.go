@@ -71,7 +71,15 @@ func noteSetMemberCap(req *pb.SetMemberCapRequest) *command.Note {
 	if req.StartUnixNanos != 0 {
 		what += ", from " + calendar.Format(req.StartUnixNanos)
 	}
-	return noteAbout(what, req.Project)
+	return noteOnCap(what, req.Project, req.Member)
+}
+
+func noteOnCap(what, project, member string) *command.Note {
+	note := noteAbout(what, project)
+	if p, err := path.Parse(member); err == nil {
+		note.Mentions = []path.Path{p}
+	}
+	return note
 }
 
 func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCapResponse, error) {
@@ -163,7 +171,7 @@ func mayRemoveMemberCap(_ kv.Reader, req *pb.RemoveMemberCapRequest) ([]command.
 }
 
 func noteRemoveMemberCap(req *pb.RemoveMemberCapRequest) *command.Note {
-	return noteAbout("remove the cap of "+cmp.Or(req.Member, "each member")+" in "+req.Project, req.Project)
+	return noteOnCap("remove the cap of "+cmp.Or(req.Member, "each member")+" in "+req.Project, req.Project, req.Member)
 }
 
 func removeMemberCap(tx *command.Tx, req *pb.RemoveMemberCapRequest) (*pb.RemoveMemberCapResponse, error) {

@@ -21,7 +21,7 @@ var (
 	// UnixNames lists principals with their Unix names, for a connector.
 	UnixNames = command.DefineQuery(&Commands, "usage.unix_names", mayListUnixNames, listUnixNames)
 	// PinUnixNames makes the last part of each principal's path its Unix name, unless it has one.
-	PinUnixNames = command.Since(4, command.Define(&Commands, "usage.pin_unix_names", mayPinUnixNames, pinUnixNames))
+	PinUnixNames = command.Since(4, command.Routine(command.Define(&Commands, "usage.pin_unix_names", mayPinUnixNames, pinUnixNames)))
 )
 
 func mayListUnixNames(_ kv.Reader, req *pb.UnixNamesRequest) ([]command.Need, error) {

@@ -14,7 +14,7 @@ import (
 
 // The commands about records that failed.
 var (
-	Retry   = command.Since(2, command.Define(&Commands, "usage.retry", mayRetry, retry))
+	Retry   = command.Since(2, command.Routine(command.Define(&Commands, "usage.retry", mayRetry, retry)))
 	Discard = command.Since(2, command.Audited(command.Essential(command.Define(&Commands, "usage.discard", mayDiscard, discard)), noteDiscard))
 )
 

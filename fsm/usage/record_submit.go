@@ -14,7 +14,7 @@ import (
 )
 
 // Submit counts records, each once for ever.
-var Submit = command.Since(2, command.Define(&Commands, "usage.submit", maySubmit, submit))
+var Submit = command.Since(2, command.Routine(command.Define(&Commands, "usage.submit", maySubmit, submit)))
 
 // What became of a record.
 const (

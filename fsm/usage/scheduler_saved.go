@@ -14,7 +14,7 @@ import (
 // A connector saves a setting of Slurm here before it changes it: see docs/adr/0037-slurm-settings.md.
 var (
 	// SaveAssociations stores and deletes saved settings.
-	SaveAssociations = command.Since(4, command.Essential(command.Define(&Commands, "usage.save_associations", maySaveAssociations, saveAssociations)))
+	SaveAssociations = command.Since(4, command.Essential(command.Routine(command.Define(&Commands, "usage.save_associations", maySaveAssociations, saveAssociations))))
 	// SavedAssociations lists the saved settings of a resource.
 	SavedAssociations = command.DefineQuery(&Commands, "usage.saved_associations", maySeeSaved, listSaved)
 	// ConfirmHeld lets the connector make the changes that it has held back.

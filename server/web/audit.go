@@ -6,10 +6,10 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// auditPage searches the audit log, oldest line first.
+// auditPage searches the audit log, newest line first unless OldestFirst is set.
 type auditPage struct {
 	Principal, Path, From, Until, Text string
-	OnlyRefused                        bool
+	OnlyRefused, OldestFirst           bool
 	Lines                              list[*pb.AuditLine]
 }
 
@@ -20,15 +20,12 @@ func audit(v *visit) (err error) {
 	query := v.URL.Query()
 	page := auditPage{
 		Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
-		Text: v.searched(), OnlyRefused: query.Has("refused"),
+		Text: v.searched(), OnlyRefused: query.Has("refused"), OldestFirst: query.Has("oldest"),
 	}
 	if page.Principal, err = v.findPerson(query.Get("principal")); err != nil {
 		return err
 	}
-	if !query.Has("from") {
-		page.From = time.Now().UTC().AddDate(0, 0, -7).Format(time.DateOnly)
-	}
-	req := &pb.AuditRequest{All: true, Principal: page.Principal, Account: page.Path}
+	req := &pb.AuditRequest{All: true, Principal: page.Principal, Account: page.Path, NewestFirst: !page.OldestFirst}
 	if req.FromUnixNanos, err = parseDate(page.From, 0); err != nil {
 		return err
 	}

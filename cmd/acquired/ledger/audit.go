@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -14,8 +15,8 @@ import (
 func printAudit(w io.Writer, answer *pb.AuditResponse) {
 	cli.Row(w, "INDEX", "TIME", "PRINCIPAL", "COMMAND", "REFUSED", "ENTRIES", "WHAT")
 	for _, line := range answer.Lines {
-		what := line.What
-		if line.Details != "" {
+		what := cmp.Or(line.What, line.Details)
+		if line.What != "" && line.Details != "" {
 			what += " (" + line.Details + ")"
 		}
 		cli.Row(w, cli.Number(line.Index), cli.FormatNanos(line.UnixNanos), cli.OrDash(line.Principal), line.Command,
@@ -24,24 +25,55 @@ func printAudit(w io.Writer, answer *pb.AuditResponse) {
 	cli.RowCursor(w, answer.Cursor)
 }
 
-// AuditCommand lists who did what, to money and to rights.
+// AuditCommand lists who did what, in all domains.
 func AuditCommand(g *cli.Globals) *cobra.Command {
-	cmd := auditCommand(g, cli.Verb{
+	request := &pb.AuditRequest{All: true}
+	cmd := auditCommand(g, request, cli.Verb{
 		Short: "Show the audit log",
-		Long: `audit lists who changed permissions or moved money, including refused attempts, oldest first. You see a
-permission change if you may Read every path that it affects, and money changes as in ledger audit.
-Permission changes are recorded from format 2 on: see acquired cluster upgrade.`,
-		Example: `  acquired audit --path /data/physics --from -7d
-  acquired audit --principal /user/alice -o json`,
-		Flags:   map[string]string{"path=account": "only lines about this path (default: all)"},
-		Request: &pb.AuditRequest{All: true},
+		Long: `audit lists who changed permissions or settings, with the values before and after, and who moved money.
+It includes refused attempts, and starts with the oldest line. An auditor sees all lines. Others see
+the changes of paths on which they have Read or Admin, and money as in ledger audit.
+
+With --follow it prints a JSON object for each line and waits for new ones, until it is interrupted.
+Each object has a cursor, from which --cursor continues.`,
+		Example: `  acquired audit --path /role/admin --newest-first --limit 20
+  acquired audit --principal /user/alice --from -7d -o json
+  acquired audit -f --cursor-file audit.cursor`,
+		Flags: map[string]string{"path=account": "only lines that concern this path, also under its former names (default: all)"},
 	})
+	follower := &auditFollower{cmd: cmd, request: request}
+	cmd.Flags().BoolVarP(&request.Follow, "follow", "f", false, "print JSON lines, and wait for new ones")
+	cmd.Flags().StringVar(&follower.cursorFile, "cursor-file", "", "with --follow, keep the position in this file, and continue from it if it exists")
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error { return checkFollow(cmd, request.Follow) })
+	list := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if request.Follow {
+			return follower.run(g)
+		}
+		return list(cmd, args)
+	}
 	cmd.AddCommand(auditArchiveCommand(g), auditVerifyCommand(g))
 	return cmd
 }
 
+func checkFollow(cmd *cobra.Command, follow bool) error {
+	if !follow && cmd.Flags().Changed("cursor-file") {
+		return cli.Usage("--cursor-file requires --follow")
+	}
+	for _, flag := range []string{"newest-first", "until", "limit", "wide"} {
+		if follow && cmd.Flags().Changed(flag) {
+			return cli.Usage("--follow cannot be combined with --%s", flag)
+		}
+	}
+	return nil
+}
+
+func warnArchived(cmd *cobra.Command, until int64) {
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines up to %s are left out: they are in the archive\n", cli.FormatNanos(until))
+}
+
 func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
-	return auditCommand(g, cli.Verb{
+	return auditCommand(g, &pb.AuditRequest{}, cli.Verb{
 		Short: "Show the audit log of payments and account changes",
 		Long: `audit lists who moved money or changed accounts, including refused attempts, oldest first. With
 --limit 0, the hash of the last line is the head that ledger verify prints.`,
@@ -52,10 +84,11 @@ func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
 }
 
 // auditCommand adds to a verb what both have.
-func auditCommand(g *cli.Globals, v cli.Verb) *cobra.Command {
+func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.Command {
 	var wide bool
 	v.Method, v.Use = pb.Ledger_Audit_FullMethodName, "audit"
 	v.Flags["principal"] = "only requests of this principal (default: all)"
+	v.Flags["newest-first"] = "start with the newest line"
 	v.Flags["from"], v.Flags["until"] = fromHelp, untilHelp
 	v.Print = func(w io.Writer, answer proto.Message) {
 		if until := answer.(*pb.AuditResponse).ArchivedUntilUnixNanos; until != 0 {
@@ -71,11 +104,11 @@ func auditCommand(g *cli.Globals, v cli.Verb) *cobra.Command {
 	var cmd *cobra.Command
 	v.Verify = func(answer proto.Message) error { // CSV has no place for it among the rows
 		if until := answer.(*pb.AuditResponse).ArchivedUntilUnixNanos; until != 0 && g.Output == cli.FormatCSV {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines up to %s are left out: they are in the archive\n", cli.FormatNanos(until))
+			warnArchived(cmd, until)
 		}
 		return nil
 	}
-	cmd = v.Command(g)
+	cmd = v.With(g, request)
 	cmd.Flags().BoolVar(&wide, "wide", false, "also show the acting principals, the request id and the reason for each refusal")
 	checkRange(cmd)
 	return cmd

@@ -5,6 +5,8 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -13,8 +15,8 @@ import (
 )
 
 // ReplaceRootKey seals in one entry what is sealed, so that no state has secrets of two
-// root keys.
-func (k *Keyring) ReplaceRootKey(forget, endAccessKeys bool) (*pb.ReplaceRootKeyResponse, error) {
+// root keys. The audit line is in the name of by.
+func (k *Keyring) ReplaceRootKey(by path.Path, forget, endAccessKeys bool) (*pb.ReplaceRootKeyResponse, error) {
 	k.making.Lock()
 	defer k.making.Unlock()
 	if !k.store.HasAppliedTerm() {
@@ -22,7 +24,7 @@ func (k *Keyring) ReplaceRootKey(forget, endAccessKeys bool) (*pb.ReplaceRootKey
 	}
 	v := k.store.View(command.Caller{})
 	defer v.Close()
-	commands, res, err := k.planRootKey(v, forget, endAccessKeys)
+	commands, res, err := k.planRootKey(v, by, forget, endAccessKeys)
 	if err != nil {
 		return nil, err
 	}
@@ -41,12 +43,12 @@ func (k *Keyring) ReplaceRootKey(forget, endAccessKeys bool) (*pb.ReplaceRootKey
 
 // PreviewRootKey lists what ReplaceRootKey would revoke in a state.
 func (k *Keyring) PreviewRootKey(v *command.Reading, forget, endAccessKeys bool) ([]*pb.RevokedSecrets, error) {
-	_, res, err := k.planRootKey(v, forget, endAccessKeys)
+	_, res, err := k.planRootKey(v, "", forget, endAccessKeys)
 	return res.GetRevoked(), err
 }
 
 // planRootKey returns the commands that replace the root key, and the response if they succeed.
-func (k *Keyring) planRootKey(v *command.Reading, forget, endAccessKeys bool) ([]*statev1.Command, *pb.ReplaceRootKeyResponse, error) {
+func (k *Keyring) planRootKey(v *command.Reading, by path.Path, forget, endAccessKeys bool) ([]*statev1.Command, *pb.ReplaceRootKeyResponse, error) {
 	before, err := k.RootKey(v)
 	stored, ok := identity.CurrentRootKey(v)
 	if err != nil && !(ok && forget) {
@@ -57,6 +59,9 @@ func (k *Keyring) planRootKey(v *command.Reading, forget, endAccessKeys bool) ([
 	secrets := &statev1.ReplaceRootKeyRequest{
 		RootKey: &statev1.PutRootKeyRequest{Id: wrapped.RootID, KeyEncryptionKey: wrapped.KEKID, Wrapped: wrapped.Bytes},
 		Before:  stored.ID, Forget: forget,
+	}
+	if system.CurrentFormat(v) >= 4 {
+		secrets.By = string(by)
 	}
 	for _, key := range identity.AllKeys(v) {
 		// A key that came with a rebuilt cluster's backup has no secret: it only verifies.

@@ -1343,8 +1343,10 @@ type ReplaceRootKeyRequest struct {
 	// their issuers removed. Otherwise one that is not listed refuses the command.
 	Forget bool `protobuf:"varint,5,opt,name=forget,proto3" json:"forget,omitempty"`
 	// The sealed seed; missing when there is none, or with give_up_seed.
-	Seed          []byte `protobuf:"bytes,6,opt,name=seed,proto3" json:"seed,omitempty"`
-	GiveUpSeed    bool   `protobuf:"varint,7,opt,name=give_up_seed,json=giveUpSeed,proto3" json:"give_up_seed,omitempty"`
+	Seed       []byte `protobuf:"bytes,6,opt,name=seed,proto3" json:"seed,omitempty"`
+	GiveUpSeed bool   `protobuf:"varint,7,opt,name=give_up_seed,json=giveUpSeed,proto3" json:"give_up_seed,omitempty"`
+	// Who asked for it, for the audit log.
+	By            string `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1426,6 +1428,13 @@ func (x *ReplaceRootKeyRequest) GetGiveUpSeed() bool {
 		return x.GiveUpSeed
 	}
 	return false
+}
+
+func (x *ReplaceRootKeyRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
 }
 
 type ReplaceRootKeyResponse struct {
@@ -2439,7 +2448,7 @@ const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"\x13RecordIssuerRequest\x12+\n" +
 	"\x06issuer\x18\x01 \x01(\v2\x13.acquired.v1.IssuerR\x06issuer\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\fR\x04keys\x12\x19\n" +
-	"\broot_key\x18\x03 \x01(\tR\arootKey\"\xbd\x02\n" +
+	"\broot_key\x18\x03 \x01(\tR\arootKey\"\xcd\x02\n" +
 	"\x15ReplaceRootKeyRequest\x12?\n" +
 	"\broot_key\x18\x01 \x01(\v2$.acquired.state.v1.PutRootKeyRequestR\arootKey\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12B\n" +
@@ -2448,7 +2457,8 @@ const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"\x06forget\x18\x05 \x01(\bR\x06forget\x12\x12\n" +
 	"\x04seed\x18\x06 \x01(\fR\x04seed\x12 \n" +
 	"\fgive_up_seed\x18\a \x01(\bR\n" +
-	"giveUpSeed\"\x18\n" +
+	"giveUpSeed\x12\x0e\n" +
+	"\x02by\x18\b \x01(\tR\x02by\"\x18\n" +
 	"\x16ReplaceRootKeyResponse\"S\n" +
 	"\x0ePutSeedRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +

@@ -1,0 +1,208 @@
+package audit
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// comparison works out what a command has changed, from the records that it wrote.
+type comparison struct {
+	tx *command.Tx
+	// former has the ids of the nodes that were removed or renamed, by the path that they had.
+	former map[path.Path]uint64
+	// paths has the last path of the nodes that the command changed or named, by id.
+	paths   map[uint64]path.Path
+	changes []Change
+}
+
+// changesSince returns what has changed since a mark, ordered by node. named are the nodes that the
+// command says it concerns.
+func changesSince(tx *command.Tx, mark int, named []path.Path) []Change {
+	c := &comparison{tx: tx, former: make(map[path.Path]uint64), paths: make(map[uint64]path.Path)}
+	c.compareNodes(mark)
+	before, after := facts.Changed(tx.Tx, mark)
+	if len(before.Objects)+len(after.Objects) > 0 {
+		for _, p := range named {
+			if n := tree.Find(tx, p); n != nil {
+				c.paths[n.Born] = p
+			}
+		}
+		c.compareObjects(before.Objects, after.Objects)
+	}
+	// A node's own change stays in front of those of its objects.
+	slices.SortStableFunc(c.changes, func(a, b Change) int { return cmp.Compare(a.Node.Path, b.Node.Path) })
+	return c.changes
+}
+
+// compareNodes adds the nodes that were created, removed or renamed.
+func (c *comparison) compareNodes(mark int) {
+	var left, arrived []*tree.Node
+	for before, after := range tree.NodesChangedSince(c.tx, mark) {
+		if before != nil && after != nil && before.Born == after.Born {
+			continue // such as a directory that became an account, which the ledger describes
+		}
+		if before != nil {
+			left, c.former[before.Path] = append(left, before), before.Born
+		}
+		if after != nil {
+			arrived, c.paths[after.Born] = append(arrived, after), after.Path
+		}
+	}
+	renamed := make(map[uint64]bool)
+	for _, n := range left {
+		old := tree.Ref{Path: n.Path, Born: n.Born}
+		current, exists := c.paths[n.Born]
+		if !exists {
+			c.paths[n.Born] = n.Path
+			c.changes = append(c.changes, Change{Node: old, Kind: kindOf(n), Action: actionRemove})
+			continue
+		}
+		renamed[n.Born] = true
+		c.changes = append(c.changes, Change{
+			Node: tree.Ref{Path: current, Born: n.Born}, Kind: kindOf(n), Action: actionRename,
+			Fields: []FieldChange{{"path", string(n.Path), string(current)}}, Related: []tree.Ref{old},
+		})
+	}
+	for _, n := range arrived {
+		if !renamed[n.Born] {
+			c.changes = append(c.changes, Change{Node: tree.Ref{Path: n.Path, Born: n.Born}, Kind: kindOf(n), Action: actionAdd})
+		}
+	}
+}
+
+func kindOf(n *tree.Node) string {
+	if n.Kind == tree.Directory {
+		return "directory"
+	}
+	return "node"
+}
+
+// resolve completes a node of a record. It returns the node's newest path, or none if that is unknown.
+func (c *comparison) resolve(node facts.Node, earlier bool) tree.Ref {
+	ref := tree.Ref(node)
+	if born, left := c.former[ref.Path]; ref.Born == 0 && earlier && left {
+		ref.Born = born
+	}
+	if ref.Born == 0 {
+		return tree.RefTo(c.tx, ref.Path)
+	}
+	if p, ok := c.paths[ref.Born]; ok {
+		ref.Path = p
+	} else if ref.Path != "" {
+		ref.Path = ref.Current(c.tx)
+	}
+	return ref
+}
+
+// objectKey identifies an object before and after a command.
+type objectKey struct {
+	node, other tree.Ref
+	kind, name  string
+}
+
+func (k objectKey) compare(other objectKey) int {
+	return cmp.Or(
+		cmp.Compare(k.node.Path, other.node.Path), cmp.Compare(k.node.Born, other.node.Born),
+		cmp.Compare(k.kind, other.kind), cmp.Compare(k.name, other.name),
+		cmp.Compare(k.other.Path, other.other.Path), cmp.Compare(k.other.Born, other.other.Born),
+	)
+}
+
+func (c *comparison) keyOf(o *facts.Object, earlier bool) objectKey {
+	key := objectKey{node: c.resolve(o.Node, earlier), kind: o.Kind, name: o.Name}
+	if o.For != nil {
+		key.other = c.resolve(*o.For, earlier)
+	}
+	return key
+}
+
+// versions is an object before and after a command. Nil is none.
+type versions struct {
+	key           objectKey
+	before, after *facts.Object
+}
+
+func (c *comparison) compareObjects(before, after []*facts.Object) {
+	var all []*versions
+	byKey := make(map[objectKey]*versions)
+	find := func(key objectKey) *versions {
+		if byKey[key] == nil {
+			byKey[key] = &versions{key: key}
+			all = append(all, byKey[key])
+		}
+		return byKey[key]
+	}
+	for _, o := range before {
+		find(c.keyOf(o, true)).before = o
+	}
+	for _, o := range after {
+		find(c.keyOf(o, false)).after = o
+	}
+	all = slices.DeleteFunc(all, func(v *versions) bool {
+		return v.before != nil && v.after != nil && slices.Equal(v.before.Fields, v.after.Fields)
+	})
+	slices.SortFunc(all, func(a, b *versions) int { return a.key.compare(b.key) })
+	for _, v := range all {
+		c.changes = append(c.changes, c.describe(v))
+	}
+}
+
+func (c *comparison) describe(v *versions) Change {
+	change := Change{
+		Node: v.key.node, Kind: v.key.kind, Name: cmp.Or(v.key.name, string(v.key.other.Path)),
+		Action: actionChange, Audience: cmp.Or(v.after, v.before).Audience,
+	}
+	if change.Node.Path == "" { // the change must not be lost, though nobody says whose it is
+		change.Node.Path, change.Audience = path.Root, facts.Admins
+	}
+	before, after := v.before, v.after
+	switch {
+	case after == nil:
+		change.Action, after = actionRemove, new(facts.Object)
+	case before == nil && after.Predecessor != nil:
+		before = after.Predecessor
+	case before == nil:
+		change.Action, before = actionAdd, new(facts.Object)
+	}
+	change.Fields = differences(before.Fields, after.Fields)
+
+	related := []tree.Ref{v.key.other}
+	for _, node := range before.Related {
+		related = append(related, c.resolve(node, true))
+	}
+	for _, node := range after.Related {
+		related = append(related, c.resolve(node, false))
+	}
+	met := make(map[tree.Ref]bool)
+	for _, ref := range related {
+		if ref.Path != "" && !met[ref] {
+			met[ref], change.Related = true, append(change.Related, ref)
+		}
+	}
+	return change
+}
+
+// differences returns the fields that were changed or added, and then those that were removed.
+func differences(before, after []facts.Field) (changed []FieldChange) {
+	old := make(map[string]string, len(before))
+	for _, field := range before {
+		old[field.Name] = field.Value
+	}
+	for _, field := range after {
+		if old[field.Name] != field.Value {
+			changed = append(changed, FieldChange{field.Name, old[field.Name], field.Value})
+		}
+		delete(old, field.Name)
+	}
+	for _, field := range before {
+		if _, removed := old[field.Name]; removed {
+			changed = append(changed, FieldChange{Name: field.Name, Before: field.Value})
+		}
+	}
+	return changed
+}

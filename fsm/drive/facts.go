@@ -1,0 +1,35 @@
+package drive
+
+import (
+	"strconv"
+
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(drives, func(_ kv.Reader, d *drive, s *facts.Set) {
+	o := s.Add(facts.At(d.path), "drive", "").Text("project", string(d.project)).Text("tier", d.tier).Number("size_bytes", d.size)
+	o.Text("versions", strconv.FormatUint(uint64(d.versions), 10)).Number("version_days", uint64(d.versionDays))
+	o.Number("trash_days", uint64(d.trashDays)).Flag("relay", d.relay)
+	o.Time("paid_until", d.billing.term.until).Text("payer", string(d.billing.term.payer))
+})
+
+var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
+	d := drives.Ref(r, sh.drive)
+	if d == nil {
+		return
+	}
+	o := s.Add(facts.At(d.path), "share", sh.id.String()).SeenBy(facts.Admins)
+	var with, backers []string
+	for _, ref := range sh.with {
+		with = append(with, string(ref.Path))
+		o.Names(facts.Node(ref))
+	}
+	for _, b := range sh.backers {
+		backers = append(backers, string(b.who.Path))
+	}
+	o.List("with", with).Flag("link", len(with) == 0).Flag("read", sh.read).Flag("write", sh.write).List("by", backers)
+	o.Time("expires", sh.expires).Number("max_upload_bytes", sh.maxUpload)
+})

@@ -1,0 +1,60 @@
+package identity
+
+import (
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(roles, func(_ kv.Reader, of *applied, s *facts.Set) {
+	for _, a := range of.all {
+		o := s.AddFor(facts.At(of.path), "role", facts.At(a.Role)).SeenBy(facts.RelatedReaders)
+		o.Time("from", a.Start).Time("until", a.End)
+		if tree.ProjectRoles.Covers(a.Role) {
+			o.Names(facts.At(tree.ProjectOf(a.Role)))
+		}
+	}
+})
+
+var _ = facts.Watch(unixNames, func(_ kv.Reader, u *unixName, s *facts.Set) {
+	s.Add(facts.Node(u.principal), "Unix name", "").Text("name", u.name)
+})
+
+var _ = facts.Watch(accessKeys, func(_ kv.Reader, k *AccessKey, s *facts.Set) {
+	s.Add(facts.At(k.Principal), "access key", k.ID).SeenBy(facts.Admins).Text("project", string(k.Project)).Time("expires", k.Expires)
+})
+
+var _ = facts.Watch(keyPairs, func(_ kv.Reader, k *keyPair, s *facts.Set) {
+	s.Add(facts.At(k.principal), "key pair", k.name).Text("public_key", k.line)
+})
+
+var _ = facts.Watch(issuers, func(_ kv.Reader, i *Issuer, s *facts.Set) {
+	o := s.Add(facts.Cluster, "issuer", i.Name).Text("audience", i.Audience).Text("algorithm", i.Algorithm).Text("subject", i.Subject)
+	o.Flag("discover", i.Discover).Fingerprint("ca", []byte(i.CA)).Flag("shared_secret", i.RootKey != "")
+	if i.RootKey == "" {
+		o.Fingerprint("keys", i.Keys)
+	}
+	for _, scope := range i.Scopes {
+		var names []string
+		for _, role := range scope.Roles {
+			names = append(names, string(role))
+			o.Names(facts.At(role))
+		}
+		o.List("scope "+scope.Name, names)
+	}
+})
+
+var _ = facts.Watch(clients, func(_ kv.Reader, c *Client, s *facts.Set) {
+	o := s.Add(facts.Node(c.Workload), "OpenID client", "").Message(c.Describe(), "id", "keys")
+	o.Fingerprint("keys", []byte(c.Keys)).Number("secret_set_at_index", c.SecretIndex)
+})
+
+var _ = facts.Watch(signatureSettings, func(_ kv.Reader, v *signatureSetting, s *facts.Set) {
+	s.Add(facts.Cluster, "signature versions", "").List("enabled", v.enabled)
+})
+
+var _ = facts.Watch(demonstrations, func(_ kv.Reader, d *demonstration, s *facts.Set) {
+	s.Add(facts.Cluster, "demo mode", "").Flag("on", d.on)
+})

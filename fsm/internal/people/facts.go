@@ -1,0 +1,12 @@
+package people
+
+import (
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(termsTable, func(_ kv.Reader, t *terms, s *facts.Set) {
+	s.Add(facts.Cluster, "terms of use", "").Number("version", t.version).Text("text", t.text)
+})

@@ -1,0 +1,18 @@
+package userlimit
+
+import (
+	"strconv"
+
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(settings, func(_ kv.Reader, setting *Setting, s *facts.Set) {
+	node := facts.Node(setting.User)
+	if setting.User == (User{}) {
+		node = facts.Cluster
+	}
+	s.Add(node, "per-user limit", setting.Limit).Text("limit", strconv.FormatUint(setting.Value, 10))
+})

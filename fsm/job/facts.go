@@ -1,0 +1,22 @@
+package job
+
+import (
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(queues, func(_ kv.Reader, q *queue, s *facts.Set) {
+	o := s.Add(facts.Node{Path: q.path, Born: q.number}, "queue", "").Text("resource", string(q.resource)).Text("plan", q.plan)
+	o.Seconds("max_time", q.maxTime).Seconds("keep", q.keep).Flag("free_failures", q.freeFailures).Flag("paused", q.paused).Flag("audit", q.audit)
+	o.Flag("offered_to_broker", q.brokered == offered).Flag("withheld_from_broker", q.brokered == withheld)
+})
+
+var _ = facts.Watch(drains, func(_ kv.Reader, d *drain, s *facts.Set) {
+	s.Add(facts.WithID(d.queue), "drain", d.host).Time("by", d.at)
+})
+
+var _ = facts.Watch(weights, func(_ kv.Reader, w *weight, s *facts.Set) {
+	s.Add(facts.At(w.project), "fair share", "").Number("weight", uint64(w.weight))
+})

@@ -1,0 +1,101 @@
+package project
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/tree"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(projects, func(_ kv.Reader, p *project, s *facts.Set) {
+	s.Add(facts.At(p.path), "project", "").Text("title", p.title).Text("description", p.description)
+})
+
+var _ = facts.Watch(levelTable, func(_ kv.Reader, l *leveled, s *facts.Set) {
+	s.Add(facts.WithID(l.born), "security levels", "").Text("levels", l.levels.String()).Time("until", l.ends).Text("evidence", l.evidence)
+})
+
+var _ = facts.Watch(actions, func(_ kv.Reader, a *action, s *facts.Set) {
+	var guards []string
+	for _, g := range a.guards {
+		verb := "allow "
+		if g.deny {
+			verb = "deny "
+		}
+		guards = append(guards, verb+strings.Join(g.names, " or "))
+	}
+	s.Add(facts.Cluster, "action", a.name).List("guards", guards)
+})
+
+var _ = facts.Watch(payers, func(_ kv.Reader, of *payersOf, s *facts.Set) {
+	for i := range of.all {
+		p := &of.all[i]
+		o := s.Add(facts.At(of.project), "payer", p.auditName())
+		p.addFacts(o)
+		for _, earlier := range slices.Backward(of.all[:i]) {
+			if earlier.From <= p.From && slices.Equal(earlier.Resources, p.Resources) {
+				earlier.Until = 0 // its end is a change of its own
+				earlier.addFacts(o.Replaces())
+				break
+			}
+		}
+	}
+})
+
+func (p *Payer) auditName() string {
+	var resources []string
+	for _, resource := range p.Resources {
+		resources = append(resources, string(resource))
+	}
+	name := "for " + strings.Join(resources, ", ")
+	if p.From != 0 {
+		name += " from " + calendar.Format(p.From)
+	}
+	return name
+}
+
+func (p *Payer) addFacts(o *facts.Object) {
+	var accounts, shares []string
+	for _, account := range p.Accounts {
+		accounts = append(accounts, string(account.Path))
+		o.Names(facts.At(account.Path))
+	}
+	for _, share := range p.Shares {
+		shares = append(shares, formatShare(share))
+	}
+	o.List("accounts", accounts).List("shares", shares).Time("until", p.Until)
+	if p.Most != money.Max {
+		o.Text("monthly_budget", p.Most.Format(p.Scale)+" "+p.Asset)
+	}
+}
+
+var _ = facts.Watch(memberships, func(_ kv.Reader, m *membership, s *facts.Set) {
+	s.AddFor(facts.At(m.project), "membership", facts.Node(m.member)).Time("until", m.end).Flag("deputy", m.deputy)
+})
+
+var _ = facts.Watch(invitations, func(_ kv.Reader, i *invitation, s *facts.Set) {
+	o := s.Add(facts.At(i.project), "invitation", i.id.String()).SeenBy(facts.Admins)
+	o.Text("address", i.address).Time("expires", i.expires).Time("member_until", i.end)
+})
+
+var _ = facts.Watch(fieldSets, func(_ kv.Reader, set *fieldSet, s *facts.Set) {
+	for _, d := range set.all {
+		s.Add(facts.At(tree.Projects), "project field", d.name).Text("label", d.label).List("choices", d.choices)
+	}
+})
+
+var _ = facts.Watch(valueTable, func(r kv.Reader, of *fieldValues, s *facts.Set) {
+	set, _ := fieldSets.Get(r, 0)
+	o := s.Add(facts.WithID(of.born), "fields", "")
+	for _, value := range of.values {
+		if i := slices.IndexFunc(set.all, func(d fieldDefinition) bool { return d.id == value.field }); i >= 0 {
+			o.Text(set.all[i].name, value.text)
+		}
+	}
+})

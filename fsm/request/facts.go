@@ -1,0 +1,13 @@
+package request
+
+import (
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var _ = facts.Watch(policies, func(_ kv.Reader, p *sitePolicy, s *facts.Set) {
+	o := s.Add(facts.Cluster, "request policy", "")
+	o.Text("require_reason", p.requireReason).Text("reason_help", p.reasonHelp).Text("pools", string(p.pools))
+})

@@ -1,0 +1,155 @@
+package usage
+
+import (
+	"strconv"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+// A version is named after its start, because the others are renumbered when one is inserted.
+var _ = facts.Watch(plans, func(r kv.Reader, p *Plan, s *facts.Set) {
+	o := s.Add(facts.WithID(p.ID.Resource), "plan", startingAt(p.ID.Name, p.From))
+	p.addFacts(o)
+	if earlier := plans.Ref(r, PlanID{p.ID.Resource, p.ID.Name, p.ID.Version - 1}); earlier != nil {
+		earlier.addFacts(o.Replaces())
+	}
+})
+
+func startingAt(name string, from int64) string {
+	if from == 0 {
+		return name
+	}
+	return strings.TrimPrefix(name+" from "+calendar.Format(from), " ")
+}
+
+func (p *Plan) addFacts(o *facts.Object) {
+	for i := range p.metrics {
+		m := &p.metrics[i]
+		addPrices(o, m.name, m.prices)
+		o.Text("function of "+m.name, functions[m.function]).Text("unit of "+m.name, m.unit)
+		if per := m.per / m.factorScale(); per != 1 {
+			o.Number("per of "+m.name, per)
+		}
+		o.Text("terms of "+m.name, m.formula(m.terms)).Text("earlier terms of "+m.name, m.formula(m.before))
+	}
+	for _, one := range p.revenue {
+		o.Text("revenue in "+one.asset, string(one.to.Path))
+	}
+	o.Flag("fail_without_price", p.FailWithoutPrice).Number("digits", uint64(p.digits))
+}
+
+func addPrices(o *facts.Object, metric string, prices []price) {
+	for _, p := range prices {
+		name := "price of " + metric + " in " + p.asset
+		if p.class != "" {
+			name += " for class " + p.class
+		}
+		o.Text(name, trimmed(p.amount.Format(priceScale)))
+	}
+}
+
+// formula returns terms as a sum of products.
+func (m *metric) formula(terms []term) string {
+	var products []string
+	for _, t := range m.describeTerms(terms) {
+		factors := t.Measures
+		switch {
+		case t.DecimalFactor != "":
+			factors = append([]string{t.DecimalFactor}, factors...)
+		case t.Factor != 1 || len(factors) == 0:
+			factors = append([]string{strconv.FormatInt(t.Factor, 10)}, factors...)
+		}
+		products = append(products, strings.Join(factors, " * "))
+	}
+	return strings.Join(products, " + ")
+}
+
+var _ = facts.Watch(correctedPrices, func(r kv.Reader, p *correctedPrice, s *facts.Set) {
+	p.addTo(s, p.key.planPrices(r))
+})
+
+// A correction that continues in the background is recorded when it starts.
+var _ = facts.Watch(pendingPrices, func(r kv.Reader, p *correctedPrice, s *facts.Set) {
+	if earlier := correctedPrices.Ref(r, p.key); earlier != nil {
+		p.addTo(s, earlier.prices)
+		return
+	}
+	p.addTo(s, p.key.planPrices(r))
+})
+
+func (k priceKey) planPrices(r kv.Reader) []price {
+	if plan := plans.Ref(r, k.revision); plan != nil && plan.metric(k.metric) != nil {
+		return plan.metric(k.metric).prices
+	}
+	return nil
+}
+
+func (p *correctedPrice) addTo(s *facts.Set, earlier []price) {
+	revision := p.key.revision
+	name := p.key.metric + " in " + monthName(p.key.month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
+	o := s.Add(facts.WithID(revision.Resource), "corrected price", name)
+	addPrices(o, p.key.metric, p.prices)
+	addPrices(o.Replaces(), p.key.metric, earlier)
+}
+
+var _ = facts.Watch(classes, func(_ kv.Reader, c *projectClasses, s *facts.Set) {
+	for i, period := range c.periods {
+		o := s.Add(facts.WithID(c.project), "price class", startingAt("", period.from)).Text("class", period.class)
+		if i > 0 {
+			o.Replaces().Text("class", c.periods[i-1].class)
+		}
+	}
+})
+
+var _ = facts.Watch(allocations, func(_ kv.Reader, a *allocation, s *facts.Set) {
+	o := s.Add(facts.Node(a.project), "allocation", a.name()).Names(facts.At(a.source.Path))
+	o.Text("granted", a.format(a.granted)).Text("source", string(a.source.Path)).Time("from", a.start).Time("until", a.end)
+	var resources []string
+	for _, resource := range a.resources {
+		resources = append(resources, string(resource.Path))
+	}
+	o.List("resources", resources).Text("description", a.description).Flag("carry_over", a.carryOver).Flag("cancelled", a.cancelled)
+	if period := a.renewal.name(a.end); period != "" {
+		o.Text("renew", period).Text("renew_amount", a.format(a.renewal.amount)).Time("renew_until", a.renewal.until)
+	}
+})
+
+var _ = facts.Watch(allCaps, func(_ kv.Reader, c *projectCaps, s *facts.Set) {
+	s.Add(facts.WithID(c.project), "member cap", "for each member").Text("cap", c.standard.format(c.scale)).Text("asset", c.asset).Time("from", c.start)
+})
+
+var _ = facts.Watch(memberUses, func(r kv.Reader, u *memberUse, s *facts.Set) {
+	if !u.hasException {
+		return
+	}
+	if caps := allCaps.Ref(r, number(u.key.project)); caps != nil { // or the line says that all were removed
+		o := s.AddFor(facts.WithID(u.key.project), "member cap", facts.WithID(u.key.member))
+		o.Text("cap", u.exception.format(caps.scale))
+		o.Replaces().Text("cap", caps.standard.format(caps.scale))
+	}
+})
+
+var _ = facts.Watch(bindings, func(_ kv.Reader, b *binding, s *facts.Set) {
+	s.Add(facts.Node(b.project), "Slurm account", "on "+b.cluster).Text("account", b.account).Text("mode", b.mode)
+})
+
+var _ = facts.Watch(allTerms, func(r kv.Reader, t *terms, s *facts.Set) {
+	o := s.Add(facts.At(tree.Resources), "billing terms", startingAt("", t.from))
+	t.addFacts(o)
+	earlier := termsOf(r, t.from-1)
+	earlier.addFacts(o.Replaces())
+})
+
+func (t *terms) addFacts(o *facts.Object) {
+	o.Text("slack_days", strconv.FormatInt(t.slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(t.keep/calendar.Day, 10))
+}
+
+var _ = facts.Watch(monthHolds, func(_ kv.Reader, h *monthHold, s *facts.Set) {
+	s.Add(facts.At(tree.Resources), "hold", "on "+monthName(h.month)).Time("until", h.until)
+})
