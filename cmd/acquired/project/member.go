@@ -11,8 +11,8 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/past"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
 )
 

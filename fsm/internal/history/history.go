@@ -7,6 +7,7 @@ package history
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"acquired/fsm/calendar"
@@ -148,11 +149,10 @@ func AfterRestore(tx *command.Tx, r *command.Restore) {
 	saved, backupHasHistory := heads.Get(r.Backup, theHead)
 	switch {
 	case clusterHasHistory && r.SharedIndex > 0:
-		h.last = tx.ContinueHistory(r.Cluster, h.last, tx.Time, cause)
-		// The oldest changes come from the backup. Another cluster may have pruned them further.
-		if backupHasHistory && !r.KnewAll() && saved.start > h.start {
-			h.start, h.fromEmpty = saved.start, false
+		if saved.start > h.start { // the backup lacks the oldest changes, so take them all from the cluster
+			tx.PruneHistory(kv.Moment{}, math.MaxInt64, math.MaxInt)
 		}
+		h.last = tx.ContinueHistory(r.Cluster, h.last, tx.Time, cause)
 	case backupHasHistory:
 		h = saved
 		h.last = tx.SaveHistory(h.last, tx.Time, cause)
@@ -198,6 +198,7 @@ func setRetention(tx *command.Tx, req *pb.SetHistoryRetentionRequest) (*pb.SetHi
 	if !ok {
 		return nil, errNoHistory()
 	}
+	tx.Note(&command.Note{What: fmt.Sprintf("end the retention of %d days", h.days)})
 	h.days = req.Days
 	heads.Put(tx.Tx, h)
 	return &pb.SetHistoryRetentionResponse{Index: tx.Index}, nil

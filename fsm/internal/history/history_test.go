@@ -351,3 +351,17 @@ func TestThePastNeverReadsATableWithoutHistory(t *testing.T) {
 	}()
 	tree.Texts(v.Past(kv.EndOf(1), kv.EndOf(1)).At(kv.EndOf(1)), "/")
 }
+
+func TestRemovingALowerClauseIsAGain(t *testing.T) {
+	l := newLab(t)
+	l.Clause("/data/p", command.Read, "/role/staff")
+	l.Clause("/data/p/secret", command.Read, "/role/manager")
+	l.Principal("/user/bo", "/role/staff")
+	l.start = l.now() + 1
+	l.Unannotate("/data/p/secret", "clause", 1)
+	var changes []string
+	for _, r := range mustAsk(t, l.Operator, history.Review, &pb.AccessReviewRequest{Path: "/data/p", Period: l.sinceStart()}).Rows {
+		changes = append(changes, fmt.Sprint(r.Change, " ", r.Path, " ", r.Principal, " ", r.Operations))
+	}
+	equal(t, "the changes", changes, []string{"gained /data/p/secret /user/bo [Read]"})
+}

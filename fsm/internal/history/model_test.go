@@ -8,8 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
@@ -212,33 +210,37 @@ func (m *model) checkPeriod(seen []observation) {
 	}
 }
 
-// reviewed returns a review as the set of its paths, principals, roles and operations.
-func (m *model) reviewed(period *pb.HistoryPeriod, into map[string]bool) map[string]bool {
-	req := &pb.AccessReviewRequest{Path: "/data", Period: period, Limit: 100}
-	for {
+// checkReview compares the changes of Read between two observations with who could Read at each.
+func (m *model) checkReview(first, last observation) {
+	// gains has, by path and principal, how many more roles were gained than lost.
+	gains := map[string]map[string]int{"/data": {}}
+	req := &pb.AccessReviewRequest{Path: "/data", Period: &pb.HistoryPeriod{FromUnixNanos: first.time + 1, UntilUnixNanos: last.time + 1}, Limit: 100}
+	for more := true; more; more = req.Cursor != "" {
 		res := mustAsk(m.t, m.Operator, history.Review, req)
 		for _, row := range res.Rows {
-			for _, o := range row.Operations {
-				key := fmt.Sprint(row.Path, " ", row.Principal, " ", row.Role, " ", o)
-				if had := into[key]; had != slices.Contains([]string{"lost", "disabled", "enabled"}, row.Change) {
-					m.t.Fatalf("review of %v: %q of %s, which was held before: %t", period, row.Change, key, had)
+			if !slices.Contains(row.Operations, "Read") || !slices.Contains(dataPaths, row.Path) {
+				continue
+			}
+			if gains[row.Path] == nil {
+				gains[row.Path] = make(map[string]int)
+			}
+			gains[row.Path][row.Principal] += map[string]int{"gained": 1, "lost": -1}[row.Change]
+		}
+		req.Cursor = res.Cursor
+	}
+	for p, byPrincipal := range gains {
+		for _, folder := range userFolders {
+			for _, name := range userNames {
+				user := folder + "/" + name
+				could := func(o observation) bool {
+					return slices.Contains(o.readers[p], user) || slices.Contains(o.readers[p], readerName(user, true))
 				}
-				if into[key] = true; row.Change == "lost" {
-					delete(into, key)
+				before, after, net := could(first), could(last), byPrincipal[user]
+				if !before && after != (net > 0) || !after && before != (net < 0) {
+					m.t.Fatalf("%v: %s gained %d roles for Read on %s; it could before: %t, and after: %t", req, user, net, p, before, after)
 				}
 			}
 		}
-		if req.Cursor = res.Cursor; req.Cursor == "" {
-			return into
-		}
-	}
-}
-
-// checkReview applies the changes between two reviews to the first.
-func (m *model) checkReview(from, until int64) {
-	got := m.reviewed(&pb.HistoryPeriod{FromUnixNanos: from + 1, UntilUnixNanos: until + 1}, m.reviewed(at(from), map[string]bool{}))
-	if diff := cmp.Diff(m.reviewed(at(until), map[string]bool{}), got); diff != "" {
-		m.t.Fatalf("the review at %d with the changes until %d (-want +got):\n%s", from, until, diff)
 	}
 }
 
@@ -294,8 +296,8 @@ func TestThePastIsWhatThePresentWas(t *testing.T) {
 	m.checkPeriod(m.seen)
 	for part := range slices.Chunk(m.seen, 150) {
 		m.checkPeriod(part)
-		if from, until := part[0].time, part[len(part)-1].time; from < until {
-			m.checkReview(from, until)
+		if len(part) > 1 && part[0].time < part[len(part)-1].time {
+			m.checkReview(part[0], part[len(part)-1])
 		}
 	}
 	t.Logf("%d changes, %d observations, %d restarts, %d restores, %d readers of /data/p", changes, len(m.seen), restarts, restores, readers)

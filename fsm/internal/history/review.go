@@ -137,8 +137,35 @@ func (r *review) places() []place {
 	return slices.Compact(all)
 }
 
-// rulesAt returns the requirements of a place, without those that the rows of another place cover.
-func (r *review) rulesAt(v *kv.PastView, now int64, at place) (found rules) {
+// listedAt returns the operations that a place has rows for: those that the rows of another place did not
+// cover at some time. They are listed for the whole period, because removing a clause gives access
+// rather than ends it.
+func (r *review) listedAt(at place) (listed operationSet) {
+	var own, local operationSet
+	walk(r.question, func(v *kv.PastView, now int64) struct{} {
+		for _, c := range tree.Clauses(v, at.path) {
+			if c.InForce(now) {
+				own |= 1 << c.Operation
+			}
+			if c.InForce(now) && c.Local {
+				local |= 1 << c.Operation
+			}
+		}
+		return struct{}{}
+	})
+	const view = operationSet(1) << command.View
+	listed = own
+	if at.path == r.top || own&view != 0 { // every operation requires View
+		listed = ^operationSet(0)
+	}
+	if at.children && local&view == 0 {
+		listed &= local
+	}
+	return listed &^ view
+}
+
+// rulesAt returns the requirements of a place for some operations.
+func (r *review) rulesAt(v *kv.PastView, now int64, at place, listed operationSet) (found rules) {
 	n := r.findAudited(v, at.path)
 	if n == nil || at.children && n.Kind == tree.Leaf {
 		return found
@@ -146,21 +173,8 @@ func (r *review) rulesAt(v *kv.PastView, now int64, at place) (found rules) {
 	if tree.IsProject(at.path) && !at.children {
 		found.project = at.path
 	}
-	var own, local operationSet
-	for _, c := range tree.Clauses(v, at.path) {
-		if c.InForce(now) {
-			own |= 1 << c.Operation
-		}
-		if c.InForce(now) && c.Local {
-			local |= 1 << c.Operation
-		}
-	}
 	for _, o := range command.Operations() {
-		listed := at.path == r.top || own&(1<<o) != 0
-		if at.children {
-			listed = listed && local&(1<<o|1<<command.View) != 0
-		}
-		if listed && o != command.View {
+		if listed&(1<<o) != 0 {
 			found.required[o] = acl.RequirementOf(v, now, at.path, at.children, o)
 		}
 	}
@@ -197,7 +211,8 @@ func accessOf(at rules, h holding) (a access) {
 }
 
 func (r *review) addPlace(at place, after path.Path) {
-	allRules := walk(r.question, func(v *kv.PastView, now int64) rules { return r.rulesAt(v, now, at) })
+	listed := r.listedAt(at)
+	allRules := walk(r.question, func(v *kv.PastView, now int64) rules { return r.rulesAt(v, now, at, listed) })
 	candidates := r.newCandidates()
 	isProject := false
 	for _, s := range allRules {
