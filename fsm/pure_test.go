@@ -173,7 +173,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/drive", base + "fsm/system fsm/bucket fsm/tree fsm/identity fsm/acl fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
 	{"fsm/source", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/audit fsm/project", domainRule},
 	{"fsm/request", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/internal/explain", "it runs any command, and leaves their meaning to fsm/internal/explain"},
-	{"fsm/internal/explain", base + "fsm/unit fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", "it words commands with the queries of their domains"},
+	{"fsm/internal/explain", base + "fsm/unit fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage fsm/source", "it words commands with the queries of their domains"},
 	{"fsm/internal/people", base + "fsm/tree fsm/identity fsm/acl fsm/notify fsm/source", domainRule},
 	{"fsm/fsmtest", "proto/... fsm/...", "it tests the machine without a server"},
 	{"fsm/internal/paying", "", "it has only tests"},

@@ -81,7 +81,7 @@ type subject struct {
 	// permitted is Caller.Permitted.
 	permitted *bool
 	// supposing is Caller.Supposing.
-	supposing func(path.Path)
+	supposing func(path.Path, bool)
 	closure   *policy.Closure
 }
 

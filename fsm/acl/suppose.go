@@ -11,8 +11,9 @@ func (s *subject) suppose(o command.Operation, p path.Path, rights *policy.Right
 	if s.supposing == nil {
 		return false
 	}
-	if o != command.View && !s.closure.May(command.Read, rights) {
-		s.supposing(p)
+	readable := s.closure.May(command.Read, rights)
+	if o != command.View && !(readable && s.closure.May(o, rights)) {
+		s.supposing(p, readable)
 	}
 	return true
 }

@@ -43,8 +43,8 @@ type Caller struct {
 	// and Read. It tells who could approve a command that is then refused for another reason.
 	Permitted *bool
 	// Supposing, if not nil, lets the caller do everything with what it may View, for a dry run. It is
-	// called with each path that the caller uses in this way, and may not Read.
-	Supposing func(unreadable path.Path)
+	// called for each operation other than View that the caller lacks, or does on what it may not Read.
+	Supposing func(p path.Path, readable bool)
 	// Issuer is the outside issuer of the token, as it was at IssuerIndex; Scopes
 	// are those of the token.
 	Issuer      string

@@ -53,7 +53,8 @@ func firstUncertain(tx *command.Tx, req proto.Message) path.Path {
 	searched := make(map[path.Path]bool)
 	for _, p := range namedPaths(tx, req) {
 		// Projects are hidden from all but their members, yet an applicant must learn that a name is taken.
-		if p == tx.Caller.Principal || sees(p) || string(p) == newProject.GetPath() {
+		isNewProject := string(p) == newProject.GetPath() && (p.Parent() == tree.Projects || sees(p.Parent()))
+		if p == tx.Caller.Principal || sees(p) || isNewProject {
 			continue
 		}
 		above := tree.Nearest(tx, p).Path
@@ -81,11 +82,14 @@ var lasting = []fault.Kind{fault.Invalid, fault.NotFound, fault.Exists, fault.Co
 func certainRefusal(tx *command.Tx, d *command.Definition, req proto.Message) error {
 	usedUnreadable := false
 	asker := tx.Caller
-	asker.Supposing = func(p path.Path) {
+	asker.Supposing = func(p path.Path, readable bool) {
 		switch {
-		case p.Depth() <= 1, p == asker.Principal, tree.IsResource(p), tree.Roles.Covers(p): // they have no secrets
+		case p == asker.Principal:
+		case p.Depth() <= 1, tree.IsResource(p), tree.Roles.Covers(p):
+			// A permission on these can open other people's records, such as the jobs on a resource.
+			usedUnreadable = usedUnreadable || !changesOnlyWhatItNames(d.Name)
 		case ledger.Accounts.Covers(p) && !strings.HasPrefix(d.Name, "ledger."): // it only pays, or is paid
-		default:
+		case !readable:
 			usedUnreadable = true
 		}
 	}
@@ -100,6 +104,13 @@ func certainRefusal(tx *command.Tx, d *command.Definition, req proto.Message) er
 		return nil
 	}
 	return refusal
+}
+
+// changesOnlyWhatItNames reports whether the refusals of a command are about the nodes in its request.
+// Change the list only with a new format.
+func changesOnlyWhatItNames(name string) bool {
+	prefixes := []string{"acl.", "allocation.", "project.", "claim.set_limit", "claim.put_resource", "usage.put_plan", "ledger.open_account"}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // refusalFor runs a command as a caller, undoes it, and returns its refusal or nil.

@@ -107,6 +107,7 @@ func TestCheckRevealsNothing(t *testing.T) {
 	c.fund("7.00")
 	c.Leaf("/user/hidden")
 	c.Clause("/user/hidden", command.View, "/role/boss")
+	fsmtest.Must(c.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/secret/lab", Manager: "/user/stranger"})
 	answer := func(req proto.Message, name string) string {
 		res, err := fsmtest.Do(c.clerk, request.Make, c.wish(req))
 		return strings.ReplaceAll(fmt.Sprint(res.GetWarnings(), err), name, "NAME")
@@ -115,7 +116,13 @@ func TestCheckRevealsNothing(t *testing.T) {
 		req  func(name string) proto.Message
 		a, b string
 	}{
-		"a project":        {func(name string) proto.Message { return &pb.AddMemberRequest{Project: name, Principal: "/user/clerk"} }, "/project/secret", "/project/none"},
+		"a project": {func(name string) proto.Message { return &pb.AddMemberRequest{Project: name, Principal: "/user/clerk"} }, "/project/secret", "/project/none"},
+		"a subproject": {func(name string) proto.Message {
+			return &pb.CreateProjectRequest{Path: name + "/x", Manager: "/user/clerk"}
+		}, "/project/secret/lab", "/project/secret/none"},
+		"a provider's records": {func(name string) proto.Message {
+			return &pb.WithdrawPlanRequest{Resource: "/resource/disk", Name: name, Version: 1}
+		}, "one", "other"},
 		"a user":           {func(name string) proto.Message { return &pb.AddMemberRequest{Project: climate, Principal: name} }, "/user/hidden", "/user/none"},
 		"a balance":        {func(amount string) proto.Message { return transfers(transfer("t", amount)) }, "6.50", "7.50"},
 		"an empty account": {func(name string) proto.Message { return &pb.CloseAccountRequest{Path: name} }, "/account/grant", "/account/shop"},
@@ -225,14 +232,16 @@ func TestQuestionAndAnswer(t *testing.T) {
 	}
 	c.want("a stranger's question", comment(c.stranger, "What?"), fault.NotFound, "no request")
 	c.want("an empty question", comment(c.boss, " "), fault.Invalid, "empty")
+	c.want("an addition", comment(c.clerk, "It is urgent."), "", "")
+	c.want("another", comment(c.clerk, "Very."), fault.Conflict, "nobody has asked")
 	c.want("a question", comment(c.boss, "Why?"), "", "")
-	if got := c.shown(c.clerk, id); !got.AwaitsAnswer || got.Comments[0].Text != "Why?" {
+	if got := c.shown(c.clerk, id); !got.AwaitsAnswer || got.Comments[1].Text != "Why?" {
 		t.Errorf("the asker sees %v, want the question", got)
 	}
-	for range 20 {
+	for range 19 {
 		c.want("an answer", comment(c.clerk, "Because."), "", "")
 	}
-	if got := c.shown(c.boss, id); got.AwaitsAnswer || got.Comments[1].AuthorName != "Ada Lovelace" {
+	if got := c.shown(c.boss, id); got.AwaitsAnswer || got.Comments[2].AuthorName != "Ada Lovelace" {
 		t.Errorf("the approver sees %v, want the answer", got)
 	}
 	c.want("one answer too many", comment(c.clerk, "Really."), fault.Exhausted, "20 comments")
@@ -258,5 +267,15 @@ func TestRequiredReason(t *testing.T) {
 	policy, err := fsmtest.Ask(c.stranger, request.Policy, &pb.RequestPolicyRequest{})
 	if err != nil || len(policy.Offered) != 1 || policy.Offered[0].Account != pool || policy.Offered[0].Asset != "USD" {
 		t.Errorf("got %v, %v, want the pool without its allocation", policy, err)
+	}
+}
+
+func TestRenewalLongAfterTheEnd(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	c.Wait(500 * calendar.Day)
+	next := fsmtest.Must(c.boss, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: "1"}).Allocation
+	if days := (next.EndUnixNanos - next.StartUnixNanos) / calendar.Day; next.State != "active" || days < 365 || days > 366 {
+		t.Errorf("got %v, want a year from today", next)
 	}
 }

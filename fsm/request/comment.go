@@ -66,6 +66,9 @@ func addComment(tx *command.Tx, req *pb.CommentOnRequestRequest) (*pb.CommentOnR
 			ofSameSide++
 		}
 	}
+	if added.byAsker && ofSameSide > 0 && len(r.questioners()) == 0 {
+		return nil, fault.Conflict.New("nobody has asked about request %s, and you have already added to it: withdraw it and make a new one", req.Id)
+	}
 	if ofSameSide >= maxComments {
 		return nil, fault.Exhausted.New("request %s has reached the limit of %d comments from your side", req.Id, maxComments)
 	}
@@ -76,15 +79,18 @@ func addComment(tx *command.Tx, req *pb.CommentOnRequestRequest) (*pb.CommentOnR
 	return &pb.CommentOnRequestResponse{Index: tx.Index}, nil
 }
 
-// questioners returns those who have asked something since the asker's last comment.
+// questioners returns the authors of all questions.
 func (r *request) questioners() (all []tree.Ref) {
-	for _, c := range slices.Backward(r.comments) {
-		if c.byAsker {
-			break
+	for _, c := range r.comments {
+		if !c.byAsker {
+			all = append(all, c.author)
 		}
-		all = append(all, c.author)
 	}
 	return all
+}
+
+func (r *request) awaitsAnswer() bool {
+	return len(r.comments) > 0 && !r.comments[len(r.comments)-1].byAsker
 }
 
 // notifyComment tells the asker of a question, and the questioners of the answer.

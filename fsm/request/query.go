@@ -68,7 +68,7 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 		if reason, _ := r.outdated(v.tx, req, v.told.Known); reason != "" && v.tx.Format >= 3 {
 			res.State, res.Answer = "outdated", reason
 		}
-		res.AwaitsAnswer, res.Warnings = len(r.questioners()) > 0, r.twinWarning(v.tx)
+		res.AwaitsAnswer, res.Warnings = r.awaitsAnswer(), r.twinWarning(v.tx)
 	}
 	v.explain(res, r, req)
 	return res

@@ -334,6 +334,8 @@ func valueText(m protoreflect.Message, f protoreflect.FieldDescriptor) string {
 			texts = append(texts, "of "+strconv.Itoa(len(v.Bytes()))+" bytes")
 		case strings.HasSuffix(string(f.Name()), timeSuffix) && f.HasPresence() && v.Int() == 0:
 			texts = append(texts, "never")
+		case strings.HasSuffix(string(f.Name()), timeSuffix) && v.Int() == 0:
+			texts = append(texts, "none")
 		case strings.HasSuffix(string(f.Name()), timeSuffix):
 			texts = append(texts, calendar.Format(v.Int()))
 		default:

@@ -106,16 +106,16 @@ func (a *allocation) checkRenewable(tx *command.Tx) error {
 
 // Renewal returns the grant that renews an allocation at a time, with the defaults filled in.
 func Renewal(a *pb.ProjectAllocation, req *pb.RenewAllocationRequest, now int64) *pb.GrantAllocationRequest {
-	start := a.EndUnixNanos
-	usedUp := strings.Trim(a.Left, "0.") == ""
-	if usedUp && a.StartUnixNanos <= now && now < a.EndUnixNanos {
-		start = now - now%calendar.Day
+	start, today := a.EndUnixNanos, now-now%calendar.Day
+	usedUp := strings.Trim(a.Left, "0.") == "" && a.StartUnixNanos <= now && now < a.EndUnixNanos
+	if usedUp || now >= a.EndUnixNanos+lateWindow {
+		start = today
 	}
 	start = cmp.Or(req.StartUnixNanos, start)
 	return &pb.GrantAllocationRequest{
 		Project: a.Project, Source: a.Source, Resources: a.Resources, AtEnd: a.AtEnd, Description: a.Description,
 		Amount: cmp.Or(req.Amount, a.Granted), StartUnixNanos: start,
-		EndUnixNanos: cmp.Or(req.EndUnixNanos, yearAfter(max(start, a.EndUnixNanos))),
+		EndUnixNanos: cmp.Or(req.EndUnixNanos, yearAfter(max(start, a.EndUnixNanos, today))),
 	}
 }
 

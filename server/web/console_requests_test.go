@@ -116,6 +116,26 @@ func TestOnePriceLeavesAnnouncedOnes(t *testing.T) {
 	})
 }
 
+func TestPriceOfAPlanThatHasNotStarted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, must := startCentre(t), check(t)
+		c := cluster.Operator()
+		must(c.Claim.PutResource(t.Context(), &pb.PutResourceRequest{Path: "/resource/hpc"}))
+		cluster.Clause("/resource", "Admin", "/role/admin")
+		must(c.Usage.PutPlan(t.Context(), &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+			Resource: "/resource/hpc", Name: "basic", Revenue: []string{pool}, WithoutPrice: "fail", FromUnixNanos: 4e18,
+			Metrics: []*pb.UsageMetric{{Name: "cpu", Unit: "hour", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "EUR", Amount: "1"}}}},
+		}}))
+		admin := logIn(t, cluster, "/user/admin")
+		admin.submit(admin.get("/do/change-price?resource=/resource/hpc&plan=basic&metric=cpu&asset=EUR"), "price", "2").want(t, 200, "It applies from 2 Oct 2096")
+		res, err := c.Usage.Plans(t.Context(), &pb.PlansRequest{Resource: "/resource/hpc"})
+		if plans := res.GetPlans(); len(plans) != 2 || plans[0].FromUnixNanos != 4e18 || plans[1].Metrics[0].Prices[0].Amount != "2" {
+			t.Errorf("got %v, %v, want the new price from the announced day", plans, err)
+		}
+	})
+}
+
 func TestFormsSurviveALogin(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -167,10 +167,11 @@ func mergePrice(v *visit, vs values, m proto.Message) error {
 	if plan == nil {
 		return fault.Conflict.New("the plan starts on %s: choose that day or a later one", dateInput(versions[0].FromUnixNanos)).With("field", "from")
 	}
-	req.Plan, plan.Version, plan.FromUnixNanos = plan, 0, typed.FromUnixNanos
-	if typed.FromUnixNanos == 0 && plan != versions[len(versions)-1] || versions[0].FromUnixNanos == from {
-		plan.FromUnixNanos = from // without a day, a plan that equals the last version would change nothing
+	// The cluster's own default, tomorrow, suits only the last version of a plan that has started.
+	if typed.FromUnixNanos == 0 && plan == versions[len(versions)-1] && plan.FromUnixNanos < from {
+		from = 0
 	}
+	req.Plan, plan.Version, plan.FromUnixNanos = plan, 0, from
 	for _, account := range typed.Revenue {
 		if !slices.Contains(plan.Revenue, account) {
 			plan.Revenue = append(plan.Revenue, account)

@@ -39,6 +39,13 @@ type requestPage struct {
 	Amends bool
 }
 
+// InWords reports whether the page can fold away the summary, which has paths. An approver sees it unless
+// the headline and the changes have all that the command does.
+func (p requestPage) InWords() bool {
+	complete := p.Command == "project.create" || strings.HasPrefix(p.Command, "allocation.")
+	return len(p.Changes) > 0 && (complete || p.Own) || complete && p.UntilUnixNanos == 0
+}
+
 // LastDay returns the last day that was asked for, for a date input.
 func (p requestPage) LastDay() string { return dateInput(max(p.EndUnixNanos-1, 0)) }
 

@@ -16,6 +16,7 @@ import (
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/source"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -126,10 +127,11 @@ func (e *Explainer) Name(principal string) string {
 	if !ok {
 		return login
 	}
-	if notify.ChoseOwnName(e.v, p, e.v.Time) { // it could be anybody's
+	name, email := notify.ContactOf(e.v, p, e.v.Time)
+	unverified, _ := source.UnverifiedContact(e.v, p, name, email)
+	if unverified || notify.ChoseOwnName(e.v, p, e.v.Time) { // it could be anybody's
 		return notify.NameOf(e.v, p, e.v.Time)
 	}
-	name, _ := notify.ContactOf(e.v, p, e.v.Time)
 	return cmp.Or(name, login)
 }
 

@@ -74,6 +74,10 @@ func (e *Explainer) newAllocation(g *pb.GrantAllocationRequest) string {
 	}
 	e.change("Last day", "", lastDay(g.EndUnixNanos))
 	e.change("Only for", "", strings.Join(g.Resources, ", "))
+	e.change("Note on the allocation", "", g.Description)
+	if g.AtEnd != "return" {
+		e.change("What is left at the end", "", g.AtEnd)
+	}
 	if g.EndUnixNanos <= e.v.Time {
 		e.warn("the last day has passed: approve it with a later one, or deny it")
 	}

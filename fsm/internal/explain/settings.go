@@ -30,6 +30,9 @@ func (e *Explainer) createProject(c *pb.CreateProjectRequest) string {
 		members = append(members, e.Name(member))
 	}
 	e.change("Members", "", strings.Join(members, ", "))
+	for _, item := range c.Claims {
+		e.change("Claim", "", strconv.FormatUint(max(item.Amount, 1), 10)+" of "+item.Resource)
+	}
 	e.changeFields(nil, c.Fields)
 	if c.Manager != e.res.Asker {
 		wish += ", managed by " + e.Name(c.Manager) + ","
