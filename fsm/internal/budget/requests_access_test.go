@@ -273,7 +273,8 @@ func approvalRequests(w *world) {
 	extreme(w, "an expensive command", request.Deny, &pb.DenyRequestRequest{Id: id, Reason: "no"})
 	id = prepare(w, colleague, request.Make, deep).Id
 	extreme(w, "an expensive command", request.Approve, &pb.ApproveRequestRequest{Id: id})
-	id = prepare(w, member, request.Make, many).Id
+	more := w.askFor(changes(each(numbered("/data/asked/m", w.most(2000)), create)...))
+	id = prepare(w, member, request.Make, more).Id
 	simple(w, member, request.Withdraw, &pb.WithdrawRequestRequest{Id: id})
 	simple(w, operator, request.SetPolicy, &pb.SetRequestPolicyRequest{ReasonHelp: new(strings.Repeat("?", request.MaxReason))})
 }
