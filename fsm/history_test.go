@@ -368,7 +368,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"corrections", "f2e455d092d25652e2210ed118f08c1b3efec7ad3411a0ad7500ef59a7972446", command.Caller{Principal: command.System}, correctionLog},
 		{"allocations", "f313eb4998f7861e18b4a289d71c9042b5a35cb79f8525a15ba504839f808571", command.Caller{Principal: command.System}, allocationLog},
 		{"Unix names", "6a3cd2d73a0cfa8d517ebc9a620641d8d14cf48698364380f82da31ed3e59f69", command.Caller{Principal: command.System}, unixNameLog},
-		{"people", "", command.Caller{Principal: command.System, Operator: true}, peopleLog},
+		{"people", "3924e4d34d2467c019e730ce26a37512d38c9f8ee5f4a5893c2031b7a16ada6f", command.Caller{Principal: command.System, Operator: true}, peopleLog},
 		{"member caps", "03a514e45219539a271504810513c71f1268413d25d11ecf9aab9b6271c40623", command.Caller{Principal: command.System, Operator: true}, memberCapLog},
 		{"allowances", "c9ca3e04f4399fcc2cf0de786b743e1cb5560fd681d95450d8dbf0d001bff2f9", command.Caller{Principal: command.System}, allowanceLog},
 		{"jobs", "f060fa22df639ce2ff54b888fd87f5240c3f0eb843b968f986fc1e9b8f37d9da", command.Caller{Principal: command.System}, jobLog},
