@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -61,11 +62,19 @@ func printMembers(w io.Writer, answer proto.Message) {
 		}
 		cli.Row(w, cells...)
 	}
-	row("PRINCIPAL", "ROLES", "NAME", "END")
+	row("PRINCIPAL", "ROLES", "NAME", "LAST DAY")
 	for _, m := range res.Members {
-		row(m.Principal, strings.Join(m.Roles, " "), m.DisplayName, cli.FormatNanos(m.EndUnixNanos))
+		row(m.Principal, strings.Join(m.Roles, " "), m.DisplayName, lastDayOf(m.EndUnixNanos))
 	}
 	cli.RowCursor(w, res.Cursor)
+}
+
+// lastDayOf writes an end as --end takes it: the last day if it is at midnight, or else the instant.
+func lastDayOf(end int64) string {
+	if end == 0 || end%int64(24*time.Hour) != 0 {
+		return cli.FormatNanos(end)
+	}
+	return time.Unix(0, end-1).UTC().Format(time.DateOnly)
 }
 
 func changeMemberCommand(g *cli.Globals) *cobra.Command {
@@ -140,7 +149,7 @@ var invitationVerbs = []cli.Verb{{
 	Use:     "list PROJECT",
 	Short:   "List the open invitations of a project",
 	Long:    "list shows the invitations from project member add --invite. One is suspended while its inviter does not\nadminister the project.",
-	Shows:   "address invited_by expires end suspended",
+	Shows:   "address invited_by expires_unix_nanos suspended",
 	Example: "  acquired project invitation list /project/course",
 	Hint:    cli.HintVisible,
 }, {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -116,14 +117,15 @@ func (a *adding) addAll(ctx context.Context, c *client.Client) (cli.Shape, error
 	}
 	req := &pb.AddMembersRequest{Project: a.project, Members: person.NewMembers(a.entries, matches, a.end), Quiet: a.quiet}
 	if a.dryRun {
-		_, err := c.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: a.project})
-		return cli.Answer{Message: req.ProtoReflect(), Print: printNewMembers}, cli.HintVisible(err)
+		present, err := presentMembers(ctx, c, a.project)
+		printPlan := func(w io.Writer, _ proto.Message) { printNewMembers(w, req.Members, present) }
+		return cli.Answer{Message: req.ProtoReflect(), Print: printPlan}, cli.HintVisible(err)
 	}
 	res, err := c.Project.AddMembers(client.WithRequestID(ctx, a.request.Resolve()), req)
 	if err != nil {
 		return nil, a.request.Explain(cli.HintVisible(err))
 	}
-	said := cli.Expand("[, invited {invited}][, extended {extended}][; {unchanged} already members]", res.ProtoReflect())
+	said := cli.Expand("[, invited {invited}][, extended {extended}][; already in the project and unchanged: {unchanged}]", res.ProtoReflect())
 	if res.NotMailed {
 		said += "\nNo mail server sends invitations. Pass on each link: acquired project invitation link " + a.project + " ADDRESS"
 	}
@@ -154,13 +156,35 @@ func (a *adding) checkMatches(matches []*pb.PersonMatch) error {
 	return err
 }
 
-func printNewMembers(w io.Writer, answer proto.Message) {
-	cli.Row(w, "ACTION", "PERSON", "END")
-	for _, m := range answer.(*pb.AddMembersRequest).Members {
-		action := "add"
-		if m.Address != "" {
-			action = "invite"
+// presentMembers returns the members of a project, by path.
+func presentMembers(ctx context.Context, c *client.Client, project string) (map[string]*pb.ProjectMember, error) {
+	present := make(map[string]*pb.ProjectMember)
+	req := &pb.ProjectMembersRequest{Project: project, Limit: 1000}
+	for {
+		res, err := c.Project.Members(ctx, req)
+		for _, m := range res.GetMembers() {
+			present[m.Principal] = m
 		}
-		cli.Row(w, action, cmp.Or(m.Principal, m.Address), cli.OrDash(cli.FormatNanos(m.EndUnixNanos)))
+		if req.Cursor = res.GetCursor(); req.Cursor == "" {
+			return present, err
+		}
+	}
+}
+
+// printNewMembers shows what AddMembers would do for each.
+func printNewMembers(w io.Writer, members []*pb.NewMember, present map[string]*pb.ProjectMember) {
+	cli.Row(w, "ACTION", "PERSON", "LAST DAY")
+	for _, m := range members {
+		action, end := "add", m.EndUnixNanos
+		switch is := present[m.Principal]; {
+		case m.Address != "":
+			action = "invite"
+		case is == nil:
+		case is.EndUnixNanos != 0 && end > is.EndUnixNanos && !slices.Contains(is.Roles, "deputy"):
+			action = "extend"
+		default:
+			action, end = "keep", is.EndUnixNanos
+		}
+		cli.Row(w, action, cmp.Or(m.Principal, m.Address), cli.OrDash(lastDayOf(end)))
 	}
 }

@@ -102,7 +102,10 @@ func accept(cmd *cobra.Command, c *client.Client, terms *pb.TermsResponse) (inde
 	if terms.Version == 0 {
 		return 0, fault.NotFound.New("this site has no terms of use")
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s\n\nGoing on means that you accept these terms of use.\n", strings.TrimSpace(terms.Text))
+	fmt.Fprintln(cmd.ErrOrStderr(), strings.TrimSpace(terms.Text))
+	if cli.IsTerminal(cmd.InOrStdin()) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "\nGoing on means that you accept these terms of use.")
+	}
 	if err := cli.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), "you have not accepted the terms of use"); err != nil {
 		return 0, err
 	}
