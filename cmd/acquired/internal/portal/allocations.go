@@ -97,6 +97,9 @@ func (p *planner) resourcesIn(ctx context.Context, r row) ([]string, error) {
 }
 
 func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
+	if hasStatus(r, "new") {
+		return Outcome{Result: skipped, Detail: "its status is New, so nobody has approved it"}, nil
+	}
 	firstDay, errStart := p.dayIn(r, "start")
 	lastDay, errEnd := p.dayIn(r, "end")
 	switch {
@@ -174,7 +177,7 @@ func hasSameFunds(a *pb.ProjectAllocation, req *pb.GrantAllocationRequest) bool 
 }
 
 // refuseEditedAllocations finds the rows that were edited after their import, and would be granted
-// a second time: they overlap an imported allocation for which the file has no row any more.
+// a second time: they resemble an imported allocation for which the file has no row any more.
 func (p *planner) refuseEditedAllocations() {
 	for _, of := range p.projects {
 		if of == nil {
@@ -184,10 +187,12 @@ func (p *planner) refuseEditedAllocations() {
 			req := grant.request
 			for _, a := range of.imported {
 				overlaps := a.StartUnixNanos < req.EndUnixNanos && req.StartUnixNanos < a.EndUnixNanos
-				if overlaps && hasSameFunds(a, req) && a.State != "cancelled" && a.State != "ended" {
+				_, awarded, _ := strings.Cut(req.Description, importMark)
+				isEdited := overlaps && hasSameFunds(a, req) || strings.HasSuffix(a.Description, importMark+awarded)
+				if isEdited && a.State != "cancelled" && a.State != "ended" {
 					o := &p.Rows[grant.row]
 					o.Result, o.write = failed, nil
-					o.Detail = fmt.Sprintf("allocation %s was imported with another amount or period: cancel it, or keep its row in the file to grant both", a.Id)
+					o.Detail = fmt.Sprintf("allocation %s was imported with another amount, period, pool or resource: cancel it, or keep its row in the file to grant both", a.Id)
 				}
 			}
 		}

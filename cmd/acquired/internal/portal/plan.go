@@ -95,6 +95,8 @@ type planner struct {
 	people map[string]*pb.PersonMatch
 	// projects has those that exist or that a row creates, and nil for the missing ones.
 	projects map[string]*project
+	// leftOut has the projects whose rows are skipped for their status, unless another row is not.
+	leftOut map[string]bool
 	// seen has the line of each row's subject, to find duplicates.
 	seen      map[string]int
 	permitted map[[2]string]bool
@@ -126,6 +128,12 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	})
 	if err := p.planRows(ctx, projects, p.planProject); err != nil {
 		return nil, err
+	}
+	p.leftOut = make(map[string]bool)
+	for _, r := range projects {
+		if _, planned := p.seen[projectPath(r)]; !planned && projectPath(r) != "" && isInactive(r) {
+			p.leftOut[projectPath(r)] = true
+		}
 	}
 	if err := p.planRows(ctx, members, p.planMember); err != nil {
 		return nil, err
@@ -160,13 +168,15 @@ func (p *planner) planRows(ctx context.Context, rows []row, plan func(context.Co
 	for _, r := range rows {
 		var o Outcome
 		var err error
-		switch status := r.cells["status"]; normalize(status) {
-		case "", "active", "approved", "new", "ok", "renewalrequested":
+		switch {
+		case isInactive(r):
+			o = Outcome{Result: skipped, Detail: "its status is " + r.cells["status"]}
+		case p.leftOut[projectPath(r)]:
+			o = Outcome{Result: skipped, Detail: "its project is skipped"}
+		case hasStatus(r, "", "active", "approved", "new", "ok", "renewalrequested"):
 			o, err = plan(ctx, r)
-		case "archived", "cancelled", "canceled", "denied", "ended", "expired", "inactive", "rejected", "removed", "revoked", "terminated":
-			o = Outcome{Result: skipped, Detail: "its status is " + status}
 		default:
-			err = fmt.Errorf("status %q: expected one such as active or expired", status)
+			err = fmt.Errorf("status %q: expected one such as active or expired", r.cells["status"])
 		}
 		if r.surplus {
 			err = errors.New("the row has more cells than the header: put quotes around a value that contains the delimiter")
@@ -181,6 +191,14 @@ func (p *planner) planRows(ctx context.Context, rows []row, plan func(context.Co
 		p.Rows = append(p.Rows, o)
 	}
 	return nil
+}
+
+func hasStatus(r row, statuses ...string) bool {
+	return slices.Contains(statuses, normalize(r.cells["status"]))
+}
+
+func isInactive(r row) bool {
+	return hasStatus(r, "archived", "cancelled", "canceled", "denied", "ended", "expired", "inactive", "rejected", "removed", "revoked", "terminated")
 }
 
 func (p *planner) findPeople(ctx context.Context, rows []row) error {
