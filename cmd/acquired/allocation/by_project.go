@@ -17,7 +17,7 @@ func acceptProjectForID(g *cli.Globals, noun *cobra.Command) *cobra.Command {
 		if !slices.Contains(strings.Fields(cmd.Use), "ID") {
 			continue
 		}
-		cmd.Long += "\n\nID can also be a project, if only one of its allocations has not ended."
+		cmd.Long += "\n\nID can also be a project, if only one of its allocations has not ended. A number is always an ID."
 		cmd.Long = strings.TrimSpace(cmd.Long)
 		later := cmd.PreRunE
 		cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {

@@ -22,6 +22,9 @@ func directoryOf(word string) string {
 
 // meaningOfPath returns what PATH stands for in a command, such as PROJECT in "project show".
 func meaningOfPath(cmd *cobra.Command) string {
+	if strings.HasSuffix(cmd.Name(), "levels") {
+		return "PATH" // of any kind
+	}
 	for _, word := range []string{"project", "resource", "queue"} {
 		if strings.Contains(cmd.CommandPath(), word) {
 			return strings.ToUpper(word)
@@ -37,9 +40,12 @@ func ExpandShortNames(cmd *cobra.Command, args []string) {
 	if at := slices.Index(usage, "[--"); at >= 0 && at < len(words) {
 		words = words[:at]
 	}
+	if cmd.Flags().Changed("max-cost") {
+		words = nil // the job has no queue, and its first argument is the script or the command
+	}
 	repeatsLast := len(words) > 0 && strings.Contains(usage[len(words)-1], "...")
 	for i := range args {
-		if i >= len(words) && !repeatsLast || i > 0 && i == cmd.ArgsLenAtDash() {
+		if i >= len(words) && !repeatsLast || i == cmd.ArgsLenAtDash() {
 			break
 		}
 		word := words[min(i, len(words)-1)]

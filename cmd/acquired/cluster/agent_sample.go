@@ -27,7 +27,7 @@ import (
 
 // sampleMarker is a file in the data directory of agent --dev --sample. It is written when the sample
 // is complete.
-const sampleMarker = "sample"
+const sampleMarker, sampleMarkerText = "sample", "This directory holds generated sample data.\n"
 
 // sampleCentre is a node of agent --dev --sample.
 type sampleCentre struct {
@@ -43,8 +43,9 @@ type sampleCentre struct {
 // openSample returns nil unless the folder holds a sample, or one is wanted.
 func openSample(folder string, wanted bool) (*sampleCentre, error) {
 	s := &sampleCentre{folder: folder, key: rand.Text(), password: strings.ToLower(rand.Text()[:16])}
+	marker, _ := os.ReadFile(filepath.Join(folder, sampleMarker))
 	switch {
-	case cli.FileExists(filepath.Join(folder, sampleMarker)):
+	case string(marker) == sampleMarkerText:
 		return s, nil
 	case !wanted:
 		return nil, nil
@@ -127,7 +128,7 @@ func (s *sampleCentre) complete(ctx context.Context) error {
 	if err := sample.AddFiles(ctx, c, func(principal string) (*client.Client, error) { return s.dial(ctx, principal) }, s.operator); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(s.folder, sampleMarker), []byte("This directory holds generated sample data.\n"), 0o600)
+	return os.WriteFile(filepath.Join(s.folder, sampleMarker), []byte(sampleMarkerText), 0o600)
 }
 
 // startSlurm reports the sample's queue once, and keeps doing so in the background.
@@ -234,6 +235,9 @@ In another terminal, act as one of them with --context sample-ROLE:
   acquired --context sample-manager allocation list climate
   acquired --context sample-admin request list
 
-Press Ctrl-C to stop.
 `, s.password)
+	if dev := s.lent[len(s.lent)-1]; !dev.current || os.Getenv("ACQUIRED_CONTEXT") != "" {
+		fmt.Fprintf(w, "Commands without --context may go to another cluster. To use this one: export ACQUIRED_CONTEXT=%s\n", devContext)
+	}
+	fmt.Fprintln(w, "Press Ctrl-C to stop.")
 }

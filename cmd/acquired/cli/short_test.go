@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+func TestExpandShortNames(t *testing.T) {
+	const submit = "submit QUEUE {SCRIPT [ARGUMENT...] | -- COMMAND...}"
+	for _, c := range []struct{ noun, use, given, want string }{
+		{"project", "show PATH", "physics/lab", "/project/physics/lab"},
+		{"project", "show PATH", "am://project/physics", "am://project/physics"},
+		{"project", "levels PATH", "hpc", "hpc"},
+		{"acl", "describe PATH", "physics", "physics"},
+		{"quota", "set PROJECT RESOURCE [TOTAL]", "physics /resource/a 8", "/project/physics /resource/a 8"},
+		{"worker", "run QUEUE... [-- COMMAND...]", "a b -- c", "/queue/a /queue/b c"},
+		{"job", submit, "short fit.sh", "/queue/short fit.sh"},
+		{"job", submit, "--max-cost 3 fit.sh", "fit.sh"},
+		{"job", submit, "--max-cost 3 -- true", "true"},
+		{"job", submit, "-- true", "true"},
+	} {
+		cmd := &cobra.Command{Use: c.use}
+		cmd.Flags().String("max-cost", "", "")
+		Noun("acquired", "", Noun(c.noun, "", cmd))
+		if err := cmd.ParseFlags(strings.Fields(c.given)); err != nil {
+			t.Fatal(err)
+		}
+		args := cmd.Flags().Args()
+		ExpandShortNames(cmd, args)
+		if got := strings.Join(args, " "); got != c.want {
+			t.Errorf("%s %s with %q: got %q, want %q", c.noun, c.use, c.given, got, c.want)
+		}
+	}
+}
