@@ -112,7 +112,7 @@ var limit = cli.Verb{
 	Says:   "Set the quota for {resource} in {project}[ for {principal}][, total {total}][, each project {each_project}][, each principal {each_principal}][, largest claim {largest}]",
 	Long: `limit sets quotas for a project and a resource. Each is a quantity, "unlimited" or "none". A
 quota covers subprojects and subresources too, and /project means all projects together. A missing
-resource is created.
+resource is created, unless the quota has a unit.
 
 Lowering a quota below current use keeps existing claims, and refuses new ones.`,
 	Example: `  acquired claim limit /project/physics /resource/cores --total 64 --each-principal 16

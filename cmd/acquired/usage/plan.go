@@ -32,7 +32,7 @@ var planVerbs = []cli.Verb{{
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Usage_Plans_FullMethodName,
-	Use:     "show RESOURCE NAME",
+	Use:     "show RESOURCE [NAME]",
 	Short:   "Show each version of a plan, with its formulas and prices",
 	Example: "  acquired usage plan show /resource/object-storage basic -o yaml",
 	Print:   printPlans,

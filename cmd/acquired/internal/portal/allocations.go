@@ -148,6 +148,11 @@ func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 		of.imported = slices.Delete(of.imported, at, at+1)
 		return Outcome{Result: unchanged, Detail: "it was imported as allocation " + id}, nil
 	}
+	for _, a := range of.others {
+		if hasSameFunds(a, req) && a.EndUnixNanos == req.EndUnixNanos && (firstDay.IsZero() || a.StartUnixNanos == req.StartUnixNanos) {
+			return Outcome{Result: skipped, Detail: fmt.Sprintf("%s already has allocation %s for this period", of.path, a.Id)}, nil
+		}
+	}
 	if left.Sign() <= 0 {
 		return Outcome{Result: skipped, Detail: "nothing is left of the allocation"}, nil
 	}

@@ -23,6 +23,8 @@ type project struct {
 	// imported are the allocations of earlier imports that no row has matched yet, and granted the new ones.
 	imported []*pb.ProjectAllocation
 	granted  []plannedGrant
+	// others are its allocations that no import made.
+	others []*pb.ProjectAllocation
 }
 
 func projectColumn() column {
@@ -80,8 +82,12 @@ func (p *planner) find(ctx context.Context, name string) (*project, error) {
 			return nil, err
 		}
 		for _, a := range page.Allocations {
-			if a.Project == name && strings.Contains(a.Description, importMark) {
+			switch {
+			case a.Project != name:
+			case strings.Contains(a.Description, importMark):
 				found.imported = append(found.imported, a)
+			case a.State != "cancelled":
+				found.others = append(found.others, a)
 			}
 		}
 	}
