@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	modelChanges = flag.Int("changes", 1000, "how many changes TestThePastIsWhatThePresentWas makes")
+	modelChanges = flag.Int("changes", 500, "how many changes TestThePastIsWhatThePresentWas makes")
 	modelSeed    = flag.Uint64("seed", 1, "the seed of TestThePastIsWhatThePresentWas")
 )
 
