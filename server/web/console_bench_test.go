@@ -47,7 +47,7 @@ func fillProject(ctx context.Context, c *client.Client, i int) error {
 		return err
 	}
 	quantity := 1 + i%300
-	if i%20 == 19 {
+	if i%20 == 0 && i > 0 {
 		quantity = 1100
 	}
 	res, err := c.Usage.Import(ctx, &pb.ImportUsageRequest{Charge: true, Records: yearOfUsage(project, members[0], quantity)})
