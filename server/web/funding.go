@@ -2,6 +2,7 @@ package web
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	pb "acquired/proto/acquired/v1"
@@ -23,6 +24,8 @@ type funding struct {
 	// Ended reports that all of them have ended.
 	Ended          bool
 	UsedUp, Frozen bool
+	// UsedUpFor is " for" and some resources, if the allocation that is used up pays only for them.
+	UsedUpFor string
 	// Owed is what the project cannot pay in the asset, or empty.
 	Owed string
 }
@@ -43,7 +46,14 @@ func fundingsOf(p *pb.ProjectDescription, all []*pb.ProjectAllocation, counted f
 		if i < 0 {
 			i, sums = len(sums), append(sums, new(blank))
 		}
-		sums[i].addAmounts(a)
+		inherits := func(next *pb.ProjectAllocation) bool {
+			return next.EndUnixNanos > a.EndUnixNanos && next.Asset == a.Asset && !isZero(next.CarriedIn) && counted(next)
+		}
+		passedOn := "0" // to an allocation in the same sum, which must not count it again
+		if slices.ContainsFunc(all, inherits) {
+			passedOn = a.CarriedOut
+		}
+		sums[i].addAmounts(a, passedOn)
 		sums[i].addDates(a, all, now)
 	}
 	if len(sums) == 0 {
@@ -61,11 +71,11 @@ func fieldOf(p *pb.ProjectDescription, name string) string {
 	return ""
 }
 
-func (f *funding) addAmounts(a *pb.ProjectAllocation) {
-	if f.Asset == "" && isZero(a.CarriedIn) && isZero(a.CarriedOut) { // the usual case needs no arithmetic
+func (f *funding) addAmounts(a *pb.ProjectAllocation, passedOn string) {
+	if f.Asset == "" && isZero(a.CarriedIn) && isZero(passedOn) { // the usual case needs no arithmetic
 		f.Granted, f.Used, f.Reserved, f.Left = a.Granted, a.Used, a.Reserved, a.Left
 	} else {
-		f.Granted = new(total).add(f.Granted, a.Granted, a.CarriedIn).subtract(a.CarriedOut).String()
+		f.Granted = new(total).add(f.Granted, a.Granted, a.CarriedIn).subtract(passedOn).String()
 		f.Used = new(total).add(f.Used, a.Used).String()
 		f.Reserved = new(total).add(f.Reserved, a.Reserved).String()
 		f.Left = new(total).add(f.Left, a.Left).String()
@@ -104,13 +114,26 @@ func (f *funding) addDates(a *pb.ProjectAllocation, all []*pb.ProjectAllocation,
 			together += approximate(other.Left) + approximate(other.Reserved)
 		}
 	}
-	f.UsedUp = f.UsedUp || together == 0
+	if together == 0 && (!f.UsedUp || len(a.Resources) == 0) {
+		f.UsedUp, f.UsedUpFor = true, forResources(a.Resources)
+	}
 	if a.RunsOutUnixNanos != 0 && own > 0 {
 		lasts := float64(a.RunsOutUnixNanos-now.UnixNano()) * together / own
 		if lasts < float64(a.EndUnixNanos-now.UnixNano()) {
 			f.RunsOut = earliest(f.RunsOut, now.UnixNano()+int64(lasts))
 		}
 	}
+}
+
+func forResources(resources []string) string {
+	var names []string
+	for _, resource := range resources {
+		names = append(names, resourceName(resource))
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " for " + strings.Join(names, ", ")
 }
 
 func endsSoon(end int64, now time.Time) bool { return end < now.Add(endingSoon).UnixNano() }

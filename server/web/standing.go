@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	pb "acquired/proto/acquired/v1"
@@ -134,12 +135,16 @@ func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBi
 	}
 	switch {
 	case funds[0].Asset != "" || hasPayer:
+	case s.IsSubproject(): // the project above may pay
 	case len(s.Current) > 0:
 		s.Notes = append(s.Notes, "The next allocation begins on "+day(s.Current[0].StartUnixNanos)+". Until then, the project has no funds.")
 	case len(s.Past) > 0:
 		s.alert("The project has no active allocation: the last one ended on %s.", lastDay(min(s.lastEnd(), now.UnixNano())))
 	}
 }
+
+// IsSubproject reports whether the project may have funds that its members cannot see.
+func (s standing) IsSubproject() bool { return strings.Count(s.Path, "/") > 2 }
 
 func (s *standing) lastEnd() (end int64) {
 	for _, a := range s.Past {
@@ -153,9 +158,9 @@ func (s *standing) assessFunding(f *funding, hasPayer bool) {
 	case f.Frozen:
 		s.alert("An allocation in %s is frozen, and cannot pay for anything. Ask an administrator why.", f.Asset)
 	case f.UsedUp && hasPayer:
-		s.Notes = append(s.Notes, "The allocation in "+f.Asset+" is used up. The project's budget pays for further use, as far as it covers it.")
+		s.Notes = append(s.Notes, "The allocation in "+f.Asset+f.UsedUpFor+" is used up. The project's budget pays for further use, as far as it covers it.")
 	case f.UsedUp:
-		s.alert("The allocation in %s is used up. New jobs cannot be paid from it until the project gets more.", f.Asset)
+		s.alert("The allocation in %s is used up. New jobs cannot be paid from it until the project gets more.", f.Asset+f.UsedUpFor)
 	case f.RunsOut != 0:
 		s.Notes = append(s.Notes, "At the current rate, the allocation in "+f.Asset+" runs out on "+day(f.RunsOut)+", before it ends.")
 	}
@@ -195,6 +200,11 @@ func (s *standing) addSlurm(v *visit) error {
 		name := ""
 		if a.Project == s.Path {
 			name, s.UnfundedJobs = a.Account, s.UnfundedJobs+a.WaitingJobs
+		}
+		for _, job := range a.Jobs {
+			if a.Project != s.Path && job.Project == s.Path {
+				s.UnfundedJobs++
+			}
 		}
 		for _, sub := range a.Subprojects {
 			if sub.Project == s.Path {

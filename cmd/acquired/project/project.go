@@ -66,7 +66,7 @@ var change = cli.Verb{
 	Use:    "change PATH",
 	Short:  "Change the manager, title, description, department or other fields of a project",
 	Says:   "Updated project {path}",
-	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nAn empty value clears a field.",
+	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nTo clear a field, give --field NAME= without a value.",
 	Example: `  acquired project change /project/physics --manager /user/bo
   acquired project change /project/physics --title 'Physics of the sun'
   acquired project change /project/physics --department Physics --award 'DFG 4711'`,
