@@ -63,7 +63,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 			return max(oldest, month), ok && oldest < end
 		}
 	}
-	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), firstMonth, end, after) {
+	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), firstMonth, end, after, !req.Overdue) { // a removed project has no debts
 		if unpaid && b.next == 0 && at.project != "" || !b.readable(reads, b.key.planOf) { // a debt keeps its bill scheduled
 			continue
 		}
@@ -92,7 +92,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 // billsAfter returns the bills of some months that follow the cursor: first those of the projects at
 // and below top, then those of the projects that were removed from there. firstMonth returns where
 // to begin for a project, or false to skip it.
-func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64, bool), end int64, after billCursor) iter.Seq2[billCursor, bill] {
+func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64, bool), end int64, after billCursor, withRemoved bool) iter.Seq2[billCursor, bill] {
 	return func(yield func(billCursor, bill) bool) {
 		each := func(p path.Path, born uint64) bool {
 			month, wanted := firstMonth(born)
@@ -115,6 +115,9 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 				}
 			}
 			first = 0
+		}
+		if !withRemoved {
+			return
 		}
 		for born, at := range removedProjects(r, first) {
 			if belongsBelow(r, top, at, born) && !each("", born) {

@@ -42,6 +42,7 @@ type departmentReport struct {
 	pooled      tally[pricePool]
 
 	// of is the project whose lines are being added, and tariffs has those of its bills that have only one.
+	// It is nil until it is needed.
 	of      uint64
 	tariffs map[billKey]tariff
 }
@@ -61,7 +62,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	if err != nil {
 		return nil, err
 	}
-	d := &departmentReport{reporting: newReporting(v, []string{"month", "resource"}), from: from, until: until, tariffs: make(map[billKey]tariff)}
+	d := &departmentReport{reporting: newReporting(v, []string{"month", "resource"}), from: from, until: until}
 	reads := acl.HistoryFor(v)
 	for next, more := (lineKey{month: maxTime}), true; more; {
 		next, more = d.addFrom(next, reads)
@@ -109,12 +110,17 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 		return
 	}
 	d.of, d.department, d.shortcut = of.Born, project.DepartmentOf(d.v, of), d.pool
-	clear(d.tariffs)
+	d.tariffs = nil
 	clear(d.months)
+}
+
+// readTariffs reads the sheets of the current project.
+func (d *departmentReport) readTariffs() {
+	d.tariffs = make(map[billKey]tariff)
 	if system.CurrentFormat(d.v) < 4 {
 		return
 	}
-	for s := range sheets.Between(d.v, billKey{d.from, planOf{project: of.Born}}, billKey{d.until, planOf{project: of.Born}}) {
+	for s := range sheets.Between(d.v, billKey{d.from, planOf{project: d.of}}, billKey{d.until, planOf{project: d.of}}) {
 		if only, ok := s.onlyTariff(); ok {
 			d.tariffs[s.key] = only
 		}
@@ -135,9 +141,29 @@ func (s *sheet) onlyTariff() (only tariff, ok bool) {
 	return only, true
 }
 
+// onlyTariff returns the tariff of a metric with one price, if its plan has always refused every other asset.
+func (all versions) onlyTariff(m *metric) (only tariff, ok bool) {
+	if len(m.prices) != 1 {
+		return only, false
+	}
+	only = m.prices[0].tariff
+	for i := range all {
+		if plan := &all[i]; !plan.FailWithoutPrice || len(plan.revenue) != 1 || plan.revenue[0].asset != only.asset {
+			return only, false
+		}
+	}
+	return only, true
+}
+
 // pool takes a quantity of a bill with one tariff, to be priced later.
 func (d *departmentReport) pool(s *series, plan *Plan, m *metric, month int64, n *big.Int) bool {
-	only, ok := d.tariffs[billKey{month, s.planOf()}]
+	only, ok := d.versions(s).onlyTariff(m)
+	if !ok {
+		if d.tariffs == nil {
+			d.readTariffs()
+		}
+		only, ok = d.tariffs[billKey{month, s.planOf()}]
+	}
 	if ok {
 		d.pooled.add(pricePool{d.department, month, where{resourcePath: s.resourcePath}, plan, m, only}, n)
 	}

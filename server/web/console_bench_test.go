@@ -172,9 +172,10 @@ func BenchmarkPages(b *testing.B) {
 			for b.Loop() {
 				p.by.get(p.address).want(b, 200, p.want)
 			}
-			b.ReportMetric(float64((cpuTime(b)-before).Milliseconds())/float64(b.N), "cpu-ms/op")
+			cpu := (cpuTime(b) - before) / time.Duration(b.N)
+			b.ReportMetric(float64(cpu.Microseconds())/1000, "cpu-ms/op")
 			if took := b.Elapsed() / time.Duration(b.N); took > 200*time.Millisecond {
-				b.Errorf("%s takes %v", p.address, took)
+				b.Errorf("%s takes %v, and %v of CPU time", p.address, took, cpu)
 			}
 		})
 	}

@@ -47,6 +47,12 @@ type allocationView struct {
 	Curve    *curve
 }
 
+// Note is the description, without the mark by which "project import" recognizes the allocation.
+func (a allocationView) Note() string {
+	note, _, _ := strings.Cut(a.Description, "(imported: ")
+	return strings.TrimSpace(note)
+}
+
 func (v *visit) standingOf(p *pb.ProjectDescription) (s standing, err error) {
 	s.ProjectDescription = p
 	if s.Manages, err = v.can("Admin", p.Path); err != nil {
