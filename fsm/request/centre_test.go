@@ -183,7 +183,7 @@ func TestProjectWithFirstAllocation(t *testing.T) {
 	if a := c.wantGranted("500000.00", "600.00")[1]; a.Project != "/project/sun" || a.EndUnixNanos != c.end-calendar.Day {
 		t.Errorf("got the allocation %v", a)
 	}
-	if got := c.shown(c.stranger, id); got.Amount != "1000" || got.ApprovedAmount != "600" {
+	if got := c.shown(c.stranger, id); got.Amount != "1000" || got.ApprovedAmount != "600" || !strings.Contains(got.Headline, "; approved: 600 USD until") {
 		t.Errorf("the asker sees %v, want both amounts", got)
 	}
 }
@@ -211,7 +211,8 @@ func TestRequestsThatComeTwiceOrLate(t *testing.T) {
 	second := fsmtest.Must(c.clerk, request.Make, c.wish(renewal))
 	extension := c.ask(c.clerk, &pb.ChangeAllocationRequest{Allocation: "1", EndUnixNanos: c.end + calendar.Day, OnlyExtend: true})
 	fsmtest.Must(c.boss, request.Approve, &pb.ApproveRequestRequest{Id: first, Amount: "300000"})
-	if got := fmt.Sprint(second.Warnings, c.shown(c.boss, second.Id).Warnings); got != "[request 1 is for the same, and is open] [request 1 is for the same, and is approved]" {
+	if got := fmt.Sprint(second.Warnings, c.shown(c.clerk, second.Id).Warnings); !strings.HasPrefix(got,
+		"[request 1 is for the same, and is open] [request 1 is for the same, and is approved the project already has allocation 2 in this period") {
 		t.Errorf("got the warnings %s", got)
 	}
 	c.want("renew twice", approve(c.boss, second.Id), fault.Conflict, "followed by allocation 2")

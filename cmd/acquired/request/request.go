@@ -3,6 +3,7 @@ package request
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -26,7 +27,46 @@ func Command(g *cli.Globals) *cobra.Command {
 
 func approveCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ApproveRequestRequest{}
-	return endflag.Add(approve.With(g, req), &req.EndUnixNanos)
+	cmd := endflag.Add(approve.With(g, req), &req.EndUnixNanos)
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if typed := cmd.Flags().Lookup("amount").Value.String(); strings.Trim(typed, "0123456789.") != "" {
+			amount, err := readAmount(cmd.Context(), g, args[0], typed)
+			if err != nil {
+				return err
+			}
+			if err := cmd.Flags().Set("amount", amount); err != nil {
+				return err
+			}
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+// readAmount turns an amount such as "6,000 SU" or "25 TiB" into a number in the request's asset or unit.
+func readAmount(ctx context.Context, g *cli.Globals, id, typed string) (string, error) {
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	r, err := c.Request.Describe(ctx, &pb.DescribeRequestRequest{Id: id})
+	if err != nil {
+		return "", err
+	}
+	if r.Resource == "" {
+		return unit.ParseAmount(typed, r.Asset)
+	}
+	res, err := c.Claim.Resources(ctx, &pb.ResourcesRequest{Under: r.Resource, Limit: 1})
+	if err != nil {
+		return "", err
+	}
+	var counts unit.Unit
+	if len(res.Resources) > 0 && res.Resources[0].Path == r.Resource {
+		counts = unit.Unit(res.Resources[0].Unit)
+	}
+	return counts.ParseLimit(typed)
 }
 
 var approve = cli.Verb{
@@ -120,7 +160,7 @@ func headline(r *pb.AskedCommand) string {
 	if len(r.Summary) == 0 { // the node runs an older release
 		return r.Command
 	}
-	const most = 100
+	const most = 160
 	line := cmp.Or(r.Headline, r.Summary[0])
 	if runes := []rune(line); len(runes) > most {
 		line = string(runes[:most]) + "..."

@@ -51,6 +51,12 @@ func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message) {
 		verb, res.Changes, res.Warnings = " asked ", nil, nil
 	}
 	res.Headline = e.Name(res.Asker) + verb + cmp.Or(wish, "for "+res.Command)
+	if decision := Decision(e.v, res); decision != "" {
+		res.Headline += "; approved: " + decision
+	}
+	if res.AwaitsAnswer {
+		res.Headline += "; a question is waiting for an answer"
+	}
 }
 
 func (e *Explainer) isOpen() bool { return e.res.UntilUnixNanos != 0 }

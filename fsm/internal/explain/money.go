@@ -84,7 +84,22 @@ func (e *Explainer) newAllocation(g *pb.GrantAllocationRequest) string {
 	return amount + " until " + lastDay(g.EndUnixNanos)
 }
 
+// warnOfOverlap names another allocation from the same source that would run beside a new one.
+func (e *Explainer) warnOfOverlap(g *pb.GrantAllocationRequest, except string) {
+	if !e.isOpen() || g.Project == "" {
+		return
+	}
+	for _, a := range query(e.v, usage.Allocations, &pb.ListAllocationsRequest{Project: g.Project, Limit: 1000}).GetAllocations() {
+		overlaps := a.StartUnixNanos < g.EndUnixNanos && a.EndUnixNanos > max(g.StartUnixNanos, e.v.Time)
+		if overlaps && a.Id != except && a.Project == g.Project && a.Source == g.Source && a.State != "cancelled" {
+			e.warn("the project already has allocation " + a.Id + " in this period: " + unit.Amount(a.Granted, a.Asset) + " until " + lastDay(a.EndUnixNanos))
+			return
+		}
+	}
+}
+
 func (e *Explainer) grant(c *pb.GrantAllocationRequest) string {
+	e.warnOfOverlap(c, "")
 	return "for " + e.newAllocation(c) + " for " + e.title(c.Project)
 }
 
@@ -98,6 +113,7 @@ func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
 		return wish
 	}
 	next := usage.Renewal(a, c, e.v.Time)
+	e.warnOfOverlap(next, a.Id)
 	e.res.Amount, e.res.EndUnixNanos = next.Amount, next.EndUnixNanos
 	return wish + " with " + e.newAllocation(next) + e.standing(a)
 }
