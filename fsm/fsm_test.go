@@ -346,9 +346,9 @@ func TestCallersComeBack(t *testing.T) {
 	}
 	for name, field := range map[string]any{"caller": full, "actor": full.Actors[0]} {
 		for i := range reflect.ValueOf(field).NumField() {
-			// These are not in the log. Second and Permitted are set only while a request is approved,
+			// These are not in the log. Second, Permitted and Supposing are set only while a request is tried,
 			// and a ReadOnly caller cannot write.
-			if name := reflect.TypeOf(field).Field(i).Name; name == "Second" || name == "Permitted" || name == "ReadOnly" {
+			if name := reflect.TypeOf(field).Field(i).Name; name == "Second" || name == "Permitted" || name == "Supposing" || name == "ReadOnly" {
 				continue
 			}
 			if reflect.ValueOf(field).Field(i).IsZero() {

@@ -102,7 +102,7 @@ func (c *centre) steps() []func() {
 		c.addAccessKey, c.addSSHKey, c.addKeyPair, c.setPassword, c.addCertificate, c.removeOneSecret, c.removeOneSecret, c.removeOneSecret,
 		c.putClient, c.consent, c.putIssuer, c.putSource, c.linkAccount, c.putWebhook, c.putStore, c.removeService,
 		c.share, c.share, c.endShare, c.makeRequest, c.withdrawRequest, c.rotateKeys, c.removeMember, c.addRule,
-		c.runJob, c.upload, c.grantAllocation, c.announcePrice,
+		c.inviteGuest, c.runJob, c.upload, c.grantAllocation, c.announcePrice,
 	}
 }
 
@@ -222,6 +222,20 @@ func (c *centre) addCertificate() {
 			return slices.ContainsFunc(all, func(one *pb.Certificate) bool { return one.Serial == res.Serial && one.RevokedUnixNanos == 0 })
 		})
 	}
+}
+
+// inviteGuest invites an address, or revokes its invitation.
+func (c *centre) inviteGuest() {
+	const address = "guest@example.org"
+	if _, revoked := attempt(c, c.Operator, project.RevokeInvitation, &pb.RevokeInvitationRequest{Project: centreProject, Address: address}); revoked {
+		return
+	}
+	attempt(c, c.Operator, project.AddMembers, &pb.AddMembersRequest{Project: centreProject, Members: []*pb.NewMember{{Address: address}}})
+	var id *statev1.InvitationId
+	c.View(func(v *command.Reading) {
+		id = query(v, project.OwnInvitation, &pb.InvitationLinkRequest{Project: centreProject, Address: address})
+	})
+	c.derived("invitations", "invitation "+id.Id, func(v *command.Reading) bool { return query(v, project.ShowInvitation, id) != nil })
 }
 
 // removeOneSecret revokes one credential of a user.

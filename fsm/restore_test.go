@@ -85,6 +85,9 @@ type credential struct {
 	revoked bool
 	// dropped is set if the cluster has no record of it, because it has restored a backup without it.
 	dropped bool
+	// carried is set if a restore kept it in place of an older one. The cluster keeps no record of its
+	// removal that a backup from the dropped time could be compared with.
+	carried bool
 }
 
 // centreBackup is a backup, and what the model knew then.
@@ -269,7 +272,8 @@ func (c *centre) restore(b *centreBackup) fsm.Restored {
 	for _, one := range c.credentials {
 		works := one.works()
 		switch {
-		case works && one.revoked && one.dropped && (restored.Rebuild || one.kind == "keys of S3 stores"):
+		case works && one.revoked && (one.dropped || one.carried) && restored.Rebuild,
+			works && one.revoked && one.dropped && one.kind == "keys of S3 stores":
 			// The cluster cannot know, and must say so. A store comes back because it has the backup's files.
 			if one.kind != "" && !reports(restored.CameBack, one.kind) {
 				c.violated("%s works again, without a word", one.name)
@@ -282,6 +286,7 @@ func (c *centre) restore(b *centreBackup) fsm.Restored {
 		}
 		saved, existed := b.credentials[one]
 		one.worked, one.dropped = works, !works && (!existed || saved.dropped)
+		one.carried = one.carried || works && !existed
 	}
 	if c.rules != b.rules && !reports(restored.CameBack, "paths with their old access rules") {
 		c.violated("the restore does not say that it changed access rules: %v", restored.CameBack)

@@ -276,6 +276,8 @@ func approvalRequests(w *world) {
 	more := w.askFor(changes(each(numbered("/data/asked/m", w.most(2000)), create)...))
 	id = prepare(w, member, request.Make, more).Id
 	simple(w, member, request.Withdraw, &pb.WithdrawRequestRequest{Id: id})
+	id = prepare(w, colleague, request.Make, w.askFor(changes(create("/data/asked/denied")))).Id
+	simple(w, member, request.Deny, &pb.DenyRequestRequest{Id: id, Reason: "no"})
 	simple(w, operator, request.SetPolicy, &pb.SetRequestPolicyRequest{ReasonHelp: new(strings.Repeat("?", request.MaxReason))})
 }
 
