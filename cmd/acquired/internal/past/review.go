@@ -50,10 +50,11 @@ func HistoryCommand(g *cli.Globals) *cobra.Command {
 		Example: "  acquired acl history show",
 	}, {
 		Method:  pb.History_SetRetention_FullMethodName,
-		Use:     "keep DAYS",
+		Use:     "keep --days N",
+		Flags:   map[string]string{"days": "how many days to keep"},
 		Short:   "Set for how many days the history of permissions is kept",
 		Long:    "keep requires Admin on /. History that is older than the retention is deleted at once, and for good.",
 		Says:    "The history of permissions is kept for {days} days",
-		Example: "  acquired acl history keep 2555",
+		Example: "  acquired acl history keep --days 2555",
 	}})...)
 }
