@@ -44,7 +44,7 @@ var examples = map[string]string{
 var mayBeEmpty = regexp.MustCompile(`(?i)\b(empty|default|optional|without|only|instead|0 to|if)\b`)
 
 // answeredWhenEmpty are requests that are valid without their first field, though its comment does not say so.
-var answeredWhenEmpty = []protoreflect.Name{"CheckManyRequest", "InspectRequest"}
+var answeredWhenEmpty = []protoreflect.Name{"CheckManyRequest", "FindPeopleRequest", "InspectRequest"}
 
 // isRequired reports whether a request is invalid without the field. That is the subject of a call:
 // its first field, unless the call lists things or the comment says otherwise. A test sends each such
