@@ -188,7 +188,8 @@ func TestTheDirectorReadsAnyYear(t *testing.T) {
 			says(t, "Department Physics Award number A-17 Funder ERC")
 		stale := manager.get(details)
 		must(api.Project.Change(t.Context(), &pb.ChangeProjectRequest{Path: "/project/p", Fields: []*pb.ProjectField{{Name: "award", Value: "A-18"}}}))
-		manager.submit(stale, "was.field-award", "A-17", "field-award", "A-17", "was.field-funder", "ERC", "field-funder", "").says(t, "Award number A-18", "!Funder")
+		manager.submit(stale, "field-department", "Physics", "field-award", "A-17", "field-funder", "").
+			says(t, "Department Physics Award number A-18", "!Funder")
 
 		must(api.Project.Create(t.Context(), &pb.CreateProjectRequest{Path: "/project/q", Manager: "/user/other"}))
 		year := time.Now().Year()
