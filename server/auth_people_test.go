@@ -16,7 +16,7 @@ func peopleAccess() map[string]access {
 		pb.People_SetTerms_FullMethodName:    {request: fixed(&pb.SetTermsRequest{Remove: true}), operation: "Admin", path: "/"},
 		pb.People_AcceptTerms_FullMethodName: {request: fixed(&pb.AcceptTermsRequest{}), granted: noTerms},
 
-		pb.Project_ShowInvitation_FullMethodName:   {request: fixed(&pb.ShowInvitationRequest{Code: "1.1-a"}), granted: noInvitation, operator: noInvitation},
-		pb.Project_AcceptInvitation_FullMethodName: {request: fixed(&pb.AcceptInvitationRequest{Code: "1.1-a"}), granted: noInvitation, operator: noInvitation},
+		pb.Project_ShowInvitation_FullMethodName:   {request: fixed(&pb.ShowInvitationRequest{Code: "1.1-a"}), granted: noInvitation},
+		pb.Project_AcceptInvitation_FullMethodName: {request: fixed(&pb.AcceptInvitationRequest{Code: "1.1-a"}), granted: noInvitation},
 	}
 }
