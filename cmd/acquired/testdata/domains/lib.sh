@@ -38,6 +38,8 @@ use_every_domain() {
 	acquired cluster resume
 	acquired user-limit set jobs /user/ada --to $((1000 + $1))
 	acquired acl review /project/physics >/dev/null
+	echo "Use it well." | acquired user terms set -
+	acquired user terms rm
 	acquired acl create "/data/set-$1"
 	acquired ledger transfer /account/bank /account/physics 1.00 --id "gift-$1"
 	acquired project create "/project/p$1" --manager /user/ada
