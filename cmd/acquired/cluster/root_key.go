@@ -29,7 +29,7 @@ key. Credentials stay valid.
 After a theft, --end-access-keys also replaces the seed from which other secrets derive. It revokes all:
 
   passwords, two-factor and recovery codes, remembered devices
-  access keys, project certificates, published links
+  access keys, project certificates, published links, invitations
   OpenID client secrets, OpenID sessions, ID token keys
   identity source secrets, the SAML key, single sign-on logins in progress
   the mail server password, webhook secrets

@@ -49,6 +49,10 @@ func runCheck(v *command.Reading, req *pb.PastCheckRequest) (c *check, err error
 	}
 	c.verdicts = runs(walk(c.question, c.verdictAt))
 	if len(c.verdicts) > 0 {
+		// A share may have opened a file, so "no" would be wrong.
+		if mayBeFile(c.path) && !slices.ContainsFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.pathExists }) {
+			return nil, c.errNeverThere(c.path)
+		}
 		return c, nil
 	}
 	if !c.knows(tree.RefTo(v, c.principal)) {

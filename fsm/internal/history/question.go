@@ -1,6 +1,7 @@
 package history
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -62,6 +63,8 @@ func noteRead(req *statev1.RecordHistoryReadRequest) *command.Note {
 		words = append(words, "for", req.Principal)
 	}
 	switch {
+	case req.UntilUnixNanos == math.MaxInt64:
+		words = append(words, "since", calendar.Format(req.FromUnixNanos))
 	case req.UntilUnixNanos > 0 && req.FromUnixNanos > 0:
 		words = append(words, "from", calendar.Format(req.FromUnixNanos), "until", calendar.Format(req.UntilUnixNanos))
 	case req.FromUnixNanos > 0:
@@ -228,9 +231,14 @@ func (q *question) errNeverThere(p path.Path) error {
 	}
 	if others := q.otherPaths(p); len(others) > 0 {
 		when += ": its path was " + strings.Join(others, ", ")
+	} else if mayBeFile(p) {
+		return fault.NotFound.New("no drive was at %s %s: for a file or folder, ask who-can about its drive, which also lists shares and links", p, when).With("path", string(p))
 	}
 	return fault.NotFound.New("nothing was at %s %s", p, when).With("path", string(p))
 }
+
+// mayBeFile reports whether a path is long enough to be inside a drive, where there are no nodes.
+func mayBeFile(p path.Path) bool { return p.Under(tree.Drives) && p.Depth() > 3 }
 
 // otherPaths returns the other paths that the nodes at a path, today's included, had in the period.
 func (q *question) otherPaths(p path.Path) (others []string) {
