@@ -179,7 +179,7 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 		if x.withoutDirectory && strings.Contains(e.command, "identity whoami") {
 			e.answer = directoryRoles.ReplaceAllString(e.answer, "")
 		}
-		if sameCluster && strings.HasPrefix(e.command, "acquired ledger audit") {
+		if strings.HasPrefix(e.command, "acquired ledger audit") {
 			got = x.withoutLaterLines(t, got)
 		}
 		if missing := lost(e.answer, got, sameCluster); missing != "" {
@@ -188,8 +188,8 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 	}
 }
 
-// withoutLaterLines removes the audit lines that a replay adds: failed syncs with the directory,
-// which is gone, and the one line of a restore.
+// withoutLaterLines removes the audit lines that a replay adds: backups, which earlier formats did not
+// audit, failed syncs with the directory, which is gone, and the one line of a restore.
 func (x terminal) withoutLaterLines(t *testing.T, answer string) string {
 	t.Helper()
 	var log map[string]json.RawMessage
@@ -201,7 +201,8 @@ func (x terminal) withoutLaterLines(t *testing.T, answer string) string {
 		t.Fatalf("the audit log has no lines: %.2000s", answer)
 	}
 	lines = slices.DeleteFunc(lines, func(line json.RawMessage) bool {
-		return bytes.Contains(line, []byte(`"source.record_sync"`)) && bytes.Contains(line, []byte("is not answering"))
+		failedSync := bytes.Contains(line, []byte(`"source.record_sync"`)) && bytes.Contains(line, []byte("is not answering"))
+		return failedSync || bytes.Contains(line, []byte(`"system.record_backup"`))
 	})
 	if x.restored {
 		last := len(lines) - 1
