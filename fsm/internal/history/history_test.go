@@ -295,13 +295,13 @@ func TestLentKeysAreListedAfterTheyArePruned(t *testing.T) {
 		Name: "lab", Bucket: "drives", Endpoint: "https://s3.example.org", AccessKeyId: "id",
 	}})
 	fsmtest.Must(l.Operator, bucket.Place, &pb.PlaceDatasetRequest{Path: "/data/sky", Store: "lab", Bucket: "sky"})
-	lend := func() (issued int64) {
-		fsmtest.Must(ada, bucket.RecordLoan, &statev1.RecordLoanRequest{Path: "/data/sky", Store: "lab", Bucket: "sky", AccessKeyId: "k", ExpiresUnixNanos: l.now() + 3*hour})
+	lend := func(expires int64) (issued int64) {
+		fsmtest.Must(ada, bucket.RecordLoan, &statev1.RecordLoanRequest{Path: "/data/sky", Store: "lab", Bucket: "sky", AccessKeyId: "k", ExpiresUnixNanos: expires})
 		return l.now()
 	}
-	first := lend()
+	first := lend(l.now() + 3*hour)
 	l.Wait(calendar.Day)
-	second := lend()
+	second := lend(first + 2*calendar.Day)
 	equal(t, "keys", l.delegated("/data/sky"), []string{"key  [] [/user/ada] " + span(first, first+2*hour), "key  [] [/user/ada] " + span(second, 0)})
 }
 

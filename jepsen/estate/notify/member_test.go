@@ -16,7 +16,7 @@ func TestInvitationAndWelcome(t *testing.T) {
 	mail.Start("mailpit.sh")
 	s.Run("notify", "put-mail", mail.Address(), "--from", "hpc@example.org", "--tls", "none")
 	s.Run("project", "create", "/project/course", "--manager", paul, "--title", "Physics 101")
-	s.Run("--as", paul, "project", "member", "add", "/project/course", "guest@example.com", "ada@example.org", "--invite")
+	s.Run("project", "member", "add", "/project/course", "guest@example.com", "ada@example.org", "--invite")
 
 	if welcome := mail.Await("ada@example.org", "You are now a member of /project/course"); !strings.Contains(welcome.Text, "project leave") {
 		t.Errorf("the welcome does not say how to leave:\n%s", welcome.Text)
