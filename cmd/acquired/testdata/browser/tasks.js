@@ -43,7 +43,7 @@ const manager = {
     await user.submit('Save', { Person: 'nina' });
     await user.sees('Added nina', 'Members 3');
     await user.follow('Remove nina');
-    await user.sees('nina will lose all roles in /project/climate');
+    await user.sees('nina will lose all roles in Climate models');
     await user.inspect('destructive');
     await user.submit('Remove member');
     await user.sees('Members 2');

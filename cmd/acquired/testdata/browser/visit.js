@@ -69,7 +69,7 @@ await withPage({ baseURL: new URL(start).origin, javaScriptEnabled: script === '
   const complaints = [];
   page.on('console', (message) => /Content Security Policy/.test(message.text()) && complaints.push(message.text()));
   await page.goto(start);
-  await shows(page, 'Good to see you, vera', 'add /user/observatory/edwin to /project/sky-survey');
+  await shows(page, 'Good to see you, vera', 'add observatory/edwin to Sky survey');
   for (const step of [readStatement, approveRequest, approveDevice, logIn]) {
     await step(page);
   }

@@ -46,7 +46,8 @@ class Colleague extends Person {
   // inspect also checks that the page names people and projects as people do. Only an approver
   // is shown exactly what will change.
   async inspect(name) {
-    const path = (await this.text()).match(/.{0,40}\/(user|project|account)\/\S+/);
+    const [words] = (await this.text()).split('Command line acquired');
+    const path = words.match(/.{0,40}\/(user|project|account)\/\S+/);
     if (path && !name.startsWith('approve')) {
       this.problems.push(`${name} shows a path: ${path[0]}`);
     }
@@ -58,6 +59,15 @@ class Colleague extends Person {
 function sbatch(account, minutes) {
   const options = ['--parsable', '-A', account, '-c', '48', '-t', `${minutes}`, '-o', '/dev/null', '--wrap', 'sleep 3'];
   return eventually(() => run('runuser', ['-u', student, '--', 'sbatch', ...options]).trim());
+}
+
+// slurmRefuses waits for the connector to lower the account's limit below the cost of such a job.
+function slurmRefuses(account, minutes) {
+  const billingPerMinute = 6000;
+  return eventually(() => {
+    const [, limit] = run('sshare', ['-nP', '-A', account, '-o', 'GrpTRESMins']).match(/billing=(\d+)/);
+    assert.ok(Number(limit) < minutes * billingPerMinute, `Slurm still allows ${limit} billing minutes`);
+  });
 }
 
 // What the steps remember: the account for sbatch, and the job that has to wait.
@@ -113,6 +123,7 @@ const year = {
     operator('usage submit -', JSON.stringify(record));
     operator(`usage settle ${path}`);
     await user.waitsFor(/used up/i);
+    await slurmRefuses(account, 60);
     waitingJob = await sbatch(account, 60);
     await user.waitsFor(new RegExp(`Slurm job ${waitingJob} .{0,40} Waits for funds`));
     await user.inspect('waiting');
@@ -134,12 +145,12 @@ const year = {
   },
   async 'the waiting job runs'(user) {
     await user.arrive(student);
-    await user.waitsFor(new RegExp(`Slurm job ${waitingJob} hpc main finished`), 'Granted 3,000.00');
+    await user.waitsFor(new RegExp(`Slurm job ${waitingJob} hpc main finished`), 'Granted 3000.00');
   },
   async 'the director reads the year'(user) {
     operator(`acl grant /role/auditor /user/uni/${director}`);
     await user.arrive(director);
-    await user.sees('Usage in', /By department SU Physics 1,00\d\.\d\d/, /By resource SU hpc 1,00\d\.\d\d/);
+    await user.sees('Usage in', /By department SU Physics 100\d\.\d\d/, /By resource SU hpc 100\d\.\d\d/);
     await user.inspect('director');
     assert.match(await user.download('Download CSV'), /Physics/);
     await user.follow('Review who has access');
