@@ -403,7 +403,7 @@ func jobAccess() map[string]access {
 // requestAccess: everybody may ask, and nobody is told of the requests of others. The tests of
 // fsm/request say who may do what.
 func requestAccess() map[string]access {
-	command, err := anypb.New(&pb.AddMemberRequest{Project: "/project/none", Principal: someone})
+	command, err := anypb.New(&pb.CreateProjectRequest{Path: "/project/asked", Manager: someone})
 	if err != nil {
 		panic(err)
 	}

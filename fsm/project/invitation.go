@@ -181,7 +181,7 @@ func ownInvitation(v *command.Reading, req *pb.InvitationLinkRequest) (*statev1.
 	p, _ := parse(req.Project)
 	open, ok := invitationTo(v, p, req.Address)
 	if !ok {
-		return nil, noInvitationTo(p, req.Address)
+		return nil, noInvitationTo(v, p, req.Address)
 	}
 	isInviter := !open.byOperator && open.inviter.Born == tree.RefTo(v, v.Caller.Principal).Born
 	if !isInviter && !v.Caller.Operator {
@@ -201,7 +201,10 @@ func CountInvitations(v *command.Reading) (n uint64) {
 // HasInvitations reports whether any invitation is open.
 func HasInvitations(r kv.Reader) bool { return !invitationsIn.Empty(r) }
 
-func noInvitationTo(p path.Path, address string) error {
+func noInvitationTo(r kv.Reader, p path.Path, address string) error {
+	if _, err := find(r, p); err != nil {
+		return err
+	}
 	return fault.NotFound.New("%s has no open invitation to %s", p, fault.Quote(address))
 }
 
@@ -249,7 +252,7 @@ func revokeInvitation(tx *command.Tx, req *pb.RevokeInvitationRequest) (*pb.Revo
 	p, _ := parse(req.Project)
 	open, ok := invitationTo(tx, p, req.Address)
 	if !ok {
-		return nil, noInvitationTo(p, req.Address)
+		return nil, noInvitationTo(tx, p, req.Address)
 	}
 	open.forget(tx)
 	return &pb.RevokeInvitationResponse{Index: tx.Index}, nil

@@ -70,7 +70,7 @@ export async function setUp(origin) {
     id, project: `/project/${project}`, resource, plan, instance: 'node-1', consumer: '/user/sam', end_unix_nanos: nanos(0), measures: [{ name: 'core', quantity: `${hours * 3_600_000_000}` }],
   });
   const { results } = await provider('usage/submit', {
-    records: [record('r1', 'climate', 24_000), record('r2', 'lattice', 140_000), record('early', 'ocean', 10), record('mistyped', 'climate', 10, 'basik')],
+    records: [record('r1', 'climate', 24_000), record('r2', 'lattice', 140_000), record('early', 'ocean-currents', 10), record('mistyped', 'climate', 10, 'basik')],
   });
   assert.deepEqual(results.map(({ state }) => state), ['counted', 'counted', 'failed', 'failed'], JSON.stringify(results));
   for (const project of ['climate', 'lattice']) {

@@ -292,7 +292,7 @@ const administrator = {
 
 const director = {
   async 'reads the year by department'(user) {
-    await user.sees('No department 7000.00', 'Earth sciences 1200.00', 'cluster 8200.00');
+    await user.sees('No department 7000.50', 'Earth sciences 1200.00', 'cluster 8200.50');
     await user.inspect('usage');
     await user.follow('Earth sciences');
     assert.match(await user.download('Download CSV'), /asset\r\n[\d-]+,Earth sciences,cluster,1200.00,EUR\r\n$/);
