@@ -2240,6 +2240,8 @@ class ChangeOrigin:
     """The identity source whose sync or login made the change."""
     before_history: bool = False
     """The change is older than the history, which starts at unix_nanos. No other field is set."""
+    audit_dropped_unix_nanos: int = 0
+    """The time of the restore that dropped the change's audit line, if one did."""
 
 
 @dc.dataclass
@@ -4520,6 +4522,11 @@ class AuditResponse:
     """Set if the request reaches back to lines that were archived: the time of the newest of those."""
     resume_cursor: str = ""
     """With follow: the cursor for the lines after these, including those that are not written yet."""
+    dropped_from_unix_nanos: int = 0
+    """Set if the request overlaps a period whose lines a restore has dropped: the time of the backup, and
+    that of the restore. With several such restores, the earliest backup and the last restore.
+    """
+    dropped_until_unix_nanos: int = 0
 
 
 @dc.dataclass
@@ -4541,11 +4548,11 @@ class AuditLine:
     """A summary. For several steps or transfers, shown only in a full line or to the principal."""
     details: str = ""
     """The request, which is only in a full line, and then a sentence for each change. For money it has "ID:
-    FIELD VALUE, FIELD VALUE" for the steps or transfers that fit in 512 bytes: the journal has all.
+    FIELD VALUE, FIELD VALUE" for each step or transfer. Before format 4 it was cut at 512 bytes.
     """
     accounts: t.List[str] = dc.field(default_factory=builtins.list)
-    """The accounts that it names, apart from those of its entries; at most 64. For a refusal, those of the
-    refused step and the first 16 steps. Only in a full line.
+    """The accounts that it names, apart from those of its entries. For a refusal, the first 64, starting
+    with those of the refused step. Only in a full line.
     """
     refusal: str = ""
     """The kind of fault, if the command was refused. The message is only in a full line."""

@@ -158,8 +158,10 @@ type ChangeOrigin struct {
 	Source string `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`
 	// The change is older than the history, which starts at unix_nanos. No other field is set.
 	BeforeHistory bool `protobuf:"varint,8,opt,name=before_history,json=beforeHistory,proto3" json:"before_history,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The time of the restore that dropped the change's audit line, if one did.
+	AuditDroppedUnixNanos int64 `protobuf:"varint,9,opt,name=audit_dropped_unix_nanos,json=auditDroppedUnixNanos,proto3" json:"audit_dropped_unix_nanos,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *ChangeOrigin) Reset() {
@@ -246,6 +248,13 @@ func (x *ChangeOrigin) GetBeforeHistory() bool {
 		return x.BeforeHistory
 	}
 	return false
+}
+
+func (x *ChangeOrigin) GetAuditDroppedUnixNanos() int64 {
+	if x != nil {
+		return x.AuditDroppedUnixNanos
+	}
+	return 0
 }
 
 type PastCheckRequest struct {
@@ -1626,7 +1635,7 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\vHistorySpan\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x01 \x01(\x03R\rfromUnixNanos\x12.\n" +
 	"\x10until_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x0euntilUnixNanos\x12 \n" +
-	"\bdisabled\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\x8b\x02\n" +
+	"\bdisabled\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\xca\x02\n" +
 	"\fChangeOrigin\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x12\x1a\n" +
@@ -1636,7 +1645,8 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\arequest\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\arequest\x12\x1f\n" +
 	"\basked_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\aaskedBy\x12\x1c\n" +
 	"\x06source\x18\a \x01(\tB\x04\x80\xa6&\x01R\x06source\x12+\n" +
-	"\x0ebefore_history\x18\b \x01(\bB\x04\x80\xa6&\x01R\rbeforeHistory\"\x96\x01\n" +
+	"\x0ebefore_history\x18\b \x01(\bB\x04\x80\xa6&\x01R\rbeforeHistory\x12=\n" +
+	"\x18audit_dropped_unix_nanos\x18\t \x01(\x03B\x04\x80\xa6&\x01R\x15auditDroppedUnixNanos\"\x96\x01\n" +
 	"\x10PastCheckRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x12\n" +

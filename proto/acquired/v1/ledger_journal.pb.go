@@ -653,9 +653,13 @@ type AuditResponse struct {
 	// Set if the request reaches back to lines that were archived: the time of the newest of those.
 	ArchivedUntilUnixNanos int64 `protobuf:"varint,3,opt,name=archived_until_unix_nanos,json=archivedUntilUnixNanos,proto3" json:"archived_until_unix_nanos,omitempty"`
 	// With follow: the cursor for the lines after these, including those that are not written yet.
-	ResumeCursor  string `protobuf:"bytes,4,opt,name=resume_cursor,json=resumeCursor,proto3" json:"resume_cursor,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ResumeCursor string `protobuf:"bytes,4,opt,name=resume_cursor,json=resumeCursor,proto3" json:"resume_cursor,omitempty"`
+	// Set if the request overlaps a period whose lines a restore has dropped: the time of the backup, and
+	// that of the restore. With several such restores, the earliest backup and the last restore.
+	DroppedFromUnixNanos  int64 `protobuf:"varint,5,opt,name=dropped_from_unix_nanos,json=droppedFromUnixNanos,proto3" json:"dropped_from_unix_nanos,omitempty"`
+	DroppedUntilUnixNanos int64 `protobuf:"varint,6,opt,name=dropped_until_unix_nanos,json=droppedUntilUnixNanos,proto3" json:"dropped_until_unix_nanos,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *AuditResponse) Reset() {
@@ -716,6 +720,20 @@ func (x *AuditResponse) GetResumeCursor() string {
 	return ""
 }
 
+func (x *AuditResponse) GetDroppedFromUnixNanos() int64 {
+	if x != nil {
+		return x.DroppedFromUnixNanos
+	}
+	return 0
+}
+
+func (x *AuditResponse) GetDroppedUntilUnixNanos() int64 {
+	if x != nil {
+		return x.DroppedUntilUnixNanos
+	}
+	return 0
+}
+
 // AuditLine records one command. A caller sees the full line with Read on /account and on every
 // account involved. A caller that ran the command, or may Read one of its accounts, sees who ran
 // which command and when. Malformed commands never reach the log, and have no line.
@@ -733,10 +751,10 @@ type AuditLine struct {
 	// A summary. For several steps or transfers, shown only in a full line or to the principal.
 	What string `protobuf:"bytes,8,opt,name=what,proto3" json:"what,omitempty"`
 	// The request, which is only in a full line, and then a sentence for each change. For money it has
-	// "ID: FIELD VALUE, FIELD VALUE" for the steps or transfers that fit in 512 bytes: the journal has all.
+	// "ID: FIELD VALUE, FIELD VALUE" for each step or transfer. Before format 4 it was cut at 512 bytes.
 	Details string `protobuf:"bytes,14,opt,name=details,proto3" json:"details,omitempty"`
-	// The accounts that it names, apart from those of its entries; at most 64. For a refusal, those
-	// of the refused step and the first 16 steps. Only in a full line.
+	// The accounts that it names, apart from those of its entries. For a refusal, the first 64, starting
+	// with those of the refused step. Only in a full line.
 	Accounts []string `protobuf:"bytes,15,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	// The kind of fault, if the command was refused. The message is only in a full line.
 	Refusal string `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`
@@ -1671,12 +1689,14 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x10\n" +
 	"\x03all\x18\a \x01(\bR\x03all\x12!\n" +
 	"\fnewest_first\x18\b \x01(\bR\vnewestFirst\x12\x16\n" +
-	"\x06follow\x18\t \x01(\bR\x06follow\"\xc1\x01\n" +
+	"\x06follow\x18\t \x01(\bR\x06follow\"\xbd\x02\n" +
 	"\rAuditResponse\x12,\n" +
 	"\x05lines\x18\x01 \x03(\v2\x16.acquired.v1.AuditLineR\x05lines\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12?\n" +
 	"\x19archived_until_unix_nanos\x18\x03 \x01(\x03B\x04\x80\xa6&\x01R\x16archivedUntilUnixNanos\x12)\n" +
-	"\rresume_cursor\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\fresumeCursor\"\xec\x03\n" +
+	"\rresume_cursor\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\fresumeCursor\x12;\n" +
+	"\x17dropped_from_unix_nanos\x18\x05 \x01(\x03B\x04\x80\xa6&\x01R\x14droppedFromUnixNanos\x12=\n" +
+	"\x18dropped_until_unix_nanos\x18\x06 \x01(\x03B\x04\x80\xa6&\x01R\x15droppedUntilUnixNanos\"\xec\x03\n" +
 	"\tAuditLine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acounter\x18\x02 \x01(\rR\acounter\x12\x1d\n" +
