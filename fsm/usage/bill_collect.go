@@ -309,6 +309,6 @@ func (st *billState) passCredit(i int, to *billState) (passed bool) {
 		to.parts[j].carried, to.costs[j] = plus(to.parts[j].carried, amount), minus(to.costs[j], amount)
 		passed = true
 	}
-	to.shortenLanes(false)
+	to.shortenLanes(lessUsage)
 	return passed
 }

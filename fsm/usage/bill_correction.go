@@ -164,7 +164,7 @@ func (c *counting) bookCorrections() (changes []*pb.BillChange) {
 func (c *counting) book(was *snapshot) (changes []*pb.BillChange) {
 	st := c.loadBill(was.key, was.where)
 	if c.repriced && was.existed {
-		st.shortenLanes(true)
+		st.shortenLanes(lowerPrice)
 		st.store(c.tx)
 	}
 	month, _ := calendar.Month(c.tx.Time)

@@ -217,7 +217,7 @@ func (c *counting) leaveParts(list []record) error {
 	for _, v := range changed {
 		st := c.loadBill(v.key, v.series.where)
 		c.watchLoaded(st)
-		st.shortenLanes(false)
+		st.shortenLanes(lessUsage)
 		if err := st.takeBack(v.records); err != nil {
 			return err
 		}

@@ -102,16 +102,27 @@ func (l *lane) remove(each amounts) (removed lane) {
 	return removed
 }
 
-// removeStretch removes what covers the cost from one position to another.
-func (l *lane) removeStretch(from, to *big.Int) (removed lane) {
-	var each amounts
+// stretch returns how much of each run covers the cost from one position to another.
+func (l lane) stretch(from, to *big.Int) (each amounts) {
 	start := new(big.Int)
-	for _, r := range *l {
+	for _, r := range l {
 		end := plus(start, r.amount)
 		each = append(each, atLeastZero(minus(smaller(end, to), larger(start, from))))
 		start = end
 	}
-	return l.remove(each)
+	return each
+}
+
+// withoutCredits returns an amount for each run, with 0 for the credits. A credit is for the whole
+// bill, so it does not leave with the usage whose position it happens to have.
+func (l lane) withoutCredits(each amounts) amounts {
+	each = slices.Clone(each)
+	for i, r := range l {
+		if r.kind == creditedRun {
+			each[i] = new(big.Int)
+		}
+	}
+	return each
 }
 
 // removeLatest removes up to an amount from the runs of a kind, starting with the last.
@@ -127,18 +138,36 @@ func (l *lane) removeLatest(kind runKind, amount *big.Int) (removed lane) {
 	return l.remove(each)
 }
 
+// reduction is the reason for which a cost has fallen.
+type reduction int
+
+const (
+	// lessUsage refunds the latest payments.
+	lessUsage reduction = iota
+	// lowerPrice refunds all payments in proportion.
+	lowerPrice
+	// movedUsage takes the end of the lane, with its credits, which follow the usage.
+	movedUsage
+)
+
 // shorten makes the lane no longer than a cost. What was written off goes first, because it was never
-// paid. The rest goes from the end or, after a change of price, from all runs in proportion.
-func (l *lane) shorten(cost *big.Int, inProportion bool) (removed lane) {
-	excess := minus(l.covered(), cost)
-	if excess.Sign() <= 0 {
+// paid. Payments go next, and credits only if they exceed the cost.
+func (l *lane) shorten(cost *big.Int, why reduction) (removed lane) {
+	excess := func() *big.Int { return minus(l.covered(), cost) }
+	if excess().Sign() <= 0 {
 		return nil
 	}
-	removed = l.removeLatest(writtenOffRun, excess)
-	if inProportion {
-		return append(removed, l.remove(l.amounts().apportion(minus(excess, removed.covered())))...)
+	removed = l.removeLatest(writtenOffRun, excess())
+	switch why {
+	case lessUsage:
+		removed = append(removed, l.removeLatest(paidRun, excess())...)
+	case lowerPrice:
+		payments := l.withoutCredits(l.amounts())
+		removed = append(removed, l.remove(payments.apportion(smaller(excess(), payments.sum())))...)
+	case movedUsage:
+		removed = append(removed, l.remove(l.stretch(cost, l.covered()))...)
 	}
-	return append(removed, l.removeStretch(cost, l.covered())...)
+	return append(removed, l.removeLatest(creditedRun, excess())...)
 }
 
 // totalBy returns what an account has paid.

@@ -150,7 +150,7 @@ func (st *billState) reassign(list []record, selects func(*part) bool) {
 func (st *billState) moveReliefs() {
 	st.price()
 	earlier := len(st.reliefs)
-	st.shortenLanes(false)
+	st.shortenLanes(movedUsage)
 	for _, lost := range slices.Clone(st.reliefs[earlier:]) {
 		rest := minus(nil, lost.amount)
 		for _, i := range slices.Backward(st.oldestFirst()) {

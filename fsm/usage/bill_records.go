@@ -246,7 +246,8 @@ func (st *billState) removePaymentsFor(i int, list []record) {
 		length := atLeastZero(minus(bounds[end], bounds[end-1]))
 		from, to := weights.apportion(start), weights.apportion(plus(start, length))
 		for j := range p.lanes {
-			st.giveBack(i, p.lanes[j].removeStretch(from[j], to[j]))
+			l := &p.lanes[j]
+			st.giveBack(i, l.remove(l.withoutCredits(l.stretch(from[j], to[j]))))
 		}
 	}
 }

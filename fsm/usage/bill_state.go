@@ -51,7 +51,7 @@ type billedAs struct {
 // evaluate returns the state of the bill, in which no part is covered by more than it costs.
 func (b *bill) evaluate(r kv.Reader, all versions, now int64) *billState {
 	st := b.load(r, all, now)
-	st.shortenLanes(false)
+	st.shortenLanes(lessUsage)
 	return st
 }
 
@@ -250,10 +250,10 @@ func (s *sheet) hasUncharged() bool {
 }
 
 // shortenLanes gives back what covers more than the parts cost.
-func (st *billState) shortenLanes(inProportion bool) {
+func (st *billState) shortenLanes(why reduction) {
 	for i := range st.parts {
 		for j, cost := range st.laneCosts(i) {
-			st.giveBack(i, st.parts[i].lanes[j].shorten(cost, inProportion))
+			st.giveBack(i, st.parts[i].lanes[j].shorten(cost, why))
 		}
 	}
 }

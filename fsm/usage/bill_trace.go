@@ -207,7 +207,7 @@ func (st *billState) removeTracedPayments(i int, list []record) bool {
 	stretches := st.stretches(i, partial, list)
 	for j := range p.lanes {
 		voided, _ := p.trace(j, stretches, partial)
-		st.giveBack(i, p.lanes[j].remove(voided))
+		st.giveBack(i, p.lanes[j].remove(p.lanes[j].withoutCredits(voided)))
 	}
 	return true
 }
