@@ -51,6 +51,9 @@ func Origin(o *pb.ChangeOrigin) string {
 	if through := Through(o); through != "" {
 		text += " through " + through
 	}
+	if dropped := o.GetAuditDroppedUnixNanos(); dropped != 0 {
+		text += " (the restore at " + Time(dropped) + " dropped its audit line)"
+	}
 	return text
 }
 

@@ -60,10 +60,11 @@ func standIn(p path.Path) string {
 // In gives a text of the machine with each path in it as Of gives it. A path that was cut
 // off where the text ends is left out, as nobody knows which one it was.
 func (n *Names) In(text string) string {
-	if n.who.operator {
+	if n.who.operator || !strings.Contains(text, "/") {
 		return text
 	}
 	var b strings.Builder
+	b.Grow(len(text))
 	for rest := text; rest != ""; {
 		begin := beginOfPath(rest)
 		end := begin
@@ -76,16 +77,24 @@ func (n *Names) In(text string) string {
 		b.WriteString(rest[:begin])
 		word := rest[begin:end]
 		rest = rest[end:]
-		switch p, err := path.Parse(word); {
-		case rest == "" && strings.HasSuffix(word, cutOff), strings.HasPrefix(rest, `"`+cutOff):
+		if rest == "" && strings.HasSuffix(word, cutOff) || strings.HasPrefix(rest, `"`+cutOff) {
 			b.WriteString(cutOff)
-		case err != nil || n.Known(p):
-			b.WriteString(word)
-		default:
-			b.WriteString(standIn(p))
+		} else {
+			b.WriteString(n.ofWord(word))
 		}
 	}
 	return b.String()
+}
+
+// ofWord is Of for a word that need not be a path.
+func (n *Names) ofWord(word string) string {
+	if word == "" || n.known[path.Path(word)] {
+		return word
+	}
+	if p, err := path.Parse(word); err == nil && !n.Known(p) {
+		return standIn(p)
+	}
+	return word
 }
 
 // cutOff is what a text ends with that was too long.

@@ -9,8 +9,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// maxTold is how many changes of a command its note puts into words. From format 4, only the line of
-// a refusal has these words.
+// maxTold is how many changes of a command are in the details of its note. From format 4, only the line
+// of a refusal has these words, and it has those of the other changes too.
 const maxTold = 32
 
 // noteChange says what a change asks for. What texts hold it leaves out: some are secrets.
@@ -26,7 +26,9 @@ func noteChange(req *pb.ChangeRequest) *command.Note {
 	met := make(map[path.Path]struct{})
 	for i, one := range req.Changes {
 		what, at := tell(one)
-		if i < maxTold && len(req.Changes) > 1 {
+		if i >= maxTold {
+			n.Unabridged = append(n.Unabridged, what)
+		} else if len(req.Changes) > 1 {
 			details = append(details, what)
 		}
 		p, err := path.Parse(at)

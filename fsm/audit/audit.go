@@ -9,11 +9,9 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -55,25 +53,21 @@ type Line struct {
 
 // Fields is its [kv.Layout].
 func (l *Line) Fields(f kv.Fields) kv.Fields {
-	f = l.ID.Fields(f).Int(&l.Time).Path(&l.Principal).Paths(&l.Actors, MaxAccounts)
-	f = f.Text(&l.Request, &l.Command, &l.What, &l.Kind, &l.Message).Paths(&l.Accounts, MaxAccounts)
-	f = f.Uint32(&l.Entries).Text(&l.Digest, &l.Hash, &l.Details).Uint(&l.Born)
-	if f.End(len(l.AccountIDs) == 0 && len(l.Changes) == 0 && l.Part == 0) {
+	if f = l.format3Fields(f); f.End(!l.hasFormat4Fields()) {
 		return f
 	}
-	return l.format4Fields(f)
+	f = kv.List(f, &l.AccountIDs, MaxAccounts, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
+	return kv.List(f, &l.Changes, maxListed, (*Change).fields).Uint32(&l.Part)
 }
 
-// format4Fields works on copies, because the lists would otherwise move every line that is hashed to
-// the heap.
-func (l *Line) format4Fields(f kv.Fields) kv.Fields {
-	ids, changes := l.AccountIDs, l.Changes
-	f = kv.List(f, &ids, MaxAccounts, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
-	f = kv.List(f, &changes, maxListed, (*Change).fields)
-	if f.Reading() {
-		l.AccountIDs, l.Changes = ids, changes
-	}
-	return f.Uint32(&l.Part)
+func (l *Line) format3Fields(f kv.Fields) kv.Fields {
+	f = l.ID.Fields(f).Int(&l.Time).Path(&l.Principal).Paths(&l.Actors, MaxAccounts)
+	f = f.Text(&l.Request, &l.Command, &l.What, &l.Kind, &l.Message).Paths(&l.Accounts, MaxAccounts)
+	return f.Uint32(&l.Entries).Text(&l.Digest, &l.Hash, &l.Details).Uint(&l.Born)
+}
+
+func (l *Line) hasFormat4Fields() bool {
+	return len(l.AccountIDs) > 0 || len(l.Changes) > 0 || l.Part > 0
 }
 
 // Concerns returns the nodes that the line names, some of them several times. Born is 0 where it was
@@ -102,7 +96,7 @@ func (l *Line) Concerns() iter.Seq[tree.Ref] {
 	}
 }
 
-// Limits of a line. The texts are cut only for refusals and routine commands, and before format 4.
+// Limits of a line. Its texts are cut only before format 4, and for refusals beyond maxRefusalBytes.
 const (
 	MaxText    = 256 // of What, and of a message
 	MaxDetails = 512
@@ -167,13 +161,22 @@ const TheHead = kv.StringKey("head")
 var Heads = kv.NewTable(&Schema, "ledger/audit_head", (*Head).fields,
 	func(Head) kv.StringKey { return TheHead }, kv.Resident|kv.Bookkeeping)
 
+const hashPrefix = "acquired audit line 1\n"
+
 // Chained gives the hash of the line, after the line with the hash before.
 func (l *Line) Chained(before string) string {
+	if l.hasFormat4Fields() {
+		bare := *l
+		bare.Hash = ""
+		sum := sha256.Sum256(kv.Append([]byte(hashPrefix+before), bare.Fields))
+		return string(sum[:])
+	}
+	// The same for a line such as a transfer's, on the stack. The lists in Fields, or a method value,
+	// would move the line and its bytes to the heap.
 	bare := *l
 	bare.Hash = ""
-	b := append(make([]byte, 0, 512), "acquired audit line 1\n"...) // most lines fit, on the stack
-	// Through the method value bare.Fields, b would move to the heap.
-	sum := sha256.Sum256(kv.Append(append(b, before...), func(f kv.Fields) kv.Fields { return bare.Fields(f) }))
+	b := append(make([]byte, 0, 512), hashPrefix...)
+	sum := sha256.Sum256(kv.Append(append(b, before...), func(f kv.Fields) kv.Fields { return bare.format3Fields(f) }))
 	return string(sum[:])
 }
 
@@ -192,11 +195,27 @@ func End(tx *command.Tx, refusal *fault.Fault) {
 		return
 	}
 	l := lineOf(tx, n)
-	if refusal != nil && !list(tx, refusal, &l) {
+	if refusal != nil && !list(tx, refusal, n.Unabridged, &l) {
 		return
 	}
-	l.What, l.Message, l.Details = Clip(l.What, MaxText), Clip(l.Message, MaxText), Clip(l.Details, MaxDetails)
+	if tx.Format < 4 {
+		l.shorten()
+	} else {
+		l.What, l.Message, l.Details = printable(l.What), printable(l.Message), printable(l.Details)
+	}
 	add(tx, &l)
+}
+
+func (l *Line) shorten() {
+	l.What, l.Message, l.Details = Clip(l.What, MaxText), Clip(l.Message, MaxText), Clip(l.Details, MaxDetails)
+}
+
+func printable(text string) string { return Clip(text, math.MaxInt) }
+
+// EndExpiry is End for something that happened by itself. What follows gets a line of its own.
+func EndExpiry(tx *command.Tx) {
+	End(tx, nil)
+	tx.Configuring, tx.ChangesFrom = false, tx.Changes()
 }
 
 // endInFull adds the lines of a command with all its changes since its last line, and cuts nothing.
@@ -213,7 +232,7 @@ func endInFull(tx *command.Tx, n *command.Note) {
 		n = &command.Note{What: tx.Command}
 	}
 	first := lineOf(tx, n)
-	first.What, first.Details = Clip(n.What, math.MaxInt), Clip(n.Details, math.MaxInt)
+	first.What, first.Details = printable(n.What), printable(n.Details)
 	if len(parts) > 0 {
 		first.Changes = parts[0]
 		if n.Abridged {
@@ -257,40 +276,6 @@ func add(tx *command.Tx, l *Line) {
 }
 
 func canBeRenamed(p path.Path) bool { return !tree.Accounts.Covers(p) }
-
-// refusals counts the lines of what a principal was refused in an hour of log time:
-// who is refused everything could fill the disks of all nodes with them.
-type refusals struct {
-	principal path.Path
-	hour      int64
-	lines     uint64
-}
-
-func (r *refusals) fields(f kv.Fields) kv.Fields {
-	return f.Path(&r.principal).Int(&r.hour).Uint(&r.lines)
-}
-
-var refusalCounts = kv.NewTable(&Schema, "ledger/audit_refusals", (*refusals).fields,
-	func(r refusals) path.Path { return r.principal }, kv.Bookkeeping)
-
-// list says whether a refusal has a line of its own, and writes into it what it was.
-func list(tx *command.Tx, refusal *fault.Fault, l *Line) bool {
-	count, _ := refusalCounts.Get(tx, tx.Caller.Principal)
-	if hour := tx.Time / (3600 * calendar.Second); count.hour != hour {
-		count = refusals{hour: hour}
-	}
-	if count.lines == MaxRefusals {
-		return false
-	}
-	count.principal, count.lines = tx.Caller.Principal, count.lines+1
-	refusalCounts.Put(tx.Tx, count)
-	if count.lines == MaxRefusals {
-		l.What = "the last of " + strconv.Itoa(MaxRefusals) + " refusals that are listed of this hour: " + l.What
-	}
-	l.Kind, l.Message = string(refusal.Kind), refusal.Message
-	l.Accounts = l.Accounts[:min(len(l.Accounts), MaxRefusedAccounts)]
-	return true
-}
 
 // Clip makes a text one that can be shown, and keeps it short, at a whole
 // character.

@@ -132,7 +132,7 @@ func Sentence(c *pb.AuditChange) string {
 			b.WriteString(orNone(field.Before) + " -> " + orNone(field.After))
 		}
 	}
-	return Clip(b.String(), math.MaxInt)
+	return printable(b.String())
 }
 
 func orNone(value string) string {

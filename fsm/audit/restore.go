@@ -5,7 +5,9 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 )
 
 // OnRestore counts the cluster's lines that the backup lacks, and notes the restore. The chain
@@ -49,4 +51,34 @@ func droppedLines(r *command.Restore) uint64 {
 		return max(dropped, ours.Lines-saved.Lines)
 	}
 	return dropped
+}
+
+// DroppedDuring returns the times from the earliest backup to the last restore, among the restores that
+// lost lines of a period. Both are 0 if there is none. A period whose until is 0 has no end.
+func DroppedDuring(r kv.Reader, from, until int64) (backup, restore int64) {
+	for _, record := range system.Restores(r) {
+		lostLines := record.Rebuild || record.DroppedAuditLines > 0
+		if !lostLines || record.Time < from || until != 0 && until <= record.BackupTime {
+			continue
+		}
+		if restore == 0 || record.BackupTime < backup {
+			backup = record.BackupTime
+		}
+		restore = record.Time
+	}
+	return backup, restore
+}
+
+// DroppedAt returns the time of the restore that dropped the lines of a log entry, or 0.
+func DroppedAt(r kv.Reader, index uint64) int64 {
+	for _, record := range system.Restores(r) {
+		if index <= record.BackupIndex || record.Index <= index {
+			continue
+		}
+		for range Lines.Between(r, command.ID{Index: index}, command.ID{Index: index + 1}) {
+			return 0 // a later restore brought them back
+		}
+		return record.Time
+	}
+	return 0
 }

@@ -13,7 +13,7 @@ var _ = facts.Watch(resources, func(r kv.Reader, of *resource, s *facts.Set) {
 	for _, part := range of.parts {
 		o.Number("part "+string(resourceNode(r, part.resource).Path), part.n)
 	}
-})
+}).Omit(facts.Derived, "above", "sort")
 
 var _ = facts.Watch(limitTable, func(r kv.Reader, l *limits, s *facts.Set) {
 	o := s.AddFor(facts.Node{Path: l.name, Born: l.project}, "quota", resourceNode(r, l.resource)).SeenBy(facts.RelatedReaders)
@@ -22,7 +22,7 @@ var _ = facts.Watch(limitTable, func(r kv.Reader, l *limits, s *facts.Set) {
 	for _, one := range l.of {
 		o.Text("total for "+string(one.name), one.total.String())
 	}
-})
+}).Omit(facts.Derived, "of.principal")
 
 func resourceNode(r kv.Reader, born uint64) facts.Node {
 	if of := resources.Ref(r, number(born)); of != nil {
@@ -30,3 +30,8 @@ func resourceNode(r kv.Reader, born uint64) facts.Node {
 	}
 	return facts.WithID(born)
 }
+
+var (
+	_ = facts.Ignore(facts.Traffic, claims, endings)
+	_ = facts.Ignore(facts.Derived, keptCounts, lapses, counters, freeUnits, restingUnits)
+)

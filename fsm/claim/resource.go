@@ -141,6 +141,7 @@ func makeResource(tx *command.Tx, p path.Path) (resource, error) {
 	if err := resourcesPerUser.Charge(tx, callerOf(tx), number(of.born)); err != nil {
 		return resource{}, err
 	}
+	tx.RecordChanges() // the first move to a tier creates its resource
 	resources.Put(tx.Tx, of)
 	return of, nil
 }

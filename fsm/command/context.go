@@ -154,6 +154,10 @@ type Tx struct {
 	note *Note
 }
 
+// RecordChanges makes a routine command or an expiry Configuring. Call it where such a one changes a
+// setting, so that its audit line has the values before and after.
+func (tx *Tx) RecordChanges() { tx.Configuring = tx.Format >= 4 }
+
 // A Note is what a command says of itself to the audit log.
 type Note struct {
 	// What names what was asked for, Details is what that said.
@@ -168,6 +172,8 @@ type Note struct {
 	// Abridged says that Details and Accounts only list some of the changes. A line that records the
 	// changes themselves leaves both out.
 	Abridged bool
+	// Unabridged has the parts that Details leaves out. From format 4, the line of a refusal adds them.
+	Unabridged []string
 	// Mentions are other nodes of which the changed records have only the id. They are not stored.
 	Mentions []path.Path
 	// For is the principal for whom the cluster runs one of its own commands. The line is in its name.
@@ -186,7 +192,7 @@ func NoteOn(what, at string) *Note {
 	return n
 }
 
-// maxNoteText is several times what the line of a command that is not Configuring keeps of a text.
+// maxNoteText is several times what a line keeps of a text before format 4.
 const maxNoteText = 4096
 
 // Note adds to what the command says of itself. The machine writes it down when the command
@@ -196,10 +202,11 @@ func (tx *Tx) Note(n *Note) {
 		tx.note = n
 		return
 	}
-	if tx.Configuring {
+	if tx.Format >= 4 {
 		tx.note.laterWhat = append(tx.note.laterWhat, n.What)
 		tx.note.laterDetails = append(tx.note.laterDetails, n.Details)
 		tx.note.Mentions = append(tx.note.Mentions, n.Mentions...)
+		tx.note.Unabridged = append(tx.note.Unabridged, n.Unabridged...)
 	} else {
 		tx.note.joinAtMost(n)
 	}

@@ -271,6 +271,7 @@ func (d *drive) endTerm(tx *command.Tx) error {
 			return err
 		}
 	}
+	tx.RecordChanges()
 	*t = term{}
 	return nil
 }

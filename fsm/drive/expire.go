@@ -74,6 +74,9 @@ func Expire(tx *command.Tx) (all bool) {
 		expireDue(tx, g.nextDue)
 	}
 	if globalsOf(tx).purging {
+		if tx.Format >= 4 { // it can end shares, which has an audit line
+			tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "drive.expire", ""
+		}
 		purge(tx)
 	}
 	return true

@@ -14,7 +14,10 @@ var _ = facts.Watch(drives, func(_ kv.Reader, d *drive, s *facts.Set) {
 	o.Text("versions", strconv.FormatUint(uint64(d.versions), 10)).Number("version_days", uint64(d.versionDays))
 	o.Number("trash_days", uint64(d.trashDays)).Flag("relay", d.relay)
 	o.Time("paid_until", d.billing.term.until).Text("payer", string(d.billing.term.payer))
-})
+}).Omit(facts.Traffic, "claimed", "incoming", "shares", "uploads", "billing.accrued", "billing.start", "billing.end").
+	Omit("money, which is in the journal", "billing.term.asset", "billing.term.held", "billing.term.paid", "billing.term.reserved").
+	Omit(facts.Derived, "root", "trash", "billing.due", "billing.term.plan", "billing.term.class").
+	Omit(facts.InLine, "billing.term.from")
 
 var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
 	d := drives.Ref(r, sh.drive)
@@ -32,4 +35,16 @@ var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
 	}
 	o.List("with", with).Flag("link", len(with) == 0).Flag("read", sh.read).Flag("write", sh.write).List("by", backers)
 	o.Time("expires", sh.expires).Number("max_upload_bytes", sh.maxUpload)
-})
+	if sh.version != none {
+		o.Text("version", sh.version.String())
+	}
+}).Omit(facts.InLine, "item", "created", "backers.since", "backers.operator").
+	Omit(facts.Secret, "secret").
+	Omit(facts.Traffic, "uploaded", "ofRun")
+
+var (
+	_ = facts.Ignore(facts.Traffic, items, versions, uploads, locks, objects)
+	_ = facts.Ignore(facts.Derived, globalTable, dues, sharedNames, lockExpiries, movedCopies, tierUses, olders)
+	_ = facts.Ignore("the state of objects in stores, which the cluster finds out",
+		garbage, remnants, damagedObjects, lostVersions, withheldDrives)
+)

@@ -397,6 +397,7 @@ func endShare(tx *command.Tx, req *pb.EndShareRequest) (*pb.DriveWriteResponse, 
 }
 
 func (s *share) delete(tx *command.Tx) {
+	tx.RecordChanges()
 	reschedule(tx, shareDue, s.id, s.expires, 0)
 	shares.Delete(tx.Tx, s.id)
 	forgetSharedName(tx, s.id)
@@ -414,6 +415,7 @@ func (e *edit) rehomeShares() error {
 			if err := cmp.Or(countShare(e.tx, from, -1), countShare(e.tx, d.root, 1)); err != nil {
 				return err
 			}
+			e.tx.RecordChanges()
 			s.drive = d.root
 			shares.Put(e.tx.Tx, s)
 		}

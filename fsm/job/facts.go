@@ -11,7 +11,7 @@ var _ = facts.Watch(queues, func(_ kv.Reader, q *queue, s *facts.Set) {
 	o := s.Add(facts.Node{Path: q.path, Born: q.number}, "queue", "").Text("resource", string(q.resource)).Text("plan", q.plan)
 	o.Seconds("max_time", q.maxTime).Seconds("keep", q.keep).Flag("free_failures", q.freeFailures).Flag("paused", q.paused).Flag("audit", q.audit)
 	o.Flag("offered_to_broker", q.brokered == offered).Flag("withheld_from_broker", q.brokered == withheld)
-})
+}).Omit(facts.Traffic, "jobs")
 
 var _ = facts.Watch(drains, func(_ kv.Reader, d *drain, s *facts.Set) {
 	s.Add(facts.WithID(d.queue), "drain", d.host).Time("by", d.at)
@@ -20,3 +20,8 @@ var _ = facts.Watch(drains, func(_ kv.Reader, d *drain, s *facts.Set) {
 var _ = facts.Watch(weights, func(_ kv.Reader, w *weight, s *facts.Set) {
 	s.Add(facts.At(w.project), "fair share", "").Number("weight", uint64(w.weight))
 })
+
+var (
+	_ = facts.Ignore(facts.Traffic, orders, jobs, arrays, runs, workers, scalers, outputs, outputParts, transfersTable, tabs, tabCosts)
+	_ = facts.Ignore(facts.Derived, dependents, shares, benches, lanes, places, clocks, dues)
+)

@@ -138,6 +138,7 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 	if dropped.lines > 0 && reaches && req.FromUnixNanos <= dropped.time {
 		res.ArchivedUntilUnixNanos = dropped.time
 	}
+	res.DroppedFromUnixNanos, res.DroppedUntilUnixNanos = audit.DroppedDuring(v, req.FromUnixNanos, req.UntilUnixNanos)
 	if req.Follow {
 		end := endOf(v.Index)
 		if end.Before(start) { // the cursor is from a node that is further ahead
@@ -198,6 +199,7 @@ func (s *auditSeen) describe(l *audit.Line, much sight) *pb.AuditLine {
 	if much != whole { // the rest may name accounts of others
 		return told
 	}
+	l = s.withEntries(l)
 	message := &fault.Fault{Kind: fault.Kind(l.Kind), Message: l.Message}
 	told.Message, told.Details = s.told.In(l.Message), s.told.In(l.Details)
 	if s.isOwn(l) {

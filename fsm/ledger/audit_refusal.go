@@ -14,17 +14,17 @@ func assetRefused(tx *command.Tx, req *pb.CreateAssetRequest, refusal *fault.Fau
 }
 
 func accountRefused(tx *command.Tx, req *pb.OpenAccountRequest, refusal *fault.Fault) *fault.Fault {
-	tx.Note(&command.Note{What: describe("open", fault.Quote(req.Path), req), Accounts: named(req.Path)})
+	tx.Note(&command.Note{What: describe("open", quoteInLine(tx, req.Path), req), Accounts: named(req.Path)})
 	return refusal
 }
 
 func changeRefused(tx *command.Tx, req *pb.ChangeAccountRequest, refusal *fault.Fault) *fault.Fault {
-	tx.Note(&command.Note{What: describe("change", fault.Quote(req.Path), req), Accounts: named(req.Path)})
+	tx.Note(&command.Note{What: describe("change", quoteInLine(tx, req.Path), req), Accounts: named(req.Path)})
 	return refusal
 }
 
 func closeRefused(tx *command.Tx, req *pb.CloseAccountRequest, refusal *fault.Fault) *fault.Fault {
-	tx.Note(&command.Note{What: "close " + fault.Quote(req.Path), Accounts: named(req.Path)})
+	tx.Note(&command.Note{What: "close " + quoteInLine(tx, req.Path), Accounts: named(req.Path)})
 	return refusal
 }
 

@@ -39,12 +39,20 @@ type auditSeen struct {
 	lastRenamed uint64
 	// looks is how many lines, entries, accounts and changes were looked at.
 	looks int
+	// entries are consecutive ones before the line entriesBefore, newest first. A search that goes back
+	// through all lines reads readAhead more than it needs, because seeking costs more than reading.
+	entries       []entry
+	entriesBefore command.ID
+	readAhead     int
 }
 
 func auditSeenBy(v *command.Reading, req *pb.AuditRequest) *auditSeen {
 	s := &auditSeen{
 		seen: seenBy(v, Accounts), told: namesFor(v), self: partyOf(v, v.Caller.Principal), history: acl.HistoryFor(v),
 		all: mayNow(v, command.Read, Accounts), auditor: acl.IsAuditor(v),
+	}
+	if req.NewestFirst && req.Account == "" && req.Principal == "" {
+		s.readAhead = entriesAhead
 	}
 	if req.Account != "" {
 		s.account = auditedPath(req)
@@ -138,11 +146,18 @@ func (s *auditSeen) readable(l *audit.Line) (read, about int) {
 		count(s.history.ReadsAsOf(p, l.ID.Index) && (!own || s.was(p)))
 	}
 	for _, e := range s.entriesOf(l) {
-		debit, credit := accountOf(s.v, e.debit), accountOf(s.v, e.credit)
-		count(s.may(&debit))
-		count(s.may(&credit))
+		count(s.readsAccount(e.debit))
+		count(s.readsAccount(e.credit))
 	}
 	return read, about
+}
+
+func (s *auditSeen) readsAccount(id command.ID) bool {
+	if may, ok := s.known[id]; ok {
+		return may
+	}
+	a := accountOf(s.v, id)
+	return s.may(&a)
 }
 
 // was says whether there is or was an account at the path. What the caller tried with one
@@ -155,18 +170,33 @@ func (s *auditSeen) was(p path.Path) bool {
 	return is
 }
 
-// entriesOf gives the entries of a line, the last before it.
-func (s *auditSeen) entriesOf(l *audit.Line) (found []entry) {
-	if l.Entries == 0 {
+const entriesAhead = 128
+
+// entriesOf returns the entries of a line, newest first. They are the last before it.
+func (s *auditSeen) entriesOf(l *audit.Line) []entry {
+	wanted := int(l.Entries)
+	if wanted == 0 {
 		return nil
 	}
-	for e := range entries.Before(s.v, l.ID) {
-		s.looks++
-		if found = append(found, e); len(found) == int(l.Entries) {
-			break
+	if s.entriesBefore != l.ID {
+		s.looks += wanted
+	}
+	if s.entriesBefore.Before(l.ID) {
+		s.entries = nil
+	}
+	s.entriesBefore = l.ID
+	for len(s.entries) > 0 && l.ID.Before(s.entries[0].id) {
+		s.entries = s.entries[1:]
+	}
+	if len(s.entries) < wanted {
+		s.entries = make([]entry, 0, wanted+s.readAhead)
+		for e := range entries.Before(s.v, l.ID) {
+			if s.entries = append(s.entries, e); len(s.entries) == cap(s.entries) {
+				break
+			}
 		}
 	}
-	return found
+	return s.entries[:min(wanted, len(s.entries))]
 }
 
 // looksOfRequest is what it counts to find out who may see a request, which can take a trial of its command.

@@ -40,14 +40,14 @@ func describeTransfers(all []*pb.Transfer) string {
 	return strconv.Itoa(len(all)) + " transfers, the first " + all[0].Id
 }
 
-// detailsOfTransfers says what the transfers say, as far as there is room.
+// detailsOfTransfers says what the transfers say, as far as there is room before format 4.
 func detailsOfTransfers(all []*pb.Transfer) string {
 	b := make([]byte, 0, audit.MaxDetails)
 	for _, t := range all {
 		if len(b) > audit.MaxDetails {
 			break
 		}
-		b = appendDetails(b, t)
+		b = appendDetails(b, t, appendValueText)
 	}
 	return string(b)
 }
@@ -86,7 +86,7 @@ func joined(some, more []path.Path) []path.Path {
 	return append(some, slices.DeleteFunc(more, func(p path.Path) bool { return slices.Contains(some, p) })...)
 }
 
-// describeSteps lists the kinds and ids of the steps, as far as there is room.
+// describeSteps lists the kinds and ids of the steps, as far as there is room before format 4.
 func describeSteps(all []*pb.Step) string {
 	what := ""
 	for _, s := range all {
@@ -112,34 +112,37 @@ func detailsOfSteps(all []*pb.Step) string {
 			break
 		}
 		if kind, body := kindOf(s); kind != nil {
-			b = appendDetails(b, body)
+			b = appendDetails(b, body, appendValueText)
 		}
 	}
 	return string(b)
 }
 
+// A valueFormat appends the value of a field.
+type valueFormat func(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value) []byte
+
 // appendDetails appends what a step says, after those before it: "ID: FIELD VALUE,
 // FIELD VALUE".
-func appendDetails(b []byte, body identified) []byte {
+func appendDetails(b []byte, body identified, appendValue valueFormat) []byte {
 	if len(b) > 0 {
 		b = append(b, "; "...)
 	}
-	return appendFields(append(append(b, body.GetId()...), ':'), body.ProtoReflect(), " ")
+	return appendFields(append(append(b, body.GetId()...), ':'), body.ProtoReflect(), " ", appendValue)
 }
 
 // describe says what is done to an account: "change PATH, FIELD VALUE".
 func describe(what, at string, request proto.Message) string {
-	return string(appendFields([]byte(what+" "+at), request.ProtoReflect(), ", "))
+	return string(appendFields([]byte(what+" "+at), request.ProtoReflect(), ", ", appendValueText))
 }
 
 // appendFields appends the fields that are set, but for what names the thing.
-func appendFields(b []byte, m protoreflect.Message, between string) []byte {
+func appendFields(b []byte, m protoreflect.Message, between string, appendValue valueFormat) []byte {
 	for _, f := range ordered[m.Descriptor()] {
 		if f.Name() == "id" || f.Name() == "path" || !m.Has(f) {
 			continue
 		}
 		b = append(append(append(b, between...), f.Name()...), ' ')
-		b = appendValueText(b, f, m.Get(f))
+		b = appendValue(b, f, m.Get(f))
 		between = ", "
 	}
 	return b

@@ -177,7 +177,7 @@ func escrowAs(tx *command.Tx, body identified, paidFor string, delivered bool) e
 	if err != nil {
 		return err
 	}
-	o.note(&command.Note{What: describeSteps(o.steps), Details: detailsOfSteps(o.steps)})
+	o.note(noteOnSteps(tx, o.steps))
 	return nil
 }
 

@@ -11,7 +11,8 @@ var _ = facts.Watch(accounts, func(r kv.Reader, a *account, s *facts.Set) {
 	if a.kind == ephemeral { // they come and go with transfers
 		return
 	}
-	scale := ScaleOf(r, a.asset)
+	of, _ := assets.Get(r, kv.StringKey(a.asset))
+	scale := of.scale
 	o := s.Add(facts.At(a.path), "account", "").Text("asset", a.asset).Text("state", accountStates[a.state])
 	switch {
 	case a.unlimited:
@@ -26,7 +27,9 @@ var _ = facts.Watch(accounts, func(r kv.Reader, a *account, s *facts.Set) {
 		o.Text("daily_limit", a.dailyLimit.Format(scale))
 	}
 	o.Flag("transient", a.kind == transient).Flag("hold_overdraft", a.holdOverdraft).Text("owner", string(a.owner))
-})
+}).Omit(facts.Traffic, "creditsPending", "creditsPosted", "debitsPending", "debitsPosted", "day", "spent", "openHolds").
+	Omit(facts.Derived, "id", "version").
+	Omit(facts.InLine, "opened")
 
 var _ = facts.Watch(metadata, func(r kv.Reader, p *particulars, s *facts.Set) {
 	a, exists := accounts.Get(r, p.account)
@@ -38,3 +41,10 @@ var _ = facts.Watch(metadata, func(r kv.Reader, p *particulars, s *facts.Set) {
 		o.Text(m.key, m.value)
 	}
 })
+
+var (
+	_ = facts.Ignore("money, which is in the journal", entries, steps, failures, holds, documents, cheques, invoices, refunds)
+	_ = facts.Ignore("created once, as the summary of a line says", assets, periods, documentKeys, rotations)
+	_ = facts.Ignore(facts.Derived,
+		gone, departures, archives, deadlines, lapses, expenses, stepPurposes, backdatedSums, backdatedEntries, backdatedRuns)
+)

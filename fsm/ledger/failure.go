@@ -87,9 +87,13 @@ func transferRefused(tx *command.Tx, req *pb.TransferRequest, refusal *fault.Fau
 		t := req.Transfers[at]
 		refusal = keepFailure(tx, refusal, transferKind, t.Id, bodyOf(t))
 	}
-	tx.Note(&command.Note{
-		What: describeTransfers(req.Transfers), Details: detailsOfTransfers(req.Transfers), Accounts: accountsOfRefused(foremost(req.Transfers, req.Transfers, refusal), refusal),
-	})
+	line := &command.Note{What: describeTransfers(req.Transfers), Accounts: accountsOfRefused(foremost(req.Transfers, req.Transfers, refusal), refusal)}
+	if tx.Format >= 4 {
+		line.Details, line.Accounts = wholeDetails("", req.Transfers), atMostRefused(line.Accounts, accountsOfTransfers(req.Transfers))
+	} else {
+		line.Details = detailsOfTransfers(req.Transfers)
+	}
+	tx.Note(line)
 	return refusal
 }
 

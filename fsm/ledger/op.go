@@ -71,7 +71,8 @@ func makeSteps(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) 
 		return o.res, nil // anybody can send any number of them
 	}
 	return o.res, tx.Grow(func() (bytes int, err error) {
-		line := &command.Note{What: describeSteps(all), Details: detailsOfSteps(all), Accounts: o.unmoved(accountsOfSteps(tx, o.wider))}
+		line := noteOnSteps(tx, all)
+		line.Accounts = o.unmoved(accountsOfSteps(tx, o.wider))
 		o.note(line)
 		for _, p := range line.Accounts {
 			bytes += len(p)
@@ -272,9 +273,12 @@ func opRefused(tx *command.Tx, req *pb.OpRequest, refusal *fault.Fault) *fault.F
 		kind, body := kindOf(s)
 		refusal = keepFailure(tx, refusal, kind.name, body.GetId(), canonical(body.ProtoReflect()))
 	}
-	tx.Note(&command.Note{
-		What: describeSteps(req.Steps), Details: detailsOfSteps(req.Steps), Accounts: joined(named(refusal.Details["path"]), accountsOfSteps(tx, foremost(req.Steps, unguarded(req.Steps), refusal))),
-	})
+	line := noteOnSteps(tx, req.Steps)
+	line.Accounts = joined(named(refusal.Details["path"]), accountsOfSteps(tx, foremost(req.Steps, unguarded(req.Steps), refusal)))
+	if tx.Format >= 4 && len(req.Steps) > maxAuditRefused {
+		line.Accounts = atMostRefused(line.Accounts, accountsOfSteps(tx, req.Steps))
+	}
+	tx.Note(line)
 	return refusal
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -28,6 +27,8 @@ type transfers struct {
 	wider []*pb.Transfer
 	// refused is why chains were not made, as in the response.
 	refused []*fault.Fault
+	// undone are the transfers of those chains, and movedNothing those that were made without entries.
+	undone, movedNothing []*pb.Transfer
 }
 
 func transfer(tx *command.Tx, req *pb.TransferRequest) (*pb.TransferResponse, error) {
@@ -45,25 +46,38 @@ func transfer(tx *command.Tx, req *pb.TransferRequest) (*pb.TransferResponse, er
 // auditList adds the line of the list. One of which nothing was made was refused, if
 // not all of it stood already.
 func (l *transfers) auditList() {
-	line := &command.Note{What: describeTransfers(l.list), Details: detailsOfTransfers(l.list)}
+	if l.res.Created == 0 && len(l.refused) == 0 {
+		return
+	}
+	line := &command.Note{What: describeTransfers(l.list)}
 	var about []path.Path
-	if len(l.res.Existing) > 0 || len(l.refused) > 0 { // of which the line has no entries
-		about = accountsQuoted(l.list)
+	if l.tx.Format >= 4 {
+		line.Details, about = l.details()
+	} else {
+		line.Details = detailsOfTransfers(l.list)
+		if len(l.res.Existing) > 0 || len(l.refused) > 0 { // of which the line has no entries
+			about = accountsQuoted(l.list)
+		}
 	}
 	if len(l.refused) > 0 {
-		line.What += fmt.Sprintf(", refused: %d, the first %s (%s)", len(l.refused), l.failed()[0].Id, l.refused[0].Kind)
-		about = joined(about, accountsOfRefused(l.failed(), l.refused[0]))
-		about = about[:min(len(about), audit.MaxRefusedAccounts)]
+		line.What += fmt.Sprintf(partlyRefused+"%d, the first %s (%s)", len(l.refused), l.failed()[0].Id, l.refused[0].Kind)
+		if ofRefused := accountsOfRefused(l.failed(), l.refused[0]); l.tx.Format >= 4 {
+			about = atMostRefused(ofRefused, about)
+		} else {
+			about = atMostRefused(about, ofRefused)
+		}
 	}
 	line.Accounts = joined(about, l.unmoved(accountsOfTransfers(l.wider)))
-	switch {
-	case l.res.Created > 0:
+	if l.res.Created > 0 {
 		l.note(line)
-	case len(l.refused) > 0:
-		line.Refusal = l.refused[0]
-		l.tx.Note(line)
+		return
 	}
+	line.Refusal = l.refused[0]
+	l.tx.Note(line)
 }
+
+// partlyRefused is in the summary of a list of which some chains were refused.
+const partlyRefused = ", refused: "
 
 // failed gives the transfers that were refused, for which their chains were not made.
 func (l *transfers) failed() (all []*pb.Transfer) {
@@ -222,6 +236,7 @@ func (l *transfers) makeAll(chains bool) error {
 // tryChain makes a chain, or says for which transfer it was not made.
 func (l *transfers) tryChain(from, to int) {
 	created, existing, moved, at := l.res.Created, len(l.res.Existing), len(l.res.Moved), 0
+	movedNothing := len(l.movedNothing)
 	err := l.attempt(func() (err error) {
 		at, err = l.makeChain(from, to)
 		return err
@@ -230,6 +245,7 @@ func (l *transfers) tryChain(from, to int) {
 		return
 	}
 	l.res.Created, l.res.Existing, l.res.Moved = created, l.res.Existing[:existing], l.res.Moved[:moved]
+	l.movedNothing, l.undone = l.movedNothing[:movedNothing], append(l.undone, l.list[from:to]...)
 	refusal, ok := errors.AsType[*fault.Fault](err)
 	if !ok {
 		panic("ledger: a chain was refused with no fault: " + err.Error())
@@ -270,6 +286,9 @@ func (l *transfers) makeOne(i int, stands *step) error {
 		l.res.Created++
 		if made.entries == 0 || !isPlain(t) {
 			l.wider = append(l.wider, t)
+		}
+		if made.entries == 0 {
+			l.movedNothing = append(l.movedNothing, t)
 		}
 		stands = &made
 	} else {

@@ -14,7 +14,8 @@ var _ = facts.Watch(destinations, func(_ kv.Reader, d *Destination, s *facts.Set
 	o.Text("host", hostOf(d.Address)).Text("from", d.From).Text("tls", d.TLS).Text("username", d.Username)
 	o.Flag("has_password", len(d.SealedPassword) > 0).Fingerprint("ca", d.CA).List("events", d.Events)
 	o.Number("version", d.Version) // it shows a change of the password, or of the rest of a URL
-})
+}).Omit(facts.Traffic, "Pending", "Failed", "Delivered", "Dropped", "Error", "failures", "queue", "retryAt").
+	Omit(facts.Secret, "SealedPassword", "SecretID")
 
 // hostOf leaves out the path of a URL, which often holds a token, and its user and password.
 func hostOf(address string) string {
@@ -26,3 +27,8 @@ func hostOf(address string) string {
 	}
 	return address[strings.LastIndexByte(address, '@')+1:]
 }
+
+var (
+	_ = facts.Ignore(facts.Traffic, messages)
+	_ = facts.Ignore(facts.Derived, suppressions, suppressionsByTime, counters)
+)

@@ -53,8 +53,9 @@ func Expire(tx *command.Tx) (all bool) {
 			return false
 		}
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "project.expire", ""
+		tx.RecordChanges()
 		l.end(tx)
-		audit.End(tx, nil)
+		audit.EndExpiry(tx)
 	}
 }
 

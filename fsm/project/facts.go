@@ -15,7 +15,8 @@ import (
 
 var _ = facts.Watch(projects, func(_ kv.Reader, p *project, s *facts.Set) {
 	s.Add(facts.At(p.path), "project", "").Text("title", p.title).Text("description", p.description)
-})
+}).Omit(facts.InLine, "created").
+	Omit(facts.Derived, "members")
 
 var _ = facts.Watch(levelTable, func(_ kv.Reader, l *leveled, s *facts.Set) {
 	s.Add(facts.WithID(l.born), "security levels", "").Text("levels", l.levels.String()).Time("until", l.ends).Text("evidence", l.evidence)
@@ -46,7 +47,8 @@ var _ = facts.Watch(payers, func(_ kv.Reader, of *payersOf, s *facts.Set) {
 			}
 		}
 	}
-})
+}).Omit(facts.Derived, "all.Accounts.ID").
+	Omit(facts.InLine, "all.Created")
 
 func (p *Payer) auditName() string {
 	var resources []string
@@ -82,16 +84,16 @@ var _ = facts.Watch(memberships, func(_ kv.Reader, m *membership, s *facts.Set) 
 var _ = facts.Watch(invitations, func(_ kv.Reader, i *invitation, s *facts.Set) {
 	o := s.Add(facts.At(i.project), "invitation", i.id.String()).SeenBy(facts.Admins)
 	o.Text("address", i.address).Time("expires", i.expires).Time("member_until", i.end)
-})
+}).Omit(facts.InLine, "byOperator", "inviter")
 
 var _ = facts.Watch(fieldSets, func(_ kv.Reader, set *fieldSet, s *facts.Set) {
 	for _, d := range set.all {
 		s.Add(facts.At(tree.Projects), "project field", d.name).Text("label", d.label).List("choices", d.choices)
 	}
-})
+}).Omit(facts.Derived, "all.id", "lastID")
 
 var _ = facts.Watch(valueTable, func(r kv.Reader, of *fieldValues, s *facts.Set) {
-	set, _ := fieldSets.Get(r, 0)
+	set := definedFields(r)
 	o := s.Add(facts.WithID(of.born), "fields", "")
 	for _, value := range of.values {
 		if i := slices.IndexFunc(set.all, func(d fieldDefinition) bool { return d.id == value.field }); i >= 0 {
@@ -99,3 +101,8 @@ var _ = facts.Watch(valueTable, func(r kv.Reader, of *fieldValues, s *facts.Set)
 		}
 	}
 })
+
+var (
+	_ = facts.Ignore("credentials: the summary of a line says what was issued or revoked", certificates, revocations)
+	_ = facts.Ignore(facts.Derived, lapses)
+)

@@ -36,9 +36,9 @@ var _ = facts.Watch(clauseTable, func(_ kv.Reader, of *clauses, s *facts.Set) {
 		for _, role := range rolesOf([]Clause{c}) {
 			o.Names(facts.At(role))
 		}
-		o.Flag("local", c.Local).Time("from", c.Start).Time("until", c.End)
+		o.Flag("local", c.Local).Time("from", c.Start).Time("until", c.End).Flag("end_widens", c.EndWidens)
 	}
-})
+}).Omit(facts.Derived, "all.Version")
 
 func anyOf(roles []path.Path) string {
 	if len(roles) == 0 {
@@ -65,3 +65,8 @@ var _ = facts.Watch(texts, func(_ kv.Reader, of *hung, s *facts.Set) {
 		o.Time("from", t.Start).Time("until", t.End)
 	}
 })
+
+var (
+	_ = facts.Ignore("package audit compares them itself: see NodesChangedSince", nodes)
+	_ = facts.Ignore(facts.Derived, boundaries, events, keptEvents, renames, counts)
+)

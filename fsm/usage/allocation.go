@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -281,6 +282,9 @@ func expireAllocations(tx *command.Tx) {
 		}
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
 		updateAllocations(tx, allocations.Ref(tx, number(^d.id)).project)
+		if tx.Configuring { // a renewal has a line of its own
+			audit.EndExpiry(tx)
+		}
 	}
 }
 

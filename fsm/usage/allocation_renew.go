@@ -83,6 +83,8 @@ func (a *allocation) startRenewals(name string, now int64) error {
 
 // renew grants the next period of an allocation that has ended. The caller stores the allocation.
 func (a *allocation) renew(tx *command.Tx) {
+	tx.RecordChanges()
+	tx.Note(noteAbout("renew allocation "+a.name()+" of "+string(a.project.Path), string(a.project.Path)))
 	next := &allocation{
 		project: a.project, resources: a.resources, description: a.description, carryOver: a.carryOver, audited: true,
 		created: a.end, start: a.end, renewal: a.renewal, missing: a.renewal.amount,
@@ -114,6 +116,9 @@ func (a *allocation) renew(tx *command.Tx) {
 // fetchMissing moves what a renewal still lacks from the source, as far as that has it.
 func (a *allocation) fetchMissing(tx *command.Tx) {
 	moved := a.transfer(tx, "Grant to", a.source, a.account, a.missing)
+	if !moved.IsZero() {
+		tx.RecordChanges()
+	}
 	a.granted, a.missing = added(a.granted, moved), reduced(a.missing, moved)
 }
 

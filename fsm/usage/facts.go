@@ -19,7 +19,7 @@ var _ = facts.Watch(plans, func(r kv.Reader, p *Plan, s *facts.Set) {
 	if earlier := plans.Ref(r, PlanID{p.ID.Resource, p.ID.Name, p.ID.Version - 1}); earlier != nil {
 		earlier.addFacts(o.Replaces())
 	}
-})
+}).Omit(facts.Derived, "ID.Version", "number", "metrics.revision", "metrics.since", "revenue.scale")
 
 func startingAt(name string, from int64) string {
 	if from == 0 {
@@ -105,7 +105,7 @@ var _ = facts.Watch(classes, func(_ kv.Reader, c *projectClasses, s *facts.Set) 
 			o.Replaces().Text("class", c.periods[i-1].class)
 		}
 	}
-})
+}).Omit(facts.InLine, "periods.created")
 
 var _ = facts.Watch(allocations, func(_ kv.Reader, a *allocation, s *facts.Set) {
 	o := s.Add(facts.Node(a.project), "allocation", a.name()).Names(facts.At(a.source.Path))
@@ -118,11 +118,13 @@ var _ = facts.Watch(allocations, func(_ kv.Reader, a *allocation, s *facts.Set) 
 	if period := a.renewal.name(a.end); period != "" {
 		o.Text("renew", period).Text("renew_amount", a.format(a.renewal.amount)).Time("renew_until", a.renewal.until)
 	}
-})
+}).Omit("money, which is in the journal", "carriedIn", "carriedOut", "returned", "missing", "gaveBack", "keepsRemainder", "successor").
+	Omit(facts.Derived, "account", "audited", "due", "older", "newer", "transfers", "waitsUntil", "warnedEnd", "warnedPercent", "renewal.first", "renewal.elapsed").
+	Omit(facts.InLine, "created")
 
 var _ = facts.Watch(allCaps, func(_ kv.Reader, c *projectCaps, s *facts.Set) {
 	s.Add(facts.WithID(c.project), "member cap", "for each member").Text("cap", c.standard.format(c.scale)).Text("asset", c.asset).Time("from", c.start)
-})
+}).Omit(facts.Derived, "period")
 
 var _ = facts.Watch(memberUses, func(r kv.Reader, u *memberUse, s *facts.Set) {
 	if !u.hasException {
@@ -133,7 +135,7 @@ var _ = facts.Watch(memberUses, func(r kv.Reader, u *memberUse, s *facts.Set) {
 		o.Text("cap", u.exception.format(caps.scale))
 		o.Replaces().Text("cap", caps.standard.format(caps.scale))
 	}
-})
+}).Omit(facts.Traffic, "running", "used")
 
 var _ = facts.Watch(bindings, func(_ kv.Reader, b *binding, s *facts.Set) {
 	s.Add(facts.Node(b.project), "Slurm account", "on "+b.cluster).Text("account", b.account).Text("mode", b.mode)
@@ -153,3 +155,15 @@ func (t *terms) addFacts(o *facts.Object) {
 var _ = facts.Watch(monthHolds, func(_ kv.Reader, h *monthHold, s *facts.Set) {
 	s.Add(facts.At(tree.Resources), "hold", "on "+monthName(h.month)).Time("until", h.until)
 })
+
+var (
+	_ = facts.Ignore(facts.Traffic, records, failures, voided, imports)
+	_ = facts.Ignore(facts.Derived,
+		allSeries, closedSeries, totals, points, lines, instances, fingerprints, importedMonths, failedCounts, removals)
+	_ = facts.Ignore(facts.Derived,
+		dues, allocationDues, allocationSkips, allSpent, budgetWarnings, retiredNumbers, repricings, slurmResources, savedCounts)
+	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, unfinishedCosts, recordCharges)
+	_ = facts.Ignore("charges: the summary of a line has a correction, and the journal the money",
+		bills, sheets, splits, splitParts, corrections, adjustments, reliefs, writeOffChanges, captures, refundedItems)
+	_ = facts.Ignore("kept by the connector of a scheduler", allowances, allAliases, connectors, boundClusters, savedAssociations)
+)

@@ -110,6 +110,7 @@ func pinUnixNames(tx *command.Tx, req *pb.PinUnixNamesRequest) (*pb.PinUnixNames
 	if len(pinned) > 0 {
 		note := noteAbout("give principals the last part of their path as their Unix name", pinned...)
 		note.Details = strings.Join(pinned, " ")
+		tx.RecordChanges()
 		tx.Note(note)
 	}
 	return res, nil

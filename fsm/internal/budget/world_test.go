@@ -55,7 +55,9 @@ type world struct {
 	// measure, if set, runs the entry of each request that is recorded.
 	measure func(request string, apply func()) cost
 	// before, if set, is shown each request that is recorded.
-	before  func(caller *statev1.Caller, name string, req proto.Message)
+	before func(caller *statev1.Caller, name string, req proto.Message)
+	// applied, if set, is called after each entry, with the name of its first command.
+	applied func(name string)
 	records []record
 }
 
@@ -129,7 +131,13 @@ func (w *world) entry(commands ...*statev1.Command) func() []fsm.Result {
 		w.machine.Close()
 		w.machine = fsm.New(w.engine)
 	}
-	return func() []fsm.Result { return w.machine.Apply(w.index, 1, data) }
+	return func() []fsm.Result {
+		results := w.machine.Apply(w.index, 1, data)
+		if w.applied != nil {
+			w.applied(commands[0].Name)
+		}
+		return results
+	}
 }
 
 // send applies a request, and records it.

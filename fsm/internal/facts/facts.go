@@ -2,11 +2,16 @@
 // audit describes every watched record that it changed, before and after, and stores the differences.
 // So no command has to report its own effects, including those of hooks and of commands that it runs.
 //
+// Every table is either watched or ignored, and every field of a watched record is either described or
+// omitted, with a reason. TestEverySettingIsAudited in fsm/internal/budget checks that.
+//
 // Audit lines are hashed. Once a format is released, a description may only gain fields that are empty
 // in that format.
 package facts
 
 import (
+	"iter"
+
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 )
@@ -56,16 +61,43 @@ func (s *Set) AddFor(node Node, kind string, other Node) *Object {
 	return o
 }
 
-// A Watcher describes the changed records of one table.
-type Watcher func(tx *kv.Tx, mark int, before, after *Set)
+// A Watcher describes the records of one table.
+type Watcher struct {
+	Table string
+	// Omitted are the fields that the description leaves out.
+	Omitted []Exemption
+	// These are for tests, which pass records by pointer. Zero is an empty one.
+	Zero     any
+	Records  func(r kv.Reader) iter.Seq[any]
+	Describe func(r kv.Reader, record any, s *Set)
 
-var watchers []Watcher
+	changed func(tx *kv.Tx, mark int, before, after *Set)
+}
+
+// An Exemption says why the audit log has no values of some tables or fields.
+type Exemption struct {
+	Reason string
+	Names  []string
+}
+
+var (
+	watchers []*Watcher
+	ignored  []Exemption
+)
+
+// Watchers returns the watchers of all domains.
+func Watchers() []*Watcher { return watchers }
+
+// Ignored returns the tables that are not watched.
+func Ignored() []Exemption { return ignored }
 
 // Watch puts the changes of a table into the audit log. Call it at package level. Describe must add no
-// secret, and nothing that routine traffic changes. Its reader is the state after the command, also for
-// an earlier record, so whatever the record refers to may be gone.
-func Watch[K kv.Key, V any](table *kv.Table[K, V], describe func(r kv.Reader, record *V, s *Set)) Watcher {
-	watcher := func(tx *kv.Tx, mark int, before, after *Set) {
+// secret, and code that changes what it adds in a routine command or an expiry must call
+// Tx.RecordChanges. Its reader is the state after the command, also for an earlier record, so whatever
+// the record refers to may be gone.
+func Watch[K kv.Key, V any](table *kv.Table[K, V], describe func(r kv.Reader, record *V, s *Set)) *Watcher {
+	w := &Watcher{Table: table.Name(), Zero: new(V)}
+	w.changed = func(tx *kv.Tx, mark int, before, after *Set) {
 		for old, current := range table.ChangedSince(tx, mark) {
 			if old != nil {
 				describe(tx, old, before)
@@ -75,15 +107,54 @@ func Watch[K kv.Key, V any](table *kv.Table[K, V], describe func(r kv.Reader, re
 			}
 		}
 	}
-	watchers = append(watchers, watcher)
-	return watcher
+	w.Describe = func(r kv.Reader, record any, s *Set) { describe(r, record.(*V), s) }
+	w.Records = func(r kv.Reader) iter.Seq[any] {
+		return func(yield func(any) bool) {
+			for record := range table.All(r) {
+				if !yield(&record) {
+					return
+				}
+			}
+		}
+	}
+	watchers = append(watchers, w)
+	return w
+}
+
+// Omit declares fields of the record that are left out. A name such as "billing.due" is a field of a
+// field or of the elements of a list. It includes the fields inside it.
+func (w *Watcher) Omit(reason string, fields ...string) *Watcher {
+	w.Omitted = append(w.Omitted, Exemption{reason, fields})
+	return w
+}
+
+// Common reasons to omit a field or to ignore a table.
+const (
+	// Traffic is the data of everyday use, which nobody configures.
+	Traffic = "everyday traffic"
+	// Derived is what the cluster works out or keeps for itself: counts, indexes and schedules.
+	Derived = "derived from other data"
+	// Secret must never be in the log.
+	Secret = "secret"
+	// InLine is what the line itself has: its time, its principal, or a summary that says it all.
+	InLine = "in the line or its summary"
+)
+
+// Ignore declares tables that are not watched. Call it at package level.
+func Ignore(reason string, tables ...interface{ Name() string }) Exemption {
+	e := Exemption{Reason: reason}
+	for _, table := range tables {
+		e.Names = append(e.Names, table.Name())
+	}
+	ignored = append(ignored, e)
+	return e
 }
 
 // Changed describes the watched records that have changed since a mark. The order of the tables depends
 // on the order in which the program initializes them, so the caller must sort what it stores.
 func Changed(tx *kv.Tx, mark int) (before, after Set) {
-	for _, watcher := range watchers {
-		watcher(tx, mark, &before, &after)
+	for _, w := range watchers {
+		w.changed(tx, mark, &before, &after)
 	}
 	return before, after
 }

@@ -3,6 +3,7 @@ package history
 import (
 	"slices"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -19,6 +20,7 @@ func (q *question) originAt(m kv.Moment) *pb.ChangeOrigin {
 	return &pb.ChangeOrigin{
 		UnixNanos: m.Time, Index: cause.Index, Command: cause.Command, By: q.nameOf(cause.By),
 		Request: cause.Request, AskedBy: q.nameOf(cause.AskedBy), Source: cause.Source,
+		AuditDroppedUnixNanos: audit.DroppedAt(q.present, cause.Index),
 	}
 }
 

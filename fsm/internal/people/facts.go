@@ -9,4 +9,6 @@ import (
 
 var _ = facts.Watch(termsTable, func(_ kv.Reader, t *terms, s *facts.Set) {
 	s.Add(facts.Cluster, "terms of use", "").Number("version", t.version).Text("text", t.text)
-})
+}).Omit(facts.InLine, "changed")
+
+var _ = facts.Ignore(facts.InLine, acceptances)

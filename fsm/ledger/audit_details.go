@@ -1,0 +1,148 @@
+package ledger
+
+import (
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// From format 4, the line of a request has all its steps or transfers.
+
+// maxStoredTransfers is the longest list of transfers that its line repeats. The details of a longer one
+// start with inJournal, which a query replaces with the entries. The line's hash covers those anyway.
+const maxStoredTransfers = 4
+
+// inJournal cannot be the start of other details, because ids have no spaces.
+const inJournal = "see the entries in the journal"
+
+// noteOnSteps describes the steps of an op.
+func noteOnSteps(tx *command.Tx, all []*pb.Step) *command.Note {
+	if tx.Format < 4 {
+		return &command.Note{What: describeSteps(all), Details: detailsOfSteps(all)}
+	}
+	var what strings.Builder
+	details := make([]byte, 0, audit.MaxDetails)
+	for i, s := range all {
+		if i > 0 {
+			what.WriteString(", ")
+		}
+		what.WriteString(nameOf(s))
+		if kind, body := kindOf(s); kind != nil {
+			what.WriteString(" " + body.GetId())
+			details = appendDetails(details, body, appendWholeValue)
+		}
+	}
+	return &command.Note{What: what.String(), Details: string(details)}
+}
+
+// wholeDetails returns the details of transfers, after other details.
+func wholeDetails(before string, all []*pb.Transfer) string {
+	b := append(make([]byte, 0, audit.MaxDetails), before...)
+	for _, t := range all {
+		b = appendDetails(b, t, appendWholeValue)
+	}
+	return string(b)
+}
+
+// appendWholeValue is a valueFormat that leaves nothing out. A list is "[ VALUE, VALUE ]", and a message
+// "{ FIELD VALUE, FIELD VALUE }".
+func appendWholeValue(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value) []byte {
+	if !f.IsList() {
+		return appendElement(b, f, v)
+	}
+	between := "[ "
+	for i := range v.List().Len() {
+		b = appendElement(append(b, between...), f, v.List().Get(i))
+		between = ", "
+	}
+	return append(b, " ]"...)
+}
+
+func appendElement(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value) []byte {
+	switch f.Kind() {
+	case protoreflect.MessageKind:
+		return append(appendFields(append(b, '{'), v.Message(), " ", appendWholeValue), " }"...)
+	case protoreflect.StringKind:
+		return appendText(b, v.String())
+	}
+	return append(b, v.String()...)
+}
+
+// appendText quotes all but a single word, so that no text looks like a field.
+func appendText(b []byte, text string) []byte {
+	if isWord(text) {
+		return append(b, text...)
+	}
+	return strconv.AppendQuote(b, text)
+}
+
+// quoteInLine quotes a name for an audit line.
+func quoteInLine(tx *command.Tx, name string) string {
+	if tx.Format < 4 {
+		return fault.Quote(name)
+	}
+	return strconv.Quote(name)
+}
+
+// atMostRefused returns the first of two lists of accounts, each once, as many as the line of a refusal
+// has. If that leaves some out, only auditors see its details: see isCut.
+func atMostRefused(some, more []path.Path) []path.Path {
+	all := joined(some[:min(len(some), audit.MaxRefusedAccounts)], more)
+	return all[:min(len(all), audit.MaxRefusedAccounts)]
+}
+
+// details returns the details of a list's line, and the accounts that these name beside those of entries.
+func (l *transfers) details() (details string, about []path.Path) {
+	// A list that a request for approval runs shares its line.
+	if len(l.list) <= maxStoredTransfers || l.res.Created == 0 || l.tx.Configuring {
+		if len(l.res.Existing) > 0 || len(l.refused) > 0 {
+			about = accountsOfTransfers(l.list)
+		}
+		return wholeDetails("", l.list), about
+	}
+	details = wholeDetails(inJournal, l.movedNothing)
+	if n := len(l.res.Existing); n > 0 {
+		details += "; made before: " + strconv.Itoa(n)
+	}
+	if len(l.undone) > 0 {
+		details = wholeDetails(details+"; not made are the following", l.undone)
+	}
+	return details, accountsOfTransfers(l.undone)
+}
+
+// withEntries returns a line whose details list its entries, if they only refer to the journal.
+func (s *auditSeen) withEntries(l *audit.Line) *audit.Line {
+	rest, refers := strings.CutPrefix(l.Details, inJournal)
+	if !refers || l.Command != "ledger.transfer" {
+		return l
+	}
+	var b []byte
+	found := s.entriesOf(l)
+	for i := len(found) - 1; i >= 0; i-- {
+		b = s.appendEntry(b, &found[i])
+	}
+	expanded := *l
+	expanded.Details = strings.TrimPrefix(string(b)+rest, "; ")
+	return &expanded
+}
+
+// appendEntry appends an entry in the words of a transfer.
+func (s *auditSeen) appendEntry(b []byte, e *entry) []byte {
+	debit, credit := accountOf(s.v, e.debit), accountOf(s.v, e.credit)
+	b = append(b, "; "+e.name+": debit "+string(debit.path)+", credit "+string(credit.path)...)
+	b = append(b, ", amount "+e.amount.Format(ScaleOf(s.v, debit.asset))...)
+	if e.effective != 0 {
+		b = strconv.AppendInt(append(b, ", effective_unix_nanos "...), e.effective, 10)
+	}
+	if e.description != "" {
+		b = appendText(append(b, ", description "...), e.description)
+	}
+	return b
+}
