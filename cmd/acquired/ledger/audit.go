@@ -1,28 +1,55 @@
 package ledger
 
 import (
-	"cmp"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/audit"
 	pb "acquired/proto/acquired/v1"
 )
 
 func printAudit(w io.Writer, answer *pb.AuditResponse) {
 	cli.Row(w, "INDEX", "TIME", "PRINCIPAL", "COMMAND", "REFUSED", "ENTRIES", "WHAT")
 	for _, line := range answer.Lines {
-		what := cmp.Or(line.What, line.Details)
-		if line.What != "" && line.Details != "" {
-			what += " (" + line.Details + ")"
+		for _, what := range auditRows(line) {
+			cli.Row(w, cli.Number(line.Index), cli.FormatNanos(line.UnixNanos), cli.OrDash(line.Principal), line.Command,
+				cli.OrDash(line.Refusal), cli.Number(uint64(line.Entries)), cli.OrDash(what))
 		}
-		cli.Row(w, cli.Number(line.Index), cli.FormatNanos(line.UnixNanos), cli.OrDash(line.Principal), line.Command,
-			cli.OrDash(line.Refusal), cli.Number(uint64(line.Entries)), cli.OrDash(cli.OneLine(what)))
 	}
 	cli.RowCursor(w, answer.Cursor)
+}
+
+// auditRows returns the last column of a line's rows. The first has the summary and the request, which
+// are shortened to fit a table. Each change is in full, and all but the first have a row of their own.
+func auditRows(line *pb.AuditLine) []string {
+	var changes []string
+	for _, change := range line.Changes {
+		changes = append(changes, audit.Sentence(change))
+	}
+	request, found := strings.CutSuffix(line.Details, strings.Join(changes, "; "))
+	if !found { // the node is of a release that words changes differently
+		return []string{cli.Printable(withDetails(line.What, line.Details))}
+	}
+	if len(changes) == 0 {
+		return []string{cli.OneLine(withDetails(line.What, request))}
+	}
+	if request = strings.TrimSuffix(request, "; "); request != "" {
+		changes[0] = cli.OneLine(request) + "; " + changes[0]
+	}
+	changes[0] = withDetails(cli.OneLine(line.What), changes[0])
+	return changes
+}
+
+func withDetails(what, details string) string {
+	if what == "" || details == "" {
+		return what + details
+	}
+	return what + " (" + details + ")"
 }
 
 // AuditCommand lists who did what, in all domains.
@@ -72,6 +99,11 @@ func warnArchived(cmd *cobra.Command, until int64) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines up to %s are left out: they are in the archive\n", cli.FormatNanos(until))
 }
 
+func warnDropped(cmd *cobra.Command, answer *pb.AuditResponse) {
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines written between %s and %s may be missing: a backup was restored\n",
+		cli.FormatNanos(answer.DroppedFromUnixNanos), cli.FormatNanos(answer.DroppedUntilUnixNanos))
+}
+
 func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
 	return auditCommand(g, &pb.AuditRequest{}, cli.Verb{
 		Short: "Show the audit log of payments and account changes",
@@ -105,6 +137,9 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 	v.Verify = func(answer proto.Message) error { // CSV has no place for it among the rows
 		if until := answer.(*pb.AuditResponse).ArchivedUntilUnixNanos; until != 0 && g.Output == cli.FormatCSV {
 			warnArchived(cmd, until)
+		}
+		if answer := answer.(*pb.AuditResponse); answer.DroppedUntilUnixNanos != 0 {
+			warnDropped(cmd, answer)
 		}
 		return nil
 	}
