@@ -11,6 +11,8 @@ type auditPage struct {
 	Principal, Path, From, Until, Text string
 	OnlyRefused, OldestFirst           bool
 	Lines                              list[*pb.AuditLine]
+	// Gaps has the times whose lines were archived, or dropped by a restore.
+	Gaps struct{ ArchivedUntil, DroppedFrom, DroppedUntil int64 }
 }
 
 // maxAuditFetches keeps a search fast.
@@ -35,6 +37,8 @@ func audit(v *visit) (err error) {
 	var fetch fetchFunc[*pb.AuditLine] = func(cursor string, limit uint32) ([]*pb.AuditLine, string, error) {
 		req.Cursor, req.Limit = cursor, limit
 		res, err := v.ledger.Audit(v.Context(), req)
+		page.Gaps.ArchivedUntil = max(page.Gaps.ArchivedUntil, res.GetArchivedUntilUnixNanos())
+		page.Gaps.DroppedFrom, page.Gaps.DroppedUntil = res.GetDroppedFromUnixNanos(), res.GetDroppedUntilUnixNanos()
 		return res.GetLines(), res.GetCursor(), err
 	}
 	if page.Text != "" || page.OnlyRefused {
