@@ -2,6 +2,8 @@
 package history
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,15 +83,55 @@ func ReviewColumns(changes bool) []string {
 	return columns
 }
 
+// Who returns the principal of a row, or who else could use its link.
+func Who(row *pb.AccessReviewRow) string {
+	if row.Delegated.GetKind() == "link" {
+		return "anyone with the link"
+	}
+	return row.Principal
+}
+
+// Where returns the path of a row: for a share or a link, the file or folder if it is known.
+func Where(row *pb.AccessReviewRow) string { return cmp.Or(row.Delegated.GetFile(), row.Path) }
+
+// Role returns what gives the access of a row: a role, "everyone", or a share, link or key with its id.
+func Role(row *pb.AccessReviewRow) string {
+	switch d := row.Delegated; {
+	case d == nil:
+		return cmp.Or(row.Role, "everyone")
+	case d.Kind == "urls":
+		return "presigned URLs " + d.Id
+	default:
+		return d.Kind + " " + d.Id
+	}
+}
+
+// ReviewStatus is Status for a row. It adds the backers of a share or a link, unless that is only its creator.
+func ReviewStatus(row *pb.AccessReviewRow) string {
+	status := Status(row.Disabled, row.Removed, row.RenamedTo)
+	kind, backers := row.Delegated.GetKind(), strings.Join(row.Delegated.GetBy(), " ")
+	if kind != "share" && kind != "link" || backers == row.Grant.GetGranted().GetBy() {
+		return status
+	}
+	if status != "" {
+		status += ", "
+	}
+	return status + "backed by " + backers
+}
+
+// SortChanges puts the rows of all pages of a period in the order in which the changes happened.
+func SortChanges(rows []*pb.AccessReviewRow) {
+	slices.SortStableFunc(rows, func(a, b *pb.AccessReviewRow) int {
+		return cmp.Or(cmp.Compare(a.Cause.GetUnixNanos(), b.Cause.GetUnixNanos()), cmp.Compare(a.Cause.GetIndex(), b.Cause.GetIndex()))
+	})
+}
+
 // ReviewRecord returns the fields of a row, in the order of ReviewColumns.
 func ReviewRecord(row *pb.AccessReviewRow) []string {
-	role, granted := row.Role, row.Grant.GetGranted()
-	if role == "" {
-		role = "everyone"
-	}
+	granted := row.Grant.GetGranted()
 	record := []string{
-		row.Path, row.Principal, role, strings.Join(row.Operations, " "), Time(row.SinceUnixNanos), Time(row.Grant.GetEndUnixNanos()),
-		granted.GetBy(), Through(granted), Time(row.LastLoginUnixNanos), Status(row.Disabled, row.Removed, row.RenamedTo),
+		Where(row), Who(row), Role(row), strings.Join(row.Operations, " "), Time(row.SinceUnixNanos), Time(row.Grant.GetEndUnixNanos()),
+		granted.GetBy(), Through(granted), Time(row.LastLoginUnixNanos), ReviewStatus(row),
 	}
 	if row.Change == "" {
 		return record

@@ -64,6 +64,8 @@ type PastShare struct {
 	File string
 	// With is empty for a link. Backers are those who had the permissions.
 	With, Backers []tree.Ref
+	// Expires is 0 if it has no expiry.
+	Created, Expires int64
 }
 
 // SharesIn returns the shares and links of the drive at a path. The reader may be a view of the past.
@@ -93,7 +95,7 @@ func ShareAt(v *kv.PastView, now int64, id command.ID, p path.Path, o command.Op
 		return past, false
 	}
 	name, _ := sharedNames.Get(v, id)
-	past = PastShare{File: name.path, With: s.with}
+	past = PastShare{File: name.path, With: s.with, Created: s.created, Expires: s.expires}
 	for _, b := range s.backers {
 		if b.may(v, now, d.path, o, s.passingOn()) {
 			past.Backers = append(past.Backers, b.who)
@@ -101,6 +103,9 @@ func ShareAt(v *kv.PastView, now int64, id command.ID, p path.Path, o command.Op
 	}
 	return past, true
 }
+
+// SharedAt returns when a share was created or restored, if the history goes back so far.
+func SharedAt(v *kv.PastView, id command.ID) (m kv.Moment, ok bool) { return shares.InsertedAt(v, id) }
 
 // SharedFile returns the present path of what a share shares, or "" if the share has ended.
 func SharedFile(r kv.Reader, id command.ID) string {

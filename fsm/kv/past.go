@@ -178,3 +178,13 @@ func (t *Table[K, V]) Earlier(v *PastView, k K) iter.Seq2[Moment, *V] {
 		}
 	}
 }
+
+// InsertedAt returns the last moment, up to that of the view, at which a record was put where there was none.
+func (t *Table[K, V]) InsertedAt(v *PastView, k K) (m Moment, ok bool) {
+	for moment, before := range t.Earlier(v, k) {
+		if before == nil {
+			return moment, true
+		}
+	}
+	return m, false
+}

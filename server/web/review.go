@@ -1,9 +1,12 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
 	"acquired/client/history"
@@ -25,7 +28,7 @@ type reviewPage struct {
 // reviewRow has a row's texts, as the CSV has them.
 type reviewRow struct {
 	*pb.AccessReviewRow
-	Status, GrantedThrough, ChangedThrough string
+	Who, Where, Via, Status, GrantedThrough, ChangedThrough string
 }
 
 // Download returns the address of the same review as CSV.
@@ -68,16 +71,12 @@ func review(v *visit) error {
 		return v.show("review", "Access review", "", page)
 	}
 	req, err := page.request()
-	if err == nil {
-		page.Rows, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]reviewRow, string, error) {
-			req.Cursor, req.Limit = cursor, limit
-			res, err := v.history.Review(v.Context(), req)
-			if err != nil {
-				return nil, "", err
-			}
-			page.Period, page.Incomplete = res.Period, page.Incomplete || res.Incomplete
-			return describeReview(res.Rows), res.Cursor, nil
-		})
+	switch {
+	case err != nil:
+	case req.Period.UntilUnixNanos != 0:
+		err = page.fetchChanges(v, req)
+	default:
+		err = page.fetchAccess(v, req)
 	}
 	switch fault.KindOf(err) {
 	case fault.Invalid, fault.Conflict, fault.NotFound, fault.Denied:
@@ -90,13 +89,77 @@ func review(v *visit) error {
 	return v.show("review", "Access review", "", page)
 }
 
+func (p *reviewPage) fetchAccess(v *visit, req *pb.AccessReviewRequest) (err error) {
+	p.Rows, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]reviewRow, string, error) {
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.history.Review(v.Context(), req)
+		if err != nil {
+			return nil, "", err
+		}
+		p.Period, p.Incomplete = res.Period, p.Incomplete || res.Incomplete
+		return describeReview(res.Rows), res.Cursor, nil
+	})
+	return err
+}
+
+// fetchChanges shows a part of the changes. Its cursor is the number of changes on earlier pages.
+func (p *reviewPage) fetchChanges(v *visit, req *pb.AccessReviewRequest) error {
+	all, err := allChanges(v.Context(), v, req)
+	if err != nil {
+		return err
+	}
+	p.Period, p.Incomplete = all.Period, all.Incomplete
+	p.Rows, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]reviewRow, string, error) {
+		start, err := strconv.Atoi(cmp.Or(cursor, "0"))
+		if err != nil || start < 0 || start > len(all.Rows) {
+			return nil, "", fault.Invalid.New("the cursor %s is not one of this review", fault.Quote(cursor))
+		}
+		if end := start + int(limit); end < len(all.Rows) {
+			return describeReview(all.Rows[start:end]), strconv.Itoa(end), nil
+		}
+		return describeReview(all.Rows[start:]), "", nil
+	})
+	return err
+}
+
+// maxReviewChanges bounds the memory for sorting the changes of a period.
+const maxReviewChanges = 100_000
+
+// allChanges returns the changes of a period as one response, oldest first. The API lists them by path.
+func allChanges(ctx context.Context, v *visit, req *pb.AccessReviewRequest) (*pb.AccessReviewResponse, error) {
+	all := new(pb.AccessReviewResponse)
+	req.Limit = reviewBatchRows
+	for {
+		res, err := v.history.Review(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		all.Rows = append(all.Rows, res.Rows...)
+		all.Period, all.Incomplete = res.Period, all.Incomplete || res.Incomplete
+		if len(all.Rows) > maxReviewChanges {
+			return nil, fault.Invalid.New("the period has more than %d changes, which is the limit of the console: choose a shorter one, or use acquired acl review", maxReviewChanges)
+		}
+		if res.Cursor == "" {
+			history.SortChanges(all.Rows)
+			return all, nil
+		}
+		req.Cursor, req.Period = res.Cursor, res.Period
+	}
+}
+
 func describeReview(all []*pb.AccessReviewRow) (described []reviewRow) {
 	for _, row := range all {
 		described = append(described, reviewRow{
-			row, history.Status(row.Disabled, row.Removed, row.RenamedTo), history.Through(row.Grant.GetGranted()), history.Through(row.Cause),
+			AccessReviewRow: row, Who: history.Who(row), Where: history.Where(row), Via: history.Role(row), Status: history.ReviewStatus(row),
+			GrantedThrough: history.Through(row.Grant.GetGranted()), ChangedThrough: history.Through(row.Cause),
 		})
 	}
 	return described
+}
+
+// IsPerson reports whether the row is about a principal that still exists, and not a link or a role.
+func (r reviewRow) IsPerson() bool {
+	return !r.Removed && r.Principal != "" && !strings.HasPrefix(r.Principal, "/role/")
 }
 
 // reviewBatchRows is large, because each batch writes an audit line.
@@ -110,7 +173,12 @@ func downloadReview(v *visit) error {
 	}
 	ctx := context.WithoutCancel(v.Context()) // a download may outlast pageTimeout; each call has its own
 	req.Limit = reviewBatchRows
-	res, err := v.history.Review(ctx, req)
+	var res *pb.AccessReviewResponse
+	if req.Period.UntilUnixNanos != 0 {
+		res, err = allChanges(ctx, v, req)
+	} else {
+		res, err = v.history.Review(ctx, req)
+	}
 	if err != nil {
 		return err
 	}

@@ -2497,7 +2497,8 @@ class HistoryService(Service):
         limit: int = 0,
         timeout: t.Optional[float] = None,
     ) -> m.AccessReviewResponse:
-        """Review lists who had which access at and below a path. For a period, it lists the access that was
+        """Review lists who had which access at and below a path, with the shares, public links and lent keys
+        there. For a project, these are those of its drives. For a period, it lists the access that was
         gained or lost in it. Requires Audit on the path.
 
         limit: As in PastWhoCanRequest.

@@ -2395,7 +2395,9 @@ class AccessReviewResponse:
     period: t.Optional[HistoryPeriod] = None
     """As in PastWhoCanResponse."""
     rows: t.List[AccessReviewRow] = dc.field(default_factory=builtins.list)
-    """Sorted by path and principal."""
+    """Sorted by path and principal, with the delegated access last. For the order in which changes
+    happened, sort the rows of all pages by the time and the index of their cause, keeping ties in order.
+    """
     cursor: str = ""
     incomplete: bool = False
     """As in PastWhoCanResponse."""
@@ -2403,20 +2405,25 @@ class AccessReviewResponse:
 
 @dc.dataclass
 class AccessReviewRow:
-    """AccessReviewRow is what one role gives one principal on one path."""
+    """AccessReviewRow is what one role, share, link or key gives one principal on one path."""
     path: str = ""
     """The reviewed path, or a node below it that has clauses of its own. A path that ends in "/*" stands
     for the children of a node whose local clauses make it differ from them.
     """
     principal: str = ""
+    """For a share, one recipient, which may be a role or a directory. For a key, its borrower. Empty for a
+    link.
+    """
     role: str = ""
-    """Empty if the clauses allow everyone."""
+    """Empty if the clauses allow everyone, and for delegated access."""
     operations: t.List[str] = dc.field(default_factory=builtins.list)
     """What the role allows there. View is left out. A role of a project may allow nothing."""
     since_unix_nanos: int = 0
-    """Since when the principal has held the role; 0 if since before the history."""
+    """Since when the principal has held the role; 0 if since before the history. For delegated access, when
+    it was created.
+    """
     grant: t.Optional[RoleGrant] = None
-    """Not set without a role."""
+    """Not set if the clauses allow everyone. For delegated access, it has only the expiry and the origin."""
     disabled: bool = False
     last_login_unix_nanos: int = 0
     """The principal's last login as of today, to the hour; 0 if none is known."""
@@ -2426,6 +2433,10 @@ class AccessReviewRow:
     change: str = ""
     """For a period: "gained", "lost", "disabled" or "enabled", and what caused that."""
     cause: t.Optional[ChangeOrigin] = None
+    delegated: t.Optional[DelegatedAccess] = None
+    """Set for a share, a link or a lent key, without "with" and "span". The path is then the drive or the
+    dataset.
+    """
 
 
 @dc.dataclass

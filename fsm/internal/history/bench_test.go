@@ -3,6 +3,7 @@
 package history_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -32,6 +33,7 @@ import (
 var (
 	benchUsers   = flag.Int("users", 50_000, "the users of BenchmarkHistory")
 	benchChanges = flag.Int("grants", 1_000_000, "the grants and revocations of BenchmarkHistory")
+	benchDir     = flag.String("dir", "", "keep the data of BenchmarkHistory in this directory, and use it again if it is there")
 )
 
 const (
@@ -79,9 +81,8 @@ func (c *centre) change(changes ...*pb.Change) {
 
 func benchUser(i int) string { return fmt.Sprintf("/user/uni/u%05d", i) }
 
-// newCentre spreads the changes over a year, each in a command of its own.
 func newCentre(b *testing.B) *centre {
-	c := &centre{b: b, dir: b.TempDir(), now: benchStart}
+	c := &centre{b: b, dir: cmp.Or(*benchDir, b.TempDir()), now: benchStart}
 	var err error
 	if c.disk, err = engine.Open(engine.Config{Dir: c.dir}); err != nil {
 		b.Fatal(err)
@@ -91,15 +92,28 @@ func newCentre(b *testing.B) *centre {
 		c.Close()
 		c.disk.Close()
 	})
+	if c.Index() == 0 {
+		c.load()
+	}
+	return c
+}
+
+// load spreads the changes over a year, each in a command of its own. Everybody can read /data/public
+// through a role of their directory, and /data/staff through a grant of their own.
+func (c *centre) load() {
+	start := cpuTime()
 	c.apply(command.Caller{Principal: command.System}, system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: system.Format})
 	c.change(create("/role/member", false), create("/user/uni", true), annotate("/user/uni", fsmtest.AppliedRole("/role/member")),
 		annotate("/", clause("View", "/role/member")), create("/data/public", false), annotate("/data/public", clause("Read", "/role/member")))
+	c.change(create("/role/staff", false), create("/data/staff", false), annotate("/data/staff", clause("Read", "/role/staff")))
 	for g := range groups {
 		role, dataset := fmt.Sprint("/role/group/g", g), fmt.Sprint("/data/sets/d", g)
 		c.change(create(role, false), create(dataset, false), annotate(dataset, clause("Read", role)))
 	}
 	for i := range *benchUsers {
-		c.change(create(benchUser(i), false))
+		staff := fsmtest.AppliedRole("/role/staff")
+		staff.Unique = rolesPerUser + 1
+		c.change(create(benchUser(i), false), annotate(benchUser(i), staff))
 	}
 
 	const perEntry = 50
@@ -122,7 +136,11 @@ func newCentre(b *testing.B) *centre {
 		c.apply(benchOperator, acl.Change.Name, requests...)
 	}
 	c.disk.Flush()
-	return c
+
+	changes := int64(*benchChanges + *benchUsers)
+	each := (cpuTime() - start) / time.Duration(changes)
+	raw, onDisk := c.historyBytes()
+	fmt.Printf("%d changes took %v of CPU each; the history has %d bytes for each, and %d on disk\n", changes, each, raw/changes, onDisk/changes)
 }
 
 // historyBytes returns the size of the history's rows, and what they take in an engine of their own.
@@ -196,14 +214,7 @@ func whoCould(v *command.Reading, dataset string, period *pb.HistoryPeriod) (row
 
 // BenchmarkHistory asks about a day in March, at the end of a year of grants and revocations.
 func BenchmarkHistory(b *testing.B) {
-	start := cpuTime()
 	c := newCentre(b)
-	built := cpuTime() - start
-	raw, onDisk := c.historyBytes()
-	changes := int64(*benchChanges + *benchUsers)
-	fmt.Printf("%d changes took %v of CPU each; the history has %d bytes for each, and %d on disk\n",
-		changes, built/time.Duration(changes), raw/changes, onDisk/changes)
-
 	const march = benchStart + 61*calendar.Day
 	day := &pb.HistoryPeriod{FromUnixNanos: march, UntilUnixNanos: march + calendar.Day}
 	halfYear := &pb.HistoryPeriod{FromUnixNanos: benchStart, UntilUnixNanos: benchStart + benchYear/2}
@@ -221,6 +232,7 @@ func BenchmarkHistory(b *testing.B) {
 	})
 	c.measure("who-can", func(v *command.Reading, i int) (int, error) { return whoCould(v, dataset(i), day) })
 	c.measure("who-can-everybody", func(v *command.Reading, _ int) (int, error) { return whoCould(v, "/data/public", day) })
+	c.measure("who-can-everybody-by-own-grant", func(v *command.Reading, _ int) (int, error) { return whoCould(v, "/data/staff", day) })
 	c.measure("who-can-half-a-year", func(v *command.Reading, i int) (int, error) { return whoCould(v, dataset(i), halfYear) })
 	c.measure("review", func(v *command.Reading, i int) (int, error) {
 		res, err := fsm.Ask(v, history.Review, &pb.AccessReviewRequest{Path: dataset(i), Period: at(march), Limit: 50_000})

@@ -11,7 +11,6 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/bucket"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
@@ -255,16 +254,8 @@ func (l *lab) delegated(p string) (rows []string) {
 
 func TestSharesAndLinksAreListed(t *testing.T) {
 	l := newLab(t)
-	const run7 = "/drive/physics/run7"
-	mia := l.Principal("/user/mia")
+	mia := l.withDrive()
 	l.Principal("/user/bo")
-	fsmtest.Must(l.Operator, bucket.RecordStore, &statev1.RecordStoreRequest{
-		Store: &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}, Features: &pb.StoreFeatures{}, Owner: "test",
-	})
-	fsmtest.Must(l.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/physics", Manager: "/user/mia"})
-	fsmtest.Must(mia, drive.Create, &pb.CreateDriveRequest{Path: run7})
-	fsmtest.Must(mia, drive.Op, &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: run7 + "/plots"}}}})
-
 	share := fsmtest.Must(mia, drive.Share, &pb.CreateShareRequest{Path: run7 + "/plots", With: []string{"/user/bo"}})
 	shared := l.now()
 	_, err := fsmtest.Ask(l.Operator, history.Check, &pb.PastCheckRequest{Principal: "/user/bo", Operation: "Read", Path: run7 + "/plots", Period: at(shared)})
@@ -291,17 +282,10 @@ func TestSharesAndLinksAreListed(t *testing.T) {
 func TestLentKeysAreListedAfterTheyArePruned(t *testing.T) {
 	l := newLab(t)
 	ada := l.Principal("/user/ada", "/role/reader")
-	fsmtest.Must(l.Operator, bucket.RecordStore, &statev1.RecordStoreRequest{Store: &pb.StoreSettings{
-		Name: "lab", Bucket: "drives", Endpoint: "https://s3.example.org", AccessKeyId: "id",
-	}})
-	fsmtest.Must(l.Operator, bucket.Place, &pb.PlaceDatasetRequest{Path: "/data/sky", Store: "lab", Bucket: "sky"})
-	lend := func(expires int64) (issued int64) {
-		fsmtest.Must(ada, bucket.RecordLoan, &statev1.RecordLoanRequest{Path: "/data/sky", Store: "lab", Bucket: "sky", AccessKeyId: "k", ExpiresUnixNanos: expires})
-		return l.now()
-	}
-	first := lend(l.now() + 3*hour)
+	l.withBucket()
+	first := l.lend(ada, "/data/sky", l.now()+3*hour)
 	l.Wait(calendar.Day)
-	second := lend(first + 2*calendar.Day)
+	second := l.lend(ada, "/data/sky", first+2*calendar.Day)
 	equal(t, "keys", l.delegated("/data/sky"), []string{"key  [] [/user/ada] " + span(first, first+2*hour), "key  [] [/user/ada] " + span(second, 0)})
 }
 

@@ -87,11 +87,9 @@ func answerReview(v *command.Reading, req *pb.AccessReviewRequest) (res *pb.Acce
 	if r.top, err = path.Parse(req.Path); err != nil {
 		return nil, err
 	}
-	// A cursor is the place to continue at, and the last principal that is done there.
-	firstPlace, principal, hasBoth := strings.Cut(req.Cursor, " ")
-	after, err := parseCursor(principal)
-	if err != nil || req.Cursor != "" && !hasBoth {
-		return nil, command.BadCursor(req.Cursor)
+	start, err := parseReviewCursor(req.Cursor)
+	if err != nil {
+		return nil, err
 	}
 	if r.page, err = newPage(v, req.Limit); err != nil {
 		return nil, err
@@ -105,19 +103,50 @@ func answerReview(v *command.Reading, req *pb.AccessReviewRequest) (res *pb.Acce
 	if _, err := r.auditedNodes(r.top); err != nil {
 		return nil, err
 	}
-	for _, at := range r.places() {
-		if at.String() < firstPlace {
-			continue
-		}
-		if at.String() > firstPlace {
-			after = ""
-		}
-		if r.addPlace(at, after); r.res.Cursor != "" {
-			break
-		}
+	if start.delegated.path == "" {
+		r.addPlaces(start.place, start.after)
+	}
+	if r.res.Cursor == "" {
+		r.addDelegated(start.delegated)
 	}
 	r.res.Period, r.res.Incomplete = r.describe(), r.incomplete
 	return r.res, nil
+}
+
+// reviewCursor is the place to continue at, with the last principal that is done there. Once all places
+// are done, it is a position among the delegated access.
+type reviewCursor struct {
+	place     string
+	after     path.Path
+	delegated delegatedPosition
+}
+
+func parseReviewCursor(cursor string) (c reviewCursor, err error) {
+	if strings.HasPrefix(cursor, delegatedCursor) {
+		c.delegated, err = parseDelegatedPosition(cursor)
+		return c, err
+	}
+	place, principal, hasBoth := strings.Cut(cursor, " ")
+	after, err := parseCursor(principal)
+	if err != nil || cursor != "" && !hasBoth {
+		return c, command.BadCursor(cursor)
+	}
+	return reviewCursor{place: place, after: after}, nil
+}
+
+// addPlaces adds the access that roles give, until the page is full.
+func (r *review) addPlaces(first string, after path.Path) {
+	for _, at := range r.places() {
+		if at.String() < first {
+			continue
+		}
+		if at.String() > first {
+			after = ""
+		}
+		if r.addPlace(at, after); r.res.Cursor != "" {
+			return
+		}
+	}
 }
 
 func (r *review) isKnownJustBefore() bool {
@@ -230,68 +259,84 @@ func (r *review) addPlace(at place, after path.Path) {
 			return
 		}
 		segments := overlap(r.question, allRules, r.holdings(p, true), accessOf)
-		if r.until == 0 {
-			for _, role := range segments[0].value.roles {
-				r.addRow(at, p, &segments[0], role, segments[0].value.gives[role])
+		r.addAccess(segments, func(i int, role path.Path, operations operationSet) *pb.AccessReviewRow {
+			s := &segments[i]
+			row := r.newRow(at.String(), p, s.value.person, operations)
+			if row != nil && role != "" {
+				row.Role, row.Grant = r.nameOf(role), r.grantOf(p, role, s.from)
+				row.SinceUnixNanos = r.heldSince(tree.Ref{Path: p, Born: s.value.born}, row.Grant, s.from)
 			}
-		}
-		for i := 1; i < len(segments); i++ {
-			r.addChanges(at, p, &segments[i-1], &segments[i])
-		}
+			return row
+		})
 		after = p
 	}
 }
 
-// addChanges adds the differences between two neighbouring segments.
-func (r *review) addChanges(at place, p path.Path, before, after *segment[access]) {
-	add := func(change string, s *segment[access], role path.Path, operations operationSet) {
-		if row := r.addRow(at, p, s, role, operations); row != nil {
-			row.Change, row.Cause = change, r.originAt(after.from)
+// addAccess adds what one principal had at an instant, or how that changed in a period. describe returns
+// the row for a role in the segment with an index, or nil to leave it out.
+func (r *review) addAccess(segments []segment[access], describe func(i int, role path.Path, operations operationSet) *pb.AccessReviewRow) {
+	add := func(change string, cause kv.Moment, i int, role path.Path, operations operationSet) {
+		if operations == 0 {
+			return
+		}
+		if row := describe(i, role, operations); row != nil {
+			r.addRow(row, change, cause)
 		}
 	}
-	// kept returns what the same principal had through a role on both sides.
-	kept := func(role path.Path) operationSet {
-		if before.value.born != after.value.born {
-			return 0
+	if r.until == 0 {
+		for _, role := range segments[0].value.roles {
+			add("", kv.Moment{}, 0, role, segments[0].value.gives[role])
 		}
-		return before.value.gives[role] & after.value.gives[role]
 	}
-	for _, role := range before.value.roles {
-		add("lost", before, role, before.value.gives[role]&^kept(role))
-	}
-	for _, role := range after.value.roles {
-		add("gained", after, role, after.value.gives[role]&^kept(role))
-		switch {
-		case after.value.disabled && !before.value.disabled:
-			add("disabled", after, role, kept(role))
-		case before.value.disabled && !after.value.disabled:
-			add("enabled", after, role, kept(role))
+	for i := 1; i < len(segments); i++ {
+		before, after, cause := &segments[i-1].value, &segments[i].value, segments[i].from
+		// kept returns what the same principal had through a role on both sides.
+		kept := func(role path.Path) operationSet {
+			if before.born != after.born {
+				return 0
+			}
+			return before.gives[role] & after.gives[role]
+		}
+		for _, role := range before.roles {
+			add("lost", cause, i-1, role, before.gives[role]&^kept(role))
+		}
+		for _, role := range after.roles {
+			add("gained", cause, i, role, after.gives[role]&^kept(role))
+			switch {
+			case after.disabled && !before.disabled:
+				add("disabled", cause, i, role, kept(role))
+			case before.disabled && !after.disabled:
+				add("enabled", cause, i, role, kept(role))
+			}
 		}
 	}
 }
 
-// addRow returns nil if there are no operations, or if the principal is hidden.
-func (r *review) addRow(at place, p path.Path, s *segment[access], role path.Path, operations operationSet) *pb.AccessReviewRow {
-	who := tree.Ref{Path: p, Born: s.value.born}
-	if operations == 0 || !r.shows(who) {
+// newRow returns nil if the principal is hidden. A link has no principal.
+func (r *review) newRow(at string, principal path.Path, who person, operations operationSet) *pb.AccessReviewRow {
+	row := &pb.AccessReviewRow{Path: at, Principal: string(principal), Operations: operations.names(), Disabled: who.disabled}
+	if who.born == 0 { // a link, or a key of an operator, who needs no node
+		row.Principal = r.nameOf(principal)
+		return row
+	}
+	ref := tree.Ref{Path: principal, Born: who.born}
+	if !r.shows(ref) {
 		return nil
 	}
-	today := r.describeAccess(who, nil)
-	row := &pb.AccessReviewRow{
-		Path: at.String(), Principal: string(p), Role: r.nameOf(role), Operations: operations.names(), Disabled: s.value.disabled,
-		LastLoginUnixNanos: identity.LastLogin(r.present, who.Born), RenamedTo: today.RenamedTo, Removed: today.Removed,
-	}
-	if role != "" {
-		row.Grant = r.grantOf(p, role, s.from)
-		row.SinceUnixNanos = r.heldSince(who, row.Grant, s.from)
-	}
-	r.res.Rows = append(r.res.Rows, row)
-	r.page.add(proto.Size(row) + originBytes)
+	today := r.describeAccess(ref, nil)
+	row.RenamedTo, row.Removed = today.RenamedTo, today.Removed
+	row.LastLoginUnixNanos = identity.LastLogin(r.present, who.born)
 	return row
 }
 
-// originBytes is room for the cause of a change, which is added to its row later.
-const originBytes = 128
+// addRow adds a row to the page. In the review of an instant, change is empty.
+func (r *review) addRow(row *pb.AccessReviewRow, change string, cause kv.Moment) {
+	if change != "" {
+		row.Change, row.Cause = change, r.originAt(cause)
+	}
+	r.res.Rows = append(r.res.Rows, row)
+	r.page.add(proto.Size(row))
+}
 
 // heldSince returns since when a principal has held a role, or 0 if since before the history.
 func (r *review) heldSince(who tree.Ref, grant *pb.RoleGrant, at kv.Moment) int64 {

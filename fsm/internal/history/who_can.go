@@ -21,9 +21,6 @@ import (
 // WhoCan lists who could perform an operation on a path, and when.
 var WhoCan = command.DefineQuery(&Commands, "history.who_can", command.Public[*pb.PastWhoCanRequest], answerWhoCan)
 
-// delegatedCursor, followed by a number, is a cursor that is past all principals and so many shares or loans.
-const delegatedCursor = "delegated-"
-
 // whoCan is a PastWhoCanRequest that is being answered.
 type whoCan struct {
 	*question
@@ -79,19 +76,21 @@ func answerWhoCan(v *command.Reading, req *pb.PastWhoCanRequest) (res *pb.PastWh
 	return w.res, nil
 }
 
-// auditedNodes returns the Born of the node at a path over the period, or 0 while there was none that the
-// caller may audit. It refuses a path that never had one.
-func (q *question) auditedNodes(p path.Path) ([]segment[uint64], error) {
-	existed := false
-	nodes := walk(q, func(v *kv.PastView, _ int64) uint64 {
-		n := q.findAudited(v, p)
-		if n == nil {
-			return 0
+// nodesAt returns the Born of the node at a path over the period, or 0 while there was none that the
+// caller may audit.
+func (q *question) nodesAt(p path.Path) []segment[uint64] {
+	return walk(q, func(v *kv.PastView, _ int64) uint64 {
+		if n := q.findAudited(v, p); n != nil {
+			return n.Born
 		}
-		existed = true
-		return n.Born
+		return 0
 	})
-	if !existed {
+}
+
+// auditedNodes is nodesAt, but refuses a path that never had such a node.
+func (q *question) auditedNodes(p path.Path) ([]segment[uint64], error) {
+	nodes := q.nodesAt(p)
+	if p != path.Root && len(runs(nodes)) == 0 { // the root's Born is 0
 		return nil, q.errNeverThere(p)
 	}
 	return nodes, nil
@@ -149,7 +148,7 @@ func (w *whoCan) addDelegated(done int) {
 		}
 		return true, true
 	}
-	for _, id := range w.shareIDs() {
+	for _, id := range w.shareIDs(w.path, runs(w.nodes)) {
 		if add, more := next(); !more {
 			return
 		} else if add {
@@ -157,11 +156,10 @@ func (w *whoCan) addDelegated(done int) {
 		}
 	}
 	for _, node := range runs(w.nodes) {
-		last := w.lastTime()
-		if !node.isLast() {
-			last = node.until.Time
-		}
-		for loan := range bucket.LoansDuring(w.past.Ever(), node.value, w.operation, node.from.Time, last) {
+		for loan := range w.loansOf(w.path, node) {
+			if !slices.Contains(loan.Operations, w.operation) {
+				continue
+			}
 			if add, more := next(); !more {
 				return
 			} else if add {
@@ -169,19 +167,6 @@ func (w *whoCan) addDelegated(done int) {
 			}
 		}
 	}
-}
-
-// shareIDs returns the shares that the drives at the path had in the period.
-func (w *whoCan) shareIDs() (ids []command.ID) {
-	if !tree.Drives.Covers(w.path) {
-		return nil
-	}
-	for _, node := range runs(w.nodes) {
-		// Each drive that had the path is the first one of its own part of the period.
-		ever := w.present.Past(node.from, kv.EndOf(w.lastTime())).Ever()
-		ids = slices.AppendSeq(ids, drive.SharesIn(ever, w.path))
-	}
-	return ids
 }
 
 func (w *whoCan) addShare(id command.ID) {
@@ -192,43 +177,20 @@ func (w *whoCan) addShare(id command.ID) {
 		if !ok || w.findAudited(v, w.path) == nil {
 			return state{}
 		}
-		s := state{"share", share.File, w.joinNames(v, share.With), w.joinNames(v, share.Backers)}
-		if len(share.With) == 0 {
-			s.kind = "link"
-		}
-		return s
+		with, by := w.namesIn(v, share.With), w.namesIn(v, share.Backers)
+		return state{shareKind(share), share.File, strings.Join(with, " "), strings.Join(by, " ")}
 	})
 	for _, s := range runs(states) {
-		file := s.value.file
-		if file == "" {
-			file = drive.SharedFile(w.present, id)
-		}
-		if !w.seesAll && !strings.HasPrefix(file, string(w.path)+"/") { // it was moved here from another drive
-			file = ""
-		}
 		w.addDelegation(&pb.DelegatedAccess{
-			Kind: s.value.kind, Id: id.String(), File: file, With: strings.Fields(s.value.with), By: strings.Fields(s.value.by), Span: s.span(false),
+			Kind: s.value.kind, Id: id.String(), File: w.sharedFile(w.path, id, s.value.file),
+			With: strings.Fields(s.value.with), By: strings.Fields(s.value.by), Span: s.span(false),
 		})
 	}
 }
 
-// joinNames returns the paths that nodes had in a view, separated by spaces.
-func (w *whoCan) joinNames(v kv.Reader, refs []tree.Ref) string {
-	var names []string
-	for _, ref := range refs {
-		names = append(names, w.nameOf(ref.Current(v)))
-	}
-	return strings.Join(names, " ")
-}
-
 func (w *whoCan) addLoan(loan bucket.PastLoan) {
-	row := &pb.DelegatedAccess{
-		Kind: "key", Id: loan.AccessKeyID, By: []string{w.nameOf(loan.Borrower.Path)},
-		Span: &pb.HistorySpan{FromUnixNanos: max(loan.Issued, w.from)},
-	}
-	if loan.URLs > 0 {
-		row.Kind, row.Id = "urls", loan.ID.String()
-	}
+	row := w.describeLoan(loan)
+	row.Span = &pb.HistorySpan{FromUnixNanos: max(loan.Issued, w.from)}
 	if loan.Expires <= w.lastTime() {
 		row.Span.UntilUnixNanos = loan.Expires
 	}

@@ -1228,7 +1228,8 @@ type AccessReviewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in PastWhoCanResponse.
 	Period *HistoryPeriod `protobuf:"bytes,1,opt,name=period,proto3" json:"period,omitempty"`
-	// Sorted by path and principal.
+	// Sorted by path and principal, with the delegated access last. For the order in which changes
+	// happened, sort the rows of all pages by the time and the index of their cause, keeping ties in order.
 	Rows   []*AccessReviewRow `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
 	Cursor string             `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// As in PastWhoCanResponse.
@@ -1295,20 +1296,23 @@ func (x *AccessReviewResponse) GetIncomplete() bool {
 	return false
 }
 
-// AccessReviewRow is what one role gives one principal on one path.
+// AccessReviewRow is what one role, share, link or key gives one principal on one path.
 type AccessReviewRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The reviewed path, or a node below it that has clauses of its own. A path that ends in "/*" stands
 	// for the children of a node whose local clauses make it differ from them.
-	Path      string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// For a share, one recipient, which may be a role or a directory. For a key, its borrower. Empty for
+	// a link.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Empty if the clauses allow everyone.
+	// Empty if the clauses allow everyone, and for delegated access.
 	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
 	// What the role allows there. View is left out. A role of a project may allow nothing.
 	Operations []string `protobuf:"bytes,4,rep,name=operations,proto3" json:"operations,omitempty"`
-	// Since when the principal has held the role; 0 if since before the history.
+	// Since when the principal has held the role; 0 if since before the history. For delegated access,
+	// when it was created.
 	SinceUnixNanos int64 `protobuf:"varint,5,opt,name=since_unix_nanos,json=sinceUnixNanos,proto3" json:"since_unix_nanos,omitempty"`
-	// Not set without a role.
+	// Not set if the clauses allow everyone. For delegated access, it has only the expiry and the origin.
 	Grant    *RoleGrant `protobuf:"bytes,6,opt,name=grant,proto3" json:"grant,omitempty"`
 	Disabled bool       `protobuf:"varint,7,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// The principal's last login as of today, to the hour; 0 if none is known.
@@ -1317,8 +1321,11 @@ type AccessReviewRow struct {
 	RenamedTo string `protobuf:"bytes,9,opt,name=renamed_to,json=renamedTo,proto3" json:"renamed_to,omitempty"`
 	Removed   bool   `protobuf:"varint,10,opt,name=removed,proto3" json:"removed,omitempty"`
 	// For a period: "gained", "lost", "disabled" or "enabled", and what caused that.
-	Change        string        `protobuf:"bytes,11,opt,name=change,proto3" json:"change,omitempty"`
-	Cause         *ChangeOrigin `protobuf:"bytes,12,opt,name=cause,proto3" json:"cause,omitempty"`
+	Change string        `protobuf:"bytes,11,opt,name=change,proto3" json:"change,omitempty"`
+	Cause  *ChangeOrigin `protobuf:"bytes,12,opt,name=cause,proto3" json:"cause,omitempty"`
+	// Set for a share, a link or a lent key, without "with" and "span". The path is then the drive or
+	// the dataset.
+	Delegated     *DelegatedAccess `protobuf:"bytes,13,opt,name=delegated,proto3" json:"delegated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1433,6 +1440,13 @@ func (x *AccessReviewRow) GetChange() string {
 func (x *AccessReviewRow) GetCause() *ChangeOrigin {
 	if x != nil {
 		return x.Cause
+	}
+	return nil
+}
+
+func (x *AccessReviewRow) GetDelegated() *DelegatedAccess {
+	if x != nil {
+		return x.Delegated
 	}
 	return nil
 }
@@ -1736,7 +1750,7 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12$\n" +
 	"\n" +
 	"incomplete\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\n" +
-	"incomplete\"\xbe\x03\n" +
+	"incomplete\"\x80\x04\n" +
 	"\x0fAccessReviewRow\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x12\n" +
@@ -1753,7 +1767,8 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\aremoved\x18\n" +
 	" \x01(\bB\x04\x80\xa6&\x01R\aremoved\x12\x1c\n" +
 	"\x06change\x18\v \x01(\tB\x04\x80\xa6&\x01R\x06change\x125\n" +
-	"\x05cause\x18\f \x01(\v2\x19.acquired.v1.ChangeOriginB\x04\x80\xa6&\x01R\x05cause\"\x16\n" +
+	"\x05cause\x18\f \x01(\v2\x19.acquired.v1.ChangeOriginB\x04\x80\xa6&\x01R\x05cause\x12@\n" +
+	"\tdelegated\x18\r \x01(\v2\x1c.acquired.v1.DelegatedAccessB\x04\x80\xa6&\x01R\tdelegated\"\x16\n" +
 	"\x14HistoryStatusRequest\"\x90\x01\n" +
 	"\rHistoryStatus\x12(\n" +
 	"\x10start_unix_nanos\x18\x01 \x01(\x03R\x0estartUnixNanos\x12%\n" +
@@ -1837,28 +1852,29 @@ var file_acquired_v1_history_proto_depIdxs = []int32{
 	17, // 22: acquired.v1.AccessReviewResponse.rows:type_name -> acquired.v1.AccessReviewRow
 	6,  // 23: acquired.v1.AccessReviewRow.grant:type_name -> acquired.v1.RoleGrant
 	2,  // 24: acquired.v1.AccessReviewRow.cause:type_name -> acquired.v1.ChangeOrigin
-	0,  // 25: acquired.v1.HistoryStatus.gaps:type_name -> acquired.v1.HistoryPeriod
-	3,  // 26: acquired.v1.History.Check:input_type -> acquired.v1.PastCheckRequest
-	3,  // 27: acquired.v1.History.Explain:input_type -> acquired.v1.PastCheckRequest
-	7,  // 28: acquired.v1.History.WhoCan:input_type -> acquired.v1.PastWhoCanRequest
-	11, // 29: acquired.v1.History.Members:input_type -> acquired.v1.PastMembersRequest
-	12, // 30: acquired.v1.History.Roles:input_type -> acquired.v1.PastRolesRequest
-	15, // 31: acquired.v1.History.Review:input_type -> acquired.v1.AccessReviewRequest
-	18, // 32: acquired.v1.History.Status:input_type -> acquired.v1.HistoryStatusRequest
-	20, // 33: acquired.v1.History.SetRetention:input_type -> acquired.v1.SetHistoryRetentionRequest
-	4,  // 34: acquired.v1.History.Check:output_type -> acquired.v1.PastCheckResponse
-	5,  // 35: acquired.v1.History.Explain:output_type -> acquired.v1.PastExplainResponse
-	8,  // 36: acquired.v1.History.WhoCan:output_type -> acquired.v1.PastWhoCanResponse
-	13, // 37: acquired.v1.History.Members:output_type -> acquired.v1.PastRolesResponse
-	13, // 38: acquired.v1.History.Roles:output_type -> acquired.v1.PastRolesResponse
-	16, // 39: acquired.v1.History.Review:output_type -> acquired.v1.AccessReviewResponse
-	19, // 40: acquired.v1.History.Status:output_type -> acquired.v1.HistoryStatus
-	21, // 41: acquired.v1.History.SetRetention:output_type -> acquired.v1.SetHistoryRetentionResponse
-	34, // [34:42] is the sub-list for method output_type
-	26, // [26:34] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	10, // 25: acquired.v1.AccessReviewRow.delegated:type_name -> acquired.v1.DelegatedAccess
+	0,  // 26: acquired.v1.HistoryStatus.gaps:type_name -> acquired.v1.HistoryPeriod
+	3,  // 27: acquired.v1.History.Check:input_type -> acquired.v1.PastCheckRequest
+	3,  // 28: acquired.v1.History.Explain:input_type -> acquired.v1.PastCheckRequest
+	7,  // 29: acquired.v1.History.WhoCan:input_type -> acquired.v1.PastWhoCanRequest
+	11, // 30: acquired.v1.History.Members:input_type -> acquired.v1.PastMembersRequest
+	12, // 31: acquired.v1.History.Roles:input_type -> acquired.v1.PastRolesRequest
+	15, // 32: acquired.v1.History.Review:input_type -> acquired.v1.AccessReviewRequest
+	18, // 33: acquired.v1.History.Status:input_type -> acquired.v1.HistoryStatusRequest
+	20, // 34: acquired.v1.History.SetRetention:input_type -> acquired.v1.SetHistoryRetentionRequest
+	4,  // 35: acquired.v1.History.Check:output_type -> acquired.v1.PastCheckResponse
+	5,  // 36: acquired.v1.History.Explain:output_type -> acquired.v1.PastExplainResponse
+	8,  // 37: acquired.v1.History.WhoCan:output_type -> acquired.v1.PastWhoCanResponse
+	13, // 38: acquired.v1.History.Members:output_type -> acquired.v1.PastRolesResponse
+	13, // 39: acquired.v1.History.Roles:output_type -> acquired.v1.PastRolesResponse
+	16, // 40: acquired.v1.History.Review:output_type -> acquired.v1.AccessReviewResponse
+	19, // 41: acquired.v1.History.Status:output_type -> acquired.v1.HistoryStatus
+	21, // 42: acquired.v1.History.SetRetention:output_type -> acquired.v1.SetHistoryRetentionResponse
+	35, // [35:43] is the sub-list for method output_type
+	27, // [27:35] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_history_proto_init() }

@@ -55,7 +55,8 @@ type HistoryClient interface {
 	Members(ctx context.Context, in *PastMembersRequest, opts ...grpc.CallOption) (*PastRolesResponse, error)
 	// Roles lists the roles that a principal held. Requires Audit on the principal.
 	Roles(ctx context.Context, in *PastRolesRequest, opts ...grpc.CallOption) (*PastRolesResponse, error)
-	// Review lists who had which access at and below a path. For a period, it lists the access that
+	// Review lists who had which access at and below a path, with the shares, public links and lent
+	// keys there. For a project, these are those of its drives. For a period, it lists the access that
 	// was gained or lost in it. Requires Audit on the path.
 	Review(ctx context.Context, in *AccessReviewRequest, opts ...grpc.CallOption) (*AccessReviewResponse, error)
 	// Status returns the time that the history covers. Requires no permission, and is not audited.
@@ -179,7 +180,8 @@ type HistoryServer interface {
 	Members(context.Context, *PastMembersRequest) (*PastRolesResponse, error)
 	// Roles lists the roles that a principal held. Requires Audit on the principal.
 	Roles(context.Context, *PastRolesRequest) (*PastRolesResponse, error)
-	// Review lists who had which access at and below a path. For a period, it lists the access that
+	// Review lists who had which access at and below a path, with the shares, public links and lent
+	// keys there. For a project, these are those of its drives. For a period, it lists the access that
 	// was gained or lost in it. Requires Audit on the path.
 	Review(context.Context, *AccessReviewRequest) (*AccessReviewResponse, error)
 	// Status returns the time that the history covers. Requires no permission, and is not audited.

@@ -18,8 +18,9 @@ func ReviewCommand(g *cli.Globals) *cobra.Command {
 		Use:   "review PATH",
 		Short: "Review who has which access to a project or below a path, or what changed",
 		Long: `review lists each principal with the role that gives it access, since when, who granted it, and its last
-login. It covers the path and each node below it that has clauses of its own. View is left out. With
---from, it lists the access that was gained or lost instead. It requires Audit on the path.`,
+login. It covers the path and each node below it that has clauses of its own. View is left out. Shares, public
+links and lent keys follow; for a project, those of its drives. With --from, it lists the access that was
+gained or lost instead, oldest first. It requires Audit on the path.`,
 		Example: `  acquired acl review /project/physics -o csv > review.csv
   acquired acl review /data --from 2027-01-01 --until 2027-07-01`,
 		Args: cli.Arguments(1, 1, "PATH"),
@@ -34,6 +35,7 @@ login. It covers the path and each node below it that has clauses of its own. Vi
 			err := f.gather(all, period, 0, nil, func(period *pb.HistoryPeriod, cursor string, limit uint32) (page, error) {
 				return c.History.Review(ctx, &pb.AccessReviewRequest{Path: args[0], Period: period, Cursor: cursor, Limit: limit})
 			})
+			history.SortChanges(all.Rows)
 			rows := [][]string{history.ReviewColumns(period.UntilUnixNanos != 0)}
 			return newReport(all, append(rows, cli.Described(all.Rows, history.ReviewRecord)...)), err
 		})

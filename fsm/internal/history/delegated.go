@@ -1,0 +1,86 @@
+package history
+
+import (
+	"iter"
+	"strings"
+
+	"acquired/fsm/bucket"
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Delegated access is what principals pass on: shares and links of drives, and keys of datasets.
+
+// delegatedCursor starts a cursor that is past all principals. The number of shares or loans that are
+// done follows it.
+const delegatedCursor = "delegated-"
+
+// shareIDs returns the shares that the drives at a path had in the period. nodes are the runs of nodesAt.
+func (q *question) shareIDs(p path.Path, nodes []segment[uint64]) (ids []command.ID) {
+	if !tree.Drives.Covers(p) {
+		return nil
+	}
+	seen := make(map[command.ID]bool) // a restore can bring a drive back
+	for _, node := range nodes {
+		// Each drive that had the path is the first one of its own part of the period.
+		ever := q.present.Past(node.from, kv.EndOf(q.lastTime())).Ever()
+		for id := range drive.SharesIn(ever, p) {
+			if !seen[id] {
+				seen[id] = true
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}
+
+func shareKind(s drive.PastShare) string {
+	if len(s.With) == 0 {
+		return "link"
+	}
+	return "share"
+}
+
+// sharedFile returns the name to show for what a share of the drive at a path shares.
+func (q *question) sharedFile(p path.Path, id command.ID, sharedAs string) string {
+	file := sharedAs
+	if file == "" {
+		file = drive.SharedFile(q.present, id)
+	}
+	if !q.seesAll && !strings.HasPrefix(file, string(p)+"/") { // it was moved here from another drive
+		return ""
+	}
+	return file
+}
+
+// namesIn returns the paths that nodes had in a view.
+func (q *question) namesIn(v kv.Reader, refs []tree.Ref) (names []string) {
+	for _, ref := range refs {
+		names = append(names, q.nameOf(ref.Current(v)))
+	}
+	return names
+}
+
+// loansOf returns the loans of a dataset that were valid at some time while it had a path.
+func (q *question) loansOf(p path.Path, node segment[uint64]) iter.Seq[bucket.PastLoan] {
+	if !tree.Data.Covers(p) {
+		return func(func(bucket.PastLoan) bool) {}
+	}
+	last := q.lastTime()
+	if !node.isLast() {
+		last = node.until.Time
+	}
+	return bucket.LoansDuring(q.past.Ever(), node.value, node.from.Time, last)
+}
+
+func (q *question) describeLoan(loan bucket.PastLoan) *pb.DelegatedAccess {
+	d := &pb.DelegatedAccess{Kind: "key", Id: loan.AccessKeyID, By: []string{q.nameOf(loan.Borrower.Path)}}
+	if loan.URLs > 0 {
+		d.Kind, d.Id = "urls", loan.ID.String()
+	}
+	return d
+}
