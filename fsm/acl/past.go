@@ -68,13 +68,17 @@ func (q *Requirement) MetBy(held *policy.Closure) bool {
 	return true
 }
 
-// Candidates returns paths that include all principals in r that meet the requirement, unsorted. ok is
-// false if they are so many that one may as well look at every principal.
-func (q *Requirement) Candidates(r kv.Reader) (paths []path.Path, ok bool) {
-	d := demand{r: r, sets: q.Sets}
-	set, ok := d.narrowest()
-	for n := range d.holders(set) {
-		paths = append(paths, n.Path)
+// Candidates returns paths that include all principals in past that meet the requirement, unsorted. ok is
+// false if they are so many that one may as well look at every principal. The holders of any set will
+// do, so it chooses the set in the present, which is much cheaper to read.
+func (q *Requirement) Candidates(present, past kv.Reader) (paths []path.Path, ok bool) {
+	today := demand{r: present, sets: q.Sets}
+	set, ok := today.narrowest()
+	then := demand{r: past}
+	for n := range then.holders(set) {
+		if paths = append(paths, n.Path); len(paths) > manyHolders {
+			return nil, false
+		}
 	}
 	return paths, ok
 }

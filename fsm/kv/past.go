@@ -12,12 +12,17 @@ import (
 type Past struct {
 	present     *View
 	first, last Moment
-	timelines   map[string]*timeline
+	// timelines has those that were looked up recently.
+	timelines map[string]*timeline
+	// scanned is the one that a scan has yielded last, which its reader often looks up next.
+	scanned *timeline
 	// windows are sorted by their first key.
 	windows map[*table][]*window
 	// cached is about the size of the timelines in bytes.
-	cached  int
+	cached int
+	// buffers and key are reused, for records and for a full key.
 	buffers [2][]byte
+	key     []byte
 }
 
 // Past returns the past of the view, from the first moment to the last, both included.
@@ -113,12 +118,14 @@ func (v *PastView) root(t *table) *root {
 
 // find is value for the key of a hashed table.
 func (v *PastView) find(t *table, text string) any {
-	return v.read(v.past.timelineOf(t, string(t.prefix)+text+"\x00"))
+	var room [keyRoom]byte
+	key := append(append(room[:0], t.prefix...), text...)
+	return v.read(v.past.timelineOf(t, append(key, 0)))
 }
 
 func (v *PastView) value(t *table, key []byte) any {
 	mustKeepHistory(t)
-	return v.read(v.past.timelineOf(t, string(key)))
+	return v.read(v.past.timelineOf(t, key))
 }
 
 // rows merges the keys of the present with those of the records that have changed.
@@ -130,11 +137,12 @@ func (v *PastView) rows(t *table, from, to []byte, backward bool) func(func([]by
 	return func(yield func([]byte, any) bool) {
 		emit := func(l *timeline) bool {
 			record := v.read(l)
+			v.past.scanned = l
 			return record == nil || yield([]byte(l.key), record)
 		}
 		changed := timelineCursor{past: v.past, table: t, end: string(from)}
-		for present := range v.past.present.rows(t, from, to, false) {
-			key := string(present)
+		for presentKey, present := range v.past.present.rows(t, from, to, false) {
+			key := string(presentKey)
 			l := changed.next(key)
 			for ; l != nil && l.key != key; l = changed.next(key) {
 				if !emit(l) {
@@ -142,7 +150,7 @@ func (v *PastView) rows(t *table, from, to []byte, backward bool) func(func([]by
 				}
 			}
 			if l == nil {
-				l = &timeline{table: t, key: key}
+				l = &timeline{table: t, key: key, present: present}
 			}
 			if !emit(l) {
 				return
@@ -163,7 +171,7 @@ func (t *Table[K, V]) Earlier(v *PastView, k K) iter.Seq2[Moment, *V] {
 	mustKeepHistory(t.t)
 	key := k.AppendKey(bytes.Clone(t.t.prefix))
 	return func(yield func(Moment, *V) bool) {
-		l := v.past.timelineOf(t.t, string(key))
+		l := v.past.timelineOf(t.t, key)
 		encoded := bytes.Clone(v.past.encoded(l, l.versionAt(v.at)))
 		end := append(v.at.AppendKey(undoKeys(l.key)), 0)
 		for row, u := range v.past.present.rows(undoRows, undoKeys(l.key), end, true) {

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 	"sort"
@@ -12,9 +13,11 @@ import (
 type timeline struct {
 	table *table
 	key   string
-	// changes are those after the start of the period. They go on past its end, to the present or to an
-	// undo that does not need a later version.
+	// changes are those after the start of the period. Of those after its end there is only the first,
+	// with an undo that does not need a later version.
 	changes []timedUndo
+	// present is the present record, if a scan has already met it.
+	present any
 	// decoded is the version that was read last, if isDecoded.
 	decoded        any
 	decodedVersion int
@@ -40,7 +43,7 @@ func (p *Past) encoded(l *timeline, version int) []byte {
 	var record []byte
 	if base < len(l.changes) {
 		record = l.changes[base].undo.apply(p.buffers[0], nil)
-	} else if present := p.present.value(l.table, []byte(l.key)); present != nil {
+	} else if present := p.presentRecord(l); present != nil {
 		record = l.table.history.append(p.buffers[0][:0], present)
 	}
 	if record == nil {
@@ -53,6 +56,14 @@ func (p *Past) encoded(l *timeline, version int) []byte {
 	p.buffers = [2][]byte{record, spare}
 	p.present.work.Charge((1 + base - version) * (1 + len(record)/(8*bytesPerReadUnit)))
 	return record
+}
+
+func (p *Past) presentRecord(l *timeline) any {
+	if l.present != nil {
+		return l.present
+	}
+	p.key = append(p.key[:0], l.key...)
+	return p.present.value(l.table, p.key)
 }
 
 // record returns a version, or nil if there was no record. It is never the object that the present
@@ -132,6 +143,7 @@ func (p *Past) readWindow(t *table, from string, rows int) *window {
 			}
 		}
 	}
+	reader.endRecord()
 	return reader.window
 }
 
@@ -141,20 +153,22 @@ type windowReader struct {
 	table  *table
 	window *window
 	rows   int
-	// arena holds the undos, which are many and small.
-	arena []byte
 
 	// These are about the current record. line is nil until it has a change after the start of the period.
 	key      []byte
 	line     *timeline
 	complete bool
 	skipped  int
+	// later are its changes after the period, and laterBytes holds their undos. Both are reused.
+	later      []timedUndo
+	laterBytes []byte
 }
 
 // add takes the next row. If the scan is to end, seek is where to continue, or nil.
 func (r *windowReader) add(row, value []byte) (seek []byte, more bool) {
 	key, moment := splitUndoKey(row)
 	if string(key) != string(r.key) {
+		r.endRecord()
 		if r.rows >= r.window.rows && string(key) > r.window.from {
 			r.window.to = string(key)
 			return nil, false
@@ -180,15 +194,30 @@ func (r *windowReader) add(row, value []byte) (seek []byte, more bool) {
 		r.line = &timeline{table: r.table, key: string(key)}
 		r.window.lines = append(r.window.lines, r.line)
 	}
-	if cap(r.arena)-len(r.arena) < len(value) {
-		r.arena = make([]byte, 0, max(len(value), 8*r.window.rows))
+	if !r.past.last.Before(moment) {
+		r.keep(moment, bytes.Clone(value))
+		return nil, true
 	}
-	r.arena = append(r.arena, value...)
-	u := undo(r.arena[len(r.arena)-len(value):])
-	r.line.changes = append(r.line.changes, timedUndo{moment, u})
-	r.complete = r.past.last.Before(moment) && !u.needsLater()
-	r.past.cached += pairBytes/2 + len(value)
+	r.laterBytes = append(r.laterBytes, value...)
+	u := undo(r.laterBytes[len(r.laterBytes)-len(value):])
+	r.later = append(r.later, timedUndo{moment, u})
+	r.complete = !u.needsLater()
 	return nil, true
+}
+
+func (r *windowReader) keep(moment Moment, u undo) {
+	r.line.changes = append(r.line.changes, timedUndo{moment, u})
+	r.past.cached += pairBytes + len(u)
+}
+
+// endRecord replaces the changes after the period, which are most of those that are read, with one undo.
+func (r *windowReader) endRecord() {
+	if len(r.later) == 0 {
+		return
+	}
+	afterPeriod := timeline{table: r.table, key: r.line.key, changes: r.later}
+	r.keep(r.later[0].moment, wholeUndo(r.past.encoded(&afterPeriod, 0)))
+	r.later, r.laterBytes = r.later[:0], r.laterBytes[:0]
 }
 
 // splitUndoKey splits the key of an undo row, without the prefix of its table.
@@ -208,13 +237,23 @@ func (p *Past) boundCache() {
 	}
 }
 
+// maxRecent is how many timelines can be found without searching the windows. Most are read only once,
+// and a small map is faster than one of them all.
+const maxRecent = 4096
+
 // timelineOf returns the timeline of a full key.
-func (p *Past) timelineOf(t *table, key string) *timeline {
-	if l := p.timelines[key]; l != nil {
+func (p *Past) timelineOf(t *table, fullKey []byte) *timeline {
+	if p.scanned != nil && p.scanned.key == string(fullKey) {
+		return p.scanned
+	}
+	if l := p.timelines[string(fullKey)]; l != nil {
 		return l
 	}
-	p.cached += 2*pairBytes + len(key)
+	key := string(fullKey)
 	p.boundCache()
+	if len(p.timelines) == maxRecent {
+		clear(p.timelines)
+	}
 	w := p.windowAt(t, key)
 	var l *timeline
 	if i, found := w.search(key); found {

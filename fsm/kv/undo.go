@@ -20,12 +20,9 @@ const (
 
 // newUndo returns the undo that leads from after to before; nil is no record.
 func newUndo(before, after []byte, whole bool) undo {
-	if before == nil {
-		return undo{undoAbsent}
-	}
 	head := commonPrefix(before, after)
 	if whole || head == len(before) || head == len(after) {
-		return append(undo{undoWhole}, before...)
+		return wholeUndo(before)
 	}
 	middle := commonPrefix(before[head+1:], after[head+1:])
 	rest := head + 1 + middle
@@ -37,6 +34,15 @@ func newUndo(before, after []byte, whole bool) undo {
 	}
 	u = append(u, before[head])
 	return append(u, before[rest:len(before)-tail]...)
+}
+
+// wholeUndo returns an undo that needs no later record.
+func wholeUndo(before []byte) undo {
+	if before == nil {
+		return undo{undoAbsent}
+	}
+	u := make(undo, 0, 1+len(before))
+	return append(append(u, undoWhole), before...)
 }
 
 // needsLater reports whether apply reads the later record.

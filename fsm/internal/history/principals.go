@@ -65,15 +65,15 @@ func parseCursor(cursor string) (path.Path, error) {
 
 // candidates are the paths of principals that may have had some access in the period.
 type candidates struct {
-	ever     kv.Reader
-	paths    []path.Path
-	everyone bool
+	present, ever kv.Reader
+	paths         []path.Path
+	everyone      bool
 	// added has the requirements whose candidates are among the paths.
 	added map[string]bool
 }
 
 func (q *question) newCandidates() *candidates {
-	return &candidates{ever: q.past.Ever(), added: make(map[string]bool)}
+	return &candidates{present: q.present, ever: q.past.Ever(), added: make(map[string]bool)}
 }
 
 func (c *candidates) addRequirement(required *acl.Requirement) {
@@ -84,7 +84,7 @@ func (c *candidates) addRequirement(required *acl.Requirement) {
 	if c.added[key] {
 		return
 	}
-	paths, few := required.Candidates(c.ever)
+	paths, few := required.Candidates(c.present, c.ever)
 	c.added[key], c.paths, c.everyone = true, append(c.paths, paths...), !few
 }
 
@@ -147,6 +147,17 @@ func (q *question) holdings(p path.Path, withRoles bool) []segment[holding] {
 			h.roles = heldRoles(v, p, now)
 		}
 		return h
+	})
+}
+
+// persons returns who was at a path over the period.
+func (q *question) persons(p path.Path) []segment[person] {
+	return walk(q, func(v *kv.PastView, _ int64) person {
+		n := findPrincipal(v, p)
+		if n == nil {
+			return person{}
+		}
+		return person{n.Born, identity.Disabled(v, p)}
 	})
 }
 

@@ -12,8 +12,10 @@ import (
 	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/policy"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -28,12 +30,16 @@ type whoCan struct {
 	operation command.Operation
 	// nodes has the Born of the node at the path, or 0. The root's is 0 too, but it has no loans.
 	nodes []segment[uint64]
-	page  *page
-	res   *pb.PastWhoCanResponse
+	// requirements has what the operation required there, or nil while nobody was allowed it.
+	requirements []segment[*acl.Requirement]
+	// sufficient caches the results of directorySuffices.
+	sufficient map[path.Path]bool
+	page       *page
+	res        *pb.PastWhoCanResponse
 }
 
 func answerWhoCan(v *command.Reading, req *pb.PastWhoCanRequest) (res *pb.PastWhoCanResponse, err error) {
-	w := &whoCan{res: new(pb.PastWhoCanResponse)}
+	w := &whoCan{sufficient: make(map[path.Path]bool), res: new(pb.PastWhoCanResponse)}
 	if w.operation, err = command.ParseOperation(req.Operation); err != nil {
 		return nil, err
 	}
@@ -99,14 +105,14 @@ func (q *question) auditedNodes(p path.Path) ([]segment[uint64], error) {
 // addPrincipals works out once what the path required over the period, and compares that with what each
 // candidate held.
 func (w *whoCan) addPrincipals(under, after path.Path) {
-	requirements := walk(w.question, func(v *kv.PastView, now int64) *acl.Requirement {
+	w.requirements = walk(w.question, func(v *kv.PastView, now int64) *acl.Requirement {
 		if w.findAudited(v, w.path) == nil {
 			return nil
 		}
 		return acl.RequirementOf(v, now, w.path, false, w.operation)
 	})
 	candidates := w.newCandidates()
-	for _, s := range requirements {
+	for _, s := range w.requirements {
 		candidates.addRequirement(s.value)
 	}
 	for p := range candidates.after(under, after) {
@@ -114,13 +120,7 @@ func (w *whoCan) addPrincipals(under, after path.Path) {
 			w.res.Cursor = string(after)
 			return
 		}
-		allowed := overlap(w.question, requirements, w.holdings(p, false), func(required *acl.Requirement, h holding) person {
-			if h.born != 0 && required.MetBy(h.closure) {
-				return h.person
-			}
-			return person{}
-		})
-		for _, s := range runs(allowed) {
+		for _, s := range runs(w.allowed(p)) {
 			if who := (tree.Ref{Path: p, Born: s.value.born}); w.shows(who) {
 				row := w.describeAccess(who, s.span(s.value.disabled))
 				w.res.Principals = append(w.res.Principals, row)
@@ -129,6 +129,44 @@ func (w *whoCan) addPrincipals(under, after path.Path) {
 		}
 		after = p
 	}
+}
+
+// allowed returns the principals at a path, for the times at which they met the requirement.
+func (w *whoCan) allowed(p path.Path) []segment[person] {
+	if w.directorySuffices(p.Parent()) { // so its own roles, which take most of the time to read, do not matter
+		return overlap(w.question, w.requirements, w.persons(p), func(required *acl.Requirement, who person) person {
+			if required == nil {
+				return person{}
+			}
+			return who
+		})
+	}
+	return overlap(w.question, w.requirements, w.holdings(p, false), func(required *acl.Requirement, h holding) person {
+		if h.born != 0 && required.MetBy(h.closure) {
+			return h.person
+		}
+		return person{}
+	})
+}
+
+// directorySuffices reports whether the roles that a directory passes on met every requirement of the
+// period. More roles never take access away.
+func (w *whoCan) directorySuffices(directory path.Path) bool {
+	if suffices, known := w.sufficient[directory]; known {
+		return suffices
+	}
+	held := walk(w.question, func(v *kv.PastView, now int64) *policy.Closure {
+		if n := tree.Find(v, directory); n != nil {
+			return identity.Held(v, n, now)
+		}
+		return nil
+	})
+	met := overlap(w.question, w.requirements, held, func(required *acl.Requirement, roles *policy.Closure) bool {
+		return required == nil || roles == nil || required.MetBy(roles)
+	})
+	suffices := !slices.ContainsFunc(met, func(s segment[bool]) bool { return !s.value })
+	w.sufficient[directory] = suffices
+	return suffices
 }
 
 // isSafeCursor reports whether a page may end after a principal: a cursor must not name a hidden one.
