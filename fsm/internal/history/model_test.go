@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/history"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -51,6 +52,8 @@ type model struct {
 	t    *testing.T
 	rand *rand.Rand
 	seen []observation
+	// hasEndDates is set once the format lets memberships end.
+	hasEndDates bool
 }
 
 func (m *model) pick(from []string) string { return from[m.rand.IntN(len(from))] }
@@ -108,6 +111,11 @@ func (m *model) randomCommand() *statev1.Command {
 		return fsmtest.Command(m.Operator, identity.Disable, &pb.DisableRequest{Principal: m.user()})
 	case 1:
 		return fsmtest.Command(m.Operator, identity.Enable, &pb.EnableRequest{Principal: m.user()})
+	case 2: // an expiry ends this, and not a command
+		if m.hasEndDates {
+			end := m.Position().Time + (5+m.rand.Int64N(30))*calendar.Second
+			return fsmtest.Command(m.Operator, project.AddMember, &pb.AddMemberRequest{Project: "/project/p", Principal: m.user(), EndUnixNanos: end})
+		}
 	}
 	req := &pb.ChangeRequest{Force: true, Changes: []*pb.Change{m.randomChange()}}
 	if m.rand.IntN(5) == 0 {
@@ -254,12 +262,15 @@ func TestThePastIsWhatThePresentWas(t *testing.T) {
 		m.Leaf(path.Path(role))
 	}
 	m.Directory(tree.Data)
+	m.Principal("/workload/manager")
+	fsmtest.Must(m.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/p", Manager: "/workload/manager"})
 	m.Clause(path.Root, command.View)
-	m.Clause(path.Root, command.Read, "/role/r", "/role/s", "/role/t")
+	m.Clause(path.Root, command.Read, "/role/r", "/role/s", "/role/t", "/role/in/p/+member")
 	for range 100 {
 		m.Apply(m.randomCommand())
 	}
 	m.Upgrade()
+	m.hasEndDates = true
 
 	backups := []fsmtest.Backup{m.Save()}
 	changes, restarts, restores := 0, 0, 0
