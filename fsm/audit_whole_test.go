@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
@@ -15,6 +17,7 @@ import (
 	"acquired/fsm/internal/history"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -138,7 +141,7 @@ func TestLongRefusalsOfAnHourAreBounded(t *testing.T) {
 	whole := strings.Join(details, "; ") // 1.3 MiB
 	refuse := func(by *fsmtest.Client) string {
 		_, _ = fsmtest.Do(by, ledger.Transfer, &pb.TransferRequest{Transfers: list})
-		return newestLine(t, c.auditor).Details
+		return newestDetails(t, c.auditor)
 	}
 	for i := range 3 {
 		if got := refuse(c.rosa); got != whole {
@@ -153,6 +156,67 @@ func TestLongRefusalsOfAnHourAreBounded(t *testing.T) {
 	}
 	if c.Wait(3600 * calendar.Second); refuse(c.rosa) != whole {
 		t.Error("a refusal of the next hour is shortened")
+	}
+
+	// One transfer that succeeds does not lift the limit from the others.
+	for _, transfer := range list[1:] {
+		transfer.Linked, transfer.Credit = transfer != list[len(list)-1], "/account/c"
+	}
+	for i := range 4 {
+		list[0].Id = fmt.Sprint("made", i)
+		fsmtest.Must(c.Operator, ledger.Transfer, &pb.TransferRequest{Transfers: list, Chains: true})
+		if got := newestDetails(t, c.auditor); strings.Contains(got, "shortened from ") != (i == 3) || len(got) < 2000 != (i == 3) {
+			t.Errorf("partly refused list %d: got %.800q in %d bytes, want only the last one shortened", i, got, len(got))
+		}
+	}
+}
+
+// newestDetails joins the details of the last command's parts.
+func newestDetails(t *testing.T, by *fsmtest.Client) string {
+	t.Helper()
+	var parts []string
+	for req := (&pb.AuditRequest{NewestFirst: true, Limit: 1}); ; {
+		res := searchAudit(t, by, req)
+		if parts = slices.Insert(parts, 0, res.Lines[0].Details); res.Lines[0].Part == 0 {
+			return strings.Join(parts, "; ")
+		}
+		req.Cursor = res.Cursor
+	}
+}
+
+func TestLinesOfLongTextsContinueInParts(t *testing.T) {
+	t.Parallel()
+	c := newAuditedCentre(t)
+	c.Clause("/account", command.Read, "/role/clerk")
+	clerk := c.Principal("/user/clerk", "/role/clerk")
+	long := "/account" + strings.Repeat("/"+strings.Repeat("n", 50), 9)
+	fsmtest.Must(c.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: long, Asset: "USD"})
+	c.Clause(path.Path(long), command.Read, "/role/boss")
+	const ops, steps = 7, 1000
+	for n := range ops {
+		op := &pb.OpRequest{}
+		for i := range steps { // quoting triples the description
+			transfer := &pb.Transfer{Id: fmt.Sprint(n, "-", i), Debit: "/account/a", Credit: long, Amount: "1", Description: strings.Repeat("\u00a0", 128)}
+			op.Steps = append(op.Steps, &pb.Step{Step: &pb.Step_Transfer{Transfer: transfer}})
+		}
+		fsmtest.Must(c.Operator, ledger.Op, op)
+	}
+	found, parts, pages := 0, 0, 0
+	for req := (&pb.AuditRequest{}); pages == 0 || req.Cursor != ""; pages++ {
+		res := searchAudit(t, c.auditor, req)
+		if size := proto.Size(res); size > 8<<20+1000 {
+			t.Errorf("a page has %d bytes, want at most 8 MiB", size)
+		}
+		for _, l := range res.Lines {
+			found, parts = found+strings.Count(l.Details, ", credit "+long), parts+int(l.Part)
+		}
+		req.Cursor = res.Cursor
+	}
+	if found != ops*steps || parts != ops || pages != 2 {
+		t.Errorf("got %d steps, with %d further parts on %d pages; want %d, %d and 2", found, parts, pages, ops*steps, ops)
+	}
+	if l := newestLine(t, clerk); l.Part != 0 || l.Details != "" {
+		t.Errorf("the clerk sees part %d with %d bytes of details, want only the first, without them", l.Part, len(l.Details))
 	}
 }
 

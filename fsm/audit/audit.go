@@ -47,7 +47,7 @@ type Line struct {
 	// AccountIDs has the Born of each of Accounts, unless all are accounts of the ledger, which cannot be renamed.
 	AccountIDs []uint64
 	Changes    []Change
-	// Part counts the lines of the same command before this one, if its changes fill several.
+	// Part counts the lines of the same command before this one, if its changes or texts fill several.
 	Part uint32
 }
 
@@ -200,11 +200,51 @@ func End(tx *command.Tx, refusal *fault.Fault) {
 	}
 	if tx.Format < 4 {
 		l.shorten()
-	} else {
-		l.What, l.Message, l.Details = printable(l.What), printable(l.Message), printable(l.Details)
+		add(tx, &l)
+		return
 	}
-	add(tx, &l)
+	if n.RefusedPart != "" {
+		l.Details += "; " + admitPart(tx, n.RefusedPart)
+	}
+	addInParts(tx, &l)
 }
+
+// maxPartText is how much of a summary, and of details, is in one line. A line must fit a response.
+const maxPartText = 1 << 20
+
+// addInParts adds a line, and further ones if its texts are too long. It returns how many it added.
+func addInParts(tx *command.Tx, l *Line) (parts uint32) {
+	l.Message = printable(l.Message)
+	what, details := printable(l.What), printable(l.Details)
+	l.What, what = nextPart(what, ", ")
+	l.Details, details = nextPart(details, "; ")
+	add(tx, l)
+	for parts = 1; what != "" || details != ""; parts++ {
+		next := Line{Principal: l.Principal, Kind: l.Kind, Part: parts}
+		next.What, what = nextPart(what, ", ")
+		next.Details, details = nextPart(details, "; ")
+		add(tx, &next)
+	}
+	return parts
+}
+
+// nextPart splits a long text at a separator, or else between two characters.
+func nextPart(text, separator string) (part, rest string) {
+	if len(text) <= maxPartText {
+		return text, ""
+	}
+	if at := strings.LastIndex(text[:maxPartText], separator); at > 0 {
+		return text[:at], text[at+len(separator):]
+	}
+	at := maxPartText
+	for !utf8.RuneStart(text[at]) {
+		at--
+	}
+	return text[:at], text[at:]
+}
+
+// ContinuesText reports whether the line has nothing but more of the texts of an earlier one.
+func (l *Line) ContinuesText() bool { return l.Part > 0 && len(l.Changes) == 0 }
 
 func (l *Line) shorten() {
 	l.What, l.Message, l.Details = Clip(l.What, MaxText), Clip(l.Message, MaxText), Clip(l.Details, MaxDetails)
@@ -232,16 +272,16 @@ func endInFull(tx *command.Tx, n *command.Note) {
 		n = &command.Note{What: tx.Command}
 	}
 	first := lineOf(tx, n)
-	first.What, first.Details = printable(n.What), printable(n.Details)
 	if len(parts) > 0 {
 		first.Changes = parts[0]
 		if n.Abridged {
 			first.Details, first.Accounts = "", nil
 		}
 	}
-	add(tx, &first)
+	part := addInParts(tx, &first)
 	for i := 1; i < len(parts); i++ {
-		add(tx, &Line{Principal: first.Principal, What: Clip(n.What, MaxText), Changes: parts[i], Part: uint32(i)})
+		add(tx, &Line{Principal: first.Principal, What: Clip(n.What, MaxText), Changes: parts[i], Part: part})
+		part++
 	}
 }
 

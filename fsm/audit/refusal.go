@@ -37,16 +37,23 @@ func (r *refusals) fields(f kv.Fields) kv.Fields {
 var refusalCounts = kv.NewTable(&Schema, "ledger/audit_refusals", (*refusals).fields,
 	func(r refusals) path.Path { return r.principal }, kv.Bookkeeping)
 
-// list reports whether a refusal has a line of its own, and completes that line.
-func list(tx *command.Tx, refusal *fault.Fault, moreDetails []string, l *Line) bool {
+// refusalsOfCaller returns the counts of the current hour.
+func refusalsOfCaller(tx *command.Tx) refusals {
 	count, _ := refusalCounts.Get(tx, tx.Caller.Principal)
 	if hour := tx.Time / (3600 * calendar.Second); count.hour != hour {
 		count = refusals{hour: hour}
 	}
+	count.principal = tx.Caller.Principal
+	return count
+}
+
+// list reports whether a refusal has a line of its own, and completes that line.
+func list(tx *command.Tx, refusal *fault.Fault, moreDetails []string, l *Line) bool {
+	count := refusalsOfCaller(tx)
 	if count.lines == MaxRefusals {
 		return false
 	}
-	count.principal, count.lines = tx.Caller.Principal, count.lines+1
+	count.lines++
 	if count.lines == MaxRefusals {
 		l.What = "the last of " + strconv.Itoa(MaxRefusals) + " refusals that are listed of this hour: " + l.What
 	}
@@ -75,4 +82,12 @@ func (r *refusals) admit(l *Line) {
 	l.shorten()
 	l.Details = fmt.Sprintf("shortened from %d bytes, because the refusals of one principal may take %d MiB an hour: %s",
 		size, maxRefusalBytes>>20, l.Details)
+}
+
+// admitPart is admit for the details of what was refused of a command that succeeded.
+func admitPart(tx *command.Tx, details string) string {
+	count, part := refusalsOfCaller(tx), Line{Details: details}
+	count.admit(&part)
+	refusalCounts.Put(tx.Tx, count)
+	return part.Details
 }

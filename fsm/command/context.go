@@ -174,6 +174,9 @@ type Note struct {
 	Abridged bool
 	// Unabridged has the parts that Details leaves out. From format 4, the line of a refusal adds them.
 	Unabridged []string
+	// RefusedPart has the details of what was refused of a routine command that succeeded. They count
+	// against the limit on the lines of refusals.
+	RefusedPart string
 	// Mentions are other nodes of which the changed records have only the id. They are not stored.
 	Mentions []path.Path
 	// For is the principal for whom the cluster runs one of its own commands. The line is in its name.

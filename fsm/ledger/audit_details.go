@@ -51,11 +51,14 @@ func wholeDetails(before string, all []*pb.Transfer) string {
 	return string(b)
 }
 
-// appendWholeValue is a valueFormat that leaves nothing out. A list is "[ VALUE, VALUE ]", and a message
-// "{ FIELD VALUE, FIELD VALUE }".
+// appendWholeValue is a valueFormat that cuts nothing. A list is "[ VALUE, VALUE ]", and a message
+// "{ FIELD VALUE, FIELD VALUE }". The lines of an invoice are only counted: the signed invoice has them.
 func appendWholeValue(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value) []byte {
 	if !f.IsList() {
 		return appendElement(b, f, v)
+	}
+	if f.Name() == "lines" {
+		return appendValueText(b, f, v)
 	}
 	between := "[ "
 	for i := range v.List().Len() {
@@ -98,24 +101,30 @@ func atMostRefused(some, more []path.Path) []path.Path {
 	return all[:min(len(all), audit.MaxRefusedAccounts)]
 }
 
-// details returns the details of a list's line, and the accounts that these name beside those of entries.
-func (l *transfers) details() (details string, about []path.Path) {
+// addDetails completes the note of a list. It returns the accounts that the details name beside those of entries.
+func (l *transfers) addDetails(line *command.Note) (about []path.Path) {
+	allMade := len(l.res.Existing) == 0 && len(l.refused) == 0
 	// A list that a request for approval runs shares its line.
-	if len(l.list) <= maxStoredTransfers || l.res.Created == 0 || l.tx.Configuring {
-		if len(l.res.Existing) > 0 || len(l.refused) > 0 {
-			about = accountsOfTransfers(l.list)
+	if allMade && len(l.list) <= maxStoredTransfers || l.res.Created == 0 || l.tx.Configuring {
+		line.Details = wholeDetails("", l.list)
+		if allMade {
+			return nil
 		}
-		return wholeDetails("", l.list), about
+		return accountsOfTransfers(l.list)
 	}
-	details = wholeDetails(inJournal, l.movedNothing)
+	line.Details = wholeDetails(inJournal, l.movedNothing)
 	if n := len(l.res.Existing); n > 0 {
-		details += "; made before: " + strconv.Itoa(n)
+		line.Details += "; made before: " + strconv.Itoa(n)
 	}
 	if len(l.undone) > 0 {
-		details = wholeDetails(details+"; not made are the following", l.undone)
+		line.RefusedPart = wholeDetails("not made are the following", l.undone)
 	}
-	return details, accountsOfTransfers(l.undone)
+	return accountsOfTransfers(l.undone)
 }
+
+// maxListedBytes is how long the entries may be that a query puts into a line. It is 500 bytes for each
+// of the most transfers. Longer ones might not fit a response, and the reference to the journal stays.
+const maxListedBytes = 4 << 20
 
 // withEntries returns a line whose details list its entries, if they only refer to the journal.
 func (s *auditSeen) withEntries(l *audit.Line) *audit.Line {
@@ -126,7 +135,9 @@ func (s *auditSeen) withEntries(l *audit.Line) *audit.Line {
 	var b []byte
 	found := s.entriesOf(l)
 	for i := len(found) - 1; i >= 0; i-- {
-		b = s.appendEntry(b, &found[i])
+		if b = s.appendEntry(b, &found[i]); len(b) > maxListedBytes {
+			return l
+		}
 	}
 	expanded := *l
 	expanded.Details = strings.TrimPrefix(string(b)+rest, "; ")

@@ -163,12 +163,16 @@ func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *p
 			return res
 		}
 		shown.looks++
+		previous := position
 		position = l.ID
 		if req.Principal != "" && !shown.isBy(&l, principal) || ofRights(&l) && !req.All || !shown.isAsked(&l) {
 			continue
 		}
 		if described := shown.show(&l); described != nil {
-			size += proto.Size(described)
+			if size += proto.Size(described); size > maxAnswerBytes && len(res.Lines) > 0 {
+				res.Cursor = previous.String()
+				return res
+			}
 			res.Lines = append(res.Lines, described)
 		}
 	}
@@ -192,9 +196,11 @@ func (s *auditSeen) describe(l *audit.Line, much sight) *pb.AuditLine {
 	switch own := s.isOwn(l); {
 	case own:
 		told.What = l.What // in the words of the caller
-	case much == whole || !ofSeveral(l):
+	case much == whole:
 		told.What = s.told.In(l.What)
 		known = known && told.What == l.What
+	case !ofSeveral(l): // a long summary goes on to list steps, which may be those of others
+		told.What = s.told.In(audit.Clip(l.What, audit.MaxText))
 	}
 	if much != whole { // the rest may name accounts of others
 		return told

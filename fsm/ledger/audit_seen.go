@@ -82,6 +82,10 @@ func (s *auditSeen) of(l *audit.Line) sight {
 	switch {
 	case s.auditor:
 		return whole
+	case l.ContinuesText() && s.isOwn(l):
+		return part
+	case l.ContinuesText(): // it does not say which accounts it names
+		return nothing
 	case !s.isOwn(l) && !s.seesRequestOf(l):
 		return nothing
 	case ofRights(l):

@@ -52,7 +52,7 @@ func (l *transfers) auditList() {
 	line := &command.Note{What: describeTransfers(l.list)}
 	var about []path.Path
 	if l.tx.Format >= 4 {
-		line.Details, about = l.details()
+		about = l.addDetails(line)
 	} else {
 		line.Details = detailsOfTransfers(l.list)
 		if len(l.res.Existing) > 0 || len(l.refused) > 0 { // of which the line has no entries

@@ -282,7 +282,7 @@ func expireAllocations(tx *command.Tx) {
 		}
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
 		updateAllocations(tx, allocations.Ref(tx, number(^d.id)).project)
-		if tx.Configuring { // a renewal has a line of its own
+		if tx.Format >= 4 { // each project has a line of its own
 			audit.EndExpiry(tx)
 		}
 	}

@@ -104,6 +104,7 @@ func (a *allocation) renew(tx *command.Tx) {
 		return next.openAccount(tx, string(a.source.Path))
 	})
 	if f, ok := errors.AsType[*fault.Fault](err); ok {
+		tx.Note(&command.Note{What: "the renewal failed: " + f.Message})
 		a.tellOfRenewal(tx, "could not be renewed", f.Message)
 		return
 	}
@@ -118,6 +119,7 @@ func (a *allocation) fetchMissing(tx *command.Tx) {
 	moved := a.transfer(tx, "Grant to", a.source, a.account, a.missing)
 	if !moved.IsZero() {
 		tx.RecordChanges()
+		tx.Note(noteAbout("the cluster funds the renewed allocation "+a.name()+" with "+a.format(moved), string(a.project.Path)))
 	}
 	a.granted, a.missing = added(a.granted, moved), reduced(a.missing, moved)
 }

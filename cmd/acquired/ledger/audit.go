@@ -38,6 +38,9 @@ func auditRows(line *pb.AuditLine) []string {
 	if len(changes) == 0 {
 		return []string{cli.OneLine(withDetails(line.What, request))}
 	}
+	for i := range changes {
+		changes[i] = cli.Printable(changes[i])
+	}
 	if request = strings.TrimSuffix(request, "; "); request != "" {
 		changes[0] = cli.OneLine(request) + "; " + changes[0]
 	}
