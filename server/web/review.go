@@ -157,9 +157,9 @@ func describeReview(all []*pb.AccessReviewRow) (described []reviewRow) {
 	return described
 }
 
-// IsPerson reports whether the row is about a principal that still exists, and not a link or a role.
+// IsPerson reports whether the row is about a principal that still exists, and not a link, a role or a directory.
 func (r reviewRow) IsPerson() bool {
-	return !r.Removed && r.Principal != "" && !strings.HasPrefix(r.Principal, "/role/")
+	return !r.Removed && r.Principal != "" && !strings.HasPrefix(r.Principal, "/role/") && !strings.HasSuffix(r.Principal, "/*")
 }
 
 // reviewBatchRows is large, because each batch writes an audit line.

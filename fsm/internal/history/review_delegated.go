@@ -115,15 +115,33 @@ func (r *review) delegationsAt(p path.Path, nodes []segment[uint64]) iter.Seq[fu
 		}
 		for _, node := range nodes {
 			for loan := range r.loansOf(p, node) {
-				if loan.Issued < node.from.Time && node.from != r.first {
-					continue // it is listed under the path that the dataset had before
+				if r.isListedEarlier(p, node, loan) {
+					continue
 				}
-				if !yield(func() { r.addLoan(p, loan) }) {
+				if !yield(func() { r.addLoan(p, node.from, loan) }) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// isListedEarlier reports whether the review has a loan under a path that its dataset had before.
+func (r *review) isListedEarlier(p path.Path, node segment[uint64], loan bucket.PastLoan) bool {
+	if loan.Issued >= node.from.Time || node.from == r.first {
+		return false
+	}
+	lent := kv.EndOf(loan.Issued)
+	if lent.Before(r.first) {
+		lent = r.first
+	}
+	before := r.past.At(lent)
+	for _, former := range (tree.Ref{Path: p, Born: node.value}).Paths(r.past.At(node.from)) {
+		if r.top.Covers(former) && tree.RefTo(before, former).Born == node.value {
+			return true
+		}
+	}
+	return false
 }
 
 // sharing is what a share gave at some time. It is zero while the share did not work.
@@ -139,6 +157,7 @@ type sharing struct {
 type recipient struct {
 	path path.Path
 	person
+	isDirectory bool
 }
 
 func (r *review) sharingAt(v *kv.PastView, now int64, p path.Path, id command.ID) (s sharing) {
@@ -162,7 +181,8 @@ func (r *review) sharingAt(v *kv.PastView, now int64, p path.Path, id command.ID
 	}
 	for _, ref := range s.With {
 		if n := ref.Find(v); n != nil {
-			s.recipients = append(s.recipients, recipient{n.Path, person{n.Born, identity.Disabled(v, n.Path)}})
+			isDirectory := !identity.IsPrincipal(n) && !tree.IsRole(n)
+			s.recipients = append(s.recipients, recipient{n.Path, person{n.Born, identity.Disabled(v, n.Path)}, isDirectory})
 		}
 	}
 	return s
@@ -192,6 +212,9 @@ func (r *review) addShare(p path.Path, id command.ID) {
 				return nil
 			}
 			share := &states[i].value
+			if slices.Contains(share.recipients, recipient{who, segments[i].value.person, true}) {
+				row.Principal += childrenSuffix
+			}
 			created, _ := drive.SharedAt(r.past.At(states[i].from), id)
 			row.SinceUnixNanos = share.Created
 			row.Grant = &pb.RoleGrant{EndUnixNanos: share.Expires, Granted: r.originAt(created)}
@@ -202,11 +225,12 @@ func (r *review) addShare(p path.Path, id command.ID) {
 }
 
 // addLoan adds the rows of a key, which works until it expires, whatever becomes of its borrower.
-func (r *review) addLoan(p path.Path, loan bucket.PastLoan) {
+// The dataset has had its path since arrived.
+func (r *review) addLoan(p path.Path, arrived kv.Moment, loan bucket.PastLoan) {
 	lent := kv.EndOf(loan.Issued)
-	wasLentBefore := !r.first.Before(lent)
+	wasLentBefore := !arrived.Before(lent)
 	if wasLentBefore {
-		lent = r.first
+		lent = arrived
 	}
 	then := r.past.At(lent)
 	borrower := loan.Borrower.Current(then)
@@ -230,6 +254,8 @@ func (r *review) addLoan(p path.Path, loan bucket.PastLoan) {
 	}
 	if !wasLentBefore {
 		add("gained", moment)
+	} else if arrived != r.first {
+		add("gained", arrived)
 	}
 	if loan.Expires <= r.lastTime() {
 		add("lost", kv.Moment{Time: loan.Expires})

@@ -130,6 +130,9 @@ func TestReviewListsLentKeys(t *testing.T) {
 	secondKey := "key /data/stars /user/ada [Read] " + span(second, secondEnd) + " /user/ada"
 	equal(t, "the first key", l.reviewDelegated(l.Operator, "/data", at(first)), []string{firstKey})
 	equal(t, "after a rename", l.reviewDelegated(l.Operator, "/data", at(renamed)), []string{strings.Replace(firstKey, "sky", "stars", 1)})
+	underNewPath := strings.Replace(firstKey, "sky", "stars", 1)
+	equal(t, "the changes of the new path", l.reviewDelegated(l.Operator, "/data/stars", &pb.HistoryPeriod{FromUnixNanos: l.start, UntilUnixNanos: second}),
+		[]string{changed("gained", renamed, "/user/operator", underNewPath), changed("lost", firstEnd, "", underNewPath)})
 	equal(t, "when it expires", l.reviewDelegated(l.Operator, "/data", at(firstEnd)), nil)
 	equal(t, "a key outlives its borrower", l.reviewDelegated(l.Operator, "/data/stars", at(l.now())), []string{secondKey})
 	equal(t, "the changes", l.reviewDelegated(l.Operator, "/", l.sinceStart()), []string{
@@ -146,7 +149,8 @@ func TestReviewHidesDrivesAndRecipients(t *testing.T) {
 	mia, steward := l.withDrive(), l.Principal("/user/steward", "/role/steward")
 	fsmtest.Must(mia, project.AddMember, &pb.AddMemberRequest{Project: "/project/physics", Principal: "/user/steward"})
 	l.Principal("/user/secret/agent")
-	fsmtest.Must(mia, drive.Share, &pb.CreateShareRequest{Path: run7 + "/plots", With: []string{"/user/secret/agent", "/user/steward"}})
+	l.Principal("/user/guests/cy")
+	fsmtest.Must(mia, drive.Share, &pb.CreateShareRequest{Path: run7 + "/plots", With: []string{"/user/guests", "/user/secret/agent"}})
 	shared := l.now()
 	l.Clause("/user/secret", command.View, "/role/nobody")
 
@@ -156,7 +160,7 @@ func TestReviewHidesDrivesAndRecipients(t *testing.T) {
 	}
 	l.Clause("/drive", command.Audit, "/role/steward")
 	equal(t, "with Audit on the drive", l.reviewDelegated(steward, "/project/physics", nil),
-		[]string{"share " + run7 + " /user/steward [Read] " + span(shared, 0) + " /user/mia"})
+		[]string{"share " + run7 + " /user/guests/* [Read] " + span(shared, 0) + " /user/mia"})
 
 	for _, cursor := range []string{"delegated-", "delegated-1", "delegated--1 /data", "delegated-x /data", "delegated-1 data"} {
 		if _, err := fsmtest.Ask(steward, history.Review, &pb.AccessReviewRequest{Path: "/project/physics", Cursor: cursor}); !errors.Is(err, fault.Invalid) {
