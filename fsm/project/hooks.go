@@ -36,7 +36,9 @@ func onRemove(tx *command.Tx, p path.Path) {
 		revokeAll(tx, certificatesIn.Scan(tx, birth(tree.Find(tx, p).Born), nil, false))
 	}
 	if tx.Format >= 4 && (tree.IsProject(p) || identity.IsPrincipalPath(p)) {
-		forgetMembershipsOf(tx, tree.Find(tx, p))
+		n := tree.Find(tx, p)
+		forgetMembershipsOf(tx, n)
+		inviterDays.Delete(tx.Tx, birth(n.Born))
 	}
 	if tx.Format >= 4 && tree.IsProject(p) {
 		forgetInvitationsIn(tx, p)

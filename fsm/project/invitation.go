@@ -93,7 +93,7 @@ func (i invitation) suspended(r kv.Reader, now int64) bool {
 
 // invite creates an invitation and mails it. An earlier one to the address keeps its code if the caller
 // made it, and is mailed again at most once a day.
-func (p *project) invite(tx *command.Tx, address string, end int64) {
+func (p *project) invite(tx *command.Tx, address string, end int64) invitation {
 	next := invitation{
 		id: tx.NewID(), project: p.path, address: address, inviter: tree.RefTo(tx, tx.Caller.Principal), byOperator: tx.Caller.Operator,
 		expires: tx.Time + invitationLifetime, end: end,
@@ -119,6 +119,7 @@ func (p *project) invite(tx *command.Tx, address string, end int64) {
 			{Key: "invitation", Value: next.id.String()},
 		},
 	})
+	return next
 }
 
 func checkInvitationRoom(r kv.Reader, p path.Path) error {

@@ -60,13 +60,14 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 	// Those with the same end get the same welcome.
 	var ends []int64
 	added := make(map[int64][]path.Path)
+	var invited []invitation
 	for _, one := range req.Members {
 		end := one.EndUnixNanos
 		if err := checkEnd(tx, end); err != nil {
 			return nil, err
 		}
 		if one.Address != "" {
-			of.invite(tx, one.Address, end)
+			invited = append(invited, of.invite(tx, one.Address, end))
 			res.Invited++
 			continue
 		}
@@ -92,6 +93,9 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 	}
 	if res.Invited > 0 {
 		if err := checkInvitationRoom(tx, p); err != nil {
+			return nil, err
+		}
+		if err := countInvitations(tx, invited); err != nil {
 			return nil, err
 		}
 		res.NotMailed = !notify.Mails(tx, notify.MemberInvited)

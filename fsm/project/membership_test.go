@@ -1,6 +1,7 @@
 package project_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -143,4 +144,38 @@ func TestAClassIsAddedWholeOrNotAtAll(t *testing.T) {
 	if res.Added != 1 || res.Unchanged != 1 || len(events) != 1 || !slices.Equal(events[0].To, []path.Path{"/user/student"}) {
 		t.Errorf("got %v and the events %v, want one new member who is welcomed", res, events)
 	}
+}
+
+func TestInvitationsHaveDailyLimits(t *testing.T) {
+	t.Parallel()
+	m, prof, _ := newCourse(t)
+	const lab, guest = course + "/lab", "guest@example.org"
+	fsmtest.Must(m.Operator, project.Create, &pb.CreateProjectRequest{Path: lab, Manager: "/user/prof"})
+	invite := func(by *fsmtest.Client, to string, want fault.Kind, addresses ...string) {
+		t.Helper()
+		req := &pb.AddMembersRequest{Project: to}
+		for _, address := range addresses {
+			req.Members = append(req.Members, &pb.NewMember{Address: address})
+		}
+		if _, err := fsmtest.Do(by, project.AddMembers, req); (err == nil) != (want == "") || err != nil && fault.KindOf(err) != want {
+			t.Fatalf("inviting %s and %d more: got %v, want %q", addresses[0], len(addresses)-1, err, want)
+		}
+	}
+	for range 10 {
+		invite(prof, course, "", guest)
+		fsmtest.Must(prof, project.RevokeInvitation, &pb.RevokeInvitationRequest{Project: course, Address: guest})
+	}
+	invite(prof, lab, fault.Exhausted, "Guest@example.org")
+
+	var class []string
+	for i := range 995 {
+		class = append(class, fmt.Sprint("student", i, "@example.org"))
+	}
+	invite(prof, course, "", class...)
+	invite(prof, lab, "", class...)
+	invite(prof, lab, "", class[0]) // it is not mailed again
+	invite(prof, lab, fault.Exhausted, "other@example.org")
+	invite(m.Operator, lab, "", "other@example.org")
+	m.Wait(calendar.Day)
+	invite(prof, lab, "", guest)
 }
