@@ -1,6 +1,7 @@
 package drive_test
 
 import (
+	"math/big"
 	"testing"
 
 	"acquired/fsm/calendar"
@@ -117,6 +118,7 @@ func TestBillIsSpaceTimesTime(t *testing.T) {
 func TestPrepaidTerm(t *testing.T) {
 	w := newWorld(t)
 	w.openBooks("20000.00")
+	first, _ := calendar.Month(w.Position().Time)
 	const archive = "/drive/physics/archive"
 	term := func(days int64) *pb.DriveSettings {
 		return &pb.DriveSettings{SizeBytes: new(uint64(2 * tebibyte)), Payer: "/account/physics", PaidUntilUnixNanos: w.Position().Time + days*day}
@@ -134,6 +136,16 @@ func TestPrepaidTerm(t *testing.T) {
 	fsmtest.Must(w.mia, drive.Remove, &pb.RemoveDriveRequest{Path: archive})
 	w.days(2)
 	equal(t, "after half of the term", []string{w.balance("/account/centre").Balance, w.balance("/account/physics").Available}, []string{"7475.20", "12524.80"})
+	fsmtest.Must(w.Operator, project.Change, &pb.ChangeProjectRequest{Path: "/project/physics", Fields: []*pb.ProjectField{{Name: "department", Value: "Physics"}}})
+	_, end := calendar.Month(w.Position().Time)
+	years := &pb.UsageByDepartmentRequest{FromUnixNanos: first, UntilUnixNanos: end}
+	reported := new(big.Rat)
+	for _, row := range must(fsmtest.Ask(w.mia, usage.ByDepartment, years)).Rows {
+		if amount, _ := new(big.Rat).SetString(row.Amount); row.Department == "Physics" && row.Resource == "/resource/storage/hot" {
+			reported.Add(reported, amount)
+		}
+	}
+	equal(t, "in the report by department", reported.FloatString(2), "7475.20")
 
 	w.create(archive, term(1))
 	w.days(2)

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -33,7 +34,8 @@ func maySeeDepartments(_ kv.Reader, req *pb.UsageByDepartmentRequest) ([]command
 	return command.Public(nil, req)
 }
 
-// departmentReport gives the same figures as a report, with the department in place of the project.
+// departmentReport gives the same figures as a report, with the department in place of the project, and
+// adds what was paid without metering.
 // It has all projects of a centre, so it adds up the quantities that have the same price before it
 // prices them, and reads of most bills only the sheet.
 type departmentReport struct {
@@ -68,6 +70,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 		next, more = d.addFrom(next, reads)
 	}
 	d.pricePools()
+	d.addPaidClaims(reads)
 	if len(d.order) > maxDepartmentRows {
 		return nil, fault.Exhausted.New("the report has %d rows, and the limit is %d: ask for fewer months", len(d.order), maxDepartmentRows)
 	}
@@ -175,5 +178,29 @@ func (d *departmentReport) pricePools() {
 		r := row{asset: p.asset}
 		r.of[0], r.of[2], r.of[3] = monthName(p.month), p.department, string(p.resourcePath)
 		d.addShare(r, p.plan, p.metric, pricedShare{p.tariff, big.NewRat(1, 1)}, d.pooled.sums[p])
+	}
+}
+
+// addPaidClaims adds the claims that a named account paid, in the month of the payment as statements do.
+func (d *departmentReport) addPaidClaims(reads *acl.History) {
+	for month := d.from; month < d.until; _, month = calendar.Month(month) {
+		for e := range ledger.Expenses(d.v, tree.Projects, month) {
+			if e.Kind != "claims" || !reads.Reads(e.Project) { // jobs and prepaid storage are metered
+				continue
+			}
+			r := row{asset: e.Asset}
+			r.of[0], r.of[2], r.of[3] = monthName(month), project.DepartmentOf(d.v, e.Project), string(e.Resource)
+			sum := d.rows[r]
+			if sum == nil {
+				sum = &sums{quantity: new(big.Rat), amount: new(big.Rat)}
+				d.rows[r], d.order = sum, append(d.order, r)
+			}
+			amount, _ := new(big.Rat).SetString(e.Amount.Format(ledger.ScaleOf(d.v, e.Asset)))
+			if e.Refund {
+				amount.Neg(amount)
+			}
+			sum.amount.Add(sum.amount, amount)
+			sum.mixed = true // an expense has no quantity
+		}
 	}
 }

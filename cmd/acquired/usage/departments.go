@@ -14,8 +14,8 @@ func departmentsCommand(g *cli.Globals) *cobra.Command {
 		Use:    "departments",
 		Short:  "Show the cost of usage by month, department and resource",
 		Long: `departments adds up the usage of the projects that you may Read, removed ones included. A project
-counts for the department that it has today. Like usage report, it leaves out prepaid storage, and claims
-paid from a named account: only statements have those.`,
+counts for the department that it has today. Prepaid storage counts as it is used. Unlike usage report, it
+also has the claims that a named account paid, in the month of the payment.`,
 		Example: "  acquired usage departments --month 2027-01 --to 2027-12 -o csv",
 		Shows:   "month department resource amount asset",
 	}.With(g, req)
