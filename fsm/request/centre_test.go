@@ -210,10 +210,21 @@ func TestRequestsThatComeTwiceOrLate(t *testing.T) {
 	first := c.ask(c.clerk, renewal)
 	second := fsmtest.Must(c.clerk, request.Make, c.wish(renewal))
 	extension := c.ask(c.clerk, &pb.ChangeAllocationRequest{Allocation: "1", EndUnixNanos: c.end + calendar.Day, OnlyExtend: true})
-	fsmtest.Must(c.boss, request.Approve, &pb.ApproveRequestRequest{Id: first, Amount: "300000"})
-	if got := fmt.Sprint(second.Warnings, c.shown(c.clerk, second.Id).Warnings); !strings.HasPrefix(got,
-		"[request 1 is for the same, and is open] [request 1 is for the same, and is approved the project already has allocation 2 in this period") {
+	if got := fmt.Sprint(second.Warnings); got != "[request 1 is for the same, and is open]" {
 		t.Errorf("got the warnings %s", got)
+	}
+	grant := c.ask(c.clerk, &pb.GrantAllocationRequest{Project: climate, Source: pool, Amount: "5", StartUnixNanos: c.end, EndUnixNanos: c.end + calendar.Day})
+	fsmtest.Must(c.boss, request.Approve, &pb.ApproveRequestRequest{Id: first, Amount: "300000"})
+	for _, reader := range []*fsmtest.Client{c.clerk, c.boss} {
+		if got := c.shown(reader, second.Id); got.State != "outdated" || !strings.Contains(got.Answer, "already followed by allocation 2") {
+			t.Errorf("the second renewal is %v, want outdated", got)
+		}
+	}
+	if got := c.shown(c.clerk, first); got.State != "approved" {
+		t.Errorf("the first renewal is %v, want approved", got)
+	}
+	if got := fmt.Sprint(c.shown(c.boss, grant).Warnings); !strings.Contains(got, "the project already has allocation 2 in this period") {
+		t.Errorf("a grant for the same period has the warnings %s", got)
 	}
 	c.want("renew twice", approve(c.boss, second.Id), fault.Conflict, "followed by allocation 2")
 	if next := c.wantGranted("500000.00", "300000.00")[1]; next.StartUnixNanos != c.end || next.EndUnixNanos < c.end+365*calendar.Day || next.Source != pool {
@@ -278,5 +289,22 @@ func TestRenewalLongAfterTheEnd(t *testing.T) {
 	next := fsmtest.Must(c.boss, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: "1"}).Allocation
 	if days := (next.EndUnixNanos - next.StartUnixNanos) / calendar.Day; next.State != "active" || days < 365 || days > 366 {
 		t.Errorf("got %v, want a year from today", next)
+	}
+}
+
+func TestRenewalOfAnImportedAllocation(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	imported := c.grant("97499.50")
+	imported.Project = "/project/secret"
+	imported.Description = usage.ImportNote{Text: "DFG (phase 2)", Award: "100000 until 2027-12-31", Used: "2500.5"}.String()
+	id := fsmtest.Must(c.Operator, usage.GrantAllocation, imported).Allocation.Id
+	fsmtest.Must(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: id, Add: "7"})
+	for range 2 { // the second renewal must not add the used amount again
+		next := fsmtest.Must(c.Operator, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: id}).Allocation
+		if next.Granted != "100007.00" || next.Description != "DFG (phase 2)" {
+			t.Errorf("got %v, want the whole award with its increase, and no mark", next)
+		}
+		id = next.Id
 	}
 }

@@ -82,20 +82,30 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	return performGrant(tx, next)
 }
 
+// CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.
+func CheckRenewable(r kv.Reader, name string) error {
+	id, _ := parseAllocationID(name)
+	a, ok := allocations.Get(r, number(^id))
+	if !ok {
+		return noAllocation(name)
+	}
+	return a.checkRenewable(r)
+}
+
 // checkRenewable refuses a second renewal, such as when a manager and a deputy have both asked.
-func (a *allocation) checkRenewable(tx *command.Tx) error {
+func (a *allocation) checkRenewable(r kv.Reader) error {
 	switch {
 	case a.renews():
 		return fault.Conflict.New("allocation %s renews by itself", a.name())
-	case !isOpen(tx, a.source):
+	case !isOpen(r, a.source):
 		return fault.Conflict.New("the source of allocation %s is closed: grant a new one from another account", a.name())
 	}
 	for _, resource := range a.resources {
-		if resource.Find(tx) == nil {
+		if resource.Find(r) == nil {
 			return fault.Conflict.New("allocation %s pays for %s, which was removed: grant a new one", a.name(), resource.Path)
 		}
 	}
-	for other := range allocationsByProject.Scan(tx, number(a.project.Born), nil, true) {
+	for other := range allocationsByProject.Scan(r, number(a.project.Born), nil, true) {
 		follows := other.id > a.id && other.end > a.end && !other.cancelled
 		if follows && other.source == a.source && slices.Equal(other.resources, a.resources) {
 			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.name(), other.name())
@@ -112,9 +122,10 @@ func Renewal(a *pb.ProjectAllocation, req *pb.RenewAllocationRequest, now int64)
 		start = today
 	}
 	start = cmp.Or(req.StartUnixNanos, start)
+	note := ParseImportNote(a.Description)
 	return &pb.GrantAllocationRequest{
-		Project: a.Project, Source: a.Source, Resources: a.Resources, AtEnd: a.AtEnd, Description: a.Description,
-		Amount: cmp.Or(req.Amount, a.Granted), StartUnixNanos: start,
+		Project: a.Project, Source: a.Source, Resources: a.Resources, AtEnd: a.AtEnd, Description: note.Text,
+		Amount: cmp.Or(req.Amount, note.wholeAmount(a.Granted)), StartUnixNanos: start,
 		EndUnixNanos: cmp.Or(req.EndUnixNanos, yearAfter(max(start, a.EndUnixNanos, today))),
 	}
 }

@@ -43,6 +43,23 @@ func notePayDebts(req *pb.PayDebtsRequest) *command.Note {
 	return noteAbout("pay the debts of "+req.Project+" from "+cmp.Or(req.Account, "allocation "+req.Allocation), req.Project, req.Account)
 }
 
+// PayableDebt adds up what PayDebts could pay of some bills from an allocation with an asset and
+// resources. It returns "" if that is nothing.
+func PayableDebt(unpaid []*pb.UsageBill, asset string, resources []string) string {
+	sum, scale := new(big.Int), uint8(0)
+	for _, b := range unpaid {
+		covers := func(resource string) bool { return path.Path(resource).Covers(path.Path(b.Resource)) }
+		due := minorUnits(b.Due)
+		if b.Asset == asset && due.Sign() > 0 && (len(resources) == 0 || slices.ContainsFunc(resources, covers)) {
+			sum, scale = plus(sum, due), decimalsOf(b.Due)
+		}
+	}
+	if sum.Sign() == 0 {
+		return ""
+	}
+	return formatSigned(sum, scale)
+}
+
 // debtPayer is an allocation, or an account if the allocation is nil.
 type debtPayer struct {
 	allocation *allocation

@@ -33,7 +33,7 @@ type Explainer struct {
 func New(v *command.Reading, names *acl.Names) *Explainer { return &Explainer{v: v, names: names} }
 
 // Explain adds the headline, project, asset and resource to a request that has its asker and summary.
-// One that has not ended also gets its changes and warnings.
+// One that has not ended also gets its changes and warnings. A renewal that is no longer possible becomes outdated.
 func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message) {
 	e.res = res
 	wish := e.wish(req)

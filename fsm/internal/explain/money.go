@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
@@ -98,9 +99,30 @@ func (e *Explainer) warnOfOverlap(g *pb.GrantAllocationRequest, except string) {
 	}
 }
 
+// warnOfDebt says that a new allocation leaves older debts unpaid.
+func (e *Explainer) warnOfDebt(g *pb.GrantAllocationRequest) {
+	if !e.isOpen() || g.Project == "" {
+		return
+	}
+	overdue := query(e.v, usage.Bills, &pb.UsageBillsRequest{Project: g.Project, Overdue: true, Limit: 1000})
+	debt := usage.PayableDebt(overdue.GetBills(), e.res.Asset, g.Resources)
+	if debt == "" {
+		return
+	}
+	owed := e.amount(debt)
+	if overdue.Cursor != "" {
+		owed = "over " + owed
+	}
+	month, _ := calendar.Month(e.v.Time)
+	e.warn("the project owes " + owed + ", and the new allocation pays only for usage from " + day(cmp.Or(g.StartUnixNanos, month)) +
+		" on: an older debt stays due until it is paid (on the project's page, or with acquired usage pay) or written off")
+}
+
 func (e *Explainer) grant(c *pb.GrantAllocationRequest) string {
 	e.warnOfOverlap(c, "")
-	return "for " + e.newAllocation(c) + " for " + e.title(c.Project)
+	wish := "for " + e.newAllocation(c) + " for " + e.title(c.Project)
+	e.warnOfDebt(c)
+	return wish
 }
 
 func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
@@ -112,8 +134,13 @@ func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
 	if !e.isOpen() && (c.Amount == "" || c.EndUnixNanos == 0) { // the defaults may have changed since
 		return wish
 	}
+	if err := usage.CheckRenewable(e.v, a.Id); err != nil && e.isOpen() {
+		e.res.State, e.res.Answer, e.res.Warnings = "outdated", e.names.In(err.Error()), nil
+		return wish
+	}
 	next := usage.Renewal(a, c, e.v.Time)
 	e.warnOfOverlap(next, a.Id)
+	e.warnOfDebt(next)
 	e.res.Amount, e.res.EndUnixNanos = next.Amount, next.EndUnixNanos
 	return wish + " with " + e.newAllocation(next) + e.standing(a)
 }

@@ -11,12 +11,16 @@ import (
 	"time"
 
 	"acquired/cmd/acquired/internal/pool"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
-// importMark begins the end of an imported allocation's description, which repeats the amount and the
-// period of its row. It identifies the allocation after it has been increased or extended.
-const importMark = "(imported: "
+// awardOf returns the amount and the period of the row from which an allocation was imported, or "".
+// They identify the allocation after it has been increased or extended.
+func awardOf(description string) string { return usage.ParseImportNote(description).Award }
+
+// maxDescription is the cluster's limit for the description of an allocation, in bytes.
+const maxDescription = 255
 
 func allocationColumns() []column {
 	return []column{
@@ -139,10 +143,16 @@ func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 	if err := p.checkFirst(r, fmt.Sprintf("%s for %s from %s", awarded, strings.Join(append([]string{of.path}, resources...), " on "), from.path)); err != nil {
 		return Outcome{}, err
 	}
-	mark := importMark + awarded + ")"
-	req.Description = strings.TrimSpace(r.cells["description"] + " " + mark)
+	note := usage.ImportNote{Text: r.cells["description"], Award: awarded}
+	if used.Sign() > 0 {
+		note.Used = formatAmount(used)
+	}
+	req.Description = note.String()
+	if err := checkLength("description with the amounts and the period", req.Description, maxDescription); err != nil {
+		return Outcome{}, err
+	}
 	if at := slices.IndexFunc(of.imported, func(a *pb.ProjectAllocation) bool {
-		return hasSameFunds(a, req) && strings.HasSuffix(a.Description, mark)
+		return hasSameFunds(a, req) && awardOf(a.Description) == awarded
 	}); at >= 0 {
 		id := of.imported[at].Id
 		of.imported = slices.Delete(of.imported, at, at+1)
@@ -192,8 +202,7 @@ func (p *planner) refuseEditedAllocations() {
 			req := grant.request
 			for _, a := range of.imported {
 				overlaps := a.StartUnixNanos < req.EndUnixNanos && req.StartUnixNanos < a.EndUnixNanos
-				_, awarded, _ := strings.Cut(req.Description, importMark)
-				isEdited := overlaps && hasSameFunds(a, req) || strings.HasSuffix(a.Description, importMark+awarded)
+				isEdited := overlaps && hasSameFunds(a, req) || awardOf(a.Description) == awardOf(req.Description)
 				if isEdited && a.State != "cancelled" && a.State != "ended" {
 					o := &p.Rows[grant.row]
 					o.Result, o.write = failed, nil

@@ -84,7 +84,7 @@ func (p *planner) find(ctx context.Context, name string) (*project, error) {
 		for _, a := range page.Allocations {
 			switch {
 			case a.Project != name:
-			case strings.Contains(a.Description, importMark):
+			case awardOf(a.Description) != "":
 				found.imported = append(found.imported, a)
 			case a.State != "cancelled":
 				found.others = append(found.others, a)
@@ -127,7 +127,7 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 	}
 	manager, errManager := p.personIn(r, "manager")
 	req := &pb.CreateProjectRequest{Path: name, Manager: manager.GetPath(), Title: r.cells["title"], Description: r.cells["description"], Quiet: true}
-	problems := []error{errManager, checkText("title", req.Title, 256), checkLength("description", req.Description, 4096), p.addFields(r, req)}
+	problems := []error{errManager, checkText("title", req.Title, 256), checkLength("description", req.Description, 4096), p.addFields(r, req, existing == nil)}
 	if existing != nil {
 		if err := errors.Join(problems...); err != nil {
 			return Outcome{}, err
@@ -164,13 +164,14 @@ func (p *planner) checkPlace(ctx context.Context, name string) error {
 	return p.checkPermission(ctx, "Write", above)
 }
 
-func (p *planner) addFields(r row, req *pb.CreateProjectRequest) (err error) {
+// addFields checks choices only for a new project: an existing one is never changed, and may predate them.
+func (p *planner) addFields(r row, req *pb.CreateProjectRequest, isNew bool) (err error) {
 	for _, f := range p.fields {
 		value := r.cells[fieldColumn(f)]
 		if value == "" {
 			continue
 		}
-		if len(f.Choices) > 0 && !slices.Contains(f.Choices, value) {
+		if isNew && len(f.Choices) > 0 && !slices.Contains(f.Choices, value) {
 			err = errors.Join(err, fmt.Errorf("%s: %q is not one of its choices: see acquired project field list", f.Name, value))
 		}
 		err = errors.Join(err, checkText(f.Name, value, 255))
