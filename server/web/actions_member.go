@@ -27,7 +27,7 @@ var memberActions = map[string]action{
 	"add-deputy": {
 		title: "Name a deputy for {project}", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"), prepare: setDeputy(true),
 		inputs: []input{inProject, {field: "principal", label: "Person", help: "A deputy can do everything that the manager can, and gets the manager's mail.", kind: personKind}},
-		done:   "{principal} is now a deputy.", next: toProject,
+		done:   "{principal} is now a deputy.", next: toProject, answer: warnOfDisabled("principal"),
 	},
 	"remove-deputy": {
 		title: "Remove a deputy", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"), prepare: setDeputy(false),

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client/person"
 	"acquired/fsm/unit"
 	fsmusage "acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -29,7 +30,7 @@ var projectActions = map[string]action{
 			{field: "manager", label: "Manager", kind: personKind},
 			{field: "members", label: "Members", kind: peopleKind, optional: true},
 		},
-		done: "Created {project}.", next: to("/projects/"),
+		done: "Created {project}.", next: to("/projects/"), answer: warnOfDisabled("manager"),
 	},
 	"change-project": {
 		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"), current: projectTexts,
@@ -87,6 +88,13 @@ var allocationActions = map[string]action{
 			{field: "start_unix_nanos", label: "First day", help: "In UTC."}, lastDayInput,
 		},
 		initial: renewalDefaults, button: "Renew", done: "Allocated {amount} to {project}, until {end}.", next: toProject,
+		answer: warnOfDebt,
+	},
+	"pay-debts": {
+		title: "Pay the debt of {project}", call: pb.Usage_PayDebts_FullMethodName, allowed: mayChangeAllocation, facts: debtFacts,
+		inputs: []input{ofAllocation, inProject}, button: "Pay",
+		warning: "Allocation {allocation} pays for usage outside its own period, the oldest first, as far as its money lasts.",
+		done:    "Paid from allocation {allocation}.", next: toProject,
 	},
 	"cancel-allocation": {
 		title: "Cancel allocation {allocation}", call: pb.Allocation_Cancel_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
@@ -128,6 +136,47 @@ func allocationFacts(v *visit, vs values) ([]field, error) {
 		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(a.Granted, a.Asset)},
 		{"Left", unit.Amount(a.Left, a.Asset)}, {"Last day", lastDay(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos))},
 	}, nil
+}
+
+// debtFor returns the debt of a project that an allocation could pay, with its asset, or "".
+func (v *visit) debtFor(project string, a *pb.ProjectAllocation) (string, error) {
+	overdue, err := v.overdueBills(project)
+	debt := fsmusage.PayableDebt(overdue, a.Asset, a.Resources)
+	if err != nil || debt == "" {
+		return "", err
+	}
+	return unit.Amount(debt, a.Asset), nil
+}
+
+func debtFacts(v *visit, vs values) ([]field, error) {
+	a, err := v.allocationByID(vs["allocation"])
+	if err != nil {
+		return nil, err
+	}
+	debt, err := v.debtFor(vs["project"], a)
+	return []field{{"Debt", cmp.Or(debt, "none")}, {"Left of the allocation", unit.Amount(a.Left, a.Asset)}}, err
+}
+
+func warnOfDebt(v *visit, _ values, res proto.Message) (done string, warnings []string) {
+	a := res.(*pb.AllocationResponse).Allocation
+	if debt, _ := v.debtFor(a.Project, a); debt != "" { // the grant has succeeded in any case
+		warnings = []string{"the project still owes " + debt + ` for earlier usage: to pay that from the new allocation, choose "Pay the debt"`}
+	}
+	return "", warnings
+}
+
+// warnOfDisabled warns if the person in an input cannot log in to manage the project.
+func warnOfDisabled(name string) func(*visit, values, proto.Message) (string, []string) {
+	return func(v *visit, vs values, _ proto.Message) (string, []string) {
+		return "", unlessEmpty(person.DisabledWarning(v.Context(), pb.NewPeopleClient(v.Caller), vs[name]))
+	}
+}
+
+func unlessEmpty(warning string) []string {
+	if warning == "" {
+		return nil
+	}
+	return []string{warning}
 }
 
 func allocationAnswer(_ *visit, _ values, res proto.Message) (done string, warnings []string) {

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client/person"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -52,7 +53,7 @@ var userActions = map[string]action{
 	"set-contact": {
 		title: "Contact details of {principal}", call: pb.Notify_SetContact_FullMethodName, current: contactValues, allowed: requires("Admin", "principal"),
 		inputs: []input{ofPrincipal, {field: "display_name", label: "Full name", optional: true}, {field: "email", label: "E-mail address", optional: true}},
-		done:   "Saved the contact details.", next: toUser,
+		done:   "Saved the contact details.", next: toUser, answer: warnOfSharedAddress,
 	},
 	"set-password": {
 		title: "Set the password of {principal}", call: pb.Identity_SetPassword_FullMethodName,
@@ -63,7 +64,7 @@ var userActions = map[string]action{
 		title: "Disable {principal}", call: pb.Identity_Disable_FullMethodName, allowed: requires("Admin", "principal"), button: "Disable user",
 		inputs:  []input{ofPrincipal, {field: "reason", label: "Note for the audit log", optional: true}},
 		warning: "All logins, keys and certificates of {principal} stop working at once. The user keeps their roles, projects and history, and can be enabled again.",
-		done:    "Disabled {principal}.", next: toUser,
+		done:    "Disabled {principal}.", next: toUser, answer: warnOfManagedProjects,
 	},
 	"enable-user": {
 		title: "Enable {principal}", call: pb.Identity_Enable_FullMethodName, allowed: requires("Admin", "principal"), button: "Enable user",
@@ -139,6 +140,14 @@ func warnOfGroupRole(_ *visit, _ values, m proto.Message) (done string, warnings
 		}
 	}
 	return "", warnings
+}
+
+func warnOfSharedAddress(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
+	return "", unlessEmpty(person.AddressWarning(v.Context(), pb.NewPeopleClient(v.Caller), vs["principal"], vs["email"]))
+}
+
+func warnOfManagedProjects(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
+	return "", unlessEmpty(person.ManagerWarning(v.Context(), v.project, vs["principal"]))
 }
 
 func roleFacts(v *visit, vs values) ([]field, error) {

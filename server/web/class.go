@@ -30,7 +30,7 @@ const maxClassBytes = 2 << 20
 type classPage struct {
 	Project          *pb.ProjectDescription
 	Text, End, Once  string
-	Refusal          string
+	Refusal, Warning string
 	HeaderLine       int
 	Rows, Unresolved []classRow
 	// Members is what confirming would send.
@@ -173,7 +173,10 @@ func (p *classPage) readFile(v *visit) error {
 	if strings.TrimSpace(p.Text) != "" {
 		return fault.Invalid.New("either paste the people or choose a file, not both")
 	}
-	content, err := io.ReadAll(textfile.NewReader(file))
+	content, err := io.ReadAll(file)
+	if err == nil {
+		content, p.Warning, err = textfile.DecodeSpreadsheet(content)
+	}
 	if err != nil {
 		return fault.Invalid.New("%s: %v", fault.Quote(header.Filename), err)
 	}

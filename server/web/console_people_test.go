@@ -51,14 +51,7 @@ func TestAClassIsShownBeforeItIsAdded(t *testing.T) {
 		cluster := startUniversity(t)
 		manager := logIn(t, cluster, "/user/manager")
 		const class = "Name;E-Mail\r\nHiro;hiro@example.org\r\nAnna Meier;\r\nGuest;guest@example.com\r\n"
-		var body bytes.Buffer
-		upload := multipart.NewWriter(&body)
-		check(t)(nil, upload.WriteField("project", "/project/p"))
-		file, err := upload.CreateFormFile("file", "class.csv")
-		check(t)(nil, err)
-		check(t)(file.Write([]byte("\ufeff" + class)))
-		check(t)(nil, upload.Close())
-		shown := manager.read(manager.Post(console+"/members/add", upload.FormDataContentType(), &body))
+		shown := manager.uploadClass("\ufeff" + class)
 		shown.says(t, "Line 3: 2 users match", "will be invited guest@example.com", "Add members, leaving out 1")
 
 		// A confirmation is for the people that were shown, so a choice leads to the list again.
@@ -102,4 +95,46 @@ func TestTermsComeBeforeEveryPage(t *testing.T) {
 		terms.want(t, 409, "have changed since you read them", "No games.")
 		member.submit(terms).says(t, "Members 2")
 	})
+}
+
+func TestWarningsAboutPeople(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startUniversity(t)
+		cluster.Clause("/project", "Write", "/role/admin")
+		admin := logIn(t, cluster, "/user/admin")
+		const contact = "/do/set-contact?principal=/user/uni/am1"
+		admin.submit(admin.get(contact), "display_name", "Anna Meier", "email", "anna@example.org").says(t, "Saved", "!also belongs")
+		admin.submit(admin.get(contact), "display_name", "Anna Meier", "email", "Hiro@example.org").says(t, "also belongs to Hiro <i>Kato")
+
+		admin.get("/projects/p").says(t, "!is disabled")
+		admin.submit(admin.get("/do/disable-user?principal=/user/member")).says(t, "Disabled", "!still manages")
+		admin.submit(admin.get("/do/disable-user?principal=/user/manager")).says(t, "still manages /project/p: name another manager")
+		admin.get("/projects/p").says(t, "The user manager is disabled")
+		admin.submit(admin.get("/do/create-project"), "project", "q", "manager", "member").says(t, "member is disabled")
+		admin.submit(admin.get("/do/add-deputy?project=/project/p"), "principal", "member").says(t, "The user member is disabled")
+	})
+}
+
+func TestAClassListFromExcel(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startUniversity(t)
+		cluster.Change(servertest.Text("/user/other", "display-name", "Jörg Müller"))
+		manager := logIn(t, cluster, "/user/manager")
+		manager.uploadClass("Name\r\nJ\xf6rg M\xfcller\r\n").says(t, "was read as Windows-1252", "Found 1", "Jörg Müller")
+	})
+}
+
+// uploadClass sends a file as the class list of /project/p.
+func (b *browser) uploadClass(content string) page {
+	b.t.Helper()
+	var body bytes.Buffer
+	upload := multipart.NewWriter(&body)
+	check(b.t)(nil, upload.WriteField("project", "/project/p"))
+	file, err := upload.CreateFormFile("file", "class.csv")
+	check(b.t)(nil, err)
+	check(b.t)(file.Write([]byte(content)))
+	check(b.t)(nil, upload.Close())
+	return b.read(b.Post(console+"/members/add", upload.FormDataContentType(), &body))
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	fsmusage "acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
 )
@@ -169,5 +170,34 @@ func TestFormsSurviveALogin(t *testing.T) {
 		if answer.want(t, 403, "/user/member"); strings.Contains(answer.html, "a-secret-of-many-words") {
 			t.Error("the draft kept a password")
 		}
+	})
+}
+
+func TestRenewingAUsedUpAllocationShowsTheDebt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, must := startMeteredCentre(t), check(t)
+		note := fsmusage.ImportNote{Text: "ERC 101", Award: "1000 until 2049-12-31", Used: "900"}
+		must(c.Operator().Allocation.Grant(t.Context(), &pb.GrantAllocationRequest{
+			Project: "/project/p", Source: pool, Amount: "100", StartUnixNanos: inDays(-20), EndUnixNanos: inDays(100), Description: note.String(),
+		}))
+		c.use("/project/p", "/user/member", 3, 130)
+		c.settle("/project/p")
+		manager, admin := logIn(t, c.Cluster, "/user/manager"), logIn(t, c.Cluster, "/user/admin")
+		manager.get("/").says(t, "ERC 101", "!imported")
+		admin.get("/projects/p").says(t, "owes 30 EUR", "!Pay the debt")
+
+		const renew = "/do/renew-allocation?allocation=1&project=/project/p"
+		form := manager.get(renew)
+		form.want(t, 200, `value="1,000"`)
+		typed := []string{"amount", "1,000", "start", time.Now().Format(time.DateOnly), "end", "2049-12-31"}
+		manager.submit(form, typed...).says(t, "asks to renew", "!imported")
+		admin.get("/requests/1").says(t, "The project owes 30 EUR, and the new allocation pays only for usage from "+time.Now().Format("2 Jan 2006"))
+
+		admin.submit(admin.get(renew), typed...).says(t, "still owes 30 EUR for earlier usage", "Renew Pay the debt")
+		admin.get("/requests/1").says(t, "can no longer be approved: allocation 1 is already followed by allocation 2", "!Approve ")
+		form = admin.get("/do/pay-debts?allocation=2&project=/project/p")
+		form.says(t, "Debt 30 EUR")
+		admin.submit(form).says(t, "Left 970.00 EUR", "!owes", "!Pay the debt")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/client/person"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -16,6 +17,8 @@ type membersPart struct {
 	Me          string
 	Members     list[memberRow]
 	Invitations []*pb.Invitation
+	// Warning says that the manager is disabled, which a directory's sync can do without anybody noticing.
+	Warning string
 }
 
 type memberRow struct {
@@ -27,6 +30,7 @@ type memberRow struct {
 
 func (v *visit) membersOf(p *pb.ProjectDescription) (part membersPart, err error) {
 	part.Project, part.Count = p.Path, p.Members
+	part.Warning = person.DisabledWarning(v.Context(), pb.NewPeopleClient(v.Caller), p.Manager)
 	part.Members, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) (found []memberRow, _ string, _ error) {
 		res, err := v.project.Members(v.Context(), &pb.ProjectMembersRequest{Project: p.Path, Cursor: cursor, Limit: limit})
 		for _, m := range res.GetMembers() {

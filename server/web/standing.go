@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	fsmusage "acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/statement"
@@ -45,13 +46,12 @@ type allocationView struct {
 	Forecast string
 	Renewed  bool
 	Curve    *curve
+	// PaysDebts reports that it has money for a debt that it does not pay by itself.
+	PaysDebts bool
 }
 
 // Note is the description, without the mark by which "project import" recognizes the allocation.
-func (a allocationView) Note() string {
-	note, _, _ := strings.Cut(a.Description, "(imported: ")
-	return strings.TrimSpace(note)
-}
+func (a allocationView) Note() string { return fsmusage.ParseImportNote(a.Description).Text }
 
 func (v *visit) standingOf(p *pb.ProjectDescription) (s standing, err error) {
 	s.ProjectDescription = p
@@ -124,6 +124,7 @@ func dueByAsset(bills []*pb.UsageBill) map[string]*total {
 func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBill, now time.Time) {
 	for _, a := range granted {
 		view := viewAllocation(a, granted, now)
+		view.PaysDebts = !isZero(a.Left) && fsmusage.PayableDebt(overdue, a.Asset, a.Resources) != ""
 		if a.State == "ended" || a.State == "cancelled" {
 			s.Past = slices.Insert(s.Past, 0, view)
 		} else {

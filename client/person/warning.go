@@ -1,0 +1,68 @@
+package person
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// These warnings follow a change that has succeeded. So each is empty if the cluster cannot be asked.
+
+// DisabledWarning says that a user is disabled, or is empty.
+func DisabledWarning(ctx context.Context, people pb.PeopleClient, principal string) string {
+	if principal == "" {
+		return ""
+	}
+	matches, err := Match(ctx, people, []string{principal})
+	if err != nil || !matches[0].Person.GetDisabled() {
+		return ""
+	}
+	user := matches[0].Person
+	return "the user " + cmp.Or(user.DisplayName, user.Login) + " is disabled, and cannot log in to manage the project"
+}
+
+// ManagerWarning names the projects of which a disabled user is the manager, or is empty.
+func ManagerWarning(ctx context.Context, projects pb.ProjectClient, principal string) string {
+	// A principal has at most 256 roles, so one page has all its projects.
+	res, _ := projects.Projects(ctx, &pb.ProjectsRequest{Member: principal, Limit: 1000})
+	var managed []string
+	for _, p := range res.GetProjects() {
+		if p.Manager == principal {
+			managed = append(managed, p.Path)
+		}
+	}
+	if len(managed) == 0 {
+		return ""
+	}
+	return "the user still manages " + someOf(managed) + ": name another manager"
+}
+
+// AddressWarning names the users other than principal who have an e-mail address, or is empty.
+func AddressWarning(ctx context.Context, people pb.PeopleClient, principal, address string) string {
+	if address == "" {
+		return ""
+	}
+	matches, err := Match(ctx, people, []string{address})
+	if err != nil || matches[0].Reason != "ambiguous" {
+		return ""
+	}
+	var others []string
+	for _, p := range matches[0].Candidates {
+		if p.Path != principal {
+			others = append(others, Describe(p))
+		}
+	}
+	return "the address " + address + " also belongs to " + someOf(others) + ", so it no longer names one person in forms and class lists"
+}
+
+// someOf lists the first few names, and counts the rest.
+func someOf(names []string) string {
+	const most = 5
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
+}
