@@ -1,11 +1,17 @@
 package allocation
 
 import (
-	"github.com/spf13/cobra"
+	"context"
+	"fmt"
 
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -19,10 +25,28 @@ same amount, and lasts a year longer. It is refused if the allocation already ha
 Without Spend on the source, ask for it with "acquired request make -- allocation renew ...".`,
 	Example: "  acquired allocation renew 1 --amount 400000",
 	Flags: map[string]string{
-		"amount": "the amount (default: what the allocation was granted)",
+		"amount": "the amount (default: what the allocation was granted, plus what an imported one had used before)",
 		"start":  "the start: " + cli.InstantForm + datehelp.Start + " (default: when the allocation ends, or today if it is used up)",
 	},
-	Print: printResult("Granted"),
+	Print:   printResult("Granted"),
+	Warning: warnOfDebt,
+}
+
+func warnOfDebt(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+	a := answer.(*pb.AllocationResponse).Allocation
+	var overdue []*pb.UsageBill
+	for page, err := range client.Pages(ctx, c.Usage.Bills, &pb.UsageBillsRequest{Project: a.Project, Overdue: true}) {
+		if err != nil { // renewing does not require Read on the project
+			return ""
+		}
+		overdue = append(overdue, page.Bills...)
+	}
+	debt := usage.PayableDebt(overdue, a.Asset, a.Resources)
+	if debt == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s still owes %s %s for earlier usage: to pay that from the new allocation, run acquired usage pay %s --allocation %s",
+		a.Project, debt, a.Asset, a.Project, a.Id)
 }
 
 func renewCommand(g *cli.Globals) *cobra.Command {

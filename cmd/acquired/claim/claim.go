@@ -3,6 +3,7 @@ package claim
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -74,9 +75,9 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 
 // limitCommand reads the quotas in the unit of the resource.
 func limitCommand(g *cli.Globals) *cobra.Command {
-	cmd := limit.Command(g)
+	req := &pb.SetLimitRequest{}
+	cmd, u := withUnits(g, limit, req, func(u *units, w io.Writer, _ proto.Message) { u.printNewLimit(w, req) })
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
-		u := &units{g: g, cmd: cmd}
 		for _, name := range []string{"total", "each-project", "each-principal", "largest"} {
 			value := cmd.Flag(name).Value
 			plain, err := u.parseLimit(args[1], value.String())
@@ -90,6 +91,19 @@ func limitCommand(g *cli.Globals) *cobra.Command {
 		return nil
 	})
 	return cmd
+}
+
+func (u *units) printNewLimit(w io.Writer, req *pb.SetLimitRequest) {
+	of, _ := u.of(req.Resource) // without it, the numbers stay plain
+	said := proto.CloneOf(req)
+	for _, quota := range []*string{&said.Total, &said.EachProject, &said.EachPrincipal, &said.Largest} {
+		if *quota != "" {
+			*quota = formatLimit(of, *quota)
+		}
+	}
+	const sentence = "Set the quota for {resource} in {project}[ for {principal}][, total {total}]" +
+		"[, each project {each_project}][, each principal {each_principal}][, largest claim {largest}]"
+	fmt.Fprintln(w, cli.Expand(sentence, said.ProtoReflect()))
 }
 
 // withUnits makes the command of a verb whose table needs the units of resources.

@@ -109,7 +109,6 @@ var limit = cli.Verb{
 	Method: pb.Claim_SetLimit_FullMethodName,
 	Use:    "limit PROJECT RESOURCE",
 	Short:  "Set a project's quotas for a resource",
-	Says:   "Set the quota for {resource} in {project}[ for {principal}][, total {total}][, each project {each_project}][, each principal {each_principal}][, largest claim {largest}]",
 	Long: `limit sets quotas for a project and a resource. Each is a quantity, "unlimited" or "none". A
 quota covers subprojects and subresources too, and /project means all projects together. A missing
 resource is created, unless the quota has a unit.

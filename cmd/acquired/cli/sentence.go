@@ -114,3 +114,10 @@ func (v Verb) result(cmd *cobra.Command, request, response protoreflect.Message)
 	}
 	return answer
 }
+
+// Warn prints a warning on standard error, unless it is empty.
+func Warn(cmd *cobra.Command, warning string) {
+	if warning != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", Printable(warning))
+	}
+}

@@ -44,6 +44,10 @@ type Verb struct {
 	// Shows and Print say what the table is, and JSON what JSON has: see Answer.
 	Shows, JSON string
 	Print       func(w io.Writer, answer proto.Message)
+	// WholeSeconds leaves fractions of a second out of the table and the sentence. JSON keeps them.
+	WholeSeconds bool
+	// Warning is called after the call has succeeded, and returns a warning or "". nil has none.
+	Warning func(ctx context.Context, c *client.Client, request, answer proto.Message) string
 	// Verify refuses an answer, after it is printed, that says that something is wrong; nil
 	// refuses none.
 	Verify func(answer proto.Message) error
@@ -80,6 +84,7 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 	var list ListFlags
 	v.checkSentences(request, answer)
 	cmd := v.Fill(request, func(cmd *cobra.Command) error {
+		var warning string
 		err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (Shape, error) {
 			if err := findPeopleIn(ctx, c, request); err != nil {
 				return nil, err
@@ -90,6 +95,9 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 			err := list.gather(request, answer, func(page proto.Message) error {
 				return c.Invoke(ctx, v.Method, request.Interface(), page)
 			})
+			if err == nil && v.Warning != nil {
+				warning = v.Warning(cmd.Context(), c, request.Interface(), answer.Interface())
+			}
 			if v.Hint != nil {
 				err = v.Hint(err)
 			}
@@ -99,8 +107,12 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 			if writes {
 				err = once.Explain(err)
 			}
+			if v.WholeSeconds && g.Output == FormatTable {
+				return v.result(cmd, inWholeSeconds(request), inWholeSeconds(answer)), err
+			}
 			return v.result(cmd, request, answer), err
 		})
+		Warn(cmd, warning)
 		if err == nil && v.Verify != nil {
 			err = v.Verify(answer.Interface())
 		}

@@ -1,9 +1,13 @@
 package project
 
 import (
+	"fmt"
+	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
@@ -18,7 +22,8 @@ func BudgetCommand(g *cli.Globals) *cobra.Command {
 
 func setBudgetCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.SetPayerRequest{}
-	cmd := cli.Verb{
+	var cmd *cobra.Command
+	cmd = cli.Verb{
 		Method: pb.Project_SetPayer_FullMethodName,
 		Use:    "set PROJECT AMOUNT",
 		Args:   "project most",
@@ -31,7 +36,14 @@ others. Allocations are outside the budget. For periods and shares, see "acquire
 			"account=accounts":   "an account that pays; if repeated, each pays until it is empty, in this order",
 			"resource=resources": "a resource that it pays for, including those below it; may be repeated (default: as before, or all)",
 		},
-		Says: "{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]",
+		Print: func(w io.Writer, _ proto.Message) {
+			stored, _ := ownPayer(cmd, g, req.Project) // without it, only the asset is missing
+			said := &pb.SetPayerRequest{Project: req.Project, Accounts: req.Accounts, Resources: req.Resources}
+			if req.Most != "" {
+				said.Most = strings.TrimSpace(req.Most + " " + stored.GetAsset())
+			}
+			fmt.Fprintln(w, cli.Expand("{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]", said.ProtoReflect()))
+		},
 		Hint: cli.HintVisible,
 	}.With(g, req)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {

@@ -1,12 +1,16 @@
 package project
 
 import (
+	"context"
+	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 )
@@ -24,7 +28,8 @@ a field takes any text. It requires Admin on /project.`,
 		"label":          "what forms and statements call the field (default: its label so far, or its name)",
 		"choice=choices": "a value that projects can choose; repeat it for all of them",
 	},
-	Says: "Saved the project field {name}",
+	Says:    "Saved the project field {name}",
+	Warning: warnOfOtherValues,
 }, {
 	Method: pb.Project_Fields_FullMethodName,
 	Use:    "list",
@@ -43,6 +48,36 @@ a field takes any text. It requires Admin on /project.`,
 	Request: &pb.PutFieldRequest{Remove: true},
 	Says:    "Removed the project field {name}",
 }}
+
+// warnOfOtherValues names the projects that keep a value which is not among the new choices.
+func warnOfOtherValues(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	put := request.(*pb.PutFieldRequest)
+	if len(put.Choices) == 0 {
+		return ""
+	}
+	var others []string
+	for page, err := range client.Pages(ctx, c.Project.Projects, &pb.ProjectsRequest{Limit: 1000}) {
+		if err != nil {
+			return "the values of existing projects were not checked: " + err.Error()
+		}
+		for _, p := range page.Projects {
+			for _, f := range p.Fields {
+				if f.Name == put.Name && !slices.Contains(put.Choices, f.Value) {
+					others = append(others, fmt.Sprintf("%s (%q)", p.Path, f.Value))
+				}
+			}
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	const maxNamed = 10
+	named := strings.Join(others[:min(len(others), maxNamed)], ", ")
+	if len(others) > maxNamed {
+		named += ", ..."
+	}
+	return fmt.Sprintf("a value that is not a choice stays in %s until you change it: %s", cli.Count(len(others), "project"), named)
+}
 
 // withFields adds the flags that fill in a project's fields.
 func withFields(cmd *cobra.Command, fields *[]*pb.ProjectField) *cobra.Command {

@@ -39,11 +39,11 @@ status is one such as expired, are skipped.`,
 				if file.Name == "" {
 					continue
 				}
-				text, err := cli.ReadText(cmd.InOrStdin(), file.Name, maxImportFile)
+				text, err := readSpreadsheet(cmd, file.Name, maxImportFile)
 				if err != nil {
 					return err
 				}
-				file.Text = string(text)
+				file.Text = text
 			}
 			return runImport(cmd, g, config, dryRun)
 		},
@@ -71,7 +71,7 @@ func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun 
 		return err
 	}
 	for _, warning := range plan.Warnings {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", cli.OneLine(warning))
+		cli.Warn(cmd, warning)
 	}
 	report := importReport{
 		Rows:    append([]portal.Outcome{}, plan.Rows...),

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/past"
@@ -39,12 +40,13 @@ var memberVerbs = []cli.Verb{{
 	Example: "  acquired project member rm /project/physics /user/bo",
 	Hint:    cli.HintVisible,
 }, {
-	Method:  pb.Project_Members_FullMethodName,
-	Use:     "list PROJECT",
-	Short:   "List the members of a project and their roles in it",
-	Example: "  acquired project member list /project/physics",
-	Print:   printMembers,
-	Hint:    cli.HintVisible,
+	Method:       pb.Project_Members_FullMethodName,
+	Use:          "list PROJECT",
+	Short:        "List the members of a project and their roles in it",
+	Example:      "  acquired project member list /project/physics",
+	Print:        printMembers,
+	WholeSeconds: true,
+	Hint:         cli.HintVisible,
 }}
 
 // printMembers has the columns of names and ends only if somebody has one.
@@ -132,7 +134,10 @@ var deputyVerbs = []cli.Verb{{
 	Long:    "add lets a person do everything that the manager can, and get the manager's mail. A deputy becomes a member.",
 	Says:    "{principal} is a deputy of {project}",
 	Example: "  acquired project deputy add /project/physics bo",
-	Hint:    cli.HintVisible,
+	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+		return person.DisabledWarning(ctx, c.People, request.(*pb.ChangeMemberRequest).Principal)
+	},
+	Hint: cli.HintVisible,
 }, {
 	Method:  pb.Project_ChangeMember_FullMethodName,
 	Request: &pb.ChangeMemberRequest{Deputy: new(false)},
@@ -145,13 +150,14 @@ var deputyVerbs = []cli.Verb{{
 }}
 
 var invitationVerbs = []cli.Verb{{
-	Method:  pb.Project_Invitations_FullMethodName,
-	Use:     "list PROJECT",
-	Short:   "List the open invitations of a project",
-	Long:    "list shows the invitations from project member add --invite. One is suspended while its inviter does not\nadminister the project.",
-	Shows:   "address invited_by expires_unix_nanos suspended",
-	Example: "  acquired project invitation list /project/course",
-	Hint:    cli.HintVisible,
+	Method:       pb.Project_Invitations_FullMethodName,
+	Use:          "list PROJECT",
+	Short:        "List the open invitations of a project",
+	Long:         "list shows the invitations from project member add --invite. One is suspended while its inviter does not\nadminister the project.",
+	Shows:        "address invited_by expires_unix_nanos suspended",
+	WholeSeconds: true,
+	Example:      "  acquired project invitation list /project/course",
+	Hint:         cli.HintVisible,
 }, {
 	Method:  pb.Project_InvitationLink_FullMethodName,
 	Use:     "link PROJECT ADDRESS",

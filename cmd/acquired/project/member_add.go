@@ -75,11 +75,11 @@ func (a *adding) read(cmd *cobra.Command, args []string) error {
 	if a.file == "" {
 		return nil
 	}
-	text, err := cli.ReadText(cmd.InOrStdin(), a.file, maxListBytes)
+	text, err := readSpreadsheet(cmd, a.file, maxListBytes)
 	if err != nil {
 		return err
 	}
-	list, err := person.ParseList(string(text))
+	list, err := person.ParseList(text)
 	if err != nil {
 		return cli.Usage("%s: %v", a.file, err)
 	}

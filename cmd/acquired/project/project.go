@@ -2,8 +2,13 @@
 package project
 
 import (
-	"github.com/spf13/cobra"
+	"context"
 
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
@@ -58,7 +63,8 @@ cannot be renamed.`,
 		"title":          "a title, at most 256 bytes (default: the name)",
 		"description":    "a description, at most 4096 bytes (default: the name)",
 	},
-	Hint: cli.HintVisible,
+	Hint:    cli.HintVisible,
+	Warning: warnOfDisabledManager,
 }
 
 var change = cli.Verb{
@@ -66,7 +72,7 @@ var change = cli.Verb{
 	Use:    "change PATH",
 	Short:  "Change the manager, title, description, department or other fields of a project",
 	Says:   "Updated project {path}",
-	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nTo clear a field, give --field NAME= without a value.",
+	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nAn empty value clears a field: --department '', or --field NAME=.",
 	Example: `  acquired project change /project/physics --manager /user/bo
   acquired project change /project/physics --title 'Physics of the sun'
   acquired project change /project/physics --department Physics --award 'DFG 4711'`,
@@ -75,7 +81,12 @@ var change = cli.Verb{
 		"title":       "a title, at most 256 bytes",
 		"description": "a description, at most 4096 bytes",
 	},
-	Hint: cli.HintVisible,
+	Hint:    cli.HintVisible,
+	Warning: warnOfDisabledManager,
+}
+
+func warnOfDisabledManager(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	return person.DisabledWarning(ctx, c.People, request.(interface{ GetManager() string }).GetManager())
 }
 
 var verbs = []cli.Verb{{

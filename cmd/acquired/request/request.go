@@ -107,18 +107,20 @@ var policyVerbs = []cli.Verb{{
 }}
 
 var verbs = []cli.Verb{{
-	Method:  pb.Request_Requests_FullMethodName,
-	Use:     "list",
-	Short:   "List your open requests and those that you could approve",
-	Example: "  acquired request list --mine",
-	Flags:   map[string]string{"mine": "list only your own requests, including those that have ended"},
-	Print:   printRequests,
+	Method:       pb.Request_Requests_FullMethodName,
+	Use:          "list",
+	Short:        "List your open requests and those that you could approve",
+	Example:      "  acquired request list --mine",
+	Flags:        map[string]string{"mine": "list only your own requests, including those that have ended"},
+	Print:        printRequests,
+	WholeSeconds: true,
 }, {
-	Method:  pb.Request_Describe_FullMethodName,
-	Use:     "show ID",
-	Short:   "Show a request and everything that it would change",
-	Example: "  acquired request show 12",
-	Print:   printRequest,
+	Method:       pb.Request_Describe_FullMethodName,
+	Use:          "show ID",
+	Short:        "Show a request and everything that it would change",
+	Example:      "  acquired request show 12",
+	Print:        printRequest,
+	WholeSeconds: true,
 }, {
 	Method:  pb.Request_Comment_FullMethodName,
 	Use:     "ask ID TEXT",

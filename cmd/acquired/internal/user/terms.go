@@ -48,7 +48,7 @@ func printTerms(w io.Writer, answer proto.Message) {
 	fmt.Fprintln(w, strings.TrimSpace(res.Text))
 	switch {
 	case res.AcceptedUnixNanos != 0:
-		fmt.Fprintln(w, "\nAccepted at", cli.FormatNanos(res.AcceptedUnixNanos))
+		fmt.Fprintln(w, "\nAccepted at", cli.FormatUnix(res.AcceptedUnixNanos/1e9))
 	case res.Pending:
 		fmt.Fprintln(w, "\nNot accepted yet")
 	}

@@ -44,7 +44,11 @@ var verbs = []cli.Verb{{
 	Example: `  acquired user change ada --name "Ada King" --email ada.king@example.org`,
 	Flags:   map[string]string{"name=display_name": "the full name", "email": "where the user's mail is sent"},
 	Says:    "Updated {principal}",
-	Hint:    cli.HintVisible,
+	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+		contact := request.(*pb.SetContactRequest)
+		return person.AddressWarning(ctx, c.People, contact.Principal, contact.GetEmail())
+	},
+	Hint: cli.HintVisible,
 }, {
 	Method:  pb.Identity_Disable_FullMethodName,
 	Use:     "disable PERSON",
@@ -54,7 +58,10 @@ var verbs = []cli.Verb{{
 	Example: `  acquired user disable ada --reason "left the institute"`,
 	Flags:   map[string]string{"reason": "reason to record in the audit log"},
 	Says:    "Disabled {principal}",
-	Hint:    cli.HintVisible,
+	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+		return person.ManagerWarning(ctx, c.Project, request.(*pb.DisableRequest).Principal)
+	},
+	Hint: cli.HintVisible,
 }, {
 	Method:  pb.Identity_Enable_FullMethodName,
 	Use:     "enable PERSON",
@@ -146,6 +153,9 @@ run identity password set or identity ssh-key add.`,
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				res, err := c.Acl.Change(client.WithRequestID(ctx, request.Resolve()), change)
+				if err == nil {
+					cli.Warn(cmd, person.AddressWarning(ctx, c.People, p, u.email))
+				}
 				return cli.Say(cli.Written{Index: res.GetIndex()}, "Added %s", p), request.Explain(err)
 			})
 		},
