@@ -298,6 +298,10 @@ func TestRenewalOfAnImportedAllocation(t *testing.T) {
 	imported := c.grant("97499.50")
 	imported.Project = "/project/secret"
 	imported.Description = usage.ImportNote{Text: "DFG (phase 2)", Award: "100000 until 2027-12-31", Used: "2500.5"}.String()
+	for _, posing := range []proto.Message{imported, &pb.CreateProjectRequest{Path: "/project/new", Manager: "/user/clerk", Allocation: imported}} {
+		_, err := fsmtest.Do(c.clerk, request.Make, c.wish(posing))
+		c.want("a request with the mark", err, fault.Invalid, "marks those of project import")
+	}
 	id := fsmtest.Must(c.Operator, usage.GrantAllocation, imported).Allocation.Id
 	fsmtest.Must(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: id, Add: "7"})
 	for range 2 { // the second renewal must not add the used amount again

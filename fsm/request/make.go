@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/explain"
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
@@ -113,6 +114,9 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 	}
 	var warnings []string
 	if tx.Format >= 4 {
+		if err := explain.CheckNote(wanted); err != nil {
+			return nil, err
+		}
 		if warnings, err = r.checkApprovable(tx); err != nil {
 			return nil, err
 		}

@@ -193,6 +193,11 @@ func TestRenewingAUsedUpAllocationShowsTheDebt(t *testing.T) {
 		typed := []string{"amount", "1,000", "start", time.Now().Format(time.DateOnly), "end", "2049-12-31"}
 		manager.submit(form, typed...).says(t, "asks to renew", "!imported")
 		admin.get("/requests/1").says(t, "The project owes 30 EUR, and the new allocation pays only for usage from "+time.Now().Format("2 Jan 2006"))
+		grant := func(start string) page {
+			return manager.submit(manager.get("/do/grant-allocation?project=/project/p"), "source", pool, "amount", "5", "start", start, "end", "2049-12-31")
+		}
+		grant(time.Now().Format(time.DateOnly)).says(t, "asks for 5 EUR", "The project owes 30 EUR")
+		grant(time.Now().AddDate(0, -2, 0).Format(time.DateOnly)).says(t, "asks for 5 EUR", "!owes")
 
 		admin.submit(admin.get(renew), typed...).says(t, "still owes 30 EUR for earlier usage", "Renew Pay the debt")
 		admin.get("/requests/1").says(t, "can no longer be approved: allocation 1 is already followed by allocation 2", "!Approve ")

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"acquired/fsm/calendar"
@@ -105,7 +106,10 @@ func (e *Explainer) warnOfDebt(g *pb.GrantAllocationRequest) {
 		return
 	}
 	overdue := query(e.v, usage.Bills, &pb.UsageBillsRequest{Project: g.Project, Overdue: true, Limit: 1000})
-	debt := usage.PayableDebt(overdue.GetBills(), e.res.Asset, g.Resources)
+	month, _ := calendar.Month(e.v.Time)
+	start := cmp.Or(g.StartUnixNanos, month)
+	older := slices.DeleteFunc(overdue.GetBills(), func(b *pb.UsageBill) bool { return b.Month+"-01T00:00:00Z" >= calendar.Format(start) })
+	debt := usage.PayableDebt(older, e.res.Asset, g.Resources)
 	if debt == "" {
 		return
 	}
@@ -113,8 +117,7 @@ func (e *Explainer) warnOfDebt(g *pb.GrantAllocationRequest) {
 	if overdue.Cursor != "" {
 		owed = "over " + owed
 	}
-	month, _ := calendar.Month(e.v.Time)
-	e.warn("the project owes " + owed + ", and the new allocation pays only for usage from " + day(cmp.Or(g.StartUnixNanos, month)) +
+	e.warn("the project owes " + owed + ", and the new allocation pays only for usage from " + day(start) +
 		" on: an older debt stays due until it is paid (on the project's page, or with acquired usage pay) or written off")
 }
 

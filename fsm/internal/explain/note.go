@@ -1,0 +1,24 @@
+package explain
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// CheckNote refuses a requested allocation that poses as an imported one, because its description would
+// raise the amount of its renewal. Unlike the rest of this package, the refusal is stored: change it only
+// with a new format.
+func CheckNote(req proto.Message) error {
+	grant, _ := req.(*pb.GrantAllocationRequest)
+	if create, ok := req.(*pb.CreateProjectRequest); ok {
+		grant = create.Allocation
+	}
+	if usage.ParseImportNote(grant.GetDescription()).Award != "" {
+		return fault.Invalid.New(`the description of a requested allocation cannot end in "(imported: ...)": that marks those of project import`).
+			With("field", "description")
+	}
+	return nil
+}
