@@ -132,6 +132,14 @@ func ExpensesOf(r kv.Reader, project tree.Ref, month int64) iter.Seq[Expense] {
 	}
 }
 
+// HasStepsForPurposes reports whether DoStepsFor has ever paid or reserved money.
+func HasStepsForPurposes(r kv.Reader) bool {
+	for range stepPurposes.All(r) {
+		return true
+	}
+	return false
+}
+
 // DoStepsFor is DoSteps for a purpose. Its transfers, captures and invoice payments are recorded as
 // expenses, and so are later captures of its holds and refunds. Steps without a description get the
 // given one, which must be the same whenever the steps are repeated.

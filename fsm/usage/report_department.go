@@ -183,6 +183,9 @@ func (d *departmentReport) pricePools() {
 
 // addPaidClaims adds the claims that a named account paid, in the month of the payment as statements do.
 func (d *departmentReport) addPaidClaims(reads *acl.History) {
+	if !ledger.HasStepsForPurposes(d.v) { // most sites have no such claim, and many expenses for jobs
+		return
+	}
 	for month := d.from; month < d.until; _, month = calendar.Month(month) {
 		for e := range ledger.Expenses(d.v, tree.Projects, month) {
 			if e.Kind != "claims" || !reads.Reads(e.Project) { // jobs and prepaid storage are metered
