@@ -19,26 +19,21 @@ type Centre struct {
 	S3Key string
 }
 
-// StartCentre starts the services. ldap is from New, and may hold a certificate for slapd.sh.
-func StartCentre(t testing.TB, ldap *Server) *Centre {
+// StartDirectory starts a centre that has only the directory. ldap is from New, and may hold a certificate for slapd.sh.
+func StartDirectory(t testing.TB, ldap *Server) *Centre {
 	t.Helper()
 	Need(t, "slapd", "ldapmodify")
-	c := &Centre{Slurm: StartSlurm(t), Store: StartStore(t, "minio"), LDAP: ldap.Start("slapd.sh", "20")}
-	for _, user := range []string{"games", "man"} {
-		c.ChangeDirectory(fmt.Sprintf(`dn: uid=%[1]s,ou=people,dc=example,dc=org
-changetype: add
-objectClass: inetOrgPerson
-cn: %[1]s
-sn: %[1]s
-mail: %[1]s@example.org
-userPassword: %[1]s-password
+	c := &Centre{LDAP: ldap.Start("slapd.sh", "20")}
+	c.AddUser("games", "physics")
+	c.AddUser("man", "physics")
+	return c
+}
 
-dn: cn=physics,ou=groups,dc=example,dc=org
-changetype: modify
-add: member
-member: uid=%[1]s,ou=people,dc=example,dc=org
-`, user))
-	}
+// StartCentre starts all services. ldap is as for StartDirectory.
+func StartCentre(t testing.TB, ldap *Server) *Centre {
+	t.Helper()
+	c := StartDirectory(t, ldap)
+	c.Slurm, c.Store = StartSlurm(t), StartStore(t, "minio")
 	id, secret := c.Store.Getenv("AWS_ACCESS_KEY_ID"), c.Store.Getenv("AWS_SECRET_ACCESS_KEY")
 	c.S3Key = id + "\n" + secret + "\n"
 	var err error
@@ -56,6 +51,28 @@ member: uid=%[1]s,ou=people,dc=example,dc=org
 
 // LDAPURL returns the directory's address for TLS.
 func (c *Centre) LDAPURL() string { return fmt.Sprintf("ldaps://127.0.0.1:%d", c.LDAP.Port+1) }
+
+// AddUser adds a user with the password NAME-password to the directory, and to groups of the class groupOfNames.
+func (c *Centre) AddUser(user string, groups ...string) {
+	c.LDAP.t.Helper()
+	ldif := fmt.Sprintf(`dn: uid=%[1]s,ou=people,dc=example,dc=org
+changetype: add
+objectClass: inetOrgPerson
+cn: %[1]s
+sn: %[1]s
+mail: %[1]s@example.org
+userPassword: %[1]s-password
+`, user)
+	for _, group := range groups {
+		ldif += fmt.Sprintf(`
+dn: cn=%s,ou=groups,dc=example,dc=org
+changetype: modify
+add: member
+member: uid=%s,ou=people,dc=example,dc=org
+`, group, user)
+	}
+	c.ChangeDirectory(ldif)
+}
 
 // ChangeDirectory applies LDIF as the directory's admin.
 func (c *Centre) ChangeDirectory(ldif string) {

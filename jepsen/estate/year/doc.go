@@ -3,4 +3,6 @@
 // The cluster starts eleven months ago, on a clock that the test moves, so months close and allocations
 // end as they do in production. Slurm and MinIO keep the real time. The jobs of the past months therefore
 // come from generated sacct files, and the twelfth month, which is the present one, has real jobs and S3.
+//
+// Without -year, the events of the past happen in two months, on one node and without Slurm or MinIO.
 package year

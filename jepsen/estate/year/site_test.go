@@ -12,10 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
@@ -39,19 +42,27 @@ type site struct {
 	program string
 	cluster *cluster.Cluster
 	nodes   []string
+	// now is the time to which the clock was last set.
+	now time.Time
 }
 
+// startSite starts Slurm, MinIO and three nodes only for the whole year.
 func startSite(t *testing.T, at time.Time) *site {
 	ldap := estate.New(t)
-	s := &site{t: t, dir: t.TempDir()}
+	s := &site{t: t, dir: t.TempDir(), now: at}
 	certificate, key := longLivedCertificate()
 	s.write("ca.pem", certificate)
 	s.write(filepath.Join(ldap.Dir, "tls.crt"), certificate)
 	s.write(filepath.Join(ldap.Dir, "tls.key"), key)
-	s.Centre = estate.StartCentre(t, ldap)
+	nodes := []string{"node1"}
+	if *wholeYear {
+		s.Centre, nodes = estate.StartCentre(t, ldap), threeNodes
+	} else {
+		s.Centre = estate.StartDirectory(t, ldap)
+	}
 	s.clock, s.program = cluster.NewClock(t)
 	s.clock.Set(time.Until(at))
-	s.startCluster()
+	s.startCluster(nodes...)
 	return s
 }
 
@@ -69,8 +80,10 @@ func longLivedCertificate() (certificate, key string) {
 		encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(private)))
 }
 
-func (s *site) startCluster() {
-	s.cluster, s.nodes = cluster.Start(s.t, cluster.Options{Program: s.program}), []string{"node1", "node2", "node3"}
+var threeNodes = []string{"node1", "node2", "node3"}
+
+func (s *site) startCluster(nodes ...string) {
+	s.cluster, s.nodes = cluster.Start(s.t, cluster.Options{Program: s.program, Nodes: len(nodes)}), nodes
 }
 
 func (s *site) killNodes() {
@@ -82,6 +95,7 @@ func (s *site) killNodes() {
 // skipTo cuts the power, and restores it at a later time. Running nodes would distrust the jump for a while.
 func (s *site) skipTo(at time.Time) {
 	s.killNodes()
+	s.now = at
 	s.clock.Set(time.Until(at))
 	for _, id := range s.nodes {
 		s.cluster.Node(id).Start()
@@ -108,9 +122,12 @@ func (s *site) command(format string, args ...any) *exec.Cmd {
 	if words[0] == "acquired" {
 		words[0] = s.program
 	}
-	cmd := s.Slurm.Command(words[0], words[1:]...)
+	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Dir = s.dir
-	cmd.Env = append(cmd.Env, "ACQUIRED_CONTEXT="+s.cluster.Context(), "ACQUIRED_HOME="+s.path("home"), "TZ=UTC")
+	cmd.Env = append(os.Environ(), "ACQUIRED_CONTEXT="+s.cluster.Context(), "ACQUIRED_HOME="+filepath.Join(s.cluster.Dir, "home"), "TZ=UTC")
+	if s.Slurm != nil {
+		cmd.Env = append(cmd.Env, s.Slurm.Env...)
+	}
 	return cmd
 }
 
@@ -132,6 +149,31 @@ func (s *site) run(format string, args ...any) string {
 		s.t.Fatal(err)
 	}
 	return stdout
+}
+
+// wantRefused runs a command that must fail for a reason.
+func (s *site) wantRefused(reason, format string, args ...any) {
+	s.t.Helper()
+	cmd := s.command(format, args...)
+	_, err := output(cmd)
+	if err == nil || !strings.Contains(strings.TrimPrefix(err.Error(), cmd.String()), reason) {
+		s.t.Errorf("%s: got %v, want a failure with %q", cmd, err, reason)
+	}
+}
+
+// wantOutput runs a command whose standard output must match a regular expression, in which ^ and $ match at each line.
+func (s *site) wantOutput(pattern, format string, args ...any) {
+	s.t.Helper()
+	if got := s.run(format, args...); !regexp.MustCompile("(?m)" + pattern).MatchString(got) {
+		s.t.Errorf("%s printed\n%s\nwant %s", fmt.Sprintf(format, args...), got, pattern)
+	}
+}
+
+func (s *site) wantEqual(what string, got, want any) {
+	s.t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		s.t.Errorf("%s (-want +got):\n%s", what, diff)
+	}
 }
 
 // query runs a command with -o json.
@@ -170,10 +212,18 @@ func (s *site) await(check func() error) {
 	}
 }
 
-// login saves a context with the name of a directory user.
-func (s *site) login(user string) error {
-	cmd := s.command("acquired identity login /user/uni/%s --password --save %[1]s", user)
+// tryLogin logs a directory user in, and saves a context under a name.
+func (s *site) tryLogin(user, context string) error {
+	cmd := s.command("acquired identity login /user/uni/%s --password --save %s", user, context)
 	cmd.Stdin = strings.NewReader(user + "-password\n")
 	_, err := output(cmd)
 	return err
+}
+
+// login saves a context with the name of a directory user. It does not last until the next month.
+func (s *site) login(user string) {
+	s.t.Helper()
+	if err := s.tryLogin(user, user); err != nil {
+		s.t.Fatal(err)
+	}
 }
