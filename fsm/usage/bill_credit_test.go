@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/ledger"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
@@ -53,7 +54,7 @@ func TestAVoidLeavesACreditWhole(t *testing.T) {
 	}
 }
 
-func TestACreditShrinksOnlyToWhatTheBillCosts(t *testing.T) {
+func TestACreditShrinksOnlyToWhatItsPartCosts(t *testing.T) {
 	t.Parallel()
 	e := credited(t, func(e *estate) { e.grant(grantOf("100", "03-01", "12-01")) })
 	correct := func(price string) {
@@ -67,4 +68,24 @@ func TestACreditShrinksOnlyToWhatTheBillCosts(t *testing.T) {
 	e.wantNet("-3.00", "0.00", "0.00")
 	e.void(store, "second")
 	e.wantNet("-2.00", "0.00", "0.00")
+}
+
+func TestACreditLeavesLaterFundsInTheirPeriod(t *testing.T) {
+	t.Parallel()
+	e := centre(t)
+	fsmtest.Must(e.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/empty", Asset: "USD"})
+	e.pays(physics, "", "/account/empty")
+	e.spend(10, "03-01", "id=credited")
+	fsmtest.Must(e.Operator, usage.Credit, &pb.CreditRequest{Project: physics, Resource: store, Reason: "outage"})
+	e.at("2026-03-21T00:00:00Z")
+	e.spend(10, "03-10", "id=covered")
+	e.spend(20, "03-05")
+	e.grant(grantOf("100", "03-10", "12-01"))
+	e.settle()
+	wantText(t, "what the allocation pays", e.allocations()[0].Used, "10.00")
+	e.void(store, "credited")
+	e.void(store, "covered")
+	e.settle()
+	wantText(t, "what it pays without usage in its period", e.allocations()[0].Used, "0.00")
+	e.verify()
 }

@@ -113,8 +113,8 @@ func (l lane) stretch(from, to *big.Int) (each amounts) {
 	return each
 }
 
-// withoutCredits returns an amount for each run, with 0 for the credits. A credit is for the whole
-// bill, so it does not leave with the usage whose position it happens to have.
+// withoutCredits returns an amount for each run, with 0 for the credits. A credit is for its whole
+// part, so it does not leave with the usage whose position it happens to have.
 func (l lane) withoutCredits(each amounts) amounts {
 	each = slices.Clone(each)
 	for i, r := range l {

@@ -129,13 +129,23 @@ func (st *billState) cutSegment(j int, partial []datedAccounts) []int64 {
 }
 
 // trace matches the runs of a lane with the stretches of its part. A run of partial funds covers the
-// first usage of their period, and any other run the first usage. It returns how much of each run is
-// for usage that leaves, and how much of each stretch is due.
+// first usage of their period, and any other run the first usage. Credits come last, because they outlive
+// their usage. It returns how much of each run is for usage that leaves, and how much of each stretch is due.
 func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leaving, due amounts) {
 	for _, s := range stretches {
 		due = append(due, weightsOf(p.funds.shares).apportion(s.cost)[j])
 	}
-	for _, r := range p.lanes[j] {
+	var first, credits []int
+	for i, r := range p.lanes[j] {
+		if r.kind == creditedRun {
+			credits = append(credits, i)
+		} else {
+			first = append(first, i)
+		}
+	}
+	leaving = make(amounts, len(p.lanes[j]))
+	for _, i := range slices.Concat(first, credits) {
+		r := p.lanes[j][i]
 		rest, forLeaving := r.amount, new(big.Int)
 		cover := func(k int) {
 			amount := smaller(rest, due[k])
@@ -152,7 +162,7 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 		for k := range stretches {
 			cover(k)
 		}
-		leaving = append(leaving, forLeaving)
+		leaving[i] = forLeaving
 	}
 	return leaving, due
 }
