@@ -70,7 +70,7 @@ func (c *Clock) Set(ahead time.Duration) {
 
 // buildWithClock builds the program that reads Set's file at descriptor 9, the highest that sh can redirect.
 var buildWithClock = sync.OnceValues(func() (binary string, err error) {
-	if _, err := build(); err != nil { // it creates builtIn
+	if err := prepareBuild(); err != nil {
 		return "", err
 	}
 	dir, err := os.MkdirTemp(builtIn, "with-clock-")

@@ -38,12 +38,18 @@ func Binary(t testing.TB) string {
 // builtIn is the folder of the program, once it has been built.
 var builtIn string
 
+// prepareBuild creates builtIn.
+var prepareBuild = sync.OnceValue(func() (err error) {
+	if err := noteSources(); err != nil {
+		return err
+	}
+	builtIn, err = os.MkdirTemp("", "acquired-test-")
+	return err
+})
+
 // build compiles the program once for all tests of a process.
 var build = sync.OnceValues(func() (binary string, err error) {
-	if err := noteSources(); err != nil {
-		return "", err
-	}
-	if builtIn, err = os.MkdirTemp("", "acquired-test-"); err != nil {
+	if err := prepareBuild(); err != nil {
 		return "", err
 	}
 	binary = filepath.Join(builtIn, "acquired")
