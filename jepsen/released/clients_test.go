@@ -117,8 +117,12 @@ func yesFlag(t *testing.T, x terminal) string {
 
 // testNewerClausesAreReplaced checks a command line that knows Share, although the cluster cannot tell that.
 func testNewerClausesAreReplaced(t *testing.T, old, today terminal) {
-	if diff := cmp.Diff(today.run(t, "acquired acl dump"), old.run(t, "acquired acl dump --read seen")); diff != "" {
+	if diff := cmp.Diff(today.run(t, "acquired acl dump /data/archive"), old.run(t, "acquired acl dump /data/archive --read seen")); diff != "" {
 		t.Errorf("the dump with --read seen (-today +old):\n%s", diff)
+	}
+	// The tree has a clause for Audit, which this command line does not know.
+	if dump := old.run(t, "acquired acl dump --read seen"); !strings.Contains(dump, "clause-of-format-4") || strings.Contains(dump, "clause-of-format-3") {
+		t.Errorf("got\n%.2000s\nwant placeholders for clauses of format 4 only", dump)
 	}
 	const file = `{"nodes": {"/data/archive/2025/negatives": {}, "/data/archive": {"clauses": [{"allow": "Publish", "to": "/role/auditor"}]}}}`
 	old.must(t, "{ echo '"+file+"' >publish.json; }")

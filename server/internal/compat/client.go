@@ -20,13 +20,14 @@ const headerFormat = "acquired-format"
 const (
 	releasedUserAgent = "grpc-go/1.85.0"
 	releasedPageSize  = 10_000
-	releasedRead      = "latest"
+	defaultRead       = "latest"
 )
 
 // ClientFormat returns the format in whose terms an export must be answered. That is the format
 // that the client states, or that of a released command line. Every other caller sees everything.
 //
-// The command lines of formats 2 and 3 send the same bytes, so both count as format 2.
+// The command lines of formats 2 and 3 send the same bytes, so both count as format 2. With another
+// --read than the default they count as format 3, which lets that of format 3 see all that it knows.
 func ClientFormat(ctx context.Context, req *pb.ExportRequest) (uint32, error) {
 	header := func(name string) []string { return metadata.ValueFromIncomingContext(ctx, name) }
 	if stated := header(headerFormat); len(stated) > 0 {
@@ -38,7 +39,7 @@ func ClientFormat(ctx context.Context, req *pb.ExportRequest) (uint32, error) {
 	}
 	released := req.Limit == releasedPageSize &&
 		slices.Contains(header("user-agent"), releasedUserAgent) &&
-		slices.Contains(header("acquired-read"), releasedRead) &&
+		len(header("acquired-read")) > 0 &&
 		len(header("acquired-seen")) > 0
 	if !released {
 		return system.Format, nil
@@ -54,10 +55,13 @@ func ClientFormat(ctx context.Context, req *pb.ExportRequest) (uint32, error) {
 		return system.Format, nil
 	}
 	gzip := slices.Contains(header("grpc-accept-encoding"), "gzip")
+	byDefault := slices.Contains(header("acquired-read"), defaultRead)
 	switch settings := conn.hasSettings.Load(); {
-	case settings && gzip:
+	case settings && gzip && byDefault:
 		return 2, nil
-	case !settings && !gzip:
+	case settings && gzip:
+		return 3, nil
+	case !settings && !gzip && byDefault:
 		return 1, nil
 	}
 	return system.Format, nil
