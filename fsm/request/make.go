@@ -20,27 +20,29 @@ import (
 	"acquired/proto/fault"
 )
 
-// asked gives the commands that can be asked for, by the types of their messages. Those have no
-// secrets, as a call with a secret goes alone.
-var asked = func() map[protoreflect.FullName]string {
-	all := make(map[protoreflect.FullName]string)
+// askedCommand returns the command that a type of message asks for, or "" if it cannot be asked for.
+// Those that can have no secrets, because a call with a secret is marked as alone.
+func askedCommand(message protoreflect.FullName) (name string) {
 	for _, service := range api.Services() {
 		if service.Name() == "Request" {
 			continue
 		}
 		for i := range service.Methods().Len() {
-			m := service.Methods().Get(i)
-			if call, _ := api.Find("/" + string(service.FullName()) + "/" + string(m.Name())); !call.Read && !call.Alone {
-				all[m.Input().FullName()] = call.Command
+			method := service.Methods().Get(i)
+			if method.Input().FullName() != message {
+				continue
+			}
+			if call, _ := api.Find("/" + string(service.FullName()) + "/" + string(method.Name())); !call.Read && !call.Alone {
+				name = call.Command
 			}
 		}
 	}
-	return all
-}()
+	return name
+}
 
 // mayMake refuses what cannot be asked for before it is in the log.
 func mayMake(_ kv.Reader, req *pb.MakeRequestRequest) ([]command.Need, error) {
-	if name := req.Command.MessageName(); asked[name] == "" {
+	if name := req.Command.MessageName(); askedCommand(name) == "" {
 		return nil, refuseKind(string(name))
 	}
 	if err := checkSize(req.Command.Value); err != nil {
@@ -229,7 +231,7 @@ func (r *request) twinWarning(tx *command.Tx) []string {
 }
 
 // command gives the name of the command, and decode what is needed to run it.
-func (r *request) command() string { return asked[protoreflect.FullName(r.kind)] }
+func (r *request) command() string { return askedCommand(protoreflect.FullName(r.kind)) }
 
 func (r *request) decode(commands map[string]*command.Definition) (*command.Definition, proto.Message, error) {
 	d := commands[r.command()]

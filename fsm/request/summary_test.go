@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"acquired/proto/api"
 )
 
 // TestEveryCommandHasAPhrase fails when a new command or step lacks a line in phrases, or a phrase
@@ -33,13 +35,12 @@ func TestEveryCommandHasAPhrase(t *testing.T) {
 			}
 		}
 	}
-	for name, command := range asked {
-		m, err := protoregistry.GlobalTypes.FindMessageByName(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !slices.Contains(personalCommands, command) {
-			check(m.Descriptor())
+	for _, service := range api.Services() {
+		for i := range service.Methods().Len() {
+			input := service.Methods().Get(i).Input()
+			if command := askedCommand(input.FullName()); command != "" && !slices.Contains(personalCommands, command) {
+				check(input)
+			}
 		}
 	}
 }

@@ -15,7 +15,9 @@ const (
 	maxLoginDomains = 32
 )
 
-var validDomain = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$`)
+var domainForm = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
+
+func validDomain(domain string) bool { return len(domain) <= 253 && domainForm.MatchString(domain) }
 
 // syncSettings say how a directory is read, and when a source's users have left. They are as in
 // pb.SourceConfig.
@@ -60,7 +62,7 @@ func checkSyncSettings(c *pb.SourceConfig) error {
 		return fault.Invalid.New("the source has %d login domains, over the limit of %d", n, maxLoginDomains)
 	}
 	for _, domain := range c.LoginDomains {
-		if !validDomain.MatchString(domain) {
+		if !validDomain(domain) {
 			return fault.Invalid.New("the login domain %s must be a DNS or NetBIOS name, such as example.org or UNI", fault.Quote(domain))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"acquired/fsm/kv"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -26,19 +27,23 @@ func (c *linkRules) fields(f kv.Fields) kv.Fields {
 func (c *linkRules) isZero() bool { return c.attribute == "" && len(c.domains) == 0 }
 
 var (
-	validLDAPAttribute = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]{0,255}$`)
-	validClaim         = regexp.MustCompile(`^[^{}=\s]{1,256}$`)
+	validLDAPAttribute = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*$`)
+	validClaim         = regexp.MustCompile(`^[^{}=\s]+$`)
 )
 
+// maxLinkName is the limit for the name of an attribute or claim, in characters.
+const maxLinkName = 256
+
 func checkLinkRules(c *pb.SourceConfig) error {
-	if c.Link != "" && (!validClaim.MatchString(c.Link) || c.Kind == LDAP && !validLDAPAttribute.MatchString(c.Link)) {
+	tooLong := utf8.RuneCountInString(c.Link) > maxLinkName
+	if c.Link != "" && (tooLong || !validClaim.MatchString(c.Link) || c.Kind == LDAP && !validLDAPAttribute.MatchString(c.Link)) {
 		return fault.Invalid.New("--link %s must be the name of one attribute or claim, such as employeeNumber", fault.Quote(c.Link))
 	}
 	if len(c.LinkDomains) > maxLinkDomains {
 		return fault.Invalid.New("there are %d link domains, over the limit of %d", len(c.LinkDomains), maxLinkDomains)
 	}
 	for _, domain := range c.LinkDomains {
-		if !validDomain.MatchString(domain) {
+		if !validDomain(domain) {
 			return fault.Invalid.New("--link-domain %s must be a domain, such as example.org", fault.Quote(domain))
 		}
 	}

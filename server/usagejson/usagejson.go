@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 )
@@ -41,12 +42,14 @@ func Decode(text []byte, into any) error {
 	return nil
 }
 
-var scientific = regexp.MustCompile(`^-?\d{1,50}(?:\.(\d{1,50}))?[eE]([-+]?\d{1,2})$`)
+var scientific = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^-?\d{1,50}(?:\.(\d{1,50}))?[eE]([-+]?\d{1,2})$`)
+})
 
 // Decimal rewrites a number such as 1e-05 or 1.0E10 exactly, without its exponent. It returns any
 // other text unchanged.
 func Decimal(number string) string {
-	parts := scientific.FindStringSubmatch(number)
+	parts := scientific().FindStringSubmatch(number)
 	if parts == nil {
 		return number
 	}

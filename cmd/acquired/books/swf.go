@@ -7,7 +7,6 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"acquired/cmd/acquired/books/swf"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	ledgercli "acquired/cmd/acquired/ledger"
 	"acquired/proto/fault"
 )
@@ -51,7 +51,7 @@ type importFlags struct {
 
 // logName leaves room in the id of a step for "swf:", ":", a job number and
 // ":receipt".
-var logName = regexp.MustCompile(`^[A-Za-z0-9._~:/@+-]{1,90}$`)
+var logName = lazyregexp.New(`^[A-Za-z0-9._~:/@+-]{1,90}$`)
 
 // complete fills in what is derived and refuses what cannot be right.
 func (f *importFlags) complete() error {
@@ -68,7 +68,7 @@ func (f *importFlags) complete() error {
 	if f.name == "" {
 		f.name = strings.TrimPrefix(f.prefix, ledgercli.AccountFolder)
 	}
-	if !logName.MatchString(f.name) {
+	if !logName().MatchString(f.name) {
 		return cli.Usage("--log %q is not 1 to 90 bytes of A-Z a-z 0-9 and ._~:/@+-", f.name)
 	}
 	if f.batch < maxEventSteps || f.batch > ledgercli.MaxSteps {

@@ -2,12 +2,12 @@ package books
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"acquired/cmd/acquired/books/swf"
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // A run is what the books keep of a job: the description of its hold and of its charge.
@@ -20,7 +20,7 @@ type run struct {
 }
 
 // runForm is how a run is written. It is never changed: books are full of it.
-var runForm = regexp.MustCompile(`^submitted (\S+), ended (\S+), (\d+) s on (\d+) processors at (\S+) per core-hour$`)
+var runForm = lazyregexp.New(`^submitted (\S+), ended (\S+), (\d+) s on (\d+) processors at (\S+) per core-hour$`)
 
 func (r run) String() string {
 	return fmt.Sprintf("submitted %s, ended %s, %d s on %d processors at %s per core-hour", r.submitted, r.ended, r.seconds, r.processors, r.price)
@@ -28,7 +28,7 @@ func (r run) String() string {
 
 // parseRun is the inverse of String.
 func parseRun(description string) (r run, ok bool) {
-	parts := runForm.FindStringSubmatch(description)
+	parts := runForm().FindStringSubmatch(description)
 	if parts == nil {
 		return run{}, false
 	}

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,10 +15,11 @@ import (
 	"al.essio.dev/pkg/shellescape"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
 )
 
-var profileName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+var profileName = lazyregexp.New(`^[A-Za-z0-9._-]{1,64}$`)
 
 // processFlag marks the profiles that lend wrote.
 const processFlag = "--credential-process"

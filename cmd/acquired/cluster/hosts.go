@@ -2,15 +2,15 @@ package cluster
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	"acquired/server/pki"
 )
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9._-]{0,251}[A-Za-z0-9_])?\.?$`)
+var hostName = lazyregexp.New(`^[A-Za-z0-9_]([A-Za-z0-9._-]{0,251}[A-Za-z0-9_])?\.?$`)
 
 // parseHosts reads the hosts of --host: one for all nodes, or one for each.
 func parseHosts(list string) ([]string, error) {
@@ -50,7 +50,7 @@ func parseHost(text string) (string, error) {
 		return "", cli.Usage("--host %s is not an address that others can reach", text)
 	case err == nil && (address.IsMulticast() || address.Zone() != ""):
 		return "", cli.Usage("--host %s is not the address of one host that all nodes can reach", text)
-	case err == nil, hostName.MatchString(host):
+	case err == nil, hostName().MatchString(host):
 		return host, nil
 	case strings.Contains(host, ":"):
 		return "", cli.Usage("--host %q is not a name or an address; the port is for --base-port", text)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"path"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -52,7 +52,7 @@ Run it again with another --price to change the price from the next day on.`,
 			if !ok {
 				return cli.Usage("%s is not below /resource", s.Resource)
 			}
-			if !validPrice.MatchString(s.Price) {
+			if !validPrice().MatchString(s.Price) {
 				return cli.Usage("--price %q: expected a number such as 0.02, with at most 12 decimals", s.Price)
 			}
 			s.Pool, s.Revenue = path.Join(poolDirectory, name), path.Join("/account/centre/revenue", name)
@@ -74,7 +74,7 @@ Run it again with another --price to change the price from the next day on.`,
 	return cmd
 }
 
-var validPrice = regexp.MustCompile(`^[0-9]{1,18}(\.[0-9]{1,12})?$`)
+var validPrice = lazyregexp.New(`^[0-9]{1,18}(\.[0-9]{1,12})?$`)
 
 func (s *setup) Table(w io.Writer) {
 	cli.Row(w, "resource", s.Resource)

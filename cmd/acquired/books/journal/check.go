@@ -5,12 +5,12 @@ import (
 	"encoding/hex"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
+	"acquired/cmd/acquired/internal/lazyregexp"
 	"acquired/fsm/identity"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -19,9 +19,9 @@ import (
 
 // What the ledger takes.
 var (
-	assetCode   = regexp.MustCompile(fmt.Sprintf(`^[A-Z][A-Z0-9-]{0,%d}$`, ledger.MaxAssetCode-1))
-	stepID      = regexp.MustCompile(fmt.Sprintf(`^[A-Za-z0-9._~:/@#+-]{1,%d}$`, ledger.MaxTransferID))
-	metadataKey = regexp.MustCompile(fmt.Sprintf(`^[a-z0-9._-]{1,%d}$`, ledger.MaxMetadataKey))
+	assetCode   = lazyregexp.New(fmt.Sprintf(`^[A-Z][A-Z0-9-]{0,%d}$`, ledger.MaxAssetCode-1))
+	stepID      = lazyregexp.New(fmt.Sprintf(`^[A-Za-z0-9._~:/@#+-]{1,%d}$`, ledger.MaxTransferID))
+	metadataKey = lazyregexp.New(fmt.Sprintf(`^[a-z0-9._-]{1,%d}$`, ledger.MaxMetadataKey))
 )
 
 func (l *assetLine) check() error {
@@ -65,11 +65,11 @@ func (l *holdLine) check() error {
 }
 
 // documentWord is what a kind or a state of documents may be called.
-var documentWord = regexp.MustCompile(`^[a-z]{1,32}$`)
+var documentWord = lazyregexp.New(`^[a-z]{1,32}$`)
 
 func (l *documentLine) check() error {
 	for _, f := range []struct{ name, value string }{{"kind", l.Kind}, {"state", l.State}} {
-		if !documentWord.MatchString(f.value) {
+		if !documentWord().MatchString(f.value) {
 			return fmt.Errorf("%s: %q is not 1 to 32 of a-z", f.name, shortened(f.value))
 		}
 	}
@@ -113,14 +113,14 @@ func first(errs ...error) error {
 }
 
 func checkAsset(field, code string) error {
-	if !assetCode.MatchString(code) {
+	if !assetCode().MatchString(code) {
 		return fmt.Errorf("%s: %q is not 1 to %d of A-Z, 0-9 and -, beginning with a letter", field, shortened(code), ledger.MaxAssetCode)
 	}
 	return nil
 }
 
 func checkID(field, id string) error {
-	if !stepID.MatchString(id) {
+	if !stepID().MatchString(id) {
 		return fmt.Errorf("%s: %q is not 1 to %d bytes of A-Z a-z 0-9 and ._~:/@+-", field, shortened(id), ledger.MaxTransferID)
 	}
 	return nil
@@ -200,7 +200,7 @@ func checkMetadata(metadata map[string]string) error {
 		return fmt.Errorf("metadata: has %d keys, at most %d are allowed", len(metadata), ledger.MaxMetadata)
 	}
 	for _, key := range slices.Sorted(maps.Keys(metadata)) {
-		if !metadataKey.MatchString(key) {
+		if !metadataKey().MatchString(key) {
 			return fmt.Errorf("metadata: the key %q is not 1 to %d bytes of a-z 0-9 and ._-", shortened(key), ledger.MaxMetadataKey)
 		}
 		if err := checkText("metadata "+key, metadata[key], ledger.MaxMetadataValue); err != nil {

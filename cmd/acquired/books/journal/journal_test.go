@@ -125,7 +125,7 @@ func TestTransferIDsDiffer(t *testing.T) {
 		for range 50 {
 			e := &pb.JournalEntry{Id: ids.Draw(t, "id"), Part: rapid.Uint32Range(0, 3).Draw(t, "part")}
 			id := TransferID(e)
-			if !stepID.MatchString(id) {
+			if !stepID().MatchString(id) {
 				t.Fatalf("%v: got %q, which is no id", e, id)
 			}
 			if other, ok := made[id]; ok && other != e.String() {

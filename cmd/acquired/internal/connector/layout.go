@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // AccountTag is the annotation that gives a project another account name than its default one.
@@ -18,10 +19,10 @@ const AccountTag = "slurm-account"
 const maxAliases = 8
 
 // Slurm's database tells accounts apart by their first 42 characters.
-var validAccount = regexp.MustCompile(`^[a-z0-9_][a-z0-9_.-]{0,41}$`)
+var validAccount = lazyregexp.New(`^[a-z0-9_][a-z0-9_.-]{0,41}$`)
 
 // IsValidAccount reports whether the connector supports an account name.
-func IsValidAccount(name string) bool { return validAccount.MatchString(name) }
+func IsValidAccount(name string) bool { return validAccount().MatchString(name) }
 
 // DefaultAccount returns "physics.lab" for /project/Physics/lab.
 func DefaultAccount(project string) string {
@@ -140,7 +141,7 @@ func (l *layout) assign(p *project, name string) {
 func (l *layout) obstacleTo(p *project, name string) string {
 	bind := "an administrator can run: acquired slurm bind " + p.Path + " " + name
 	switch {
-	case !validAccount.MatchString(name) || name == "root" || name == l.top:
+	case !validAccount().MatchString(name) || name == "root" || name == l.top:
 		return "annotate it with a " + AccountTag + " of up to 42 characters a-z, 0-9 and _.-"
 	case l.owners[name] != nil:
 		return "it belongs to " + l.owners[name].Path + "; annotate the project with another " + AccountTag

@@ -3,11 +3,12 @@ package sbatch
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 var (
@@ -15,8 +16,8 @@ var (
 	errMemory = errors.New("use a number of megabytes, or a whole number with K, M, G or T")
 	errTime   = errors.New("use MINUTES, MINUTES:SECONDS, HOURS:MINUTES:SECONDS or DAYS-HOURS[:MINUTES[:SECONDS]]")
 
-	memoryForm = regexp.MustCompile(`^(\d{1,9})(?:([KMGT])B?)?$`)
-	timeForm   = regexp.MustCompile(`^(?:(\d{1,4})-)?(\d{1,6}(?::\d{1,6}){0,2})$`)
+	memoryForm = lazyregexp.New(`^(\d{1,9})(?:([KMGT])B?)?$`)
+	timeForm   = lazyregexp.New(`^(?:(\d{1,4})-)?(\d{1,6}(?::\d{1,6}){0,2})$`)
 )
 
 func parseCount(s string) (uint64, error) {
@@ -29,7 +30,7 @@ func parseCount(s string) (uint64, error) {
 
 // parseMemory returns MiB. Like Slurm, it rounds kilobytes up.
 func parseMemory(s string) (uint64, error) {
-	m := memoryForm.FindStringSubmatch(strings.ToUpper(s))
+	m := memoryForm().FindStringSubmatch(strings.ToUpper(s))
 	if m == nil {
 		return 0, errMemory
 	}
@@ -53,7 +54,7 @@ func parseTime(s string) (time.Duration, error) {
 	if slices.Contains([]string{"INFINITE", "UNLIMITED", "-1"}, strings.ToUpper(s)) {
 		return 0, nil
 	}
-	m := timeForm.FindStringSubmatch(s)
+	m := timeForm().FindStringSubmatch(s)
 	if m == nil {
 		return 0, errTime
 	}

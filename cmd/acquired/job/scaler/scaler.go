@@ -9,13 +9,13 @@ import (
 	"log/slog"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -43,7 +43,7 @@ const (
 	announceEvery = time.Minute
 )
 
-var namePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,55}$`)
+var namePattern = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,55}$`)
 
 // Check refuses values that cannot work.
 func (c *Config) Check() error {
@@ -54,7 +54,7 @@ func (c *Config) Check() error {
 		return errors.New("--jobs-per-machine, --idle, --boot and --interval must be positive")
 	case strings.TrimSpace(c.Start) == "" || strings.TrimSpace(c.Stop) == "":
 		return errors.New("--start and --stop must be commands")
-	case !namePattern.MatchString(c.Name):
+	case !namePattern().MatchString(c.Name):
 		return fmt.Errorf("--name %q: use up to 56 letters, digits, dots, hyphens and underscores", c.Name)
 	}
 	return nil

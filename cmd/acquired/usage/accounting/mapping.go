@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"acquired/cmd/acquired/internal/lazyregexp"
 	"acquired/cmd/acquired/slurm/sacct"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/usagejson"
@@ -47,7 +48,7 @@ func (m *mapping) compile() (required [][]string, err error) {
 	for _, name := range slices.Sorted(maps.Keys(m.measures)) {
 		m.measures[name] = strings.ToLower(m.measures[name])
 		for factor := range strings.SplitSeq(m.measures[name], "*") {
-			if !decimal.MatchString(factor) {
+			if !decimal().MatchString(factor) {
 				required = append(required, []string{factor})
 			}
 		}
@@ -95,7 +96,7 @@ func (m *mapping) convert(r row) Line {
 		product := big.NewRat(1, 1)
 		for factor := range strings.SplitSeq(m.measures[name], "*") {
 			cell := factor
-			if !decimal.MatchString(factor) {
+			if !decimal().MatchString(factor) {
 				cell = r.get(factor)
 			}
 			n, err := parseQuantity(cell)
@@ -168,7 +169,7 @@ func (m *mapping) parseTime(cell string) (int64, error) {
 }
 
 var (
-	decimal  = regexp.MustCompile(`^[-+]?(\d{1,40}\.?\d{0,40}|\.\d{1,40})([eE][-+]?\d{1,2})?$`)
+	decimal  = lazyregexp.New(`^[-+]?(\d{1,40}\.?\d{0,40}|\.\d{1,40})([eE][-+]?\d{1,2})?$`)
 	duration = regexp.MustCompile(`^(\d+-)?\d+:\d\d:\d\d$`)
 )
 
@@ -178,7 +179,7 @@ func parseQuantity(cell string) (*big.Rat, error) {
 		seconds, err := sacct.Seconds(cell)
 		return big.NewRat(seconds, 1), err
 	}
-	if !decimal.MatchString(cell) {
+	if !decimal().MatchString(cell) {
 		return nil, fmt.Errorf("%.60q is not a number such as 1234.5, or a duration such as 12:30:00", cell)
 	}
 	n, _ := new(big.Rat).SetString(cell)

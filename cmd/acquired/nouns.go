@@ -1,0 +1,100 @@
+package main
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/access"
+	"acquired/cmd/acquired/allocation"
+	"acquired/cmd/acquired/bench"
+	"acquired/cmd/acquired/books"
+	"acquired/cmd/acquired/bucket"
+	"acquired/cmd/acquired/claim"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/drive"
+	"acquired/cmd/acquired/internal/user"
+	"acquired/cmd/acquired/internal/userlimit"
+	"acquired/cmd/acquired/job"
+	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/notify"
+	"acquired/cmd/acquired/project"
+	"acquired/cmd/acquired/request"
+	"acquired/cmd/acquired/slurm"
+	"acquired/cmd/acquired/usage"
+)
+
+// nounBuilders build the commands of the first level, by their names.
+var nounBuilders = map[string]func(*cli.Globals) *cobra.Command{
+	"acl":        access.ACLCommand,
+	"agent":      agentNoun,
+	"allocation": allocation.Command,
+	"audit":      auditNoun,
+	"bench":      bench.Command,
+	"budget":     project.BudgetCommand,
+	"claim":      claim.Command,
+	"cluster":    cluster.Command,
+	"context":    cli.ContextCommand,
+	"drive":      driveNoun,
+	"identity":   access.IdentityCommand,
+	"job":        job.Command,
+	"ledger":     ledgerNoun,
+	"notify":     notify.Command,
+	"price":      usage.PriceCommand,
+	"project":    project.Command,
+	"quota":      claim.QuotaCommand,
+	"request":    request.Command,
+	"resource":   claim.ResourceCommand,
+	"slurm":      slurm.Command,
+	"usage":      usage.Command,
+	"user":       user.Command,
+	"user-limit": userlimit.Command,
+	"version":    cli.VersionCommand,
+	"worker":     job.WorkerCommand,
+}
+
+func agentNoun(*cli.Globals) *cobra.Command { return cluster.AgentCommand() }
+
+func auditNoun(g *cli.Globals) *cobra.Command {
+	noun := ledger.AuditCommand(g)
+	noun.AddCommand(job.AuditCommands(g)...)
+	return noun
+}
+
+func driveNoun(g *cli.Globals) *cobra.Command { return drive.Command(g, bucket.Commands(g)...) }
+
+func ledgerNoun(g *cli.Globals) *cobra.Command {
+	return ledger.Command(g, books.ExportCommand(g), books.ImportCommand(g), books.ImportLogCommand(g))
+}
+
+// nouns builds all commands of the first level.
+func nouns(g *cli.Globals) (all []*cobra.Command) {
+	for _, name := range slices.Sorted(maps.Keys(nounBuilders)) {
+		all = append(all, nounBuilders[name](g))
+	}
+	return all
+}
+
+// nounsFor builds only the noun that a command line starts with, if a verb of that noun follows.
+// Building all nouns would be a third of the program's start. Help, completion and the suggestions
+// for an unknown word need them all, and so does "request make", whose arguments are another command.
+func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
+	if len(args) == 0 || args[0] == "request" || nounBuilders[args[0]] == nil {
+		return nouns(g)
+	}
+	noun := nounBuilders[args[0]](g)
+	verb := noun
+	for _, word := range args[1:] {
+		next := slices.IndexFunc(verb.Commands(), func(c *cobra.Command) bool { return c.Name() == word })
+		if next < 0 {
+			break
+		}
+		verb = verb.Commands()[next]
+	}
+	if verb.HasSubCommands() {
+		return nouns(g)
+	}
+	return []*cobra.Command{noun}
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"acquired/cmd/acquired/cli"
+)
+
+func TestNounsAreListedByTheirNames(t *testing.T) {
+	for name, build := range nounBuilders {
+		if got := build(cli.DefaultGlobals()).Name(); got != name {
+			t.Errorf("the noun %s is listed as %s", got, name)
+		}
+	}
+}
+
+func TestOnlyTheNeededNounsAreBuilt(t *testing.T) {
+	all := len(nounBuilders)
+	for line, want := range map[string]int{
+		"version":                             1,
+		"ledger balance /account/a":           1,
+		"project member add physics rosa":     1,
+		"":                                    all,
+		"-o json version":                     all,
+		"help ledger":                         all,
+		"project balance":                     all, // it suggests allocation list
+		"project member invent":               all,
+		"request make -- allocation change 1": all,
+	} {
+		if got := len(nounsFor(cli.DefaultGlobals(), strings.Fields(line))); got != want {
+			t.Errorf("acquired %s: got %d nouns, want %d", line, got, want)
+		}
+	}
+}
+
+// TestPackagesInitializeLittle keeps the start quick, without timing it: scripts run the program
+// thousands of times. Go collects garbage for the first time at 4 MiB.
+func TestPackagesInitializeLittle(t *testing.T) {
+	const limit = 4_000_000
+	needProgram(t)
+	version := exec.Command("acquired", "version")
+	version.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+	trace, err := version.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, trace)
+	}
+	total := 0
+	for _, line := range regexp.MustCompile(`(?m)^init .* (\d+) bytes`).FindAllSubmatch(trace, -1) {
+		allocated, _ := strconv.Atoi(string(line[1]))
+		total += allocated
+	}
+	if total == 0 || total > limit {
+		t.Errorf("packages allocate %d bytes when they are initialized, want 1 to %d. Defer the work, as lazyregexp does:\n%s", total, limit, trace)
+	}
+}
