@@ -1,6 +1,6 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package docs-site docs-check release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds histories universities schedules estate samba stores benchstores jepsen mutants scenarios forward results scale reopen playwright screens clean
+.PHONY: help build package docs-site docs-check release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds histories universities schedules estate installed samba stores benchstores jepsen mutants scenarios forward results scale reopen playwright screens clean
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
@@ -129,6 +129,15 @@ universities: ## who is who at a login, against a naive model, on 1,200 random h
 
 estate: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with hledger; needs root
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/estate/year -args -year
+
+installed: ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
+	rm -rf dist/installed
+	git clone -q . dist/installed/source && git -C dist/installed/source checkout -q $(RELEASED)
+	sh dist/installed/source/cmd/acquired/packaging/package.sh $(CURDIR)/dist/installed/released
+	rm -rf dist/installed/source
+	sh cmd/acquired/packaging/package.sh dist/installed/current
+	go test -count 1 -timeout 60m -v ./jepsen/installed -args \
+		-package $(CURDIR)/dist/installed/current/*.deb -released-package $(CURDIR)/dist/installed/released/*.deb
 
 samba: ## sync and log in against Samba as Active Directory; needs root, samba-ad-dc and samba-ad-provision
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 15m -v -exec 'unshare --net' -run '^TestSamba$$' ./jepsen/estate/sso -args -samba

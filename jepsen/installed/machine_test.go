@@ -1,0 +1,155 @@
+package installed
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var debianDir = flag.String("debian", "", "keep the result of debootstrap in this `directory`, and use it again")
+
+const (
+	debianSuite    = "bookworm"
+	debianPackages = "systemd,systemd-sysv,dbus,procps,openssh-client,munge,mariadb-server,slurmctld,slurmdbd,slurmd,slurm-client"
+	// patience bounds every command and every wait.
+	patience = 3 * time.Minute
+)
+
+// A machine is a Debian with systemd, whose only network is its own loopback.
+type machine struct {
+	root   string
+	nspawn *exec.Cmd
+	// initPID is systemd's process id, as the host sees it.
+	initPID string
+}
+
+func newMachine(t *testing.T) *machine {
+	t.Helper()
+	m := &machine{root: filepath.Join(t.TempDir(), "root")}
+	if *debianDir == "" {
+		debootstrap(t, m.root)
+	} else {
+		if _, err := os.Stat(*debianDir); err != nil {
+			debootstrap(t, *debianDir)
+		}
+		onHost(t, "cp", "-a", *debianDir, m.root)
+	}
+	t.Cleanup(func() {
+		if t.Failed() && m.initPID != "" {
+			journal, _ := m.run("journalctl --no-pager -n 120 -u 'acquired*' -u 'slurm*'")
+			t.Logf("the end of the journal:\n%s", journal)
+		}
+		m.shutDown(t)
+	})
+	return m
+}
+
+// debootstrap installs Debian from the mirror that this host uses.
+func debootstrap(t *testing.T, dir string) {
+	t.Helper()
+	mirrors := strings.Fields(onHost(t, "apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"))
+	if len(mirrors) == 0 {
+		t.Fatal("apt knows no mirror of Debian: run apt-get update")
+	}
+	onHost(t, "debootstrap", "--variant=minbase", "--include="+debianPackages, debianSuite, dir, mirrors[0])
+}
+
+func onHost(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	output, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s", program, strings.Join(args, " "), err, output)
+	}
+	return string(output)
+}
+
+// boot returns when systemd has started all units.
+func (m *machine) boot(t *testing.T) {
+	t.Helper()
+	m.nspawn = exec.Command("systemd-nspawn", "--directory", m.root, "--boot", "--private-network", "--hostname=localhost",
+		"--register=no", "--keep-unit", "--resolv-conf=off", "--timezone=off", "--link-journal=no", "--console=pipe", "--quiet")
+	m.nspawn.Stderr = os.Stderr
+	if err := m.nspawn.Start(); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "systemd to start", func() (string, error) {
+		pid, err := exec.Command("pgrep", "--parent", fmt.Sprint(m.nspawn.Process.Pid), "--exact", "systemd").Output()
+		m.initPID = strings.TrimSpace(string(pid))
+		return m.initPID, err
+	})
+	m.await(t, "systemctl is-system-running | grep -E 'running|degraded'")
+}
+
+func (m *machine) shutDown(t *testing.T) {
+	if m.nspawn == nil || m.nspawn.Process == nil {
+		return
+	}
+	// systemd-nspawn turns the signal into an orderly shutdown.
+	_ = m.nspawn.Process.Signal(syscall.SIGTERM)
+	if err := m.nspawn.Wait(); err != nil {
+		t.Errorf("systemd-nspawn: %v", err)
+	}
+	m.nspawn, m.initPID = nil, ""
+}
+
+// run runs a shell script as root, in /root, with the operator's context.
+func (m *machine) run(script string) (string, error) {
+	if m.initPID == "" { // nsenter must never run it on the host
+		return "", errors.New("the machine is not running")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "nsenter", "--target", m.initPID, "--all", "sh", "-ec", "cd /root\n"+script)
+	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin", "HOME=/root", "ACQUIRED_CONTEXT=/root/centre/operator.context"}
+	cmd.WaitDelay = time.Second
+	output, err := cmd.CombinedOutput()
+	return strings.TrimSpace(string(output)), err
+}
+
+func (m *machine) must(t *testing.T, script string) string {
+	t.Helper()
+	output, err := m.run(script)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, output)
+	}
+	return output
+}
+
+// await repeats a script until it succeeds.
+func (m *machine) await(t *testing.T, script string) {
+	t.Helper()
+	await(t, script, func() (string, error) { return m.run(script) })
+}
+
+func await(t *testing.T, what string, try func() (string, error)) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(250 * time.Millisecond) {
+		output, err := try()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("waiting for %s: %v\n%s", what, err, output)
+		}
+	}
+}
+
+// copyIn copies a file of the host to /root.
+func (m *machine) copyIn(t *testing.T, file, name string) {
+	t.Helper()
+	onHost(t, "cp", file, filepath.Join(m.root, "root", name))
+}
+
+// property returns what systemd knows of a unit, such as its MainPID.
+func (m *machine) property(t *testing.T, unit, name string) string {
+	t.Helper()
+	return m.must(t, "systemctl show --value --property "+name+" "+unit)
+}
