@@ -147,7 +147,7 @@ func (c *centre) wantWorking(t *testing.T) {
 	c.await(t, "runuser -u rosa -- sbatch -A physics -c 48 -t 1 -D / -o /dev/null --wrap 'sleep 2'")
 	c.jobs++
 	await(t, "the job to be charged", func() (string, error) {
-		output, err := c.run("acquired usage records /project/physics -o json")
+		output, err := c.run("acquired usage records --project /project/physics -o json")
 		if err != nil {
 			return output, err
 		}
