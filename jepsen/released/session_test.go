@@ -276,6 +276,9 @@ func lostIn(at string, was, is any, sameCluster bool) string {
 		return ""
 	case []any:
 		now, ok := is.([]any)
+		if !sameCluster && auditPaths.MatchString(at) {
+			now = slices.DeleteFunc(now, func(path any) bool { return !slices.Contains(was, path) })
+		}
 		if !ok || len(now) != len(was) {
 			return fmt.Sprintf("%s is %v, want %d elements", at, is, len(was))
 		}
@@ -324,6 +327,8 @@ var (
 	directoryRoles = regexp.MustCompile(`\{\s*"path": "/role/in/physics/\+\w+"\s*\},`)
 	// auditText is the wording of an audit line, which a newer format may change for new lines.
 	auditText = regexp.MustCompile(`^\.lines\[\d+\]\.(what|details)$`)
+	// auditPaths are the paths that an audit line concerns, to which a newer format may add for new lines.
+	auditPaths = regexp.MustCompile(`^\.lines\[\d+\]\.accounts$`)
 	// indexID is an id that is made from the index of a log entry, and idField a field that holds one.
 	indexID = regexp.MustCompile(`^string \d+\.\d+$`)
 	idField = regexp.MustCompile(`\.(id|ids\[\d+\]|job|version)$`)
