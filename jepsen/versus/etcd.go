@@ -15,17 +15,25 @@ type etcd struct {
 	*processes
 	// clients each have one connection to every node, and call the nodes in turn.
 	clients []*clientv3.Client
+	// barePut makes a write one put, instead of a transfer.
+	barePut bool
 }
 
 // etcdClients is chosen to match the nine connections of "acquired bench --client grpc".
 const etcdClients = 3
 
-func startEtcd(ctx context.Context, s settings) (peer, error) {
+func startEtcdForTransfers(ctx context.Context, s settings) (peer, error) {
+	return startEtcd(ctx, s, false)
+}
+
+func startEtcdForPuts(ctx context.Context, s settings) (peer, error) { return startEtcd(ctx, s, true) }
+
+func startEtcd(ctx context.Context, s settings, barePut bool) (peer, error) {
 	nodes, err := newProcesses()
 	if err != nil {
 		return nil, err
 	}
-	e := &etcd{processes: nodes}
+	e := &etcd{processes: nodes, barePut: barePut}
 	if err := e.begin(ctx, s); err != nil {
 		return nil, errors.Join(e.explain("start", err), e.stop())
 	}
@@ -82,10 +90,13 @@ func key(account int) string { return fmt.Sprintf("/account/bench/%d", account) 
 
 func (e *etcd) rate(ctx context.Context, work string, callers int, duration time.Duration) (float64, error) {
 	return drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
-		account, _ := pair(caller, n)
+		account, other := pair(caller, n)
 		client := e.clients[caller%etcdClients]
-		if work == "write" {
+		if work == "write" && e.barePut {
 			return put(ctx, client, account, n)
+		}
+		if work == "write" {
+			return etcdTransfer(ctx, client, fmt.Sprintf("%d:%d", caller, n), account, other)
 		}
 		_, err := client.Get(ctx, key(account))
 		return err

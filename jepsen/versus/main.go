@@ -29,8 +29,8 @@ type settings struct {
 	to                       string
 }
 
-// works are what callers do: write is a transfer, or a put of a key; read is a linearizable read
-// of an account, or of a key.
+// works are what callers do: write is a transfer, and read is a linearizable read of a balance.
+// For comparison, etcd is also measured with a bare put as its write.
 var works = []string{"write", "read"}
 
 // A peer is a store with three nodes.
@@ -40,14 +40,33 @@ type peer interface {
 	stop() error
 }
 
-var peers = []struct {
+// A contender is a store, and a way to call it.
+type contender struct {
 	name  string
 	start func(context.Context, settings) (peer, error)
-}{{"plain gRPC", startAcquired("grpc")}, {"etcd", startEtcd}, {"Go client", startAcquired("go")}, {"PostgreSQL", startPostgres}}
+}
 
-// The places in peers of those that the ratios compare. etcd runs between the other two, since
-// the speed of a machine drifts.
-const plainAt, etcdAt, goAt = 0, 1, 2
+var (
+	plainGRPC  = contender{"plain gRPC", startAcquired("grpc")}
+	goClient   = contender{"Go client", startAcquired("go")}
+	etcdSame   = contender{"etcd", startEtcdForTransfers}
+	etcdPut    = contender{"etcd put", startEtcdForPuts}
+	postgreSQL = contender{"PostgreSQL", startPostgres}
+)
+
+// contenders returns those of a work, in the order in which they run. The speed of a machine drifts,
+// so plain gRPC runs between the two that it is compared with.
+func (s settings) contenders(work string) []contender {
+	all := []contender{etcdSame, plainGRPC}
+	if work == "write" {
+		all = append(all, etcdPut)
+	}
+	all = append(all, goClient)
+	if s.postgres != "" {
+		all = append(all, postgreSQL)
+	}
+	return all
+}
 
 func main() {
 	s := settings{callers: []int{1, 16, 256}}
@@ -63,9 +82,6 @@ func main() {
 		return err
 	})
 	flag.Parse()
-	if s.postgres == "" {
-		peers = peers[:len(peers)-1]
-	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
 	rates, err := measure(ctx, s)
@@ -105,9 +121,9 @@ func measure(ctx context.Context, s settings) (map[row][][]float64, error) {
 			for _, callers := range s.callers {
 				r := row{work, callers}
 				if rates[r] == nil {
-					rates[r] = make([][]float64, len(peers))
+					rates[r] = make([][]float64, len(s.contenders(work)))
 				}
-				for at, p := range peers {
+				for at, p := range s.contenders(work) {
 					rate, err := measurePeer(ctx, s, p.start, r)
 					if err != nil {
 						return nil, fmt.Errorf("%s: %s with %d callers: %w", p.name, work, callers, err)
@@ -129,33 +145,34 @@ func measurePeer(ctx context.Context, s settings, start func(context.Context, se
 	return rate, errors.Join(err, p.stop())
 }
 
-// show prints the medians, and acquired's as multiples of etcd's.
+// show prints the medians, each with plain gRPC's as a multiple of it.
 func show(w io.Writer, s settings, rates map[row][][]float64) {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprint(table, "work\tcallers\t")
-	for _, p := range peers {
-		fmt.Fprintf(table, "%s\t", p.name)
-	}
-	fmt.Fprintln(table, "plain gRPC / etcd\tGo client / etcd\t")
 	for _, work := range works {
-		for _, callers := range s.callers {
-			fmt.Fprintf(table, "%s\t%d\t", work, callers)
-			medians := make([]float64, len(peers))
-			for at, all := range rates[row{work, callers}] {
-				medians[at] = median(all)
-				fmt.Fprintf(table, "%.0f\t", medians[at])
-			}
-			fmt.Fprintf(table, "%.2f\t%.2f\t\n", medians[plainAt]/medians[etcdAt], medians[goAt]/medians[etcdAt])
+		contenders := s.contenders(work)
+		plainAt := slices.IndexFunc(contenders, func(c contender) bool { return c.name == plainGRPC.name })
+		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
+		fmt.Fprintf(table, "%s: callers\t", work)
+		for _, c := range contenders {
+			fmt.Fprintf(table, "%s\t", c.name)
 		}
+		for _, callers := range s.callers {
+			fmt.Fprintf(table, "\n%d\t", callers)
+			rounds := rates[row{work, callers}]
+			for _, all := range rounds {
+				fmt.Fprintf(table, "%.0f (%.2f)\t", median(all), median(rounds[plainAt])/median(all))
+			}
+		}
+		fmt.Fprintln(table)
+		_ = table.Flush()
 	}
-	_ = table.Flush()
+	fmt.Fprintln(w, "In parentheses: acquired with plain gRPC, as a multiple of that figure.")
 }
 
 // save writes a table for each work, with a column for each peer.
 func save(s settings, rates map[row][][]float64) error {
 	for _, work := range works {
 		table := "callers"
-		for _, p := range peers {
+		for _, p := range s.contenders(work) {
 			table += "," + p.name
 		}
 		for _, callers := range s.callers {
