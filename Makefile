@@ -136,7 +136,7 @@ installed: ## boot a Debian, and run, upgrade and crash the package under system
 	sh dist/installed/source/cmd/acquired/packaging/package.sh $(CURDIR)/dist/installed/released
 	rm -rf dist/installed/source
 	sh cmd/acquired/packaging/package.sh dist/installed/current
-	go test -count 1 -timeout 60m -v ./jepsen/installed -args \
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/installed -args \
 		-package $(CURDIR)/dist/installed/current/*.deb -released-package $(CURDIR)/dist/installed/released/*.deb
 
 samba: ## sync and log in against Samba as Active Directory; needs root, samba-ad-dc and samba-ad-provision

@@ -71,7 +71,7 @@ func (c *centre) upgrade(t *testing.T) {
 	if after := c.mainPIDs(t); !slices.Equal(before, after) {
 		t.Errorf("installing the package restarted a unit: the processes were %v, and are %v", before, after)
 	}
-	c.must(t, "systemd-analyze verify acquired@node1.service acquired-backup.service acquired-slurm.service")
+	c.must(t, "systemd-analyze verify --man=no acquired@node1.service acquired-backup.service acquired-slurm.service")
 	for _, unit := range nodeUnits {
 		c.must(t, "systemctl restart "+unit)
 		c.awaitHealthy(t)

@@ -18,7 +18,7 @@ var debianDir = flag.String("debian", "", "keep the result of debootstrap in thi
 
 const (
 	debianSuite    = "bookworm"
-	debianPackages = "systemd,systemd-sysv,dbus,procps,openssh-client,munge,mariadb-server,slurmctld,slurmdbd,slurmd,slurm-client"
+	debianPackages = "systemd,systemd-sysv,dbus,iproute2,procps,openssh-client,munge,mariadb-server,slurmctld,slurmdbd,slurmd,slurm-client"
 	// patience bounds every command and every wait.
 	patience = 3 * time.Minute
 )
@@ -38,7 +38,8 @@ func newMachine(t *testing.T) *machine {
 		debootstrap(t, m.root)
 	} else {
 		if _, err := os.Stat(*debianDir); err != nil {
-			debootstrap(t, *debianDir)
+			debootstrap(t, *debianDir+".partial")
+			onHost(t, "mv", *debianDir+".partial", *debianDir)
 		}
 		onHost(t, "cp", "-a", *debianDir, m.root)
 	}
@@ -74,7 +75,7 @@ func onHost(t *testing.T, program string, args ...string) string {
 // boot returns when systemd has started all units.
 func (m *machine) boot(t *testing.T) {
 	t.Helper()
-	m.nspawn = exec.Command("systemd-nspawn", "--directory", m.root, "--boot", "--private-network", "--hostname=localhost",
+	m.nspawn = exec.Command("systemd-nspawn", "--directory", m.root, "--boot", "--private-network",
 		"--register=no", "--keep-unit", "--resolv-conf=off", "--timezone=off", "--link-journal=no", "--console=pipe", "--quiet")
 	m.nspawn.Stderr = os.Stderr
 	if err := m.nspawn.Start(); err != nil {
@@ -93,7 +94,10 @@ func (m *machine) shutDown(t *testing.T) {
 		return
 	}
 	// systemd-nspawn turns the signal into an orderly shutdown.
-	_ = m.nspawn.Process.Signal(syscall.SIGTERM)
+	process := m.nspawn.Process
+	_ = process.Signal(syscall.SIGTERM)
+	late := time.AfterFunc(patience, func() { _ = process.Kill() })
+	defer late.Stop()
 	if err := m.nspawn.Wait(); err != nil {
 		t.Errorf("systemd-nspawn: %v", err)
 	}

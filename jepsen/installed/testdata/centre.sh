@@ -2,7 +2,7 @@
 # docs/operate/backups.md and docs/connect/slurm.md say.
 acquired cluster init centre
 for node in node1 node2 node3; do
-	mv centre/$node /var/lib/acquired/$node
+	cp -a centre/$node /var/lib/acquired/$node
 	systemctl enable --now acquired@$node
 done
 until acquired cluster status; do sleep 1; done

@@ -1,4 +1,21 @@
 # Configures Debian's Slurm, with accounting, and starts it with its own systemd units.
+
+# Slurm listens on the address of the host's name. It resolves none if the only address is 127.0.0.1.
+echo localhost >/etc/hostname
+hostname localhost
+echo '127.0.0.1 localhost' >/etc/hosts
+cat >/etc/systemd/system/second-address.service <<END
+[Unit]
+Before=munge.service
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=ip address add 127.0.0.2/8 dev lo
+[Install]
+WantedBy=multi-user.target
+END
+systemctl enable --now second-address
+
 mariadb -e "create user slurm@localhost identified via unix_socket; grant all on slurm_acct_db.* to slurm@localhost"
 cat >/etc/slurm/slurmdbd.conf <<END
 DbdHost=localhost
