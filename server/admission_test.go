@@ -19,7 +19,7 @@ import (
 )
 
 // inFlight is how many entries the batcher has on their way at a time.
-const inFlight = 3
+const inFlight = 2
 
 func limited(limits server.Limits) servertest.Options {
 	return servertest.Options{Configure: func(c *server.Config) { c.Limits = limits }}
@@ -292,8 +292,8 @@ func TestAbandonedCallsAreNotMade(t *testing.T) {
 				t.Errorf("%s: %v", c.id, c.err)
 			}
 		}
-		if got := credits(t, operator, client.Latest, "/account/a"); got != "3.00" {
-			t.Errorf("credits are %s, want 3.00", got)
+		if got, want := credits(t, operator, client.Latest, "/account/a"), fmt.Sprintf("%d.00", inFlight); got != want {
+			t.Errorf("credits are %s, want %s", got, want)
 		}
 		h.finish(t, operator)
 	})

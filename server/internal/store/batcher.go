@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,12 +20,12 @@ const (
 	maxEntryBytes    = 512 << 10
 	// entriesInFlight lets the leader write one entry while its followers write
 	// the one before.
-	entriesInFlight = 3
+	entriesInFlight = 2
 )
 
 // batcher puts the commands that are waiting into one log entry, or on a follower into one call
-// to the leader. It has no timer: a command that comes alone goes at once, and under load commands
-// wait for a place in flight, which fills entries.
+// to the leader. A command that comes alone goes at once. Under load, commands wait for a place in
+// flight, and briefly for other callers, which fills entries.
 type batcher struct {
 	// send makes the cluster apply an entry.
 	send     func(*statev1.Entry) ([]fsm.Result, error)
@@ -32,6 +33,7 @@ type batcher struct {
 	bytes    atomic.Int64 // queued
 	maxBytes int64
 	callers  queuedByCaller
+	gatherer gatherer
 	// turn is taken by the worker that fills the next entry. It holds the proposal that did not
 	// fit into the previous one, or nil.
 	turn    chan *proposal
@@ -43,6 +45,8 @@ type batcher struct {
 type proposal struct {
 	command *statev1.Command
 	size    int64
+	// endsCall marks the last command of a call.
+	endsCall bool
 	// state decides the race between the batcher, which takes the proposal, and
 	// a caller that gives up.
 	state atomic.Int32
@@ -72,8 +76,9 @@ func newBatcher(limits Limits, send func(*statev1.Entry) ([]fsm.Result, error)) 
 func (b *batcher) submitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
 	proposals, results := make([]*proposal, len(commands)), make([]fsm.Result, len(commands))
 	for i, c := range commands {
-		proposals[i], results[i].Err = b.submit(c)
+		proposals[i], results[i].Err = b.submit(c, i == len(commands)-1)
 	}
+	b.gatherer.arrived(b.holdsFullEntry())
 	for i, p := range proposals {
 		if p != nil {
 			results[i] = p.wait(ctx)
@@ -83,12 +88,17 @@ func (b *batcher) submitAll(ctx context.Context, commands []*statev1.Command) []
 }
 
 // submit queues the command, or refuses it when too much is waiting.
-func (b *batcher) submit(c *statev1.Command) (*proposal, error) {
-	p := &proposal{command: c, size: int64(proto.Size(c)), done: make(chan fsm.Result, 1)}
+func (b *batcher) submit(c *statev1.Command, endsCall bool) (*proposal, error) {
+	p := &proposal{command: c, size: int64(proto.Size(c)), endsCall: endsCall, done: make(chan fsm.Result, 1)}
 	if err := b.enqueue(p); err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// holdsFullEntry counts one command besides the queue, which the worker that waits has taken.
+func (b *batcher) holdsFullEntry() bool {
+	return len(b.queue)+1 >= maxEntryCommands || b.bytes.Load() >= maxEntryBytes
 }
 
 func (b *batcher) enqueue(p *proposal) error {
@@ -138,6 +148,9 @@ func (b *batcher) run() {
 			b.turn <- nil
 			return
 		default:
+		}
+		if !b.holdsFullEntry() {
+			b.gatherer.wait()
 		}
 		batch, left := b.fill(first)
 		b.turn <- left
@@ -197,9 +210,13 @@ func (b *batcher) propose(batch []*proposal) (again []*proposal) {
 	for _, p := range batch {
 		entry.Commands = append(entry.Commands, p.command)
 	}
+	start := time.Now()
 	results, err := b.send(entry)
 	if err == nil && len(results) != len(batch) {
 		err = fault.Unserved(fault.Unknown, "the entry was applied before")
+	}
+	if err == nil {
+		b.gatherer.answered(completedCalls(batch, results), time.Since(start))
 	}
 	var heaviest string
 	for i, p := range batch {
@@ -220,6 +237,15 @@ func (b *batcher) propose(batch []*proposal) (again []*proposal) {
 		}
 	}
 	return again
+}
+
+func completedCalls(batch []*proposal, results []fsm.Result) (calls int) {
+	for i, p := range batch {
+		if p.endsCall && !results[i].Deferred {
+			calls++
+		}
+	}
+	return calls
 }
 
 // heaviestCaller returns the principal whose commands used the most work.

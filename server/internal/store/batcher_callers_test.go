@@ -14,7 +14,7 @@ func TestOneCallerCannotFillTheQueue(t *testing.T) {
 		b := &batcher{queue: make(chan *proposal, limits.QueuedCommands), maxBytes: limits.QueuedBytes} // without workers
 		submitAll := func(principal string) (accepted int) {
 			for {
-				if _, err := b.submit(&statev1.Command{Caller: &statev1.Caller{Principal: principal}, Body: make([]byte, 1000)}); err != nil {
+				if _, err := b.submit(&statev1.Command{Caller: &statev1.Caller{Principal: principal}, Body: make([]byte, 1000)}, true); err != nil {
 					return accepted
 				}
 				accepted++

@@ -1,0 +1,90 @@
+package store
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// maxGatherTime limits the wait when entries are slow, as they are during an election.
+	maxGatherTime = 3 * time.Millisecond
+	// An entry leaves when this many callers are waiting for each one that is still expected.
+	waitingPerExpected = 6
+	// entryTimeWeight is the inverse of the newest entry's weight in the moving average.
+	entryTimeWeight = 8
+)
+
+// gatherer implements group commit. An entry costs much more than a command in it, and callers who
+// have just been answered tend to call again at once. So the next entry waits for them, until most
+// are back or about the time of one entry has passed since their answers.
+//
+// It counts calls, and does not know who made them. A lone caller is the only one expected, so it
+// never waits. Neither do calls that arrive after a pause. The zero value is ready to use.
+type gatherer struct {
+	mu sync.Mutex
+	// expected counts the answered calls that no new call has followed. It is void after deadline.
+	expected int
+	deadline time.Time
+	// newest counts the calls that the newest entry answered.
+	newest int
+	// waiting counts the calls since the last entry left.
+	waiting int
+	// entryTime is a moving average of the time from proposing an entry to its results.
+	entryTime time.Duration
+	// ready is closed to end the current wait. It is nil if there is none.
+	ready chan struct{}
+}
+
+// answered notes that an entry, which took that long, has completed some calls.
+func (g *gatherer) answered(calls int, took time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := time.Now()
+	if !now.Before(g.deadline) {
+		g.expected = 0
+	}
+	g.expected += calls
+	g.newest = calls
+	g.entryTime += (took - g.entryTime) / entryTimeWeight
+	g.deadline = now.Add(min(g.entryTime, maxGatherTime))
+}
+
+// arrived notes that a call has queued all its commands. If they fill an entry, waiting gains nothing.
+func (g *gatherer) arrived(entryIsFull bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.waiting++
+	g.expected = max(g.expected-1, 0)
+	if entryIsFull {
+		g.expected = 0
+	}
+	if g.ready != nil && g.enoughAreBack() {
+		close(g.ready)
+		g.ready = nil
+	}
+}
+
+func (g *gatherer) enoughAreBack() bool { return g.expected*waitingPerExpected <= g.waiting }
+
+// wait returns when the next entry should leave. Only one goroutine may call it at a time.
+func (g *gatherer) wait() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if left := time.Until(g.deadline); left > 0 && !g.enoughAreBack() {
+		ready := make(chan struct{})
+		g.ready = ready
+		g.mu.Unlock()
+		timer := time.NewTimer(left)
+		select {
+		case <-ready:
+		case <-timer.C:
+		}
+		timer.Stop()
+		g.mu.Lock()
+		if g.ready != nil {
+			// Those who are late have probably left. Only an entry answered meanwhile still counts.
+			g.ready, g.expected = nil, min(g.expected, g.newest)
+		}
+	}
+	g.waiting = 0
+}
