@@ -495,7 +495,7 @@ class AllocationService(Service):
 
         project: As in ChangeAllocationRequest.
 
-        amount: Empty is what the allocation was granted.
+        amount: Empty is what the allocation was granted, plus what an imported one had used before.
 
         start_unix_nanos: 0 is the end of the allocation, or the start of today (UTC) if it is active and
         used up.

@@ -450,7 +450,7 @@ class RenewAllocationRequest:
     project: str = ""
     """As in ChangeAllocationRequest."""
     amount: t.Optional[Decimal] = None
-    """Empty is what the allocation was granted."""
+    """Empty is what the allocation was granted, plus what an imported one had used before."""
     start_unix_nanos: int = 0
     """0 is the end of the allocation, or the start of today (UTC) if it is active and used up."""
     end_unix_nanos: int = 0
@@ -2411,8 +2411,8 @@ class AccessReviewRow:
     for the children of a node whose local clauses make it differ from them.
     """
     principal: str = ""
-    """For a share, one recipient, which may be a role or a directory. For a key, its borrower. Empty for a
-    link.
+    """For a share, one recipient, which may be a role, or a directory such as /user/uni/*. For a key, its
+    borrower. Empty for a link.
     """
     role: str = ""
     """Empty if the clauses allow everyone, and for delegated access."""

@@ -262,7 +262,7 @@ type RenewAllocationRequest struct {
 	Allocation string                 `protobuf:"bytes,1,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	// As in ChangeAllocationRequest.
 	Project string `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
-	// Empty is what the allocation was granted.
+	// Empty is what the allocation was granted, plus what an imported one had used before.
 	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	// 0 is the end of the allocation, or the start of today (UTC) if it is active and used up.
 	StartUnixNanos int64 `protobuf:"varint,4,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`

@@ -1302,8 +1302,8 @@ type AccessReviewRow struct {
 	// The reviewed path, or a node below it that has clauses of its own. A path that ends in "/*" stands
 	// for the children of a node whose local clauses make it differ from them.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// For a share, one recipient, which may be a role or a directory. For a key, its borrower. Empty for
-	// a link.
+	// For a share, one recipient, which may be a role, or a directory such as /user/uni/*. For a key, its
+	// borrower. Empty for a link.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	// Empty if the clauses allow everyone, and for delegated access.
 	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
