@@ -22,6 +22,10 @@ const (
 	whole
 )
 
+// historyReadCommand records a question about past permissions. Its lines would tell the readers of a
+// path that they are being audited.
+const historyReadCommand = "history.record_read"
+
 // auditSeen says how much the caller of a query is shown of audit lines.
 type auditSeen struct {
 	*seen
@@ -85,6 +89,8 @@ func (s *auditSeen) of(l *audit.Line) sight {
 	case l.ContinuesText() && s.isOwn(l):
 		return part
 	case l.ContinuesText(): // it does not say which accounts it names
+		return nothing
+	case l.Command == historyReadCommand && !s.isOwn(l) && !mayNow(s.v, command.Admin, path.Root):
 		return nothing
 	case !s.isOwn(l) && !s.seesRequestOf(l):
 		return nothing

@@ -18,6 +18,7 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/history"
 	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/source"
@@ -229,6 +230,36 @@ func TestAuditOnANodeShowsOnlyThatNode(t *testing.T) {
 	l.refused("/data/sky", then, steward, fault.NotFound, "nothing was at /data/sky")
 	if res, err := l.whoCan(auditor, "/data/sky", then); len(res.GetPrincipals()) != 2 || res.Incomplete {
 		t.Errorf("the auditor: got %v, %v; want both readers", res, err)
+	}
+}
+
+func TestQuestionsAreHiddenFromTheReadersOfTheirPath(t *testing.T) {
+	l := newLab(t)
+	l.LocalClause("/", command.Audit, "/role/auditor")
+	l.LocalClause("/", command.Admin, "/role/admin")
+	l.Clause("/data", command.Audit, "/role/steward")
+	l.Clause("/data/sky", command.Admin, "/role/owner")
+	steward := l.Principal("/user/steward", "/role/steward")
+	fsmtest.Must(steward, history.RecordRead, &statev1.RecordHistoryReadRequest{Query: history.WhoCan.Name, Path: "/data/sky"})
+
+	for _, c := range []struct {
+		who  string
+		as   *fsmtest.Client
+		want int
+	}{
+		{"its author", steward, 1},
+		{"an auditor", l.Principal("/user/auditor", "/role/auditor"), 1},
+		{"an administrator", l.Principal("/user/admin", "/role/admin", "/role/reader"), 1},
+		{"a reader", l.Principal("/user/ada", "/role/reader"), 0},
+		{"the path's owner", l.Principal("/user/owner", "/role/owner", "/role/reader"), 0},
+	} {
+		questions := 0
+		for _, line := range mustAsk(t, c.as, ledger.Audit, &pb.AuditRequest{All: true, Account: "/data/sky"}).Lines {
+			if line.Command == history.RecordRead.Name {
+				questions++
+			}
+		}
+		equal(t, "questions shown to "+c.who, questions, c.want)
 	}
 }
 
