@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -9,6 +10,8 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/past"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -61,6 +64,9 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 				principals, more, err := whoCan(ctx, c, &limit, &pb.WhoCanRequest{Operation: operation, Path: args[1], Under: under})
 				if err != nil {
 					return nil, cli.HintRead(cli.HintVisible(err))
+				}
+				if p, err := path.Parse(args[1]); err == nil && p.Under(tree.Drives) {
+					fmt.Fprintln(cmd.ErrOrStderr(), "note: shares and public links are not listed: add --at now, which requires Audit")
 				}
 				return principalList{principals, more}, nil
 			})

@@ -25,6 +25,9 @@ func meaningOfPath(cmd *cobra.Command) string {
 	if strings.HasSuffix(cmd.Name(), "levels") {
 		return "PATH" // of any kind
 	}
+	if strings.HasSuffix(cmd.CommandPath(), " acl review") {
+		return "PROJECT"
+	}
 	for _, word := range []string{"project", "resource", "queue"} {
 		if strings.Contains(cmd.CommandPath(), word) {
 			return strings.ToUpper(word)

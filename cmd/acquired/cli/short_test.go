@@ -14,6 +14,8 @@ func TestExpandShortNames(t *testing.T) {
 		{"project", "show PATH", "am://project/physics", "am://project/physics"},
 		{"project", "levels PATH", "hpc", "hpc"},
 		{"acl", "describe PATH", "physics", "physics"},
+		{"acl", "review PATH", "physics", "/project/physics"},
+		{"acl", "review PATH", "/data", "/data"},
 		{"quota", "set PROJECT RESOURCE [TOTAL]", "physics /resource/a 8", "/project/physics /resource/a 8"},
 		{"worker", "run QUEUE... [-- COMMAND...]", "a b -- c", "/queue/a /queue/b c"},
 		{"job", submit, "short fit.sh", "/queue/short fit.sh"},

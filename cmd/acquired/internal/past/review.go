@@ -2,6 +2,7 @@ package past
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,9 @@ gained or lost instead, oldest first. It requires Audit on the path.`,
 			err := f.gather(all, period, 0, nil, func(period *pb.HistoryPeriod, cursor string, limit uint32) (page, error) {
 				return c.History.Review(ctx, &pb.AccessReviewRequest{Path: args[0], Period: period, Cursor: cursor, Limit: limit})
 			})
+			if err == nil && slices.ContainsFunc(all.Rows, namesSharedFile) {
+				f.warn(`files have the path by which they were shared: a drive's manager sees today's with "acquired drive shares DRIVE"`)
+			}
 			history.SortChanges(all.Rows)
 			rows := [][]string{history.ReviewColumns(period.UntilUnixNanos != 0)}
 			return newReport(all, append(rows, cli.Described(all.Rows, history.ReviewRecord)...)), err
@@ -42,6 +46,8 @@ gained or lost instead, oldest first. It requires Audit on the path.`,
 	}
 	return cmd
 }
+
+func namesSharedFile(row *pb.AccessReviewRow) bool { return row.Delegated.GetFile() != "" }
 
 // HistoryCommand is the noun "acl history".
 func HistoryCommand(g *cli.Globals) *cobra.Command {
