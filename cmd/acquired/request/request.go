@@ -39,9 +39,30 @@ func approveCommand(g *cli.Globals) *cobra.Command {
 				return err
 			}
 		}
-		return run(cmd, args)
+		warnings, err := warningsOf(cmd.Context(), g, args[0])
+		if err != nil {
+			return err
+		}
+		if err := run(cmd, args); err != nil {
+			return err
+		}
+		for _, warning := range warnings {
+			cli.Warn(cmd, warning)
+		}
+		return nil
 	}
 	return cmd
+}
+
+// warningsOf returns the warnings of a request, which it has only while it is open.
+func warningsOf(ctx context.Context, g *cli.Globals, id string) ([]string, error) {
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	r, _ := c.Request.Describe(ctx, &pb.DescribeRequestRequest{Id: id}) // the approval reports what is wrong
+	return r.GetWarnings(), nil
 }
 
 // readAmount turns an amount such as "6,000 SU" or "25 TiB" into a number in the request's asset or unit.
