@@ -73,12 +73,14 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 	return withMore(release.With(g, req), "ID", maxIDs, func(ids []string) error { req.Ids = ids; return nil })
 }
 
+var quotaFlags = []string{"total", "each-project", "each-principal", "largest"}
+
 // limitCommand reads the quotas in the unit of the resource.
 func limitCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.SetLimitRequest{}
 	cmd, u := withUnits(g, limit, req, func(u *units, w io.Writer, _ proto.Message) { u.printNewLimit(w, req) })
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
-		for _, name := range []string{"total", "each-project", "each-principal", "largest"} {
+		for _, name := range quotaFlags {
 			value := cmd.Flag(name).Value
 			plain, err := u.parseLimit(args[1], value.String())
 			if err != nil {

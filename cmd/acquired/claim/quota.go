@@ -1,13 +1,21 @@
 package claim
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/bucket"
+	"acquired/fsm/path"
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // QuotaCommand is "quota".
@@ -38,6 +46,7 @@ func setQuotaCommand(g *cli.Globals) *cobra.Command {
 	cmd.Example = "  acquired quota set physics storage 10TiB\n" + cmd.Example
 	cmd.Args = cli.Arguments(2, 3, "PROJECT RESOURCE, or PROJECT RESOURCE TOTAL")
 	check, run := cmd.PreRunE, cmd.RunE
+	var small []string
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 3 {
 			if cmd.Flags().Changed("total") {
@@ -47,13 +56,64 @@ func setQuotaCommand(g *cli.Globals) *cobra.Command {
 				return err
 			}
 		}
+		small = smallPlainQuotas(cmd) // before check removes the units
 		if check == nil {
 			return nil
 		}
 		return check(cmd, args[:2])
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, args[:2]) }
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		warning, err := quotaWarning(cmd.Context(), g, args[1], small)
+		if err != nil {
+			return err
+		}
+		if err := run(cmd, args[:2]); err != nil {
+			return err
+		}
+		cli.Warn(cmd, warning)
+		return nil
+	}
 	return cmd
+}
+
+// smallPlainQuotas returns the quotas that were typed without a unit and, as bytes, are below 1 MiB.
+func smallPlainQuotas(cmd *cobra.Command) (small []string) {
+	for _, name := range quotaFlags {
+		typed := cmd.Flag(name).Value.String()
+		if n, err := strconv.ParseUint(typed, 10, 64); err == nil && 0 < n && n < 1<<20 {
+			small = append(small, typed)
+		}
+	}
+	return small
+}
+
+// quotaWarning returns what to say once a quota is set, if its resource or a number looks mistyped.
+func quotaWarning(ctx context.Context, g *cli.Globals, name string, small []string) (string, error) {
+	resource, err := path.Parse(name)
+	if err != nil {
+		return "", nil // the write reports it
+	}
+	inBytes := bucket.Resource.Covers(resource)
+	if !inBytes {
+		c, err := g.Connect(ctx)
+		if err != nil {
+			return "", err
+		}
+		defer c.Close()
+		res, err := c.Claim.Resources(ctx, &pb.ResourcesRequest{Under: string(resource), Limit: 1})
+		if err != nil && !errors.Is(err, fault.NotFound) {
+			return "", nil // the quota can be set without knowing
+		}
+		found := res.GetResources()
+		if len(found) == 0 || found[0].Path != string(resource) {
+			return fmt.Sprintf(`%s did not exist, and was created: if the name is mistyped, see "acquired resource list"`, resource), nil
+		}
+		inBytes = unit.Unit(found[0].Unit) == unit.Bytes
+	}
+	if inBytes && len(small) > 0 {
+		return fmt.Sprintf("%s has no unit, so it means bytes: for more, write a size such as %[1]sGiB", small[0]), nil
+	}
+	return "", nil
 }
 
 func removeQuotaCommand(g *cli.Globals) *cobra.Command {

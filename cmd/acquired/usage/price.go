@@ -98,9 +98,10 @@ func plansFrom(ctx context.Context, c *client.Client, resource string, at int64)
 			return nil, cli.HintVisible(err)
 		}
 		for _, plan := range page.Plans {
-			if plan.FromUnixNanos <= at {
-				plans = slices.DeleteFunc(plans, func(earlier *pb.UsagePlan) bool { return earlier.Name == plan.Name })
-			}
+			plans = slices.DeleteFunc(plans, func(earlier *pb.UsagePlan) bool {
+				isReplaced := plan.FromUnixNanos <= at || plan.FromUnixNanos == earlier.FromUnixNanos
+				return earlier.Name == plan.Name && isReplaced
+			})
 			plans = append(plans, plan)
 		}
 	}
