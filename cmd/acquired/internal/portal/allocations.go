@@ -163,7 +163,11 @@ func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 			return Outcome{Result: skipped, Detail: fmt.Sprintf("%s already has allocation %s for this period", of.path, a.Id)}, nil
 		}
 	}
-	if left.Sign() <= 0 {
+	if left.Sign() < 0 {
+		overdraft := formatAmount(new(big.Rat).Neg(left))
+		return Outcome{Result: skipped, Detail: fmt.Sprintf("the allocation is overdrawn by %s %s, and this debt is not imported", overdraft, from.asset)}, nil
+	}
+	if left.Sign() == 0 {
 		return Outcome{Result: skipped, Detail: "nothing is left of the allocation"}, nil
 	}
 	if err := from.take(left); err != nil {

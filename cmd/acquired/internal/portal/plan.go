@@ -129,6 +129,7 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	if err := p.planRows(ctx, projects, p.planProject); err != nil {
 		return nil, err
 	}
+	p.warnOfDepartments(ctx, projects)
 	p.leftOut = make(map[string]bool)
 	for _, r := range projects {
 		if _, planned := p.seen[projectPath(r)]; !planned && projectPath(r) != "" && isInactive(r) {
