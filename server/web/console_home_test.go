@@ -204,6 +204,7 @@ func TestTheDirectorReadsAnyYear(t *testing.T) {
 		director.get(fmt.Sprint("/usage?year=", year-1)).says(t, "Nothing that you can see was used")
 		director.get("/usage?year=soon").want(t, 400, "is not a year")
 		director.get(fmt.Sprint("/allocations/?q=physics&year=", year)).says(t, "Projects 1", "300.00")
+		manager.get("/").says(t, "Not linked to a person 300.00")
 		manager.get("/usage").says(t, "hpc 300.00", "!100.00")
 		manager.get("/statements/p").says(t, "Department Physics Award number A-18", "allocation ", "!/account")
 		manager.get("/statements/p?format=csv").want(t, 200, "class,department,award\r\n", ",Physics,A-18\r\n")
