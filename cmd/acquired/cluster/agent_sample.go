@@ -228,6 +228,7 @@ func (s *sampleCentre) welcome(w io.Writer, c AgentConfig) {
 	_ = table.Flush()
 	fmt.Fprintf(w, `
 Each address logs you in. The password of these logins is %s.
+The director is also the auditor.
 
 In another terminal, act as one of them with --context sample-ROLE:
 
