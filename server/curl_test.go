@@ -39,6 +39,9 @@ var volatile = map[string]bool{
 	pb.Cluster_ReplaceRootKey_FullMethodName: true, pb.Cluster_Status_FullMethodName: true, pb.Cluster_Members_FullMethodName: true,
 	pb.Identity_AskLogin_FullMethodName: true, pb.Identity_Vouch_FullMethodName: true, pb.Identity_Delegate_FullMethodName: true, pb.Acl_Simulate_FullMethodName: true,
 	pb.Bucket_RotateKey_FullMethodName: true,
+	// Asked about the present, these state the time.
+	pb.History_Check_FullMethodName: true, pb.History_Explain_FullMethodName: true, pb.History_WhoCan_FullMethodName: true,
+	pb.History_Review_FullMethodName: true, pb.History_Members_FullMethodName: true, pb.History_Roles_FullMethodName: true,
 }
 
 // TestEveryCallWithCurl: curl gets the answer to each call that gRPC gets. A write has the same
@@ -73,12 +76,13 @@ func TestEveryCallWithCurl(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for call, _ := api.Find(name); ; {
+		call, _ := api.Find(name)
+		for try := 1; ; try++ {
 			before := node.Index()
 			want, refused := firstAnswer(t, conn, name, m, request, id)
 			got := curl("/v1/"+kebab(string(m.Parent().Name()))+"/"+kebab(string(m.Name())), id, body)
 			diff := difference(want, refused, got, volatile[name])
-			if diff != "" && call.Read && node.Index() != before {
+			if diff != "" && call.Read && node.Index() != before && try < 10 {
 				continue // the node wrote something of its own between the two
 			}
 			if diff != "" {
