@@ -105,4 +105,5 @@ var _ = facts.Watch(valueTable, func(r kv.Reader, of *fieldValues, s *facts.Set)
 var (
 	_ = facts.Ignore("credentials: the summary of a line says what was issued or revoked", certificates, revocations)
 	_ = facts.Ignore(facts.Derived, lapses)
+	_ = facts.Ignore("counts of a rate limit: the invitations themselves are audited", inviterDays)
 )
