@@ -13,7 +13,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// pastChecked says whether something was allowed at some time in a period, and when.
+// pastChecked reports whether something was allowed at some time in a period, and when.
 type pastChecked struct {
 	checked
 	Spans  []cli.Answer `json:"spans"`

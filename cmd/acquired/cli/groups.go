@@ -25,7 +25,7 @@ func groupByReader(root *cobra.Command) {
 	}
 }
 
-// Rename gives a verb another place, such as "quota set" for "claim limit", and updates its help.
+// Rename moves a verb to another name, such as "quota set" for "claim limit", and updates its help.
 func Rename(cmd *cobra.Command, from, to string) *cobra.Command {
 	oldName, newName := cmd.Name(), to[strings.LastIndex(to, " ")+1:]
 	cmd.Use = newName + strings.TrimPrefix(cmd.Use, oldName)

@@ -57,7 +57,7 @@ type AgentConfig struct {
 	start func(ctx context.Context, key string) (credential string, err error)
 	// dev is set by agent --dev.
 	dev bool
-	// sample is set if the data is that of agent --dev --sample, and history until it has been generated.
+	// sample is set for agent --dev --sample. history generates its past, and is nil once that exists.
 	sample  bool
 	history func(server.Backdate)
 }

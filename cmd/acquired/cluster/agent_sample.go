@@ -106,7 +106,7 @@ func (s *sampleCentre) run(cmd *cobra.Command, config AgentConfig, operator cli.
 	return err
 }
 
-// complete adds what only a running node can: files and passwords.
+// complete adds the files and passwords, which require a running node.
 func (s *sampleCentre) complete(ctx context.Context) error {
 	c, err := cli.DefaultGlobals().DialAs(ctx, s.operator, "")
 	if err != nil {

@@ -41,7 +41,7 @@ func (f *Flags) roles(g *cli.Globals, name string) error {
 	})
 }
 
-// AddToMemberList gives the verb "list" of a noun the flags that ask about a project's members in the past.
+// AddToMemberList adds the flags for a project's past members to a noun's "list" verb.
 func AddToMemberList(g *cli.Globals, noun *cobra.Command) *cobra.Command {
 	list, _, _ := noun.Find([]string{"list"})
 	f, listPresent := Register(list), list.RunE
