@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -99,6 +100,16 @@ func quoteInLine(tx *command.Tx, name string) string {
 func atMostRefused(some, more []path.Path) []path.Path {
 	all := joined(some[:min(len(some), audit.MaxRefusedAccounts)], more)
 	return all[:min(len(all), audit.MaxRefusedAccounts)]
+}
+
+// withFirstTransfers prepends the accounts of a list's first transfers. Programs expect those in the line
+// of a partly made list, as in earlier formats. They are left out if the line would then count as cut.
+func withFirstTransfers(about []path.Path, list []*pb.Transfer) []path.Path {
+	all := joined(accountsQuoted(list), slices.Clone(about))
+	if len(all) >= audit.MaxRefusedAccounts {
+		return about
+	}
+	return all
 }
 
 // addDetails completes the note of a list. It returns the accounts that the details name beside those of entries.

@@ -251,13 +251,6 @@ func values(answer string) (all []any) {
 	return all
 }
 
-// isPartlyRefused reports whether an audit line is that of a list with made and refused transfers. From
-// format 4 on, its accounts leave out those of its journal entries, as those of every other list do.
-func isPartlyRefused(line map[string]any) bool {
-	what, _ := line["what"].(string)
-	return line["command"] == "ledger.transfer" && strings.Contains(what, ", refused: ")
-}
-
 func lostIn(at string, was, is any, sameCluster bool) string {
 	switch was := was.(type) {
 	case map[string]any:
@@ -272,9 +265,6 @@ func lostIn(at string, was, is any, sameCluster bool) string {
 			found, ok := now[name]
 			if !ok {
 				return at + "." + name + " is missing"
-			}
-			if name == "accounts" && !sameCluster && isPartlyRefused(was) {
-				continue
 			}
 			if ofOneCluster[name] && !sameCluster || forecasts[name] || saidSince[name] && value == "" {
 				continue
