@@ -2,9 +2,11 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"html"
 	"math"
+	"slices"
 )
 
 // plot has lines over an axis whose steps are factors.
@@ -45,20 +47,37 @@ func (p plot) svg() []byte {
 	for _, point := range p.points {
 		text(at(point[0]), bottom+20, "middle", fmt.Sprintf("%.0f", point[0]))
 	}
+	heightOf := func(value float64) float64 { return bottom - (bottom-top)*value/most }
+	labels := labelHeights(p.points[len(p.points)-1][1:], heightOf)
 	for i, name := range p.names {
 		colour := colours[i%len(colours)]
 		fmt.Fprintf(&b, "<polyline fill=\"none\" stroke=\"%s\" stroke-width=\"2\" points=\"", colour)
-		y := 0.0
 		for _, point := range p.points {
-			y = bottom - (bottom-top)*point[i+1]/most
-			fmt.Fprintf(&b, "%.1f,%.1f ", at(point[0]), y)
+			fmt.Fprintf(&b, "%.1f,%.1f ", at(point[0]), heightOf(point[i+1]))
 		}
 		fmt.Fprintf(&b, "\"/>\n<g fill=\"%s\">", colour)
-		text(right+8, y+4, "start", name)
+		text(right+8, labels[i]+4, "start", name)
 		b.WriteString("</g>\n")
 	}
 	b.WriteString("</svg>\n")
 	return b.Bytes()
+}
+
+// labelHeights places each label at its line's last value, or lower if it would overlap another.
+func labelHeights(values []float64, heightOf func(float64) float64) []float64 {
+	const lineHeight = 13
+	order := make([]int, len(values))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(values[b], values[a]) })
+	heights := make([]float64, len(values))
+	free := 0.0
+	for _, i := range order {
+		heights[i] = max(heightOf(values[i]), free)
+		free = heights[i] + lineHeight
+	}
+	return heights
 }
 
 func (p plot) most() (most float64) {
