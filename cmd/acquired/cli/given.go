@@ -8,8 +8,8 @@ import (
 )
 
 // mayBeEmpty are the flags that may be given without a value: scripts begin to read
-// with an empty cursor, a description is for people, and an empty field of a project is cleared.
-var mayBeEmpty = []string{"after", "cursor", "description", "department", "award"}
+// with an empty cursor, a description is for people, and an empty field of a project or contact is cleared.
+var mayBeEmpty = []string{"after", "cursor", "description", "department", "award", "email", "display-name"}
 
 // refuseEmptyArgument refuses what an unset variable of a script leaves: an amount
 // that is left out is all there is.
