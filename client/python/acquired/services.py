@@ -498,7 +498,7 @@ class AllocationService(Service):
         amount: Empty is what the allocation was granted, plus what an imported one had used before.
 
         start_unix_nanos: 0 is the end of the allocation, or the start of today (UTC) if it is active and
-        used up.
+        used up, or ended over 90 days ago.
 
         end_unix_nanos: 0 is a year after the end of the allocation, or after the start if that is later.
         """

@@ -452,7 +452,9 @@ class RenewAllocationRequest:
     amount: t.Optional[Decimal] = None
     """Empty is what the allocation was granted, plus what an imported one had used before."""
     start_unix_nanos: int = 0
-    """0 is the end of the allocation, or the start of today (UTC) if it is active and used up."""
+    """0 is the end of the allocation, or the start of today (UTC) if it is active and used up, or ended
+    over 90 days ago.
+    """
     end_unix_nanos: int = 0
     """0 is a year after the end of the allocation, or after the start if that is later."""
 

@@ -164,9 +164,9 @@ func identityDelegateCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delegate PATH",
 		Short: "Get a token that proves your roles to a data service",
-		Long: `delegate prints a token that lists the roles you hold, out of those that the path names. The
-token cannot be used to act as you. If the path has a data-credential-provider annotation instead,
-delegate prints that.`,
+		Long: `delegate prints a token that shows which of the roles in the path's data-info annotation you hold.
+The token cannot be used to act as you. If the annotation lists no roles, delegate prints the path's
+data-credential-provider annotation instead.`,
 		Example: "  acquired identity delegate /data/physics/run-7 --operation Read",
 		Args:    cli.Arguments(1, 1, "PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {

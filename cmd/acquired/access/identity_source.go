@@ -114,7 +114,7 @@ and the bind DN or client stay the same.`,
 	flags.StringVar(&c.UnixName, "unix-name", "", `LDAP: attribute with the Unix name, in braces, or "none" (default: {uid}, or else {sAMAccountName})`)
 	flags.StringArrayVar(&c.LoginDomains, "login-domain", nil, `LDAP: further domain that users may type, as in NAME@DOMAIN or DOMAIN\NAME; may be repeated`)
 	flags.BoolVar(&c.NoPasswords, "no-passwords", false, "LDAP: sync users, but refuse logins with a password")
-	flags.BoolVar(&c.Exclusive, "exclusive", false, "LDAP: withdraw what a provider gave, if a group of the directory maps to it and lacks the user")
+	flags.BoolVar(&c.Exclusive, "exclusive", false, "LDAP: revoke a membership or role that an OpenID or SAML provider granted, if an LDAP group maps to it and the user is not in that group")
 	flags.StringVar(&c.UserFilter, "user-filter", "", "LDAP: filter for users (default: the usual object classes)")
 	flags.StringVar(&c.GroupFilter, "group-filter", "", "LDAP: filter for groups (default: the usual object classes)")
 	cli.DurationVar(flags, &f.interval, "interval", 0, "LDAP: time between syncs (default: 5m)")
@@ -245,7 +245,7 @@ var syncSource = cli.Verb{
 	Method: pb.Source_Sync_FullMethodName,
 	Use:    "sync NAME",
 	Short:  "Sync an LDAP source now",
-	Long: `sync reads the directory and applies the differences, as the leader does every 5 minutes. If the
+	Long: `sync reads the directory and applies the differences, as the leader does at the source's interval. If the
 search fails, nothing changes. If many users would lose access because entries or groups are missing,
 those losses wait for --force, and the sync counts as failed. Locks, end dates and removed keys always
 apply. --dry-run shows what --force would do.`,

@@ -58,7 +58,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Use:     "extend ID",
 		Args:    "allocation",
 		Short:   "Move the end of an allocation to a later day",
-		Long:    "extend is change, but refuses an --end that is not later than the present one.",
+		Long:    "extend works like allocation change, but refuses an --end that is not later than the current one.",
 		Example: "  acquired allocation extend physics --end 2028-03-31",
 		Flags:   map[string]string{"add": "also move this amount from the source to the allocation"},
 		Request: &pb.ChangeAllocationRequest{OnlyExtend: true},
@@ -77,7 +77,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Use:     "cancel ID",
 		Args:    "allocation",
 		Short:   "End an allocation now, and return the remainder",
-		Long:    "cancel undoes a grant. It still pays for the usage until now, and for jobs that have reserved money. Later usage stays due.",
+		Long:    "cancel returns the remainder to the source. The allocation still pays for the usage until now, and for\njobs that have reserved money. Later usage stays due, unless other funds cover it.",
 		Example: "  acquired allocation cancel 1",
 		Print:   printResult("Cancelled"),
 	}

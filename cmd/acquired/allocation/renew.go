@@ -19,14 +19,14 @@ var renew = cli.Verb{
 	Method: pb.Allocation_Renew_FullMethodName,
 	Use:    "renew ID",
 	Args:   "allocation",
-	Short:  "Grant the next allocation after one",
+	Short:  "Renew an allocation for another period",
 	Long: `renew grants a new allocation from the same source, for the same resources. By default it has the
 same amount, and lasts a year longer. It is refused if the allocation already has a successor.
 Without Spend on the source, ask for it with "acquired request make -- allocation renew ...".`,
 	Example: "  acquired allocation renew 1 --amount 400000",
 	Flags: map[string]string{
 		"amount": "the amount (default: what the allocation was granted, plus what an imported one had used before)",
-		"start":  "the start: " + cli.InstantForm + datehelp.Start + " (default: when the allocation ends, or today if it is used up)",
+		"start":  "the start: " + cli.InstantForm + datehelp.Start + " (default: when the allocation ends, or today if it is used up or ended over 90 days ago)",
 	},
 	Print:   printResult("Granted"),
 	Warning: warnOfDebt,

@@ -87,7 +87,7 @@ func changeQueueCommand(g *cli.Globals) *cobra.Command {
 	return termFlags(changeQueue.With(g, req), func(maxTime, keep *uint64) { req.MaxTimeSeconds, req.KeepSeconds = maxTime, keep })
 }
 
-const brokeredHelp = "offer the queue to jobs that are submitted with --max-cost, or with =false never (default for a new queue: only while it has a forwarder)"
+const brokeredHelp = "offer the queue to jobs that are submitted with --max-cost; --brokered=false never offers it (default for a new queue: only while it has a forwarder)"
 
 var (
 	createQueue = cli.Verb{

@@ -66,7 +66,7 @@ It touches no machine that is not in that file.`,
 	cli.DurationVar(flags, &config.Interval, "interval", 5*time.Second, "how often to look at the queue")
 	flags.StringVar(&config.Name, "name", "", "machines are named NAME-1, NAME-2 and so on (default: the last part of the queue's path)")
 	flags.StringVar(&config.State, "state", "", "file that lists the machines (default: scale-NAME.json beside your contexts)")
-	login.Register(flags, "worker")
+	login.Register(flags, "scaler")
 	for _, name := range []string{"start", "stop", "max"} {
 		cli.RequireFlag(cmd, name)
 	}

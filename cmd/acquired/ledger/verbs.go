@@ -248,6 +248,6 @@ var issueReceipt = stepVerb{"issue_receipt", "receipt", true, cli.Verb{
 	Use:   "issue HOLD",
 	Short: "Issue a receipt for what was paid from a hold so far",
 	Long: `issue creates a receipt for the amount captured from a hold so far. You must have Spend on the payee, or
-be the hold's delegate. A hold with more than 100 captures cannot have a receipt.`,
+be the hold's delegate. A hold with more than 100 payments cannot have a receipt.`,
 	Example: "  acquired ledger receipt issue job-7 --id job-7-receipt --save receipt.note",
 }}

@@ -16,7 +16,7 @@ var capVerbs = []cli.Verb{{
 	Use:    "set PROJECT AMOUNT",
 	Short:  "Limit what each member, or one member, can spend in a project",
 	Long: `set limits the cost of each member's jobs in the project, Slurm jobs included. The default applies to
-all members but the manager, and --member makes an exception. AMOUNT may be "unlimited".
+all members but the manager and deputies, and --member makes an exception. AMOUNT may be "unlimited".
 
 A cap does not renew, and changing it keeps what was used. To begin a new term, set another --start.
 It requires Admin on the project.`,

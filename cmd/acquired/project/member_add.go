@@ -40,7 +40,7 @@ func addMemberCommand(g *cli.Globals) *cobra.Command {
 it lists the candidates and adds nobody.
 
 --file has one person on each line, or is a CSV file with a column headed login, email or name, and
-perhaps one headed "last day". Those of a list who are members already never get an earlier end.`,
+optionally one headed "last day". A list can extend an existing membership, but never shortens it.`,
 		Example: `  acquired project member add /project/physics bo
   acquired project member add /project/course --file class.csv --end 2027-07-31 --invite`,
 		Args: cli.Arguments(1, 1+person.MaxList, "PROJECT, and people or --file"),

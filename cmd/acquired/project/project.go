@@ -116,7 +116,7 @@ unfinished jobs, unpaid bills or running instances, or if an access rule elsewhe
 	Hint:    cli.HintVisible,
 }}
 
-const roleHelp = `The role is developer, netadmin or sysadmin.
+const roleHelp = `A project role is developer, netadmin or sysadmin.
 For a service's actions (project may), it takes effect only while the principal also holds the
 global role of that name below /role. Access rules do not require the global role.`
 

@@ -123,7 +123,7 @@ var policyVerbs = []cli.Verb{{
 	Flags: map[string]string{
 		"require-reason": `which requests need a reason: "never", "allocations" (new projects too) or "always"`,
 		"reason-help":    "tells requesters what to write",
-		"pools":          "the directory of the accounts that the console offers for a new project (at first /account/centre/pool)",
+		"pools":          "the directory of the accounts that the console offers for a new project (initially /account/centre/pool)",
 	},
 }}
 

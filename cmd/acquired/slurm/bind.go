@@ -34,7 +34,7 @@ its name and annotations. It requires Admin on the cluster's resource.`,
 }, {
 	Method:  pb.Usage_BindAccount_FullMethodName,
 	Use:     "unbind PROJECT",
-	Short:   "Give a project's account back to the site",
+	Short:   "Detach a project from its Slurm account",
 	Long:    `unbind stops charging the project for the account's jobs. The connector puts back the settings that it changed.`,
 	Example: "  acquired slurm unbind /project/physics",
 	Flags:   map[string]string{"cluster": clusterHelp},

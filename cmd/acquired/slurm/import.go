@@ -61,7 +61,7 @@ func importCommand(g *cli.Globals) *cobra.Command {
 		Use:   "import",
 		Short: "Create projects and members from Slurm's accounts and users",
 		Long: `import creates a project for each account of the Slurm cluster, nested as the accounts are, and a
-principal for each user that none has as its Unix name. It binds each account to its project, which requires
+principal for each Unix name that has none yet. It binds each account to its project, which requires
 Admin on the cluster's resource. An account's first coordinator becomes the manager. Running it again adds
 what is missing. It removes nothing, and does not change Slurm.
 

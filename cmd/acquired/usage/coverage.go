@@ -14,7 +14,7 @@ import (
 type coverage struct{ partial, incomplete bool }
 
 func (c *coverage) register(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&c.partial, "partial", false, "in an export, leave out the projects that you may not Read, instead of failing")
+	cmd.Flags().BoolVar(&c.partial, "partial", false, "leave out the projects that you may not Read, instead of failing; usage statement needs this only with -o csv")
 }
 
 func (c *coverage) check(s *pb.UsageStatementResponse) error {

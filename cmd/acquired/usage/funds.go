@@ -38,7 +38,7 @@ requires Spend on the account, or on the allocation's source.`,
 		Example: `  acquired usage pay /project/physics --allocation 12
   acquired usage pay /project/physics --account /account/department --month 2027-01`,
 		Flags: map[string]string{
-			"allocation": "the id of the allocation that pays", "account": "the account that pays, without a budget",
+			"allocation": "the id of the allocation that pays", "account": "the account that pays; the monthly budget does not apply",
 			"resource": "only bills of this resource and those below it",
 		},
 		Print: printPaidDebts,
@@ -114,7 +114,7 @@ func reassignCommand(g *cli.Globals) *cobra.Command {
 		Use:    "reassign PROJECT --resource RESOURCE",
 		Short:  "Move a month's charges to the funds that are now valid for them",
 		Long: `Usage keeps the funds that it had when it was counted. After you have backdated an allocation or a
-payer, reassign shows how the project's own bills would be paid by the present dates. With --apply it
+payer, reassign shows how the project's own bills would be paid with the new dates. With --apply it
 refunds and collects the difference. It requires Admin on the project and on the resource.`,
 		Example: `  acquired usage reassign /project/physics --resource /resource/vm --month 2027-01
   acquired usage reassign /project/physics --resource /resource/vm --month 2027-01 --apply --reason 'the grant was late'`,

@@ -106,7 +106,7 @@ var verbs = []cli.Verb{{
 	Example: `  acquired usage set-terms --slack-days 5 --keep-days 400`,
 	Flags: map[string]string{
 		"slack-days": "how many days after its end a month closes, 0 to 31",
-		"keep-days":  "how many days after that its records are deleted, 1 to 3660",
+		"keep-days":  "how many days after a month closes its records are deleted, 1 to 3660",
 	},
 }, {
 	Method: pb.Usage_Verify_FullMethodName,

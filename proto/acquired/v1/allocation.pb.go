@@ -264,7 +264,8 @@ type RenewAllocationRequest struct {
 	Project string `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
 	// Empty is what the allocation was granted, plus what an imported one had used before.
 	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
-	// 0 is the end of the allocation, or the start of today (UTC) if it is active and used up.
+	// 0 is the end of the allocation, or the start of today (UTC) if it is active and used up, or
+	// ended over 90 days ago.
 	StartUnixNanos int64 `protobuf:"varint,4,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	// 0 is a year after the end of the allocation, or after the start if that is later.
 	EndUnixNanos  int64 `protobuf:"varint,5,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`

@@ -35,7 +35,7 @@ func Register(cmd *cobra.Command) *Flags {
 func register(cmd *cobra.Command, atHelp string) *Flags {
 	f := &Flags{cmd: cmd}
 	cmd.Flags().StringVar(&f.at, "at", "", atHelp)
-	cmd.Flags().StringVar(&f.from, "from", "", "ask about a period of the past that starts then"+datehelp.Start)
+	cmd.Flags().StringVar(&f.from, "from", "", "the start of a past period to ask about"+datehelp.Start)
 	cmd.Flags().StringVar(&f.until, "until", "", "the end of that period"+datehelp.End+" (default: now)")
 	return f
 }
