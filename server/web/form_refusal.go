@@ -1,0 +1,61 @@
+package web
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"acquired/proto/fault"
+)
+
+// aboutInput returns an error as a refusal that belongs to an input.
+func aboutInput(err error, name string) error {
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		refusal = fault.Invalid.New("%v", err)
+	}
+	return refusal.With("field", name)
+}
+
+// blame puts a refusal beside the control that it most likely is about, or else above the form.
+func (f *form) blame(refusal *fault.Fault) {
+	if f.Request && refusal.Details["field"] == "reason" {
+		f.Reason.Refusal = refusal.Message
+		return
+	}
+	var best *control
+	most := 0
+	for i := range f.Controls {
+		c, score := &f.Controls[i], 0
+		switch value := f.values[c.Name]; {
+		case c.Type == "hidden":
+		case refusal.Details["field"] == c.Name:
+			score = 4
+		case refusal.Kind == fault.Denied:
+		case value != "" && refusal.Details["path"] == value:
+			score = 3
+		case value != "" && mentions(refusal.Message, value):
+			score = 2
+		case mentions(refusal.Message, c.Name):
+			score = 1
+		}
+		if score > most {
+			best, most = c, score
+		}
+	}
+	message := stepNumber.ReplaceAllString(refusal.Message, "")
+	if best == nil {
+		f.Refusal = message
+		return
+	}
+	best.Refusal = message
+}
+
+// stepNumber is how a refusal names a part of the API's request, which means nothing on a form.
+var stepNumber = regexp.MustCompile(`^(change|step) \d+: `)
+
+// mentions reports whether a message has text as a whole word or phrase.
+func mentions(message, text string) bool {
+	spaced := strings.NewReplacer(`"`, " ", ": ", " ", ", ", " ")
+	return strings.Contains(" "+spaced.Replace(message)+" ", " "+spaced.Replace(text)+" ")
+}

@@ -1,0 +1,188 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/api"
+	"acquired/proto/fault"
+	"acquired/server/rest"
+)
+
+func submitForm(v *visit) error {
+	if v.PostFormValue(resumeInput) != "" {
+		return resumeForm(v, v.PostForm)
+	}
+	f, err := v.openForm(v.PostForm)
+	if err != nil {
+		return err
+	}
+	f.Request = v.PostFormValue("mode") == "request"
+	err = f.submit(v)
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	if !ok || refusal.Kind == fault.Unauthenticated {
+		return err
+	}
+	if refusal.Kind != fault.Unavailable { // which may have been applied, and must be retried as it is
+		f.Once = rand.Text()
+	}
+	f.Request = f.Request || refusal.Kind == fault.Denied && f.requestable()
+	f.blame(refusal)
+	return f.show(v, rest.Status(refusal))
+}
+
+// read returns the request that the inputs make.
+func (f *form) read(v *visit) (proto.Message, error) {
+	m := f.newRequest()
+	for i, in := range f.inputs {
+		c := &f.Controls[i]
+		if c.unchanged() {
+			continue
+		}
+		var err error
+		if in.kind != nil && in.kind.read != nil && c.Value != "" && !in.fixed {
+			f.values[c.Name], err = in.kind.read(v, f.values, c.Value)
+		}
+		if err == nil {
+			err = in.set(m, f.values[c.Name])
+		}
+		if err != nil {
+			return nil, aboutInput(err, c.Name)
+		}
+		if c.Edits && c.Value == "" {
+			in.erase(m)
+		}
+	}
+	req := m.Interface()
+	if f.prepare != nil {
+		if err := f.prepare(v, req); err != nil {
+			return nil, err
+		}
+	}
+	if f.complete != nil {
+		return req, f.complete(v, f.values, req)
+	}
+	return req, nil
+}
+
+// untouched reports whether this is an edit form in which nothing was edited.
+func (f *form) untouched() bool {
+	edits := slices.ContainsFunc(f.Controls, func(c control) bool { return c.Edits })
+	return edits && !slices.ContainsFunc(f.Controls, func(c control) bool {
+		return c.Type != "hidden" && !c.unchanged() && (c.Edits || c.Value != "")
+	})
+}
+
+func (f *form) submit(v *visit) error {
+	if f.untouched() {
+		return v.confirm("Nothing was changed.", f.next(f.values))
+	}
+	req, err := f.read(v)
+	if err != nil {
+		return err
+	}
+	if f.Request {
+		return f.ask(v, req)
+	}
+	method, _ := api.Method(f.call)
+	res := api.MessageType(method.Output()).New().Interface()
+	if err := v.Invoke(v.once(), f.call, req, res); err != nil {
+		return err
+	}
+	var done string
+	var warnings []string
+	if f.answer != nil {
+		done, warnings = f.answer(v, f.values, res)
+	}
+	if done == "" {
+		done = f.say(v, f.done)
+	}
+	if f.secrets == nil {
+		return v.confirmWith(done, append(warnings, warningsIn(res)...), f.next(f.values))
+	}
+	secrets, err := f.secrets(v, res)
+	if err != nil {
+		return err
+	}
+	return v.show("secrets", f.say(v, f.title), "", secretsPage{done, secrets, f.Back})
+}
+
+// secretsPage shows the credentials that an action created.
+type secretsPage struct {
+	Done   string
+	Fields []field
+	Back   string
+}
+
+// checkRequest catches likely mistakes that the API cannot report without revealing names. The asker
+// may know of a path that is hidden from them, so submitting the same paths again is accepted.
+func (f *form) checkRequest(v *visit) error {
+	var unseen []string
+	var first string
+	for _, in := range f.inputs {
+		text := f.values[in.name()]
+		if in.inclusive && text != "" && text < time.Now().UTC().Format(time.DateOnly) {
+			return fault.Invalid.New("this day has passed").With("field", in.name())
+		}
+		if in.under == "" || in.creates {
+			continue
+		}
+		for _, path := range in.paths(f.newRequest(), text) {
+			switch visible, err := v.can("View", path); {
+			case err != nil:
+				return err
+			case !visible:
+				unseen, first = append(unseen, path), cmp.Or(first, in.name())
+			}
+		}
+	}
+	warned := f.Unseen
+	if f.Unseen = strings.Join(unseen, ", "); f.Unseen == "" || f.Unseen == warned {
+		return nil
+	}
+	return fault.NotFound.New("nothing that you can see is at %s: correct it, or press Request again if it is right", f.Unseen).With("field", first)
+}
+
+func (f *form) ask(v *visit, req proto.Message) error {
+	if err := f.checkRequest(v); err != nil {
+		return err
+	}
+	command, err := anypb.New(req)
+	if err != nil {
+		return fault.Invalid.New("%v", err)
+	}
+	made, err := v.request.Make(v.once(), &pb.MakeRequestRequest{Command: command, Reason: f.Reason.Value})
+	if err != nil {
+		return err
+	}
+	return v.confirmWith("Your request is waiting for approval.", made.Warnings, "/requests/"+made.Id)
+}
+
+// once returns a context whose request id is the same whenever this copy of a form is submitted with
+// the same values. Passwords are left out, because request ids appear in the audit log.
+func (v *visit) once() context.Context {
+	if v.PostFormValue("once") == "" {
+		return v.Context()
+	}
+	public := url.Values{}
+	for name, texts := range v.PostForm {
+		if name != "password" {
+			public[name] = texts
+		}
+	}
+	sum := sha256.Sum256([]byte(v.URL.Path + "?" + public.Encode()))
+	return metadata.AppendToOutgoingContext(v.Context(), "acquired-request-id", "console-"+hex.EncodeToString(sum[:16]))
+}
