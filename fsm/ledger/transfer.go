@@ -67,10 +67,10 @@ func (l *transfers) auditList() {
 			about = atMostRefused(about, ofRefused)
 		}
 	}
-	if l.tx.Format >= 4 && l.res.Created > 0 && int(l.res.Created) < len(l.list) {
-		about = withFirstTransfers(about, l.list)
-	}
 	line.Accounts = joined(about, l.unmoved(accountsOfTransfers(l.wider)))
+	if l.tx.Format >= 4 && l.res.Created > 0 && int(l.res.Created) < len(l.list) {
+		line.Accounts = withFirstTransfers(line.Accounts, l.list)
+	}
 	if l.res.Created > 0 {
 		l.note(line)
 		return

@@ -754,7 +754,8 @@ type AuditLine struct {
 	// "ID: FIELD VALUE, FIELD VALUE" for each step or transfer. Before format 4 it was cut at 512 bytes.
 	Details string `protobuf:"bytes,14,opt,name=details,proto3" json:"details,omitempty"`
 	// The accounts that it names, apart from those of its entries. For a refusal, the first 64, starting
-	// with those of the refused step. Only in a full line.
+	// with those of the refused step. A list that was partly applied also names those of its first 16
+	// transfers, if there is room. Only in a full line.
 	Accounts []string `protobuf:"bytes,15,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	// The kind of fault, if the command was refused. The message is only in a full line.
 	Refusal string `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`
