@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/emptyflag"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -28,7 +29,7 @@ func IdentityCommand(g *cli.Globals) *cobra.Command {
 		setUnixName.Command(g),
 		disablePrincipal.Command(g),
 		enablePrincipal.Command(g),
-		setContact.Command(g),
+		emptyflag.Allow(setContact.Command(g), "email", "display-name"),
 		showContact.Command(g),
 		whoami.Command(g),
 		identityApplyRoleCommand(g),

@@ -165,8 +165,8 @@ func identityDelegateCommand(g *cli.Globals) *cobra.Command {
 		Use:   "delegate PATH",
 		Short: "Get a token that proves your roles to a data service",
 		Long: `delegate prints a token that shows which of the roles in the path's data-info annotation you hold.
-The token cannot be used to act as you. If the annotation lists no roles, delegate prints the path's
-data-credential-provider annotation instead.`,
+The token cannot be used to act as you. If the annotation lists no roles, delegate prints the nearest
+data-credential-provider annotation at or above the path instead.`,
 		Example: "  acquired identity delegate /data/physics/run-7 --operation Read",
 		Args:    cli.Arguments(1, 1, "PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -5,11 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"acquired/cmd/acquired/internal/emptyflag"
 )
 
 // mayBeEmpty are the flags that may be given without a value: scripts begin to read
-// with an empty cursor, a description is for people, and an empty field of a project or contact is cleared.
-var mayBeEmpty = []string{"after", "cursor", "description", "department", "award", "email", "display-name"}
+// with an empty cursor, a description is for people, and an empty field of a project is cleared.
+var mayBeEmpty = []string{"after", "cursor", "description", "department", "award"}
 
 // refuseEmptyArgument refuses what an unset variable of a script leaves: an amount
 // that is left out is all there is.
@@ -26,7 +28,7 @@ func refuseEmptyArgument(cmd *cobra.Command, args []string, names string) error 
 // value an id would be a random one, and a limit none.
 func refuseEmptyFlag(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if err == nil && isEmpty(f.Value) && !slices.Contains(mayBeEmpty, f.Name) {
+		if err == nil && isEmpty(f.Value) && !slices.Contains(mayBeEmpty, f.Name) && !emptyflag.Allowed(f) {
 			err = Usage("--%s is empty: leave it out or give it a value", f.Name)
 		}
 	})

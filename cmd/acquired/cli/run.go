@@ -79,8 +79,8 @@ Common tasks:
 Projects, resources and queues have short names: physics is /project/physics.
 
 In scripts, use -o json: the default output is for people, and may change. Empty arguments and flags
-are refused, to catch unset variables, except --after, --cursor, --description, --department, --award,
---email and --display-name.
+are refused, to catch unset variables, except --after, --cursor, --description, --department and --award,
+and where a command's help says so.
 
 Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 3 no response, or it is unknown whether a write was applied.`
