@@ -34,5 +34,6 @@ func (a acquired) rate(ctx context.Context, work string, callers int, duration t
 	var result struct {
 		PerSecond float64 `json:"calls_per_second"`
 	}
-	return result.PerSecond, json.Unmarshal(output, &result)
+	err = json.Unmarshal(output, &result)
+	return result.PerSecond, err
 }

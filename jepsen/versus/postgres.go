@@ -36,6 +36,11 @@ begin
 	update account set balance = balance + case number when credit then 1 else -1 end where number in (debit, credit);
 end $$;`
 
+const (
+	transferQuery = "select transfer($1, $2, $3)"
+	balanceQuery  = "select balance from account where number = $1"
+)
+
 func startPostgres(ctx context.Context, s settings) (peer, error) {
 	nodes, err := newProcesses()
 	if err != nil {
@@ -123,15 +128,46 @@ func (p *postgres) stop() error {
 	return p.processes.stop()
 }
 
+// warmUp opens a connection for each caller and prepares both queries on it. The pool would otherwise
+// do that during the measurement, and PostgreSQL starts a process for each connection.
+func (p *postgres) warmUp(ctx context.Context, callers int) error {
+	for range callers {
+		conn, err := p.client.Acquire(ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Release() // only at the end, so that the next one is new
+		if err := runQueriesOnce(ctx, conn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runQueriesOnce changes no data.
+func runQueriesOnce(ctx context.Context, conn *pgxpool.Conn) error {
+	tx, err := conn.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	_, transferErr := tx.Exec(ctx, transferQuery, "warm-up", 0, 1)
+	var balance int64
+	balanceErr := tx.QueryRow(ctx, balanceQuery, 0).Scan(&balance)
+	return errors.Join(transferErr, balanceErr, tx.Rollback(ctx))
+}
+
 func (p *postgres) rate(ctx context.Context, work string, callers int, duration time.Duration) (float64, error) {
+	if err := p.warmUp(ctx, callers); err != nil {
+		return 0, err
+	}
 	p.load++
 	return drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
 		from, to := pair(caller, n)
 		if work == "write" {
-			_, err := p.client.Exec(ctx, "select transfer($1, $2, $3)", fmt.Sprintf("%d:%d:%d", p.load, caller, n), from, to)
+			_, err := p.client.Exec(ctx, transferQuery, fmt.Sprintf("%d:%d:%d", p.load, caller, n), from, to)
 			return err
 		}
 		var balance int64
-		return p.client.QueryRow(ctx, "select balance from account where number = $1", from).Scan(&balance)
+		return p.client.QueryRow(ctx, balanceQuery, from).Scan(&balance)
 	})
 }
