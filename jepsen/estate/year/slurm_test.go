@@ -183,6 +183,9 @@ member: uid=man,ou=people,dc=example,dc=org
 // releaseSlurm gives the cluster back as it was found, from settings that have been through a backup.
 func (y *year) releaseSlurm(found []string) {
 	y.t.Log("Slurm is given back")
+	if len(y.accountsWithHolds()) == 0 {
+		y.t.Error("the connector has reserved no money")
+	}
 	y.run("acquired slurm release /resource/hpc")
 	var kept []string
 	for _, line := range y.associations() {
@@ -197,9 +200,23 @@ func (y *year) releaseSlurm(found []string) {
 	y.wantEqual("the associations after the release", kept, found)
 	y.complete("news", "chemistry") // nobody pays for it
 
+	if held := y.accountsWithHolds(); len(held) > 0 {
+		y.t.Errorf("money is still reserved in %v", held)
+	}
+}
+
+// accountsWithHolds returns the accounts of the two projects' allocations in which money is reserved.
+func (y *year) accountsWithHolds() (held []string) {
+	type allocation struct{ Account string }
+	type balance struct {
+		DebitsPending string `json:"debits_pending"`
+	}
 	for _, project := range []string{"physics", "chemistry"} {
-		for _, a := range query[struct{ Allocations []struct{ Reserved string } }](y.site, "acquired allocation list /project/%s", project).Allocations {
-			y.wantEqual("the reserved money of "+project, a.Reserved, "0.00")
+		for _, a := range query[struct{ Allocations []allocation }](y.site, "acquired allocation list /project/%s", project).Allocations {
+			if query[balance](y.site, "acquired ledger balance %s", a.Account).DebitsPending != "0.00" {
+				held = append(held, a.Account)
+			}
 		}
 	}
+	return held
 }
