@@ -4565,7 +4565,8 @@ class AuditLine:
     """
     accounts: t.List[str] = dc.field(default_factory=builtins.list)
     """The accounts that it names, apart from those of its entries. For a refusal, the first 64, starting
-    with those of the refused step. Only in a full line.
+    with those of the refused step. A list that was partly applied also names those of its first 16
+    transfers, if there is room. Only in a full line.
     """
     refusal: str = ""
     """The kind of fault, if the command was refused. The message is only in a full line."""
