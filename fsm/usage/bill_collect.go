@@ -103,10 +103,20 @@ func (st *billState) collectFromLaterAllocations(tx *command.Tx, i int) {
 		return
 	}
 	_, list, _ := st.laterFunds(i)
+	traced := st.tracePart(i)
 	for _, a := range list {
-		if !slices.Contains(st.parts[i].funds.allocations, a.id) && st.isDue(i) && allocations.Ref(tx, number(^a.id)).hasMoney(tx) {
-			st.collectFromAllocation(tx, i, a.id, st.mayStillPay(i, a.dated()))
+		if slices.Contains(st.parts[i].funds.allocations, a.id) || !allocations.Ref(tx, number(^a.id)).hasMoney(tx) {
+			continue
 		}
+		limit := traced.mayStillPay(a.dated())
+		if limit.Sign() <= 0 {
+			continue
+		}
+		st.collectFromAllocation(tx, i, a.id, limit)
+		if !st.isDue(i) {
+			return
+		}
+		traced.forgetDues()
 	}
 }
 
@@ -127,7 +137,7 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 		}
 		payer.Most = st.budgetOf(&partFunds{of: of, accounts: payer.Accounts, budget: payer.Most})
 		dated, before := datedAccounts{of, payer.Accounts, payer.From, payer.Until}, st.dues(i).sum()
-		limit := st.mayStillPay(i, dated)
+		limit := st.tracePart(i).mayStillPay(dated)
 		if len(payer.Shares) == 0 {
 			st.collectInTurn(tx, i, of, &payer, limit)
 		} else {

@@ -148,14 +148,18 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 		r := p.lanes[j][i]
 		rest, forLeaving := r.amount, new(big.Int)
 		cover := func(k int) {
+			if rest.Sign() == 0 || due[k].Sign() == 0 {
+				return
+			}
 			amount := smaller(rest, due[k])
 			rest, due[k] = minus(rest, amount), minus(due[k], amount)
 			if stretches[k].leaves {
 				forLeaving = plus(forLeaving, amount)
 			}
 		}
+		payers := fundsWhere(partial, func(funds datedAccounts) bool { return funds.hasPaid(r) })
 		for k := range stretches {
-			if slices.ContainsFunc(partial, func(funds datedAccounts) bool { return funds.hasPaid(r) && stretches[k].isWithin(funds) }) {
+			if slices.ContainsFunc(payers, stretches[k].isWithin) {
 				cover(k)
 			}
 		}
@@ -171,32 +175,72 @@ func (funds datedAccounts) hasPaid(r run) bool {
 	return r.of == funds.of && slices.Contains(funds.accounts, r.account)
 }
 
-// mayStillPay returns how much more of a part some later funds may pay: what is due of the usage in
+// tracedPart tells later funds how much of a part they may pay. It reads the bill's records once and
+// only if it has to, however many funds ask.
+type tracedPart struct {
+	st *billState
+	i  int
+
+	isRead, hasRecords bool
+	partial            []datedAccounts
+	stretches          []stretch
+	// dues has what is due of each stretch, for each lane. It is nil until it is needed.
+	dues []amounts
+}
+
+// tracePart returns a tracedPart that stays valid while the bill changes only by payments. Call
+// forgetDues after each.
+func (st *billState) tracePart(i int) *tracedPart { return &tracedPart{st: st, i: i} }
+
+func (t *tracedPart) read() {
+	if t.isRead {
+		return
+	}
+	var list []record
+	list, t.hasRecords = t.st.records(maxTraced)
+	t.partial = t.st.partialFunds(t.i)
+	t.stretches = t.st.stretches(t.i, t.partial, list)
+	t.isRead = true
+}
+
+func (t *tracedPart) forgetDues() { t.dues = nil }
+
+func (t *tracedPart) traceDues() {
+	if t.dues != nil {
+		return
+	}
+	p := &t.st.parts[t.i]
+	t.dues = make([]amounts, len(p.lanes))
+	for j := range p.lanes {
+		_, t.dues[j] = p.trace(j, t.stretches, t.partial)
+	}
+}
+
+// mayStillPay returns how much more of the part some later funds may pay: what is due of the usage in
 // their period. Records that cannot be traced count as outside it or, as they did before format 4, as inside.
-func (st *billState) mayStillPay(i int, funds datedAccounts) *big.Int {
-	if st.coversPart(i, funds) {
-		return st.costs[i]
+func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
+	p, wholeCost := &t.st.parts[t.i], t.st.costs[t.i]
+	if t.st.coversPart(t.i, funds) {
+		return wholeCost
 	}
-	p := &st.parts[i]
-	list, ok := st.records(maxTraced)
-	if !ok && p.inherited {
-		return st.costs[i]
+	t.read()
+	if !t.hasRecords && p.inherited {
+		return wholeCost
 	}
-	partial := st.partialFunds(i)
-	stretches := st.stretches(i, partial, list)
+	t.traceDues()
+	sameAccounts := fundsWhere(t.partial, funds.sharesAccountWith)
 	due, unpaidByThem := new(big.Int), new(big.Int)
-	for _, s := range stretches {
-		if slices.ContainsFunc(partial, func(other datedAccounts) bool { return other.sharesAccountWith(funds) && s.isWithin(other) }) {
+	for k, s := range t.stretches {
+		if slices.ContainsFunc(sameAccounts, s.isWithin) {
 			unpaidByThem = plus(unpaidByThem, s.cost)
 		}
-	}
-	for j, l := range p.lanes {
-		_, dues := p.trace(j, stretches, partial)
-		for k, s := range stretches {
-			if s.isWithin(funds) {
-				due = plus(due, dues[k])
+		if s.isWithin(funds) {
+			for _, ofLane := range t.dues {
+				due = plus(due, ofLane[k])
 			}
 		}
+	}
+	for _, l := range p.lanes {
 		for _, r := range l {
 			if funds.hasPaid(r) {
 				unpaidByThem = minus(unpaidByThem, r.amount)
@@ -205,6 +249,15 @@ func (st *billState) mayStillPay(i int, funds datedAccounts) *big.Int {
 	}
 	// A payment is divided among the lanes by all their debts, so due alone could stay too large.
 	return atLeastZero(smaller(due, unpaidByThem))
+}
+
+func fundsWhere(all []datedAccounts, keep func(datedAccounts) bool) (kept []datedAccounts) {
+	for _, funds := range all {
+		if keep(funds) {
+			kept = append(kept, funds)
+		}
+	}
+	return kept
 }
 
 // removeTracedPayments is removePaymentsFor if partial funds have paid. It returns false if none have.
