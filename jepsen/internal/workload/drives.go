@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"unicode"
 
 	"acquired/client"
 	"acquired/client/drive"
@@ -134,7 +135,7 @@ func (m drivesModel) Step(op *history.Op) error {
 	case *pb.SignDownloadRequest:
 		asked := req.Files[0]
 		switch want, ok := m.files[asked.Path]; {
-		case asked.Version != "": // a retry, whose bytes must match the first answer
+		case isVersion(asked.Path): // a retry, whose bytes must match the first answer
 			return nil
 		case !ok:
 			return op.Expect(fault.NotFound)
@@ -148,6 +149,9 @@ func (m drivesModel) Step(op *history.Op) error {
 	}
 	return fmt.Errorf("%w: %s", unexpected(op), op.Error)
 }
+
+// isVersion reports whether a download names the id of a version, such as 211.1, in place of a path.
+func isVersion(name string) bool { return name != "" && unicode.IsDigit(rune(name[0])) }
 
 func (m drivesModel) change(op *history.Op, step *pb.FileStep) error {
 	switch s := step.Step.(type) {
