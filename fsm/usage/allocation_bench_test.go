@@ -1,6 +1,7 @@
 package usage_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // BenchmarkManyAllocations submits funded usage to a project that has had hundreds of short, overlapping
@@ -32,7 +34,10 @@ func BenchmarkManyAllocations(b *testing.B) {
 				ended := now.Add(-time.Duration(random.IntN(3)) * time.Second)
 				record := e.record(fmt.Sprintf("store %s calls=%d", ended.Format(time.RFC3339), 20_000*(1+random.IntN(9))))
 				// Some records are refused for lack of money, which is the slowest case.
-				_, _ = fsmtest.Do(e.Operator, usage.Submit, &pb.SubmitUsageRequest{OnlyIfFunded: true, Records: []*pb.UsageRecord{record}})
+				_, err := fsmtest.Do(e.Operator, usage.Submit, &pb.SubmitUsageRequest{OnlyIfFunded: true, Records: []*pb.UsageRecord{record}})
+				if err != nil && !errors.Is(err, fault.Insufficient) {
+					b.Fatal(err)
+				}
 			}
 			for range count {
 				grant()
