@@ -54,21 +54,26 @@ func (p *Paying) Fields(f kv.Fields) kv.Fields { return f.With(p.ID.Fields).Path
 type payersOf struct {
 	project path.Path
 	all     []Payer
+	// replaced has at most one budget for each list of accounts. It is empty before format 4.
+	replaced []replacedBudget
 }
 
 func (p *payersOf) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.Path(&p.project), &p.all, maxPayers, (*Payer).Fields)
-	if f.End(!slices.ContainsFunc(p.all, func(one Payer) bool { return one.Created != 0 })) {
+	if f.End(len(p.replaced) == 0 && !slices.ContainsFunc(p.all, func(one Payer) bool { return one.Created != 0 })) {
 		return f
 	}
 	for i := range p.all {
 		f = kv.List(f.Int(&p.all[i].Created), &p.all[i].Shares, MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
 	}
-	return f
+	if f.End(len(p.replaced) == 0) {
+		return f
+	}
+	return kv.List(f, &p.replaced, maxStoredBudgets, (*replacedBudget).fields)
 }
 
 var payers = kv.NewHashed(&Schema, "project/payer", (*payersOf).fields,
-	func(p payersOf) path.Path { return p.project }, 0).Weighed(func(p *payersOf) int { return len(p.all) / 4 })
+	func(p payersOf) path.Path { return p.project }, 0).Weighed(func(p *payersOf) int { return (len(p.all) + len(p.replaced)) / 4 })
 
 // PayerOf gives who pays for what a project uses of a resource at a time: the nearest payer at or
 // above the project that pays for the resource.
@@ -160,7 +165,7 @@ func setPayer(tx *command.Tx, req *pb.SetPayerRequest) (*pb.SetPayerResponse, er
 	if err != nil {
 		return nil, err
 	}
-	of = payersOf{p, slices.Clone(of.all)}
+	of = payersOf{p, slices.Clone(of.all), slices.Clone(of.replaced)}
 	var from int64
 	switch {
 	case tx.Format < 4:

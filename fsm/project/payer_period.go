@@ -48,6 +48,9 @@ func (p *payersOf) begin(next Payer, now int64) (from int64, err error) {
 	case next.Until != 0 && next.Until <= next.From:
 		return 0, fault.Invalid.New("the end of the payer, %s, must be after its start, %s", calendar.Format(next.Until), calendar.Format(next.From))
 	}
+	if err := p.rememberBudgetsReplacedBy(&next, now); err != nil {
+		return 0, err
+	}
 	replaced := p.replacedBy(&next, now)
 	p.cut(next.From)
 	p.all = append(p.all, replaced...)
@@ -107,7 +110,13 @@ func (p *payersOf) end(at, now int64, mayEnd func(*Payer) bool) (from int64, err
 		}
 		return 0, p.noPayer()
 	}
-	p.all = slices.DeleteFunc(p.all, func(one Payer) bool { return ends(one) && one.From >= at })
+	isRemoved := func(one Payer) bool { return ends(one) && one.From >= at }
+	for _, one := range p.all {
+		if isRemoved(one) {
+			p.rememberBudget(&one, now)
+		}
+	}
+	p.all = slices.DeleteFunc(p.all, isRemoved)
 	for i := range p.all {
 		if ends(p.all[i]) {
 			p.all[i].Until = at

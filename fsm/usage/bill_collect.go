@@ -76,10 +76,8 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 // budgetOf returns the monthly budget of the project's latest payer with the same accounts, so that
 // raising a budget pays what it held back.
 func (st *billState) budgetOf(funds *partFunds) money.Amount {
-	for _, payer := range slices.Backward(project.OwnPayers(st.r, funds.of.Path)) {
-		if payer.From <= st.now && slices.Equal(payer.Accounts, funds.accounts) {
-			return payer.Most
-		}
+	if budget, ok := project.LatestBudget(st.r, funds.of.Path, funds.accounts, st.now); ok {
+		return budget
 	}
 	return funds.budget
 }

@@ -69,6 +69,28 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			grant{ID: "next", Project: lab, Asset: "USD", Amount: 100 * dollar, Start: march + 22, End: may},
 			reassign{bill{lab, machine, march}},
 		},
+		"a backdated payer does not lift the budget of the one that it replaces": {
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
+			use{ID: "paid", Project: lab, Resource: calls, Quantity: 20},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: 100 * dollar},
+			use{ID: "over", Project: lab, Resource: calls, Quantity: 20},
+			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited, Start: march},
+		},
+		"a backdated payer does not bring back the budget of an earlier period": {
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: 100 * dollar, Start: march + 10},
+			wait{10},
+			use{ID: "over", Project: lab, Resource: calls, Quantity: 40},
+			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited, Start: march + 10},
+		},
+		"a replaced payer gets a new budget when it returns": {
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: 100 * dollar},
+			use{ID: "over", Project: lab, Resource: calls, Quantity: 40},
+			setPayer{Project: lab, Accounts: []string{"eur-b"}, Budget: unlimited, Start: march},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: 120 * dollar, Start: march + 10},
+			wait{10},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: 140 * dollar, Start: march + 1},
+		},
 		"reassigned usage is paid in turn": {
 			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{25, 75}, Budget: unlimited},
 			use{ID: "shared", Project: lab, Resource: calls, Quantity: 5},

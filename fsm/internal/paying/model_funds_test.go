@@ -184,10 +184,10 @@ func (m *model) laterFunds(c *charge) (allocations []*allocation, payers []*paye
 	return allocations, payers
 }
 
-// budgetOf returns the budget of the latest period with the same accounts that has begun.
+// budgetOf returns the last budget that came into force for the payer's accounts.
 func (m *model) budgetOf(p *payer) cents {
 	limit := p.budget
-	for _, other := range p.owner.payers {
+	for _, other := range p.owner.budgets {
 		if slices.Equal(other.accounts, p.accounts) && other.start <= m.today {
 			limit = other.budget
 		}
@@ -207,7 +207,8 @@ func (m *model) budgetLeft(p *payer, month day) cents {
 func (p *payer) budgetIn(month day) budgetKey { return budgetKey{p.owner, month, p.asset()} }
 
 // endPayers removes what the periods of a project's payers have from a day on.
-func (p *group) endPayers(from day) {
+func (p *group) endPayers(from, today day) {
+	p.budgets = filter(p.budgets, func(one *payer) bool { return one.start < from || one.start <= today })
 	p.payers = filter(p.payers, func(one *payer) bool { return one.start < from })
 	for _, one := range p.payers {
 		one.end = min(one.end, from)

@@ -79,6 +79,8 @@ type group struct {
 	since   day
 	removed bool
 	payers  []*payer
+	// budgets are all payers in the order in which they were set, except those that were replaced before they began.
+	budgets []*payer
 	classes []classPeriod
 	// level is that of its one machine, which was last reported on the day levelSince.
 	level      int64

@@ -62,13 +62,14 @@ func (s setPayer) predict(m *model) {
 	replaced := filter(p.payers, func(old *payer) bool {
 		return next.start <= old.start && old.start <= m.today && !next.resources.coversAll(old.resources)
 	})
-	p.endPayers(next.start)
+	p.endPayers(next.start, m.today)
 	for _, old := range replaced {
 		empty := *old
 		empty.period = period{next.start, next.start}
 		p.payers = append(p.payers, &empty)
 	}
 	p.payers = append(p.payers, next)
+	p.budgets = append(p.budgets, next)
 	m.settle(true)
 }
 
@@ -98,7 +99,7 @@ type endPayer struct {
 func (s endPayer) predict(m *model) {
 	p, end := m.project(s.Project), m.today+day(s.Days)
 	m.refused = !slices.ContainsFunc(p.payers, func(one *payer) bool { return one.end > end })
-	p.endPayers(end)
+	p.endPayers(end, m.today)
 	m.settle(true)
 }
 
