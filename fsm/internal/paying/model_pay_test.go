@@ -159,7 +159,11 @@ func (m *model) collectFromAccount(c *charge, p *payer, from *account, amount ce
 	}
 }
 
+// collectInTurn uses what an allowance holds of any account before the free money of the first.
 func (m *model) collectInTurn(c *charge, p *payer) {
+	for _, from := range p.accounts {
+		m.collectFromAllowance(c, p.owner, from, p.budgetIn(c.month), c.due())
+	}
 	for _, from := range p.accounts {
 		m.collectFromAccount(c, p, from, c.due())
 	}
@@ -190,6 +194,7 @@ func (m *model) collectLaterShares(c *charge, p *payer) {
 		m.leaveOpen("a later payer in shares could pay from an allowance")
 	}
 	c.blurred = c.blurred || p.sharesAccountWith(c.funds.payer)
+	c.sharedLater = true
 	for i, from := range p.accounts {
 		share := m.fraction(due, p.shares[i], 100)
 		if share > from.free() || due > left {
@@ -216,12 +221,22 @@ func (m *model) collectFromAllowance(c *charge, owner *group, from *account, bud
 	for _, h := range allowance.holds {
 		if h.account == from {
 			part := min(amount-paid, h.amount)
+			if part > 0 && h.budget != budget && m.haveSeveralProjectsDebts(h.budget) {
+				m.leaveOpen("an allowance frees the budget of a month in which several projects have debts")
+			}
 			h.release(part)
 			m.pay(c, from, budget, part)
 			paid += part
 		}
 	}
 	return paid
+}
+
+func (m *model) haveSeveralProjectsDebts(budget budgetKey) bool {
+	debts := filter(m.charges, func(c *charge) bool {
+		return c.due() > 0 && c.month == budget.month && c.funds.owner == budget.project
+	})
+	return slices.ContainsFunc(debts, func(c *charge) bool { return c.project != debts[0].project })
 }
 
 // collectFromPromises pays from whatever the allowance holds of payers, even of those that are not
@@ -250,12 +265,19 @@ func (m *model) undo(c *charge) {
 	if c.paid() > 0 && slices.ContainsFunc(debts, func(debt *charge) bool { return !debt.funds.equal(debts[0].funds) }) {
 		m.leaveOpen("a refund could pay debts that have different funds")
 	}
+	if c.paid() > 0 && len(debts) > 0 && debts[0].funds.equal(c.funds) && m.isOverBudget(c) {
+		m.leaveOpen("a void could cancel a debt of the same funds or refund what exceeds their budget")
+	}
 	m.writeOff(c, -c.writtenOff)
 	for _, p := range c.payments {
 		m.refund(c, p, p.amount)
 	}
 	m.setCost(c, 0)
 	c.quantity = 0
+}
+
+func (m *model) isOverBudget(c *charge) bool {
+	return c.funds.payer != nil && m.spent(c.funds.payer.budgetIn(c.month)) > m.budgetOf(c.funds.payer)
 }
 
 // reprice gives a charge its present price. A reduction cancels write-offs, then debts, and then refunds in proportion.
@@ -336,7 +358,11 @@ func (m *model) refundInProportion(all []*charge, amount cents) {
 	paid := total(all, (*charge).paid)
 	for _, c := range all {
 		for _, p := range c.payments {
-			m.refund(c, p, m.fraction(amount, p.amount, paid))
+			part := m.fraction(amount, p.amount, paid)
+			if own := c.funds.payer; own != nil && own.shares != nil && p.budget.project == nil {
+				m.fraction(part, own.shares[0], 100) // what an allocation pays is divided by the payer's shares too
+			}
+			m.refund(c, p, part)
 		}
 	}
 }

@@ -140,6 +140,10 @@ func (m *model) resize(r *reservation, units int64) {
 	}
 	exceedsBudget := func() bool { return f.payer != nil && m.spent(f.payer.budgetIn(m.today.month())) > f.payer.budget }
 	exceeded := exceedsBudget()
+	room := unlimited // an allowance grows before it releases stale holds, which until then count against the budget
+	if f.payer != nil {
+		room = m.budgetLeft(f.payer, m.today.month())
+	}
 	hadStale := m.releaseStale(r, f)
 	r.asset = f.asset
 	want := cents(units) * m.price(slurm, f.asset, "", 0)
@@ -155,7 +159,8 @@ func (m *model) resize(r *reservation, units int64) {
 		m.leaveOpen("the shares of an allowance change")
 	}
 	if want <= r.held() {
-		if isShared && want > 0 && want < r.held() {
+		holdsShares := slices.ContainsFunc(r.holds, func(h *hold) bool { return h.amount > 0 && h.share > 0 })
+		if (isShared || holdsShares) && want > 0 && want < r.held() {
 			m.leaveOpen("an allowance in shares shrinks")
 		}
 		r.shrink(r.held() - want)
@@ -167,7 +172,8 @@ func (m *model) resize(r *reservation, units int64) {
 	if slices.ContainsFunc(m.charges, owes) {
 		m.leaveOpen("an allowance grows while its project has debts")
 	}
-	if missing := m.reserve(r, f, want-r.held()); missing > 0 && (isShared || hadStale) {
+	more := want - r.held()
+	if missing := m.reserve(r, f, more); missing > 0 && (isShared || hadStale) || hadStale && more > room {
 		m.leaveOpen("an allowance in shares, or of changed funds, cannot grow as far as it should")
 	}
 }

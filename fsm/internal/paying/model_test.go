@@ -109,6 +109,8 @@ type charge struct {
 	blurred bool
 	// repriced reports that its price was corrected together with that of others.
 	repriced bool
+	// sharedLater reports that a later payer has paid for it in shares.
+	sharedLater bool
 }
 
 // payment is what an account paid for a charge, less refunds.

@@ -82,10 +82,7 @@ func (m *model) repriceBill(all []*charge) {
 	if payers > 1 && slices.ContainsFunc(all, func(c *charge) bool { return c.cost == m.costOf(c) }) {
 		m.leaveOpen("a price changes for some usage of a bill that several accounts have paid")
 	}
-	isOverBudget := func(c *charge) bool {
-		return c.funds.payer != nil && m.spent(c.funds.payer.budgetIn(c.month)) > m.budgetOf(c.funds.payer)
-	}
-	if due > 0 && slices.ContainsFunc(all, isOverBudget) {
+	if due > 0 && slices.ContainsFunc(all, m.isOverBudget) {
 		m.leaveOpen("the price of an unpaid bill changes under a budget that is exceeded")
 	}
 	var refunded cents
@@ -101,8 +98,9 @@ func (m *model) repriceBill(all []*charge) {
 // blurIfMixed marks charges that have changed together, unless one account has paid them in full.
 func blurIfMixed(all []*charge) {
 	isMixed := countPayers(all) > 1 || total(all, func(c *charge) cents { return c.cost - c.paid() }) > 0 && countPayers(all) > 0
+	isPartlyWrittenOff := total(all, (*charge).due) > 0 && total(all, func(c *charge) cents { return c.writtenOff }) > 0
 	for _, c := range all {
-		c.blurred = c.blurred || isMixed && len(all) > 1
+		c.blurred = c.blurred || (isMixed || isPartlyWrittenOff) && len(all) > 1
 	}
 }
 
@@ -164,8 +162,9 @@ func (s credit) predict(m *model) {
 		rest -= cancelled
 		c.blurred = true
 	}
-	isShared := func(c *charge) bool { return c.funds.payer != nil && c.funds.payer.shares != nil }
-	if rest > 0 && rest < total(all, (*charge).paid) && slices.ContainsFunc(all, isShared) {
+	isShared := func(c *charge) bool { return c.sharedLater || c.funds.payer != nil && c.funds.payer.shares != nil }
+	onlySharedLater := len(all) == 1 && all[0].sharedLater && len(all[0].payments) == 2 && all[0].funds.payer == nil
+	if rest > 0 && rest < total(all, (*charge).paid) && slices.ContainsFunc(all, isShared) && !onlySharedLater {
 		m.leaveOpen("a credit refunds a part of a shared cost")
 	}
 	hasOtherFunds := func(c *charge) bool { return !c.funds.equal(all[0].funds) || c.class != all[0].class }
@@ -177,7 +176,7 @@ func (s credit) predict(m *model) {
 	for _, c := range all {
 		paid[c] = c.paid()
 	}
-	if ofCaptures && (len(all) == 1 || m.contrary) {
+	if onlySharedLater || ofCaptures && (len(all) == 1 || m.contrary) {
 		m.refundInProportion(all, rest)
 	} else {
 		m.refundLatest(all, rest)

@@ -139,7 +139,8 @@ type setLevel struct {
 
 func (s setLevel) predict(m *model) {
 	p, from := m.project(s.Project), m.today-day(s.Ago)
-	switch isFirst := p.level == 0 && p.levelSince < m.today.month() && from >= m.today.month(); {
+	ranThisMonth := p.level > 0 || p.levelSince >= m.today.month() || len(m.chargesOf(p, machine, m.today.month())) > 0
+	switch isFirst := !ranThisMonth && from >= m.today.month(); {
 	case from <= p.levelSince || from < p.since || s.Level == p.level || m.isClosed(from.month()):
 		m.leaveOpen(nothingToDo)
 	case s.Ago == 0:
