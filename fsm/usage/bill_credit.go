@@ -187,14 +187,28 @@ func (c *crediting) refundPart(st *billState, i int, limit *big.Int) *big.Int {
 	p := &st.parts[i]
 	paid := p.paidByLane()
 	amount := smaller(limit, paid.sum())
+	if amount.Sign() == 0 {
+		return amount
+	}
+	partial := st.partialFunds(i)
 	for j, share := range paid.apportion(amount) {
 		for _, r := range st.giveBack(i, p.lanes[j].removeLatest(paidRun, share)) {
 			c.note(r.account.Path, p.funds.asset, r.amount)
+			p.lanes[j].cover(creditFor(r, partial))
 		}
-		p.lanes[j].cover(run{kind: creditedRun, amount: share})
 	}
 	st.noteRelief(creditedRun, p.funds.asset, c.reason, amount)
 	return amount
+}
+
+// creditFor returns the credit that replaces a payment. If partial funds made the payment, the credit
+// names them, so that it is traced to the usage of their period and they do not pay for that again.
+func creditFor(payment run, partial []datedAccounts) run {
+	credit := run{kind: creditedRun, amount: payment.amount}
+	if slices.ContainsFunc(partial, func(funds datedAccounts) bool { return funds.hasPaid(payment) }) {
+		credit.paidBy = payment.paidBy
+	}
+	return credit
 }
 
 func (c *crediting) note(account path.Path, asset string, amount *big.Int) {

@@ -33,6 +33,7 @@ const (
 // run is a stretch of a cost that was covered in one way.
 type run struct {
 	kind runKind
+	// paidBy is set for payments, and for some credits: see creditFor.
 	paidBy
 	amount *big.Int
 }
@@ -40,6 +41,8 @@ type run struct {
 func (r *run) fields(f kv.Fields) kv.Fields {
 	return bigField(&r.amount, f.Uint8((*uint8)(&r.kind)).With(r.paidBy.fields))
 }
+
+func (r *run) isPaymentBy(by paidBy) bool { return r.kind == paidRun && r.paidBy == by }
 
 // paidBy is the origin of a payment.
 type paidBy struct {
@@ -172,14 +175,14 @@ func (l *lane) shorten(cost *big.Int, why reduction) (removed lane) {
 
 // totalBy returns what an account has paid.
 func (l lane) totalBy(by paidBy) *big.Int {
-	return lane(slices.DeleteFunc(slices.Clone(l), func(r run) bool { return r.paidBy != by })).covered()
+	return lane(slices.DeleteFunc(slices.Clone(l), func(r run) bool { return !r.isPaymentBy(by) })).covered()
 }
 
 // exchange puts one account in the place of another for up to an amount, and returns the rest.
 func (l *lane) exchange(old, next paidBy, amount *big.Int) (rest *big.Int) {
 	var changed lane
 	for _, r := range *l {
-		if r.paidBy == old {
+		if r.isPaymentBy(old) {
 			part := smaller(amount, r.amount)
 			changed.cover(run{paidRun, next, part})
 			r.amount, amount = minus(r.amount, part), minus(amount, part)
