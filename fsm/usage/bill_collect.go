@@ -65,9 +65,11 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	// The budget limits all shares alike, so it cannot shift a cost to the first account.
 	dues := st.dues(i)
 	within := dues.apportion(smaller(dues.sum(), Left(tx, funds.of.Path, &payer, st.bill.key.month).Big()))
+	keepable := dues.apportion(st.keepableRefunds(funds.of, &payer, dues.sum()))
 	for j, account := range funds.accounts {
 		by := paidBy{account, funds.of}
-		paid := st.takeReserved(tx, i, funds.of, by, dues[j])
+		paid := st.keepRefund(by, keepable[j])
+		paid = plus(paid, st.takeReserved(tx, i, funds.of, by, minus(dues[j], paid)))
 		paid = plus(paid, st.takeFree(tx, i, by, smaller(minus(dues[j], paid), within[j])))
 		st.parts[i].lanes[j].cover(run{paidRun, by, paid})
 	}
@@ -180,14 +182,13 @@ func (st *billState) collectFromAllocation(tx *command.Tx, i int, id uint64, lim
 func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *project.Payer, limit *big.Int) {
 	for _, account := range payer.Accounts {
 		by := paidBy{account, of}
-		fromAllowance := func(wanted *big.Int) *big.Int {
-			return st.takeFromAllowance(tx, of, by, st.parts[i].funds.asset, clamped(wanted)).Big()
-		}
+		fromAllowance := func(wanted *big.Int) *big.Int { return st.takeReserved(tx, i, of, by, wanted) }
 		limit = minus(limit, st.coverWith(i, by, limit, fromAllowance))
 	}
 	for _, account := range payer.Accounts {
 		by := paidBy{account, of}
-		limit = minus(limit, st.coverWith(i, by, limit, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
+		keepable := st.keepableRefunds(of, payer, limit)
+		limit = minus(limit, st.coverWith(i, by, keepable, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
 		within := smaller(limit, Left(tx, of.Path, payer, st.bill.key.month).Big())
 		limit = minus(limit, st.coverWith(i, by, within, func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) }))
 		if len(st.refunds) > 0 && Left(tx, of.Path, payer, st.bill.key.month).IsZero() && !amountsOf(tx, account, tx.Time).Reservable.IsZero() {
@@ -212,11 +213,26 @@ func (st *billState) collectInShares(tx *command.Tx, i int, of tree.Ref, payer *
 	}
 }
 
-// takeReserved takes up to an amount from money that is already committed, and so within the budget:
-// what the bill was about to refund to the account, and what a project's allowance holds of it.
+// takeReserved takes up to an amount from what a project's allowance holds of an account. That money
+// is already committed, so the budget does not limit it.
 func (st *billState) takeReserved(tx *command.Tx, i int, of tree.Ref, by paidBy, amount *big.Int) *big.Int {
-	kept := st.keepRefund(by, amount)
-	return plus(kept, st.takeFromAllowance(tx, of, by, st.parts[i].funds.asset, clamped(minus(amount, kept))).Big())
+	return st.takeFromAllowance(tx, of, by, st.parts[i].funds.asset, clamped(amount)).Big()
+}
+
+// keepableRefunds returns how much of an amount a payer may pay from the bill's pending refunds: as
+// much as its budget would have left after them. Reassigned usage was paid before, so it needs no budget.
+func (st *billState) keepableRefunds(of tree.Ref, payer *project.Payer, amount *big.Int) *big.Int {
+	if st.reassigned || len(st.refunds) == 0 {
+		return amount
+	}
+	used := budgetAt(of.Path, st.bill.key.month, payer.Asset).used(st.r)
+	left := minus(payer.Most.Big(), used.Big())
+	for _, r := range st.refunds {
+		if r.of == of && r.asset == payer.Asset {
+			left = plus(left, r.amount)
+		}
+	}
+	return smaller(amount, atLeastZero(left))
 }
 
 // keepRefund cancels up to an amount of a pending refund, and returns how much.

@@ -375,3 +375,23 @@ func TestAVoidAfterABackdatedRecordRefundsOnce(t *testing.T) {
 	e.wantBalance("/account/second", "95.00")
 	e.verify()
 }
+
+func TestReassignedUsageStaysPaidUnderALowerBudget(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t)
+	e.withEuros()
+	e.account("/account/first", "100.00")
+	e.account("/account/second", "100.00")
+	march := instant("2026-03-01T00:00:00Z").UnixNano()
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/first"}, StartUnixNanos: march})
+	e.wantSubmit("counted", "vm 2026-03-02T00:00:00Z gib=1 plan=both")
+	e.at("2026-03-02T20:00:00Z")
+	e.wantSubmit("counted", "vm 2026-03-02T20:00:00Z gib=0 plan=both")
+	e.settle()
+
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/first", "/account/second"}, Most: "5.00", StartUnixNanos: march})
+	fsmtest.Must(e.Operator, usage.Reassign, &pb.ReassignRequest{Project: physics, Resource: vm, MonthUnixNanos: march, Reason: "a second account"})
+	e.wantBills("2026-03", "20.00 20.00 0.00 USD")
+	e.wantBalance("/account/first", "80.00")
+	e.verify()
+}

@@ -76,7 +76,13 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		st.store(tx)
 	}
 	c.bookCorrections()
-	settleEach(tx, keys)
+	for _, key := range keys {
+		b, _ := bills.Get(tx, key)
+		st := b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time)
+		st.reassigned = true
+		st.reconcile(tx)
+		st.finish(tx)
+	}
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
 		b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time).addFunding(&after)
