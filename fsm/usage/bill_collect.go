@@ -143,9 +143,22 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 		} else {
 			st.collectInShares(tx, i, of, &payer, limit)
 		}
-		if p := &st.parts[i]; st.dues(i).sum().Cmp(before) < 0 && !st.coversPart(i, dated) && !slices.ContainsFunc(p.paidLater, dated.equal) {
-			p.paidLater = append(slices.Clone(p.paidLater), dated)
+		if st.dues(i).sum().Cmp(before) < 0 {
+			st.rememberLaterPayer(i, dated, len(payer.Shares) > 0)
 		}
+	}
+}
+
+// rememberLaterPayer stores what a refund must know of a payer that has paid, because backdating can
+// remove the payer from its project.
+func (st *billState) rememberLaterPayer(i int, payer datedAccounts, inShares bool) {
+	p := &st.parts[i]
+	if !st.coversPart(i, payer) && !slices.ContainsFunc(p.paidLater, payer.equal) {
+		p.paidLater = append(slices.Clone(p.paidLater), payer)
+	}
+	undated := datedAccounts{of: payer.of, accounts: payer.accounts}
+	if inShares && !slices.ContainsFunc(p.sharedLater, undated.equal) {
+		p.sharedLater = append(slices.Clone(p.sharedLater), undated)
 	}
 }
 

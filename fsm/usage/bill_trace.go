@@ -304,16 +304,15 @@ func (st *billState) releasePartialPayments(list []record) {
 func (st *billState) keepShares(i int, removed lane) lane {
 	p := &st.parts[i]
 	isOwn := func(by paidBy) bool { return by.of == p.funds.of && slices.Contains(p.funds.accounts, by.account) }
-	if !slices.ContainsFunc(removed, func(r run) bool { return r.of.Born != 0 && !isOwn(r.paidBy) }) {
-		return removed
-	}
-	of, _, payers := st.laterFunds(i)
-	for _, payer := range payers {
-		var accounts []paidBy
-		for _, account := range payer.Accounts {
-			accounts = append(accounts, paidBy{account, of})
+	for _, payer := range p.sharedLater {
+		if !slices.ContainsFunc(removed, payer.hasPaid) {
+			continue
 		}
-		if len(payer.Shares) > 0 && !slices.ContainsFunc(accounts, isOwn) {
+		var accounts []paidBy
+		for _, account := range payer.accounts {
+			accounts = append(accounts, paidBy{account, payer.of})
+		}
+		if !slices.ContainsFunc(accounts, isOwn) {
 			removed = p.removeInProportion(accounts, removed)
 		}
 	}

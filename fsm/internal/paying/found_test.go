@@ -47,6 +47,14 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			setPayer{Project: lab, Accounts: []string{"usd-b", "usd-c"}, Shares: []cents{56, 44}, Budget: unlimited},
 			void{"second", calls},
 		},
+		"a void refunds a later payer in its shares after it was replaced": {
+			smallGrant,
+			use{ID: "first", Project: lab, Resource: calls, Quantity: 20},
+			use{ID: "second", Project: lab, Resource: calls, Quantity: 5},
+			setPayer{Project: lab, Accounts: []string{"usd-b", "usd-c"}, Shares: []cents{56, 44}, Budget: unlimited},
+			setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited, Start: march},
+			void{"second", calls},
+		},
 		"a write-off does not move to another record": {
 			smallGrant,
 			use{ID: "forgiven", Project: lab, Resource: calls, Quantity: 40},
