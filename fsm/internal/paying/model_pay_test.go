@@ -195,9 +195,10 @@ func (m *model) collectLaterShares(c *charge, p *payer) {
 	}
 	c.blurred = c.blurred || p.sharesAccountWith(c.funds.payer)
 	c.sharedLater = true
+	moreIsDue := total(m.billOf(c), (*charge).due) > due
 	for i, from := range p.accounts {
 		share := m.fraction(due, p.shares[i], 100)
-		if share > from.free() || due > left {
+		if share > from.free() || share == from.free() && moreIsDue || due > left {
 			m.leaveOpen("a later payer in shares can pay a part of a debt")
 		}
 		m.collectFromAccount(c, p, from, share)
@@ -267,6 +268,10 @@ func (m *model) undo(c *charge) {
 	}
 	if c.paid() > 0 && len(debts) > 0 && debts[0].funds.equal(c.funds) && m.isOverBudget(c) {
 		m.leaveOpen("a void could cancel a debt of the same funds or refund what exceeds their budget")
+	}
+	refundsSuccessor := func(a *allocation) bool { return a.successor != nil && c.paidBy(a.successor.account) > 0 }
+	if len(debts) > 0 && slices.ContainsFunc(debts[0].funds.allocations, refundsSuccessor) {
+		m.leaveOpen("a refund of what was carried over could pay a debt through either allocation")
 	}
 	m.writeOff(c, -c.writtenOff)
 	for _, p := range c.payments {

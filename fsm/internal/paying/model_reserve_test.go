@@ -37,6 +37,17 @@ func (r *reservation) held() (sum cents) {
 	return sum
 }
 
+// isInShares reports whether a payer's two accounts hold in proportion to their shares.
+func (r *reservation) isInShares(p *payer) bool {
+	var held [2]cents
+	for _, h := range r.holds {
+		if i := slices.Index(p.accounts, h.account); i >= 0 {
+			held[i] += h.amount
+		}
+	}
+	return held[0]*p.shares[1] == held[1]*p.shares[0]
+}
+
 func (r *reservation) add(h hold) cents {
 	if h.amount > 0 {
 		h.account.held += h.amount
@@ -171,6 +182,9 @@ func (m *model) resize(r *reservation, units int64) {
 	}
 	if slices.ContainsFunc(m.charges, owes) {
 		m.leaveOpen("an allowance grows while its project has debts")
+	}
+	if isShared && !r.isInShares(f.payer) {
+		m.leaveOpen("an allowance grows that has paid one share more than the other")
 	}
 	more := want - r.held()
 	if missing := m.reserve(r, f, more); missing > 0 && (isShared || hadStale) || hadStale && more > room {

@@ -119,7 +119,11 @@ type writeOff struct {
 
 func (s writeOff) predict(m *model) {
 	m.refused = true
-	for _, c := range s.Bill.charges(m) {
+	all := s.Bill.charges(m)
+	if s.Undo && len(all) > 1 && countPayers(all) > 1 && slices.ContainsFunc(all, (*charge).isPaidByOthers) {
+		m.leaveOpen("payments could move to usage whose write-off is undone, and later funds pay the rest")
+	}
+	for _, c := range all {
 		amount := c.due()
 		if s.Undo {
 			amount = -c.writtenOff
@@ -167,8 +171,9 @@ func (s credit) predict(m *model) {
 	if rest > 0 && rest < total(all, (*charge).paid) && slices.ContainsFunc(all, isShared) && !onlySharedLater {
 		m.leaveOpen("a credit refunds a part of a shared cost")
 	}
+	severalPaid := countPayers(all) > 1 || slices.ContainsFunc(all, (*charge).isPaidByOthers)
 	hasOtherFunds := func(c *charge) bool { return !c.funds.equal(all[0].funds) || c.class != all[0].class }
-	if rest > 0 && rest < total(all, (*charge).paid) && countPayers(all) > 1 && slices.ContainsFunc(all, hasOtherFunds) {
+	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && slices.ContainsFunc(all, hasOtherFunds) {
 		m.leaveOpen("a credit refunds a part of a bill with several funds")
 	}
 	ofCaptures := s.Bill.Resource == cluster || s.Bill.Resource == storage

@@ -99,7 +99,9 @@ type endPayer struct {
 func (s endPayer) predict(m *model) {
 	p, end := m.project(s.Project), m.today+day(s.Days)
 	m.refused = !slices.ContainsFunc(p.payers, func(one *payer) bool { return one.end > end })
+	replaced := filter(p.payers, func(one *payer) bool { return one.start == end && one.end == end })
 	p.endPayers(end, m.today)
+	p.payers = append(p.payers, replaced...)
 	m.settle(true)
 }
 
