@@ -71,7 +71,7 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 		paid := st.keepRefund(by, keepable[j])
 		paid = plus(paid, st.takeReserved(tx, i, funds.of, by, minus(dues[j], paid)))
 		paid = plus(paid, st.takeFree(tx, i, by, smaller(minus(dues[j], paid), within[j])))
-		st.parts[i].lanes[j].cover(run{paidRun, by, paid})
+		st.parts[i].lanes[j].cover(run{kind: paidRun, paidBy: by, amount: paid})
 	}
 }
 
@@ -143,37 +143,28 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 		} else {
 			st.collectInShares(tx, i, of, &payer, limit)
 		}
-		if st.dues(i).sum().Cmp(before) < 0 {
-			st.rememberLaterPayer(i, dated, len(payer.Shares) > 0)
+		if p := &st.parts[i]; st.dues(i).sum().Cmp(before) < 0 && !st.coversPart(i, dated) && !slices.ContainsFunc(p.paidLater, dated.equal) {
+			p.paidLater = append(slices.Clone(p.paidLater), dated)
 		}
-	}
-}
-
-// rememberLaterPayer stores what a refund must know of a payer that has paid, because backdating can
-// remove the payer from its project.
-func (st *billState) rememberLaterPayer(i int, payer datedAccounts, inShares bool) {
-	p := &st.parts[i]
-	if !st.coversPart(i, payer) && !slices.ContainsFunc(p.paidLater, payer.equal) {
-		p.paidLater = append(slices.Clone(p.paidLater), payer)
-	}
-	undated := datedAccounts{of: payer.of, accounts: payer.accounts}
-	if inShares && !slices.ContainsFunc(p.sharedLater, undated.equal) {
-		p.sharedLater = append(slices.Clone(p.sharedLater), undated)
 	}
 }
 
 // coverWith asks take for up to a limit of what is due, and divides what it pays among the lanes.
 func (st *billState) coverWith(i int, by paidBy, limit *big.Int, take func(amount *big.Int) *big.Int) (paid *big.Int) {
-	dues := st.dues(i)
-	wanted := smaller(limit, dues.sum())
+	wanted := smaller(limit, st.dues(i).sum())
 	if wanted.Sign() <= 0 {
 		return new(big.Int)
 	}
 	paid = take(wanted)
-	for j, share := range dues.apportion(paid) {
-		st.parts[i].lanes[j].cover(run{paidRun, by, share})
-	}
+	st.coverPart(i, run{kind: paidRun, paidBy: by, amount: paid})
 	return paid
+}
+
+// coverPart divides a run among the lanes of a part, in proportion to what they have due.
+func (st *billState) coverPart(i int, next run) {
+	for j, share := range st.dues(i).apportion(next.amount) {
+		st.parts[i].lanes[j].cover(next.withAmount(share))
+	}
 }
 
 func (st *billState) collectFromAllocation(tx *command.Tx, i int, id uint64, limit *big.Int) {
@@ -207,22 +198,6 @@ func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *pr
 		if len(st.refunds) > 0 && Left(tx, of.Path, payer, st.bill.key.month).IsZero() && !amountsOf(tx, account, tx.Time).Reservable.IsZero() {
 			return // the refunds free the budget, and then it is still this account's turn
 		}
-	}
-}
-
-// collectInShares lets a payer with shares pay a part that is not its own. Such a part has no lane
-// for each account, so it is paid only if all of them can.
-func (st *billState) collectInShares(tx *command.Tx, i int, of tree.Ref, payer *project.Payer, limit *big.Int) {
-	total := smaller(smaller(limit, st.dues(i).sum()), Left(tx, of.Path, payer, st.bill.key.month).Big())
-	shares := weightsOf(payer.Shares).apportion(total)
-	for j, account := range payer.Accounts {
-		if amountsOf(tx, account, tx.Time).Reservable.Big().Cmp(shares[j]) < 0 {
-			return
-		}
-	}
-	for j, account := range payer.Accounts {
-		by := paidBy{account, of}
-		st.coverWith(i, by, shares[j], func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) })
 	}
 }
 

@@ -72,7 +72,7 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 		if paid.of != "" {
 			by.of = st.ancestor(paid.of)
 		}
-		p.lanes[0].cover(run{paidRun, by, paid.amount.Big()})
+		p.lanes[0].cover(run{kind: paidRun, paidBy: by, amount: paid.amount.Big()})
 	}
 	p.lanes[0].cover(run{kind: writtenOffRun, amount: orZero(old.writtenOff)})
 	// The corrections of format 3 were paid on the bill that lists them.

@@ -28,6 +28,8 @@ const (
 	paidRun runKind = iota
 	writtenOffRun
 	creditedRun
+	// storedSharedRun is how a paidRun with a sharedBy is stored.
+	storedSharedRun
 )
 
 // run is a stretch of a cost that was covered in one way.
@@ -35,14 +37,33 @@ type run struct {
 	kind runKind
 	// paidBy is set for payments, and for some credits: see creditFor.
 	paidBy
-	amount *big.Int
+	// sharedBy identifies the later payer of which this payment is one share, or is 0.
+	sharedBy uint64
+	amount   *big.Int
 }
 
 func (r *run) fields(f kv.Fields) kv.Fields {
-	return bigField(&r.amount, f.Uint8((*uint8)(&r.kind)).With(r.paidBy.fields))
+	kind := r.kind
+	if r.sharedBy != 0 {
+		kind = storedSharedRun
+	}
+	f = f.Uint8((*uint8)(&kind))
+	if kind == storedSharedRun {
+		f, kind = f.Uint(&r.sharedBy), paidRun
+	}
+	if f.Reading() {
+		r.kind = kind
+	}
+	return bigField(&r.amount, f.With(r.paidBy.fields))
 }
 
-func (r *run) isPaymentBy(by paidBy) bool { return r.kind == paidRun && r.paidBy == by }
+func (r run) withAmount(amount *big.Int) run {
+	r.amount = amount
+	return r
+}
+
+// isLike reports whether two runs differ at most in their amounts.
+func (r run) isLike(other run) bool { return r.withAmount(nil) == other.withAmount(nil) }
 
 // paidBy is the origin of a payment.
 type paidBy struct {
@@ -83,7 +104,7 @@ func (l *lane) cover(next run) {
 		return
 	}
 	for i := len(*l) - 1; i >= 0; i-- {
-		if r := &(*l)[i]; r.kind == next.kind && r.paidBy == next.paidBy {
+		if r := &(*l)[i]; r.isLike(next) {
 			r.amount = plus(r.amount, next.amount)
 			return
 		}
@@ -98,8 +119,8 @@ func (l *lane) cover(next run) {
 func (l *lane) remove(each amounts) (removed lane) {
 	var kept lane
 	for i, r := range *l {
-		removed.cover(run{r.kind, r.paidBy, each[i]})
-		kept.cover(run{r.kind, r.paidBy, minus(r.amount, each[i])})
+		removed.cover(r.withAmount(each[i]))
+		kept.cover(r.withAmount(minus(r.amount, each[i])))
 	}
 	*l = kept
 	return removed
@@ -171,24 +192,4 @@ func (l *lane) shorten(cost *big.Int, why reduction) (removed lane) {
 		removed = append(removed, l.remove(l.stretch(cost, l.covered()))...)
 	}
 	return append(removed, l.removeLatest(creditedRun, excess())...)
-}
-
-// totalBy returns what an account has paid.
-func (l lane) totalBy(by paidBy) *big.Int {
-	return lane(slices.DeleteFunc(slices.Clone(l), func(r run) bool { return !r.isPaymentBy(by) })).covered()
-}
-
-// exchange puts one account in the place of another for up to an amount, and returns the rest.
-func (l *lane) exchange(old, next paidBy, amount *big.Int) (rest *big.Int) {
-	var changed lane
-	for _, r := range *l {
-		if r.isPaymentBy(old) {
-			part := smaller(amount, r.amount)
-			changed.cover(run{paidRun, next, part})
-			r.amount, amount = minus(r.amount, part), minus(amount, part)
-		}
-		changed.cover(r)
-	}
-	*l = changed
-	return amount
 }

@@ -67,11 +67,8 @@ func (st *billState) writeOff(reason string) []debt {
 
 // cancelDue covers up to a limit of what a part has due without a payment, and returns how much.
 func (st *billState) cancelDue(i int, kind runKind, limit *big.Int, reason string) *big.Int {
-	dues := st.dues(i)
-	amount := smaller(limit, dues.sum())
-	for j, share := range dues.apportion(amount) {
-		st.parts[i].lanes[j].cover(run{kind: kind, amount: share})
-	}
+	amount := smaller(limit, st.dues(i).sum())
+	st.coverPart(i, run{kind: kind, amount: amount})
 	st.noteRelief(kind, st.parts[i].funds.asset, reason, amount)
 	return amount
 }

@@ -42,14 +42,7 @@ type sheet struct {
 func (s *sheet) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.With(s.key.fields), &s.parts, maxStored, (*part).fields)
 	f = kv.List(f, &s.segments, maxStored, func(one *segment, f kv.Fields) kv.Fields { return f.Int(&one.from).Uint32(&one.part) })
-	f = kv.List(f.Int(&s.sealed, &s.known).Bool(&s.staleMaxima).Text(&s.whyWrittenOff), &s.refunds, maxStored, (*refund).fields)
-	if f.End(!slices.ContainsFunc(s.parts, func(p part) bool { return len(p.sharedLater) > 0 })) {
-		return f
-	}
-	for i := range s.parts {
-		f = kv.List(f, &s.parts[i].sharedLater, maxStored, (*datedAccounts).fields)
-	}
-	return f
+	return kv.List(f.Int(&s.sealed, &s.known).Bool(&s.staleMaxima).Text(&s.whyWrittenOff), &s.refunds, maxStored, (*refund).fields)
 }
 
 var sheets = kv.NewTable(&Schema, "usage/sheet", (*sheet).fields, func(s sheet) billKey { return s.key }, 0).Filtered()
@@ -69,8 +62,6 @@ type part struct {
 	lanes []lane
 	// paidLater are the payers that have paid for only some of its usage, with their periods at that time.
 	paidLater []datedAccounts
-	// sharedLater are the later payers that have paid in shares, without their periods. The sheet stores them.
-	sharedLater []datedAccounts
 }
 
 func (p *part) fields(f kv.Fields) kv.Fields {

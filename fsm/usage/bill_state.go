@@ -264,7 +264,7 @@ func (st *billState) shortenLanes(why reduction) {
 // It returns the runs as they were refunded.
 func (st *billState) giveBack(i int, removed lane) lane {
 	asset := st.parts[i].funds.asset
-	removed = st.keepShares(i, removed)
+	removed = st.parts[i].keepShares(removed)
 	for _, r := range removed {
 		if r.kind != paidRun {
 			st.noteRelief(r.kind, asset, "the charge was reduced", minus(nil, r.amount))

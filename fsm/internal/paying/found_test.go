@@ -127,6 +127,14 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			use{ID: "over", Project: lab, Resource: calls, Quantity: 20},
 			void{"wrong", calls},
 		},
+		"a void refunds an account alone for what it paid alone, after it paid a share": {
+			smallGrant,
+			use{ID: "first", Project: lab, Resource: calls, Quantity: 30},
+			use{ID: "second", Project: lab, Resource: calls, Quantity: 25},
+			setPayer{Project: lab, Accounts: []string{"usd-b", "usd-c"}, Shares: []cents{56, 44}, Budget: 100 * dollar},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited, Start: march},
+			void{"second", calls},
+		},
 		"reassigned usage is paid in turn": {
 			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{25, 75}, Budget: unlimited},
 			use{ID: "shared", Project: lab, Resource: calls, Quantity: 5},
