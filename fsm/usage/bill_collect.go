@@ -65,7 +65,11 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	// The budget limits all shares alike, so it cannot shift a cost to the first account.
 	dues := st.dues(i)
 	within := dues.apportion(smaller(dues.sum(), Left(tx, funds.of.Path, &payer, st.bill.key.month).Big()))
-	keepable := dues.apportion(st.keepableRefunds(funds.of, &payer, dues.sum()))
+	keepable := dues
+	if st.keepableRefunds(i, funds.of, &payer, dues.sum()).Cmp(dues.sum()) < 0 {
+		// The refunds are paid first, and the budget that they free is then divided.
+		keepable = dues.apportion(st.dueByReassignment(i))
+	}
 	for j, account := range funds.accounts {
 		by := paidBy{account, funds.of}
 		paid := st.keepRefund(by, keepable[j])
@@ -191,7 +195,7 @@ func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *pr
 	}
 	for _, account := range payer.Accounts {
 		by := paidBy{account, of}
-		keepable := st.keepableRefunds(of, payer, limit)
+		keepable := st.keepableRefunds(i, of, payer, limit)
 		limit = minus(limit, st.coverWith(i, by, keepable, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
 		within := smaller(limit, Left(tx, of.Path, payer, st.bill.key.month).Big())
 		limit = minus(limit, st.coverWith(i, by, within, func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) }))
@@ -209,8 +213,8 @@ func (st *billState) takeReserved(tx *command.Tx, i int, of tree.Ref, by paidBy,
 
 // keepableRefunds returns how much of an amount a payer may pay from the bill's pending refunds: as
 // much as its budget would have left after them. Reassigned usage was paid before, so it needs no budget.
-func (st *billState) keepableRefunds(of tree.Ref, payer *project.Payer, amount *big.Int) *big.Int {
-	if st.reassigned || len(st.refunds) == 0 {
+func (st *billState) keepableRefunds(i int, of tree.Ref, payer *project.Payer, amount *big.Int) *big.Int {
+	if len(st.refunds) == 0 {
 		return amount
 	}
 	used := budgetAt(of.Path, st.bill.key.month, payer.Asset).used(st.r)
@@ -220,7 +224,7 @@ func (st *billState) keepableRefunds(of tree.Ref, payer *project.Payer, amount *
 			left = plus(left, r.amount)
 		}
 	}
-	return smaller(amount, atLeastZero(left))
+	return smaller(amount, larger(left, st.dueByReassignment(i)))
 }
 
 // keepRefund cancels up to an amount of a pending refund, and returns how much.

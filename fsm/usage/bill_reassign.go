@@ -2,6 +2,7 @@ package usage
 
 import (
 	"cmp"
+	"math/big"
 	"slices"
 
 	"acquired/fsm/acl"
@@ -60,12 +61,16 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	}
 	settleEach(tx, keys) // so that the difference has only what the reassignment changes
 	var before, after tally[fundedBy]
+	dueBefore := make(map[billKey]amounts)
 	c := newCounting(tx)
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
 		c.watch(&series{seriesNames: seriesNames{project: key.project, resource: key.resource, plan: key.plan}, where: b.where}, month)
 		st := b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time)
 		st.addFunding(&before)
+		for i := range st.parts {
+			dueBefore[key] = append(dueBefore[key], st.dues(i).sum())
+		}
 		list, ok := st.records(maxRecords)
 		if !ok {
 			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d", monthName(month), maxRecords)
@@ -79,7 +84,7 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
 		st := b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time)
-		st.reassigned = true
+		st.dueBefore = dueBefore[key]
 		st.reconcile(tx)
 		st.finish(tx)
 	}
@@ -88,6 +93,17 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time).addFunding(&after)
 	}
 	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after)}, nil
+}
+
+// dueByReassignment returns how much more a part has due than before the reassignment in progress, if any.
+func (st *billState) dueByReassignment(i int) *big.Int {
+	switch {
+	case st.dueBefore == nil:
+		return new(big.Int)
+	case i >= len(st.dueBefore): // the part is new
+		return st.dues(i).sum()
+	}
+	return atLeastZero(minus(st.dues(i).sum(), st.dueBefore[i]))
 }
 
 // fundedBy is an account or, without one, what is due in an asset.

@@ -212,7 +212,16 @@ func (st *billState) needsTracing(i int) bool {
 		onlyThePayer := len(l) == 1 && len(p.funds.allocations) == 0 && len(p.funds.accounts) > 0 && l[0].account == p.funds.accounts[0]
 		mixed = mixed || len(l) > 0 && !onlyThePayer
 	}
-	return mixed
+	// Beyond the budget, a voided record's payment must not move on to the usage that is due.
+	return mixed || st.isDue(i) && st.exceedsBudget(&p.funds)
+}
+
+func (st *billState) exceedsBudget(funds *partFunds) bool {
+	if len(funds.accounts) == 0 {
+		return false
+	}
+	used := budgetAt(funds.of.Path, st.bill.key.month, funds.asset).used(st.r)
+	return used.Cmp(st.budgetOf(funds)) > 0
 }
 
 // removePaymentsFor removes the stretches of a part's lanes that cover its voided records. The list

@@ -26,8 +26,8 @@ type billState struct {
 	// moved are records that have joined another part, and reliefs changes of what is written off or credited.
 	moved   []record
 	reliefs []relief
-	// reassigned reports that the pending refunds are for usage that has moved to other parts.
-	reassigned bool
+	// dueBefore is set during a reassignment, and has what each part had due before it.
+	dueBefore amounts
 	// funds is read when it is first needed.
 	funds *timeline
 }

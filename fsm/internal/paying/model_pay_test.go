@@ -266,9 +266,6 @@ func (m *model) undo(c *charge) {
 	if c.paid() > 0 && slices.ContainsFunc(debts, func(debt *charge) bool { return !debt.funds.equal(debts[0].funds) }) {
 		m.leaveOpen("a refund could pay debts that have different funds")
 	}
-	if c.paid() > 0 && len(debts) > 0 && debts[0].funds.equal(c.funds) && m.isOverBudget(c) {
-		m.leaveOpen("a void could cancel a debt of the same funds or refund what exceeds their budget")
-	}
 	refundsSuccessor := func(a *allocation) bool { return a.successor != nil && c.paidBy(a.successor.account) > 0 }
 	if len(debts) > 0 && slices.ContainsFunc(debts[0].funds.allocations, refundsSuccessor) {
 		m.leaveOpen("a refund of what was carried over could pay a debt through either allocation")
