@@ -75,7 +75,7 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 		paid := st.keepRefund(by, keepable[j])
 		paid = plus(paid, st.takeReserved(tx, i, funds.of, by, minus(dues[j], paid)))
 		paid = plus(paid, st.takeFree(tx, i, by, smaller(minus(dues[j], paid), within[j])))
-		st.parts[i].lanes[j].cover(run{kind: paidRun, paidBy: by, amount: paid})
+		st.coverLane(i, j, run{kind: paidRun, paidBy: by, amount: paid})
 	}
 }
 
@@ -167,7 +167,7 @@ func (st *billState) coverWith(i int, by paidBy, limit *big.Int, take func(amoun
 // coverPart divides a run among the lanes of a part, in proportion to what they have due.
 func (st *billState) coverPart(i int, next run) {
 	for j, share := range st.dues(i).apportion(next.amount) {
-		st.parts[i].lanes[j].cover(next.withAmount(share))
+		st.coverLane(i, j, next.withAmount(share))
 	}
 }
 

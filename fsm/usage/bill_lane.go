@@ -30,6 +30,8 @@ const (
 	creditedRun
 	// storedSharedRun is how a paidRun with a sharedBy is stored.
 	storedSharedRun
+	// gapRun is due: see bill_gap.go.
+	gapRun
 )
 
 // run is a stretch of a cost that was covered in one way.
@@ -91,11 +93,17 @@ func (l lane) amounts() (all amounts) {
 	return all
 }
 
-// covered returns the length of the lane.
-func (l lane) covered() *big.Int { return l.amounts().sum() }
+// covered returns the length of the lane, without its gaps.
+func (l lane) covered() *big.Int { return minus(l.amounts().sum(), l.total(gapRun)) }
 
 func (l lane) total(kind runKind) *big.Int {
-	return lane(slices.DeleteFunc(slices.Clone(l), func(r run) bool { return r.kind != kind })).covered()
+	sum := new(big.Int)
+	for _, r := range l {
+		if r.kind == kind {
+			sum.Add(sum, r.amount)
+		}
+	}
+	return sum
 }
 
 // cover adds a run to the end.
@@ -115,11 +123,13 @@ func (l *lane) cover(next run) {
 	*l = append(*l, next)
 }
 
-// remove takes an amount out of each run, and returns what it took.
+// remove takes an amount out of each run, and returns what it took, except gaps.
 func (l *lane) remove(each amounts) (removed lane) {
 	var kept lane
 	for i, r := range *l {
-		removed.cover(r.withAmount(each[i]))
+		if r.kind != gapRun {
+			removed.cover(r.withAmount(each[i]))
+		}
 		kept.cover(r.withAmount(minus(r.amount, each[i])))
 	}
 	*l = kept
@@ -177,6 +187,7 @@ const (
 // shorten makes the lane no longer than a cost. What was written off goes first, because it was never
 // paid. Payments go next, and credits only if they exceed the cost.
 func (l *lane) shorten(cost *big.Int, why reduction) (removed lane) {
+	l.trimGaps(cost)
 	excess := func() *big.Int { return minus(l.covered(), cost) }
 	if excess().Sign() <= 0 {
 		return nil

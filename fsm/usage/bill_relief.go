@@ -78,7 +78,9 @@ func (st *billState) undoWriteOff(reason string) (restored []debt) {
 	for _, i := range st.oldestFirst() {
 		p := &st.parts[i]
 		for j := range p.lanes {
-			amount := p.lanes[j].removeLatest(writtenOffRun, p.lanes[j].covered()).covered()
+			amount := p.lanes[j].total(writtenOffRun)
+			p.lanes[j].exchange(run{kind: writtenOffRun}, run{kind: gapRun}, amount)
+			p.lanes[j].trimGaps(st.laneCosts(i)[j])
 			st.noteRelief(writtenOffRun, p.funds.asset, reason, minus(nil, amount))
 			restored = addDebt(restored, debt{p.funds.asset, p.funds.scale, amount})
 		}

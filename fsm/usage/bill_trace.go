@@ -129,22 +129,28 @@ func (st *billState) cutSegment(j int, partial []datedAccounts) []int64 {
 }
 
 // trace matches the runs of a lane with the stretches of its part. A run of partial funds covers the
-// first usage of their period, and any other run the first usage. Credits come last, because they outlive
-// their usage. It returns how much of each run is for usage that leaves, and how much of each stretch is due.
+// first usage of their period, and any other run the first usage. A credit that refunded partial funds
+// comes first, and other credits last, because they outlive their usage.
+//
+// It returns how much of each run is for usage that leaves, and how much of each stretch is due.
 func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leaving, due amounts) {
 	for _, s := range stretches {
 		due = append(due, weightsOf(p.funds.shares).apportion(s.cost)[j])
 	}
-	var first, credits []int
+	var refunded, others, credits []int
 	for i, r := range p.lanes[j] {
-		if r.kind == creditedRun {
+		switch {
+		case r.kind != creditedRun:
+			others = append(others, i)
+		case r.paidBy != paidBy{}:
+			refunded = append(refunded, i)
+		default:
 			credits = append(credits, i)
-		} else {
-			first = append(first, i)
 		}
 	}
 	leaving = make(amounts, len(p.lanes[j]))
-	for _, i := range slices.Concat(first, credits) {
+	inGaps := make(amounts, len(stretches))
+	for _, i := range slices.Concat(refunded, others, credits) {
 		r := p.lanes[j][i]
 		rest, forLeaving := r.amount, new(big.Int)
 		cover := func(k int) {
@@ -153,6 +159,9 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 			}
 			amount := smaller(rest, due[k])
 			rest, due[k] = minus(rest, amount), minus(due[k], amount)
+			if r.kind == gapRun {
+				inGaps[k] = plus(inGaps[k], amount)
+			}
 			if stretches[k].leaves {
 				forLeaving = plus(forLeaving, amount)
 			}
@@ -167,6 +176,11 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 			cover(k)
 		}
 		leaving[i] = forLeaving
+	}
+	for k, amount := range inGaps {
+		if amount != nil {
+			due[k] = plus(due[k], amount)
+		}
 	}
 	return leaving, due
 }
@@ -290,7 +304,7 @@ func (st *billState) releasePartialPayments(list []record) {
 		for j := range p.lanes {
 			leaving, _ := p.trace(j, stretches, partial)
 			for k, r := range p.lanes[j] {
-				if r.kind != paidRun { // see moveReliefs
+				if r.kind == writtenOffRun || r.kind == creditedRun { // see moveReliefs
 					leaving[k] = new(big.Int)
 				}
 			}

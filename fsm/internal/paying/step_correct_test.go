@@ -119,11 +119,7 @@ type writeOff struct {
 
 func (s writeOff) predict(m *model) {
 	m.refused = true
-	all := s.Bill.charges(m)
-	if s.Undo && len(all) > 1 && countPayers(all) > 1 && slices.ContainsFunc(all, (*charge).isPaidByOthers) {
-		m.leaveOpen("payments could move to usage whose write-off is undone, and later funds pay the rest")
-	}
-	for _, c := range all {
+	for _, c := range s.Bill.charges(m) {
 		amount := c.due()
 		if s.Undo {
 			amount = -c.writtenOff
