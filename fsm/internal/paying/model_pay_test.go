@@ -177,7 +177,13 @@ func (m *model) collectOwnShares(c *charge, p *payer) {
 		owed = append(owed, max(0, m.fraction(shared, p.shares[i], 100)-c.paidAsPayer(from)))
 	}
 	if left := m.budgetLeft(p, c.month); left > 0 && left < unlimited && left < total(m.billOf(c), (*charge).due) && c.due() > 0 {
-		m.leaveOpen("a budget pays a part of a shared cost")
+		isOnlyDebt := c.due() == c.cost && c.due() == total(m.billOf(c), (*charge).due)
+		for i, from := range p.accounts {
+			owed[i] = m.fraction(left, p.shares[i], 100)
+			if !isOnlyDebt || c.resource == slurm || owed[i] > from.free() {
+				m.leaveOpen("a budget pays a part of a shared cost")
+			}
+		}
 	}
 	for i, from := range p.accounts {
 		m.collectFromAccount(c, p, from, min(owed[i], c.due()))
