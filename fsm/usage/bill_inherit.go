@@ -59,9 +59,8 @@ func (st *billState) inheritedUntil() int64 {
 func (p *part) inheritPayments(st *billState, old *bill) {
 	p.inherited = true
 	p.funds = partFunds{of: st.ancestor(old.of), tariff: tariff{asset: old.payer.Asset}, scale: old.payer.Scale, budget: old.payer.Most}
-	// A payer that was ended had stopped paying, and does not begin again.
 	stillPays := func(payer project.Payer) bool {
-		return slices.Equal(payer.Accounts, old.payer.Accounts) && (payer.Until == 0 || payer.Until > st.next-calendar.Day)
+		return slices.Equal(payer.Accounts, old.payer.Accounts) && st.outlastsInheritedUsage(&payer)
 	}
 	if slices.ContainsFunc(project.OwnPayers(st.r, old.of), stillPays) {
 		p.funds.accounts = old.payer.Accounts
@@ -87,6 +86,19 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 			p.carried = minus(p.carried, c.amount)
 		}
 	}
+}
+
+// outlastsInheritedUsage reports whether a payer was still valid for the last usage of an old bill. One
+// that was not is treated like later funds, which pay only for their period.
+func (st *billState) outlastsInheritedUsage(payer *project.Payer) bool {
+	if payer.Until == 0 {
+		return true
+	}
+	if payer.Until <= st.next-calendar.Day { // it ended before the last settlement
+		return false
+	}
+	later, ok := st.recordsFrom(payer.Until, maxTraced)
+	return ok && len(later) == 0
 }
 
 // ancestor returns the paying project of an old bill, which names it only by its path. A project that was

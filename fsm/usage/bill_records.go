@@ -18,13 +18,18 @@ const maxTraced = 10_000
 // records returns the counted records of the bill, in the order in which they were counted. It
 // returns false if they are no longer kept, or if it would have to read more than a limit.
 func (st *billState) records(limit int) (list []record, ok bool) {
-	key := st.bill.key
-	_, end := st.month()
 	if !st.keepsRecords() {
 		return nil, false
 	}
+	return st.recordsFrom(st.firstUsageMonth(), limit)
+}
+
+// recordsFrom is records for those that are still kept, and that end at a time or later.
+func (st *billState) recordsFrom(from int64, limit int) (list []record, ok bool) {
+	key := st.bill.key
+	_, end := st.month()
 	plans := make(map[seriesID]string)
-	for r := range recordsByProject.Scan(st.r, number(key.project), recordKey{end: st.firstUsageMonth()}, false) {
+	for r := range recordsByProject.Scan(st.r, number(key.project), recordKey{end: from}, false) {
 		if r.key.end >= end {
 			break
 		}

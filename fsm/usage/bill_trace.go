@@ -231,14 +231,16 @@ func (t *tracedPart) traceDues() {
 }
 
 // mayStillPay returns how much more of the part some later funds may pay: what is due of the usage in
-// their period. Records that cannot be traced count as outside it or, as they did before format 4, as inside.
+// their period. Records that cannot be traced count as outside it. Those from before format 4 count as
+// inside, as they did then, except for a payer that had ended.
 func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 	p, wholeCost := &t.st.parts[t.i], t.st.costs[t.i]
 	if t.st.coversPart(t.i, funds) {
 		return wholeCost
 	}
 	t.read()
-	if !t.hasRecords && p.inherited {
+	isEndedPayer := funds.of.Born != 0 && funds.end != 0 && funds.end <= p.used.last
+	if !t.hasRecords && p.inherited && !isEndedPayer {
 		return wholeCost
 	}
 	t.traceDues()

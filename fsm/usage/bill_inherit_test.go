@@ -1,0 +1,70 @@
+package usage_test
+
+import (
+	"fmt"
+	"testing"
+
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/project"
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+)
+
+func TestAPayerThatEndedBeforeTheUpgradePaysNoLaterUsage(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name, upgradeAt string
+		// emptyRecords is how many more records the bill has.
+		emptyRecords int
+	}{
+		{"upgraded on the same day", "2026-03-10T15:00:00Z", 0},
+		{"upgraded a week later", "2026-03-17T15:00:00Z", 0},
+		{"with too many records to trace", "2026-03-17T15:00:00Z", 10_000},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			e := estateAt(t, 3)
+			e.pays(physics, "1000", "/account/physics")
+			e.at("2026-03-10T12:00:00Z")
+			e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=300000")
+			e.submitEmpty(test.emptyRecords, "2026-03-10T11:30:00Z")
+			e.settle()
+			fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics})
+			e.at("2026-03-10T14:00:00Z")
+			e.wantSubmit("counted", "store 2026-03-10T13:00:00Z calls=600000")
+			e.at(test.upgradeAt)
+			e.settle()
+			e.wantBills("2026-03", "45.00 15.00 30.00 USD")
+
+			e.Upgrade()
+			e.settle()
+			e.wantBills("2026-03", "45.00 15.00 30.00 USD")
+		})
+	}
+}
+
+func TestAPayerThatEndsAfterTheUpgradePaysItsUnsettledUsage(t *testing.T) {
+	t.Parallel()
+	e := estateAt(t, 3)
+	e.pays(physics, "1000", "/account/physics")
+	e.at("2026-03-10T12:00:00Z")
+	e.submitEmpty(10_000, "2026-03-10T10:00:00Z")
+	e.settle()
+	e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=300000")
+	e.Upgrade()
+	fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics})
+	e.settle()
+	e.wantBills("2026-03", "15.00 15.00 0.00 USD")
+}
+
+// submitEmpty submits records that cost nothing. Their count is a multiple of usage.MaxRecords.
+func (e *estate) submitEmpty(count int, at string) {
+	e.t.Helper()
+	for range count / usage.MaxRecords {
+		req := &pb.SubmitUsageRequest{}
+		for range usage.MaxRecords {
+			req.Records = append(req.Records, e.record(fmt.Sprintf("store %s calls=0", at)))
+		}
+		fsmtest.Must(e.Operator, usage.Submit, req)
+	}
+}
