@@ -32,7 +32,7 @@ the earlier payer: to pay its debts from another account, use "acquired usage pa
 			"most":               "the monthly budget (default: no limit)",
 			"start":              "the start: " + cli.InstantForm + datehelp.Start + " (default: now, or as far back in this month as the project had no payer)",
 		},
-		Says:         "{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]; this replaces any other payer and budget from {from_unix_nanos} on",
+		Says:         "{project} is paid from {accounts} for {resources}[ until {end_unix_nanos}][, with a monthly budget of {most}]; this replaces any other payer and budget from {from_unix_nanos} on",
 		WholeSeconds: true,
 		Hint:         cli.HintVisible,
 	}
