@@ -24,3 +24,8 @@ var operationsLog = []step{
 	{manage.Set.Name, &pb.SetUserLimitRequest{Name: "jobs", Limit: proto.Uint64(7)}},
 	{system.RecordBackup.Name, &statev1.RecordBackupRequest{Principal: "/user/backup", Address: "192.0.2.1", Node: "node-1"}},
 }
+
+var upgradeLog = []step{
+	{system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: 4}},
+	{system.RecordUpgrade.Name, &statev1.RecordUpgradeRequest{Principal: "/user/operator", OldFormat: 3, NewFormat: 4}},
+}

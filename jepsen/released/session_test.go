@@ -188,7 +188,7 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 	}
 }
 
-// withoutLaterLines removes the audit lines that a replay adds: backups, which earlier formats did not
+// withoutLaterLines removes the audit lines that a replay adds: backups and upgrades, which earlier formats did not
 // audit, failed syncs with the directory, which is gone, and the one line of a restore.
 func (x terminal) withoutLaterLines(t *testing.T, answer string) string {
 	t.Helper()
@@ -202,7 +202,7 @@ func (x terminal) withoutLaterLines(t *testing.T, answer string) string {
 	}
 	lines = slices.DeleteFunc(lines, func(line json.RawMessage) bool {
 		failedSync := bytes.Contains(line, []byte(`"source.record_sync"`)) && bytes.Contains(line, []byte("is not answering"))
-		return failedSync || bytes.Contains(line, []byte(`"system.record_backup"`))
+		return failedSync || bytes.Contains(line, []byte(`"system.record_backup"`)) || bytes.Contains(line, []byte(`"system.record_upgrade"`))
 	})
 	if x.restored {
 		last := len(lines) - 1

@@ -78,6 +78,10 @@ func TestRollingUpgrade(t *testing.T) {
 		if got := c.Run("cluster", "status", "-o", "json"); !strings.Contains(got, fmt.Sprintf(`"format": %d`, system.Format)) {
 			t.Errorf("after the upgrade: got %s, want format %d", got, system.Format)
 		}
+		c.Run("cluster", "upgrade")
+		if got := c.Run("audit", "--limit", "0"); strings.Count(got, "upgrade from format") != 1 {
+			t.Errorf("the audit log after an upgrade and its repetition: got %s, want one line of an upgrade", got)
+		}
 		checkAll()
 		x.verify(t)
 	})

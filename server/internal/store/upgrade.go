@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"acquired/fsm/system"
@@ -86,5 +87,17 @@ func (s *Store) Upgrade(ctx context.Context) error {
 	if len(older) > 0 {
 		return fault.Conflict.New("cannot upgrade to format %d while these nodes run an older release: %s", system.Format, strings.Join(older, ", "))
 	}
-	return s.proposeFormat(system.Format)
+	old := s.machine.Position().Format
+	if old >= system.Format {
+		return nil
+	}
+	if err := s.proposeFormat(system.Format); err != nil {
+		return err
+	}
+	// The upgrade has happened, so a failure here is only logged.
+	line := &statev1.RecordUpgradeRequest{Principal: string(call.Of(ctx).Caller.Principal), OldFormat: old, NewFormat: system.Format}
+	if err := s.ProposeSystem(system.RecordUpgrade.Name, line); err != nil {
+		s.log.LogAttrs(ctx, slog.LevelWarn, "the upgrade has no audit line", slog.String("caller", line.Principal), slog.Any("error", err))
+	}
+	return nil
 }

@@ -853,6 +853,103 @@ func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
 	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
+// RecordUpgradeRequest tells the audit log who has raised the cluster's format.
+type RecordUpgradeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	OldFormat     uint32                 `protobuf:"varint,2,opt,name=old_format,json=oldFormat,proto3" json:"old_format,omitempty"`
+	NewFormat     uint32                 `protobuf:"varint,3,opt,name=new_format,json=newFormat,proto3" json:"new_format,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordUpgradeRequest) Reset() {
+	*x = RecordUpgradeRequest{}
+	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordUpgradeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordUpgradeRequest) ProtoMessage() {}
+
+func (x *RecordUpgradeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordUpgradeRequest.ProtoReflect.Descriptor instead.
+func (*RecordUpgradeRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RecordUpgradeRequest) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *RecordUpgradeRequest) GetOldFormat() uint32 {
+	if x != nil {
+		return x.OldFormat
+	}
+	return 0
+}
+
+func (x *RecordUpgradeRequest) GetNewFormat() uint32 {
+	if x != nil {
+		return x.NewFormat
+	}
+	return 0
+}
+
+type RecordUpgradeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordUpgradeResponse) Reset() {
+	*x = RecordUpgradeResponse{}
+	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordUpgradeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordUpgradeResponse) ProtoMessage() {}
+
+func (x *RecordUpgradeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordUpgradeResponse.ProtoReflect.Descriptor instead.
+func (*RecordUpgradeResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{15}
+}
+
 // RecordRenewalRequest extends the validity of the certificate that authenticated the caller.
 type RecordRenewalRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -865,7 +962,7 @@ type RecordRenewalRequest struct {
 
 func (x *RecordRenewalRequest) Reset() {
 	*x = RecordRenewalRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +974,7 @@ func (x *RecordRenewalRequest) String() string {
 func (*RecordRenewalRequest) ProtoMessage() {}
 
 func (x *RecordRenewalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +987,7 @@ func (x *RecordRenewalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRenewalRequest.ProtoReflect.Descriptor instead.
 func (*RecordRenewalRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RecordRenewalRequest) GetSerial() string {
@@ -915,7 +1012,7 @@ type RecordRenewalResponse struct {
 
 func (x *RecordRenewalResponse) Reset() {
 	*x = RecordRenewalResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -927,7 +1024,7 @@ func (x *RecordRenewalResponse) String() string {
 func (*RecordRenewalResponse) ProtoMessage() {}
 
 func (x *RecordRenewalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -940,7 +1037,7 @@ func (x *RecordRenewalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRenewalResponse.ProtoReflect.Descriptor instead.
 func (*RecordRenewalResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 // PutRootKeyRequest keeps the cluster's root key, wrapped by a key that is in no
@@ -957,7 +1054,7 @@ type PutRootKeyRequest struct {
 
 func (x *PutRootKeyRequest) Reset() {
 	*x = PutRootKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -969,7 +1066,7 @@ func (x *PutRootKeyRequest) String() string {
 func (*PutRootKeyRequest) ProtoMessage() {}
 
 func (x *PutRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -982,7 +1079,7 @@ func (x *PutRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutRootKeyRequest) GetId() string {
@@ -1014,7 +1111,7 @@ type PutRootKeyResponse struct {
 
 func (x *PutRootKeyResponse) Reset() {
 	*x = PutRootKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1123,7 @@ func (x *PutRootKeyResponse) String() string {
 func (*PutRootKeyResponse) ProtoMessage() {}
 
 func (x *PutRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1136,7 @@ func (x *PutRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 // PutSigningKeyRequest adds a key that signs credentials.
@@ -1060,7 +1157,7 @@ type PutSigningKeyRequest struct {
 
 func (x *PutSigningKeyRequest) Reset() {
 	*x = PutSigningKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1169,7 @@ func (x *PutSigningKeyRequest) String() string {
 func (*PutSigningKeyRequest) ProtoMessage() {}
 
 func (x *PutSigningKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1182,7 @@ func (x *PutSigningKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSigningKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutSigningKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutSigningKeyRequest) GetId() string {
@@ -1138,7 +1235,7 @@ type PutSigningKeyResponse struct {
 
 func (x *PutSigningKeyResponse) Reset() {
 	*x = PutSigningKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1150,7 +1247,7 @@ func (x *PutSigningKeyResponse) String() string {
 func (*PutSigningKeyResponse) ProtoMessage() {}
 
 func (x *PutSigningKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1163,7 +1260,7 @@ func (x *PutSigningKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSigningKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutSigningKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 // PutDocumentKeyRequest adds a key that signs documents from then on.
@@ -1180,7 +1277,7 @@ type PutDocumentKeyRequest struct {
 
 func (x *PutDocumentKeyRequest) Reset() {
 	*x = PutDocumentKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1289,7 @@ func (x *PutDocumentKeyRequest) String() string {
 func (*PutDocumentKeyRequest) ProtoMessage() {}
 
 func (x *PutDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1302,7 @@ func (x *PutDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PutDocumentKeyRequest) GetVerifier() string {
@@ -1237,7 +1334,7 @@ type PutDocumentKeyResponse struct {
 
 func (x *PutDocumentKeyResponse) Reset() {
 	*x = PutDocumentKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1249,7 +1346,7 @@ func (x *PutDocumentKeyResponse) String() string {
 func (*PutDocumentKeyResponse) ProtoMessage() {}
 
 func (x *PutDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1262,7 +1359,7 @@ func (x *PutDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{23}
 }
 
 // RecordIssuerRequest is PutIssuerRequest as a node checked it: a secret is
@@ -1280,7 +1377,7 @@ type RecordIssuerRequest struct {
 
 func (x *RecordIssuerRequest) Reset() {
 	*x = RecordIssuerRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1389,7 @@ func (x *RecordIssuerRequest) String() string {
 func (*RecordIssuerRequest) ProtoMessage() {}
 
 func (x *RecordIssuerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1402,7 @@ func (x *RecordIssuerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordIssuerRequest.ProtoReflect.Descriptor instead.
 func (*RecordIssuerRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{22}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RecordIssuerRequest) GetIssuer() *v1.Issuer {
@@ -1353,7 +1450,7 @@ type ReplaceRootKeyRequest struct {
 
 func (x *ReplaceRootKeyRequest) Reset() {
 	*x = ReplaceRootKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1462,7 @@ func (x *ReplaceRootKeyRequest) String() string {
 func (*ReplaceRootKeyRequest) ProtoMessage() {}
 
 func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1475,7 @@ func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{23}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReplaceRootKeyRequest) GetRootKey() *PutRootKeyRequest {
@@ -1445,7 +1542,7 @@ type ReplaceRootKeyResponse struct {
 
 func (x *ReplaceRootKeyResponse) Reset() {
 	*x = ReplaceRootKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1554,7 @@ func (x *ReplaceRootKeyResponse) String() string {
 func (*ReplaceRootKeyResponse) ProtoMessage() {}
 
 func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1567,7 @@ func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{24}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{26}
 }
 
 // PutSeedRequest keeps the random bytes from which the secrets of access keys follow.
@@ -1487,7 +1584,7 @@ type PutSeedRequest struct {
 
 func (x *PutSeedRequest) Reset() {
 	*x = PutSeedRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1499,7 +1596,7 @@ func (x *PutSeedRequest) String() string {
 func (*PutSeedRequest) ProtoMessage() {}
 
 func (x *PutSeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1512,7 +1609,7 @@ func (x *PutSeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSeedRequest.ProtoReflect.Descriptor instead.
 func (*PutSeedRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{25}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PutSeedRequest) GetId() uint64 {
@@ -1544,7 +1641,7 @@ type PutSeedResponse struct {
 
 func (x *PutSeedResponse) Reset() {
 	*x = PutSeedResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1556,7 +1653,7 @@ func (x *PutSeedResponse) String() string {
 func (*PutSeedResponse) ProtoMessage() {}
 
 func (x *PutSeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1569,7 +1666,7 @@ func (x *PutSeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSeedResponse.ProtoReflect.Descriptor instead.
 func (*PutSeedResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{26}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{28}
 }
 
 type SealedSecret struct {
@@ -1582,7 +1679,7 @@ type SealedSecret struct {
 
 func (x *SealedSecret) Reset() {
 	*x = SealedSecret{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1691,7 @@ func (x *SealedSecret) String() string {
 func (*SealedSecret) ProtoMessage() {}
 
 func (x *SealedSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1704,7 @@ func (x *SealedSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSecret.ProtoReflect.Descriptor instead.
 func (*SealedSecret) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{27}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SealedSecret) GetOwner() string {
@@ -1637,7 +1734,7 @@ type SealDocumentKeyRequest struct {
 
 func (x *SealDocumentKeyRequest) Reset() {
 	*x = SealDocumentKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1746,7 @@ func (x *SealDocumentKeyRequest) String() string {
 func (*SealDocumentKeyRequest) ProtoMessage() {}
 
 func (x *SealDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1759,7 @@ func (x *SealDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*SealDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{28}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SealDocumentKeyRequest) GetVerifier() string {
@@ -1694,7 +1791,7 @@ type SealDocumentKeyResponse struct {
 
 func (x *SealDocumentKeyResponse) Reset() {
 	*x = SealDocumentKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1803,7 @@ func (x *SealDocumentKeyResponse) String() string {
 func (*SealDocumentKeyResponse) ProtoMessage() {}
 
 func (x *SealDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1816,7 @@ func (x *SealDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*SealDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{29}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{31}
 }
 
 // RecordPasswordRequest is SetPasswordRequest as a node checked it.
@@ -1736,7 +1833,7 @@ type RecordPasswordRequest struct {
 
 func (x *RecordPasswordRequest) Reset() {
 	*x = RecordPasswordRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1845,7 @@ func (x *RecordPasswordRequest) String() string {
 func (*RecordPasswordRequest) ProtoMessage() {}
 
 func (x *RecordPasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1858,7 @@ func (x *RecordPasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPasswordRequest.ProtoReflect.Descriptor instead.
 func (*RecordPasswordRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{30}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RecordPasswordRequest) GetPrincipal() string {
@@ -1800,7 +1897,7 @@ type RecordCodesRequest struct {
 
 func (x *RecordCodesRequest) Reset() {
 	*x = RecordCodesRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1812,7 +1909,7 @@ func (x *RecordCodesRequest) String() string {
 func (*RecordCodesRequest) ProtoMessage() {}
 
 func (x *RecordCodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1825,7 +1922,7 @@ func (x *RecordCodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCodesRequest.ProtoReflect.Descriptor instead.
 func (*RecordCodesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{31}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RecordCodesRequest) GetPrincipal() string {
@@ -1875,7 +1972,7 @@ type TakeCodeRequest struct {
 
 func (x *TakeCodeRequest) Reset() {
 	*x = TakeCodeRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +1984,7 @@ func (x *TakeCodeRequest) String() string {
 func (*TakeCodeRequest) ProtoMessage() {}
 
 func (x *TakeCodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +1997,7 @@ func (x *TakeCodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeCodeRequest.ProtoReflect.Descriptor instead.
 func (*TakeCodeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{32}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TakeCodeRequest) GetPrincipal() string {
@@ -1960,7 +2057,7 @@ type TakeCodeResponse struct {
 
 func (x *TakeCodeResponse) Reset() {
 	*x = TakeCodeResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1972,7 +2069,7 @@ func (x *TakeCodeResponse) String() string {
 func (*TakeCodeResponse) ProtoMessage() {}
 
 func (x *TakeCodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1985,7 +2082,7 @@ func (x *TakeCodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeCodeResponse.ProtoReflect.Descriptor instead.
 func (*TakeCodeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{33}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{35}
 }
 
 // RecordLoginRequest is the outcome of a password check.
@@ -2005,7 +2102,7 @@ type RecordLoginRequest struct {
 
 func (x *RecordLoginRequest) Reset() {
 	*x = RecordLoginRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2017,7 +2114,7 @@ func (x *RecordLoginRequest) String() string {
 func (*RecordLoginRequest) ProtoMessage() {}
 
 func (x *RecordLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2030,7 +2127,7 @@ func (x *RecordLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordLoginRequest.ProtoReflect.Descriptor instead.
 func (*RecordLoginRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{34}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RecordLoginRequest) GetPrincipal() string {
@@ -2069,7 +2166,7 @@ type RecordLoginResponse struct {
 
 func (x *RecordLoginResponse) Reset() {
 	*x = RecordLoginResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2081,7 +2178,7 @@ func (x *RecordLoginResponse) String() string {
 func (*RecordLoginResponse) ProtoMessage() {}
 
 func (x *RecordLoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2094,7 +2191,7 @@ func (x *RecordLoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordLoginResponse.ProtoReflect.Descriptor instead.
 func (*RecordLoginResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{35}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{37}
 }
 
 // RecordAskedLoginRequest keeps that somebody asks for a login.
@@ -2114,7 +2211,7 @@ type RecordAskedLoginRequest struct {
 
 func (x *RecordAskedLoginRequest) Reset() {
 	*x = RecordAskedLoginRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2223,7 @@ func (x *RecordAskedLoginRequest) String() string {
 func (*RecordAskedLoginRequest) ProtoMessage() {}
 
 func (x *RecordAskedLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2236,7 @@ func (x *RecordAskedLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAskedLoginRequest.ProtoReflect.Descriptor instead.
 func (*RecordAskedLoginRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{36}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RecordAskedLoginRequest) GetCode() string {
@@ -2192,7 +2289,7 @@ type RecordAskedLoginResponse struct {
 
 func (x *RecordAskedLoginResponse) Reset() {
 	*x = RecordAskedLoginResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2204,7 +2301,7 @@ func (x *RecordAskedLoginResponse) String() string {
 func (*RecordAskedLoginResponse) ProtoMessage() {}
 
 func (x *RecordAskedLoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2217,7 +2314,7 @@ func (x *RecordAskedLoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAskedLoginResponse.ProtoReflect.Descriptor instead.
 func (*RecordAskedLoginResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{37}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{39}
 }
 
 // RenewLeasesRequest says which workers are there.
@@ -2233,7 +2330,7 @@ type RenewLeasesRequest struct {
 
 func (x *RenewLeasesRequest) Reset() {
 	*x = RenewLeasesRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2342,7 @@ func (x *RenewLeasesRequest) String() string {
 func (*RenewLeasesRequest) ProtoMessage() {}
 
 func (x *RenewLeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2258,7 +2355,7 @@ func (x *RenewLeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeasesRequest.ProtoReflect.Descriptor instead.
 func (*RenewLeasesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{38}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RenewLeasesRequest) GetElapsedNanos() uint64 {
@@ -2286,7 +2383,7 @@ type WorkerBeat struct {
 
 func (x *WorkerBeat) Reset() {
 	*x = WorkerBeat{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2298,7 +2395,7 @@ func (x *WorkerBeat) String() string {
 func (*WorkerBeat) ProtoMessage() {}
 
 func (x *WorkerBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2311,7 +2408,7 @@ func (x *WorkerBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerBeat.ProtoReflect.Descriptor instead.
 func (*WorkerBeat) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{39}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *WorkerBeat) GetWorker() uint64 {
@@ -2336,7 +2433,7 @@ type RenewLeasesResponse struct {
 
 func (x *RenewLeasesResponse) Reset() {
 	*x = RenewLeasesResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2445,7 @@ func (x *RenewLeasesResponse) String() string {
 func (*RenewLeasesResponse) ProtoMessage() {}
 
 func (x *RenewLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2458,7 @@ func (x *RenewLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeasesResponse.ProtoReflect.Descriptor instead.
 func (*RenewLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{40}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{42}
 }
 
 var File_acquired_state_v1_log_proto protoreflect.FileDescriptor
@@ -2422,7 +2519,14 @@ const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\"\x16\n" +
-	"\x14RecordBackupResponse\"\\\n" +
+	"\x14RecordBackupResponse\"r\n" +
+	"\x14RecordUpgradeRequest\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1d\n" +
+	"\n" +
+	"old_format\x18\x02 \x01(\rR\toldFormat\x12\x1d\n" +
+	"\n" +
+	"new_format\x18\x03 \x01(\rR\tnewFormat\"\x17\n" +
+	"\x15RecordUpgradeResponse\"\\\n" +
 	"\x14RecordRenewalRequest\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12,\n" +
 	"\x12expires_unix_nanos\x18\x02 \x01(\x03R\x10expiresUnixNanos\"\x17\n" +
@@ -2528,7 +2632,7 @@ func file_acquired_state_v1_log_proto_rawDescGZIP() []byte {
 	return file_acquired_state_v1_log_proto_rawDescData
 }
 
-var file_acquired_state_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_acquired_state_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_acquired_state_v1_log_proto_goTypes = []any{
 	(*Entry)(nil),                    // 0: acquired.state.v1.Entry
 	(*Command)(nil),                  // 1: acquired.state.v1.Command
@@ -2544,45 +2648,47 @@ var file_acquired_state_v1_log_proto_goTypes = []any{
 	(*SetStandbyResponse)(nil),       // 11: acquired.state.v1.SetStandbyResponse
 	(*RecordBackupRequest)(nil),      // 12: acquired.state.v1.RecordBackupRequest
 	(*RecordBackupResponse)(nil),     // 13: acquired.state.v1.RecordBackupResponse
-	(*RecordRenewalRequest)(nil),     // 14: acquired.state.v1.RecordRenewalRequest
-	(*RecordRenewalResponse)(nil),    // 15: acquired.state.v1.RecordRenewalResponse
-	(*PutRootKeyRequest)(nil),        // 16: acquired.state.v1.PutRootKeyRequest
-	(*PutRootKeyResponse)(nil),       // 17: acquired.state.v1.PutRootKeyResponse
-	(*PutSigningKeyRequest)(nil),     // 18: acquired.state.v1.PutSigningKeyRequest
-	(*PutSigningKeyResponse)(nil),    // 19: acquired.state.v1.PutSigningKeyResponse
-	(*PutDocumentKeyRequest)(nil),    // 20: acquired.state.v1.PutDocumentKeyRequest
-	(*PutDocumentKeyResponse)(nil),   // 21: acquired.state.v1.PutDocumentKeyResponse
-	(*RecordIssuerRequest)(nil),      // 22: acquired.state.v1.RecordIssuerRequest
-	(*ReplaceRootKeyRequest)(nil),    // 23: acquired.state.v1.ReplaceRootKeyRequest
-	(*ReplaceRootKeyResponse)(nil),   // 24: acquired.state.v1.ReplaceRootKeyResponse
-	(*PutSeedRequest)(nil),           // 25: acquired.state.v1.PutSeedRequest
-	(*PutSeedResponse)(nil),          // 26: acquired.state.v1.PutSeedResponse
-	(*SealedSecret)(nil),             // 27: acquired.state.v1.SealedSecret
-	(*SealDocumentKeyRequest)(nil),   // 28: acquired.state.v1.SealDocumentKeyRequest
-	(*SealDocumentKeyResponse)(nil),  // 29: acquired.state.v1.SealDocumentKeyResponse
-	(*RecordPasswordRequest)(nil),    // 30: acquired.state.v1.RecordPasswordRequest
-	(*RecordCodesRequest)(nil),       // 31: acquired.state.v1.RecordCodesRequest
-	(*TakeCodeRequest)(nil),          // 32: acquired.state.v1.TakeCodeRequest
-	(*TakeCodeResponse)(nil),         // 33: acquired.state.v1.TakeCodeResponse
-	(*RecordLoginRequest)(nil),       // 34: acquired.state.v1.RecordLoginRequest
-	(*RecordLoginResponse)(nil),      // 35: acquired.state.v1.RecordLoginResponse
-	(*RecordAskedLoginRequest)(nil),  // 36: acquired.state.v1.RecordAskedLoginRequest
-	(*RecordAskedLoginResponse)(nil), // 37: acquired.state.v1.RecordAskedLoginResponse
-	(*RenewLeasesRequest)(nil),       // 38: acquired.state.v1.RenewLeasesRequest
-	(*WorkerBeat)(nil),               // 39: acquired.state.v1.WorkerBeat
-	(*RenewLeasesResponse)(nil),      // 40: acquired.state.v1.RenewLeasesResponse
-	(*v1.Issuer)(nil),                // 41: acquired.v1.Issuer
+	(*RecordUpgradeRequest)(nil),     // 14: acquired.state.v1.RecordUpgradeRequest
+	(*RecordUpgradeResponse)(nil),    // 15: acquired.state.v1.RecordUpgradeResponse
+	(*RecordRenewalRequest)(nil),     // 16: acquired.state.v1.RecordRenewalRequest
+	(*RecordRenewalResponse)(nil),    // 17: acquired.state.v1.RecordRenewalResponse
+	(*PutRootKeyRequest)(nil),        // 18: acquired.state.v1.PutRootKeyRequest
+	(*PutRootKeyResponse)(nil),       // 19: acquired.state.v1.PutRootKeyResponse
+	(*PutSigningKeyRequest)(nil),     // 20: acquired.state.v1.PutSigningKeyRequest
+	(*PutSigningKeyResponse)(nil),    // 21: acquired.state.v1.PutSigningKeyResponse
+	(*PutDocumentKeyRequest)(nil),    // 22: acquired.state.v1.PutDocumentKeyRequest
+	(*PutDocumentKeyResponse)(nil),   // 23: acquired.state.v1.PutDocumentKeyResponse
+	(*RecordIssuerRequest)(nil),      // 24: acquired.state.v1.RecordIssuerRequest
+	(*ReplaceRootKeyRequest)(nil),    // 25: acquired.state.v1.ReplaceRootKeyRequest
+	(*ReplaceRootKeyResponse)(nil),   // 26: acquired.state.v1.ReplaceRootKeyResponse
+	(*PutSeedRequest)(nil),           // 27: acquired.state.v1.PutSeedRequest
+	(*PutSeedResponse)(nil),          // 28: acquired.state.v1.PutSeedResponse
+	(*SealedSecret)(nil),             // 29: acquired.state.v1.SealedSecret
+	(*SealDocumentKeyRequest)(nil),   // 30: acquired.state.v1.SealDocumentKeyRequest
+	(*SealDocumentKeyResponse)(nil),  // 31: acquired.state.v1.SealDocumentKeyResponse
+	(*RecordPasswordRequest)(nil),    // 32: acquired.state.v1.RecordPasswordRequest
+	(*RecordCodesRequest)(nil),       // 33: acquired.state.v1.RecordCodesRequest
+	(*TakeCodeRequest)(nil),          // 34: acquired.state.v1.TakeCodeRequest
+	(*TakeCodeResponse)(nil),         // 35: acquired.state.v1.TakeCodeResponse
+	(*RecordLoginRequest)(nil),       // 36: acquired.state.v1.RecordLoginRequest
+	(*RecordLoginResponse)(nil),      // 37: acquired.state.v1.RecordLoginResponse
+	(*RecordAskedLoginRequest)(nil),  // 38: acquired.state.v1.RecordAskedLoginRequest
+	(*RecordAskedLoginResponse)(nil), // 39: acquired.state.v1.RecordAskedLoginResponse
+	(*RenewLeasesRequest)(nil),       // 40: acquired.state.v1.RenewLeasesRequest
+	(*WorkerBeat)(nil),               // 41: acquired.state.v1.WorkerBeat
+	(*RenewLeasesResponse)(nil),      // 42: acquired.state.v1.RenewLeasesResponse
+	(*v1.Issuer)(nil),                // 43: acquired.v1.Issuer
 }
 var file_acquired_state_v1_log_proto_depIdxs = []int32{
 	1,  // 0: acquired.state.v1.Entry.commands:type_name -> acquired.state.v1.Command
 	2,  // 1: acquired.state.v1.Command.caller:type_name -> acquired.state.v1.Caller
 	3,  // 2: acquired.state.v1.Caller.actors:type_name -> acquired.state.v1.Actor
 	5,  // 3: acquired.state.v1.Fault.details:type_name -> acquired.state.v1.Detail
-	41, // 4: acquired.state.v1.RecordIssuerRequest.issuer:type_name -> acquired.v1.Issuer
-	16, // 5: acquired.state.v1.ReplaceRootKeyRequest.root_key:type_name -> acquired.state.v1.PutRootKeyRequest
-	27, // 6: acquired.state.v1.ReplaceRootKeyRequest.signing_keys:type_name -> acquired.state.v1.SealedSecret
-	27, // 7: acquired.state.v1.ReplaceRootKeyRequest.issuers:type_name -> acquired.state.v1.SealedSecret
-	39, // 8: acquired.state.v1.RenewLeasesRequest.beats:type_name -> acquired.state.v1.WorkerBeat
+	43, // 4: acquired.state.v1.RecordIssuerRequest.issuer:type_name -> acquired.v1.Issuer
+	18, // 5: acquired.state.v1.ReplaceRootKeyRequest.root_key:type_name -> acquired.state.v1.PutRootKeyRequest
+	29, // 6: acquired.state.v1.ReplaceRootKeyRequest.signing_keys:type_name -> acquired.state.v1.SealedSecret
+	29, // 7: acquired.state.v1.ReplaceRootKeyRequest.issuers:type_name -> acquired.state.v1.SealedSecret
+	41, // 8: acquired.state.v1.RenewLeasesRequest.beats:type_name -> acquired.state.v1.WorkerBeat
 	9,  // [9:9] is the sub-list for method output_type
 	9,  // [9:9] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -2601,7 +2707,7 @@ func file_acquired_state_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_state_v1_log_proto_rawDesc), len(file_acquired_state_v1_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

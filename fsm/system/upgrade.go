@@ -1,0 +1,28 @@
+package system
+
+import (
+	"fmt"
+
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// RecordUpgrade writes the audit line of an upgrade, in the name of the principal that asked for it.
+// RaiseFormat cannot: it runs at the old format, whose request has no principal.
+var RecordUpgrade = command.Since(4, command.Audited(
+	command.Essential(command.Define(&Commands, "system.record_upgrade", command.Internal, recordUpgrade)), noteUpgrade))
+
+func recordUpgrade(_ *command.Tx, req *statev1.RecordUpgradeRequest) (*statev1.RecordUpgradeResponse, error) {
+	if _, err := path.Parse(req.Principal); err != nil {
+		return nil, fault.In("principal", err)
+	}
+	return &statev1.RecordUpgradeResponse{}, nil
+}
+
+func noteUpgrade(req *statev1.RecordUpgradeRequest) *command.Note {
+	note := clusterNote(fmt.Sprintf("upgrade from format %d to %d", req.OldFormat, req.NewFormat))
+	note.For, _ = path.Parse(req.Principal)
+	return note
+}
