@@ -60,7 +60,7 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 	p.inherited = true
 	p.funds = partFunds{of: st.ancestor(old.of), tariff: tariff{asset: old.payer.Asset}, scale: old.payer.Scale, budget: old.payer.Most}
 	stillPays := func(payer project.Payer) bool {
-		return slices.Equal(payer.Accounts, old.payer.Accounts) && st.outlastsInheritedUsage(&payer)
+		return slices.Equal(payer.Accounts, old.payer.Accounts) && st.outlastsInheritedUsage(old.of, &payer)
 	}
 	if slices.ContainsFunc(project.OwnPayers(st.r, old.of), stillPays) {
 		p.funds.accounts = old.payer.Accounts
@@ -90,12 +90,19 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 
 // outlastsInheritedUsage reports whether a payer was still valid for the last usage of an old bill. One
 // that was not is treated like later funds, which pay only for their period.
-func (st *billState) outlastsInheritedUsage(payer *project.Payer) bool {
+func (st *billState) outlastsInheritedUsage(of path.Path, payer *project.Payer) bool {
 	if payer.Until == 0 {
 		return true
 	}
 	if payer.Until <= st.next-calendar.Day { // it ended before the last settlement
 		return false
+	}
+	if st.next == 0 && orZero(st.writtenOff).Sign() == 0 {
+		return true // a paid bill may never get a sheet, so every query would read the records
+	}
+	replacedIt := func(next project.Payer) bool { return next.Created != 0 && next.From == payer.Until }
+	if slices.ContainsFunc(project.OwnPayers(st.r, of), replacedIt) {
+		return true // it was replaced after the upgrade, and counted usage keeps its funds
 	}
 	later, ok := st.recordsFrom(payer.Until, maxTraced)
 	return ok && len(later) == 0

@@ -57,6 +57,21 @@ func TestAPayerThatEndsAfterTheUpgradePaysItsUnsettledUsage(t *testing.T) {
 	e.wantBills("2026-03", "15.00 15.00 0.00 USD")
 }
 
+func TestUsageFromBeforeTheUpgradeKeepsItsPayer(t *testing.T) {
+	t.Parallel()
+	e := estateAt(t, 3)
+	e.account("/account/next", "100.00")
+	e.pays(physics, "1000", "/account/physics")
+	e.spend(1, "03-01")
+	e.at("2026-03-10T12:00:00Z")
+	e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=600000")
+	e.Upgrade()
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/next"}, StartUnixNanos: midnight("03-10")})
+	e.settle()
+	e.wantBills("2026-03", "31.00 31.00 0.00 USD")
+	e.wantBalance("/account/next", "100.00")
+}
+
 // submitEmpty submits records that cost nothing. Their count is a multiple of usage.MaxRecords.
 func (e *estate) submitEmpty(count int, at string) {
 	e.t.Helper()
