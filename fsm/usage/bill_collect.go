@@ -166,7 +166,7 @@ func (st *billState) coverWith(i int, by paidBy, limit *big.Int, take func(amoun
 
 // coverPart divides a run among the lanes of a part, in proportion to what they have due.
 func (st *billState) coverPart(i int, next run) {
-	for j, share := range st.dues(i).apportion(next.amount) {
+	for j, share := range st.duesFor(next, i).apportion(next.amount) {
 		st.coverLane(i, j, next.withAmount(share))
 	}
 }

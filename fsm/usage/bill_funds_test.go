@@ -395,3 +395,23 @@ func TestReassignedUsageStaysPaidUnderALowerBudget(t *testing.T) {
 	e.wantBalance("/account/first", "80.00")
 	e.verify()
 }
+
+func TestALaterPayerPaysNoShareOfEarlierUsage(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t)
+	e.account("/account/empty", "")
+	e.account("/account/small", "45.00")
+	e.account("/account/later", "100.00")
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/empty", "/account/small"}, Shares: []string{"50", "50"}})
+	e.spend(80, "03-01")
+	e.at("2026-03-11T00:00:00Z")
+	e.spend(20, "03-10")
+
+	// Of the second record, the first account owes 10.00 and the second 5.00.
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/later"}, StartUnixNanos: midnight("03-05")})
+	for range 3 {
+		e.settle()
+		e.wantBalance("/account/later", "85.00")
+	}
+	e.verify()
+}

@@ -19,7 +19,10 @@ func (st *billState) coverLane(i, j int, next run) {
 		l.cover(next)
 		return
 	}
-	room := st.withinPeriodOf(next, i, j)
+	room := l.amounts()
+	if traced, isPartial := st.tracePeriodOf(next, i); isPartial {
+		room, _ = st.parts[i].trace(j, traced.stretches, traced.partial)
+	}
 	var filled lane
 	for k, r := range *l {
 		if r.kind == gapRun {
@@ -33,23 +36,6 @@ func (st *billState) coverLane(i, j int, next run) {
 	filled.cover(next)
 	filled.trimGaps(st.laneCosts(i)[j])
 	*l = filled
-}
-
-// withinPeriodOf returns how much of each run of a lane is for usage that a payment's funds may pay.
-func (st *billState) withinPeriodOf(payment run, i, j int) amounts {
-	p := &st.parts[i]
-	paying := fundsWhere(st.partialFunds(i), func(funds datedAccounts) bool { return funds.hasPaid(payment) })
-	if len(paying) == 0 {
-		return p.lanes[j].amounts()
-	}
-	traced := st.tracePart(i)
-	traced.read()
-	for k := range traced.stretches {
-		s := &traced.stretches[k]
-		s.leaves = slices.ContainsFunc(paying, s.isWithin)
-	}
-	within, _ := p.trace(j, traced.stretches, traced.partial)
-	return within
 }
 
 // trimGaps shrinks the latest gaps until the lane is no longer than a cost, and drops a gap at its end.

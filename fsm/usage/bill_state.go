@@ -28,6 +28,8 @@ type billState struct {
 	reliefs []relief
 	// dueBefore is set during a reassignment, and has what each part had due before it.
 	dueBefore amounts
+	// lastTraced is the cache of tracePeriodOf.
+	lastTraced *tracedPart
 	// funds is read when it is first needed.
 	funds *timeline
 }
@@ -123,6 +125,7 @@ const (
 func (st *billState) price() {
 	kv.MeterOf(st.r).Charge(costOfBill + costOfPricing*len(st.shares)*len(st.parts))
 	st.costs, st.charges = make([]*big.Int, len(st.parts)), nil
+	st.lastTraced = nil
 	for i := range st.parts {
 		st.costs[i] = minus(nil, st.parts[i].carried)
 	}

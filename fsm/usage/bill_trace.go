@@ -66,7 +66,7 @@ func (st *billState) partialFunds(i int) (all []datedAccounts) {
 type stretch struct {
 	// used is the time of its first usage.
 	used timeRange
-	// leaves marks usage that is voided or reassigned.
+	// leaves marks the usage that a trace asks about, such as what is voided or reassigned.
 	leaves bool
 	cost   *big.Int
 }
@@ -263,8 +263,57 @@ func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 			}
 		}
 	}
-	// A payment is divided among the lanes by all their debts, so due alone could stay too large.
+	// A payment may have been divided among the lanes by all their debts, so due alone could stay too large.
 	return atLeastZero(smaller(due, unpaidByThem))
+}
+
+// tracePeriodOf reports whether partial funds make a payment. If so, it returns the part with the
+// stretches of their period marked as leaving. Consecutive payments share one reading of the records.
+func (st *billState) tracePeriodOf(payment run, i int) (traced *tracedPart, isPartial bool) {
+	partial := st.partialFunds(i)
+	paying := fundsWhere(partial, func(funds datedAccounts) bool { return funds.hasPaid(payment) })
+	if len(paying) == 0 {
+		return nil, false
+	}
+	traced = st.lastTraced
+	if traced == nil || traced.i != i || !slices.EqualFunc(traced.partial, partial, datedAccounts.equal) {
+		traced = st.tracePart(i)
+		traced.read()
+		st.lastTraced = traced
+	}
+	for k := range traced.stretches {
+		s := &traced.stretches[k]
+		s.leaves = slices.ContainsFunc(paying, s.isWithin)
+	}
+	return traced, true
+}
+
+// duesFor returns what each lane of a part has due of the usage that a run is for. For a payment of
+// partial funds, that is the usage of their period, unless it cannot be traced.
+func (st *billState) duesFor(next run, i int) amounts {
+	dues := st.dues(i)
+	if len(dues) == 1 || next.amount.Sign() == 0 {
+		return dues
+	}
+	traced, isPartial := st.tracePeriodOf(next, i)
+	if !isPartial {
+		return dues
+	}
+	inPeriod := make(amounts, len(dues))
+	for j := range dues {
+		_, byStretch := st.parts[i].trace(j, traced.stretches, traced.partial)
+		sum := new(big.Int)
+		for k, s := range traced.stretches {
+			if s.leaves {
+				sum.Add(sum, byStretch[k])
+			}
+		}
+		inPeriod[j] = smaller(sum, dues[j])
+	}
+	if inPeriod.sum().Cmp(next.amount) < 0 {
+		return dues
+	}
+	return inPeriod
 }
 
 func fundsWhere(all []datedAccounts, keep func(datedAccounts) bool) (kept []datedAccounts) {

@@ -111,6 +111,8 @@ type charge struct {
 	repriced bool
 	// sharedLater reports that a later payer has paid for it in shares.
 	sharedLater bool
+	// restored reports that its write-off was undone.
+	restored bool
 }
 
 // payment is what an account paid for a charge, less refunds.

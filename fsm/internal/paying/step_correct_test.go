@@ -123,6 +123,7 @@ func (s writeOff) predict(m *model) {
 		amount := c.due()
 		if s.Undo {
 			amount = -c.writtenOff
+			c.restored = c.restored || amount != 0
 		}
 		m.writeOff(c, amount)
 		m.refused = m.refused && amount == 0
@@ -171,6 +172,10 @@ func (s credit) predict(m *model) {
 	hasOtherFunds := func(c *charge) bool { return !c.funds.equal(all[0].funds) || c.class != all[0].class }
 	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && slices.ContainsFunc(all, hasOtherFunds) {
 		m.leaveOpen("a credit refunds a part of a bill with several funds")
+	}
+	isRestored := func(c *charge) bool { return c.restored }
+	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && slices.ContainsFunc(all, isRestored) {
+		m.leaveOpen("a credit refunds a part of a bill whose latest payment is not for its latest usage")
 	}
 	ofCaptures := s.Bill.Resource == cluster || s.Bill.Resource == storage
 	paid := make(map[*charge]cents)
