@@ -158,6 +158,14 @@ var mutants = []mutant{
 		"\tst.chargeOnceFunded()\n",
 		"\tst.chargeOnceFunded()\n\tfor i := range st.parts {\n\t\tif p, f := &st.parts[i], st.timeline().at(st.now); f.Asset != \"\" && p.funds.isCharged() && f.Asset != p.funds.asset && p.paidByLane().sum().Sign() == 0 {\n\t\t\tp.setFunds(f.forPart())\n\t\t}\n\t}\n",
 	}}, randomHistories},
+	{"replaced-budget-forgotten", []edit{{"fsm/project/payer_budget.go",
+		"if removed.From > now {",
+		"if true {",
+	}}, test{"fsm/internal/paying", "TestHistoriesThatOnceFailed", ""}},
+	{"write-off-leaves-no-gap", []edit{{"fsm/usage/bill_gap.go",
+		"l.removeLatest(gapRun, atLeastZero(excess))",
+		"l.removeLatest(gapRun, plus(excess, cost))",
+	}}, test{"fsm/internal/paying", "TestHistoriesThatOnceFailed", ""}},
 
 	// Limits on work and data.
 	{"admin-budget-for-all", []edit{{"fsm/budget.go",
