@@ -198,6 +198,12 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			void{"late", calls},
 			void{"early", calls},
 		},
+		"a lower price refunds in proportion when one account has paid a share and then the rest": {
+			setPayer{Project: lab, Accounts: []string{"usd-b", "usd-c"}, Shares: []cents{56, 44}, Budget: 80 * dollar, Start: march},
+			use{ID: "over budget", Project: lab, Resource: calls, Quantity: 28},
+			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited},
+			correctPrice{Resource: calls, Asset: "USD", Month: march, Price: dollar},
+		},
 		"reassigned usage is paid in turn": {
 			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{25, 75}, Budget: unlimited},
 			use{ID: "shared", Project: lab, Resource: calls, Quantity: 5},

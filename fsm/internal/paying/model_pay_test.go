@@ -112,6 +112,9 @@ func (m *model) collect(c *charge) {
 		return
 	}
 	allocations, payers := m.laterFunds(c)
+	if c.repriced && !m.hasLaterFunds(c) && slices.ContainsFunc(m.billOf(c), m.hasLaterFunds) {
+		m.leaveOpen("a new price leaves a debt, which could be of the usage that has later funds")
+	}
 	for _, later := range allocations {
 		m.checkTraceable(c, later.owner, later.period, false)
 	}
@@ -124,6 +127,12 @@ func (m *model) collect(c *charge) {
 			m.collectLaterShares(c, later)
 		}
 	}
+}
+
+func (m *model) hasLaterFunds(c *charge) bool {
+	allocations, payers := m.laterFunds(c)
+	isNew := func(a *allocation) bool { return !slices.Contains(c.funds.allocations, a) }
+	return len(payers) > 0 || slices.ContainsFunc(allocations, isNew)
 }
 
 // checkTraceable leaves open what later funds pay in the cases in which a bill does not tell which of
@@ -293,6 +302,9 @@ func (m *model) reprice(c *charge) (refunded cents) {
 	reduction, inShares := c.cost-m.costOf(c), c.isBehindInShares()
 	if inShares && c.paid()+c.writtenOff > c.paidByOwnPayer() {
 		m.leaveOpen("the price changes after others have covered the share of one account")
+	}
+	if c.paid() == c.cost { // nobody is behind: one of the accounts has paid more as a later payer
+		inShares = false
 	}
 	m.setCost(c, m.costOf(c))
 	if reduction < 0 {

@@ -113,6 +113,8 @@ type charge struct {
 	sharedLater bool
 	// restored reports that its write-off was undone.
 	restored bool
+	// paidByName is set if payDebts has paid some of it.
+	paidByName bool
 }
 
 // payment is what an account paid for a charge, less refunds.

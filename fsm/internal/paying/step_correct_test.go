@@ -259,6 +259,7 @@ func (s payDebts) predict(m *model) {
 	}
 	slices.SortStableFunc(debts, func(a, b *charge) int { return cmp.Compare(a.month, b.month) })
 	for _, c := range debts {
+		c.paidByName = c.paidByName || from.free() > 0
 		m.pay(c, from, budgetKey{}, min(c.due(), from.free()))
 	}
 	m.settle(false)
@@ -293,6 +294,13 @@ func (s reassign) predict(m *model) {
 		}
 		if changes = changes || moves; !moves && m.contrary { // whether the other charges are paid again too
 			continue
+		}
+		staysDue := func(other *charge) bool {
+			now, _ := m.fundsOf(other)
+			return other.due() > 0 && other.funds.equal(c.funds) && now.equal(c.funds)
+		}
+		if moves && c.paidByName && slices.ContainsFunc(s.Bill.charges(m), staysDue) {
+			m.leaveOpen("a payment of debts could be refunded, or pay the debt that a reassignment leaves behind")
 		}
 		if c.paid() > 0 && c.resource == slurm && m.allowanceOf(f.owner) != nil {
 			m.leaveOpen("reassigned usage could be paid again from its refund or from an allowance")
