@@ -2,6 +2,8 @@ package usage_test
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -414,4 +416,36 @@ func TestALaterPayerPaysNoShareOfEarlierUsage(t *testing.T) {
 		e.wantBalance("/account/later", "85.00")
 	}
 	e.verify()
+}
+
+// The later payer owes what the first account cannot pay of the second record, and what the second
+// account has not paid of it. Rounding may move a cent, but only once.
+func TestALaterPayerPaysOddCentsOnce(t *testing.T) {
+	t.Parallel()
+	const callsPerCent = 200
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 40 {
+		early, late, share := 8000+random.IntN(100), 2000+random.IntN(100), 46+random.IntN(10)
+		e := newEstate(t)
+		e.account("/account/empty", "")
+		e.account("/account/small", "45.00")
+		e.account("/account/later", "100.00")
+		e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/empty", "/account/small"}, Shares: []string{fmt.Sprint(100 - share), fmt.Sprint(share)}})
+		e.at("2026-03-11T00:00:00Z")
+		e.wantSubmit("counted", fmt.Sprintf("store 2026-03-09T01:00:00Z calls=%d", early*callsPerCent))
+		e.wantSubmit("counted", fmt.Sprintf("store 2026-03-10T01:00:00Z calls=%d", late*callsPerCent))
+		e.settle()
+		e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/later"}, StartUnixNanos: midnight("03-10")})
+
+		unpaid := early * (100 - share) / 100
+		allowed := []string{fmt.Sprintf("%d.%02d", unpaid/100, unpaid%100), fmt.Sprintf("%d.%02d", (unpaid+1)/100, (unpaid+1)%100)}
+		for range 3 {
+			e.settle()
+			due := e.bills("2026-03")[0].Due
+			if !slices.Contains(allowed, due) {
+				t.Fatalf("%d and %d cents with a share of %d %%: %s is due, want one of %v", early, late, share, due, allowed)
+			}
+			allowed = []string{due}
+		}
+	}
 }

@@ -69,6 +69,8 @@ type stretch struct {
 	// leaves marks the usage that a trace asks about, such as what is voided or reassigned.
 	leaves bool
 	cost   *big.Int
+	// laneCosts divides the cost among the lanes of the part.
+	laneCosts amounts
 }
 
 func (s *stretch) isWithin(funds datedAccounts) bool { return s.used.overlaps(funds.start, funds.end) }
@@ -110,6 +112,10 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 		}
 	}
 	closeLast()
+	weights := weightsOf(st.parts[i].funds.shares)
+	for k := range all {
+		all[k].laneCosts = weights.apportion(all[k].cost)
+	}
 	return all
 }
 
@@ -135,7 +141,7 @@ func (st *billState) cutSegment(j int, partial []datedAccounts) []int64 {
 // It returns how much of each run is for usage that leaves, and how much of each stretch is due.
 func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leaving, due amounts) {
 	for _, s := range stretches {
-		due = append(due, weightsOf(p.funds.shares).apportion(s.cost)[j])
+		due = append(due, s.laneCosts[j])
 	}
 	var refunded, others, credits []int
 	for i, r := range p.lanes[j] {
@@ -246,15 +252,15 @@ func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 	t.traceDues()
 	sameAccounts := fundsWhere(t.partial, funds.sharesAccountWith)
 	due, unpaidByThem := new(big.Int), new(big.Int)
-	for k, s := range t.stretches {
+	for _, s := range t.stretches {
 		if slices.ContainsFunc(sameAccounts, s.isWithin) {
 			unpaidByThem = plus(unpaidByThem, s.cost)
 		}
-		if s.isWithin(funds) {
-			for _, ofLane := range t.dues {
-				due = plus(due, ofLane[k])
-			}
-		}
+	}
+	// Each stretch is rounded, so together they may have a little more due than their lane.
+	isInPeriod := func(s *stretch) bool { return s.isWithin(funds) }
+	for j, ofLane := range t.st.dues(t.i) {
+		due = plus(due, smaller(t.sumWhere(t.dues[j], isInPeriod), ofLane))
 	}
 	for _, l := range p.lanes {
 		for _, r := range l {
@@ -265,6 +271,17 @@ func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 	}
 	// A payment may have been divided among the lanes by all their debts, so due alone could stay too large.
 	return atLeastZero(smaller(due, unpaidByThem))
+}
+
+// sumWhere adds up the amounts of some stretches.
+func (t *tracedPart) sumWhere(byStretch amounts, include func(*stretch) bool) *big.Int {
+	sum := new(big.Int)
+	for k := range t.stretches {
+		if include(&t.stretches[k]) {
+			sum.Add(sum, byStretch[k])
+		}
+	}
+	return sum
 }
 
 // tracePeriodOf reports whether partial funds make a payment. If so, it returns the part with the
@@ -289,7 +306,7 @@ func (st *billState) tracePeriodOf(payment run, i int) (traced *tracedPart, isPa
 }
 
 // duesFor returns what each lane of a part has due of the usage that a run is for. For a payment of
-// partial funds, that is the usage of their period, unless it cannot be traced.
+// partial funds, that is the usage of their period, and as much other usage as the payment exceeds that by.
 func (st *billState) duesFor(next run, i int) amounts {
 	dues := st.dues(i)
 	if len(dues) == 1 || next.amount.Sign() == 0 {
@@ -300,18 +317,16 @@ func (st *billState) duesFor(next run, i int) amounts {
 		return dues
 	}
 	inPeriod := make(amounts, len(dues))
+	outside := make(amounts, len(dues))
 	for j := range dues {
 		_, byStretch := st.parts[i].trace(j, traced.stretches, traced.partial)
-		sum := new(big.Int)
-		for k, s := range traced.stretches {
-			if s.leaves {
-				sum.Add(sum, byStretch[k])
-			}
-		}
+		sum := traced.sumWhere(byStretch, func(s *stretch) bool { return s.leaves })
 		inPeriod[j] = smaller(sum, dues[j])
+		outside[j] = minus(dues[j], inPeriod[j])
 	}
-	if inPeriod.sum().Cmp(next.amount) < 0 {
-		return dues
+	excess := atLeastZero(minus(next.amount, inPeriod.sum()))
+	for j, share := range outside.apportion(excess) {
+		inPeriod[j] = plus(inPeriod[j], share)
 	}
 	return inPeriod
 }
