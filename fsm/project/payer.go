@@ -56,20 +56,27 @@ type payersOf struct {
 	all     []Payer
 	// replaced has at most one budget for each list of accounts. It is empty before format 4.
 	replaced []replacedBudget
+	// backdatedOver is what [BackdatedOver] returns.
+	backdatedOver []Paying
 }
 
 func (p *payersOf) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.Path(&p.project), &p.all, maxPayers, (*Payer).Fields)
-	if f.End(len(p.replaced) == 0 && !slices.ContainsFunc(p.all, func(one Payer) bool { return one.Created != 0 })) {
+	remembersNothing := len(p.replaced) == 0 && len(p.backdatedOver) == 0
+	if f.End(remembersNothing && !slices.ContainsFunc(p.all, func(one Payer) bool { return one.Created != 0 })) {
 		return f
 	}
 	for i := range p.all {
 		f = kv.List(f.Int(&p.all[i].Created), &p.all[i].Shares, MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
 	}
-	if f.End(len(p.replaced) == 0) {
+	if f.End(remembersNothing) {
 		return f
 	}
-	return kv.List(f, &p.replaced, maxStoredBudgets, (*replacedBudget).fields)
+	f = kv.List(f, &p.replaced, maxStoredBudgets, (*replacedBudget).fields)
+	if f.End(len(p.backdatedOver) == 0) {
+		return f
+	}
+	return kv.List(f, &p.backdatedOver, MaxPaying, (*Paying).Fields)
 }
 
 var payers = kv.NewHashed(&Schema, "project/payer", (*payersOf).fields,
@@ -165,7 +172,7 @@ func setPayer(tx *command.Tx, req *pb.SetPayerRequest) (*pb.SetPayerResponse, er
 	if err != nil {
 		return nil, err
 	}
-	of = payersOf{p, slices.Clone(of.all), slices.Clone(of.replaced)}
+	of = payersOf{p, slices.Clone(of.all), slices.Clone(of.replaced), of.backdatedOver}
 	var from int64
 	switch {
 	case tx.Format < 4:

@@ -62,7 +62,8 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 	stillPays := func(payer project.Payer) bool {
 		return slices.Equal(payer.Accounts, old.payer.Accounts) && st.outlastsInheritedUsage(old.of, &payer)
 	}
-	if slices.ContainsFunc(project.OwnPayers(st.r, old.of), stillPays) {
+	paidAtUpgrade := slices.Equal(project.BackdatedOver(st.r, old.of), old.payer.Accounts)
+	if paidAtUpgrade || slices.ContainsFunc(project.OwnPayers(st.r, old.of), stillPays) {
 		p.funds.accounts = old.payer.Accounts
 	}
 	old.notePayments()
@@ -100,7 +101,7 @@ func (st *billState) outlastsInheritedUsage(of path.Path, payer *project.Payer) 
 	if st.next == 0 && orZero(st.writtenOff).Sign() == 0 {
 		return true // a paid bill may never get a sheet, so every query would read the records
 	}
-	replacedIt := func(next project.Payer) bool { return next.Created != 0 && next.From == payer.Until }
+	replacedIt := func(next project.Payer) bool { return next.Created == payer.Until }
 	if slices.ContainsFunc(project.OwnPayers(st.r, of), replacedIt) {
 		return true // it was replaced after the upgrade, and counted usage keeps its funds
 	}

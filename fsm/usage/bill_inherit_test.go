@@ -59,17 +59,45 @@ func TestAPayerThatEndsAfterTheUpgradePaysItsUnsettledUsage(t *testing.T) {
 
 func TestUsageFromBeforeTheUpgradeKeepsItsPayer(t *testing.T) {
 	t.Parallel()
+	for _, backdatedTo := range []string{"03-10", "03-09", "03-01"} {
+		t.Run(backdatedTo, func(t *testing.T) {
+			t.Parallel()
+			e := estateAt(t, 3)
+			e.account("/account/next", "100.00")
+			e.pays(physics, "1000", "/account/physics")
+			e.spend(1, "03-01")
+			e.at("2026-03-10T12:00:00Z")
+			e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=600000")
+			e.Upgrade()
+			e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/next"}, StartUnixNanos: midnight(backdatedTo)})
+			e.wantSubmit("counted", "store 2026-03-10T11:30:00Z calls=100000")
+			e.settle()
+			e.wantBills("2026-03", "36.00 36.00 0.00 USD")
+			e.wantBalance("/account/next", "95.00")
+			e.verify()
+		})
+	}
+}
+
+func TestASuccessorPaysFromWhereAPayerEndedBeforeTheUpgrade(t *testing.T) {
+	t.Parallel()
 	e := estateAt(t, 3)
+	e.account("/account/old", "100.00")
 	e.account("/account/next", "100.00")
-	e.pays(physics, "1000", "/account/physics")
-	e.spend(1, "03-01")
+	e.pays(physics, "1000", "/account/old")
 	e.at("2026-03-10T12:00:00Z")
-	e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=600000")
-	e.Upgrade()
-	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/next"}, StartUnixNanos: midnight("03-10")})
+	e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=300000")
 	e.settle()
-	e.wantBills("2026-03", "31.00 31.00 0.00 USD")
-	e.wantBalance("/account/next", "100.00")
+	fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics})
+	e.at("2026-03-10T14:00:00Z")
+	e.wantSubmit("counted", "store 2026-03-10T13:00:00Z calls=600000")
+	e.settle()
+
+	e.Upgrade()
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/next"}})
+	e.settle()
+	e.wantBalance("/account/old", "85.00")
+	e.wantBalance("/account/next", "70.00")
 }
 
 // submitEmpty submits records that cost nothing. Their count is a multiple of usage.MaxRecords.
