@@ -449,3 +449,21 @@ func TestALaterPayerPaysOddCentsOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterPayerLeavesNoOddCentDue(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t)
+	e.account("/account/first", "40.00")
+	e.account("/account/second", "40.01")
+	e.account("/account/later", "100.00")
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/first", "/account/second"}, Shares: []string{"50", "50"}})
+	e.at("2026-03-11T00:00:00Z")
+	e.wantSubmit("counted", "store 2026-03-09T01:00:00Z calls=1600200")
+	e.wantSubmit("counted", "store 2026-03-10T01:00:00Z calls=400200")
+	e.settle()
+	e.wantBills("2026-03", "100.02 80.01 20.01 USD")
+
+	e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/later"}, StartUnixNanos: midnight("03-10")})
+	e.settle()
+	e.wantBills("2026-03", "100.02 100.02 0.00 USD")
+}

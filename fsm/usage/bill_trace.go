@@ -112,11 +112,26 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 		}
 	}
 	closeLast()
-	weights := weightsOf(st.parts[i].funds.shares)
-	for k := range all {
-		all[k].laneCosts = weights.apportion(all[k].cost)
-	}
+	divideAmongLanes(all, weightsOf(st.parts[i].funds.shares))
 	return all
+}
+
+// divideAmongLanes sets the laneCosts of stretches. It rounds their running total and not each one,
+// so that they add up to the costs of the lanes.
+func divideAmongLanes(all []stretch, weights amounts) {
+	total := new(big.Int)
+	for _, s := range all {
+		total = plus(total, s.cost)
+	}
+	rest := weights.apportion(total)
+	for k := range slices.Backward(all) {
+		total = minus(total, all[k].cost)
+		for j, earlier := range weights.apportion(total) {
+			earlier = smaller(earlier, rest[j]) // a smaller total can round one share up
+			all[k].laneCosts = append(all[k].laneCosts, minus(rest[j], earlier))
+			rest[j] = earlier
+		}
+	}
 }
 
 // cutSegment returns the start of a segment, the times in it at which some funds begin or end, and its end.
@@ -257,7 +272,6 @@ func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 			unpaidByThem = plus(unpaidByThem, s.cost)
 		}
 	}
-	// Each stretch is rounded, so together they may have a little more due than their lane.
 	isInPeriod := func(s *stretch) bool { return s.isWithin(funds) }
 	for j, ofLane := range t.st.dues(t.i) {
 		due = plus(due, smaller(t.sumWhere(t.dues[j], isInPeriod), ofLane))
