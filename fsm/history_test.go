@@ -386,7 +386,7 @@ func TestAnOldLogGivesItsOldState(t *testing.T) {
 		{"file modes and names", "8a7bf838b495bdd06d45c896523ecaa6af5f2fe78d97021668b1c58675d5969a", command.Caller{Principal: command.System, Operator: true}, fileModeLog},
 		{"operations", "8b9d2fc02e7ef8a786f9326488f444f5a1121c9c7361fc0939658d3eb6779e10", operationsCaller, slices.Concat(operationsLog, pastLog)},
 		{"upgrade", "d6357c1fac178cdaf9e9942fc7ff7887ef5bdbd4ade60f8881b4fef7d091da59", operationsCaller, upgradeLog},
-		{"funds", "4995422af2e61fe77dc4e272e82d31b94787ef6b5fdd1c7430056393e8f87818", command.Caller{Principal: command.System}, fundsLog},
+		{"funds", "3da44ff795405ae34db603eb550a238826f6b6ad0e22e060dbebd590ce8a7a38", command.Caller{Principal: command.System}, fundsLog},
 		{"scheduler", "0d3bda02a5d7f6098e5790c1dc3bb7db5352dc87714a7fceac750fb967b20dc1", command.Caller{Principal: command.System}, schedulerLog},
 		{"providers", "d4d3bdf6763a142c3c088b57bde9310d258c5385c6a3463b3f169f2093720c2a", command.Caller{Principal: command.System}, providerLog},
 	} {

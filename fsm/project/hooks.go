@@ -63,6 +63,6 @@ func stopPayingFor(tx *command.Tx, resource path.Path) {
 				kept = append(kept, one)
 			}
 		}
-		payers.Put(tx.Tx, payersOf{of.project, kept, of.replaced, of.backdatedOver})
+		payers.Put(tx.Tx, payersOf{of.project, kept, of.replaced, of.atUpgrade})
 	}
 }

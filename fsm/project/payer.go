@@ -56,13 +56,13 @@ type payersOf struct {
 	all     []Payer
 	// replaced has at most one budget for each list of accounts. It is empty before format 4.
 	replaced []replacedBudget
-	// backdatedOver is what [BackdatedOver] returns.
-	backdatedOver []Paying
+	// atUpgrade is what [PayerAtUpgrade] returns.
+	atUpgrade Payer
 }
 
 func (p *payersOf) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.Path(&p.project), &p.all, maxPayers, (*Payer).Fields)
-	remembersNothing := len(p.replaced) == 0 && len(p.backdatedOver) == 0
+	remembersNothing := len(p.replaced) == 0 && len(p.atUpgrade.Accounts) == 0
 	if f.End(remembersNothing && !slices.ContainsFunc(p.all, func(one Payer) bool { return one.Created != 0 })) {
 		return f
 	}
@@ -73,10 +73,10 @@ func (p *payersOf) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = kv.List(f, &p.replaced, maxStoredBudgets, (*replacedBudget).fields)
-	if f.End(len(p.backdatedOver) == 0) {
+	if f.End(len(p.atUpgrade.Accounts) == 0) {
 		return f
 	}
-	return kv.List(f, &p.backdatedOver, MaxPaying, (*Paying).Fields)
+	return p.atUpgrade.Fields(f)
 }
 
 var payers = kv.NewHashed(&Schema, "project/payer", (*payersOf).fields,
@@ -172,7 +172,10 @@ func setPayer(tx *command.Tx, req *pb.SetPayerRequest) (*pb.SetPayerResponse, er
 	if err != nil {
 		return nil, err
 	}
-	of = payersOf{p, slices.Clone(of.all), slices.Clone(of.replaced), of.backdatedOver}
+	of = payersOf{p, slices.Clone(of.all), slices.Clone(of.replaced), of.atUpgrade}
+	if tx.Format >= 4 {
+		of.rememberPayerAtUpgrade(tx.Time)
+	}
 	var from int64
 	switch {
 	case tx.Format < 4:

@@ -51,7 +51,6 @@ func (p *payersOf) begin(next Payer, now int64) (from int64, err error) {
 	if err := p.rememberBudgetsReplacedBy(&next, now); err != nil {
 		return 0, err
 	}
-	p.rememberFormat3Payer(&next, now)
 	replaced := p.replacedBy(&next, now)
 	p.cut(next.From)
 	p.all = append(p.all, replaced...)

@@ -5,21 +5,21 @@ import (
 	"acquired/fsm/path"
 )
 
-// A bill of format 3 gets its funds when it is first changed after the upgrade. By then, backdating may
-// have shortened or removed the period of its payer, so the project remembers who that was.
+// A bill of format 3 gets its funds when it is first changed after the upgrade. By then, the period of
+// its payer may have been shortened or removed, so the project remembers who that was.
 
-// BackdatedOver returns the accounts of the project's payer of format 3, if that was still in force when
-// a backdated payer replaced it. The caller must not change them.
-func BackdatedOver(r kv.Reader, project path.Path) []Paying {
+// PayerAtUpgrade returns the project's payer of format 3, if that was still in force when the payers were
+// changed in format 4. Otherwise it has no accounts. The caller must not change its lists.
+func PayerAtUpgrade(r kv.Reader, project path.Path) Payer {
 	of, _ := payers.Get(r, project)
-	return of.backdatedOver
+	return of.atUpgrade
 }
 
-// rememberFormat3Payer must be called before next cuts the periods.
-func (p *payersOf) rememberFormat3Payer(next *Payer, now int64) {
+// rememberPayerAtUpgrade must be called before the periods change in format 4.
+func (p *payersOf) rememberPayerAtUpgrade(now int64) {
 	for _, one := range p.all {
-		if one.Created == 0 && one.at(now) && next.From < now {
-			p.backdatedOver = one.Accounts
+		if one.Created == 0 && one.at(now) {
+			p.atUpgrade = one
 		}
 	}
 }

@@ -59,11 +59,7 @@ func (st *billState) inheritedUntil() int64 {
 func (p *part) inheritPayments(st *billState, old *bill) {
 	p.inherited = true
 	p.funds = partFunds{of: st.ancestor(old.of), tariff: tariff{asset: old.payer.Asset}, scale: old.payer.Scale, budget: old.payer.Most}
-	stillPays := func(payer project.Payer) bool {
-		return slices.Equal(payer.Accounts, old.payer.Accounts) && st.outlastsInheritedUsage(old.of, &payer)
-	}
-	paidAtUpgrade := slices.Equal(project.BackdatedOver(st.r, old.of), old.payer.Accounts)
-	if paidAtUpgrade || slices.ContainsFunc(project.OwnPayers(st.r, old.of), stillPays) {
+	if st.keepsPayer(old) {
 		p.funds.accounts = old.payer.Accounts
 	}
 	old.notePayments()
@@ -89,9 +85,23 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 	}
 }
 
+// keepsPayer reports whether the payer that an old bill names is responsible for all of its usage.
+func (st *billState) keepsPayer(old *bill) bool {
+	isNamed := func(payer project.Payer) bool {
+		// A removed resource is no longer in the list of any payer.
+		return slices.Equal(payer.Accounts, old.payer.Accounts) && (payer.PaysFor(st.resourcePath) || !st.exists(st.r))
+	}
+	if isNamed(project.PayerAtUpgrade(st.r, old.of)) {
+		return true
+	}
+	return slices.ContainsFunc(project.OwnPayers(st.r, old.of), func(payer project.Payer) bool {
+		return isNamed(payer) && st.outlastsInheritedUsage(&payer)
+	})
+}
+
 // outlastsInheritedUsage reports whether a payer was still valid for the last usage of an old bill. One
 // that was not is treated like later funds, which pay only for their period.
-func (st *billState) outlastsInheritedUsage(of path.Path, payer *project.Payer) bool {
+func (st *billState) outlastsInheritedUsage(payer *project.Payer) bool {
 	if payer.Until == 0 {
 		return true
 	}
@@ -100,10 +110,6 @@ func (st *billState) outlastsInheritedUsage(of path.Path, payer *project.Payer) 
 	}
 	if st.next == 0 && orZero(st.writtenOff).Sign() == 0 {
 		return true // a paid bill may never get a sheet, so every query would read the records
-	}
-	replacedIt := func(next project.Payer) bool { return next.Created == payer.Until }
-	if slices.ContainsFunc(project.OwnPayers(st.r, of), replacedIt) {
-		return true // it was replaced after the upgrade, and counted usage keeps its funds
 	}
 	later, ok := st.recordsFrom(payer.Until, maxTraced)
 	return ok && len(later) == 0

@@ -59,8 +59,16 @@ func TestAPayerThatEndsAfterTheUpgradePaysItsUnsettledUsage(t *testing.T) {
 
 func TestUsageFromBeforeTheUpgradeKeepsItsPayer(t *testing.T) {
 	t.Parallel()
-	for _, backdatedTo := range []string{"03-10", "03-09", "03-01"} {
-		t.Run(backdatedTo, func(t *testing.T) {
+	for _, test := range []struct {
+		name, backdatedTo string
+		endedFirst        bool
+	}{
+		{"replaced from today", "03-10", false},
+		{"replaced from yesterday", "03-09", false},
+		{"replaced entirely", "03-01", false},
+		{"ended and then replaced", "03-10", true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			e := estateAt(t, 3)
 			e.account("/account/next", "100.00")
@@ -69,7 +77,10 @@ func TestUsageFromBeforeTheUpgradeKeepsItsPayer(t *testing.T) {
 			e.at("2026-03-10T12:00:00Z")
 			e.wantSubmit("counted", "store 2026-03-10T11:00:00Z calls=600000")
 			e.Upgrade()
-			e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/next"}, StartUnixNanos: midnight(backdatedTo)})
+			if test.endedFirst {
+				fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics})
+			}
+			e.setPayer(&pb.SetPayerRequest{Accounts: []string{"/account/next"}, StartUnixNanos: midnight(test.backdatedTo)})
 			e.wantSubmit("counted", "store 2026-03-10T11:30:00Z calls=100000")
 			e.settle()
 			e.wantBills("2026-03", "36.00 36.00 0.00 USD")
@@ -98,6 +109,23 @@ func TestASuccessorPaysFromWhereAPayerEndedBeforeTheUpgrade(t *testing.T) {
 	e.settle()
 	e.wantBalance("/account/old", "85.00")
 	e.wantBalance("/account/next", "70.00")
+}
+
+func TestAPayerPaysNoOldDebtForAResourceThatItGaveUp(t *testing.T) {
+	t.Parallel()
+	e := estateAt(t, 3)
+	e.pays(physics, "1000", "/account/physics")
+	e.spend(15, "03-01")
+	fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics})
+	e.at("2026-03-11T00:00:00Z")
+	e.spend(30, "03-10")
+	fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics, Accounts: []string{"/account/physics"}, Resources: []string{vm}})
+	e.settle()
+	e.wantBills("2026-03", "45.00 15.00 30.00 USD")
+
+	e.Upgrade()
+	e.settle()
+	e.wantBills("2026-03", "45.00 15.00 30.00 USD")
 }
 
 // submitEmpty submits records that cost nothing. Their count is a multiple of usage.MaxRecords.
