@@ -147,7 +147,7 @@ type test struct{ pkg, name, args string }
 
 func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name + " " + t.args) }
 
-func (t test) catch(overlay string, _ int) (string, error) {
+func (t test) catch(overlay string, try int) (string, error) {
 	flags, err := exec.Command("go", "env", "GOFLAGS").Output()
 	if err != nil {
 		return "", err
@@ -156,6 +156,8 @@ func (t test) catch(overlay string, _ int) (string, error) {
 	cmd.Args = append(cmd.Args, strings.Fields(t.args)...)
 	// In the environment, the overlay also reaches programs that the test builds.
 	cmd.Env = append(os.Environ(), "GOFLAGS="+strings.TrimSpace(string(flags))+" -overlay="+overlay)
+	// A new seed could fail without the mutant too.
+	cmd.Env = append(cmd.Env, "ACQUIRED_SEED="+strconv.Itoa(try))
 	output, err := cmd.CombinedOutput()
 	if err == nil {
 		return "", nil

@@ -85,7 +85,7 @@ var mutants = []mutant{
 	{"follower-answers-latest", []edit{{store + "read.go",
 		"\tcase call.ReadLatest:\n",
 		"\tcase call.ReadLatest:\nif !s.IsLeader() { return nil }\n",
-	}}, repeatedly("delay")},
+	}}, test{schedules, "TestLaggingFollowerAnswersNoLatestRead", ""}},
 	{"leadership-not-confirmed", []edit{{store + "readindex.go",
 		"if need <= 0 {",
 		"if true {",
