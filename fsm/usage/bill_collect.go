@@ -109,7 +109,11 @@ func (st *billState) collectFromLaterAllocations(tx *command.Tx, i int) {
 	_, list, _ := st.laterFunds(i)
 	traced := st.tracePart(i)
 	for _, a := range list {
-		if slices.Contains(st.parts[i].funds.allocations, a.id) || !allocations.Ref(tx, number(^a.id)).hasMoney(tx) {
+		if slices.Contains(st.parts[i].funds.allocations, a.id) {
+			continue
+		}
+		awaitsRefund := st.refundTo(paidBy{account: a.account}) >= 0
+		if !awaitsRefund && !allocations.Ref(tx, number(^a.id)).hasMoney(tx) {
 			continue
 		}
 		limit := traced.mayStillPay(a.dated())

@@ -204,6 +204,14 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited},
 			correctPrice{Resource: calls, Asset: "USD", Month: march, Price: dollar},
 		},
+		"an allocation that is used up pays reassigned usage from its refund, before the payer": {
+			wait{31},
+			wait{3},
+			grant{ID: "april", Project: lab, Asset: "USD", Amount: 130 * dollar, End: may},
+			use{ID: "late", Project: lab, Resource: calls, Ago: 30, Quantity: 38},
+			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: 70 * dollar, Start: march + 13},
+			reassign{bill{lab, calls, april}},
+		},
 		"reassigned usage is paid in turn": {
 			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{25, 75}, Budget: unlimited},
 			use{ID: "shared", Project: lab, Resource: calls, Quantity: 5},
