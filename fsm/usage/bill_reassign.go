@@ -76,6 +76,7 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d", monthName(month), maxRecords)
 		}
 		st.releasePartialPayments(list)
+		st.releaseCoveringPayments()
 		st.reassign(list, func(*part) bool { return true })
 		st.moveReliefs()
 		st.store(tx)
@@ -165,6 +166,25 @@ func (st *billState) reassign(list []record, selects func(*part) bool) {
 	}
 	st.recount(list)
 	st.resegment(selected)
+}
+
+// releaseCoveringPayments gives back the payments of later funds that are valid for all usage of a part.
+// That usage is about to leave, and usage from outside their period may take its place.
+func (st *billState) releaseCoveringPayments() {
+	for i := range st.parts {
+		covering := fundsWhere(st.datedLaterFunds(i), func(funds datedAccounts) bool { return st.coversPart(i, funds) })
+		for j := range st.parts[i].lanes {
+			l := &st.parts[i].lanes[j]
+			leaving := l.amounts()
+			for k, r := range *l {
+				hasPaid := func(funds datedAccounts) bool { return funds.hasPaid(r) }
+				if r.kind != paidRun || !slices.ContainsFunc(covering, hasPaid) {
+					leaving[k] = new(big.Int)
+				}
+			}
+			st.giveBack(i, l.remove(leaving))
+		}
+	}
 }
 
 // moveReliefs shortens the lanes after a reassignment. What was credited or written off follows its

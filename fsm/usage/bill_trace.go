@@ -45,7 +45,12 @@ func (st *billState) coversPart(i int, funds datedAccounts) bool {
 }
 
 // partialFunds returns the later funds that are valid for only some of a part's usage.
-func (st *billState) partialFunds(i int) (all []datedAccounts) {
+func (st *billState) partialFunds(i int) []datedAccounts {
+	return fundsWhere(st.datedLaterFunds(i), func(funds datedAccounts) bool { return !st.coversPart(i, funds) })
+}
+
+// datedLaterFunds returns the funds that may pay a part or have paid it, and are not its own.
+func (st *billState) datedLaterFunds(i int) (all []datedAccounts) {
 	own := &st.parts[i].funds
 	of, allocations, payers := st.laterFunds(i)
 	for _, a := range allocations {
@@ -58,8 +63,7 @@ func (st *billState) partialFunds(i int) (all []datedAccounts) {
 			all = append(all, datedAccounts{of, payer.Accounts, payer.From, payer.Until})
 		}
 	}
-	all = append(all, st.parts[i].paidLater...)
-	return slices.DeleteFunc(all, func(funds datedAccounts) bool { return st.coversPart(i, funds) })
+	return append(all, st.parts[i].paidLater...)
 }
 
 // stretch is consecutive usage of a part for which the same partial funds are valid.

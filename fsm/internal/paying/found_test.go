@@ -212,6 +212,14 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: 70 * dollar, Start: march + 13},
 			reassign{bill{lab, calls, april}},
 		},
+		"a backdated allocation pays no reassigned usage from before its start": {
+			setLevel{ID: "start", Project: solo, Level: 4},
+			wait{7},
+			grant{ID: "first", Project: solo, Asset: "USD", Amount: 50 * dollar, End: may},
+			wait{7},
+			grant{ID: "backdated", Project: solo, Asset: "USD", Amount: 160 * dollar, Start: march + 6, End: april},
+			reassign{bill{solo, machine, march}},
+		},
 		"reassigned usage is paid in turn": {
 			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{25, 75}, Budget: unlimited},
 			use{ID: "shared", Project: lab, Resource: calls, Quantity: 5},

@@ -63,6 +63,8 @@ type allocation struct {
 
 	successor            *allocation
 	returned, carriedOut cents
+	// spentByCancelled is the part of carriedOut that cancelled successors could not give back.
+	spentByCancelled cents
 	// lostSuccessor is when its successor was cancelled, and gaveBack reports that it is such a successor.
 	lostSuccessor day
 	gaveBack      bool
@@ -304,7 +306,7 @@ func (m *model) takeBack(a *allocation, amount cents) {
 		return
 	}
 	m.takeBack(a.successor, missing)
-	fromSuccessor := min(missing, a.successor.account.free())
+	fromSuccessor := min(missing, a.carriedOut-a.spentByCancelled, a.successor.account.free())
 	move(a.successor.account, a.account, fromSuccessor)
 	a.carriedOut -= fromSuccessor
 }
@@ -317,12 +319,13 @@ func (m *model) cancel(a *allocation) {
 		slices.Reverse(predecessors)
 	}
 	for _, before := range predecessors {
-		back := min(before.carriedOut, a.account.free())
+		back := min(before.carriedOut-before.spentByCancelled, a.account.free())
 		if back < before.carriedOut && a.account.held > 0 {
 			m.leaveOpen("a cancelled allocation has reserved what was carried into it")
 		}
 		move(a.account, before.account, back)
 		before.carriedOut -= back
+		before.spentByCancelled = before.carriedOut
 		before.successor, before.lostSuccessor, a.gaveBack = nil, m.today, a.gaveBack || back > 0
 	}
 }
