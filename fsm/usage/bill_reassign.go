@@ -76,9 +76,10 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d", monthName(month), maxRecords)
 		}
 		st.releasePartialPayments(list)
-		st.releaseCoveringPayments()
+		covering := st.coveringFunds()
 		st.reassign(list, func(*part) bool { return true })
 		st.moveReliefs()
+		st.releaseOutgrownPayments(covering)
 		st.store(tx)
 	}
 	c.bookCorrections()
@@ -168,17 +169,26 @@ func (st *billState) reassign(list []record, selects func(*part) bool) {
 	st.resegment(selected)
 }
 
-// releaseCoveringPayments gives back the payments of later funds that are valid for all usage of a part.
-// That usage is about to leave, and usage from outside their period may take its place.
-func (st *billState) releaseCoveringPayments() {
+// coveringFunds returns, for each part, the later funds that are valid for all of its usage.
+func (st *billState) coveringFunds() [][]datedAccounts {
+	covering := make([][]datedAccounts, len(st.parts))
 	for i := range st.parts {
-		covering := fundsWhere(st.datedLaterFunds(i), func(funds datedAccounts) bool { return st.coversPart(i, funds) })
+		covering[i] = fundsWhere(st.datedLaterFunds(i), func(funds datedAccounts) bool { return st.coversPart(i, funds) })
+	}
+	return covering
+}
+
+// releaseOutgrownPayments gives back the payments of funds that covered a part before a reassignment,
+// if usage from outside their period has joined it.
+func (st *billState) releaseOutgrownPayments(coveredBefore [][]datedAccounts) {
+	for i, before := range coveredBefore {
+		outgrown := fundsWhere(before, func(funds datedAccounts) bool { return !st.coversPart(i, funds) })
 		for j := range st.parts[i].lanes {
 			l := &st.parts[i].lanes[j]
 			leaving := l.amounts()
 			for k, r := range *l {
 				hasPaid := func(funds datedAccounts) bool { return funds.hasPaid(r) }
-				if r.kind != paidRun || !slices.ContainsFunc(covering, hasPaid) {
+				if r.kind != paidRun || !slices.ContainsFunc(outgrown, hasPaid) {
 					leaving[k] = new(big.Int)
 				}
 			}
