@@ -47,7 +47,7 @@ var _ = facts.Watch(payers, func(_ kv.Reader, of *payersOf, s *facts.Set) {
 			}
 		}
 	}
-}).Omit(facts.Derived, "all.Accounts.ID", "replaced").
+}).Omit(facts.Derived, "all.Accounts.ID", "replaced", "atUpgrade").
 	Omit(facts.InLine, "all.Created")
 
 func (p *Payer) auditName() string {
