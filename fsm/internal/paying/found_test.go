@@ -220,6 +220,14 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			grant{ID: "backdated", Project: solo, Asset: "USD", Amount: 160 * dollar, Start: march + 6, End: april},
 			reassign{bill{solo, machine, march}},
 		},
+		"an allocation pays an old debt from what its allowance holds": {
+			smallGrant,
+			grant{ID: "next", Project: lab, Asset: "USD", Amount: 200 * dollar, Start: april, End: may},
+			wait{31},
+			allow{Project: lab, Want: 20},
+			use{ID: "late", Project: lab, Resource: slurm, Ago: 3, Quantity: 25},
+			payDebts{Project: lab, Allocation: "next/0"},
+		},
 		"reassigned usage is paid in turn": {
 			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{25, 75}, Budget: unlimited},
 			use{ID: "shared", Project: lab, Resource: calls, Quantity: 5},

@@ -285,12 +285,21 @@ func (m *model) undo(c *charge) {
 	if len(debts) > 0 && slices.ContainsFunc(debts[0].funds.allocations, refundsSuccessor) {
 		m.leaveOpen("a refund of what was carried over could pay a debt through either allocation")
 	}
+	isContested := func(a *allocation) bool { return c.paidBy(a.account) > 0 && m.hasDebts(a) && m.hasDebts(a.successor) }
+	if slices.ContainsFunc(m.allocations, isContested) {
+		m.leaveOpen("a refund could pay a debt of its allocation, or be carried over and pay one of the successor")
+	}
 	m.writeOff(c, -c.writtenOff)
 	for _, p := range c.payments {
 		m.refund(c, p, p.amount)
 	}
 	m.setCost(c, 0)
 	c.quantity = 0
+}
+
+// hasDebts reports whether usage is due that has an allocation, which may be nil, among its funds.
+func (m *model) hasDebts(a *allocation) bool {
+	return slices.ContainsFunc(m.charges, func(c *charge) bool { return c.due() > 0 && slices.Contains(c.funds.allocations, a) })
 }
 
 func (m *model) isOverBudget(c *charge) bool {

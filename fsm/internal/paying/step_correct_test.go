@@ -174,7 +174,8 @@ func (s credit) predict(m *model) {
 		m.leaveOpen("a credit refunds a part of a bill with several funds")
 	}
 	isRestored := func(c *charge) bool { return c.restored }
-	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && slices.ContainsFunc(all, isRestored) {
+	isOutOfOrder := slices.ContainsFunc(all, isRestored) || wereCountedOutOfOrder(all)
+	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && isOutOfOrder {
 		m.leaveOpen("a credit refunds a part of a bill whose latest payment is not for its latest usage")
 	}
 	ofCaptures := s.Bill.Resource == cluster || s.Bill.Resource == storage
@@ -191,6 +192,12 @@ func (s credit) predict(m *model) {
 		m.credit(c, paid[c]-c.paid())
 	}
 	m.settle(false)
+}
+
+// wereCountedOutOfOrder reports whether some usage was counted after newer usage.
+func wereCountedOutOfOrder(all []*charge) bool {
+	asCounted := slices.SortedFunc(slices.Values(all), func(a, b *charge) int { return cmp.Compare(a.sequence, b.sequence) })
+	return !slices.IsSortedFunc(asCounted, func(a, b *charge) int { return cmp.Compare(a.first, b.first) })
 }
 
 func (m *model) credit(c *charge, amount cents) {
@@ -243,6 +250,7 @@ type payDebts struct{ Project, Allocation, Account string }
 
 func (s payDebts) predict(m *model) {
 	from, resources := m.account(s.Account), scope(nil)
+	owner := m.project(s.Project)
 	if s.Allocation != "" {
 		a := m.unended(s.Allocation)
 		if a == nil || a.owner.path != s.Project || a.start > m.today {
@@ -260,6 +268,9 @@ func (s payDebts) predict(m *model) {
 	slices.SortStableFunc(debts, func(a, b *charge) int { return cmp.Compare(a.month, b.month) })
 	for _, c := range debts {
 		c.paidByName = c.paidByName || from.free() > 0
+		if s.Allocation != "" {
+			m.collectFromAllowance(c, owner, from, budgetKey{}, c.due())
+		}
 		m.pay(c, from, budgetKey{}, min(c.due(), from.free()))
 	}
 	m.settle(false)
@@ -280,6 +291,7 @@ func (s reassign) predict(m *model) {
 	changes := false
 	var keepPayer []*charge
 	var left, joined []funds
+	severalPaid := countPayers(s.Bill.charges(m)) > 1
 	for _, c := range s.Bill.charges(m) {
 		f, class := m.fundsOf(c)
 		if c.quantity == 0 {
@@ -295,10 +307,14 @@ func (s reassign) predict(m *model) {
 		if changes = changes || moves; !moves && m.contrary { // whether the other charges are paid again too
 			continue
 		}
-		staysDue := func(other *charge) bool {
+		stays := func(other *charge) bool {
 			now, _ := m.fundsOf(other)
-			return other.due() > 0 && other.funds.equal(c.funds) && now.equal(c.funds)
+			return other.funds.equal(c.funds) && now.equal(c.funds)
 		}
+		if moves && c.repriced && severalPaid && slices.ContainsFunc(s.Bill.charges(m), stays) {
+			m.leaveOpen("some usage is reassigned after several accounts have paid a new price for its whole bill")
+		}
+		staysDue := func(other *charge) bool { return other.due() > 0 && stays(other) }
 		if moves && c.paidByName && slices.ContainsFunc(s.Bill.charges(m), staysDue) {
 			m.leaveOpen("a payment of debts could be refunded, or pay the debt that a reassignment leaves behind")
 		}
