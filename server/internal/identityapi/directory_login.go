@@ -60,7 +60,7 @@ func (a *API) loginDirectory(ctx context.Context, login directoryLogin, req *pb.
 	unlock := func() {}
 	defer func() { unlock() }()
 	p, failure, err := a.config.Directories.CheckPassword(ctx, login.source, login.user, req.Password, func(entry path.Path) error {
-		release, ok := a.passwords.attempts.lock(ctx, string(entry))
+		release, ok := a.passwords.attempts.Lock(ctx, string(entry))
 		if !ok {
 			return call.Busy("passwords are waiting to be checked")
 		}

@@ -41,7 +41,7 @@ type passwordLogins struct {
 	// codes counts, by caller, the codes of device logins that do not exist.
 	codes *limit.Failures
 	// attempts lets one attempt per name run at a time, so that each sees the failures before it.
-	attempts keyedLock
+	attempts limit.KeyedLock
 	// hashing has room for one hash at a time: it takes a core and memory. places has room for
 	// that call and those that wait.
 	hashing, places chan struct{}
@@ -63,7 +63,7 @@ func (p *passwordLogins) enter(ctx context.Context, principal path.Path) (leave 
 	}
 	ctx, cancel := context.WithTimeout(ctx, passwordTimeout)
 	defer cancel()
-	unlock, ok := p.attempts.lock(ctx, string(principal))
+	unlock, ok := p.attempts.Lock(ctx, string(principal))
 	if !ok {
 		<-p.places
 		return nil, call.Busy("passwords are waiting to be checked")

@@ -23,6 +23,7 @@ import (
 	"acquired/server/internal/authn"
 	"acquired/server/internal/call"
 	"acquired/server/internal/idp"
+	"acquired/server/internal/limit"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
 )
@@ -53,10 +54,10 @@ type API struct {
 	// metadataFolder holds verified SAML metadata. savingMetadata is held while a file is written there.
 	metadataFolder string
 	savingMetadata sync.Mutex
+	// syncing lets one sync per source run at a time, so that older data never overwrites newer.
+	syncing limit.KeyedLock
 
-	mu sync.Mutex
-	// syncing has a channel for each running sync, which is closed when it ends.
-	syncing     map[string]chan struct{}
+	mu          sync.Mutex
 	federations map[string]cachedFederation
 }
 
@@ -66,8 +67,8 @@ func New(console, metadataFolder string, server *rpc.Server, keyring *secrets.Ke
 	return &API{
 		console: strings.TrimSuffix(console, "/"), server: server, keyring: keyring, authn: authenticator, metadataFolder: metadataFolder,
 		directoryLogins: make(chan struct{}, maxDirectoryLogins), auditedFailures: rate.NewLimiter(auditedFailuresPerSecond, auditedFailureBurst),
-		syncs:   server.NewTasks("directory-sync", 0),
-		syncing: make(map[string]chan struct{}), federations: make(map[string]cachedFederation),
+		syncs:       server.NewTasks("directory-sync", 0),
+		federations: make(map[string]cachedFederation),
 	}
 }
 

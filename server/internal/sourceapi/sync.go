@@ -81,38 +81,12 @@ func (a *API) lead() func(context.Context) {
 	}
 }
 
-// lockSync waits until no other sync of the source is running, so that older data never overwrites newer.
-func (a *API) lockSync(ctx context.Context, name string) (unlock func(), err error) {
-	for {
-		a.mu.Lock()
-		done, running := a.syncing[name]
-		if !running {
-			done = make(chan struct{})
-			a.syncing[name] = done
-		}
-		a.mu.Unlock()
-		if !running {
-			return func() {
-				a.mu.Lock()
-				defer a.mu.Unlock()
-				delete(a.syncing, name)
-				close(done)
-			}, nil
-		}
-		select {
-		case <-done:
-		case <-ctx.Done():
-			return nil, fault.Unserved(fault.Definite, "another sync of source %s is still running", name)
-		}
-	}
-}
-
 func (a *API) sync(caller context.Context, req *pb.SyncSourceRequest) (*pb.SyncSourceResponse, error) {
 	ctx, cancel := context.WithTimeout(caller, syncTimeout)
 	defer cancel()
-	unlock, err := a.lockSync(ctx, req.Name)
-	if err != nil {
-		return nil, err
+	unlock, ok := a.syncing.Lock(ctx, req.Name)
+	if !ok {
+		return nil, fault.Unserved(fault.Definite, "another sync of source %s is still running", req.Name)
 	}
 	defer unlock()
 	v, err := a.server.LatestView(ctx, command.Caller{})

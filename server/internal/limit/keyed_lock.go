@@ -1,18 +1,18 @@
-package identityapi
+package limit
 
 import (
 	"context"
 	"sync"
 )
 
-// keyedLock is a mutex for each key. The zero value is ready for use.
-type keyedLock struct {
+// KeyedLock is a mutex for each key. The zero value is ready for use.
+type KeyedLock struct {
 	mu   sync.Mutex
 	held map[string]chan struct{} // closed on unlock
 }
 
-// lock waits until the key is free. ok is false if ctx ends first.
-func (k *keyedLock) lock(ctx context.Context, key string) (unlock func(), ok bool) {
+// Lock waits until the key is free. ok is false if ctx ends first.
+func (k *KeyedLock) Lock(ctx context.Context, key string) (unlock func(), ok bool) {
 	for {
 		k.mu.Lock()
 		released, held := k.held[key]
