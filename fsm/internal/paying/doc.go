@@ -12,6 +12,11 @@
 // split a cent (other tests cover rounding), or that asks which record a payment belongs to after its
 // whole bill was changed. Each call of leaveOpen names such a case, and with -v the test counts them.
 //
+// Such an open step still runs, as the last step of a copy of its history. Whatever its result, usage
+// verify must find nothing, closed statements must not change, and a second settlement must move nothing.
+// The settlement has defects that break these checks in a few of 1,000 histories: TestKnownDefects lists
+// them, and -open-histories 1000 -failures 100 finds them.
+//
 // A history that fails is shortened and printed. ACQUIRED_SEED is the seed of the first history, and
 // -histories their number; make histories runs 10,000.
 package paying

@@ -41,20 +41,33 @@ type step interface {
 }
 
 func TestHistoriesFollowTheRules(t *testing.T) {
-	first, counts := firstSeed(t), make(map[string]int)
+	first := firstSeed(t, uint64(rand.Uint32()))
+	forEachSeed(t, first, *histories, func(seed uint64, counts map[string]int) string {
+		steps, failure := runRandom(seed, counts)
+		if failure == "" {
+			return ""
+		}
+		steps, failure = shorten(steps, failure, playSteps)
+		return describe(steps) + failure
+	})
+}
+
+// forEachSeed tests a number of histories on all cores, and logs what they have counted. The test
+// returns how its history failed, or "".
+func forEachSeed(t *testing.T, first uint64, seeds int64, test func(seed uint64, counts map[string]int) string) {
+	counts := make(map[string]int)
 	var mu sync.Mutex
 	var started, failed atomic.Int64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			own := make(map[string]int)
-			for n := started.Add(1); n <= *histories && failed.Load() < *failures; n = started.Add(1) {
+			for n := started.Add(1); n <= seeds && failed.Load() < *failures; n = started.Add(1) {
 				own["histories"]++
 				seed := first + uint64(n-1)
-				if steps, failure := runRandom(seed, own); failure != "" {
+				if failure := test(seed, own); failure != "" {
 					failed.Add(1)
-					steps, failure = shorten(steps, failure)
-					t.Errorf("history %d, ACQUIRED_SEED=%d:\n%s%s", n, seed, describe(steps), failure)
+					t.Errorf("history %d, ACQUIRED_SEED=%d:\n%s", n, seed, failure)
 				}
 			}
 			mu.Lock()
@@ -70,10 +83,10 @@ func TestHistoriesFollowTheRules(t *testing.T) {
 	}
 }
 
-func firstSeed(t *testing.T) uint64 {
+func firstSeed(t *testing.T, unlessSet uint64) uint64 {
 	text := os.Getenv("ACQUIRED_SEED")
 	if text == "" {
-		return uint64(rand.Uint32())
+		return unlessSet
 	}
 	seed, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
@@ -125,8 +138,20 @@ func (r *run) Failed() bool                      { return false }
 func (r *run) Cleanup(f func())                  { r.cleanups = append(r.cleanups, f) }
 func (r *run) Fatalf(format string, args ...any) { panic(mismatch(fmt.Sprintf(format, args...))) }
 
-// play runs a history, and returns its steps and how it failed, or "".
+// play runs a history and the final checks, and returns its steps and how it failed, or "".
 func play(format uint32, history func(*run)) (steps []step, failure string) {
+	return catchFailure(format, func(r *run) {
+		history(r)
+		r.centre.compareStatements(r.model)
+		r.centre.verify()
+		for _, cleanup := range r.cleanups {
+			cleanup()
+		}
+	})
+}
+
+// catchFailure is play without the final checks.
+func catchFailure(format uint32, history func(*run)) (steps []step, failure string) {
 	r := &run{oracle: newOracle()}
 	defer func() {
 		steps = r.steps
@@ -140,11 +165,6 @@ func play(format uint32, history func(*run)) (steps []step, failure string) {
 	}()
 	r.centre = newCentre(r, format)
 	history(r)
-	r.centre.compareStatements(r.model)
-	r.centre.verify()
-	for _, cleanup := range r.cleanups {
-		cleanup()
-	}
 	return r.steps, ""
 }
 
@@ -184,16 +204,21 @@ func runRandom(seed uint64, counts map[string]int) (steps []step, failure string
 	})
 }
 
+// playSteps runs the steps of a history again.
+func playSteps(history []step) (steps []step, failure string) {
+	return play(system.Format, func(r *run) {
+		r.cleanups = nil
+		for _, s := range history {
+			r.take(s)
+		}
+	})
+}
+
 // shorten drops the steps of a failed history that it does not need to fail.
-func shorten(steps []step, failure string) ([]step, string) {
+func shorten(steps []step, failure string, playAgain func([]step) ([]step, string)) ([]step, string) {
 	for _, size := range []int{3, 1, 1} {
 		for i := len(steps) - size; i >= 0; i = min(i, len(steps)) - size {
-			fewer, stillFails := play(system.Format, func(r *run) {
-				r.cleanups = nil
-				for _, s := range slices.Delete(slices.Clone(steps), i, i+size) {
-					r.take(s)
-				}
-			})
+			fewer, stillFails := playAgain(slices.Delete(slices.Clone(steps), i, i+size))
 			if stillFails != "" {
 				steps, failure = fewer, stillFails
 			}
