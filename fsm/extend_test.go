@@ -104,6 +104,7 @@ func getCount(v *command.Reading, req *wrapperspb.StringValue) (*wrapperspb.UInt
 func TestDomainIsOneLine(t *testing.T) {
 	fsmtest.WithDomain(t, fsm.Domain{Schema: &countSchema, Commands: &countCommands, Due: countsDue, Expire: expireCounts})
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/data", command.View, "/role/reader")
 	m.Clause("/data", command.Read, "/role/reader")
 	m.Leaf("/data/here")

@@ -450,6 +450,7 @@ func readBalanced(t *testing.T, machine *fsm.Machine) {
 func TestAskAsksTheRule(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	nobody := m.Principal("/workload/nobody")
 	if _, err := fsmtest.Ask(nobody, ledger.TrialBalance, &pb.TrialBalanceRequest{}); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("a trial balance for somebody without roles: %v, want a fault.NotFound", err)

@@ -239,6 +239,7 @@ func testDue(t *testing.T, format uint32) {
 func TestDueWhenAnAnnotationBeginsOrEnds(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Leaf("/data/x")
 	start := m.Position().Time + fsm.AnswerAge/2
 	end := start + 1000

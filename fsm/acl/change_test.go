@@ -215,6 +215,7 @@ func TestWhatChangesNeed(t *testing.T) {
 func needy(t *testing.T, needs []need, without int) (m *fsmtest.Machine, alice *fsmtest.Client) {
 	t.Helper()
 	m = fsmtest.New(t)
+	m.Upgrade()
 	changes := []*pb.Change{
 		leafAt("/data/d/x"), leafAt("/data/d/e/f"), leafAt("/role/a"), leafAt("/role/b"), leafAt("/role/nobody"),
 		leafAt("/user/u"), leafAt("/user/v"), annotated("/user/v", roleNote("/role/a", 0)),

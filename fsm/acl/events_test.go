@@ -101,6 +101,7 @@ func TestWatch(t *testing.T) {
 func TestWatchShowsWhatCouldBeSeen(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/user", command.View)
 	m.Clause("/data", command.View, "/role/seer")
 	bob := m.Principal("/user/bob")

@@ -131,6 +131,7 @@ func explained(t *testing.T, c *fsmtest.Client, principal, o, p string) *pb.Expl
 func TestExplainRedacts(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/", command.View)
 	m.Clause("/role/hidden", command.View, "/role/nobody")
 	alice := m.Principal("/user/alice", "/role/a-reader", "/role/hidden/reader")
@@ -158,6 +159,7 @@ func TestExplainRedacts(t *testing.T) {
 func TestExplainWhatIsHidden(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/", command.View)
 	m.Clause("/", command.Read)
 	alice := m.Principal("/user/alice")

@@ -223,6 +223,7 @@ func followed(w world, changes []*pb.Change) map[string]string {
 func ruled(t *testing.T) *fsmtest.Machine {
 	t.Helper()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Principal("/user/root", "/role/root")
 	m.Principal("/user/group/admin", "/role/admin")
 	m.Clause("/", command.View)
@@ -321,6 +322,7 @@ func TestLosses(t *testing.T) {
 func TestLossesOfWhatIsOpen(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	open := note{tag: "clause", unique: 1, operation: "Admin"}
 	closed, local := open, open
 	closed.sets, local.local = [][]string{nil}, true
@@ -388,6 +390,7 @@ func TestLossesOfATimedRole(t *testing.T) {
 // about who administers.
 func BenchmarkGrant(b *testing.B) {
 	m := fsmtest.New(b)
+	m.Upgrade()
 	m.Clause("/", command.View, "/role/employee")
 	m.Clause("/", command.Admin, "/role/root")
 	m.Principal("/user/root", "/role/root", "/role/employee")

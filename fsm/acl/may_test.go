@@ -14,6 +14,7 @@ import (
 func TestPermits(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Leaf("/data/x")
 	m.Clause("/data", command.View, "/role/viewer")
 	m.Clause("/data", command.Read, "/role/reader")

@@ -173,6 +173,7 @@ func annotated(p string, a *pb.Annotation) *pb.Change {
 func guarded(t *testing.T) (m *fsmtest.Machine, alice *fsmtest.Client) {
 	t.Helper()
 	m = fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/", command.View)
 	m.Clause("/role", command.UseRole)
 	m.Clause("/data", command.Admin, "/role/admin")
@@ -358,6 +359,7 @@ func TestSimulateRefuses(t *testing.T) {
 func BenchmarkSimulate(b *testing.B) {
 	const directories, leaves, users = 1000, 100, 1000
 	m := fsmtest.New(b)
+	m.Upgrade()
 	m.Clause("/", command.View)
 	m.Clause("/data", command.Read)
 	create := func(paths ...path.Path) *pb.ChangeRequest {

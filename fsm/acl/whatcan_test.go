@@ -67,6 +67,7 @@ func (at *moment) compareWhatCan(s *workshop) int {
 func TestWhatCanBelowClosedDirectories(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/", command.View)
 	m.Clause("/data", command.Read, "/role/reader")
 	alice := m.Principal("/user/alice", "/role/reader")
@@ -100,6 +101,7 @@ func TestWhatCanBelowClosedDirectories(t *testing.T) {
 func TestWhatCanRefuses(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	alice := m.Principal("/user/alice")
 	for _, c := range []struct {
 		req  *pb.WhatCanRequest

@@ -175,6 +175,7 @@ func (s *workshop) compareCrowd(p string) {
 func TestWhoCanRefuses(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.Clause("/data", command.View, "/role/reader")
 	alice := m.Principal("/user/alice")
 	for _, c := range []struct {

@@ -19,7 +19,6 @@ import (
 func newKeys(t *testing.T) *fsmtest.Machine {
 	t.Helper()
 	m := newPrincipals(t)
-	m.Upgrade()
 	fsmtest.Must(m.Cluster, identity.PutRootKey, &statev1.PutRootKeyRequest{Id: "root"})
 	fsmtest.Must(m.Cluster, identity.PutSeed, &statev1.PutSeedRequest{Id: 7, Sealed: []byte("seed"), RootKey: "root"})
 	return m

@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
+	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -119,7 +120,12 @@ func TestBearerRefuses(t *testing.T) {
 // The first release applies what is recorded, and lists it as it was put.
 func TestBearerIsKept(t *testing.T) {
 	t.Parallel()
-	m := fsmtest.New(t)
+	testBearerIsKept(t, 1)
+	testBearerIsKept(t, system.Format)
+}
+
+func testBearerIsKept(t *testing.T, format uint32) {
+	m := newPrincipalsAt(t, format)
 	put := &pb.Issuer{
 		Issuer: "https://ci.example", Audience: "acquired", Algorithm: "RS256", Subject: "/workload/ci/{org}/{repo}",
 		Match: []string{"sub=repo:{org}/{repo}:ref:refs/heads/main"}, Scopes: []*pb.ScopeRoles{{Scope: "jobs"}},
@@ -134,6 +140,6 @@ func TestBearerIsKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(listed.Issuers) != 1 || listed.Issuers[0].String() != put.String() {
-		t.Errorf("listed: %v, want %v", listed.Issuers, put)
+		t.Errorf("listed at format %d: %v, want %v", format, listed.Issuers, put)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -150,8 +149,7 @@ func TestWhoMayCreateCredentials(t *testing.T) {
 // TestCredentialsOfFormat2: the old rules hold until the upgrade, and old sessions survive it.
 func TestCredentialsOfFormat2(t *testing.T) {
 	t.Parallel()
-	m := newPrincipals(t)
-	fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: 2})
+	m := newPrincipalsAt(t, 2)
 	fsmtest.Must(m.Cluster, identity.PutRootKey, &statev1.PutRootKeyRequest{Id: "root"})
 	fsmtest.Must(m.Cluster, identity.PutSeed, &statev1.PutSeedRequest{Id: 7, Sealed: []byte("seed"), RootKey: "root"})
 	putKey(m, "key")

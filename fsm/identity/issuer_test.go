@@ -120,6 +120,7 @@ func TestRecordIssuerRefuses(t *testing.T) {
 func TestTemplatesOfSubjects(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	for _, template := range []string{
 		"", "{sub}", "/{sub}", "/user", "/user/", "/user/x", "/user/x{sub}", "/user/{sub}x", "/user/{sub}/{sub}", "/user/{sub}{sub}",
 		"/user/{SUB}", "/user/{sub", "/data/{sub}", "/role/{sub}", "/account/{sub}", "/system/{sub}", "/{sub}/x", "/users/{sub}",
@@ -257,6 +258,7 @@ func TestWhoMayTrustAnIssuer(t *testing.T) {
 func TestIssuersAreBounded(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	put := func(i int) error {
 		req := issuerOfTests()
 		req.Issuer.Issuer = fmt.Sprint("issuer-", i)

@@ -15,7 +15,6 @@ import (
 func TestKeyPairs(t *testing.T) {
 	t.Parallel()
 	m := newPrincipals(t)
-	m.Upgrade()
 	const alice = "/user/team/alice"
 	// What ssh-keygen made, and what it says of it.
 	const line = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ04am0yBXCe4+xo4rvkQmMTIeDFTN+Pk9KUF9o+XbhD alice@home"

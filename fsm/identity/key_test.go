@@ -16,6 +16,7 @@ import (
 func TestTheRootKeyIsPutOnce(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.View(func(v *command.Reading) {
 		if k, ok := identity.CurrentRootKey(v); ok {
 			t.Errorf("a new cluster has root key %+v", k)
@@ -40,7 +41,6 @@ func TestTheRootKeyIsPutOnce(t *testing.T) {
 func TestKeysArePutByTheClusterItself(t *testing.T) {
 	t.Parallel()
 	m := newPrincipals(t)
-	m.Upgrade()
 	for _, o := range command.Operations() {
 		m.Clause("/", o)
 	}
@@ -78,6 +78,7 @@ func wantSigner(t *testing.T, m *fsmtest.Machine, what string, now int64, want s
 func TestTheNewestActiveKeySigns(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.EntryNanos = 0
 	m.Apply()
 	now := m.Position().Time
@@ -118,6 +119,7 @@ func listed(t *testing.T, by *fsmtest.Client) string {
 func TestKeysAreListedWithTheirStates(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.EntryNanos = 0
 	m.Apply()
 	const second = 1_000_000_000
@@ -143,6 +145,7 @@ func TestKeysAreListedWithTheirStates(t *testing.T) {
 func TestSigningKeysAreBounded(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.EntryNanos = 0
 	m.Apply()
 	wantKind(t, "a key that is over", keyTimes(m, "over", -2, 0), "")

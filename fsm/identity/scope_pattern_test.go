@@ -15,7 +15,7 @@ import (
 // TestScopesWithAStar: one line of an issuer gives a role for each resource.
 func TestScopesWithAStar(t *testing.T) {
 	t.Parallel()
-	m := newPrincipals(t)
+	m := newPrincipalsAt(t, 1)
 	req := issuerOfTests()
 	put := func(scope string, roles ...string) error {
 		req.Issuer.Scopes = []*pb.ScopeRoles{{Scope: scope, Roles: roles}, {Scope: "abacus.usage.disk.write", Roles: []string{"/role/reader"}}}

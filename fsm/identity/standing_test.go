@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -28,7 +29,13 @@ var (
 // role /role/a, /user/team/bob and /workload/x, and what is none: the leaf /data/x.
 func newPrincipals(t fsmtest.T) *fsmtest.Machine {
 	t.Helper()
+	return newPrincipalsAt(t, system.Format)
+}
+
+func newPrincipalsAt(t fsmtest.T, format uint32) *fsmtest.Machine {
+	t.Helper()
 	m := fsmtest.New(t)
+	fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
 	m.Principal("/user/team/alice", "/role/a")
 	for _, p := range []path.Path{"/user/team/bob", "/workload/x", "/data/x"} {
 		m.Leaf(p)
@@ -249,7 +256,12 @@ func TestSessionsAreRevokedOneByOne(t *testing.T) {
 // of the other is not taken for it.
 func TestOneMadeAtTheSameIndexIsAnother(t *testing.T) {
 	t.Parallel()
-	m := newPrincipals(t)
+	t.Run("format 1", func(t *testing.T) { testOneMadeAtTheSameIndexIsAnother(t, 1) })
+	t.Run("newest format", func(t *testing.T) { testOneMadeAtTheSameIndexIsAnother(t, system.Format) })
+}
+
+func testOneMadeAtTheSameIndexIsAnother(t *testing.T, format uint32) {
+	m := newPrincipalsAt(t, format)
 	putKey(m, "key")
 	create := func(p string) *pb.Change {
 		return &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: p}}}
@@ -265,7 +277,8 @@ func TestOneMadeAtTheSameIndexIsAnother(t *testing.T) {
 	wantStanding(t, m, "a credential of the name before", two, false)
 	wantStanding(t, m, "a new one", credential(m, "/workload/one"), true)
 	rename("/workload/one", "two")
-	wantStanding(t, m, "a credential of who has its name again", two, true)
+	// Since format 3, a rename revokes credentials permanently.
+	wantStanding(t, m, "a credential of who has its name again", two, format < 3)
 }
 
 // TestOneMadeAgainIsAnother: what was issued to the principal of before is not
@@ -366,7 +379,6 @@ func TestWhoVouchesBecomesAnActor(t *testing.T) {
 func TestRenamingBackRevivesNoCredential(t *testing.T) {
 	t.Parallel()
 	m := newPrincipals(t)
-	m.Upgrade()
 	putKey(m, "key")
 	const alice = "/user/team/alice"
 	old := credential(m, alice)

@@ -221,6 +221,7 @@ func TestRollUpIsBounded(t *testing.T) {
 		t.Skip("ACQUIRED_LONG is not 1")
 	}
 	m := fsmtest.New(t)
+	m.Upgrade()
 	manyNames(m, "/account/names", 100_000-2) // with /account and /account/names
 	if got := rolledUp(t, m.Operator, &pb.RollUpRequest{}); got != "" {
 		t.Errorf("as many names as there may be sum to %s", got)

@@ -42,7 +42,6 @@ func dropAll(t *testing.T, m *fsmtest.Machine) *pb.ExportAuditResponse {
 func TestBooksVerifyWhereverTheAuditLogIsCut(t *testing.T) {
 	t.Parallel()
 	m := mixedBooks(t)
-	m.Upgrade()
 	// On the next day, a command leaves both accounts as they were.
 	m.Wait(86_400_000_000_000)
 	mustOp(m, transferring(&pb.Transfer{Id: "none", Debit: "/account/through", Credit: "/account/b", Amount: "9", UpTo: true}))
@@ -74,7 +73,6 @@ func TestBooksVerifyWhereverTheAuditLogIsCut(t *testing.T) {
 func TestAuditOfAnAccountAfterADrop(t *testing.T) {
 	t.Parallel()
 	m := newBooks(t)
-	m.Upgrade()
 	batch := dropAll(t, m)
 	pay(m, "later", "/account/a", "/account/b", "1")
 	until := batch.Lines[len(batch.Lines)-1].Line.UnixNanos
@@ -89,7 +87,6 @@ func TestAuditOfAnAccountAfterADrop(t *testing.T) {
 func TestDropAuditIsBoundedAndExact(t *testing.T) {
 	t.Parallel()
 	m := newBooks(t)
-	m.Upgrade()
 	// Each log entry has two commands, and the second entry fills the batch.
 	for entry := range 3 {
 		var commands []*statev1.Command
@@ -130,7 +127,6 @@ func TestDropAuditIsBoundedAndExact(t *testing.T) {
 func TestVerifyCoversTheEntriesOfArchivedLines(t *testing.T) {
 	t.Parallel()
 	m := mixedBooks(t)
-	m.Upgrade()
 	dropAll(t, m)
 	for _, damage := range ledger.ArchiveDamages() {
 		engine, at := copyOf(m)

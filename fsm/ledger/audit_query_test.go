@@ -253,6 +253,7 @@ func TestAuditLinesAreChained(t *testing.T) {
 	var all [2][]*pb.AuditLine
 	for i, first := range []string{"ONE", "TWO"} {
 		m := fsmtest.New(t)
+		m.Upgrade()
 		for _, code := range []string{first, "NEXT", "LAST"} {
 			fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: code})
 		}
@@ -270,10 +271,14 @@ func TestAuditLinesAreChained(t *testing.T) {
 }
 
 // TestAuditDetails: what was asked for, in words that no text of a caller can make
-// look like others, and short.
+// look like others. Before format 4 it is cut short.
 func TestAuditDetails(t *testing.T) {
 	t.Parallel()
-	m, _ := auditedBooks(t)
+	atFormat1AndNewest(t, testAuditDetails)
+}
+
+func testAuditDetails(t *testing.T, format uint32) {
+	m := newBooksAt(t, format)
 	mustOp(m, holding(&pb.PlaceHold{Id: "h", Debit: "/account/a", Credit: "/account/b", Amount: "3", Description: "x, amount 5; h2: debit /account/b"}),
 		capturing(&pb.CaptureHold{Id: "c", Hold: "h", Final: true, Shares: []*pb.Share{{Credit: "/account/b", Weight: 1}, {Credit: "/account/bank", Weight: 1}}}))
 	long := strings.Repeat("long description ", 15)
@@ -287,11 +292,16 @@ func TestAuditDetails(t *testing.T) {
 	fsmtest.Must(m.Operator, ledger.Transfer, &pb.TransferRequest{Transfers: many})
 	all := auditInPages(t, m.Operator, &pb.AuditRequest{})
 	op, list := all[len(all)-2], all[len(all)-1]
-	want := `h: debit /account/a, credit /account/b, amount 3, description "x, amount 5; h2: debit /account/b"; c: hold h, shares [2], final true`
+	shares := "[ { credit /account/b, weight 1 }, { credit /account/bank, weight 1 } ]"
+	listBytes, listEnd := 2613, long+`"`
+	if format < 4 {
+		shares, listBytes, listEnd = "[2]", 512, "..."
+	}
+	want := `h: debit /account/a, credit /account/b, amount 3, description "x, amount 5; h2: debit /account/b"; c: hold h, shares ` + shares + `, final true`
 	if op.Details != want {
 		t.Errorf("the op says %s, want %s", op.Details, want)
 	}
-	if n := len(list.Details); n != 512 || !strings.HasPrefix(list.Details, "t1: debit /account/a") || !strings.HasSuffix(list.Details, "...") {
+	if n := len(list.Details); n != listBytes || !strings.HasPrefix(list.Details, "t1: debit /account/a") || !strings.HasSuffix(list.Details, listEnd) {
 		t.Errorf("the list says %d bytes: %s", n, list.Details)
 	}
 }

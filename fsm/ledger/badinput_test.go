@@ -285,7 +285,7 @@ func TestBadRefundAndExchangeSteps(t *testing.T) {
 		{"refund: of a refund", refund(func(s *pb.Refund) { s.Of = "back" }), fault.Invalid, "a refund cannot be refunded"},
 		{"refund: of a hold", refund(func(s *pb.Refund) { s.Of = "open" }), fault.Invalid, "moved nothing"},
 		{"refund: of an invoice", refund(func(s *pb.Refund) { s.Of = "invoice" }), fault.Invalid, "an invoice cannot be refunded"},
-		{"refund: of a payment", refund(func(s *pb.Refund) { s.Of, s.Debit = "payment", "" }), fault.Invalid, "the payment of an invoice cannot be refunded"},
+		{"refund: too much of a payment", refund(func(s *pb.Refund) { s.Of, s.Debit, s.Amount = "payment", "", "11" }), fault.Insufficient, "10.000000 CREDIT were not refunded yet"},
 		{"refund: of a cheque that was not cashed", refund(func(s *pb.Refund) { s.Of = "cheque" }), fault.NotFound, `no step "cheque"`},
 		{"refund: of one of two", refund(func(s *pb.Refund) { s.Debit = "" }), fault.Invalid, "moved more than one amount"},
 		{"refund: of what another was paid", refund(func(s *pb.Refund) { s.Debit = "/account/eur" }), fault.Invalid, "moved nothing"},
@@ -456,10 +456,10 @@ func TestBadInvoiceSteps(t *testing.T) {
 
 		{"credit: no invoice", credit(func(s *pb.CreditInvoice) { s.Invoice = "" }), fault.Invalid, `invoice: id ""`},
 		{"credit: an unknown invoice", credit(func(s *pb.CreditInvoice) { s.Invoice = "none" }), fault.NotFound, `no document "none"`},
-		{"credit: a paid one", credit(func(s *pb.CreditInvoice) { s.Invoice = "paid" }), fault.Conflict, "invoice paid is paid"},
+		{"credit: too much of a paid one", credit(func(s *pb.CreditInvoice) { s.Invoice, s.Amount = "paid", "11" }), fault.Insufficient, "10.000000 CREDIT can still be credited"},
 		{"credit: no amount", credit(func(s *pb.CreditInvoice) { s.Amount = "" }), fault.Invalid, "amount: how much is taken back is missing"},
 		{"credit: nothing", credit(func(s *pb.CreditInvoice) { s.Amount = "0" }), fault.Invalid, "nothing, it must be more"},
-		{"credit: too much", credit(func(s *pb.CreditInvoice) { s.Amount = "11" }), fault.Insufficient, "10.000000 CREDIT are open"},
+		{"credit: too much", credit(func(s *pb.CreditInvoice) { s.Amount = "11" }), fault.Insufficient, "10.000000 CREDIT can still be credited"},
 		{"credit: no reason", credit(func(s *pb.CreditInvoice) { s.Description = "" }), fault.Invalid, "description of 0 bytes: it has 1 to 256"},
 		{"credit: digits too many", credit(func(s *pb.CreditInvoice) { s.Amount = "1.0000000" }), fault.Invalid, notScale},
 

@@ -203,6 +203,7 @@ func newHistory(t testing.TB, entries, transfers int) *history {
 	t.Helper()
 	h := &history{t: t, engine: &counting{Memory: kv.NewMemory()}}
 	h.machine = fsm.New(h.engine)
+	h.index = upgrade(t, h.machine)
 	h.apply(ledger.CreateAsset.Name, &pb.CreateAssetRequest{Code: "USD", Scale: 2})
 	h.apply(ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: "/account/a", Asset: "USD", Overdraft: ledger.Unlimited})
 	h.apply(ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: "/account/b", Asset: "USD", Overdraft: ledger.Unlimited})

@@ -62,6 +62,7 @@ func TestWhoRotatesTheDocumentKey(t *testing.T) {
 func TestDocumentKeys(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	m.View(func(v *command.Reading) {
 		if k, ok := ledger.CurrentDocumentKey(v); ok {
 			t.Errorf("without any key %v signs", k)

@@ -149,6 +149,7 @@ var timelineAccounts = []string{"/account/bank", "/account/team/x", "/account/te
 
 func newTimeline(t *rapid.T) *timeline {
 	l := &timeline{t: t, m: fsmtest.New(t)}
+	l.m.Upgrade()
 	fsmtest.Must(l.m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "USD", Scale: 2})
 	for _, account := range timelineAccounts[:3] {
 		open(l.m, account, "USD", ledger.Unlimited, "")

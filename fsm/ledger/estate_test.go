@@ -29,6 +29,7 @@ const bank, payer, payee = "/account/bank", "/account/payer", "/account/payee"
 func newEstate(t *testing.T) *estate {
 	t.Helper()
 	e := &estate{Machine: fsmtest.New(t), t: t}
+	e.Upgrade()
 	fsmtest.Must(e.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "CREDIT", Scale: 6})
 	open(e.Machine, bank, "CREDIT", ledger.Unlimited, "")
 	open(e.Machine, payer, "CREDIT", "", "")

@@ -127,6 +127,7 @@ func TestExchangesLoseNothing(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		m := fsmtest.New(t)
+		m.Upgrade()
 		scales := map[string]int{"GIVEN": rapid.IntRange(0, 18).Draw(t, "given"), "GOT": rapid.IntRange(0, 18).Draw(t, "got")}
 		for _, code := range []string{"GIVEN", "GOT"} {
 			fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: code, Scale: uint32(scales[code])})

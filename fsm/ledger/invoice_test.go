@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -41,7 +42,12 @@ func wantInvoice(t *testing.T, m *fsmtest.Machine, id, want string) {
 
 func invoiceBooks(t fsmtest.T) *fsmtest.Machine {
 	t.Helper()
-	m := newBooks(t)
+	return invoiceBooksAt(t, system.Format)
+}
+
+func invoiceBooksAt(t fsmtest.T, format uint32) *fsmtest.Machine {
+	t.Helper()
+	m := newBooksAt(t, format)
 	open(m, "/account/owed", "USD", ledger.Unlimited, "")
 	return m
 }
@@ -69,7 +75,11 @@ func TestInvoiceText(t *testing.T) {
 
 func TestInvoiceIsPaidAndCredited(t *testing.T) {
 	t.Parallel()
-	m := invoiceBooks(t)
+	atFormat1AndNewest(t, testInvoiceIsPaidAndCredited)
+}
+
+func testInvoiceIsPaidAndCredited(t *testing.T, format uint32) {
+	m := invoiceBooksAt(t, format)
 	hash := mustOp(m, anInvoice("i")).Results[0].Hash
 	payment := func(id, amount string) *pb.Step {
 		return payingInvoice(&pb.PayInvoice{Id: id, Invoice: "i", Hash: hash, Debit: "/account/a", Amount: amount})
@@ -81,7 +91,11 @@ func TestInvoiceIsPaidAndCredited(t *testing.T) {
 	wantRefused(t, m, fault.Insufficient, "0", payment("p2", "20.01"))
 	mustOp(m, crediting(&pb.CreditInvoice{Id: "n1", Invoice: "i", Amount: "5", Description: "no tea"}))
 	wantInvoice(t, m, "i", "open 3 10.00 5.00 15.00")
-	wantRefused(t, m, fault.Insufficient, "0", crediting(&pb.CreditInvoice{Id: "n2", Invoice: "i", Amount: "15.01", Description: "d"}))
+	tooMuch := "25.01"
+	if format == 1 { // which cannot credit what was paid
+		tooMuch = "15.01"
+	}
+	wantRefused(t, m, fault.Insufficient, "0", crediting(&pb.CreditInvoice{Id: "n2", Invoice: "i", Amount: tooMuch, Description: "d"}))
 	wantRefused(t, m, fault.Conflict, "0", voiding(&pb.VoidInvoice{Id: "v", Invoice: "i"}))
 	if r := mustOp(m, payment("p3", "")).Results[0]; r.Amount != "15.00" {
 		t.Errorf("paying the rest gives %v", r)
@@ -92,12 +106,25 @@ func TestInvoiceIsPaidAndCredited(t *testing.T) {
 	wantFunds(t, m, "/account/a", "75.00 -0.00 +0.00")
 }
 
+func TestFormat1NeitherRefundsNorCreditsAPayment(t *testing.T) {
+	t.Parallel()
+	m := invoiceBooksAt(t, 1)
+	hash := mustOp(m, anInvoice("paid"), anInvoice("open")).Results[0].Hash
+	mustOp(m, payingInvoice(&pb.PayInvoice{Id: "payment", Invoice: "paid", Hash: hash, Debit: "/account/a"}))
+	credit := func(invoice, amount string) *pb.Step {
+		return crediting(&pb.CreditInvoice{Id: "credit-" + invoice, Invoice: invoice, Amount: amount, Description: "d"})
+	}
+	const notRefundable = "the payment of an invoice cannot be refunded, as the invoice counts it: credit what is open, or transfer it back"
+	wantRefusedAs(t, m, m.Operator, fault.Invalid, notRefundable, refund("back", "payment", ""))
+	wantRefusedAs(t, m, m.Operator, fault.Conflict, "invoice paid is paid", credit("paid", "1"))
+	wantRefusedAs(t, m, m.Operator, fault.Insufficient, "30.00 USD are open", credit("open", "31"))
+}
+
 // TestPaidInvoiceIsPutRight: what was paid can be credited, and be refunded before or after.
 // The invoice counts both, and so does Verify.
 func TestPaidInvoiceIsPutRight(t *testing.T) {
 	t.Parallel()
 	m := invoiceBooks(t)
-	m.Upgrade()
 	hash := mustOp(m, anInvoice("i")).Results[0].Hash
 	pay := func(id, amount string) *pb.Step {
 		return payingInvoice(&pb.PayInvoice{Id: id, Invoice: "i", Hash: hash, Debit: "/account/a", Amount: amount})
@@ -138,7 +165,6 @@ func TestPaidInvoiceIsPutRight(t *testing.T) {
 func TestRefundedInvoiceIsOverdue(t *testing.T) {
 	t.Parallel()
 	m := invoiceBooks(t)
-	m.Upgrade()
 	s := anInvoice("i")
 	m.View(func(v *command.Reading) { s.GetIssueInvoice().DueUnixNanos = v.Time + hour })
 	hash := mustOp(m, s).Results[0].Hash
@@ -172,8 +198,12 @@ var invoiceStates = map[string]func(m *fsmtest.Machine, hash string){
 // then.
 func TestInvoiceStates(t *testing.T) {
 	t.Parallel()
+	atFormat1AndNewest(t, testInvoiceStates)
+}
+
+func testInvoiceStates(t *testing.T, format uint32) {
 	for state, bring := range invoiceStates {
-		m := invoiceBooks(t)
+		m := invoiceBooksAt(t, format)
 		s := anInvoice("i")
 		m.View(func(v *command.Reading) { s.GetIssueInvoice().DueUnixNanos = v.Time + hour })
 		hash := mustOp(m, s).Results[0].Hash
@@ -190,7 +220,13 @@ func TestInvoiceStates(t *testing.T) {
 			{"void", "void", voiding(&pb.VoidInvoice{Id: "new", Invoice: "i"})},
 		} {
 			test.step = renamed(test.step, test.name)
-			if !isOpen {
+			// Since format 2, the 1.00 that was paid can be credited too.
+			creditsPayment := format >= 2 && state == "paid" && test.step.GetCreditInvoice() != nil
+			if creditsPayment && test.name == "credit" {
+				wantRefused(t, m, fault.Insufficient, "0", test.step)
+				continue
+			}
+			if !isOpen && !creditsPayment {
 				f := wantRefused(t, m, fault.Conflict, "0", test.step)
 				if !strings.HasSuffix(f.Message, "invoice i is "+state) {
 					t.Errorf("%s of an invoice that is %s: %v", test.name, state, f)

@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
+	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -184,6 +185,7 @@ func TestJournalPagesAreBounded(t *testing.T) {
 			t.Fatal(result.Err)
 		}
 	}
+	apply(system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: system.Format})
 	apply(ledger.CreateAsset.Name, &pb.CreateAssetRequest{Code: "USD", Scale: 2})
 	for _, path := range []string{"/account/bank", "/account/a", "/account/b"} {
 		apply(ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: path, Asset: "USD", Overdraft: ledger.Unlimited})

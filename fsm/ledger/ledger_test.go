@@ -6,8 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm"
+	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,7 +24,13 @@ const maxAmount = "10141204801825835211973625643007"
 // /account/b, with the default limits. Account a has 100.00.
 func newBooks(t fsmtest.T) *fsmtest.Machine {
 	t.Helper()
+	return newBooksAt(t, system.Format)
+}
+
+func newBooksAt(t fsmtest.T, format uint32) *fsmtest.Machine {
+	t.Helper()
 	m := fsmtest.New(t)
+	fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
 	for _, req := range []*pb.CreateAssetRequest{{Code: "USD", Scale: 2}, {Code: "EUR", Scale: 2}, {Code: "BIG"}} {
 		fsmtest.Must(m.Operator, ledger.CreateAsset, req)
 	}
@@ -31,6 +41,28 @@ func newBooks(t fsmtest.T) *fsmtest.Machine {
 	m.Leaf("/user/operator")
 	pay(m, "opening", "/account/bank", "/account/a", "100")
 	return m
+}
+
+// upgrade raises an empty machine to the newest format, and returns the index of that entry.
+func upgrade(t testing.TB, machine *fsm.Machine) uint64 {
+	t.Helper()
+	data, err := fsm.EncodeEntry(&statev1.Entry{Commands: []*statev1.Command{{
+		Name: system.RaiseFormat.Name, Caller: &statev1.Caller{Principal: string(command.System)}, Body: []byte{0x08, system.Format},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := machine.Apply(1, 1, data)[0]
+	if result.Err != nil {
+		t.Fatal(result.Err)
+	}
+	return result.Index
+}
+
+// atFormat1AndNewest runs a test of behaviour that has changed since format 1.
+func atFormat1AndNewest(t *testing.T, test func(t *testing.T, format uint32)) {
+	t.Run("format 1", func(t *testing.T) { test(t, 1) })
+	t.Run("newest format", func(t *testing.T) { test(t, system.Format) })
 }
 
 func open(m *fsmtest.Machine, path, asset, overdraft, ceiling string) {
@@ -288,6 +320,7 @@ func balances(t *testing.T, m *fsmtest.Machine) string {
 func TestCreateAsset(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	for code, scale := range map[string]uint32{"A": 0, "USD": 2, "CORE-HOUR": 6, "A123456789012345": 18} {
 		res := fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: code, Scale: scale})
 		if want := m.Position().Index; res.Index != want {
@@ -328,6 +361,7 @@ func TestOpenAccount(t *testing.T) {
 
 func TestAssetsAreBounded(t *testing.T) {
 	m := fsmtest.New(t)
+	m.Upgrade()
 	for i := range ledger.MaxAssets {
 		fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: fmt.Sprint("A", i)})
 	}

@@ -29,7 +29,6 @@ const (
 func shared(t *testing.T, secret string) (m *fsmtest.Machine, askers map[string]*fsmtest.Client) {
 	t.Helper()
 	m = newBooks(t)
-	m.Upgrade()
 	m.Clause("/", command.View)
 	group, people, role := path.Path("/account/"+secret), path.Path("/user/"+secret), path.Path("/role/group")
 	m.Clause(group, command.View, role)

@@ -75,7 +75,11 @@ func TestOpIsAllOrNone(t *testing.T) {
 // TestOpAgain: an op that stands answers what it answered, guards or not.
 func TestOpAgain(t *testing.T) {
 	t.Parallel()
-	m := newBooks(t)
+	atFormat1AndNewest(t, testOpAgain)
+}
+
+func testOpAgain(t *testing.T, format uint32) {
+	m := newBooksAt(t, format)
 	steps := []*pb.Step{
 		atLeast("/account/a", "100"),
 		transferring(of("1", "/account/a", "/account/b", "60")),
@@ -116,6 +120,9 @@ func TestOpAgain(t *testing.T) {
 	}
 	// Equal amounts are equal however they are written.
 	mustOp(m, transferring(of("1", "/account/a", "/account/b", "60.00")))
+	if format > 1 {
+		return
+	}
 	// Nodes of an older release may be in a cluster of format 1, and keep the same words.
 	m.Upgrade()
 	now := wantRefused(t, m, fault.Conflict, "1", steps[1], transferring(of("new", "/account/a", "/account/b", "1")))

@@ -115,7 +115,7 @@ func TestWhatCannotBeRefunded(t *testing.T) {
 		exchanging(anExchange("x", "1")), refund("back", "opening", "1"),
 		cashing(&pb.CashCheque{Id: "cashed", Cheque: "c", Hash: hashes[1].Hash, Resource: "disk", Amount: "3", Credit: "/account/b"}))
 	for of, says := range map[string]string{
-		"i": "void it, or credit what is open", "payment": "credit what is open, or transfer it back", "note": "issue an invoice again",
+		"i": "void it, or credit what is open", "note": "issue an invoice again",
 		"void": "issue an invoice again", "x": "exchange it back", "back": "a refund cannot be refunded: transfer it again", "h": "step h: it moved nothing",
 	} {
 		wantRefusedAs(t, m, m.Operator, fault.Invalid, says, refund("new", of, ""))

@@ -167,6 +167,7 @@ func TestHiddenAccountsThatHaveGone(t *testing.T) {
 func TestSubtreeStatementsAreBounded(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	for _, code := range []string{"USD", "EUR"} {
 		fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: code, Scale: 2})
 	}

@@ -45,6 +45,7 @@ func TestANodeStopsBeforeItsBooksDoNotBalance(t *testing.T) {
 		return &pb.TransferRequest{Transfers: []*pb.Transfer{of(id, "/account/a", "/account/b", "1")}}
 	}
 	m := fsm.New(engine)
+	index = upgrade(t, m)
 	apply(m, ledger.CreateAsset.Name, &pb.CreateAssetRequest{Code: "USD", Scale: 2})
 	for _, at := range []string{"/account/a", "/account/b"} {
 		apply(m, ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: at, Asset: "USD", Overdraft: "10"})

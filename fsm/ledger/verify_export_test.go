@@ -416,12 +416,12 @@ func auditDamages() []Damage {
 		{Name: "a line that is missing", Do: func(tx *kv.Tx) {
 			l, _ := first(auditsBehind(tx, entryOf(tx, "split", 0).id))
 			audit.Lines.Delete(tx, l.ID)
-		}, Want: []string{"its command made 6 entries, it says 1", "the chain ends with", "after 32 lines"}},
+		}, Want: []string{"its command made 6 entries, it says 1", "the chain ends with", "after 33 lines"}},
 		{Name: "the last lines", Do: func(tx *kv.Tx) {
 			for _, l := range lastLines(tx, 2) {
 				audit.Lines.Delete(tx, l.ID)
 			}
-		}, Want: []string{"after 31 lines, its head says", "after 33"}},
+		}, Want: []string{"after 32 lines, its head says", "after 34"}},
 		{Name: "the head of the chain", Do: func(tx *kv.Tx) { audit.Heads.Delete(tx, audit.TheHead) }, Want: []string{"its head says  after 0"}},
 	}
 }

@@ -147,7 +147,7 @@ func TestVerifyOfSoundBooks(t *testing.T) {
 	m := mixedBooks(t)
 	res := wantSound(t, m)
 	got := fmt.Sprintf("%d entries %d lines %d accounts %d holds %d assets %d documents", res.Entries, res.Lines, res.Accounts, res.Holds, res.Assets, res.Documents)
-	if want := "44 entries 33 lines 8 accounts 6 holds 3 assets 10 documents"; got != want {
+	if want := "44 entries 34 lines 8 accounts 6 holds 3 assets 10 documents"; got != want {
 		t.Errorf("verified are %s, want %s", got, want)
 	}
 	if res.Index != m.Position().Index || len(res.Head) != 64 {
@@ -156,7 +156,9 @@ func TestVerifyOfSoundBooks(t *testing.T) {
 	if res := verify(t, newBooks(t)); len(res.Findings) > 0 {
 		t.Errorf("of books that were only opened it is found: %q", res.Findings)
 	}
-	if res := verify(t, fsmtest.New(t)); len(res.Findings) > 0 || res.Head != "" {
+	empty := fsmtest.New(t)
+	empty.Upgrade()
+	if res := verify(t, empty); len(res.Findings) > 0 || res.Head != "" {
 		t.Errorf("of no books it is found: %q, the head is %q", res.Findings, res.Head)
 	}
 }

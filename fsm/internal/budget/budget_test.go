@@ -172,7 +172,7 @@ func TestExpiryContinuesInSteps(t *testing.T) {
 // TestAPriceCorrectionContinuesInSteps compares it with format 3, where it is one step.
 func TestAPriceCorrectionContinuesInSteps(t *testing.T) {
 	t.Parallel()
-	for _, format := range []uint32{3, 4} {
+	for _, format := range []uint32{3, system.Format} {
 		w := newWorldAt(t, kv.NewMemory(), format)
 		w.full = true
 		w.putPlans()
@@ -191,7 +191,7 @@ func TestAPriceCorrectionContinuesInSteps(t *testing.T) {
 
 		correction := &pb.CorrectPriceRequest{Resource: vm, Name: "basic", Metric: "calls", Price: "0.25", Reason: "typo", FromUnixNanos: month, UntilUnixNanos: over}
 		res := prepare(w, member, usage.CorrectPrice, correction)
-		if res.Continues != (format == 4) || res.Continues == (len(res.Changes) == len(projects)) {
+		if res.Continues != (format >= 4) || res.Continues == (len(res.Changes) == len(projects)) {
 			t.Fatalf("format %d: got %d changes, and continues=%v", format, len(res.Changes), res.Continues)
 		}
 		if _, err := ask(w, member, usage.PreviewPrice, correction); errors.Is(err, fault.Conflict) != res.Continues {
@@ -258,7 +258,7 @@ func TestWhoseExhaustiveQueriesHaveNoLimit(t *testing.T) {
 
 func TestWhoSeesARequestOverBudget(t *testing.T) {
 	t.Parallel()
-	for _, format := range []uint32{3, 4} {
+	for _, format := range []uint32{3, system.Format} {
 		w := newWorldAt(t, kv.NewMemory(), format)
 		w.change(tooMuchText().Changes[:40]...)
 		rewrite := annotate("/data", &pb.Annotation{Tag: "note", Content: &pb.Annotation_Text{Text: "t"}})
