@@ -79,11 +79,16 @@ func (s *Store) forget() {
 // InCells makes a resident table hold its records in cells: for those that change often. It is
 // said before the table has an index.
 func (t *Table[K, V]) InCells() *Table[K, V] {
-	if !t.t.resident() || t.t.hash != nil || len(t.t.indexes) > 0 {
-		panic("state: table " + t.t.name + " cannot be in cells")
-	}
-	t.t.cells = true
+	t.t.useCells()
 	return t
+}
+
+//go:noinline
+func (t *table) useCells() {
+	if !t.resident() || t.hash != nil || len(t.indexes) > 0 {
+		panic("state: table " + t.name + " cannot be in cells")
+	}
+	t.cells = true
 }
 
 // A Place is where a table in cells has a record. It is good for as long as the record is there.
@@ -101,10 +106,14 @@ func (x *Index[I, V]) Place(r Reader, term I) (Place[V], *V) {
 
 // PutAt is Put of a record with the key of the one that is there.
 func (t *Table[K, V]) PutAt(tx *Tx, at Place[V], v V) {
-	tx.mustBeOpen(t.t)
-	tx.changeRoot(t.t)
-	held := t.hold(&v)
-	tx.note(t.t, at.cell.key, tx.rewrite(at.cell, held), held)
+	t.t.putAt(tx, at.cell, &v)
+}
+
+func (t *table) putAt(tx *Tx, at *cell, record any) {
+	tx.mustBeOpen(t)
+	tx.changeRoot(t)
+	held := t.hold(record)
+	tx.note(t, at.key, tx.rewrite(at, held), held)
 }
 
 // seen gives the record that a table in memory holds, if it holds that in a cell.

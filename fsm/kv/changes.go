@@ -7,19 +7,27 @@ import "iter"
 // the table must not be Bookkeeping.
 func (t *Table[K, V]) ChangedSince(tx *Tx, mark int) iter.Seq2[*V, *V] {
 	return func(yield func(before, after *V) bool) {
-		if tx.roots[t.t.slot] == tx.base.roots[t.t.slot] {
-			return
+		t.t.visitChanges(tx, mark, func(before, after any) bool {
+			old, _ := before.(*V)
+			current, _ := after.(*V)
+			return yield(old, current)
+		})
+	}
+}
+
+func (t *table) visitChanges(tx *Tx, mark int, yield func(before, after any) bool) {
+	if tx.roots[t.slot] == tx.base.roots[t.slot] {
+		return
+	}
+	for i := mark; i < len(tx.changes); i++ {
+		c := &tx.changes[i]
+		if c.table != t || c.previous >= mark {
+			continue
 		}
-		for i := mark; i < len(tx.changes); i++ {
-			c := &tx.changes[i]
-			if c.table != t.t || c.previous >= mark {
-				continue
-			}
-			before, _ := seen(tx, t.t, c.before).(*V)
-			after, _ := tx.changes[tx.latest[c.key]].value.(*V)
-			if (before != nil || after != nil) && !yield(before, after) {
-				return
-			}
+		before := seen(tx, t, c.before)
+		after := tx.changes[tx.latest[c.key]].value
+		if (before != nil || after != nil) && !yield(before, after) {
+			return
 		}
 	}
 }
@@ -27,8 +35,13 @@ func (t *Table[K, V]) ChangedSince(tx *Tx, mark int) iter.Seq2[*V, *V] {
 // MarkAfterLastChange returns the mark that follows the table's last change, or mark itself if the
 // table has not changed since.
 func (t *Table[K, V]) MarkAfterLastChange(tx *Tx, mark int) int {
+	return t.t.markAfterLastChange(tx, mark)
+}
+
+//go:noinline
+func (t *table) markAfterLastChange(tx *Tx, mark int) int {
 	for i := len(tx.changes) - 1; i >= mark; i-- {
-		if tx.changes[i].table == t.t {
+		if tx.changes[i].table == t {
 			return i + 1
 		}
 	}

@@ -64,6 +64,8 @@ func (tx *Tx) Within(limit int64, do func()) (finished bool) {
 
 // Weighed adds to the price of reading a resident record. Use it for records with long lists: reading
 // one copies no bytes, but its reader goes through the list. Weight returns units of package budget.
+//
+//go:noinline
 func (t *Table[K, V]) Weighed(weight func(*V) int) *Table[K, V] {
 	t.t.weight = func(record any) int { return weight(record.(*V)) }
 	return t

@@ -42,16 +42,17 @@ func Append(b []byte, fields func(Fields) Fields) []byte { return fields(Fields{
 
 // Decode reads what Append gave, and does not keep b. Bytes that are left over are an error.
 func Decode[V any](b []byte, layout Layout[V]) (V, error) {
-	v, err := layout.read(b)
-	return *v, err
+	var v V
+	err := layout(&v, Fields{b, reading}).finish()
+	return v, err
 }
 
-func (layout Layout[V]) read(b []byte) (*V, error) {
-	v := new(V)
-	if f := layout(v, Fields{b, reading}); f.mode == damaged || len(f.b) > 0 {
-		return v, errRecord
+// finish returns an error unless the fields that were read are exactly one record.
+func (f Fields) finish() error {
+	if f.mode == damaged || len(f.b) > 0 {
+		return errRecord
 	}
-	return v, nil
+	return nil
 }
 
 // Reading says whether the record is being filled.

@@ -86,26 +86,37 @@ type tableHistory struct {
 // KeepHistory makes the table readable in a Past. Call it at package level. A table that starts to
 // keep history in a later format seems never to have changed before.
 func (t *Table[K, V]) KeepHistory(h History[V]) *Table[K, V] {
-	if t.t.cells {
-		panic("state: table " + t.t.name + " is in cells, and cannot keep history")
-	}
-	t.t.history = &tableHistory{append: t.t.append}
+	history := t.t.keepHistory()
 	if h.Reduce != nil {
-		t.t.history.append = func(b []byte, record any) []byte { return t.t.append(b, new(h.Reduce(*record.(*V)))) }
+		history.append = func(b []byte, record any) []byte { return t.t.append(b, new(h.Reduce(*record.(*V)))) }
 	}
 	if h.Boundary != nil {
-		t.t.history.boundary = func(record any, now int64) (int64, bool) { return h.Boundary(record.(*V), now) }
+		history.boundary = func(record any, now int64) (int64, bool) { return h.Boundary(record.(*V), now) }
 	}
 	return t
 }
 
+//go:noinline
+func (t *table) keepHistory() *tableHistory {
+	if t.cells {
+		panic("state: table " + t.name + " is in cells, and cannot keep history")
+	}
+	t.history = &tableHistory{append: t.append}
+	return t.history
+}
+
 // KeepHistory makes the index readable in a Past. Its table must keep history too.
 func (x *Index[I, V]) KeepHistory() *Index[I, V] {
+	x.x.keepHistory()
+	return x
+}
+
+//go:noinline
+func (x *index) keepHistory() {
 	if x.unique && !x.t.resident() { // its removals do not say what they remove
 		panic("state: index " + x.t.name + " is unique and stored, and cannot keep history")
 	}
-	x.t.history = &tableHistory{append: x.t.append}
-	return x
+	x.t.keepHistory()
 }
 
 // encode returns the bytes that history has of a record. They are nil only if there is no record.
@@ -120,7 +131,7 @@ func (h *tableHistory) encode(record any) []byte {
 var undoRows = newUndoTable()
 
 func newUndoTable() *table {
-	t := NewTable(&HistorySchema, "history/undo", nil, func(undo) StringKey { panic("undo") }, Bookkeeping).t
+	t := HistorySchema.newTable("history/undo", Bookkeeping)
 	t.append = func(b []byte, v any) []byte { return append(b, *v.(*undo)...) }
 	t.decode = func(b []byte) (any, error) { return new(undo(bytes.Clone(b))), nil }
 	return t

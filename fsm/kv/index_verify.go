@@ -5,15 +5,6 @@ import (
 	"fmt"
 )
 
-// verifiable is an index whose entries can be told from the records.
-type verifiable interface {
-	// table is where its entries are, wanted what they are to be for a record.
-	table() *table
-	wanted(key []byte, record any) []Write
-	// owners gives the keys of the records that an entry may lead to.
-	owners(at, value []byte) [][]byte
-}
-
 // VerifyIndexes compares the entries of the indexes of stored tables with the
 // records, which the state hash covers and the entries it does not. It reads
 // everything, and calls found for each entry that is missing, wrong or of no record.
@@ -39,14 +30,10 @@ func (s *Schema) VerifyIndexes(v *View, proceed func() error, found func(problem
 // unevenIndexes gives the indexes of the table whose entries do not sum to what the
 // records make them. No order and no memory is needed for that, as for the state
 // hash.
-func (v *View) unevenIndexes(t *table, proceed func() error) (damaged []verifiable, err error) {
-	indexes := make([]verifiable, len(t.indexes))
-	for i, x := range t.indexes {
-		indexes[i] = x.(verifiable)
-	}
+func (v *View) unevenIndexes(t *table, proceed func() error) (damaged []*index, err error) {
 	sums := make([]Hash, len(t.indexes))
 	v.rows(t, t.prefix, t.end(), false)(func(key []byte, record any) bool {
-		for i, x := range indexes {
+		for i, x := range t.indexes {
 			for _, w := range x.wanted(key, record) {
 				sums[i] = sums[i].plus(hashEntry(w.Key, w.Value))
 			}
@@ -54,12 +41,12 @@ func (v *View) unevenIndexes(t *table, proceed func() error) (damaged []verifiab
 		err = proceed()
 		return err == nil
 	})
-	for i, x := range indexes {
+	for i, x := range t.indexes {
 		if err != nil {
 			return nil, err
 		}
 		var sum Hash
-		for at, value := range v.v.snapshot.Scan(x.table().prefix, x.table().end(), false) {
+		for at, value := range v.v.snapshot.Scan(x.t.prefix, x.t.end(), false) {
 			sum = sum.plus(hashEntry(at, value))
 			if err = proceed(); err != nil {
 				return nil, err
@@ -78,8 +65,8 @@ func hashEntry(at, value []byte) Hash {
 
 // locate finds what is wrong with an index: first from the records, then from the
 // entries.
-func (v *View) locate(t *table, x verifiable, proceed func() error, found func(problem string)) (err error) {
-	name := x.table().name
+func (v *View) locate(t *table, x *index, proceed func() error, found func(problem string)) (err error) {
+	name := x.t.name
 	v.rows(t, t.prefix, t.end(), false)(func(key []byte, record any) bool {
 		for _, w := range x.wanted(key, record) {
 			switch value, ok := v.v.snapshot.Get(w.Key); {
@@ -95,7 +82,7 @@ func (v *View) locate(t *table, x verifiable, proceed func() error, found func(p
 	if err != nil {
 		return err
 	}
-	for at, value := range v.v.snapshot.Scan(x.table().prefix, x.table().end(), false) {
+	for at, value := range v.v.snapshot.Scan(x.t.prefix, x.t.end(), false) {
 		if !v.hasOwner(t, x, at, value) {
 			found(fmt.Sprintf("index %s: entry %q is of no record", name, at[len(name)+1:]))
 		}
@@ -107,7 +94,7 @@ func (v *View) locate(t *table, x verifiable, proceed func() error, found func(p
 }
 
 // hasOwner says whether there is a record that makes the entry.
-func (v *View) hasOwner(t *table, x verifiable, at, value []byte) bool {
+func (v *View) hasOwner(t *table, x *index, at, value []byte) bool {
 	for _, key := range x.owners(at, value) {
 		record := v.value(t, key)
 		if record == nil {
@@ -122,32 +109,28 @@ func (v *View) hasOwner(t *table, x verifiable, at, value []byte) bool {
 	return false
 }
 
-func (x *Index[I, V]) table() *table { return x.t }
-
-// wanted gives each entry once.
-func (x *Index[I, V]) wanted(key []byte, record any) (all []Write) {
-	x.terms(*record.(*V), func(term I) {
-		at := term.AppendKey(append([]byte(nil), x.t.prefix...))
-		if !x.unique {
-			at = append(at, key[len(x.of.prefix):]...)
-		}
+// wanted returns the entries that a record should have, each once.
+func (x *index) wanted(key []byte, record any) (all []Write) {
+	collect := func(_ *index, _ *Tx, entryKey []byte, _ string) {
 		for _, w := range all {
-			if bytes.Equal(w.Key, at) {
+			if bytes.Equal(w.Key, entryKey) {
 				return
 			}
 		}
-		w := Write{Key: at}
+		w := Write{Key: bytes.Clone(entryKey)}
 		if x.unique {
 			w.Value = append(w.Value, key[len(x.of.prefix):]...)
 		}
 		all = append(all, w)
-	})
+	}
+	buffer := make([]byte, 0, keyRoom)
+	x.visitEntries(record, entryVisitor{index: x, recordKey: string(key), buffer: &buffer, visit: collect})
 	return all
 }
 
 // owners of an entry of a unique index is what it says; with others the key of the
 // record is the end of that of the entry, and only terms know how long it is.
-func (x *Index[I, V]) owners(at, value []byte) (keys [][]byte) {
+func (x *index) owners(at, value []byte) (keys [][]byte) {
 	full := func(key []byte) []byte { return append(append([]byte(nil), x.of.prefix...), key...) }
 	if x.unique {
 		return [][]byte{full(value)}

@@ -167,20 +167,34 @@ func (v *PastView) rows(t *table, from, to []byte, backward bool) func(func([]by
 
 // Earlier returns the changes of a record up to the moment of the view, newest first, each with the
 // record before it, or nil. It goes back as far as the history is kept.
+//
+//go:noinline
 func (t *Table[K, V]) Earlier(v *PastView, k K) iter.Seq2[Moment, *V] {
-	mustKeepHistory(t.t)
-	key := k.AppendKey(bytes.Clone(t.t.prefix))
+	changes := t.t.earlier(v, k)
 	return func(yield func(Moment, *V) bool) {
-		l := v.past.timelineOf(t.t, key)
+		changes(func(moment Moment, before any) bool {
+			record, _ := before.(*V)
+			return yield(moment, record)
+		})
+	}
+}
+
+func (t *table) earlier(v *PastView, k Key) iter.Seq2[Moment, any] {
+	mustKeepHistory(t)
+	key := k.AppendKey(t.newKey())
+	return func(yield func(Moment, any) bool) {
+		l := v.past.timelineOf(t, key)
 		encoded := bytes.Clone(v.past.encoded(l, l.versionAt(v.at)))
 		end := append(v.at.AppendKey(undoKeys(l.key)), 0)
 		for row, u := range v.past.present.rows(undoRows, undoKeys(l.key), end, true) {
-			var before *V
-			if encoded = u.(*undo).apply(nil, encoded); encoded != nil {
-				before = t.t.mustDecode(key, encoded).(*V)
+			var before any
+			encoded = u.(*undo).apply(nil, encoded)
+			if encoded != nil {
+				before = t.mustDecode(key, encoded)
 			}
 			v.meter().Charge(len(encoded) / bytesPerReadUnit)
-			if _, moment := splitUndoKey(row); !yield(moment, before) {
+			_, moment := splitUndoKey(row)
+			if !yield(moment, before) {
 				return
 			}
 		}
@@ -189,7 +203,11 @@ func (t *Table[K, V]) Earlier(v *PastView, k K) iter.Seq2[Moment, *V] {
 
 // InsertedAt returns the last moment, up to that of the view, at which a record was put where there was none.
 func (t *Table[K, V]) InsertedAt(v *PastView, k K) (m Moment, ok bool) {
-	for moment, before := range t.Earlier(v, k) {
+	return t.t.insertedAt(v, k)
+}
+
+func (t *table) insertedAt(v *PastView, k Key) (m Moment, ok bool) {
+	for moment, before := range t.earlier(v, k) {
 		if before == nil {
 			return moment, true
 		}

@@ -11,13 +11,18 @@ type trigger func(tx *Tx, key RawKey, before, after any)
 // OnChange calls do after every change of a record, with the record before and after it; nil is no
 // record. What do writes to other tables is undone together with the change. It must not modify the
 // records or their table. Call OnChange at package level.
+//
+//go:noinline
 func (t *Table[K, V]) OnChange(do func(tx *Tx, key RawKey, before, after *V)) {
-	t.t.triggers = append(t.t.triggers, func(tx *Tx, key RawKey, before, after any) {
+	t.t.addTrigger(func(tx *Tx, key RawKey, before, after any) {
 		old, _ := before.(*V)
 		current, _ := after.(*V)
 		do(tx, key, old, current)
 	})
 }
+
+//go:noinline
+func (t *table) addTrigger(run trigger) { t.triggers = append(t.triggers, run) }
 
 // runTriggers does nothing while a store is opened, because those records do not change.
 func (tx *Tx) runTriggers(t *table, key string, before, after any) {
@@ -33,13 +38,16 @@ func (tx *Tx) runTriggers(t *table, key string, before, after any) {
 func (t *Table[K, V]) Name() string { return t.t.name }
 
 // FromRaw is From with raw keys, for a scan that continues in a later transaction.
+//
+//go:noinline
 func (t *Table[K, V]) FromRaw(r Reader, from RawKey) iter.Seq2[RawKey, V] {
-	first := append(append([]byte(nil), t.t.prefix...), from...)
 	return func(yield func(RawKey, V) bool) {
-		for v := range values[V](r.rows(t.t, first, t.t.end(), false)) {
-			if !yield(RawKey(t.key(v).AppendKey(nil)), v) {
-				return
-			}
-		}
+		t.t.visitFromRaw(r, from, func(key RawKey, record any) bool { return yield(key, *record.(*V)) })
 	}
+}
+
+func (t *table) visitFromRaw(r Reader, from RawKey, yield func(RawKey, any) bool) {
+	t.scan(r, append(t.newKey(), from...), nil, false)(func(_ []byte, record any) bool {
+		return yield(RawKey(t.appendKey(nil, record)), record)
+	})
 }
