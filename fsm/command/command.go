@@ -114,6 +114,9 @@ type Command[Req, Res proto.Message] struct{ *Definition }
 // Query is a query with its types.
 type Query[Req, Res proto.Message] struct{ *Definition }
 
+// All commands share one compiled instance of each function below. Those that create closures are
+// not inlined, because the closures would be compiled again for each command.
+
 // Define declares a command. The body returns a fault to refuse; whatever it
 // changed is then taken back. It must not keep or change the request.
 func Define[Req, Res proto.Message](set *Set, name string, rule Rule[Req], body func(*Tx, Req) (Res, error)) Command[Req, Res] {
@@ -132,11 +135,15 @@ func Since[Req, Res proto.Message](format uint32, c Command[Req, Res]) Command[R
 // Essential marks a command that is served even while the cluster is low on disk space, because it
 // deletes, revokes, logs in, renews a lease, ends running work, or keeps the cluster itself going. It
 // returns the command.
+//
+//go:noinline
 func Essential[Req, Res proto.Message](c Command[Req, Res]) Command[Req, Res] {
 	return EssentialIf(c, func(Req) bool { return true })
 }
 
 // EssentialIf is Essential for some requests of a command. The requests have not been validated.
+//
+//go:noinline
 func EssentialIf[Req, Res proto.Message](c Command[Req, Res], essential func(Req) bool) Command[Req, Res] {
 	c.Definition.Essential = func(req proto.Message) bool { return essential(req.(Req)) }
 	return c
@@ -145,6 +152,8 @@ func EssentialIf[Req, Res proto.Message](c Command[Req, Res], essential func(Req
 // Audited gives a command a line in the audit log, also when it is refused: what the function says of
 // the request. It must name no secret. The machine adds the values that the command changed. It returns
 // the command.
+//
+//go:noinline
 func Audited[Req, Res proto.Message](c Command[Req, Res], describe func(Req) *Note) Command[Req, Res] {
 	c.Describe = func(req proto.Message) *Note { return describe(req.(Req)) }
 	return c
@@ -172,6 +181,8 @@ func Routine[Req, Res proto.Message](c Command[Req, Res]) Command[Req, Res] {
 // WhenRefused has a function called when the command was refused by its rule, the access
 // evaluator or its body. What the function gives is answered: the same refusal, it may
 // be with more details. It returns the command. See Definition.Refused.
+//
+//go:noinline
 func WhenRefused[Req, Res proto.Message](c Command[Req, Res], refused func(*Tx, Req, *fault.Fault) *fault.Fault) Command[Req, Res] {
 	c.Refused = func(tx *Tx, req proto.Message, refusal *fault.Fault) *fault.Fault {
 		return refused(tx, req.(Req), refusal)
@@ -194,6 +205,7 @@ func Exhaustive[Req, Res proto.Message](q Query[Req, Res]) Query[Req, Res] {
 	return q
 }
 
+//go:noinline
 func define[Req, Res proto.Message](name string, rule Rule[Req]) *Definition {
 	if rule == nil {
 		panic(name + ": a command without a rule")
