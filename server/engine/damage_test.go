@@ -85,7 +85,7 @@ func table(t *testing.T, disk vfs.FS) string {
 // settle waits until Pebble reads nothing by itself, so that only what the test
 // does meets the damage.
 func settle(p *Pebble) {
-	for !p.db.Metrics().Table.InitialStatsCollectionComplete {
+	for !handlesOf(p).db.Metrics().Table.InitialStatsCollectionComplete {
 		runtime.Gosched()
 	}
 }

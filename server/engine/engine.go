@@ -56,16 +56,26 @@ const (
 // from any goroutine, also while Commit runs. None may be called after Close or
 // be running when Close is called.
 type Pebble struct {
-	dir     string
-	disk    vfs.FS
-	db      *pebble.DB
-	options *pebble.Options
-	lock    *pebble.Lock
+	dir  string
+	disk vfs.FS
+	// handles is a *handles: see handlesOf.
+	handles any
 	stalls  stalls
 
 	fatal  func(error)
 	failed sync.Once
 }
+
+// handles are the library's objects for an open database.
+type handles struct {
+	db      *pebble.DB
+	options *pebble.Options
+	lock    *pebble.Lock
+}
+
+// handlesOf is not a method, because no field or method of Pebble may name the library's types: every
+// package that can reach a Pebble would compile their generic code again.
+func handlesOf(p *Pebble) *handles { return p.handles.(*handles) }
 
 var _ kv.Engine = (*Pebble)(nil)
 
@@ -84,17 +94,20 @@ func open(c Config, disk vfs.FS) (*Pebble, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	p := &Pebble{dir: c.Dir, disk: private{disk}, fatal: c.Fatal}
+	h := new(handles)
+	p := &Pebble{dir: c.Dir, disk: private{disk}, handles: h, fatal: c.Fatal}
 	if err := p.disk.MkdirAll(c.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("state engine: create folder: %w", err)
 	}
 	var err error
-	if p.lock, err = lock(c.Dir, p.disk); err != nil {
+	h.lock, err = lock(c.Dir, p.disk)
+	if err != nil {
 		return nil, err
 	}
-	p.options = p.pebbleOptions(c)
-	if p.db, err = pebble.Open(c.Dir, p.options); err != nil {
-		return nil, errors.Join(describe("open", err), p.lock.Close())
+	h.options = pebbleOptions(p, c)
+	h.db, err = pebble.Open(c.Dir, h.options)
+	if err != nil {
+		return nil, errors.Join(describe("open", err), h.lock.Close())
 	}
 	return p, nil
 }
@@ -112,12 +125,12 @@ func lock(dir string, disk vfs.FS) (*pebble.Lock, error) {
 
 // Snapshot implements kv.Engine. It may also be called while Commit runs; the
 // snapshot then has all writes of that commit or none.
-func (p *Pebble) Snapshot() kv.Snapshot { return &snapshot{p, p.db.NewSnapshot()} }
+func (p *Pebble) Snapshot() kv.Snapshot { return &snapshot{p, handlesOf(p).db.NewSnapshot()} }
 
 // Commit implements kv.Engine. It waits for the disk only when flushes or
 // compactions are so far behind that memory is full.
 func (p *Pebble) Commit(writes []kv.Write) {
-	batch := p.db.NewBatchWithSize(encodedBytes(writes))
+	batch := handlesOf(p).db.NewBatchWithSize(encodedBytes(writes))
 	for i := range writes {
 		if err := add(batch, &writes[i]); err != nil {
 			p.fail("commit", err)
@@ -158,14 +171,14 @@ func add(batch *pebble.Batch, w *kv.Write) error {
 
 // Flush returns when everything that was committed before is durable.
 func (p *Pebble) Flush() {
-	if err := p.db.Flush(); err != nil {
+	if err := handlesOf(p).db.Flush(); err != nil {
 		p.fail("flush", err)
 	}
 }
 
 // FlushSoon begins to make durable what was committed before, and does not wait for it.
 func (p *Pebble) FlushSoon() {
-	if _, err := p.db.AsyncFlush(); err != nil {
+	if _, err := handlesOf(p).db.AsyncFlush(); err != nil {
 		p.fail("flush", err)
 	}
 }
@@ -177,7 +190,7 @@ func (p *Pebble) FlushSoon() {
 // is kept. dir must not exist; after an error it does not exist either.
 func (p *Pebble) Checkpoint(dir string) error {
 	p.Flush()
-	if err := p.db.Checkpoint(dir); err != nil {
+	if err := handlesOf(p).db.Checkpoint(dir); err != nil {
 		return describe("checkpoint", err)
 	}
 	return nil
@@ -186,7 +199,7 @@ func (p *Pebble) Checkpoint(dir string) error {
 // Close flushes and closes. It is called once, after all snapshots are closed.
 func (p *Pebble) Close() error {
 	p.Flush()
-	if err := errors.Join(p.db.Close(), p.lock.Close()); err != nil {
+	if err := errors.Join(handlesOf(p).db.Close(), handlesOf(p).lock.Close()); err != nil {
 		return describe("close", err)
 	}
 	return nil

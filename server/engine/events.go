@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// events listens to what happens on Pebble's own goroutines.
-func (p *Pebble) events() pebble.EventListener {
+// eventListener listens to what happens on Pebble's own goroutines.
+func eventListener(p *Pebble) pebble.EventListener {
 	return pebble.EventListener{
 		BackgroundError: func(err error) { p.fail("flush or compaction", err) },
 		// The read, flush or compaction that met it gets an error as well. This

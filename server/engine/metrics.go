@@ -26,7 +26,7 @@ type Metrics struct {
 
 // Metrics measures. It takes no time to speak of.
 func (p *Pebble) Metrics() Metrics {
-	m := p.db.Metrics()
+	m := handlesOf(p).db.Metrics()
 	count, total := p.stalls.read()
 	return Metrics{
 		DiskBytes:           m.DiskSpaceUsage(),

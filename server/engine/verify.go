@@ -46,7 +46,7 @@ func (p *Pebble) Verify(ctx context.Context, bytesPerSecond int64) error {
 
 // tables gives the names of the files of all tables, without repetition.
 func (p *Pebble) tables() ([]string, error) {
-	levels, err := p.db.SSTables()
+	levels, err := handlesOf(p).db.SSTables()
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (p *Pebble) verifyTable(ctx context.Context, pace *pace, name string) error
 	}
 	// A reader of its own, because the one of the database reads from the cache.
 	// It checks what it reads here: the footer, the properties and the index.
-	reader, err := sstable.NewReader(ctx, source, p.options.MakeReaderOptions())
+	reader, err := sstable.NewReader(ctx, source, handlesOf(p).options.MakeReaderOptions())
 	if err != nil {
 		return errors.Join(err, source.Close())
 	}
