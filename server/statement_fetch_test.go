@@ -1,4 +1,4 @@
-package statement_test
+package server_test
 
 import (
 	"context"
