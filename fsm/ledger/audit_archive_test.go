@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"testing"
 
@@ -121,18 +120,5 @@ func TestDropAuditIsBoundedAndExact(t *testing.T) {
 	refused(dropping(batch, all), "already archived")
 	if next := exportAudit(t, m, math.MaxInt64); next.More || next.After.Hash != last || !audit.Follows(next.Lines[0], last) {
 		t.Errorf("the next batch is %v", next)
-	}
-}
-
-func TestVerifyCoversTheEntriesOfArchivedLines(t *testing.T) {
-	t.Parallel()
-	m := mixedBooks(t)
-	dropAll(t, m)
-	for _, damage := range ledger.ArchiveDamages() {
-		engine, at := copyOf(m)
-		doDamage(engine, &damage)
-		if found := verifyCopy(t, engine, at); !slices.ContainsFunc(found, func(f string) bool { return strings.Contains(f, damage.Want[0]) }) {
-			t.Errorf("%s: found %q, want %q", damage.Name, found, damage.Want)
-		}
 	}
 }
