@@ -1,6 +1,7 @@
 package claim_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,9 +11,11 @@ import (
 	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -134,8 +137,38 @@ func (e *estate) refused(err error, kind fault.Kind, details ...string) {
 
 // counted gives what is counted of a resource in a project, for everybody or a principal.
 func (e *estate) counted(p, of, principal string) (n uint64) {
-	e.View(func(v *command.Reading) { n = claim.Counted(v, path.Path(p), path.Path(of), path.Path(principal)) })
+	e.View(func(v *command.Reading) {
+		wanted := []byte("claim/used\x00")
+		for _, name := range []string{p, of, principal} {
+			var id uint64 // 0 is everybody
+			if name != "" {
+				id = tree.Find(v, path.Path(name)).Born
+			}
+			wanted = kv.AppendUint64Key(wanted, id)
+		}
+		for key, value := range v.Dump() {
+			order := bytes.Compare(key, wanted)
+			if order == 0 {
+				n = e.decodeCounter(value)
+			}
+			if order >= 0 {
+				return
+			}
+		}
+	})
 	return n
+}
+
+// decodeCounter returns the count in a record of claim/used.
+func (e *estate) decodeCounter(record []byte) uint64 {
+	count, err := kv.Decode(record, func(count *uint64, f kv.Fields) kv.Fields {
+		var project, resource, principal uint64
+		return f.Uint(&project, &resource, &principal, count)
+	})
+	if err != nil {
+		e.t.Fatalf("counter %x: %v", record, err)
+	}
+	return count
 }
 
 func (e *estate) used(p, of string) uint64 { return e.counted(p, of, "") }

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -7,21 +7,25 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
 )
 
-// ChainEnd is how far the audit log was looked at.
-type ChainEnd struct {
+// chainEnd is how far the audit log was looked at.
+type chainEnd struct {
 	id    command.ID
 	hash  string
 	lines uint64
 }
 
-// CheckChain goes through the lines behind the end, and gives the new one, or what is
+// checkChain goes through the lines behind the end, and gives the new one, or what is
 // wrong: a line that does not chain, or that is not told from what it is when a bit of
 // its record is altered. Which bit that is depends on the line, so that over many it
 // is any.
-func CheckChain(r kv.Reader, end ChainEnd) (ChainEnd, string) {
-	for l := range auditsBehind(r, end.id) {
+func checkChain(r kv.Reader, end chainEnd) (chainEnd, string) {
+	for l := range audit.Lines.From(r, end.id) {
+		if l.ID == end.id {
+			continue
+		}
 		if l.Chained(end.hash) != l.Hash {
 			return end, fmt.Sprintf("audit line %s does not chain", l.ID.String())
 		}
@@ -31,7 +35,7 @@ func CheckChain(r kv.Reader, end ChainEnd) (ChainEnd, string) {
 		if altered, err := kv.Decode(record, (*audit.Line).Fields); err == nil && altered.Chained(end.hash) == altered.Hash {
 			return end, fmt.Sprintf("audit line %s chains as well with byte %d altered", l.ID.String(), at)
 		}
-		end = ChainEnd{l.ID, l.Hash, end.lines + 1}
+		end = chainEnd{l.ID, l.Hash, end.lines + 1}
 	}
 	if head, _ := audit.Heads.Get(r, audit.TheHead); head.Hash != end.hash || head.Lines != end.lines {
 		return end, fmt.Sprintf("the chain ends with %x after %d lines, its head says %x after %d", end.hash, end.lines, head.Hash, head.Lines)
@@ -39,10 +43,18 @@ func CheckChain(r kv.Reader, end ChainEnd) (ChainEnd, string) {
 	return end, ""
 }
 
-// ReadsAsEntry says whether a record is read as the journal entry whose record the
+// readsAsEntry says whether a record is read as the journal entry whose record the
 // other is. With a bit altered it may be: 0 can be written in two bytes, and what is
 // missing at the end is 0. The state hash, which is of the bytes, tells them apart.
-func ReadsAsEntry(altered, record []byte) bool {
-	e, err := kv.Decode(altered, (*entry).fields)
-	return err == nil && bytes.Equal(kv.Append(nil, e.fields), record)
+func readsAsEntry(altered, record []byte) bool {
+	engine := kv.NewMemory()
+	engine.Commit([]kv.Write{{Key: []byte("ledger/entry\x00altered"), Value: altered}})
+	view := kv.Open(engine, &ledger.Schema).View()
+	defer view.Close()
+	// Dump decodes the record and encodes it again. It panics if the record is damaged.
+	defer func() { _ = recover() }()
+	for _, encoded := range view.Dump() {
+		return bytes.Equal(encoded, record)
+	}
+	return false
 }

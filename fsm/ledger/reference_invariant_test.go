@@ -278,7 +278,7 @@ func (r *referenceRun) checkState(t *rapid.T) {
 			t.Fatalf("7: %v", err)
 		}
 		problem := ""
-		if r.chainedTo, problem = ledger.CheckChain(v, r.chainedTo); problem != "" {
+		if r.chainedTo, problem = checkChain(v, r.chainedTo); problem != "" {
 			t.Fatalf("16: %s", problem)
 		}
 	})
@@ -305,7 +305,7 @@ func (r *referenceRun) end(t *rapid.T) {
 	altered := one(a, "record", records...)
 	was := bytes.Clone(altered.Value)
 	altered.Value[a.from(0, len(was)-1, "byte")] ^= 1 << a.from(0, 7, "bit")
-	if ledger.ReadsAsEntry(altered.Value, was) {
+	if readsAsEntry(altered.Value, was) {
 		return
 	}
 	engine.Commit([]kv.Write{altered})

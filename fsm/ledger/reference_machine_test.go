@@ -145,7 +145,7 @@ type referenceRun struct {
 	before  *books
 	tallies *tallies
 	// chainedTo is how far the audit log chains.
-	chainedTo ledger.ChainEnd
+	chainedTo chainEnd
 	// steps counts how often all was looked at.
 	steps int
 }
