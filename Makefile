@@ -1,11 +1,11 @@
 # The default target lists what there is.
 .DEFAULT_GOAL := help
-.PHONY: help build package docs-site docs-check release demo cluster test race check format compiled tools vet python apidiff generate generated lint fuzz bench versus figures explore worlds histories universities schedules estate installed samba stores benchstores jepsen mutants scenarios forward results scale reopen playwright screens clean
+.PHONY: help
 
 FUZZTIME ?= 30s
 CHECKS ?= 1000
 # The test and check targets draw the same few random histories each time, so that only a change
-# can make them fail (ADR 16). The explore target draws CHECKS new ones.
+# can make them fail (ADR 16). test-new-seeds draws CHECKS new ones.
 SEED ?= 1
 # These packages only compute: the race detector finds nothing in them, and makes them ten times slower.
 PURE = crypto/ecdh crypto/internal/fips140/edwards25519 crypto/internal/fips140/edwards25519/field \
@@ -13,51 +13,169 @@ PURE = crypto/ecdh crypto/internal/fips140/edwards25519 crypto/internal/fips140/
 # Tests get nothing that only debuggers read. -race would also check unsafe pointers, which is slow:
 # in the program, only libraries and generated code have those.
 RACE = -race '-gcflags=all=-dwarf=false -d=checkptr=0' $(PURE:%=-gcflags=%=-race=false)
-# Go's tools are faster when they collect less garbage. Tests and the program keep the default.
-TOOL = GOGC=400
+# Go's tools are faster when they collect less garbage. Near the limit, a process collects more often.
+# The program and the tests of make check keep the default.
+TOOL = GOGC=400 GOMEMLIMIT=1500MiB
 # The last release, whose exported names must keep working.
 RELEASED = $(shell cat $(lastword $(sort $(wildcard jepsen/released/testdata/*/commit))))
+# The tests of these packages run whole clusters or other programs, and most take seconds just to
+# link. make test leaves them to make check.
+END_TO_END = acquired/client/examples acquired/server/servertest/schedules \
+	$(addprefix acquired/jepsen/,accounting compute estate/% installed released run scenarios) \
+	$(addprefix acquired/cmd/acquired/,bench books cluster cluster/backup conformance internal/sample internal/treesync \
+		job/forward job/scaler job/supervisor packaging)
+# This leaves out the slow tests of the other packages.
+QUICK = -short -tags quick
 
-help: ## list the targets
-	@grep -E '^[a-z]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*##/\t/' | expand -t 12
+# These targets, and the programs that their tests build, use the same flags and so share compiled
+# packages. The flags leave out what only debuggers read, and change no optimization.
+build test race check vet apidiff: export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w -gcflags=all=-dwarf=false
+build test race check vet apidiff: export CGO_CFLAGS = -O2
+test race: export RAPID_SEED = $(SEED)
+test race: export ACQUIRED_SEED = $(SEED)
 
-build: ## build bin/acquired
-	go build -o bin/acquired ./cmd/acquired
+# help lists the targets that have a ## comment, below the ### headings.
+help:
+	@awk -F ':.*## ' '/^### / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-23s%s\n", $$1, $$2 }' Makefile
 
-package: ## make a .tar.gz and a Debian package in dist
-	sh cmd/acquired/packaging/package.sh dist
-
-docs-site: ## build the manual as a static site with search in dist/site; needs Debian's mkdocs
-	sh cmd/acquired/packaging/site/build.sh dist/site
-
-docs-check:
-	@if command -v mkdocs >/dev/null; then $(MAKE) --no-print-directory docs-site; \
-	else echo "SKIP the build of the documentation site: mkdocs is not installed"; fi
-
-release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0.2.0
-	sh cmd/acquired/packaging/release.sh "$(MODULE)" "$(VERSION)"
+### Everyday
+.PHONY: demo build cluster test check vet generate docs-site package clean
 
 demo: build ## a project gets an allocation, runs out, and asks for more
 	sh cmd/acquired/demo.sh bin/acquired
 
+# The first build counts packages to show its progress. The last line reports any errors.
+build: ## build bin/acquired
+	@test -e bin/acquired || { \
+		echo "Building bin/acquired. The first build downloads the libraries and compiles about 850 packages, which takes a few minutes."; \
+		$(TOOL) go build -v -o bin/acquired ./cmd/acquired 2>&1 | { count=0; while read -r line; do case $$line in \
+			"go: downloading "*) echo "$$line" ;; \
+			*) count=$$((count + 1)); [ $$((count % 50)) != 0 ] || echo "compiling package $$count: $$line" ;; \
+		esac; done; }; }
+	$(TOOL) go build -o bin/acquired ./cmd/acquired
+
 cluster: build ## three agents on loopback, to play with; ends with ctrl-C
 	sh cmd/acquired/cluster.sh bin/acquired
 
-# These targets, and the programs that their tests build, use the same flags and so share compiled
-# packages. With -Og, the C code of zstd compiles in a quarter of the time.
-test race check vet apidiff: export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w -gcflags=all=-dwarf=false
-test race check vet apidiff: export CGO_CFLAGS = -Og
-test race: export RAPID_SEED = $(SEED)
-test race: export ACQUIRED_SEED = $(SEED)
-
 # With -short, rapid runs a fifth of these.
 test: export RAPID_CHECKS = 50
-test: PACKAGES = ./server ./fsm/ledger ./...
-test: ## test every package, without other programs or root
-	go test -short -vet=off -cpu 1 -parallel 4 $(PACKAGES)
+# The slowest packages start first.
+test: PACKAGES = ./server ./fsm/ledger $(filter-out $(END_TO_END),$(shell go list -e -find ./...))
+test: ## run the quick tests, without other programs or root; PACKAGES=./fsm/acl selects some
+	@echo "Running the quick tests. The first run compiles them, which takes a few minutes."
+	@$(TOOL) go test $(QUICK) -vet=off -cpu 1 -parallel 4 $(PACKAGES)
 
 check: ## everything that CI checks; continues after a failure
 	@$(MAKE) --no-print-directory --keep-going format generated vet python docs-check apidiff race
+
+# With the flags of the race target, which then finds its packages compiled. Unlike go tool, go run
+# shares packages with other builds.
+vet: ## vet and staticcheck
+	$(TOOL) go vet $(RACE) ./...
+	$(TOOL) go run -exec "env \"GOFLAGS=$$GOFLAGS $(RACE)\"" honnef.co/go/tools/cmd/staticcheck ./...
+	cd jepsen/versus && $(TOOL) go vet $(RACE) ./...
+
+generate: ## generate the protobuf code, and the API and command references
+	cd proto && go run ./generate
+	go test -count 1 -vet=off ./cmd/acquired -run '^TestHelp$$' -update
+
+docs-site: ## build the manual as a static site with search in dist/site; needs Debian's mkdocs
+	sh cmd/acquired/packaging/site/build.sh dist/site
+
+package: ## make a .tar.gz and a Debian package in dist
+	sh cmd/acquired/packaging/package.sh dist
+
+clean: ## remove what was built
+	rm -rf bin cluster dist
+
+### Long test runs
+.PHONY: test-new-seeds test-permissions test-billing test-identity-sources test-raft test-faults test-fault-scenarios test-mutants
+.PHONY: test-centre test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
+
+test-new-seeds: ## the tests on CHECKS random histories each, others every time
+	RAPID_CHECKS=$(CHECKS) go test -count 1 -timeout 120m $$(go list ./... | grep -v /jepsen)
+
+test-permissions: ## the access evaluator against its reference, on 10 million questions
+	ACQUIRED_LONG=1 go test -timeout 60m -v -run 'TestAgreesWithTheReference|TestWhatIsHidden' ./fsm/acl
+
+test-billing: ## who pays, against a naive model, on 10,000 random histories from SEED on
+	GOGC=400 ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -v -run TestHistories ./fsm/internal/paying -args -histories 10000
+
+test-identity-sources: ## who is who at a login, against a naive model, on 1,200 random histories from SEED on
+	ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -run 'TestUniversity$$' ./server/internal/sourceapi -args -universities 1200
+
+CHANGES ?= 10000
+test-raft: ## delay, lose and reorder single Raft messages in virtual time: SEED CHANGES (of leader)
+	GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -run TestSchedules ./server/servertest/schedules -args -seed $(SEED) -leader-changes $(CHANGES)
+
+TIME ?= 5m
+NODES ?= 3
+STANDBY ?= true
+RATE ?= 200
+WORKLOADS ?= all
+FAULTS ?= all
+test-faults: ## inject mixed faults and check every answer; needs root: TIME SEED NODES STANDBY RATE WORKLOADS FAULTS
+	go run ./jepsen/run -time $(TIME) -nodes $(NODES) -standby=$(STANDBY) -rate $(RATE) -workloads $(WORKLOADS) -faults $(FAULTS) \
+		$(if $(filter file,$(origin SEED)),,-seed $(SEED))
+
+test-fault-scenarios: ## the scenario tests of jepsen, with more rounds
+	ACQUIRED_LONG=1 go test -timeout 120m -v ./jepsen/...
+
+test-mutants: ## check that deliberately broken builds are caught; needs root: MUTANTS="name ..."
+	go run ./jepsen/mutants $(MUTANTS)
+
+test-centre: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with hledger; needs root
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/estate/year -args -year
+
+test-debian-package: ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
+	rm -rf dist/installed
+	git clone -q . dist/installed/source && git -C dist/installed/source checkout -q $(RELEASED)
+	sh dist/installed/source/cmd/acquired/packaging/package.sh $(CURDIR)/dist/installed/released
+	rm -rf dist/installed/source
+	sh cmd/acquired/packaging/package.sh dist/installed/current
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/installed -args \
+		-package $(CURDIR)/dist/installed/current/*.deb -released-package $(CURDIR)/dist/installed/released/*.deb
+
+test-active-directory: ## sync and log in against Samba as Active Directory; needs root, samba-ad-dc and samba-ad-provision
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 15m -v -exec 'unshare --net' -run '^TestSamba$$' ./jepsen/estate/sso -args -samba
+
+test-s3-stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage and Ceph, which must be installed
+	ACQUIRED_STORES='minio seaweedfs garage ceph' ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -p 1 -timeout 60m ./server/internal/blob ./jepsen/estate/buckets ./jepsen/estate/drive
+
+test-job-results: ## 200 jobs whose worker is killed, store stopped or quota filled at a random point, from SEED
+	ACQUIRED_SEED=$(SEED) go test -count 1 -run '^TestResultsSurviveFaults$$' -timeout 120m -v ./jepsen/compute -args -result-jobs 200
+
+test-job-forwarding: ## forward 1,000 jobs between two clusters, kill leaders and the forwarder, and compare the books
+	go test -count 1 -run '^TestForward$$' -timeout 30m -v ./jepsen/compute -args -forwarded 1000
+
+test-autoscaling: ## the scaler against 300 random clouds, and with Slurm through three generations of allocations; needs root
+	go test -count 1 -run '^TestScalerAgainstAModel$$' -timeout 30m ./cmd/acquired/job/scaler -args -clouds 300
+	go test -count 1 -run '^TestScaleThroughGenerations$$' -timeout 30m -v ./jepsen/compute -args -generations 3
+
+fuzz: ## fuzz each target for FUZZTIME
+	sh .ci/fuzz $(FUZZTIME)
+
+### Benchmarks
+.PHONY: bench bench-etcd-postgres bench-plots bench-file-transfers bench-restart
+
+bench: ## benchmarks
+	go test -run '^$$' -bench . -benchmem ./...
+
+bench-etcd-postgres: build ## the program beside etcd, which it builds, and Debian's postgresql
+	go -C jepsen/versus build -o ../../bin/etcd go.etcd.io/etcd/server/v3
+	cd jepsen/versus && go run . -acquired ../../bin/acquired -etcd $(CURDIR)/bin/etcd -to ../../docs/operate/performance && go run ./figures
+
+bench-plots: build ## measure the program and draw the plots of docs/operate/performance.md
+	cd jepsen/versus && go run ./figures -acquired ../../bin/acquired
+
+bench-file-transfers: ## uploads and downloads beside rclone, on MinIO
+	go test -timeout 60m -run '^$$' -bench BesideRclone -benchtime 1x ./jepsen/estate/buckets
+
+bench-restart: ## time and memory of reopening a node with 10 million transfers
+	go test -run '^TestReopen$$' -timeout 60m -v ./jepsen/scenarios -args -reopen 1000000,10000000
+
+### Parts of make check
+.PHONY: race format generated python apidiff docs-check compiled tools
 
 race: export RAPID_CHECKS = 25
 # By default, each test binary sleeps for a second at its end.
@@ -68,19 +186,9 @@ race: compiled tools ## all tests, with the race detector where there are gorout
 format: ## fail if a file is not formatted
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these"; exit 1; }
 
-# Several tests build the program. If two began at once, each would compile all of it.
-compiled:
-	$(TOOL) go build -o /dev/null ./cmd/acquired
-
-tools:
-	$(TOOL) go -C .ci/tools build -o ../../bin/ tool
-
-# With the flags of the race target, which then finds its packages compiled. Unlike go tool, go run
-# shares packages with other builds.
-vet: ## vet and staticcheck
-	$(TOOL) go vet $(RACE) ./...
-	$(TOOL) go run -exec "env \"GOFLAGS=$$GOFLAGS $(RACE)\"" honnef.co/go/tools/cmd/staticcheck ./...
-	cd jepsen/versus && $(TOOL) go vet $(RACE) ./...
+generated: generate ## fail if the committed generated files are not up to date
+	git diff --exit-code -- proto docs/reference client/python
+	@! git ls-files --others --exclude-standard -- proto docs/reference client/python | grep .
 
 python: ## lint, type-check and build the Python client, with flake8, mypy and setuptools
 	@if command -v flake8 >/dev/null && command -v mypy >/dev/null; then cd client/python && flake8 && mypy; \
@@ -92,94 +200,22 @@ python: ## lint, type-check and build the Python client, with flake8, mypy and s
 apidiff: tools ## fail if an exported Go name of the last release was changed or removed, or a package is newly importable
 	sh .ci/apidiff $(RELEASED)
 
-generate: ## generate the protobuf code, and the API and command references
-	cd proto && go run ./generate
-	go test -count 1 -vet=off ./cmd/acquired -run '^TestHelp$$' -update
+docs-check:
+	@if command -v mkdocs >/dev/null; then $(MAKE) --no-print-directory docs-site; \
+	else echo "SKIP the build of the documentation site: mkdocs is not installed"; fi
 
-generated: generate ## fail if the committed generated files are not up to date
-	git diff --exit-code -- proto docs/reference client/python
-	@! git ls-files --others --exclude-standard -- proto docs/reference client/python | grep .
+# Several tests build the program. If two began at once, each would compile all of it.
+compiled:
+	$(TOOL) go build -o /dev/null ./cmd/acquired
 
-lint: vet ## the same as vet
+tools:
+	$(TOOL) go -C .ci/tools build -o ../../bin/ tool
 
-fuzz: ## fuzz each target for FUZZTIME
-	sh .ci/fuzz $(FUZZTIME)
+### Maintenance
+.PHONY: release playwright screens
 
-bench: ## benchmarks
-	go test -run '^$$' -bench . -benchmem ./...
-
-versus: build ## the program beside etcd, which it builds, and Debian's postgresql
-	go -C jepsen/versus build -o ../../bin/etcd go.etcd.io/etcd/server/v3
-	cd jepsen/versus && go run . -acquired ../../bin/acquired -etcd $(CURDIR)/bin/etcd -to ../../docs/operate/performance && go run ./figures
-
-figures: build ## measure the program and draw the plots of docs/operate/performance.md
-	cd jepsen/versus && go run ./figures -acquired ../../bin/acquired
-
-explore: ## the tests on CHECKS random histories each, others every time
-	RAPID_CHECKS=$(CHECKS) go test -count 1 -timeout 120m $$(go list ./... | grep -v /jepsen)
-
-worlds: ## the access evaluator against its reference, on 10 million questions
-	ACQUIRED_LONG=1 go test -timeout 60m -v -run 'TestAgreesWithTheReference|TestWhatIsHidden' ./fsm/acl
-
-histories: ## who pays, against a naive model, on 10,000 random histories from SEED on
-	GOGC=400 ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -v -run TestHistories ./fsm/internal/paying -args -histories 10000
-
-universities: ## who is who at a login, against a naive model, on 1,200 random histories from SEED on
-	ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -run 'TestUniversity$$' ./server/internal/sourceapi -args -universities 1200
-
-estate: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with hledger; needs root
-	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/estate/year -args -year
-
-installed: ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
-	rm -rf dist/installed
-	git clone -q . dist/installed/source && git -C dist/installed/source checkout -q $(RELEASED)
-	sh dist/installed/source/cmd/acquired/packaging/package.sh $(CURDIR)/dist/installed/released
-	rm -rf dist/installed/source
-	sh cmd/acquired/packaging/package.sh dist/installed/current
-	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/installed -args \
-		-package $(CURDIR)/dist/installed/current/*.deb -released-package $(CURDIR)/dist/installed/released/*.deb
-
-samba: ## sync and log in against Samba as Active Directory; needs root, samba-ad-dc and samba-ad-provision
-	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 15m -v -exec 'unshare --net' -run '^TestSamba$$' ./jepsen/estate/sso -args -samba
-
-stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage and Ceph, which must be installed
-	ACQUIRED_STORES='minio seaweedfs garage ceph' ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -p 1 -timeout 60m ./server/internal/blob ./jepsen/estate/buckets ./jepsen/estate/drive
-
-benchstores: ## uploads and downloads beside rclone, on MinIO
-	go test -timeout 60m -run '^$$' -bench BesideRclone -benchtime 1x ./jepsen/estate/buckets
-
-CHANGES ?= 10000
-schedules: ## delay, lose and reorder single Raft messages in virtual time: SEED CHANGES (of leader)
-	GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -run TestSchedules ./server/servertest/schedules -args -seed $(SEED) -leader-changes $(CHANGES)
-
-TIME ?= 5m
-NODES ?= 3
-STANDBY ?= true
-RATE ?= 200
-WORKLOADS ?= all
-FAULTS ?= all
-jepsen: ## inject mixed faults and check every answer; needs root: TIME SEED NODES STANDBY RATE WORKLOADS FAULTS
-	go run ./jepsen/run -time $(TIME) -nodes $(NODES) -standby=$(STANDBY) -rate $(RATE) -workloads $(WORKLOADS) -faults $(FAULTS) \
-		$(if $(filter file,$(origin SEED)),,-seed $(SEED))
-
-mutants: ## check that deliberately broken builds are caught; needs root: MUTANTS="name ..."
-	go run ./jepsen/mutants $(MUTANTS)
-
-scenarios: ## the scenario tests of jepsen, with more rounds
-	ACQUIRED_LONG=1 go test -timeout 120m -v ./jepsen/...
-
-results: ## 200 jobs whose worker is killed, store stopped or quota filled at a random point, from SEED
-	ACQUIRED_SEED=$(SEED) go test -count 1 -run '^TestResultsSurviveFaults$$' -timeout 120m -v ./jepsen/compute -args -result-jobs 200
-
-forward: ## forward 1,000 jobs between two clusters, kill leaders and the forwarder, and compare the books
-	go test -count 1 -run '^TestForward$$' -timeout 30m -v ./jepsen/compute -args -forwarded 1000
-
-scale: ## the scaler against 300 random clouds, and with Slurm through three generations of allocations; needs root
-	go test -count 1 -run '^TestScalerAgainstAModel$$' -timeout 30m ./cmd/acquired/job/scaler -args -clouds 300
-	go test -count 1 -run '^TestScaleThroughGenerations$$' -timeout 30m -v ./jepsen/compute -args -generations 3
-
-reopen: ## time and memory of reopening a node with 10 million transfers
-	go test -run '^TestReopen$$' -timeout 60m -v ./jepsen/scenarios -args -reopen 1000000,10000000
+release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0.2.0
+	sh cmd/acquired/packaging/release.sh "$(MODULE)" "$(VERSION)"
 
 playwright: ## install what drives the browser in tests; needs Node.js 20
 	npm ci --engine-strict --no-audit --no-fund --prefix cmd/acquired/testdata/browser
@@ -191,5 +227,26 @@ screens: playwright ## draw the pages, with Debian's chromium, into dist/screens
 	cp dist/screens/account-light-wide.webp docs/screens/account.webp
 	cp dist/screens/why-dark-wide.webp docs/screens/why.webp
 
-clean: ## remove what was built
-	rm -rf bin cluster dist
+# Other names of the targets above.
+.PHONY: explore worlds histories universities schedules jepsen scenarios mutants estate installed samba stores results forward scale
+.PHONY: versus figures benchstores reopen lint
+explore: test-new-seeds
+worlds: test-permissions
+histories: test-billing
+universities: test-identity-sources
+schedules: test-raft
+jepsen: test-faults
+scenarios: test-fault-scenarios
+mutants: test-mutants
+estate: test-centre
+installed: test-debian-package
+samba: test-active-directory
+stores: test-s3-stores
+results: test-job-results
+forward: test-job-forwarding
+scale: test-autoscaling
+versus: bench-etcd-postgres
+figures: bench-plots
+benchstores: bench-file-transfers
+reopen: bench-restart
+lint: vet

@@ -45,6 +45,9 @@ func TestReferences(t *testing.T) {
 // TestReferencesNeedEveryHook takes out one hook of one domain at a time, and expects the histories
 // of TestReferences to find a violation. A new hook needs a step and a check there.
 func TestReferencesNeedEveryHook(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it repeats the histories for each hook")
+	}
 	domains := fsm.Domains
 	defer func() { fsm.Domains = domains }()
 	for i, d := range domains {

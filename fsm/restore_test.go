@@ -38,6 +38,9 @@ func TestRestores(t *testing.T) {
 // TestRestoresNeedEveryHook takes out one restore hook or one counter at a time, and expects the
 // histories of TestRestores to find a violation. A new one needs a step there.
 func TestRestoresNeedEveryHook(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it repeats the histories for each hook")
+	}
 	domains := fsm.Domains
 	defer func() { fsm.Domains = domains }()
 	mustNotice := func(t *testing.T) {

@@ -428,7 +428,7 @@ func scriptCommands(t *testing.T, path string) (commands []string) {
 	return commands
 }
 
-var makeTarget = regexp.MustCompile(`(?m)^([a-z]+):`)
+var makeTarget = regexp.MustCompile(`(?m)^([a-z0-9-]+):`)
 
 func makeTargets(t *testing.T) []string {
 	t.Helper()

@@ -15,6 +15,9 @@ import (
 
 // TestFailuresAreJSON has every command fail with -o json, without a cluster.
 func TestFailuresAreJSON(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs every command")
+	}
 	t.Chdir(t.TempDir())
 	t.Setenv("ACQUIRED_HOME", t.TempDir())
 	t.Setenv("ACQUIRED_CONTEXT", "")

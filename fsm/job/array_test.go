@@ -241,6 +241,9 @@ func TestFailedDependencyCancelsTheChain(t *testing.T) {
 }
 
 func TestDependentsAreReleasedInBatches(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it submits several batches of jobs")
+	}
 	t.Parallel()
 	c := newCentre(t)
 	first := c.submit(c.paul, spec(free))

@@ -1,3 +1,5 @@
+//go:build !quick
+
 package job_test
 
 import (

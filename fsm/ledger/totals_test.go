@@ -1,3 +1,5 @@
+//go:build !quick
+
 package ledger_test
 
 import (

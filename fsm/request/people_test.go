@@ -217,6 +217,9 @@ func TestRequestsAreAudited(t *testing.T) {
 }
 
 func TestOldestEndedRequestIsDisplaced(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills the list of requests")
+	}
 	t.Parallel()
 	w := newWorld(t)
 	w.pay("stays")

@@ -346,6 +346,9 @@ func refused(t *testing.T, stream io.Reader, kind error, reason string) {
 }
 
 func TestEveryBitFlipIsRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it reads many damaged copies")
+	}
 	_, stream := small(t)
 	for i := range stream {
 		for bit := range 8 {

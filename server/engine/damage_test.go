@@ -117,6 +117,9 @@ func flip(t *testing.T, disk vfs.FS, name string, offset int64, mask byte) {
 }
 
 func TestVerifyFindsEveryBit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it verifies many damaged copies")
+	}
 	disk := vfs.NewMem()
 	name := table(t, disk)
 	p := openOn(t, disk, Config{Dir: "state"})

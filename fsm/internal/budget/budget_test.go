@@ -171,6 +171,9 @@ func TestExpiryContinuesInSteps(t *testing.T) {
 
 // TestAPriceCorrectionContinuesInSteps compares it with format 3, where it is one step.
 func TestAPriceCorrectionContinuesInSteps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it reprices enough records to need several steps")
+	}
 	t.Parallel()
 	for _, format := range []uint32{3, system.Format} {
 		w := newWorldAt(t, kv.NewMemory(), format)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && !quick
 
 package history_test
 

@@ -363,6 +363,9 @@ func TestLinesOfLargeFiles(t *testing.T) {
 }
 
 func TestParseIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it parses very large files")
+	}
 	t.Parallel()
 	if _, err := universe.Parse(make([]byte, universe.MaxSize+1), "x"); fault.KindOf(err) != fault.Invalid {
 		t.Errorf("a file that is too long: %v, want a fault.Invalid", err)
