@@ -121,7 +121,7 @@ func TestScaleWithSlurm(t *testing.T) {
 // has. Every job must run once, so none may be cut off by the end of its allocation.
 func TestScaleThroughGenerations(t *testing.T) {
 	if *generations == 0 {
-		t.Skip("it takes minutes: make scale")
+		t.Skip("it takes minutes: make test-autoscaling")
 	}
 	slurm, c := startSlurm(t), cluster.Start(t, cluster.Options{Nodes: 1})
 	cl := c.Dial()

@@ -1,5 +1,5 @@
 // Package installed tests the Debian package as a centre runs it: under systemd, in a Debian that
-// debootstrap makes and systemd-nspawn boots without a network. Run it with `make installed`.
+// debootstrap makes and systemd-nspawn boots without a network. Run it with `make test-debian-package`.
 package installed
 
 import (
@@ -34,7 +34,7 @@ type centre struct {
 // TestPackage installs the last release, upgrades it, and crashes, misconfigures, reboots and removes it.
 func TestPackage(t *testing.T) {
 	if *currentPackage == "" || *releasedPackage == "" {
-		t.Skip("it boots a Debian: run make installed")
+		t.Skip("it boots a Debian: run make test-debian-package")
 	}
 	estate.Need(t, "debootstrap", "systemd-nspawn", "nsenter", "pgrep")
 	c := &centre{machine: newMachine(t)}

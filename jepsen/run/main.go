@@ -136,7 +136,7 @@ func parseFlags() (o *options, err error) {
 		}
 	}
 	o.seed = cmp.Or(o.seed, 1+rand.Uint64N(1e9))
-	o.command = fmt.Sprintf("make jepsen TIME=%s SEED=%d NODES=%d STANDBY=%t RATE=%g WORKLOADS=%s FAULTS=%s", o.duration, o.seed, o.nodes, o.standby, o.rate, *workloads, *faults)
+	o.command = fmt.Sprintf("make test-faults TIME=%s SEED=%d NODES=%d STANDBY=%t RATE=%g WORKLOADS=%s FAULTS=%s", o.duration, o.seed, o.nodes, o.standby, o.rate, *workloads, *faults)
 	o.dir, err = filepath.Abs(cmp.Or(o.dir, filepath.Join("dist", "jepsen", strconv.FormatUint(o.seed, 10))))
 	return o, err
 }

@@ -25,7 +25,7 @@ var reopenSizes = flag.String("reopen", "", "numbers of transfers, with commas b
 // It asserts nothing of time: it is a measurement.
 func TestReopen(t *testing.T) {
 	if *reopenSizes == "" {
-		t.Skip("no sizes given: make reopen")
+		t.Skip("no sizes given: make bench-restart")
 	}
 	c := cluster.Start(t, cluster.Options{Nodes: 1})
 	node, filled := c.Node("node1"), 0

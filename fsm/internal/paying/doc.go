@@ -18,5 +18,5 @@
 // them, and -open-histories 1000 -failures 100 finds them.
 //
 // A history that fails is shortened and printed. ACQUIRED_SEED is the seed of the first history, and
-// -histories their number; make histories runs 10,000.
+// -histories their number; make test-billing runs 10,000.
 package paying

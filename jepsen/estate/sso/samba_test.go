@@ -57,15 +57,15 @@ func (d domain) addUser(cn, account, principalName string) {
 // fileTime writes a time as Active Directory does.
 func fileTime(t time.Time) string { return fmt.Sprint((t.Unix() + 11_644_473_600) * 10_000_000) }
 
-// TestSamba follows an Active Directory domain through its changes. make samba runs it.
+// TestSamba follows an Active Directory domain through its changes. make test-active-directory runs it.
 func TestSamba(t *testing.T) {
 	if !*withSamba {
-		t.Skip("make samba runs it")
+		t.Skip("make test-active-directory runs it")
 	}
 	estate.Need(t, "samba", "samba-tool", "ldapmodify", "ip")
 	for _, device := range must(net.Interfaces()) {
 		if device.Flags&net.FlagUp != 0 {
-			t.Fatalf("%s is up, so this is no new network namespace: use make samba", device.Name)
+			t.Fatalf("%s is up, so this is no new network namespace: use make test-active-directory", device.Name)
 		}
 	}
 	must(exec.Command("ip", "link", "set", "lo", "up").Output())

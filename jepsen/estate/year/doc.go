@@ -1,4 +1,4 @@
-// Package year runs a year of a computing centre with the real programs: see make estate.
+// Package year runs a year of a computing centre with the real programs: see make test-centre.
 //
 // The cluster starts eleven months ago, on a clock that the test moves, so months close and allocations
 // end as they do in production. Slurm and MinIO keep the real time. The jobs of the past months therefore
