@@ -248,7 +248,8 @@ func (a *allocation) reclaim(tx *command.Tx, amount money.Amount) {
 	a.returned, need = reduced(a.returned, moved), reduced(need, moved)
 	need = a.reclaimFromPredecessors(tx, need)
 	next, _ := allocations.Get(tx, number(^a.successor))
-	if need = least(need, a.carriedOut, next.carriedIn); need.IsZero() {
+	need = least(need, a.carriedOut, next.carriedIn)
+	if need.IsZero() {
 		return
 	}
 	next.reclaim(tx, need)

@@ -329,7 +329,8 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	case req.StartUnixNanos > a.start && !added(used, in.Reserved).IsZero():
 		return nil, fault.Conflict.New("allocation %s is already in use, so it cannot start later than %s", a.name(), calendar.Format(a.start))
 	}
-	if a.start = cmp.Or(req.StartUnixNanos, a.start); req.EndUnixNanos != 0 {
+	a.start = cmp.Or(req.StartUnixNanos, a.start)
+	if req.EndUnixNanos != 0 {
 		err = a.setEnd(tx, req.EndUnixNanos)
 	} else if req.StartUnixNanos != 0 {
 		err = a.checkPeriod(0)

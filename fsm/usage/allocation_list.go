@@ -92,7 +92,8 @@ func allocationsAfter(r kv.Reader, of path.Path, after uint64) iter.Seq[allocati
 		}
 		for found := false; !found && tree.IsProject(of); of = of.Parent() {
 			for a := range allocationsByProject.Scan(r, number(tree.Find(r, of).Born), nil, true) {
-				if found = true; a.id > after && !yield(a) {
+				found = true
+				if a.id > after && !yield(a) {
 					return
 				}
 			}

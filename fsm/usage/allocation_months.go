@@ -20,7 +20,8 @@ func (a *allocation) usedByMonth(v *command.Reading) (months []*pb.UsageSubtotal
 	looked := 0
 	for n := range tree.Subtree(v, a.project.Path, "") {
 		for month, _ := calendar.Month(a.start); month <= v.Time; _, month = calendar.Month(month) {
-			if looked++; looked > maxProjectMonths {
+			looked++
+			if looked > maxProjectMonths {
 				return nil
 			}
 			paid := rechargesOf(v, tree.Ref{Path: n.Path, Born: n.Born}, month)

@@ -75,7 +75,8 @@ func (a *allocation) startRenewals(name string, now int64) error {
 		return nil
 	}
 	a.renewal = renewal{months: months, elapsed: months, first: a.start, until: a.end}
-	if a.end = a.renewal.periodEnd(); a.end <= now {
+	a.end = a.renewal.periodEnd()
+	if a.end <= now {
 		return fault.Invalid.New("the first %s of the allocation ended at %s: choose a later start", name, calendar.Format(a.end))
 	}
 	return nil

@@ -119,7 +119,8 @@ type funding struct {
 func fundingOf(r kv.Reader, of, resource *tree.Node, plan, measure string, now int64) *funding {
 	f := &funding{now: now}
 	key := allowanceKey{of.Born, resource.Born}
-	if f.allowance, f.stored = allowances.Get(r, key); !f.stored {
+	f.allowance, f.stored = allowances.Get(r, key)
+	if !f.stored {
 		f.allowance = allowance{key: key, where: where{of.Path, resource.Path}}
 	}
 	if funds, ok := FundsOf(r, of.Path, resource.Path, plan, now); ok && funds.Of == of.Path {
@@ -207,7 +208,8 @@ func (f *funding) usable(r kv.Reader) money.Amount {
 		case p.budget.payer == "":
 			allocated = added(allocated, p.amount)
 		default:
-			if budgeted = added(budgeted, p.amount); p.budget.month != month {
+			budgeted = added(budgeted, p.amount)
+			if p.budget.month != month {
 				used = added(used, p.amount)
 			}
 		}

@@ -57,7 +57,8 @@ func mayAllow(_ kv.Reader, req *pb.AllowRequest) ([]command.Need, error) {
 	}
 	for _, a := range req.Aliases {
 		_, invalid := parseProject(a.GetProject())
-		if err = cmp.Or(err, invalid); len(a.GetNames()) > maxAliases {
+		err = cmp.Or(err, invalid)
+		if len(a.GetNames()) > maxAliases {
 			return nil, fault.Invalid.New("%d aliases: a project has at most %d", len(a.Names), maxAliases)
 		}
 		for _, name := range a.GetNames() {

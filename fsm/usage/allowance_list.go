@@ -73,7 +73,8 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		names, _ := allAliases.Get(v, key)
 		p := &pb.RosterProject{Path: string(n.Path), Serial: n.Born, Aliases: slices.Clone(names.names)}
 		for member := range project.MembersOf(v, n.Path) {
-			if members++; !sees(member) {
+			members++
+			if !sees(member) {
 				p.HiddenMembers++
 			} else if !identity.Disabled(v, member) {
 				p.Members = append(p.Members, string(member))

@@ -93,7 +93,8 @@ func (st *billState) laterFunds(i int) (of tree.Ref, allocations []allocation, p
 	p, t := &st.parts[i], st.timeline()
 	used := timeRange{p.used.first, max(p.used.last, st.bill.key.month)}
 	for _, owner := range t.owners {
-		if allocations, payers = t.overlapping(&owner, used); len(allocations)+len(payers) > 0 {
+		allocations, payers = t.overlapping(&owner, used)
+		if len(allocations)+len(payers) > 0 {
 			allocations = slices.DeleteFunc(allocations, func(a allocation) bool { return a.asset != p.funds.asset })
 			payers = slices.DeleteFunc(payers, func(payer project.Payer) bool { return payer.Asset != p.funds.asset })
 			return owner.project, allocations, payers
@@ -238,7 +239,9 @@ func (s *sheet) keepRefund(by paidBy, amount *big.Int) *big.Int {
 		return new(big.Int)
 	}
 	kept := smaller(amount, s.refunds[i].amount)
-	if s.refunds[i].amount = minus(s.refunds[i].amount, kept); s.refunds[i].amount.Sign() == 0 {
+	pending := &s.refunds[i]
+	pending.amount = minus(pending.amount, kept)
+	if pending.amount.Sign() == 0 {
 		s.refunds = slices.Delete(s.refunds, i, i+1)
 	}
 	return kept

@@ -29,7 +29,8 @@ type correction struct {
 func (c *correction) fields(f kv.Fields) kv.Fields {
 	f = f.With(c.key.corrected.fields).Text(&c.key.metric).Uint32(&c.key.revision).Int(&c.key.late, &c.key.billedIn)
 	f = bigField(&c.amount, bigField(&c.quantity, f))
-	if f = f.Amount(&c.oldPrice, &c.newPrice); f.End(c.key.asset == "") {
+	f = f.Amount(&c.oldPrice, &c.newPrice)
+	if f.End(c.key.asset == "") {
 		return f
 	}
 	return f.Text(&c.key.asset, &c.key.class)

@@ -46,7 +46,8 @@ func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
 			if !l.key.paid {
 				l.n = l.at(at, l.key.ofMonth())
 				_, m := all.revision(l.key.metric, l.key.revision)
-				if l.n = adjusted(r, &l.key, m, l.n); m.function == interval && l.n.Sign() < 0 && system.CurrentFormat(r) >= 3 {
+				l.n = adjusted(r, &l.key, m, l.n)
+				if m.function == interval && l.n.Sign() < 0 && system.CurrentFormat(r) >= 3 {
 					l.n = new(big.Int) // a stop without its start earns no credit
 				}
 				add(l)

@@ -33,7 +33,8 @@ func (st *billState) recordsFrom(from int64, limit int) (list []record, ok bool)
 		if r.key.end >= end {
 			break
 		}
-		if limit--; limit < 0 {
+		limit--
+		if limit < 0 {
 			return nil, false
 		}
 		if r.paid || r.seen.resource != key.resource || r.billMonth() != key.month {

@@ -99,7 +99,8 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 	}
 	amount := totalOf(row.items)
 	zero := formatSigned(new(big.Int), scale)
-	if row.Amount, row.Paid, row.Due = formatSigned(amount, scale), zero, zero; uncharged {
+	row.Amount, row.Paid, row.Due = formatSigned(amount, scale), zero, zero
+	if uncharged {
 		return row
 	}
 	unlessZero := func(n *big.Int) string {
@@ -112,7 +113,8 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 	credit := plus(minus(amount, sums.cost), sums.credited)
 	row.Paid, row.Due = formatSigned(plus(sums.paid, credit), scale), formatSigned(sums.due, scale)
 	row.Credit, row.Credited, row.RefundDue = unlessZero(credit), unlessZero(sums.credited), unlessZero(sums.refundDue)
-	if row.WrittenOff = unlessZero(sums.writtenOff); row.WrittenOff != "" {
+	row.WrittenOff = unlessZero(sums.writtenOff)
+	if row.WrittenOff != "" {
 		row.WriteOffReason = st.whyWrittenOff
 	}
 	for _, i := range st.oldestFirst() {

@@ -258,7 +258,8 @@ func isOpen(r kv.Reader, a project.Paying) bool {
 // paidTo gives the account that is paid now.
 func (all versions) paidTo(asset string) (to project.Paying, ok bool) {
 	for i := range slices.Backward(all) {
-		if to, ok = all[i].PaidTo(asset); ok {
+		to, ok = all[i].PaidTo(asset)
+		if ok {
 			break
 		}
 	}

@@ -244,7 +244,8 @@ func (b *bill) rowFormat3(v *command.Reading, told *acl.Names) billRow {
 	}
 	shown.Asset, shown.Amount, shown.Paid = asset, formatSigned(amount, scale), formatSigned(plus(b.paid().Big(), b.credit), scale)
 	shown.Due, shown.RefundDue = clamped(outstanding).Format(scale), unlessZero(clamped(minus(nil, outstanding)).Big())
-	if shown.Credit, shown.WrittenOff = unlessZero(b.credit), unlessZero(b.writtenOff); shown.WrittenOff != "" {
+	shown.Credit, shown.WrittenOff = unlessZero(b.credit), unlessZero(b.writtenOff)
+	if shown.WrittenOff != "" {
 		shown.WriteOffReason = b.writeOffReason
 	}
 	for _, it := range items {
@@ -328,7 +329,8 @@ func (b *reporting) assetFormat3(s *series, m *metric, month int64) string {
 	asset, ok := b.assets[key]
 	if !ok {
 		of, _ := bills.Get(b.v, key)
-		if asset = of.payer.Asset; asset == "" && isAt(b.v, s.projectPath, s.project) {
+		asset = of.payer.Asset
+		if asset == "" && isAt(b.v, s.projectPath, s.project) {
 			f, _ := fundsInMonth(b.v, s.projectPath, s.resourcePath, b.versions(s), month)
 			asset = f.Asset
 		}

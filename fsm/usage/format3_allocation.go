@@ -82,10 +82,12 @@ func (b *bill) collectFromAllocations(tx *command.Tx, all versions, amount money
 		captured := b.captureFromAllocation(tx, a.account, part)
 		part = reduced(part, captured)
 		a.reclaim(tx, part)
-		if part = least(part, amountsOf(tx, a.account, tx.Time).Reservable); !part.IsZero() {
+		part = least(part, amountsOf(tx, a.account, tx.Time).Reservable)
+		if !part.IsZero() {
 			part = b.pay(tx, a.account, to, part)
 		}
-		if part = added(part, captured); i >= 0 {
+		part = added(part, captured)
+		if i >= 0 {
 			b.payments[i].amount = added(paid, part)
 		} else if !part.IsZero() {
 			b.payments = append(b.payments, payment{account: a.account, amount: part})
@@ -169,7 +171,8 @@ func (f *funding) addUpBillsFormat3(r kv.Reader) {
 					due = clamped(b.outstanding(b.payable(r, all, f.now)))
 				}
 			}
-			if f.due = least(added(f.due, due), money.Max); b.key.resource != f.key.resource {
+			f.due = least(added(f.due, due), money.Max)
+			if b.key.resource != f.key.resource {
 				continue
 			}
 			if !due.IsZero() {

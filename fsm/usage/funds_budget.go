@@ -75,7 +75,8 @@ func (b monthlyBudget) set(tx *command.Tx, amount money.Amount) {
 		return
 	}
 	row, exists := allSpent.Get(tx, b.spentKey)
-	if row.key = b.spentKey; !exists && tx.Format >= 4 && b.asset != "" {
+	row.key = b.spentKey
+	if !exists && tx.Format >= 4 && b.asset != "" {
 		row.born, row.asset = tree.RefTo(tx, b.payer).Born, b.asset
 	}
 	switch i := row.otherIn(b.asset); {

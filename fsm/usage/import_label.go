@@ -214,7 +214,8 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 		before = x.id
 		shown := &pb.UsageImport{Name: x.key.name, File: x.file, By: told.Of(x.by.Path), StartedUnixNanos: x.started, Counted: x.counted, State: counted}
 		if x.closed {
-			if shown.State = "undone"; importHasRecords(v, x.id) {
+			shown.State = "undone"
+			if importHasRecords(v, x.id) {
 				shown.State = "partly undone"
 			}
 		}

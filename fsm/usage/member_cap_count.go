@@ -174,7 +174,8 @@ func takeCappedRecord(tx *command.Tx, r *record) (charge cappedRecord, ok bool) 
 	if tx.Format < 4 || r.paid {
 		return charge, false
 	}
-	if charge, ok = cappedRecords.Get(tx, r.key); ok {
+	charge, ok = cappedRecords.Get(tx, r.key)
+	if ok {
 		cappedRecords.Delete(tx.Tx, r.key)
 	}
 	return charge, ok

@@ -62,7 +62,8 @@ func (p *Purchase) AddUnfinished(tx *kv.Tx, asset string, change *big.Int) {
 		return
 	}
 	u := unfinishedCostOf(tx, of, asset)
-	if u.cost = plus(u.cost, change); u.cost.Sign() == 0 {
+	u.cost = plus(u.cost, change)
+	if u.cost.Sign() == 0 {
 		unfinishedCosts.Delete(tx, u.key)
 		return
 	}

@@ -122,7 +122,8 @@ func (p *price) fields(f kv.Fields) kv.Fields {
 	if p.class != "" {
 		name += " " + p.class
 	}
-	if f = f.Text(&name); f.Reading() {
+	f = f.Text(&name)
+	if f.Reading() {
 		p.asset, p.class, _ = strings.Cut(name, " ")
 	}
 	return f.Uint(&p.amount.Hi, &p.amount.Lo)

@@ -178,7 +178,8 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	}
 	if strict {
 		c.warning = cmp.Or(c.warningFor(of, plan, quantities, s.end), c.intervalWarning(of, plan, &r), plan.misspelt(measures))
-		if r.fingerprint = s.fingerprint(); r.fingerprint != [16]byte{} {
+		r.fingerprint = s.fingerprint()
+		if r.fingerprint != [16]byte{} {
 			fingerprints.Insert(c.tx.Tx, fingerprint{seenKey{key.resource, r.fingerprint}, r.key})
 		}
 	}
@@ -273,7 +274,8 @@ func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, pa
 		if booked != 0 {
 			greatest = greatestOf(c.tx, key)
 		}
-		if more = new(big.Int).Sub(q, greatest); more.Sign() < 0 {
+		more = new(big.Int).Sub(q, greatest)
+		if more.Sign() < 0 {
 			more = new(big.Int)
 		}
 	}

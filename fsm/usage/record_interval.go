@@ -101,7 +101,8 @@ type refolded struct {
 
 func (f *refolded) add(r *record, current, before *big.Int, from, to int64) {
 	newest := r.start > f.since || r.start == f.since && (r.key.id.Index > f.by.Index || r.key.id.Index == f.by.Index && r.key.id.Counter > f.by.Counter)
-	if f.follow(current, before, r.start, newest, from, to); newest {
+	f.follow(current, before, r.start, newest, from, to)
+	if newest {
 		f.by = r.key.id
 	}
 }

@@ -17,7 +17,8 @@ func (p *Plan) checkMeasures(measures []Measure) (reason string) {
 					if !slices.Contains(t.measures, m.Name) {
 						continue
 					}
-					if found++; m.Quantity.Sign() < 0 {
+					found++
+					if m.Quantity.Sign() < 0 {
 						negatives = append(negatives, m.Name)
 					}
 				}
@@ -40,7 +41,8 @@ func (p *Plan) misspelt(measures []Measure) string {
 	missing := ""
 	for i := range p.metrics {
 		for _, t := range slices.Concat(p.metrics[i].terms, p.metrics[i].before) {
-			if known = append(known, t.measures...); len(t.measures) < 2 {
+			known = append(known, t.measures...)
+			if len(t.measures) < 2 {
 				continue
 			}
 			absent := slices.DeleteFunc(slices.Clone(t.measures), func(name string) bool {

@@ -49,7 +49,8 @@ type recordCharge struct {
 }
 
 func (c *recordCharge) fields(f kv.Fields) kv.Fields {
-	if f = f.With(c.record.fields, c.Item.fields).Amount(&c.Cost); f.End(!c.NamedAccount) {
+	f = f.With(c.record.fields, c.Item.fields).Amount(&c.Cost)
+	if f.End(!c.NamedAccount) {
 		return f
 	}
 	return f.Bool(&c.NamedAccount)

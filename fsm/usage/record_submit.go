@@ -200,7 +200,8 @@ func countFailed(tx *command.Tx, resource uint64, more int64) error {
 		what string
 	}{{resource, MaxFailed, "the resource"}, {0, MaxAllFailed, "all resources"}} {
 		c, _ := failedCounts.Get(tx, number(one.of))
-		if c.n += more; more > 0 && c.n > one.most {
+		c.n += more
+		if more > 0 && c.n > one.most {
 			return fault.Exhausted.New("%d records of %s failed, which is the most that is kept: retry or discard them", one.most, one.what)
 		}
 		failedCounts.Put(tx.Tx, failedCount{one.of, c.n})

@@ -160,7 +160,8 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 		}
 		searched := 0
 		for r := range index.Scan(tx, number(resource), nil, true) {
-			if searched++; searched > maxSearched {
+			searched++
+			if searched > maxSearched {
 				break
 			}
 			if !missing[r.id] || req.Source != "" && r.source != req.Source {
@@ -169,7 +170,8 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 			if other, ok := sources[r.id]; ok && other != r.source {
 				return nil, fault.Conflict.New("several sources have sent a record %s: name the source", fault.Quote(r.id)).With("id", r.id)
 			}
-			if sources[r.id] = r.source; r.void.when == 0 {
+			sources[r.id] = r.source
+			if r.void.when == 0 {
 				list = append(list, r)
 			}
 		}
@@ -282,7 +284,8 @@ func (c *counting) recount(stale []staleTotal) error {
 			if r.key.end >= over {
 				break
 			}
-			if read++; read > maxRecords {
+			read++
+			if read > maxRecords {
 				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d", maxRecords)
 			}
 			if list, wanted := survivors[r.series]; wanted {
@@ -295,7 +298,8 @@ func (c *counting) recount(stale []staleTotal) error {
 			if !same(t) || done[key] {
 				continue
 			}
-			if done[key] = true; t.m.function == maximum {
+			done[key] = true
+			if t.m.function == maximum {
 				c.recountMax(t, survivors[t.s.id])
 			} else {
 				c.recountInterval(t, survivors[t.s.id])

@@ -258,7 +258,8 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 		}
 	} else {
 		for s := range in.series(v) {
-			if looked++; looked > maxSeries {
+			looked++
+			if looked > maxSeries {
 				return nil, fault.Exhausted.New("a report by %s looks at %d series: ask about a project or a resource below", strings.Join(labels, ", "), maxSeries)
 			}
 			if s.readable(reads, s.planOf()) {

@@ -61,7 +61,8 @@ func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, a
 func (b *reporting) records(in scope, from int64, add func(*record)) error {
 	looked := 0
 	for r := range in.allRecords(b.v, from) {
-		if looked++; looked > maxRecords {
+		looked++
+		if looked > maxRecords {
 			return fault.Exhausted.New("a report by day or period looks at %d records: ask about a project or a resource below", maxRecords)
 		}
 		add(&r)

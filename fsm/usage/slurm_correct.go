@@ -259,7 +259,8 @@ func (s *runSearch) readUnindexed() {
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
 		looked := 0
 		for r := range indexes.byResource.Scan(s.tx, number(s.resource.Born), border, true) {
-			if looked++; looked > maxLooked/2 {
+			looked++
+			if looked > maxLooked/2 {
 				s.truncated = true
 				break
 			}

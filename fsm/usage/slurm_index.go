@@ -176,7 +176,8 @@ func (b *streamBuffer) fill(before recordKey) {
 	const largest = 256
 	b.size = min(max(2*b.size, 1), largest)
 	for one := range b.stream(before) {
-		if b.records = append(b.records, one); len(b.records) == b.size {
+		b.records = append(b.records, one)
+		if len(b.records) == b.size {
 			break
 		}
 	}
@@ -201,7 +202,8 @@ func mergeStreams(streams []recordStream, before recordKey) iter.Seq[record] {
 			if !yield(next) {
 				return
 			}
-			if newest.records = newest.records[1:]; len(newest.records) == 0 {
+			newest.records = newest.records[1:]
+			if len(newest.records) == 0 {
 				newest.fill(next.key)
 			}
 		}

@@ -201,7 +201,8 @@ func (l *jobListing) addEnded(before recordKey) {
 // streams chooses the index that has the fewest other records.
 func (l *jobListing) streams(indexes recordIndexes) (streams []recordStream) {
 	if l.req.Job == "" && l.res.User == "" && l.in.project != "" {
-		if streams = l.projectStreams(indexes); streams != nil {
+		streams = l.projectStreams(indexes)
+		if streams != nil {
 			return streams
 		}
 	}

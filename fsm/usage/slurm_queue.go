@@ -144,7 +144,8 @@ func (l *jobListing) queued(resource *tree.Node, queue *Queue, after queuePlace)
 		if !l.shows(project, resource) || l.hasEnded(resource, j) {
 			continue
 		}
-		if found = append(found, queuedJob{j, placeOf(resource.Born, j), resource, project}); len(found) > l.most {
+		found = append(found, queuedJob{j, placeOf(resource.Born, j), resource, project})
+		if len(found) > l.most {
 			break
 		}
 	}

@@ -71,7 +71,8 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	after, _ := keyAt(req.Cursor, (*projectCursor).fields)
 	projects := 0
 	for at, of := range statementProjects(v, top, s.month, s.end, after) {
-		if projects++; req.Paged && s.known && (projects > pageProjects || s.size() >= pageLines) {
+		projects++
+		if req.Paged && s.known && (projects > pageProjects || s.size() >= pageLines) {
 			res.Cursor = cursorAt(after.fields)
 			break
 		}
@@ -82,7 +83,8 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 				res.Projects = append(res.Projects, details)
 			}
 		}
-		if after = at; !req.Paged && s.size() > maxStatementLines {
+		after = at
+		if !req.Paged && s.size() > maxStatementLines {
 			return nil, fault.Exhausted.New("the statement of %s has more than %d lines: ask for it in pages, or for each of its subprojects", top, maxStatementLines)
 		}
 	}
@@ -223,7 +225,8 @@ func (s *statement) addReliefs(b *bill, l statementLine) {
 		s.addAt(c.key.month, b.payer.Asset, l, minus(nil, c.amount))
 	}
 	for r := range b.reliefsBefore(s.v, s.end) {
-		if l.kind, l.reason = kindWriteOff, r.key.reason; r.key.kind == creditedRun {
+		l.kind, l.reason = kindWriteOff, r.key.reason
+		if r.key.kind == creditedRun {
 			l.kind = kindCorrection
 		}
 		s.addAt(r.key.month, r.key.asset, l, minus(nil, r.amount))

@@ -50,7 +50,8 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(in.project, tree.Projects)
 	looked := 0
 	for at, of := range statementProjects(v, top, month, month+1, after) {
-		if looked++; looked > pageProjects || len(res.Rows) >= pageLines {
+		looked++
+		if looked > pageProjects || len(res.Rows) >= pageLines {
 			res.Cursor = cursorAt(after.fields)
 			break
 		}

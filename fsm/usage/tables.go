@@ -50,7 +50,8 @@ type record struct {
 func (r *record) fields(f kv.Fields) kv.Fields {
 	f = f.With(r.key.fields, r.seen.fields).Uint(&r.said).Text(&r.source, &r.id).Uint(&r.project).Array(r.series[:])
 	length := r.key.end - r.start
-	if f = f.Int(&length); f.Reading() {
+	f = f.Int(&length)
+	if f.Reading() {
 		r.start = r.key.end - length
 	}
 	f = f.Int(&r.counted, &r.month).Uint32(&r.version)
@@ -59,13 +60,16 @@ func (r *record) fields(f kv.Fields) kv.Fields {
 	if f.End(!r.backdated && r.fingerprint == [16]byte{} && r.void.when == 0 && r.part == 0 && unmarked) {
 		return f
 	}
-	if f = f.Bool(&r.backdated).Array(r.fingerprint[:]); f.End(r.void.when == 0 && r.part == 0 && unmarked) {
+	f = f.Bool(&r.backdated).Array(r.fingerprint[:])
+	if f.End(r.void.when == 0 && r.part == 0 && unmarked) {
 		return f
 	}
-	if f = f.Int(&r.void.when).Path(&r.void.by).Text(&r.void.reason); f.End(r.part == 0 && unmarked) {
+	f = f.Int(&r.void.when).Path(&r.void.by).Text(&r.void.reason)
+	if f.End(r.part == 0 && unmarked) {
 		return f
 	}
-	if f = f.Uint32(&r.part); f.End(unmarked) {
+	f = f.Uint32(&r.part)
+	if f.End(unmarked) {
 		return f
 	}
 	return f.With(r.origin.fields, r.slurm.fields)
@@ -170,7 +174,8 @@ type total struct {
 
 func (t *total) fields(f kv.Fields) kv.Fields {
 	f = f.Array(t.key.series[:]).Int(&t.key.month).Text(&t.key.metric).Uint32(&t.key.revision).Int(&t.key.late)
-	if f = bigField(&t.n, f); f.End(t.since == 0) {
+	f = bigField(&t.n, f)
+	if f.End(t.since == 0) {
 		return f
 	}
 	return bigField(&t.level, f).Int(&t.since)
@@ -286,11 +291,13 @@ type bill struct {
 func (b *bill) fields(f kv.Fields) kv.Fields {
 	f = f.With(b.key.fields).Path(&b.projectPath, &b.resourcePath).Int(&b.next).With(b.payer.Fields).Path(&b.of)
 	f = kv.List(f, &b.moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
-	if f = f.Uint(&b.steps); f.End(len(b.payments) == 0 && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0 && !b.warned) {
+	f = f.Uint(&b.steps)
+	if f.End(len(b.payments) == 0 && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0 && !b.warned) {
 		return f
 	}
 	f = kv.List(f, &b.payments, maxPayments, (*payment).fields)
-	if f = bigField(&b.writtenOff, bigField(&b.credit, f)).Text(&b.writeOffReason); f.End(!b.warned) {
+	f = bigField(&b.writtenOff, bigField(&b.credit, f)).Text(&b.writeOffReason)
+	if f.End(!b.warned) {
 		return f
 	}
 	return f.Bool(&b.warned)
@@ -339,7 +346,8 @@ type assetAmount struct {
 }
 
 func (s *spent) fields(f kv.Fields) kv.Fields {
-	if f = f.Int(&s.key.month).Path(&s.key.payer).Amount(&s.amount); f.End(s.asset == "" && len(s.others) == 0) {
+	f = f.Int(&s.key.month).Path(&s.key.payer).Amount(&s.amount)
+	if f.End(s.asset == "" && len(s.others) == 0) {
 		return f
 	}
 	return kv.List(f.Uint(&s.born).Text(&s.asset), &s.others, maxPayments, func(other *assetAmount, f kv.Fields) kv.Fields {
@@ -419,8 +427,10 @@ func bigField(n **big.Int, f kv.Fields) kv.Fields {
 		return f.Bytes(&b)
 	}
 	*n = new(big.Int)
-	if f = f.Bytes(&b); len(b) > 0 {
-		if (*n).SetBytes(b[1:]); b[0] == 1 {
+	f = f.Bytes(&b)
+	if len(b) > 0 {
+		(*n).SetBytes(b[1:])
+		if b[0] == 1 {
 			(*n).Neg(*n)
 		}
 	}

@@ -101,7 +101,8 @@ func (f *verifying) add(r *record) {
 		case m.function == interval && r.month == 0 && !r.paid:
 			f.addInterval(key, r, more, r.quantities[plan.before(i)])
 		case m.function == maximum && r.month == 0:
-			if more = new(big.Int).Sub(more, was); more.Sign() < 0 {
+			more = new(big.Int).Sub(more, was)
+			if more.Sign() < 0 {
 				more = new(big.Int)
 			}
 		}
@@ -184,7 +185,8 @@ func (f *verifying) compareLines() {
 			w := all.windowOf(&l.key)
 			var rate *big.Int
 			is = l.at(w.to, w)
-			if want, rate = f.ran(&l.key, w); rate.Cmp(l.rate) != 0 {
+			want, rate = f.ran(&l.key, w)
+			if rate.Cmp(l.rate) != 0 {
 				f.find("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.key.plan, l.key.metric, monthName(l.key.month), l.rate, rate)
 			}
 		}

@@ -107,7 +107,8 @@ func warnOfBudget(tx *command.Tx, of path.Path) {
 // warnIfUnpaid announces once that the bill cannot be paid, and again only after it was paid in full.
 func (b *bill) warnIfUnpaid(tx *command.Tx, due string) {
 	was := b.warned
-	if b.warned = due != "" && notify.Enabled(tx); b.warned && !was {
+	b.warned = due != "" && notify.Enabled(tx)
+	if b.warned && !was {
 		tellManager(tx, b.projectPath, notify.BillUnpaid, "A bill of "+string(b.projectPath)+" for "+monthName(b.key.month)+" cannot be paid",
 			"Add funds, raise the budget or ask for an allocation. To see the bill, run: acquired usage bills "+string(b.projectPath)+" --month "+monthName(b.key.month),
 			notify.Detail{Key: "resource", Value: string(b.resourcePath)}, notify.Detail{Key: "plan", Value: b.key.plan},
