@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"iter"
 	"slices"
 	"strconv"
 
@@ -100,8 +101,8 @@ func (d allocationDue) AppendKey(b []byte) []byte {
 }
 
 var (
-	// The key is the complement of the id, so that the first row has the highest id.
-	allocations = kv.NewTable(&Schema, "usage/allocation", (*allocation).fields, func(a allocation) number { return number(^a.id) }, 0)
+	// allocations has the allocations of all projects, newest first.
+	allocations = kv.NewTable(&Schema, "usage/allocation", (*allocation).fields, func(a allocation) kv.Uint64Key { return allocationKey(a.id) }, 0)
 
 	allocationsByProject = kv.NewIndex(&Schema, allocations, "usage/allocation_by_project",
 		func(a allocation, add func(number)) { add(number(a.project.Born)) })
@@ -110,6 +111,35 @@ var (
 
 	allocationDues = kv.NewTable(&Schema, "usage/allocation_due", (*allocationDue).fields, func(d allocationDue) allocationDue { return d }, 0)
 )
+
+// allocationByID returns the stored allocation, or nil. The caller must not change it.
+func allocationByID(r kv.Reader, id uint64) *allocation { return allocations.Ref(r, allocationKey(id)) }
+
+// findAllocation returns a copy of an allocation, which the caller may change.
+func findAllocation(r kv.Reader, id uint64) (allocation, bool) {
+	return allocations.Get(r, allocationKey(id))
+}
+
+// allocationOfAccount returns the allocation that owns an account.
+func allocationOfAccount(r kv.Reader, account command.ID) (allocation, bool) {
+	return allocationsByAccount.Find(r, account)
+}
+
+// allocationsOfProject returns the allocations of the project with a Born, oldest first.
+func allocationsOfProject(r kv.Reader, project uint64) iter.Seq[allocation] {
+	return allocationsByProject.Scan(r, number(project), nil, true)
+}
+
+// allocationsAfterID returns the allocations of all projects that have a higher id, oldest first.
+func allocationsAfterID(r kv.Reader, id uint64) iter.Seq[allocation] {
+	return allocations.Before(r, allocationKey(id))
+}
+
+// allocationKey returns the complement of an id, so that the first row has the highest id.
+func allocationKey(id uint64) kv.Uint64Key { return kv.Uint64Key(^id) }
+
+// store writes the allocation in the middle of a change, so that a settlement sees it.
+func (a *allocation) store(tx *command.Tx) { allocations.Put(tx.Tx, *a) }
 
 func (a *allocation) name() string { return strconv.FormatUint(a.id, 10) }
 
@@ -181,12 +211,12 @@ func (a *allocation) update(tx *command.Tx) {
 		allocationDues.Put(tx.Tx, allocationDue{next, a.id})
 	}
 	a.due = next
-	allocations.Put(tx.Tx, *a)
+	a.store(tx)
 }
 
 // updateAllocationOf updates the allocation that owns an account, if there is one.
 func updateAllocationOf(tx *command.Tx, account project.Paying) {
-	if a, ok := allocationsByAccount.Find(tx, account.ID); ok {
+	if a, ok := allocationOfAccount(tx, account.ID); ok {
 		a.update(tx)
 	}
 }
@@ -220,9 +250,9 @@ func (a *allocation) passRemainder(tx *command.Tx) (retry int64) {
 // findSuccessor returns the successor, or the allocation with the same source and resources that ends next.
 func (a *allocation) findSuccessor(tx *command.Tx) (next allocation, ok bool) {
 	if a.successor != 0 {
-		return allocations.Get(tx, number(^a.successor))
+		return findAllocation(tx, a.successor)
 	}
-	for other := range allocationsByProject.Scan(tx, number(a.project.Born), nil, true) {
+	for other := range allocationsOfProject(tx, a.project.Born) {
 		if other.id != a.id && other.end > tx.Time && other.source == a.source && slices.Equal(other.resources, a.resources) && (!ok || other.end < next.end) {
 			next, ok = other, true
 		}
@@ -247,7 +277,7 @@ func (a *allocation) reclaim(tx *command.Tx, amount money.Amount) {
 	moved := a.transfer(tx, "Late usage of", a.source, a.account, least(need, a.returned))
 	a.returned, need = reduced(a.returned, moved), reduced(need, moved)
 	need = a.reclaimFromPredecessors(tx, need)
-	next, _ := allocations.Get(tx, number(^a.successor))
+	next, _ := findAllocation(tx, a.successor)
 	need = least(need, a.carriedOut, next.carriedIn)
 	if need.IsZero() {
 		return
@@ -267,7 +297,7 @@ func updateAllocations(tx *command.Tx, of tree.Ref) {
 	if n := of.Find(tx); n != nil {
 		_, _, _ = settleAll(tx, n) // if there are too many, they are settled within an hour
 	}
-	for _, old := range slices.Collect(allocationsByProject.Scan(tx, number(of.Born), nil, true)) {
+	for _, old := range slices.Collect(allocationsOfProject(tx, of.Born)) {
 		if old.due != 0 {
 			updateAllocationOf(tx, old.account)
 		}
@@ -282,7 +312,7 @@ func expireAllocations(tx *command.Tx) {
 			return
 		}
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
-		updateAllocations(tx, allocations.Ref(tx, number(^d.id)).project)
+		updateAllocations(tx, allocationByID(tx, d.id).project)
 		if tx.Format >= 4 { // each project has a line of its own
 			audit.EndExpiry(tx)
 		}

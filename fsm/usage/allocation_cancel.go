@@ -17,11 +17,11 @@ func (a *allocation) cancel(tx *command.Tx) {
 func (a *allocation) cancelAfterPaying(tx *command.Tx) {
 	a.cancelled, a.end = true, min(a.end, tx.Time)
 	a.keepsRemainder = true
-	allocations.Put(tx.Tx, *a)
+	a.store(tx)
 	_, _, _ = settleAll(tx, a.project.Find(tx)) // if there are too many, they reclaim what they need within an hour
-	*a, _ = allocations.Get(tx, number(^a.id))
+	*a, _ = findAllocation(tx, a.id)
 	a.keepsRemainder = false
-	for _, earlier := range slices.Collect(allocationsByProject.Scan(tx, number(a.project.Born), nil, true)) {
+	for _, earlier := range slices.Collect(allocationsOfProject(tx, a.project.Born)) {
 		if earlier.successor != a.id || earlier.cancelled {
 			continue
 		}
@@ -37,7 +37,7 @@ func (a *allocation) cancelAfterPaying(tx *command.Tx) {
 
 // cancelAllocations returns the money of a project that is being removed.
 func cancelAllocations(tx *command.Tx, born uint64) {
-	for _, a := range slices.Collect(allocationsByProject.Scan(tx, number(born), nil, true)) {
+	for _, a := range slices.Collect(allocationsOfProject(tx, born)) {
 		if a.due != 0 {
 			a.cancel(tx)
 		}
@@ -53,7 +53,7 @@ func (a *allocation) reclaimFromPredecessors(tx *command.Tx, need money.Amount) 
 		if wanted.IsZero() {
 			continue
 		}
-		earlier, _ := allocations.Get(tx, number(^back.to))
+		earlier, _ := findAllocation(tx, back.to)
 		earlier.reclaim(tx, wanted)
 		moved := a.transfer(tx, "Late usage of", earlier.account, a.account, wanted)
 		earlier.carriedOut, a.carriedIn = added(earlier.carriedOut, moved), added(a.carriedIn, moved)

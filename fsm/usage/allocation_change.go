@@ -146,7 +146,7 @@ func (a *allocation) openAccount(tx *command.Tx, source string) (err error) {
 	if a.source.ID, a.asset, a.scale, err = ledger.AccountAt(tx, a.source.Path); err != nil {
 		return err
 	}
-	if other, ok := allocationsByAccount.Find(tx, a.source.ID); ok {
+	if other, ok := allocationOfAccount(tx, a.source.ID); ok {
 		return fault.Conflict.New("%s belongs to allocation %s: reduce that one, and grant the amount from its source", source, other.name())
 	}
 	a.id = lastAllocation(tx)
@@ -225,7 +225,7 @@ func (a *allocation) reduce(tx *command.Tx, text string) error {
 func (a *allocation) commit(tx *command.Tx) *pb.AllocationResponse {
 	a.update(tx)
 	updateAllocations(tx, a.project)
-	shown := allocations.Ref(tx, number(^a.id)).describe(tx, acl.NamesFor(tx, &tx.Caller, tx.Time), tx.Time)
+	shown := allocationByID(tx, a.id).describe(tx, acl.NamesFor(tx, &tx.Caller, tx.Time), tx.Time)
 	return &pb.AllocationResponse{Allocation: shown, Index: tx.Index}
 }
 
@@ -244,7 +244,7 @@ func noAllocation(id string) error {
 // findToChange returns an allocation whose source the caller may Spend from.
 func findToChange(tx *command.Tx, name, of string) (*allocation, error) {
 	id, _ := parseAllocationID(name)
-	a, ok := allocations.Get(tx, number(^id))
+	a, ok := findAllocation(tx, id)
 	if !ok || a.project.Find(tx) == nil {
 		return nil, noAllocation(name)
 	}
@@ -315,7 +315,7 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	a.noteOwners(tx)
 	if tx.Format >= 4 && (req.StartUnixNanos != 0 || req.EndUnixNanos != 0) { // what has run so far keeps its funds
 		updateAllocations(tx, a.project)
-		*a, _ = allocations.Get(tx, number(^a.id))
+		*a, _ = findAllocation(tx, a.id)
 	}
 	if req.Renew == renewNone {
 		a.renewal = renewal{}
@@ -349,9 +349,9 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 		a.carryOver = req.AtEnd == atEndCarryOver
 	}
 	if tx.Time >= a.end { // an increase pays the debts of the period before the rest returns
-		allocations.Put(tx.Tx, *a)
+		a.store(tx)
 		updateAllocations(tx, a.project)
-		*a, _ = allocations.Get(tx, number(^a.id))
+		*a, _ = findAllocation(tx, a.id)
 	}
 	return a.commit(tx), nil
 }
@@ -376,7 +376,7 @@ func (a *allocation) setEnd(tx *command.Tx, end int64) error {
 	if err := a.checkPeriod(tx.Time); err != nil || !hadEnded {
 		return err
 	}
-	if next, ok := allocations.Get(tx, number(^a.successor)); ok {
+	if next, ok := findAllocation(tx, a.successor); ok {
 		free := amountsOf(tx, next.account, tx.Time).Free
 		moved := a.transfer(tx, "Extension of", next.account, a.account, least(a.carriedOut, next.carriedIn, free))
 		a.carriedOut, next.carriedIn = reduced(a.carriedOut, moved), reduced(next.carriedIn, moved)

@@ -87,11 +87,11 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 func allocationsAfter(r kv.Reader, of path.Path, after uint64) iter.Seq[allocation] {
 	return func(yield func(allocation) bool) {
 		if of == "" {
-			allocations.Before(r, number(^after))(yield) // the keys are inverted
+			allocationsAfterID(r, after)(yield)
 			return
 		}
 		for found := false; !found && tree.IsProject(of); of = of.Parent() {
-			for a := range allocationsByProject.Scan(r, number(tree.Find(r, of).Born), nil, true) {
+			for a := range allocationsOfProject(r, tree.Find(r, of).Born) {
 				found = true
 				if a.id > after && !yield(a) {
 					return

@@ -85,7 +85,7 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 // CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.
 func CheckRenewable(r kv.Reader, name string) error {
 	id, _ := parseAllocationID(name)
-	a, ok := allocations.Get(r, number(^id))
+	a, ok := findAllocation(r, id)
 	if !ok {
 		return noAllocation(name)
 	}
@@ -105,7 +105,7 @@ func (a *allocation) checkRenewable(r kv.Reader) error {
 			return fault.Conflict.New("allocation %s pays for %s, which was removed: grant a new one", a.name(), resource.Path)
 		}
 	}
-	for other := range allocationsByProject.Scan(r, number(a.project.Born), nil, true) {
+	for other := range allocationsOfProject(r, a.project.Born) {
 		follows := other.id > a.id && other.end > a.end && !other.cancelled
 		if follows && other.source == a.source && slices.Equal(other.resources, a.resources) {
 			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.name(), other.name())

@@ -94,7 +94,7 @@ func (a *allocation) renew(tx *command.Tx) {
 	next.renewal.elapsed += next.renewal.months
 	next.end = next.renewal.periodEnd()
 	a.renewal = renewal{}
-	allocations.Put(tx.Tx, *a)
+	a.store(tx)
 	err := tx.Step(func() error {
 		if !isOpen(tx, a.source) {
 			return fault.Conflict.New("its source is closed")
@@ -132,7 +132,7 @@ func (a *allocation) tellOfRenewal(tx *command.Tx, what, reason string) {
 
 // renewAllocations grants the next periods of a project's allocations that have ended. Their remainders stay.
 func renewAllocations(tx *command.Tx, of tree.Ref) {
-	for _, a := range slices.Collect(allocationsByProject.Scan(tx, number(of.Born), nil, true)) {
+	for _, a := range slices.Collect(allocationsOfProject(tx, of.Born)) {
 		if tx.Time >= a.end && a.renews() && of.Find(tx) != nil {
 			a.renew(tx)
 		}

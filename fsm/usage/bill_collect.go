@@ -46,7 +46,7 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	funds := &st.parts[i].funds
 	var own []allocation
 	for _, id := range funds.allocations {
-		own = append(own, *allocations.Ref(tx, number(^id)))
+		own = append(own, *allocationByID(tx, id))
 	}
 	// A cancelled allocation was often a mistake, so it pays only what the others cannot.
 	slices.SortStableFunc(own, func(a, b allocation) int {
@@ -114,7 +114,7 @@ func (st *billState) collectFromLaterAllocations(tx *command.Tx, i int) {
 			continue
 		}
 		awaitsRefund := st.refundTo(paidBy{account: a.account}) >= 0
-		if !awaitsRefund && !allocations.Ref(tx, number(^a.id)).hasMoney(tx) {
+		if !awaitsRefund && !allocationByID(tx, a.id).hasMoney(tx) {
 			continue
 		}
 		limit := traced.mayStillPay(a.dated())
@@ -177,7 +177,7 @@ func (st *billState) coverPart(i int, next run) {
 }
 
 func (st *billState) collectFromAllocation(tx *command.Tx, i int, id uint64, limit *big.Int) {
-	a, _ := allocations.Get(tx, number(^id))
+	a, _ := findAllocation(tx, id)
 	by := paidBy{account: a.account}
 	st.coverWith(i, by, limit, func(wanted *big.Int) *big.Int {
 		kept := st.keepRefund(by, wanted)
@@ -292,7 +292,7 @@ func (st *billState) payRefunds(tx *command.Tx) (paid bool) {
 		if r.of.Find(tx) != nil {
 			budgetAt(r.of.Path, start, r.asset).unspend(tx, moved)
 		}
-		if a, isAllocation := allocationsByAccount.Find(tx, r.account.ID); isAllocation {
+		if a, isAllocation := allocationOfAccount(tx, r.account.ID); isAllocation {
 			a.backdate(timeRange{start, min(tx.Time, end-1)}, minus(nil, moved.Big()))
 			a.update(tx)
 		}

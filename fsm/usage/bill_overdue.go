@@ -33,7 +33,7 @@ func (st *billState) available(funds *partFunds) *big.Int {
 		sum = a.reservation.Held().Big()
 	}
 	for _, id := range funds.allocations {
-		a := allocations.Ref(st.r, number(^id))
+		a := allocationByID(st.r, id)
 		sum = plus(sum, amountsOf(st.r, a.account, st.now).Reservable.Big())
 		if a.end <= st.now && st.now < a.end+lateWindow { // it can reclaim its remainder
 			sum = plus(sum, added(a.returned, a.carriedOut).Big())

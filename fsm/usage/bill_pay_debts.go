@@ -74,7 +74,7 @@ func findDebtPayer(tx *command.Tx, req *pb.PayDebtsRequest, of path.Path) (from 
 		if from.account.ID, from.asset, from.scale, err = ledger.AccountAt(tx, from.account.Path); err != nil {
 			return from, err
 		}
-		if a, ok := allocationsByAccount.Find(tx, from.account.ID); ok {
+		if a, ok := allocationOfAccount(tx, from.account.ID); ok {
 			return from, fault.Conflict.New("%s belongs to allocation %s: name that allocation instead", req.Account, a.name())
 		}
 		return from, nil

@@ -48,7 +48,7 @@ func (b *bill) allocationRoom(tx *command.Tx, all versions) iter.Seq2[*allocatio
 		}
 		costs := b.costsByPeriod(tx, all, list)
 		for _, old := range list {
-			a, _ := allocations.Get(tx, number(^old.id))
+			a, _ := findAllocation(tx, old.id)
 			overlapping, total := []*periodCost{}, new(big.Int)
 			for i := range costs {
 				if c := &costs[i]; c.from < a.end && a.start <= c.until {

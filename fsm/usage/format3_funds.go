@@ -36,7 +36,7 @@ func fundsInMonth(r kv.Reader, of, resource path.Path, all versions, at int64) (
 	var lapsed Funds
 	for ; tree.IsProject(of); of = of.Parent() {
 		f := Funds{Of: of}
-		for a := range allocationsByProject.Scan(r, number(tree.RefTo(r, of).Born), nil, true) {
+		for a := range allocationsOfProject(r, tree.RefTo(r, of).Born) {
 			if _, priced := all.paidTo(a.asset); priced && a.canPay(r, at) && a.start < over && a.covers(r, resource) {
 				f.allocations = append(f.allocations, a)
 			}

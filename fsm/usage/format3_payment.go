@@ -187,7 +187,7 @@ func (b *bill) refund(tx *command.Tx, all versions, amount money.Amount, active 
 		if part.IsZero() {
 			continue
 		}
-		switch a, isAllocation := allocationsByAccount.Find(tx, to.ID); {
+		switch a, isAllocation := allocationOfAccount(tx, to.ID); {
 		case isOpen(tx, to):
 		case isAllocation:
 			to = a.source

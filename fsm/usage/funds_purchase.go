@@ -73,7 +73,7 @@ func (p *Purchase) Adopt(tx *command.Tx, budget tree.Ref) {
 		return
 	}
 	for _, h := range HoldsOf(tx, p.Name) {
-		_, allocated := allocationsByAccount.Find(tx, h.DebitID)
+		_, allocated := allocationOfAccount(tx, h.DebitID)
 		for _, paid := range ledger.CapturesOf(tx, h.Name) {
 			payment := paymentFrom(tx, &h, spentKey{}, paid.Amount)
 			if !allocated && budget.Born != 0 {

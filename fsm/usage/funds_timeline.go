@@ -33,7 +33,7 @@ func timelineOf(r kv.Reader, of, resource path.Path, all versions) timeline {
 	t := timeline{ignoreAfter: maxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
 		owner := fundsOwner{project: tree.RefTo(r, of)}
-		for a := range allocationsByProject.Scan(r, number(owner.project.Born), nil, true) {
+		for a := range allocationsOfProject(r, owner.project.Born) {
 			_, priced := all.paidTo(a.asset)
 			if priced && a.start < a.end && a.covers(r, resource) {
 				owner.allocations = append(owner.allocations, a)

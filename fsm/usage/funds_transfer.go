@@ -27,7 +27,7 @@ func refundTarget(tx *command.Tx, paid project.Paying, of path.Path, asset strin
 	if isOpen(tx, paid) {
 		return paid, true
 	}
-	if a, ok := allocationsByAccount.Find(tx, paid.ID); ok {
+	if a, ok := allocationOfAccount(tx, paid.ID); ok {
 		return a.source, isOpen(tx, a.source)
 	}
 	for ; of != "" && tree.IsProject(of); of = of.Parent() {

@@ -140,7 +140,7 @@ func newCaps(tx *command.Tx, of *tree.Node, asset string) (projectCaps, error) {
 // assetsOfFunds returns the assets of the present and future funds of the nearest project that has any.
 func assetsOfFunds(r kv.Reader, of path.Path, now int64) (assets []string) {
 	for ; tree.IsProject(of) && len(assets) == 0; of = of.Parent() {
-		for a := range allocationsByProject.Scan(r, number(tree.RefTo(r, of).Born), nil, true) {
+		for a := range allocationsOfProject(r, tree.RefTo(r, of).Born) {
 			if max(a.start, now) < a.end {
 				assets = append(assets, a.asset)
 			}

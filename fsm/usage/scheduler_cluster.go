@@ -102,7 +102,7 @@ func whyBarred(r kv.Reader, of, resource path.Path, now int64) string {
 func isFundedElsewhere(r kv.Reader, of, resource path.Path) bool {
 	funded := false
 	for ; tree.IsProject(of); of = of.Parent() {
-		for a := range allocationsByProject.Scan(r, number(tree.RefTo(r, of).Born), nil, true) {
+		for a := range allocationsOfProject(r, tree.RefTo(r, of).Born) {
 			if a.covers(r, resource) {
 				return false
 			}

@@ -73,7 +73,7 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 			if row.Account != "" && row.Account == string(key.account.Path) {
 				row.CostCode = costCodeOf(v, key.account)
 			}
-			if a, ok := allocationsByAccount.Find(v, key.account.ID); ok {
+			if a, ok := allocationOfAccount(v, key.account.ID); ok {
 				row.Allocation = a.name()
 			}
 			res.Rows = append(res.Rows, row)
