@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
 
@@ -340,4 +341,40 @@ func (b *reporting) assetFormat3(s *series, m *metric, month int64) string {
 		return m.prices[0].asset
 	}
 	return asset
+}
+
+// applyFormat3 stores a record and adds it to the totals, gauges and lines.
+func (c *counting) applyFormat3(s *series, plan *Plan, r *record) {
+	records.Insert(c.tx.Tx, *r)
+	c.countForCap(s, plan, r)
+	month, _ := calendar.Month(r.key.end)
+	cut, isSplit := splits.Get(c.tx, billKey{cmp.Or(r.month, month), s.planOf()})
+	for i := range plan.metrics {
+		m, quantity := &plan.metrics[i], r.quantities[i]
+		switch {
+		case r.backdated && quantity.Sign() == 0:
+		case m.function == sum || m.function == maximum:
+			increase := c.add(s, m, quantity, month, r.month, r.paid)
+			if isSplit {
+				cut.add(c.tx, r, m, increase)
+			}
+			if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
+				c.stale = append(c.stale, staleTotal{s, m, month})
+			}
+		case r.month != 0 || r.paid:
+		case m.function == interval:
+			c.follow(s, m, quantity, r.quantities[plan.before(i)], r.start, month)
+		case c.tx.Format < 3:
+			c.set(s, c.versions(s.resource, s.plan), m.name, quantity, r.key.end)
+		}
+	}
+	if c.tx.Format >= 3 && r.setsGauges() && len(plan.gauges()) > 0 {
+		c.setGauges(s, plan, r.quantities, r.key.end)
+	}
+}
+
+func onRemoveFormat3(tx *command.Tx, p path.Path) {
+	if tx.Format >= 3 && tree.IsProject(p) {
+		retireProject(tx, p)
+	}
 }

@@ -116,21 +116,28 @@ func (s *sent) predatesRemoval(r kv.Reader) bool {
 func onRemove(tx *command.Tx, p path.Path) {
 	removeAllowances(tx, p)
 	removeCaps(tx, p)
-	if tx.Format >= 4 && (tree.IsProject(p) || tree.IsResource(p)) {
+	if tx.Format < 4 {
+		onRemoveFormat3(tx, p)
+		return
+	}
+	if tree.IsProject(p) || tree.IsResource(p) {
 		removeBindings(tx, p)
 	}
-	if tx.Format >= 4 && tree.IsProject(p) {
+	if tree.IsProject(p) {
 		of := tree.RefTo(tx, p)
 		project.RetireFields(tx, of, hasLines(tx, of))
+		retireProject(tx, p)
 	}
-	if tx.Format >= 3 && tree.IsProject(p) {
-		month, _ := calendar.Month(tx.Time)
-		allSpent.Delete(tx.Tx, spentKey{month, p})
-		budgetWarnings.Delete(tx.Tx, p)
-		classes.Delete(tx.Tx, number(tree.Find(tx, p).Born))
-		cancelAllocations(tx, tree.Find(tx, p).Born)
-		removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
-	}
+}
+
+// retireProject ends the funds of a project that is being removed, and records the removal.
+func retireProject(tx *command.Tx, p path.Path) {
+	month, _ := calendar.Month(tx.Time)
+	allSpent.Delete(tx.Tx, spentKey{month, p})
+	budgetWarnings.Delete(tx.Tx, p)
+	classes.Delete(tx.Tx, number(tree.Find(tx, p).Born))
+	cancelAllocations(tx, tree.Find(tx, p).Born)
+	removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
 }
 
 // readable reports whether the caller may Read the project or the resource that usage belongs to.

@@ -189,53 +189,46 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 
 // apply stores a record and adds it to the totals, gauges and lines.
 func (c *counting) apply(s *series, plan *Plan, r *record) {
-	var parts *sheet
-	if c.tx.Format >= 4 && len(r.quantities) > len(plan.metrics) && !r.paid { // it has intervals, and sealing reads records
+	if c.tx.Format < 4 {
+		c.applyFormat3(s, plan, r)
+		return
+	}
+	hasIntervals := len(r.quantities) > len(plan.metrics)
+	if hasIntervals && !r.paid {
+		// Sealing reads the records of intervals, and must not see this one.
 		c.sealBefore(s, r.billMonth())
 	}
+	var parts *sheet
 	if c.hasSheet(s) && !r.paid && r.joinsPart(plan) {
 		parts = c.joinPart(s, plan, r)
 	}
 	c.markSlurmRun(s, r)
 	records.Insert(c.tx.Tx, *r)
 	c.countForCap(s, plan, r)
+
 	month, _ := calendar.Month(r.key.end)
-	var cut split
-	var isSplit bool
-	if c.tx.Format < 4 {
-		cut, isSplit = splits.Get(c.tx, billKey{cmp.Or(r.month, month), s.planOf()})
-	}
 	for i := range plan.metrics {
-		switch m, q := &plan.metrics[i], r.quantities[i]; {
-		case r.backdated && q.Sign() == 0:
-		case m.function == sum || m.function == maximum:
-			more := c.add(s, m, q, month, r.month, r.paid)
-			if isSplit {
-				cut.add(c.tx, r, m, more)
-			}
-			merged := m.function == maximum && more.Sign() > 0 && !r.paid && c.mergeMax(s, m, month)
-			if parts != nil {
-				parts.addRecord(r, m, more, merged)
-			}
-			if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
-				c.stale = append(c.stale, staleTotal{s, m, month})
-			}
-		case r.month != 0 || r.paid:
-		case m.function == interval:
-			if c.tx.Format < 4 {
-				c.follow(s, m, q, r.quantities[plan.before(i)], r.start, month)
-			}
-		case c.tx.Format < 3:
-			c.set(s, c.versions(s.resource, s.plan), m.name, q, r.key.end)
+		m, quantity := &plan.metrics[i], r.quantities[i]
+		if m.isContinuous() || r.backdated && quantity.Sign() == 0 {
+			continue
+		}
+		increase := c.add(s, m, quantity, month, r.month, r.paid)
+		merged := m.function == maximum && increase.Sign() > 0 && !r.paid && c.mergeMax(s, m, month)
+		if parts != nil {
+			parts.addRecord(r, m, increase, merged)
+		}
+		if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
+			c.stale = append(c.stale, staleTotal{s, m, month})
 		}
 	}
 	if parts != nil {
 		sheets.Put(c.tx.Tx, *parts)
 	}
-	if c.tx.Format >= 4 && r.month == 0 && !r.paid {
+
+	if r.month == 0 && !r.paid {
 		c.followIntervals(s, plan, r)
 	}
-	if c.tx.Format >= 3 && r.setsGauges() && len(plan.gauges()) > 0 {
+	if r.setsGauges() && len(plan.gauges()) > 0 {
 		c.setGauges(s, plan, r.quantities, r.key.end)
 	}
 }
