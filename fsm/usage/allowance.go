@@ -155,7 +155,7 @@ func highestPrice(all versions, measure, asset string, now int64, classes []stri
 	return highest
 }
 
-func (p *Plan) priceOfOne(measure, asset string) *big.Rat {
+func (p *planVersion) priceOfOne(measure, asset string) *big.Rat {
 	price := new(big.Rat)
 	for i := range p.metrics {
 		m := &p.metrics[i]
@@ -165,7 +165,7 @@ func (p *Plan) priceOfOne(measure, asset string) *big.Rat {
 }
 
 // chargesOnlyFor reports whether the cost of a record is proportional to one measure.
-func (p *Plan) chargesOnlyFor(measure string) bool {
+func (p *planVersion) chargesOnlyFor(measure string) bool {
 	return !slices.ContainsFunc(p.metrics, func(m metric) bool {
 		return len(m.prices) > 0 && (m.function != sum || slices.ContainsFunc(m.terms, func(t term) bool {
 			return t.factor < 0 || len(t.measures) != 1 || t.measures[0] != measure
@@ -299,6 +299,15 @@ func allowancesAt(r kv.Reader, p path.Path) []allowance {
 		return slices.Collect(allowancesByResource.Scan(r, number(born), nil, true))
 	}
 	return nil
+}
+
+// copyHolds returns a copy of the reserved amounts, which the caller may change and pass to setHolds.
+func (a *allowance) copyHolds() []reservedPart { return slices.Clone(a.reservation.holds) }
+
+// setHolds replaces the reserved amounts, and drops those that are used up. The caller stores the allowance.
+func (a *allowance) setHolds(holds []reservedPart) {
+	a.reservation.holds = holds
+	a.reservation.dropEmpty()
 }
 
 func (a *allowance) drop(tx *command.Tx) {

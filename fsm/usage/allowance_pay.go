@@ -24,7 +24,7 @@ func (st *billState) takeFromAllowance(tx *command.Tx, of tree.Ref, by paidBy, a
 	if !ok {
 		return taken
 	}
-	holds := slices.Clone(a.reservation.holds)
+	holds := a.copyHolds()
 	for i := range holds {
 		p := &holds[i]
 		part := least(reduced(amount, taken), p.amount)
@@ -41,7 +41,7 @@ func (st *billState) takeFromAllowance(tx *command.Tx, of tree.Ref, by paidBy, a
 		}
 	}
 	if !taken.IsZero() {
-		a.reservation.holds = slices.DeleteFunc(holds, func(p reservedPart) bool { return p.amount.IsZero() })
+		a.setHolds(holds)
 		allowances.Put(tx.Tx, a)
 	}
 	return taken
@@ -76,7 +76,6 @@ func (f *funding) addUpBills(r kv.Reader) {
 // A debt from before these funds does not keep jobs from starting.
 func (f *funding) shareOf(st *billState) (due, paid *big.Int) {
 	due, paid = new(big.Int), new(big.Int)
-	present := f.funds.accounts()
 	for _, i := range st.oldestFirst() {
 		p := &st.parts[i]
 		if p.funds.of.Born != f.key.project || p.funds.asset != f.asset {
@@ -85,9 +84,7 @@ func (f *funding) shareOf(st *billState) (due, paid *big.Int) {
 		for _, l := range p.lanes {
 			paid = plus(paid, l.total(paidRun))
 		}
-		hasAccount := slices.ContainsFunc(p.funds.accounts, func(a project.Paying) bool { return slices.Contains(present, a) })
-		hasAllocation := slices.ContainsFunc(f.funds.allocations, func(a allocation) bool { return p.used.overlaps(a.start, a.end) })
-		if hasAccount || hasAllocation || len(f.funds.payer.Accounts) > 0 && p.used.overlaps(f.funds.payer.From, f.funds.payer.Until) {
+		if f.mayPay(p.funds.accounts, p.used) {
 			due = plus(due, st.dues(i).sum())
 		}
 	}
@@ -109,4 +106,14 @@ func (a *allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) 
 		}
 	}
 	return ahead
+}
+
+// mayPay reports whether the present funds may pay for usage of a period that was charged to some accounts.
+func (f *funding) mayPay(accounts []project.Paying, used timeRange) bool {
+	present := f.funds.accounts()
+	payer := &f.funds.payer
+	hasAccount := slices.ContainsFunc(accounts, func(a project.Paying) bool { return slices.Contains(present, a) })
+	hasAllocation := slices.ContainsFunc(f.funds.allocations, func(a allocation) bool { return used.overlaps(a.start, a.end) })
+	hasPayer := len(payer.Accounts) > 0 && used.overlaps(payer.From, payer.Until)
+	return hasAccount || hasAllocation || hasPayer
 }

@@ -20,7 +20,7 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 		if err != nil {
 			return err
 		}
-		plan, err := FindPlan(tx, s.resource, s.plan, s.end)
+		plan, err := findVersion(tx, s.resource, s.plan, s.end)
 		if err != nil {
 			return err
 		}

@@ -49,7 +49,7 @@ func (t timeline) fundsOfRecord(r *record) (partFunds, timeRange) {
 
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the sheet.
-func (c *counting) joinPart(s *series, plan *Plan, r *record) *sheet {
+func (c *counting) joinPart(s *series, plan *planVersion, r *record) *sheet {
 	key := billKey{r.billMonth(), s.planOf()}
 	funds, used := c.timelineOf(s).fundsOfRecord(r)
 	stored, ok := sheets.Get(c.tx, key)
@@ -69,7 +69,7 @@ func (c *counting) joinPart(s *series, plan *Plan, r *record) *sheet {
 	return &stored
 }
 
-func (p *part) hasLinesOf(r *record, plan *Plan) bool {
+func (p *part) hasLinesOf(r *record, plan *planVersion) bool {
 	return !slices.ContainsFunc(plan.metrics, func(m metric) bool { return !m.isContinuous() && p.position(r.lineOf(&m)) < 0 })
 }
 
@@ -85,7 +85,7 @@ func (s *sheet) addRecord(r *record, m *metric, raised *big.Int, merged bool) {
 }
 
 func (all versions) hasMax() bool {
-	return slices.ContainsFunc(all, func(p Plan) bool {
+	return slices.ContainsFunc(all, func(p planVersion) bool {
 		return slices.ContainsFunc(p.metrics, func(m metric) bool { return m.function == maximum })
 	})
 }
@@ -254,11 +254,11 @@ func (c *counting) chargeImported() {
 		}
 		b, _ := bills.Get(c.tx, key)
 		st := c.loadBill(key, b.where)
-		present := st.timeline().at(c.tx.Time)
+		present := st.timeline().at(c.tx.Time).forPart()
 		present.allocations = nil
 		for i := range st.parts {
 			if p := &st.parts[i]; !p.funds.isCharged() {
-				p.setFunds(present.forPart())
+				p.setFunds(present)
 			}
 		}
 		c.storeBill(st)
@@ -276,7 +276,7 @@ func (c *counting) monthsBetween(from, until int64) (months []int64) {
 }
 
 // lacksPrice reports whether a record of a project would be charged in an asset in which the plan has no price.
-func (c *counting) lacksPrice(project uint64, s *sent, all versions, plan *Plan) bool {
+func (c *counting) lacksPrice(project uint64, s *sent, all versions, plan *planVersion) bool {
 	if c.tx.Format < 4 {
 		return c.lacksPriceFormat3(s, all, plan)
 	}

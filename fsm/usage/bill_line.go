@@ -11,7 +11,7 @@ import (
 // share is what a line adds to a bill.
 type share struct {
 	line
-	plan   *Plan
+	plan   *planVersion
 	metric *metric
 }
 

@@ -86,7 +86,7 @@ func (r *record) lineOf(m *metric) lineOnBill {
 }
 
 // joinsPart reports whether the record has a sum or a max that is counted.
-func (r *record) joinsPart(plan *Plan) bool {
+func (r *record) joinsPart(plan *planVersion) bool {
 	for i := range plan.metrics {
 		if !plan.metrics[i].isContinuous() && (!r.backdated || r.quantities[i].Sign() != 0) {
 			return true
@@ -96,7 +96,7 @@ func (r *record) joinsPart(plan *Plan) bool {
 }
 
 // position returns that of a line's metric in the plan, or -1.
-func (p *Plan) position(line lineOnBill) int {
+func (p *planVersion) position(line lineOnBill) int {
 	return slices.IndexFunc(p.metrics, func(m metric) bool { return m.name == line.metric && m.revision == line.revision })
 }
 

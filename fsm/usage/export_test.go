@@ -37,7 +37,7 @@ var PlantFundsError = command.Define(&Commands, "usage.plant_funds_error", comma
 		case "orphaned hold":
 			err = ledger.Reserve(tx, "tab#1.1", "/account/physics", "/account/cloud", cent)
 		case "released hold":
-			err = ledger.Release(tx, a.reservation.holds[0].hold, cent)
+			err = ledger.Release(tx, a.copyHolds()[0].hold, cent)
 		case "miscounted budget":
 			budget.unspend(tx, cent)
 		case "lost budget":

@@ -13,7 +13,7 @@ import (
 // What the audit log records of the package's tables: see package facts.
 
 // A version is named after its start, because the others are renumbered when one is inserted.
-var _ = facts.Watch(plans, func(r kv.Reader, p *Plan, s *facts.Set) {
+var _ = facts.Watch(plans, func(r kv.Reader, p *planVersion, s *facts.Set) {
 	o := s.Add(facts.WithID(p.ID.Resource), "plan", startingAt(p.ID.Name, p.From))
 	p.addFacts(o)
 	if earlier := plans.Ref(r, PlanID{p.ID.Resource, p.ID.Name, p.ID.Version - 1}); earlier != nil {
@@ -28,7 +28,7 @@ func startingAt(name string, from int64) string {
 	return strings.TrimPrefix(name+" from "+calendar.Format(from), " ")
 }
 
-func (p *Plan) addFacts(o *facts.Object) {
+func (p *planVersion) addFacts(o *facts.Object) {
 	for i := range p.metrics {
 		m := &p.metrics[i]
 		addPrices(o, m.name, m.prices)

@@ -97,7 +97,7 @@ func owed(all []share, asset string) money.Amount {
 
 // runOn has a gauge of which the news comes late count from the first open month on, if nothing
 // else was said since.
-func (c *counting) runOn(s *series, all versions, plan *Plan, quantities []*big.Int, end int64) {
+func (c *counting) runOn(s *series, all versions, plan *planVersion, quantities []*big.Int, end int64) {
 	for i := range plan.metrics {
 		m := &plan.metrics[i]
 		if m.function != gauge {
@@ -110,7 +110,7 @@ func (c *counting) runOn(s *series, all versions, plan *Plan, quantities []*big.
 }
 
 // appendFormat2 stores next as the last version of a plan, unless that already says the same.
-func (all versions) appendFormat2(tx *command.Tx, next Plan) (*Plan, error) {
+func (all versions) appendFormat2(tx *command.Tx, next planVersion) (*planVersion, error) {
 	last := &all[len(all)-1]
 	if last.says(next) {
 		return last, nil

@@ -265,7 +265,7 @@ func (b *bill) currency(shares []share) (asset string, scale uint8) {
 }
 
 // lacksPriceFormat3 reports whether the record has a payer, and the plan has no price in an asset that could pay.
-func (c *counting) lacksPriceFormat3(s *sent, all versions, plan *Plan) bool {
+func (c *counting) lacksPriceFormat3(s *sent, all versions, plan *planVersion) bool {
 	if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); !ok || plan.HasPrice(payer.Asset) {
 		return false
 	}
@@ -344,7 +344,7 @@ func (b *reporting) assetFormat3(s *series, m *metric, month int64) string {
 }
 
 // applyFormat3 stores a record and adds it to the totals, gauges and lines.
-func (c *counting) applyFormat3(s *series, plan *Plan, r *record) {
+func (c *counting) applyFormat3(s *series, plan *planVersion, r *record) {
 	records.Insert(c.tx.Tx, *r)
 	c.countForCap(s, plan, r)
 	month, _ := calendar.Month(r.key.end)

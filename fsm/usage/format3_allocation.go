@@ -120,7 +120,7 @@ func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches fun
 	if !ok || a.asset != b.payer.Asset || !isAt(tx, b.projectPath, b.key.project) {
 		return amount
 	}
-	holds := slices.Clone(a.reservation.holds)
+	holds := a.copyHolds()
 	for i := range holds {
 		p := &holds[i]
 		part := least(amount, p.amount)
@@ -131,7 +131,7 @@ func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches fun
 		p.amount, amount = reduced(p.amount, part), reduced(amount, part)
 		paid(p, part)
 	}
-	a.reservation.holds = slices.DeleteFunc(holds, func(p reservedPart) bool { return p.amount.IsZero() })
+	a.setHolds(holds)
 	allowances.Put(tx.Tx, a)
 	return amount
 }

@@ -76,3 +76,9 @@ func (f *Funds) billPayer() project.Payer {
 	}
 	return project.Payer{Asset: f.Asset, Scale: f.Scale}
 }
+
+// payerOf returns the payer of the funds, which has no accounts if there is none.
+func payerOf(f *Funds) project.Payer { return f.payer }
+
+// allocationsOf returns the allocations of the funds, in the order in which they pay.
+func allocationsOf(f *Funds) []allocation { return f.allocations }

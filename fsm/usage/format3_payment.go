@@ -62,7 +62,7 @@ func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
 	own, funded := b.ownFunds(r, all)
 	if !b.hasPayer() {
 		inTime := func(a allocation) bool { return a.created <= closesAt(r, b.key.month) }
-		if !funded || own.payer.Asset == "" && !slices.ContainsFunc(own.allocations, inTime) {
+		if !funded || payerOf(&own).Asset == "" && !slices.ContainsFunc(allocationsOf(&own), inTime) {
 			return false
 		}
 		b.setPayer(own.Of, own.billPayer())
@@ -71,16 +71,16 @@ func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
 		return false
 	}
 	current, _ := fundsInMonth(r, b.projectPath, b.resourcePath, all, now)
-	asset := cmp.Or(current.payer.Asset, b.payer.Asset)
-	if slices.ContainsFunc(own.allocations, func(a allocation) bool { return a.end > b.key.month }) {
+	asset := cmp.Or(payerOf(&current).Asset, b.payer.Asset)
+	if slices.ContainsFunc(allocationsOf(&own), func(a allocation) bool { return a.end > b.key.month }) {
 		asset = own.Asset
 	}
 	if asset != b.payer.Asset && b.canConvert(r, all, asset) {
 		b.payer.Asset = asset
 	}
 	switch allocated := own.allocationsIn(b.payer.Asset); {
-	case current.payer.Asset == b.payer.Asset:
-		b.setPayer(current.Of, current.payer)
+	case payerOf(&current).Asset == b.payer.Asset:
+		b.setPayer(current.Of, payerOf(&current))
 	case len(allocated) > 0:
 		b.setPayer(own.Of, project.Payer{Asset: allocated[0].asset, Scale: allocated[0].scale})
 	default:

@@ -59,7 +59,7 @@ func (t timeline) knownAt(when int64) timeline {
 
 // withPriceIn returns the timeline without the payers whose asset the plan cannot charge in, if the
 // plan forbids free usage. A record fails in that case, but a running gauge cannot.
-func (t timeline) withPriceIn(plan *Plan) timeline {
+func (t timeline) withPriceIn(plan *planVersion) timeline {
 	if plan == nil || !plan.FailWithoutPrice {
 		return t
 	}

@@ -101,7 +101,7 @@ func consumerOf(r kv.Reader, consumer string, counted command.ID) tree.Ref {
 }
 
 // countForCap adds a record on a bill to the use of its consumer.
-func (c *counting) countForCap(s *series, plan *Plan, r *record) {
+func (c *counting) countForCap(s *series, plan *planVersion, r *record) {
 	if r.paid || s.consumer == "" {
 		return
 	}
@@ -128,7 +128,7 @@ func (c *counting) keepConsumer(r *record) {
 	}
 }
 
-func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, plan *Plan, r *record) {
+func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, plan *planVersion, r *record) {
 	if member.Find(c.tx) == nil {
 		return
 	}
@@ -141,7 +141,7 @@ func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, p
 
 // costIn returns the price of a record's sums, in parts. Maxima and gauges have no price of their own.
 // It rounds up, so that thirds add up to a whole unit as they do on the bill.
-func (c *counting) costIn(asset string, s *series, plan *Plan, r *record) *big.Int {
+func (c *counting) costIn(asset string, s *series, plan *planVersion, r *record) *big.Int {
 	kv.MeterOf(c.tx).Charge(plan.costOfQuantities())
 	all := c.versions(s.resource, s.plan)
 	class := classAt(c.tx, s.projectPath, r.start)

@@ -33,8 +33,8 @@ func (id PlanID) AppendKey(b []byte) []byte {
 	return kv.AppendUint32Key(kv.StringKey(id.Name).AppendKey(kv.AppendUint64Key(b, id.Resource)), id.Version)
 }
 
-// Plan is a version of a plan: what is counted of the usage of a resource, and what that costs.
-type Plan struct {
+// planVersion is a version of a plan: what is counted of the usage of a resource, and what that costs.
+type planVersion struct {
 	ID PlanID
 	// From is when it begins.
 	From int64
@@ -47,7 +47,7 @@ type Plan struct {
 	number uint32
 }
 
-func (p *Plan) fields(f kv.Fields) kv.Fields {
+func (p *planVersion) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.ID.Fields).Int(&p.From).Bool(&p.FailWithoutPrice).Uint8(&p.digits)
 	f = kv.List(f, &p.metrics, MaxMetrics, (*metric).fields)
 	f = kv.List(f, &p.revenue, MaxPrices, (*revenue).fields)
@@ -143,11 +143,11 @@ func (r *revenue) fields(f kv.Fields) kv.Fields {
 	return f.Text(&r.asset).Uint8(&r.scale).With(r.to.Fields)
 }
 
-var plans = kv.NewTable(&Schema, "usage/plan", (*Plan).fields,
-	func(p Plan) PlanID { return p.ID }, 0)
+var plans = kv.NewTable(&Schema, "usage/plan", (*planVersion).fields,
+	func(p planVersion) PlanID { return p.ID }, 0)
 
-// Find gives the version, which must have been there.
-func (id PlanID) Find(r kv.Reader) *Plan {
+// versionByID returns a version that must exist.
+func versionByID(r kv.Reader, id PlanID) *planVersion {
 	p := plans.Ref(r, id)
 	if p == nil {
 		panic("usage: there is no plan " + id.Name)
@@ -155,8 +155,8 @@ func (id PlanID) Find(r kv.Reader) *Plan {
 	return p
 }
 
-// FindPlan gives the version of a plan that counts for usage which ends at a time.
-func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, error) {
+// findVersion gives the version of a plan that counts for usage which ends at a time.
+func findVersion(r kv.Reader, resource path.Path, name string, at int64) (*planVersion, error) {
 	n := tree.Find(r, resource)
 	if n == nil {
 		return nil, command.NotFound(resource)
@@ -168,7 +168,7 @@ func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, er
 }
 
 // versions are those of a plan, oldest first.
-type versions []Plan
+type versions []planVersion
 
 func versionsOf(r kv.Reader, resource uint64, name string) (all versions) {
 	name = strings.TrimSuffix(name, unchargedSuffix)
@@ -182,7 +182,7 @@ func versionsOf(r kv.Reader, resource uint64, name string) (all versions) {
 }
 
 // at gives the version that counts at a time; nil is none.
-func (all versions) at(nanos int64) *Plan {
+func (all versions) at(nanos int64) *planVersion {
 	for i := len(all) - 1; i >= 0; i-- {
 		if all[i].From <= nanos {
 			return &all[i]
@@ -192,19 +192,19 @@ func (all versions) at(nanos int64) *Plan {
 }
 
 // PaidTo gives the account that is paid in an asset.
-func (p *Plan) PaidTo(asset string) (to project.Paying, ok bool) {
+func (p *planVersion) PaidTo(asset string) (to project.Paying, ok bool) {
 	if i := p.revenueIn(asset); i >= 0 {
 		return p.revenue[i].to, true
 	}
 	return to, false
 }
 
-func (p *Plan) revenueIn(asset string) int {
+func (p *planVersion) revenueIn(asset string) int {
 	return slices.IndexFunc(p.revenue, func(r revenue) bool { return r.asset == asset })
 }
 
 // HasPrice says whether all that the plan has a price for has one in the asset.
-func (p *Plan) HasPrice(asset string) bool {
+func (p *planVersion) HasPrice(asset string) bool {
 	return !slices.ContainsFunc(p.metrics, func(m metric) bool { return len(m.prices) > 0 && m.priceIn(asset) < 0 })
 }
 
@@ -230,7 +230,7 @@ const (
 // Cost gives what one record costs, in 10^-9 of the minor unit of the asset. Only sums count: what
 // a max or a gauge costs depends on other records. What has no price in the asset is free, and
 // less than nothing costs nothing.
-func (p *Plan) Cost(asset string, measures []Measure, to Rounding) (money.Amount, error) {
+func (p *planVersion) Cost(asset string, measures []Measure, to Rounding) (money.Amount, error) {
 	scaled := make([]Measure, len(measures))
 	for i, m := range measures {
 		scaled[i] = Measure{m.Name, new(big.Int).Mul(m.Quantity, tenTo(int(p.digits)))}
@@ -253,7 +253,7 @@ func (p *Plan) Cost(asset string, measures []Measure, to Rounding) (money.Amount
 }
 
 // price gives what a quantity of a metric costs in an asset.
-func (p *Plan) price(m *metric, asset string, quantity *big.Int) *big.Rat {
+func (p *planVersion) price(m *metric, asset string, quantity *big.Int) *big.Rat {
 	at := m.priceIn(asset)
 	if at < 0 {
 		return new(big.Rat)
@@ -263,7 +263,7 @@ func (p *Plan) price(m *metric, asset string, quantity *big.Int) *big.Rat {
 }
 
 // minor gives an amount in minor units of the asset.
-func (p *Plan) minor(asset string, amount *big.Rat) *big.Rat {
+func (p *planVersion) minor(asset string, amount *big.Rat) *big.Rat {
 	if to := p.revenueIn(asset); to >= 0 {
 		amount.Mul(amount, new(big.Rat).SetInt(tenTo(int(p.revenue[to].scale))))
 	}
@@ -314,7 +314,7 @@ func (m *metric) add(terms []term, measures []Measure, digits uint8) *big.Int {
 }
 
 // costOfQuantities returns the units of work that the arithmetic of quantities takes.
-func (p *Plan) costOfQuantities() (units int) {
+func (p *planVersion) costOfQuantities() (units int) {
 	for i := range p.metrics {
 		units += 24 + 12*(len(p.metrics[i].terms)+len(p.metrics[i].before))
 	}
@@ -322,7 +322,7 @@ func (p *Plan) costOfQuantities() (units int) {
 }
 
 // quantities gives those of a record: one for each metric, and then what each interval had before.
-func (p *Plan) quantities(measures []Measure) (all []*big.Int) {
+func (p *planVersion) quantities(measures []Measure) (all []*big.Int) {
 	for i := range p.metrics {
 		all = append(all, p.metrics[i].quantity(measures, p.digits))
 	}
@@ -335,7 +335,7 @@ func (p *Plan) quantities(measures []Measure) (all []*big.Int) {
 }
 
 // before says which of the quantities is what an interval had before.
-func (p *Plan) before(metric int) int {
+func (p *planVersion) before(metric int) int {
 	at := len(p.metrics)
 	for i := range metric {
 		if p.metrics[i].function == interval {

@@ -19,7 +19,7 @@ type tariff struct {
 }
 
 // ForClass returns the plan with the prices that a class of customer pays.
-func (p *Plan) ForClass(class string) *Plan {
+func (p *planVersion) ForClass(class string) *planVersion {
 	if class == "" {
 		return p
 	}

@@ -17,11 +17,11 @@ var retiredNumbers = kv.NewTable(&Schema, "usage/plan_retired_number", (*PlanID)
 	func(highest PlanID) PlanID { return PlanID{Resource: highest.Resource, Name: highest.Name} }, 0)
 
 // versionNumber returns the number that users see.
-func (p *Plan) versionNumber() uint32 { return cmp.Or(p.number, p.ID.Version) }
+func (p *planVersion) versionNumber() uint32 { return cmp.Or(p.number, p.ID.Version) }
 
 // position returns the index of the version with a number, or -1.
 func (all versions) position(number uint32) int {
-	return slices.IndexFunc(all, func(p Plan) bool { return p.versionNumber() == number })
+	return slices.IndexFunc(all, func(p planVersion) bool { return p.versionNumber() == number })
 }
 
 // highestNumber returns the highest number that the plan has ever had.

@@ -61,7 +61,7 @@ func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlan
 }
 
 // insert adds a version in the order of start times, unless it would change nothing.
-func (all versions) insert(tx *command.Tx, next Plan) (*Plan, error) {
+func (all versions) insert(tx *command.Tx, next planVersion) (*planVersion, error) {
 	if last := &all[len(all)-1]; last.says(next) {
 		return last, nil
 	}
@@ -87,7 +87,7 @@ func (all versions) insert(tx *command.Tx, next Plan) (*Plan, error) {
 // storeFrom checks and stores the versions from a position on.
 func (all versions) storeFrom(tx *command.Tx, first int) error {
 	for i := first; i < len(all); i++ {
-		last := &Plan{}
+		last := &planVersion{}
 		if i > 0 {
 			last = &all[i-1]
 			if err := all[i].begin(last, tx.Time); err != nil {

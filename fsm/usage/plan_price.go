@@ -56,7 +56,7 @@ var correctedPrices = kv.NewTable(&Schema, "usage/corrected_price", (*correctedP
 	func(p correctedPrice) priceKey { return p.key }, kv.Resident)
 
 // priced returns a revision of a metric with the prices that apply to a project's usage of a month.
-func (all versions) priced(r kv.Reader, project uint64, name string, revision uint32, month int64) (*Plan, *metric) {
+func (all versions) priced(r kv.Reader, project uint64, name string, revision uint32, month int64) (*planVersion, *metric) {
 	plan, m := all.revision(name, revision)
 	if p := correctedPriceFor(r, project, priceKey{plan.ID, name, month}); p != nil {
 		corrected := *m
@@ -75,7 +75,7 @@ func (m *metric) unitPrice(asset string) money.Amount {
 }
 
 // describeCorrections lists the prices that replace those of a plan's metric.
-func (p *Plan) describeCorrections(r kv.Reader, m *metric) (list []*pb.CorrectedPrice) {
+func (p *planVersion) describeCorrections(r kv.Reader, m *metric) (list []*pb.CorrectedPrice) {
 	revision := PlanID{p.ID.Resource, p.ID.Name, m.revision}
 	for c := range correctedPrices.Between(r, priceKey{revision, m.name, 0}, priceKey{revision, m.name, maxTime}) {
 		for _, one := range c.prices {
@@ -201,7 +201,7 @@ func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, ch
 }
 
 // withPrice returns a copy of prices with the one of the request.
-func (p *Plan) withPrice(prices []price, req *pb.CorrectPriceRequest) ([]price, error) {
+func (p *planVersion) withPrice(prices []price, req *pb.CorrectPriceRequest) ([]price, error) {
 	asset := req.Asset
 	if asset == "" && len(p.revenue) == 1 {
 		asset = p.revenue[0].asset

@@ -64,8 +64,8 @@ const (
 )
 
 // parsePlan reads what is the same in any state.
-func parsePlan(req *pb.UsagePlan) (p Plan, err error) {
-	p = Plan{ID: PlanID{Name: req.Name}, From: req.FromUnixNanos, FailWithoutPrice: req.WithoutPrice == fail, digits: uint8(req.Digits)}
+func parsePlan(req *pb.UsagePlan) (p planVersion, err error) {
+	p = planVersion{ID: PlanID{Name: req.Name}, From: req.FromUnixNanos, FailWithoutPrice: req.WithoutPrice == fail, digits: uint8(req.Digits)}
 	switch {
 	case req.Version != 0:
 		return p, fault.Invalid.New("the version of a plan is not chosen: leave it out")
@@ -97,7 +97,7 @@ func parsePlan(req *pb.UsagePlan) (p Plan, err error) {
 }
 
 // metric gives that of a name; nil is none.
-func (p *Plan) metric(name string) *metric {
+func (p *planVersion) metric(name string) *metric {
 	i := slices.IndexFunc(p.metrics, func(m metric) bool { return m.name == name })
 	if i < 0 {
 		return nil
@@ -168,7 +168,7 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 			return nil, err
 		}
 		next.number = all.nextNumber(tx, next.ID)
-		next.follow(&Plan{}, 1)
+		next.follow(&planVersion{}, 1)
 		plans.Insert(tx.Tx, next)
 	case tx.Format < 3:
 		put, err = all.appendFormat2(tx, next)
@@ -182,7 +182,7 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 }
 
 // setRevenue finds the accounts that are paid, and refuses prices in assets that none holds.
-func (p *Plan) setRevenue(r kv.Reader, accounts []string) error {
+func (p *planVersion) setRevenue(r kv.Reader, accounts []string) error {
 	for _, s := range accounts {
 		at, err := path.Parse(s)
 		if err != nil {
@@ -224,7 +224,7 @@ func roomForPlan(r kv.Reader, resource path.Path, born uint64) error {
 }
 
 // says says whether a version says the same as another that may begin at another time.
-func (p *Plan) says(other Plan) bool {
+func (p *planVersion) says(other planVersion) bool {
 	if other.From != 0 && other.From != p.From {
 		return false
 	}
@@ -245,7 +245,7 @@ func (m *metric) counts(other *metric) bool {
 
 // begin says when the version begins that follows another. Usage may be reported until the end
 // of the day, so a price that began today could change what was counted.
-func (p *Plan) begin(last *Plan, now int64) error {
+func (p *planVersion) begin(last *planVersion, now int64) error {
 	tomorrow := calendar.NextDay(now)
 	if p.From == 0 {
 		p.From = max(tomorrow, last.From)
@@ -280,7 +280,7 @@ func (p *Plan) begin(last *Plan, now int64) error {
 }
 
 // follow sets the position of the version. What it leaves as it was keeps its revision.
-func (p *Plan) follow(last *Plan, version uint32) {
+func (p *planVersion) follow(last *planVersion, version uint32) {
 	p.ID.Version = version
 	for i := range p.metrics {
 		m := &p.metrics[i]
@@ -349,7 +349,7 @@ func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, err
 }
 
 // describe gives the plan as the API has it.
-func (p *Plan) describe(r kv.Reader, resource path.Path, told *acl.Names) *pb.UsagePlan {
+func (p *planVersion) describe(r kv.Reader, resource path.Path, told *acl.Names) *pb.UsagePlan {
 	shown := &pb.UsagePlan{
 		Resource: string(resource), Name: p.ID.Name, Version: p.versionNumber(), FromUnixNanos: p.From, WithoutPrice: free, Digits: uint32(p.digits),
 	}

@@ -188,7 +188,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 }
 
 // apply stores a record and adds it to the totals, gauges and lines.
-func (c *counting) apply(s *series, plan *Plan, r *record) {
+func (c *counting) apply(s *series, plan *planVersion, r *record) {
 	if c.tx.Format < 4 {
 		c.applyFormat3(s, plan, r)
 		return

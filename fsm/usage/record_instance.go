@@ -45,7 +45,7 @@ var instances = kv.NewTable(&Schema, "usage/instance", (*instanceSeries).fields,
 const maxSiblings = 1000
 
 // gauges returns the names of the plan's gauges. Later versions keep them all.
-func (p *Plan) gauges() (names []string) {
+func (p *planVersion) gauges() (names []string) {
 	for i := range p.metrics {
 		if p.metrics[i].function == gauge {
 			names = append(names, p.metrics[i].name)
@@ -57,7 +57,7 @@ func (p *Plan) gauges() (names []string) {
 func (all versions) gauges() []string { return all[len(all)-1].gauges() }
 
 // isRunning reports whether a record with these quantities sets a gauge to a level other than 0.
-func (p *Plan) isRunning(quantities []*big.Int) bool {
+func (p *planVersion) isRunning(quantities []*big.Int) bool {
 	for i := range p.metrics {
 		if p.metrics[i].function == gauge && quantities[i].Sign() != 0 {
 			return true
@@ -105,7 +105,7 @@ func (c *counting) indexInstances(project uint64) {
 }
 
 // setGauges applies the levels of a record to its instance.
-func (c *counting) setGauges(s *series, plan *Plan, quantities []*big.Int, at int64) {
+func (c *counting) setGauges(s *series, plan *planVersion, quantities []*big.Int, at int64) {
 	others, known := c.siblings(s)
 	if !known {
 		instances.Put(c.tx.Tx, instanceSeries{s.instanceKey(), s.id})

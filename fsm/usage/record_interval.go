@@ -48,7 +48,7 @@ func times(level *big.Int, nanos int64) *big.Int {
 }
 
 // followIntervals counts all intervals of a record.
-func (c *counting) followIntervals(s *series, plan *Plan, r *record) {
+func (c *counting) followIntervals(s *series, plan *planVersion, r *record) {
 	for i := range plan.metrics {
 		if m := &plan.metrics[i]; m.function == interval {
 			current, before := r.quantities[i], r.quantities[plan.before(i)]
@@ -80,7 +80,7 @@ func (c *counting) follow(s *series, m *metric, current, before *big.Int, start,
 }
 
 // intervalWarning returns a warning if a record ends more than is known to be running.
-func (c *counting) intervalWarning(s *series, plan *Plan, r *record) string {
+func (c *counting) intervalWarning(s *series, plan *planVersion, r *record) string {
 	month, _ := calendar.Month(r.key.end)
 	for i := range plan.metrics {
 		if m := &plan.metrics[i]; m.function == interval {

@@ -105,7 +105,7 @@ func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before r
 }
 
 func (r *record) describe(v kv.Reader, s *series, told *acl.Names) *pb.CountedUsage {
-	plan := PlanID{s.resource, strings.TrimSuffix(s.plan, unchargedSuffix), r.version}.Find(v)
+	plan := versionByID(v, PlanID{s.resource, strings.TrimSuffix(s.plan, unchargedSuffix), r.version})
 	shown := &pb.CountedUsage{
 		Source: told.In(r.source), Id: r.id, Project: string(s.projectPath), Resource: told.Of(s.resourcePath), Plan: s.plan, Version: plan.versionNumber(),
 		Instance: s.instance, Space: s.space, Consumer: s.consumer, Region: r.region, StartUnixNanos: r.start, EndUnixNanos: r.key.end,

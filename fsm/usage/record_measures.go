@@ -6,7 +6,7 @@ import (
 )
 
 // checkMeasures returns why a record with these measures would be charged wrongly, or "".
-func (p *Plan) checkMeasures(measures []Measure) (reason string) {
+func (p *planVersion) checkMeasures(measures []Measure) (reason string) {
 	reason = noMetric
 	for i := range p.metrics {
 		for _, terms := range [...][]term{p.metrics[i].terms, p.metrics[i].before} {
@@ -36,7 +36,7 @@ func (p *Plan) checkMeasures(measures []Measure) (reason string) {
 
 // misspelt returns a warning if a product lacks a measure, which makes it 0, while the record has one
 // that the plan does not know.
-func (p *Plan) misspelt(measures []Measure) string {
+func (p *planVersion) misspelt(measures []Measure) string {
 	var known []string
 	missing := ""
 	for i := range p.metrics {
@@ -62,7 +62,7 @@ func (p *Plan) misspelt(measures []Measure) string {
 }
 
 // warningFor returns why a record that is about to be counted may not do what its sender expects.
-func (c *counting) warningFor(s *series, plan *Plan, quantities []*big.Int, at int64) string {
+func (c *counting) warningFor(s *series, plan *planVersion, quantities []*big.Int, at int64) string {
 	for i := range plan.metrics {
 		if m := &plan.metrics[i]; quantities[i].Sign() < 0 && (m.function == maximum || m.function == gauge) {
 			return "a negative " + functions[m.function] + " (" + m.name + ") does not take back an earlier record: use acquired usage void"

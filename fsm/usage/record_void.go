@@ -311,7 +311,7 @@ func (c *counting) recount(stale []staleTotal) error {
 }
 
 // metricIn returns a record's plan and the position of the total's metric in it, or -1.
-func (c *counting) metricIn(t staleTotal, r *record) (*Plan, int) {
+func (c *counting) metricIn(t staleTotal, r *record) (*planVersion, int) {
 	plan := &c.versions(t.s.resource, t.s.plan)[r.version-1]
 	return plan, slices.IndexFunc(plan.metrics, func(m metric) bool { return m.name == t.m.name && m.revision == t.m.revision })
 }

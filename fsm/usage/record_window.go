@@ -54,7 +54,7 @@ func (k *lineKey) ofMonth() window {
 }
 
 // revision gives a metric as it was since a version.
-func (all versions) revision(metric string, revision uint32) (*Plan, *metric) {
+func (all versions) revision(metric string, revision uint32) (*planVersion, *metric) {
 	p := &all[revision-1]
 	return p, p.metric(metric)
 }

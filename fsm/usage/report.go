@@ -291,7 +291,7 @@ type reporting struct {
 	// A report by department puts department in the column of the project. Its shortcut may take a
 	// quantity that corrects nothing, to price it later.
 	department string
-	shortcut   func(s *series, plan *Plan, m *metric, month int64, n *big.Int) (taken bool)
+	shortcut   func(s *series, plan *planVersion, m *metric, month int64, n *big.Int) (taken bool)
 }
 
 func newReporting(v *command.Reading, by []string) *reporting {

@@ -54,7 +54,7 @@ type pricePool struct {
 	department string
 	month      int64
 	where
-	plan   *Plan
+	plan   *planVersion
 	metric *metric
 	tariff
 }
@@ -159,7 +159,7 @@ func (all versions) onlyTariff(m *metric) (only tariff, ok bool) {
 }
 
 // pool takes a quantity of a bill with one tariff, to be priced later.
-func (d *departmentReport) pool(s *series, plan *Plan, m *metric, month int64, n *big.Int) bool {
+func (d *departmentReport) pool(s *series, plan *planVersion, m *metric, month int64, n *big.Int) bool {
 	only, ok := d.versions(s).onlyTariff(m)
 	if !ok {
 		if d.tariffs == nil {

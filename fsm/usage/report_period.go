@@ -128,7 +128,7 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 	return err
 }
 
-func (f *folded) add(r *record, plan *Plan, i int) {
+func (f *folded) add(r *record, plan *planVersion, i int) {
 	switch q := r.quantities[i]; f.m.function {
 	case interval:
 		f.refolded.add(r, q, r.quantities[plan.before(i)], f.period.from, f.period.to)

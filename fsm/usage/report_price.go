@@ -35,7 +35,7 @@ func (b *reporting) enter(s *series, all versions, name string, w window, n *big
 }
 
 // addShare adds a share of a quantity to the row of its asset.
-func (b *reporting) addShare(r row, plan *Plan, m *metric, share pricedShare, n *big.Int) {
+func (b *reporting) addShare(r row, plan *planVersion, m *metric, share pricedShare, n *big.Int) {
 	r.asset = share.asset
 	sum := b.rows[r]
 	if sum == nil {

@@ -53,7 +53,7 @@ func (r *record) submitted() int64 {
 }
 
 // measured returns a measure of the record times a divisor, if a metric of its plan is just that measure.
-func (r *record) measured(plan *Plan, measure string) (quantity, divisor *big.Int) {
+func (r *record) measured(plan *planVersion, measure string) (quantity, divisor *big.Int) {
 	for i := range plan.metrics {
 		m := &plan.metrics[i]
 		if m.function == sum && len(m.terms) == 1 && m.terms[0].factor > 0 && len(m.terms[0].measures) == 1 && m.terms[0].measures[0] == measure {
@@ -63,13 +63,13 @@ func (r *record) measured(plan *Plan, measure string) (quantity, divisor *big.In
 	return nil, nil
 }
 
-func (r *record) hasNone(plan *Plan, measure string) bool {
+func (r *record) hasNone(plan *planVersion, measure string) bool {
 	quantity, _ := r.measured(plan, measure)
 	return quantity != nil && quantity.Sign() == 0
 }
 
 // average returns a measure for each second of the run, rounded up, or 0 if it is unknown.
-func (r *record) average(plan *Plan, measure string) uint64 {
+func (r *record) average(plan *planVersion, measure string) uint64 {
 	quantity, divisor := r.measured(plan, measure)
 	seconds := (r.key.end - r.start) / calendar.Second
 	if quantity == nil || quantity.Sign() < 0 || seconds == 0 {

@@ -208,7 +208,7 @@ func (s *statement) addBill(key billKey, b billRow) {
 		l.metric, l.quantity, l.unit, l.price, l.position = of.Metric, of.Quantity, of.Unit, of.Price, i
 		l.class, l.billed = of.Class, key.month
 		if s.withoutPayments {
-			l.priceVersion = PlanID{key.resource, key.plan, b.items[i].revision}.Find(s.v).versionNumber()
+			l.priceVersion = versionByID(s.v, PlanID{key.resource, key.plan, b.items[i].revision}).versionNumber()
 		}
 		a.add(l, minorUnits(of.Amount))
 		rest.Sub(rest, minorUnits(of.Amount))

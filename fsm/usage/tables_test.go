@@ -18,7 +18,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
 	id, of := command.ID{Index: 1, Counter: 2}, planOf{project: 3, resource: 4, plan: "p"}
 	key, one, at := seenKey{5, [16]byte{1, 15: 2}}, seriesID{3, 15: 4}, where{"/project/p", "/resource/r"}
-	check(t, "plan", (*Plan).fields, Plan{
+	check(t, "plan", (*planVersion).fields, planVersion{
 		ID: PlanID{1, "a", 2}, From: 3, FailWithoutPrice: true, digits: 4,
 		metrics: []metric{{"m", "u", gauge, []term{{-5, []string{"x", "y"}}, {factor: 1}}, nil, 6, []price{{tariff{asset: "USD"}, money.Amount{Hi: 7, Lo: 8}}}, 0, 9, 10}},
 		revenue: []revenue{{"USD", 2, project.Paying{ID: id, Path: "/account/a"}}},

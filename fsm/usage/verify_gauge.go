@@ -20,7 +20,7 @@ type lastReport struct {
 }
 
 // noteReport remembers what a record says about its instance. Records come in the order of their ends.
-func (f *verifying) noteReport(s *seriesNames, plan *Plan, quantities []*big.Int, at int64) {
+func (f *verifying) noteReport(s *seriesNames, plan *planVersion, quantities []*big.Int, at int64) {
 	if len(plan.gauges()) == 0 {
 		return
 	}

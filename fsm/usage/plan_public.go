@@ -1,0 +1,57 @@
+package usage
+
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+)
+
+// Plan is a version of a plan as other domains see it: they can price usage, but not read its metrics.
+type Plan struct {
+	ID PlanID
+	// From is when it begins.
+	From int64
+	// FailWithoutPrice says that usage is not counted if the payer's asset has no price.
+	FailWithoutPrice bool
+
+	version planVersion
+}
+
+func newPlan(version *planVersion) *Plan {
+	return &Plan{ID: version.ID, From: version.From, FailWithoutPrice: version.FailWithoutPrice, version: *version}
+}
+
+// Find returns the version, which must exist.
+func (id PlanID) Find(r kv.Reader) *Plan { return newPlan(versionByID(r, id)) }
+
+// FindPlan returns the version of a plan that applies to usage which ends at a time.
+func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, error) {
+	version, err := findVersion(r, resource, name, at)
+	if err != nil {
+		return nil, err
+	}
+	return newPlan(version), nil
+}
+
+// PaidTo returns the revenue account for an asset.
+func (p *Plan) PaidTo(asset string) (to project.Paying, ok bool) { return p.version.PaidTo(asset) }
+
+// HasPrice reports whether every priced metric has a price in the asset.
+func (p *Plan) HasPrice(asset string) bool { return p.version.HasPrice(asset) }
+
+// Cost returns what the sums of one record cost, in 10^-9 of the minor unit of the asset. Maxima and
+// gauges are left out, because their cost depends on other records.
+func (p *Plan) Cost(asset string, measures []Measure, to Rounding) (money.Amount, error) {
+	return p.version.Cost(asset, measures, to)
+}
+
+// ForClass returns the plan with the prices that a class of customer pays.
+func (p *Plan) ForClass(class string) *Plan {
+	if class == "" {
+		return p
+	}
+	priced := *p
+	priced.version = *p.version.ForClass(class)
+	return &priced
+}
