@@ -137,6 +137,18 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 // base is what every domain may import.
 const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/userlimit "
 
+// billingBase is what every package of billing may import.
+const billingBase = base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
+
+// billing returns billingBase with some of the packages in fsm/usage/internal.
+func billing(names ...string) string {
+	patterns := billingBase
+	for _, name := range names {
+		patterns += "fsm/usage/internal/" + name + " "
+	}
+	return patterns
+}
+
 // nodeBase is what every part of a node may import.
 const nodeBase = "proto/... fsm fsm/kv fsm/path fsm/command fsm/system server/internal/call server/internal/clock "
 
@@ -167,7 +179,8 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/ledger", base + "fsm/tree fsm/identity fsm/acl fsm/audit", "what a step of an op needs depends on what the steps before it made: the ledger asks acl, and knows of nobody else"},
 	{"fsm/project", base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
 	{"fsm/claim", base + "fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/usage", domainRule},
-	{"fsm/usage", base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project", domainRule},
+	{"fsm/usage/internal/schema", billing(), billingRule},
+	{"fsm/usage", billingBase + "fsm/usage/internal/...", domainRule},
 	{"fsm/bucket", base + "fsm/tree fsm/identity fsm/acl", domainRule},
 	{"fsm/job", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
 	{"fsm/drive", base + "fsm/system fsm/bucket fsm/tree fsm/identity fsm/acl fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
@@ -200,6 +213,8 @@ var layers = []struct{ of, may, instead string }{
 
 const domainRule = "domains import one way: tree, identity, acl, ledger, project, claim, usage, and then job or drive; " +
 	"none imports the machine"
+
+const billingRule = "billing imports one way: see its layers in docs/architecture.md"
 
 func TestPackagesImportInOrder(t *testing.T) {
 	t.Parallel()

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // An allocation is an account with a period. The ledger holds its money, and the record only tracks
@@ -105,7 +106,7 @@ var (
 	allocations = kv.NewTable(&Schema, "usage/allocation", (*allocation).fields, func(a allocation) kv.Uint64Key { return allocationKey(a.id) }, 0)
 
 	allocationsByProject = kv.NewIndex(&Schema, allocations, "usage/allocation_by_project",
-		func(a allocation, add func(number)) { add(number(a.project.Born)) })
+		func(a allocation, add func(schema.NodeID)) { add(schema.NodeID(a.project.Born)) })
 
 	allocationsByAccount = kv.NewUnique(&Schema, allocations, "usage/allocation_by_account", func(a allocation) command.ID { return a.account.ID })
 
@@ -127,7 +128,7 @@ func allocationOfAccount(r kv.Reader, account command.ID) (allocation, bool) {
 
 // allocationsOfProject returns the allocations of the project with a Born, oldest first.
 func allocationsOfProject(r kv.Reader, project uint64) iter.Seq[allocation] {
-	return allocationsByProject.Scan(r, number(project), nil, true)
+	return allocationsByProject.Scan(r, schema.NodeID(project), nil, true)
 }
 
 // allocationsAfterID returns the allocations of all projects that have a higher id, oldest first.
@@ -168,7 +169,7 @@ func amountsOf(r kv.Reader, account project.Paying, now int64) ledger.Amounts {
 // balance returns the amounts in the allocation's account, and how much it has paid.
 func (a *allocation) balance(r kv.Reader, now int64) (in ledger.Amounts, used money.Amount) {
 	in = amountsOf(r, a.account, now)
-	return in, reduced(added(a.granted, a.carriedIn), added(in.Free, in.Reserved, a.returned, a.carriedOut))
+	return in, schema.SubOrZero(schema.AddAmounts(a.granted, a.carriedIn), schema.AddAmounts(in.Free, in.Reserved, a.returned, a.carriedOut))
 }
 
 // transfer moves up to an amount between two accounts, and returns how much moved.
@@ -201,7 +202,7 @@ func (a *allocation) update(tx *command.Tx) {
 			next = a.warnEndAt()
 		}
 		if !a.missing.IsZero() {
-			next = min(next, tx.Time+hour)
+			next = min(next, tx.Time+schema.Hour)
 		}
 	}
 	if a.due != 0 && a.due != next {
@@ -235,14 +236,14 @@ func (a *allocation) passRemainder(tx *command.Tx) (retry int64) {
 			return waitsUntil
 		}
 		moved = a.transfer(tx, "Carried over from", a.account, next.account, rest)
-		a.successor, a.carriedOut, next.carriedIn = next.id, added(a.carriedOut, moved), added(next.carriedIn, moved)
+		a.successor, a.carriedOut, next.carriedIn = next.id, schema.AddAmounts(a.carriedOut, moved), schema.AddAmounts(next.carriedIn, moved)
 		next.update(tx)
 	} else {
 		moved = a.transfer(tx, "Remainder of", a.account, a.source, rest)
-		a.returned = added(a.returned, moved)
+		a.returned = schema.AddAmounts(a.returned, moved)
 	}
 	if moved != rest && isOpen(tx, a.source) { // an account is frozen, or has a ceiling
-		return tx.Time + hour
+		return tx.Time + schema.Hour
 	}
 	return 0
 }
@@ -263,8 +264,8 @@ func (a *allocation) findSuccessor(tx *command.Tx) (next allocation, ok bool) {
 // hasMoney reports whether the allocation has something to pay with, or could reclaim it.
 func (a *allocation) hasMoney(tx *command.Tx) bool {
 	in := amountsOf(tx, a.account, tx.Time)
-	mayReclaim := a.end <= tx.Time && tx.Time < a.end+lateWindow && (len(a.gaveBack) > 0 || !added(a.returned, a.carriedOut).IsZero())
-	return mayReclaim || !added(in.Free, in.Reserved).IsZero()
+	mayReclaim := a.end <= tx.Time && tx.Time < a.end+lateWindow && (len(a.gaveBack) > 0 || !schema.AddAmounts(a.returned, a.carriedOut).IsZero())
+	return mayReclaim || !schema.AddAmounts(in.Free, in.Reserved).IsZero()
 }
 
 // reclaim takes back as much of the remainder as is needed to have an amount in the account. The
@@ -273,18 +274,18 @@ func (a *allocation) reclaim(tx *command.Tx, amount money.Amount) {
 	if a.cancelled && tx.Format < 4 || tx.Time < a.end || tx.Time >= max(a.end+lateWindow, a.waitsUntil) {
 		return
 	}
-	need := reduced(amount, amountsOf(tx, a.account, tx.Time).Free)
-	moved := a.transfer(tx, "Late usage of", a.source, a.account, least(need, a.returned))
-	a.returned, need = reduced(a.returned, moved), reduced(need, moved)
+	need := schema.SubOrZero(amount, amountsOf(tx, a.account, tx.Time).Free)
+	moved := a.transfer(tx, "Late usage of", a.source, a.account, schema.MinAmount(need, a.returned))
+	a.returned, need = schema.SubOrZero(a.returned, moved), schema.SubOrZero(need, moved)
 	need = a.reclaimFromPredecessors(tx, need)
 	next, _ := findAllocation(tx, a.successor)
-	need = least(need, a.carriedOut, next.carriedIn)
+	need = schema.MinAmount(need, a.carriedOut, next.carriedIn)
 	if need.IsZero() {
 		return
 	}
 	next.reclaim(tx, need)
 	moved = a.transfer(tx, "Late usage of", next.account, a.account, need)
-	a.carriedOut, next.carriedIn = reduced(a.carriedOut, moved), reduced(next.carriedIn, moved)
+	a.carriedOut, next.carriedIn = schema.SubOrZero(a.carriedOut, moved), schema.SubOrZero(next.carriedIn, moved)
 	next.update(tx)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/schema"
 )
 
 func (a *allocation) cancel(tx *command.Tx) {
@@ -25,9 +26,9 @@ func (a *allocation) cancelAfterPaying(tx *command.Tx) {
 		if earlier.successor != a.id || earlier.cancelled {
 			continue
 		}
-		back := least(earlier.carriedOut, a.carriedIn, amountsOf(tx, a.account, tx.Time).Free)
+		back := schema.MinAmount(earlier.carriedOut, a.carriedIn, amountsOf(tx, a.account, tx.Time).Free)
 		moved := a.transfer(tx, "Cancellation of", a.account, earlier.account, back)
-		earlier.carriedOut, a.carriedIn = reduced(earlier.carriedOut, moved), reduced(a.carriedIn, moved)
+		earlier.carriedOut, a.carriedIn = schema.SubOrZero(earlier.carriedOut, moved), schema.SubOrZero(a.carriedIn, moved)
 		earlier.successor, earlier.waitsUntil = 0, tx.Time+lateWindow
 		a.gaveBack = append(slices.Clone(a.gaveBack), carriedBack{earlier.id, moved})
 		earlier.update(tx)
@@ -49,15 +50,15 @@ func (a *allocation) reclaimFromPredecessors(tx *command.Tx, need money.Amount) 
 	a.gaveBack = slices.Clone(a.gaveBack)
 	for i := range a.gaveBack {
 		back := &a.gaveBack[i]
-		wanted := least(need, back.amount)
+		wanted := schema.MinAmount(need, back.amount)
 		if wanted.IsZero() {
 			continue
 		}
 		earlier, _ := findAllocation(tx, back.to)
 		earlier.reclaim(tx, wanted)
 		moved := a.transfer(tx, "Late usage of", earlier.account, a.account, wanted)
-		earlier.carriedOut, a.carriedIn = added(earlier.carriedOut, moved), added(a.carriedIn, moved)
-		back.amount, need = reduced(back.amount, moved), reduced(need, moved)
+		earlier.carriedOut, a.carriedIn = schema.AddAmounts(earlier.carriedOut, moved), schema.AddAmounts(a.carriedIn, moved)
+		back.amount, need = schema.SubOrZero(back.amount, moved), schema.SubOrZero(need, moved)
 		earlier.update(tx)
 	}
 	return need

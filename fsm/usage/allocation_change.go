@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -38,7 +39,7 @@ const latestEnd = 100_000 * calendar.Day
 func checkAllocationTerms(start, end int64, atEnd string) error {
 	switch {
 	case start < 0 || end < 0 || end > latestEnd:
-		return fault.Invalid.New("the period of an allocation must be between 1970 and %s", dayName(latestEnd))
+		return fault.Invalid.New("the period of an allocation must be between 1970 and %s", schema.DayName(latestEnd))
 	case atEnd != "" && atEnd != atEndReturn && atEnd != atEndCarryOver:
 		return fault.Invalid.New("at end %s: it must be %q or %q", fault.Quote(atEnd), atEndReturn, atEndCarryOver)
 	}
@@ -46,7 +47,7 @@ func checkAllocationTerms(start, end int64, atEnd string) error {
 }
 
 func mayGrant(_ kv.Reader, req *pb.GrantAllocationRequest) ([]command.Need, error) {
-	to, err := parseProject(req.Project)
+	to, err := schema.ParseProject(req.Project)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +71,7 @@ func mayGrant(_ kv.Reader, req *pb.GrantAllocationRequest) ([]command.Need, erro
 		}
 		needs = append(needs, command.Need{Operation: command.View, Path: p})
 	}
-	return needs, cmp.Or(money.Check(req.Amount), checkLabel("description", req.Description, 0), checkAllocationTerms(req.StartUnixNanos, req.EndUnixNanos, req.AtEnd))
+	return needs, cmp.Or(money.Check(req.Amount), schema.CheckLabel("description", req.Description, 0), checkAllocationTerms(req.StartUnixNanos, req.EndUnixNanos, req.AtEnd))
 }
 
 func noteGrant(req *pb.GrantAllocationRequest) *command.Note {
@@ -78,7 +79,7 @@ func noteGrant(req *pb.GrantAllocationRequest) *command.Note {
 	if req.Renew != "" {
 		amount += " each " + req.Renew
 	}
-	return noteAbout("allocate "+amount+" from "+req.Source+" to "+req.Project+" until "+calendar.Format(req.EndUnixNanos), req.Project, req.Source)
+	return schema.NoteAbout("allocate "+amount+" from "+req.Source+" to "+req.Project+" until "+calendar.Format(req.EndUnixNanos), req.Project, req.Source)
 }
 
 func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {
@@ -133,7 +134,7 @@ func (a *allocation) setScope(r kv.Reader, req *pb.GrantAllocationRequest) error
 }
 
 func (a *allocation) checkRoom(r kv.Reader) error {
-	if len(slices.Collect(allocationsByProject.Scan(r, number(a.project.Born), nil, false))) >= maxAllocations {
+	if len(slices.Collect(allocationsByProject.Scan(r, schema.NodeID(a.project.Born), nil, false))) >= maxAllocations {
 		return fault.Exhausted.New("%s has reached the limit of %d allocations: increase or extend one of them", a.project.Path, maxAllocations)
 	}
 	return nil
@@ -165,7 +166,7 @@ type skippedAllocations struct{ last uint64 }
 
 func (s *skippedAllocations) fields(f kv.Fields) kv.Fields { return f.Uint(&s.last) }
 
-var allocationSkips = kv.NewTable(&Schema, "usage/allocation_skipped", (*skippedAllocations).fields, func(skippedAllocations) number { return 0 }, 0)
+var allocationSkips = kv.NewTable(&Schema, "usage/allocation_skipped", (*skippedAllocations).fields, func(skippedAllocations) schema.NodeID { return 0 }, 0)
 
 var _ = kv.NewCounter(&Schema, kv.Counter{
 	Name: "allocations", PerSecond: 10,
@@ -204,7 +205,7 @@ func (a *allocation) add(tx *command.Tx, text string) error {
 	if err != nil {
 		return err
 	}
-	a.granted = added(a.granted, amount)
+	a.granted = schema.AddAmounts(a.granted, amount)
 	return a.transferAll(tx, "Grant to", a.source, a.account, amount)
 }
 
@@ -217,7 +218,7 @@ func (a *allocation) reduce(tx *command.Tx, text string) error {
 		return fault.Insufficient.New("allocation %s cannot be reduced by %s: only %s is neither used nor reserved (by jobs, or by a Slurm allowance); you can cancel it and grant a new one", a.name(), a.format(amount), a.format(free))
 	}
 	// Beyond the grant itself, the money was carried over.
-	a.granted, a.returned = reduced(a.granted, amount), added(a.returned, reduced(amount, a.granted))
+	a.granted, a.returned = schema.SubOrZero(a.granted, amount), schema.AddAmounts(a.returned, schema.SubOrZero(amount, a.granted))
 	return a.transferAll(tx, "Reduction of", a.account, a.source, amount)
 }
 
@@ -325,8 +326,8 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	case a.cancelled:
 		return nil, fault.Conflict.New("allocation %s was cancelled: grant a new one", a.name())
 	case req.OnlyExtend && req.EndUnixNanos <= a.lastEnd():
-		return nil, fault.Conflict.New("allocation %s already lasts until %s: an extension needs a later day", a.name(), dayName(a.lastEnd()-1)).With("field", "end")
-	case req.StartUnixNanos > a.start && !added(used, in.Reserved).IsZero():
+		return nil, fault.Conflict.New("allocation %s already lasts until %s: an extension needs a later day", a.name(), schema.DayName(a.lastEnd()-1)).With("field", "end")
+	case req.StartUnixNanos > a.start && !schema.AddAmounts(used, in.Reserved).IsZero():
 		return nil, fault.Conflict.New("allocation %s is already in use, so it cannot start later than %s", a.name(), calendar.Format(a.start))
 	}
 	a.start = cmp.Or(req.StartUnixNanos, a.start)
@@ -378,8 +379,8 @@ func (a *allocation) setEnd(tx *command.Tx, end int64) error {
 	}
 	if next, ok := findAllocation(tx, a.successor); ok {
 		free := amountsOf(tx, next.account, tx.Time).Free
-		moved := a.transfer(tx, "Extension of", next.account, a.account, least(a.carriedOut, next.carriedIn, free))
-		a.carriedOut, next.carriedIn = reduced(a.carriedOut, moved), reduced(next.carriedIn, moved)
+		moved := a.transfer(tx, "Extension of", next.account, a.account, schema.MinAmount(a.carriedOut, next.carriedIn, free))
+		a.carriedOut, next.carriedIn = schema.SubOrZero(a.carriedOut, moved), schema.SubOrZero(next.carriedIn, moved)
 		next.update(tx)
 	}
 	returned := a.returned

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -54,7 +55,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 		if only != 0 && a.id != only {
 			break
 		}
-		if len(res.Allocations) == limit || looked == maxLooked {
+		if len(res.Allocations) == limit || looked == schema.MaxReadPerPage {
 			res.Cursor = strconv.FormatUint(after, 10)
 			break
 		}
@@ -107,7 +108,7 @@ func (a *allocation) describe(r kv.Reader, told *acl.Names, now int64) *pb.Proje
 		Id: a.name(), Project: told.Of(a.project.Path), State: a.state(now), Asset: a.asset, Granted: a.granted.Format(a.scale),
 		Used: used.Format(a.scale), Reserved: reserved.Format(a.scale), Left: left.Format(a.scale),
 		CarriedIn: a.carriedIn.Format(a.scale), Returned: a.returned.Format(a.scale), CarriedOut: a.carriedOut.Format(a.scale),
-		StartUnixNanos: a.start, EndUnixNanos: a.end, RunsOutUnixNanos: a.runsOut(added(left, reserved), used, now),
+		StartUnixNanos: a.start, EndUnixNanos: a.end, RunsOutUnixNanos: a.runsOut(schema.AddAmounts(left, reserved), used, now),
 		AtEnd: atEndReturn, Source: told.Of(a.source.Path), Account: told.Of(a.account.Path), Description: a.description,
 	}
 	if a.renews() {

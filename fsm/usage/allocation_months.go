@@ -4,6 +4,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -16,7 +17,7 @@ func (a *allocation) usedByMonth(v *command.Reading) (months []*pb.UsageSubtotal
 	if a.project.Find(v) == nil {
 		return nil
 	}
-	var used tally[int64]
+	var used schema.Tally[int64]
 	looked := 0
 	for n := range tree.Subtree(v, a.project.Path, "") {
 		for month, _ := calendar.Month(a.start); month <= v.Time; _, month = calendar.Month(month) {
@@ -25,15 +26,15 @@ func (a *allocation) usedByMonth(v *command.Reading) (months []*pb.UsageSubtotal
 				return nil
 			}
 			paid := rechargesOf(v, tree.Ref{Path: n.Path, Born: n.Born}, month)
-			for _, key := range paid.keys {
+			for _, key := range paid.Keys {
 				if key.account == a.account {
-					used.add(month, paid.sums[key])
+					used.Add(month, paid.Sums[key])
 				}
 			}
 		}
 	}
 	for month, _ := calendar.Month(a.start); month <= v.Time; _, month = calendar.Month(month) {
-		months = append(months, &pb.UsageSubtotal{Name: monthName(month), Amount: formatSigned(used.total(month), a.scale)})
+		months = append(months, &pb.UsageSubtotal{Name: schema.MonthName(month), Amount: schema.FormatSigned(used.Total(month), a.scale)})
 	}
 	return months
 }

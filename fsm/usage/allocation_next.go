@@ -2,16 +2,16 @@ package usage
 
 import (
 	"cmp"
+	"google.golang.org/protobuf/proto"
 	"slices"
 	"strings"
-
-	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -77,7 +77,7 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	next := Renewal(shown, req, tx.Time)
 	if next.EndUnixNanos <= a.end {
 		return nil, fault.Invalid.New("a renewal must last longer than allocation %s, whose last day is %s: to get more for the same period, increase it",
-			a.name(), dayName(a.end-1)).With("field", "end")
+			a.name(), schema.DayName(a.end-1)).With("field", "end")
 	}
 	return performGrant(tx, next)
 }

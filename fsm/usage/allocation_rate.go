@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // rateWindow is how often the usage is sampled for the forecast.
@@ -22,19 +23,19 @@ func (s *usageSample) fields(f kv.Fields) kv.Fields { return f.Int(&s.at).Amount
 
 // backdate adds a payment, or a refund if it is negative, to the samples that were taken after its
 // usage. The usage is taken to be spread evenly over its period.
-func (a *allocation) backdate(used timeRange, amount *big.Int) {
+func (a *allocation) backdate(used schema.TimeRange, amount *big.Int) {
 	for _, sample := range []*usageSample{&a.older, &a.newer} {
-		before := min(sample.at, used.last+1) - used.first
+		before := min(sample.at, used.Last+1) - used.First
 		if before > 0 {
-			share := scaled(amount, big.NewInt(before), big.NewInt(used.last+1-used.first))
-			sample.used = clamped(plus(sample.used.Big(), share))
+			share := schema.MulDiv(amount, big.NewInt(before), big.NewInt(used.Last+1-used.First))
+			sample.used = schema.ClampToAmount(schema.Add(sample.used.Big(), share))
 		}
 	}
 }
 
 // runsOut returns when an amount is used up at the rate since the older sample, or 0.
 func (a *allocation) runsOut(left, used money.Amount, now int64) int64 {
-	recent := reduced(used, a.older.used)
+	recent := schema.SubOrZero(used, a.older.used)
 	if !a.isActive(now) || left.IsZero() || recent.IsZero() {
 		return 0
 	}
@@ -51,16 +52,16 @@ func (a *allocation) standing(r kv.Reader, now int64) (left, reserved, used mone
 	if in.Reserved.IsZero() || !a.isActive(now) || system.CurrentFormat(r) < 4 {
 		return in.Free, in.Reserved, used
 	}
-	ahead := least(a.reservedAhead(r, now), in.Reserved)
-	return added(in.Free, ahead), reduced(in.Reserved, ahead), used
+	ahead := schema.MinAmount(a.reservedAhead(r, now), in.Reserved)
+	return schema.AddAmounts(in.Free, ahead), schema.SubOrZero(in.Reserved, ahead), used
 }
 
 // unpaidRange estimates when the usage that a part still owes took place. Earlier payments covered the
 // start of its range: spreading each payment over all of it would make recent use seem older.
-func (st *billState) unpaidRange(i int) timeRange {
+func (st *billState) unpaidRange(i int) schema.TimeRange {
 	used, cost := st.parts[i].used, st.costs[i]
-	if covered := minus(cost, st.dues(i).sum()); covered.Sign() > 0 {
-		used.first += scaled(big.NewInt(used.last-used.first), covered, cost).Int64()
+	if covered := schema.Sub(cost, st.dues(i).Sum()); covered.Sign() > 0 {
+		used.First += schema.MulDiv(big.NewInt(used.Last-used.First), covered, cost).Int64()
 	}
 	return used
 }

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/notify"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -85,7 +86,7 @@ func (a *allocation) startRenewals(name string, now int64) error {
 // renew grants the next period of an allocation that has ended. The caller stores the allocation.
 func (a *allocation) renew(tx *command.Tx) {
 	tx.RecordChanges()
-	tx.Note(noteAbout("renew allocation "+a.name()+" of "+string(a.project.Path), string(a.project.Path)))
+	tx.Note(schema.NoteAbout("renew allocation "+a.name()+" of "+string(a.project.Path), string(a.project.Path)))
 	next := &allocation{
 		project: a.project, resources: a.resources, description: a.description, carryOver: a.carryOver, audited: true,
 		created: a.end, start: a.end, renewal: a.renewal, missing: a.renewal.amount,
@@ -120,9 +121,9 @@ func (a *allocation) fetchMissing(tx *command.Tx) {
 	moved := a.transfer(tx, "Grant to", a.source, a.account, a.missing)
 	if !moved.IsZero() {
 		tx.RecordChanges()
-		tx.Note(noteAbout("the cluster funds the renewed allocation "+a.name()+" with "+a.format(moved), string(a.project.Path)))
+		tx.Note(schema.NoteAbout("the cluster funds the renewed allocation "+a.name()+" with "+a.format(moved), string(a.project.Path)))
 	}
-	a.granted, a.missing = added(a.granted, moved), reduced(a.missing, moved)
+	a.granted, a.missing = schema.AddAmounts(a.granted, moved), schema.SubOrZero(a.missing, moved)
 }
 
 func (a *allocation) tellOfRenewal(tx *command.Tx, what, reason string) {

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -30,7 +31,7 @@ const (
 
 type allowance struct {
 	key allowanceKey
-	where
+	schema.Paths
 	asset       string
 	scale       uint8
 	reservation Reservation
@@ -40,7 +41,7 @@ type allowance struct {
 }
 
 func (a *allowance) fields(f kv.Fields) kv.Fields {
-	f = f.With(a.key.fields).Path(&a.projectPath, &a.resourcePath).Text(&a.asset).Uint8(&a.scale).With(a.reservation.Fields)
+	f = f.With(a.key.fields).Path(&a.ProjectPath, &a.ResourcePath).Text(&a.asset).Uint8(&a.scale).With(a.reservation.Fields)
 	f = kv.List(f.Uint(&a.running, &a.waitingJobs, &a.waiting), &a.jobs, maxWaiting, (*waitingJob).fields)
 	if f.End(!a.reservation.HasShares()) {
 		return f
@@ -93,9 +94,9 @@ var (
 	allowances = kv.NewTable(&Schema, "usage/allowance", (*allowance).fields, func(a allowance) allowanceKey { return a.key }, 0)
 
 	allowancesByResource = kv.NewIndex(&Schema, allowances, "usage/allowance_by_resource",
-		func(a allowance, add func(number)) { add(number(a.key.resource)) })
+		func(a allowance, add func(schema.NodeID)) { add(schema.NodeID(a.key.resource)) })
 
-	connectors = kv.NewTable(&Schema, "usage/connector", (*connector).fields, func(c connector) number { return number(c.resource) }, 0)
+	connectors = kv.NewTable(&Schema, "usage/connector", (*connector).fields, func(c connector) schema.NodeID { return schema.NodeID(c.resource) }, 0)
 
 	allAliases = kv.NewTable(&Schema, "usage/aliases", (*aliases).fields, func(a aliases) allowanceKey { return a.key }, 0)
 )
@@ -112,7 +113,7 @@ type funding struct {
 	// due is what the project's bills lack, and paid what it paid for the resource in this month.
 	due, paid money.Amount
 	// unpaid are the resource's bills with something due.
-	unpaid []billKey
+	unpaid []schema.BillKey
 	now    int64
 }
 
@@ -121,7 +122,7 @@ func fundingOf(r kv.Reader, of, resource *tree.Node, plan, measure string, now i
 	key := allowanceKey{of.Born, resource.Born}
 	f.allowance, f.stored = allowances.Get(r, key)
 	if !f.stored {
-		f.allowance = allowance{key: key, where: where{of.Path, resource.Path}}
+		f.allowance = allowance{key: key, Paths: schema.Paths{ProjectPath: of.Path, ResourcePath: resource.Path}}
 	}
 	if funds, ok := FundsOf(r, of.Path, resource.Path, plan, now); ok && funds.Of == of.Path {
 		f.funds, f.pays = funds, true
@@ -159,7 +160,7 @@ func (p *planVersion) priceOfOne(measure, asset string) *big.Rat {
 	price := new(big.Rat)
 	for i := range p.metrics {
 		m := &p.metrics[i]
-		price.Add(price, p.price(m, asset, m.quantity([]Measure{{measure, tenTo(int(p.digits))}}, p.digits)))
+		price.Add(price, p.price(m, asset, m.quantity([]Measure{{measure, schema.Pow10(int(p.digits))}}, p.digits)))
 	}
 	return p.minor(asset, price)
 }
@@ -178,7 +179,7 @@ func (f *funding) cost(quantity uint64) money.Amount {
 	if f.price == nil {
 		return money.Amount{}
 	}
-	return clamped(rounded(new(big.Rat).Mul(f.price, new(big.Rat).SetUint64(quantity)), Up))
+	return schema.ClampToAmount(rounded(new(big.Rat).Mul(f.price, new(big.Rat).SetUint64(quantity)), Up))
 }
 
 // quantity returns how much an amount buys, rounded down.
@@ -189,7 +190,7 @@ func (f *funding) quantity(amount money.Amount) uint64 {
 	case f.price.Sign() == 0:
 		return maxAllowed
 	}
-	return smaller(rounded(new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), f.price), Down), big.NewInt(maxAllowed)).Uint64()
+	return schema.Min(rounded(new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), f.price), Down), big.NewInt(maxAllowed)).Uint64()
 }
 
 // isCurrent reports whether new jobs may rely on a hold.
@@ -201,20 +202,20 @@ func (f *funding) isCurrent(r kv.Reader, p *reservedPart) bool {
 func (f *funding) usable(r kv.Reader) money.Amount {
 	var allocated, budgeted money.Amount
 	month, _ := calendar.Month(f.now)
-	used := budgetAt(f.projectPath, month, f.asset).used(r)
+	used := budgetAt(f.ProjectPath, month, f.asset).used(r)
 	for _, p := range f.reservation.holds {
 		switch {
 		case !f.isCurrent(r, &p):
 		case p.budget.payer == "":
-			allocated = added(allocated, p.amount)
+			allocated = schema.AddAmounts(allocated, p.amount)
 		default:
-			budgeted = added(budgeted, p.amount)
+			budgeted = schema.AddAmounts(budgeted, p.amount)
 			if p.budget.month != month {
-				used = added(used, p.amount)
+				used = schema.AddAmounts(used, p.amount)
 			}
 		}
 	}
-	return added(allocated, reduced(budgeted, reduced(used, f.funds.payer.Most)))
+	return schema.AddAmounts(allocated, schema.SubOrZero(budgeted, schema.SubOrZero(used, f.funds.payer.Most)))
 }
 
 // available returns how much more could be reserved, if nothing were due.
@@ -225,7 +226,7 @@ func (f *funding) available(r kv.Reader) money.Amount {
 	funds := f.funds
 	for _, p := range f.reservation.holds {
 		if f.isFromEarlierMonth(r, &p) {
-			funds.payer.Most = reduced(funds.payer.Most, p.amount)
+			funds.payer.Most = schema.SubOrZero(funds.payer.Most, p.amount)
 		}
 	}
 	return funds.Available(r, f.now)
@@ -238,15 +239,15 @@ func (f *funding) payeeIsOpen(r kv.Reader) bool {
 
 // total returns what the project's jobs can use, the running ones included.
 func (f *funding) total(r kv.Reader) money.Amount {
-	return reduced(added(f.usable(r), f.available(r)), f.due)
+	return schema.SubOrZero(schema.AddAmounts(f.usable(r), f.available(r)), f.due)
 }
 
 // left returns what further jobs can use, as people see it. Like an allocation's, it falls when a bill is paid.
 func (f *funding) left(r kv.Reader) money.Amount {
 	if system.CurrentFormat(r) < 4 {
-		return reduced(f.total(r), f.cost(f.running))
+		return schema.SubOrZero(f.total(r), f.cost(f.running))
 	}
-	return reduced(added(f.usable(r), f.available(r)), f.cost(f.running))
+	return schema.SubOrZero(schema.AddAmounts(f.usable(r), f.available(r)), f.cost(f.running))
 }
 
 // isFromEarlierMonth reports whether a current hold still counts against an earlier budget.
@@ -266,11 +267,13 @@ func (f *funding) resize(tx *command.Tx, want, keep uint64) {
 			p.moveTo(tx, f.funds.budgetOf(p.account, f.now))
 		}
 	}
-	if more := least(reduced(f.cost(want), f.usable(tx)), reduced(f.available(tx), f.due)); !more.IsZero() {
-		res.Grow(tx, &f.funds, more, "Allowance of "+string(f.projectPath)+" for "+string(f.resourcePath))
+	if more := schema.MinAmount(schema.SubOrZero(f.cost(want), f.usable(tx)), schema.SubOrZero(f.available(tx), f.due)); !more.IsZero() {
+		res.Grow(tx, &f.funds, more, "Allowance of "+string(f.ProjectPath)+" for "+string(f.ResourcePath))
 	}
-	needed := least(f.cost(want), f.usable(tx))
-	excess := func() money.Amount { return least(reduced(res.Held(), needed), reduced(res.Held(), f.cost(keep))) }
+	needed := schema.MinAmount(f.cost(want), f.usable(tx))
+	excess := func() money.Amount {
+		return schema.MinAmount(schema.SubOrZero(res.Held(), needed), schema.SubOrZero(res.Held(), f.cost(keep)))
+	}
 	res.releaseWhere(tx, excess(), func(p *reservedPart) bool { return !f.isCurrent(tx, p) })
 	res.Shrink(tx, excess())
 }
@@ -296,7 +299,7 @@ func allowancesAt(r kv.Reader, p path.Path) []allowance {
 	case tree.IsProject(p):
 		return slices.Collect(allowances.Between(r, allowanceKey{project: born}, allowanceKey{project: born + 1}))
 	case tree.IsResource(p):
-		return slices.Collect(allowancesByResource.Scan(r, number(born), nil, true))
+		return slices.Collect(allowancesByResource.Scan(r, schema.NodeID(born), nil, true))
 	}
 	return nil
 }
@@ -319,7 +322,7 @@ func (a *allowance) drop(tx *command.Tx) {
 func checkNoJobsRun(tx *command.Tx, p path.Path) error {
 	for _, a := range allowancesAt(tx, p) {
 		if a.running > 0 {
-			return fault.Conflict.New("%s has running jobs on %s: wait for them, or see acquired slurm release", a.projectPath, a.resourcePath).With("path", string(p))
+			return fault.Conflict.New("%s has running jobs on %s: wait for them, or see acquired slurm release", a.ProjectPath, a.ResourcePath).With("path", string(p))
 		}
 	}
 	return nil
@@ -334,8 +337,8 @@ func removeAllowances(tx *command.Tx, p path.Path) {
 	var names []aliases
 	if tree.IsProject(p) {
 		names = slices.Collect(allAliases.Between(tx, allowanceKey{project: born}, allowanceKey{project: born + 1}))
-	} else if connectors.Ref(tx, number(born)) != nil {
-		connectors.Delete(tx.Tx, number(born))
+	} else if connectors.Ref(tx, schema.NodeID(born)) != nil {
+		connectors.Delete(tx.Tx, schema.NodeID(born))
 		names = slices.DeleteFunc(slices.Collect(allAliases.All(tx)), func(a aliases) bool { return a.key.resource != born })
 	}
 	for _, a := range names {

@@ -11,9 +11,9 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -24,28 +24,26 @@ var (
 	// DropAllowances releases the allowances of a resource.
 	DropAllowances = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
 		func(req *pb.DropAllowancesRequest) *command.Note {
-			return noteAbout("release the allowances of "+cmp.Or(req.Project, "all projects")+" for "+req.Resource, req.Resource)
+			return schema.NoteAbout("release the allowances of "+cmp.Or(req.Project, "all projects")+" for "+req.Resource, req.Resource)
 		}))
 )
 
 // connectorLease is how long a silent connector keeps others out.
 const connectorLease = 120 * calendar.Second
 
-func parseProject(s string) (path.Path, error) { return path.ParseBelow(tree.Projects, "project", s) }
-
 // mayConnect is the rule of a connector's calls.
 func mayConnect(resource, plan, measure string) ([]command.Need, error) {
-	p, err := parseResource(resource)
-	return []command.Need{{Operation: command.Meter, Path: p}}, cmp.Or(err, checkName("plan", plan), checkName("measure", measure))
+	p, err := schema.ParseResource(resource)
+	return []command.Need{{Operation: command.Meter, Path: p}}, cmp.Or(err, schema.CheckName("plan", plan), schema.CheckName("measure", measure))
 }
 
 func mayAllow(_ kv.Reader, req *pb.AllowRequest) ([]command.Need, error) {
 	needs, err := mayConnect(req.Resource, req.Plan, req.Measure)
-	if err = cmp.Or(err, checkLabel("connector", req.Connector, 1)); err != nil {
+	if err = cmp.Or(err, schema.CheckLabel("connector", req.Connector, 1)); err != nil {
 		return nil, err
 	}
-	if max(len(req.Records), len(req.Sizes), len(req.Aliases)) > MaxRecords {
-		return nil, fault.Invalid.New("%d records, %d sizes and %d aliases: a call has at most %d of each", len(req.Records), len(req.Sizes), len(req.Aliases), MaxRecords)
+	if max(len(req.Records), len(req.Sizes), len(req.Aliases)) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d records, %d sizes and %d aliases: a call has at most %d of each", len(req.Records), len(req.Sizes), len(req.Aliases), schema.MaxRecords)
 	}
 	for _, r := range req.Records {
 		if r.GetResource() != req.Resource {
@@ -56,20 +54,20 @@ func mayAllow(_ kv.Reader, req *pb.AllowRequest) ([]command.Need, error) {
 		err = cmp.Or(err, checkSize(size))
 	}
 	for _, a := range req.Aliases {
-		_, invalid := parseProject(a.GetProject())
+		_, invalid := schema.ParseProject(a.GetProject())
 		err = cmp.Or(err, invalid)
 		if len(a.GetNames()) > maxAliases {
 			return nil, fault.Invalid.New("%d aliases: a project has at most %d", len(a.Names), maxAliases)
 		}
 		for _, name := range a.GetNames() {
-			err = cmp.Or(err, checkName("alias", name))
+			err = cmp.Or(err, schema.CheckName("alias", name))
 		}
 	}
 	return needs, cmp.Or(err, checkMembersRunning(req.Members))
 }
 
 func checkSize(size *pb.AllowanceSize) error {
-	if _, err := parseProject(size.GetProject()); err != nil {
+	if _, err := schema.ParseProject(size.GetProject()); err != nil {
 		return err
 	}
 	if len(size.Jobs) > maxWaiting {
@@ -77,8 +75,8 @@ func checkSize(size *pb.AllowanceSize) error {
 	}
 	largest := max(size.Want, size.Keep, size.Running, size.Waiting)
 	for _, j := range size.Jobs {
-		_, err := parseProject(j.GetProject())
-		if err = cmp.Or(err, checkLabel("job id", j.GetId(), 1), checkLabel("user", j.GetUser(), 0)); err != nil {
+		_, err := schema.ParseProject(j.GetProject())
+		if err = cmp.Or(err, schema.CheckLabel("job id", j.GetId(), 1), schema.CheckLabel("user", j.GetUser(), 0)); err != nil {
 			return err
 		}
 		largest = max(largest, j.Quantity)
@@ -91,7 +89,7 @@ func checkSize(size *pb.AllowanceSize) error {
 
 // findConnected returns the node of a resource that has the plan.
 func findConnected(r kv.Reader, resource, plan string) (*tree.Node, error) {
-	p, _ := parseResource(resource)
+	p, _ := schema.ParseResource(resource)
 	n := tree.Find(r, p)
 	if n == nil {
 		return nil, command.NotFound(p)
@@ -120,7 +118,7 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 	res := &pb.AllowResponse{Index: tx.Index, Results: countAndPay(tx, req.Records)}
 	reads := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
 	readable := func(project string) *tree.Node {
-		if p, _ := parseProject(project); reads(p) {
+		if p, _ := schema.ParseProject(project); reads(p) {
 			return tree.Find(tx, p)
 		}
 		return nil
@@ -142,7 +140,7 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 }
 
 func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error {
-	c, ok := connectors.Get(tx, number(resource.Born))
+	c, ok := connectors.Get(tx, schema.NodeID(resource.Born))
 	if ok && c.name != req.Connector && c.name != req.Replaces && tx.Time < c.seen+connectorLease {
 		return fault.Conflict.New("%s already has the connector %s: another can take over after it has been silent for 2 minutes", resource.Path, fault.Quote(c.name)).
 			With("path", string(resource.Path)).With("connector", c.name)
@@ -191,7 +189,7 @@ func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, si
 	beganToWait := f.waitingJobs == 0 && size.WaitingJobs > 0
 	f.running, f.waitingJobs, f.waiting, f.jobs = size.Running, size.WaitingJobs, size.Waiting, nil
 	for _, j := range size.Jobs {
-		if p, _ := parseProject(j.Project); of.Path.Covers(p) && tree.Find(tx, p) != nil {
+		if p, _ := schema.ParseProject(j.Project); of.Path.Covers(p) && tree.Find(tx, p) != nil {
 			f.jobs = append(f.jobs, waitingJob{j.Id, j.User, tree.RefTo(tx, p), j.Quantity})
 		}
 	}
@@ -217,7 +215,7 @@ func (f *funding) state(r kv.Reader) *pb.AllowanceState {
 
 func (f *funding) notifyWaiting(tx *command.Tx) {
 	details := []notify.Detail{
-		{Key: "project", Value: string(f.projectPath)}, {Key: "resource", Value: string(f.resourcePath)},
+		{Key: "project", Value: string(f.ProjectPath)}, {Key: "resource", Value: string(f.ResourcePath)},
 		{Key: "waiting_jobs", Value: strconv.FormatUint(f.waitingJobs, 10)}, {Key: "reason", Value: f.reason(tx)},
 	}
 	if f.price != nil {
@@ -230,37 +228,37 @@ func (f *funding) notifyWaiting(tx *command.Tx) {
 		advice = "Ask for more with: acquired request make -- allocation change " + f.funds.allocations[last].name() + " --add AMOUNT"
 	}
 	notify.Emit(tx, notify.Event{
-		Type: notify.JobsWaiting, About: f.projectPath, To: notify.Manager(tx, f.projectPath),
-		Subject: "Jobs of " + string(f.projectPath) + " are waiting for money", Details: details,
+		Type: notify.JobsWaiting, About: f.ProjectPath, To: notify.Manager(tx, f.ProjectPath),
+		Subject: "Jobs of " + string(f.ProjectPath) + " are waiting for money", Details: details,
 		Hint: "See the jobs with: acquired slurm balance. " + advice,
-		Once: string(f.projectPath + " " + f.resourcePath),
+		Once: string(f.ProjectPath + " " + f.ResourcePath),
 	})
 }
 
 func mayDropAllowances(_ kv.Reader, req *pb.DropAllowancesRequest) ([]command.Need, error) {
-	p, err := parseResource(req.Resource)
+	p, err := schema.ParseResource(req.Resource)
 	if err == nil && req.Project != "" {
-		_, err = parseProject(req.Project)
+		_, err = schema.ParseProject(req.Project)
 	}
 	return []command.Need{{Operation: command.Admin, Path: p}}, err
 }
 
 func dropAllowances(tx *command.Tx, req *pb.DropAllowancesRequest) (*pb.DropAllowancesResponse, error) {
-	resource, _ := parseResource(req.Resource)
+	resource, _ := schema.ParseResource(req.Resource)
 	if tree.Find(tx, resource) == nil {
 		return nil, command.NotFound(resource)
 	}
 	all := allowancesAt(tx, resource)
 	if req.Project != "" {
-		p, _ := parseProject(req.Project)
-		all = slices.DeleteFunc(all, func(a allowance) bool { return a.projectPath != p })
+		p, _ := schema.ParseProject(req.Project)
+		all = slices.DeleteFunc(all, func(a allowance) bool { return a.ProjectPath != p })
 		if len(all) == 0 || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
 			return nil, fault.NotFound.New("%s has no allowance for %s", p, resource).With("path", string(p))
 		}
 	}
-	top, _ := parseProject(req.Project) // empty for all projects
+	top, _ := schema.ParseProject(req.Project) // empty for all projects
 	forgetRunning(tx, tree.RefTo(tx, resource).Born, top)
-	dropped := min(len(all), MaxRecords)
+	dropped := min(len(all), schema.MaxRecords)
 	for _, a := range all[:dropped] {
 		a.drop(tx)
 	}

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -33,10 +34,10 @@ func maySeeRoster(_ kv.Reader, req *pb.RosterRequest) ([]command.Need, error) {
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := parseProject(req.Cursor); err != nil && req.Cursor != "" {
+	if _, err := schema.ParseProject(req.Cursor); err != nil && req.Cursor != "" {
 		return nil, command.BadCursor(req.Cursor)
 	}
-	if err := checkLabel("cluster", req.Cluster, 0); err != nil {
+	if err := schema.CheckLabel("cluster", req.Cluster, 0); err != nil {
 		return nil, err
 	}
 	return mayConnect(req.Resource, req.Plan, req.Measure)
@@ -50,7 +51,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 	if err := checkCluster(v, resource, req.Cluster); err != nil {
 		return nil, err
 	}
-	c, _ := connectors.Get(v, number(resource.Born))
+	c, _ := connectors.Get(v, schema.NodeID(resource.Born))
 	res := &pb.RosterResponse{
 		Connector: c.name,
 		Position:  &pb.ConnectorPosition{SinceUnixNanos: c.since, UntilUnixNanos: c.until, RescannedUnixNanos: c.rescanned},
@@ -105,13 +106,13 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 func maySeeAllowances(_ kv.Reader, req *pb.AllowancesRequest) ([]command.Need, error) {
 	needs, _ := command.Public(nil, req)
 	_, err := command.Lines(req.Limit)
-	_, badCursor := keyAt(req.Cursor, (*allowanceKey).fields)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*allowanceKey).fields)
 	if req.Project != "" {
-		p, invalid := parseProject(req.Project)
+		p, invalid := schema.ParseProject(req.Project)
 		needs, err = append(needs, command.Need{Operation: command.View, Path: p}), cmp.Or(err, invalid)
 	}
 	if req.Resource != "" {
-		p, invalid := parseResource(req.Resource)
+		p, invalid := schema.ParseResource(req.Resource)
 		needs, err = append(needs, command.Need{Operation: command.View, Path: p}), cmp.Or(err, invalid)
 	}
 	return needs, cmp.Or(err, badCursor)
@@ -123,14 +124,14 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 		return nil, err
 	}
 	most, _ := command.Lines(req.Limit)
-	after, _ := keyAt(req.Cursor, (*allowanceKey).fields)
+	after, _ := schema.DecodeCursor(req.Cursor, (*allowanceKey).fields)
 	res, last := &pb.AllowancesResponse{}, after
 	reads, told := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.NamesFor(v, &v.Caller, v.Time)
 	for a := range allowances.From(v, allowanceKey{after.project, after.resource + 1}) {
-		if in.project != "" && !in.project.Covers(a.projectPath) && !a.projectPath.Covers(in.project) || in.resource != "" && !in.resource.Covers(a.resourcePath) {
+		if in.project != "" && !in.project.Covers(a.ProjectPath) && !a.ProjectPath.Covers(in.project) || in.resource != "" && !in.resource.Covers(a.ResourcePath) {
 			continue
 		}
-		whole := reads(a.projectPath) || reads(a.resourcePath)
+		whole := reads(a.ProjectPath) || reads(a.ResourcePath)
 		subprojects, more := a.subprojects(v, func(p path.Path) bool { return reads(p) && (in.project == "" || in.project.Covers(p)) })
 		if !whole {
 			a.jobs = slices.DeleteFunc(slices.Clone(a.jobs), func(j waitingJob) bool { return j.project.Find(v) == nil || !reads(j.project.Path) })
@@ -139,7 +140,7 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 			}
 		}
 		if len(res.Allowances) == most {
-			res.Cursor = cursorAt(last.fields)
+			res.Cursor = schema.EncodeCursor(last.fields)
 			break
 		}
 		shown := a.describe(v, told, whole)
@@ -159,7 +160,7 @@ func currentAlias(r kv.Reader, key allowanceKey) string {
 
 // subprojects returns the accounts of the wanted projects below the allowance's that it pays for.
 func (a *allowance) subprojects(v *command.Reading, wanted func(path.Path) bool) (found []*pb.SubprojectAccount, more bool) {
-	for n := range tree.Descendants(v, a.projectPath, "") {
+	for n := range tree.Descendants(v, a.ProjectPath, "") {
 		if n.Kind != tree.Kept || !wanted(n.Path) {
 			continue
 		}
@@ -167,8 +168,8 @@ func (a *allowance) subprojects(v *command.Reading, wanted func(path.Path) bool)
 		if account == "" {
 			continue
 		}
-		c, _ := connectors.Get(v, number(a.key.resource))
-		if funds, _ := FundsOf(v, n.Path, a.resourcePath, c.plan, v.Time); funds.Of != a.projectPath {
+		c, _ := connectors.Get(v, schema.NodeID(a.key.resource))
+		if funds, _ := FundsOf(v, n.Path, a.ResourcePath, c.plan, v.Time); funds.Of != a.ProjectPath {
 			continue
 		}
 		if len(found) == maxSubprojects {
@@ -180,10 +181,10 @@ func (a *allowance) subprojects(v *command.Reading, wanted func(path.Path) bool)
 }
 
 func (a *allowance) describe(v *command.Reading, told *acl.Names, withAmounts bool) *pb.Allowance {
-	c, _ := connectors.Get(v, number(a.key.resource))
-	f := fundingOf(v, tree.Find(v, a.projectPath), tree.Find(v, a.resourcePath), c.plan, c.measure, v.Time)
+	c, _ := connectors.Get(v, schema.NodeID(a.key.resource))
+	f := fundingOf(v, tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.plan, c.measure, v.Time)
 	shown := &pb.Allowance{
-		Project: told.Of(a.projectPath), Resource: told.Of(a.resourcePath), Asset: f.asset, WaitingJobs: uint64(len(a.jobs)), UpdatedUnixNanos: c.seen,
+		Project: told.Of(a.ProjectPath), Resource: told.Of(a.ResourcePath), Asset: f.asset, WaitingJobs: uint64(len(a.jobs)), UpdatedUnixNanos: c.seen,
 	}
 	for _, j := range a.jobs {
 		job := &pb.UnfundedJob{Id: j.id, User: j.user, Project: told.Of(j.project.Path)}

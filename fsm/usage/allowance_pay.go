@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // takeFromAllowance pays up to an amount of the bill from what a project's allowance for the resource
@@ -20,24 +21,24 @@ func (st *billState) takeFromAllowance(tx *command.Tx, of tree.Ref, by paidBy, a
 	if amount.IsZero() {
 		return taken
 	}
-	a, ok := allowances.Get(tx, allowanceKey{of.Born, st.bill.key.resource})
+	a, ok := allowances.Get(tx, allowanceKey{of.Born, st.bill.key.Resource})
 	if !ok {
 		return taken
 	}
 	holds := a.copyHolds()
 	for i := range holds {
 		p := &holds[i]
-		part := least(reduced(amount, taken), p.amount)
+		part := schema.MinAmount(schema.SubOrZero(amount, taken), p.amount)
 		if part.IsZero() || p.account != by.account || ledger.CaptureDelivered(tx, st.stepName(st.steps+1), p.hold, st.purpose(false), part) != nil {
 			continue
 		}
 		st.steps++
-		p.amount, taken = reduced(p.amount, part), added(taken, part)
+		p.amount, taken = schema.SubOrZero(p.amount, part), schema.AddAmounts(taken, part)
 		if p.budget.payer != "" { // it counted for the month of the reservation, and now for that of the usage
 			monthlyBudget{p.budget, asset}.unspend(tx, part)
 		}
 		if by.of.Born != 0 {
-			budgetAt(by.of.Path, st.bill.key.month, asset).spend(tx, part)
+			budgetAt(by.of.Path, st.bill.key.Month, asset).spend(tx, part)
 		}
 	}
 	if !taken.IsZero() {
@@ -54,19 +55,19 @@ func (f *funding) addUpBills(r kv.Reader) {
 		return
 	}
 	month, _ := calendar.Month(f.now)
-	for n := range tree.Subtree(r, f.projectPath, "") {
+	for n := range tree.Subtree(r, f.ProjectPath, "") {
 		for _, b := range billsOf(r, n.Born) {
-			ofResource := b.key.resource == f.key.resource
-			if b.next == 0 && !(ofResource && b.key.month == month) {
+			ofResource := b.key.Resource == f.key.resource
+			if b.next == 0 && !(ofResource && b.key.Month == month) {
 				continue
 			}
-			due, paid := f.shareOf(b.evaluate(r, versionsOf(r, b.key.resource, b.key.plan), f.now))
-			f.due = clamped(plus(f.due.Big(), due))
+			due, paid := f.shareOf(b.evaluate(r, versionsOf(r, b.key.Resource, b.key.Plan), f.now))
+			f.due = schema.ClampToAmount(schema.Add(f.due.Big(), due))
 			if ofResource && due.Sign() > 0 {
 				f.unpaid = append(f.unpaid, b.key)
 			}
-			if ofResource && b.key.month == month {
-				f.paid = clamped(plus(f.paid.Big(), paid))
+			if ofResource && b.key.Month == month {
+				f.paid = schema.ClampToAmount(schema.Add(f.paid.Big(), paid))
 			}
 		}
 	}
@@ -82,10 +83,10 @@ func (f *funding) shareOf(st *billState) (due, paid *big.Int) {
 			continue
 		}
 		for _, l := range p.lanes {
-			paid = plus(paid, l.total(paidRun))
+			paid = schema.Add(paid, l.total(paidRun))
 		}
 		if f.mayPay(p.funds.accounts, p.used) {
-			due = plus(due, st.dues(i).sum())
+			due = schema.Add(due, st.dues(i).Sum())
 		}
 	}
 	return due, paid
@@ -94,14 +95,14 @@ func (f *funding) shareOf(st *billState) (due, paid *big.Int) {
 // reservedAhead returns how much of an allocation its project's allowances hold for jobs that have not started.
 func (a *allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) {
 	for one := range allowances.Between(r, allowanceKey{project: a.project.Born}, allowanceKey{project: a.project.Born + 1}) {
-		c, _ := connectors.Get(r, number(one.key.resource))
-		f := funding{allowance: one, price: highestPrice(versionsOf(r, one.key.resource, c.plan), c.measure, one.asset, now, classesBelow(r, one.projectPath, now))}
+		c, _ := connectors.Get(r, schema.NodeID(one.key.resource))
+		f := funding{allowance: one, price: highestPrice(versionsOf(r, one.key.resource, c.plan), c.measure, one.asset, now, classesBelow(r, one.ProjectPath, now))}
 		running := f.cost(one.running)
 		for _, p := range one.reservation.holds {
-			needed := least(running, p.amount)
-			running = reduced(running, needed)
+			needed := schema.MinAmount(running, p.amount)
+			running = schema.SubOrZero(running, needed)
 			if p.account == a.account {
-				ahead = added(ahead, reduced(p.amount, needed))
+				ahead = schema.AddAmounts(ahead, schema.SubOrZero(p.amount, needed))
 			}
 		}
 	}
@@ -109,11 +110,11 @@ func (a *allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) 
 }
 
 // mayPay reports whether the present funds may pay for usage of a period that was charged to some accounts.
-func (f *funding) mayPay(accounts []project.Paying, used timeRange) bool {
+func (f *funding) mayPay(accounts []project.Paying, used schema.TimeRange) bool {
 	present := f.funds.accounts()
 	payer := &f.funds.payer
 	hasAccount := slices.ContainsFunc(accounts, func(a project.Paying) bool { return slices.Contains(present, a) })
-	hasAllocation := slices.ContainsFunc(f.funds.allocations, func(a allocation) bool { return used.overlaps(a.start, a.end) })
-	hasPayer := len(payer.Accounts) > 0 && used.overlaps(payer.From, payer.Until)
+	hasAllocation := slices.ContainsFunc(f.funds.allocations, func(a allocation) bool { return used.Overlaps(a.start, a.end) })
+	hasPayer := len(payer.Accounts) > 0 && used.Overlaps(payer.From, payer.Until)
 	return hasAccount || hasAllocation || hasPayer
 }

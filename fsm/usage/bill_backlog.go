@@ -1,8 +1,6 @@
 package usage
 
-import (
-	"acquired/fsm/kv"
-)
+import "acquired/fsm/kv"
 
 // Backlog gives how many records failed and are kept, and when the bill was due that was to be
 // settled first; 0 is none.

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -15,7 +16,7 @@ import (
 func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 	c := newCounting(tx)
 	for _, fee := range fees {
-		fee.EndUnixNanos = tx.Time - tx.Time%millisecond
+		fee.EndUnixNanos = tx.Time - tx.Time%schema.Millisecond
 		s, err := parseRecord(fee, tx.Caller.Principal)
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // This file moves the money of a bill.
@@ -17,7 +18,7 @@ import (
 // reconcile collects what is due and returns what was paid too much, as far as the accounts allow.
 func (st *billState) reconcile(tx *command.Tx) {
 	st.passCredits(tx)
-	if !isAt(tx, st.projectPath, st.bill.key.project) {
+	if !schema.IsSameNode(tx, st.ProjectPath, st.bill.key.Project) {
 		st.writeOff("the project was removed")
 	}
 	st.collect(tx)
@@ -37,7 +38,7 @@ func (st *billState) collect(tx *command.Tx) {
 	}
 }
 
-func (st *billState) isDue(i int) bool { return st.dues(i).sum().Sign() > 0 }
+func (st *billState) isDue(i int) bool { return st.dues(i).Sum().Sign() > 0 }
 
 func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	if !st.isDue(i) {
@@ -50,10 +51,10 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	}
 	// A cancelled allocation was often a mistake, so it pays only what the others cannot.
 	slices.SortStableFunc(own, func(a, b allocation) int {
-		return cmp.Or(compareBool(a.cancelled, b.cancelled), cmp.Compare(a.end, b.end))
+		return cmp.Or(schema.CompareBool(a.cancelled, b.cancelled), cmp.Compare(a.end, b.end))
 	})
 	for _, a := range own {
-		if st.parts[i].used.overlaps(a.start, a.end) {
+		if st.parts[i].used.Overlaps(a.start, a.end) {
 			st.collectFromAllocation(tx, i, a.id, st.costs[i])
 		}
 	}
@@ -64,17 +65,17 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	}
 	// The budget limits all shares alike, so it cannot shift a cost to the first account.
 	dues := st.dues(i)
-	within := dues.apportion(smaller(dues.sum(), Left(tx, funds.of.Path, &payer, st.bill.key.month).Big()))
+	within := dues.Apportion(schema.Min(dues.Sum(), Left(tx, funds.of.Path, &payer, st.bill.key.Month).Big()))
 	keepable := dues
-	if st.keepableRefunds(i, funds.of, &payer, dues.sum()).Cmp(dues.sum()) < 0 {
+	if st.keepableRefunds(i, funds.of, &payer, dues.Sum()).Cmp(dues.Sum()) < 0 {
 		// The refunds are paid first, and the budget that they free is then divided.
-		keepable = dues.apportion(st.dueByReassignment(i))
+		keepable = dues.Apportion(st.dueByReassignment(i))
 	}
 	for j, account := range funds.accounts {
 		by := paidBy{account, funds.of}
 		paid := st.keepRefund(by, keepable[j])
-		paid = plus(paid, st.takeReserved(tx, i, funds.of, by, minus(dues[j], paid)))
-		paid = plus(paid, st.takeFree(tx, i, by, smaller(minus(dues[j], paid), within[j])))
+		paid = schema.Add(paid, st.takeReserved(tx, i, funds.of, by, schema.Sub(dues[j], paid)))
+		paid = schema.Add(paid, st.takeFree(tx, i, by, schema.Min(schema.Sub(dues[j], paid), within[j])))
 		st.coverLane(i, j, run{kind: paidRun, paidBy: by, amount: paid})
 	}
 }
@@ -91,7 +92,7 @@ func (st *billState) budgetOf(funds *partFunds) money.Amount {
 // laterFunds returns the funds that are now valid for some of a part's usage, in its asset.
 func (st *billState) laterFunds(i int) (of tree.Ref, allocations []allocation, payers []project.Payer) {
 	p, t := &st.parts[i], st.timeline()
-	used := timeRange{p.used.first, max(p.used.last, st.bill.key.month)}
+	used := schema.TimeRange{First: p.used.First, Last: max(p.used.Last, st.bill.key.Month)}
 	for _, owner := range t.owners {
 		allocations, payers = t.overlapping(&owner, used)
 		if len(allocations)+len(payers) > 0 {
@@ -135,7 +136,7 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 	}
 	own := &st.parts[i].funds
 	if st.parts[i].inherited { // before format 4, a new payer took over the debts
-		if of, payer, ok := project.PayerOf(tx, st.projectPath, st.resourcePath, tx.Time); ok && payer.Created == 0 && payer.Asset == own.asset {
+		if of, payer, ok := project.PayerOf(tx, st.ProjectPath, st.ResourcePath, tx.Time); ok && payer.Created == 0 && payer.Asset == own.asset {
 			st.collectInTurn(tx, i, tree.RefTo(tx, of), &payer, st.costs[i])
 		}
 	}
@@ -145,14 +146,14 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 			continue
 		}
 		payer.Most = st.budgetOf(&partFunds{of: of, accounts: payer.Accounts, budget: payer.Most})
-		dated, before := datedAccounts{of, payer.Accounts, payer.From, payer.Until}, st.dues(i).sum()
+		dated, before := datedAccounts{of, payer.Accounts, payer.From, payer.Until}, st.dues(i).Sum()
 		limit := st.tracePart(i).mayStillPay(dated)
 		if len(payer.Shares) == 0 {
 			st.collectInTurn(tx, i, of, &payer, limit)
 		} else {
 			st.collectInShares(tx, i, of, &payer, limit)
 		}
-		if p := &st.parts[i]; st.dues(i).sum().Cmp(before) < 0 && !st.coversPart(i, dated) && !slices.ContainsFunc(p.paidLater, dated.equal) {
+		if p := &st.parts[i]; st.dues(i).Sum().Cmp(before) < 0 && !st.coversPart(i, dated) && !slices.ContainsFunc(p.paidLater, dated.equal) {
 			p.paidLater = append(slices.Clone(p.paidLater), dated)
 		}
 	}
@@ -160,7 +161,7 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 
 // coverWith asks take for up to a limit of what is due, and divides what it pays among the lanes.
 func (st *billState) coverWith(i int, by paidBy, limit *big.Int, take func(amount *big.Int) *big.Int) (paid *big.Int) {
-	wanted := smaller(limit, st.dues(i).sum())
+	wanted := schema.Min(limit, st.dues(i).Sum())
 	if wanted.Sign() <= 0 {
 		return new(big.Int)
 	}
@@ -171,7 +172,7 @@ func (st *billState) coverWith(i int, by paidBy, limit *big.Int, take func(amoun
 
 // coverPart divides a run among the lanes of a part, in proportion to what they have due.
 func (st *billState) coverPart(i int, next run) {
-	for j, share := range st.duesFor(next, i).apportion(next.amount) {
+	for j, share := range st.duesFor(next, i).Apportion(next.amount) {
 		st.coverLane(i, j, next.withAmount(share))
 	}
 }
@@ -181,12 +182,12 @@ func (st *billState) collectFromAllocation(tx *command.Tx, i int, id uint64, lim
 	by := paidBy{account: a.account}
 	st.coverWith(i, by, limit, func(wanted *big.Int) *big.Int {
 		kept := st.keepRefund(by, wanted)
-		paid := plus(kept, st.takeReserved(tx, i, a.project, by, minus(wanted, kept)))
-		if rest := clamped(minus(wanted, paid)); !rest.IsZero() {
+		paid := schema.Add(kept, st.takeReserved(tx, i, a.project, by, schema.Sub(wanted, kept)))
+		if rest := schema.ClampToAmount(schema.Sub(wanted, paid)); !rest.IsZero() {
 			a.reclaim(tx, rest)
-			paid = plus(paid, st.takeFree(tx, i, by, least(rest, amountsOf(tx, a.account, tx.Time).Reservable).Big()))
+			paid = schema.Add(paid, st.takeFree(tx, i, by, schema.MinAmount(rest, amountsOf(tx, a.account, tx.Time).Reservable).Big()))
 		}
-		a.backdate(st.unpaidRange(i), minus(paid, kept))
+		a.backdate(st.unpaidRange(i), schema.Sub(paid, kept))
 		a.update(tx)
 		return paid
 	})
@@ -196,15 +197,15 @@ func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *pr
 	for _, account := range payer.Accounts {
 		by := paidBy{account, of}
 		fromAllowance := func(wanted *big.Int) *big.Int { return st.takeReserved(tx, i, of, by, wanted) }
-		limit = minus(limit, st.coverWith(i, by, limit, fromAllowance))
+		limit = schema.Sub(limit, st.coverWith(i, by, limit, fromAllowance))
 	}
 	for _, account := range payer.Accounts {
 		by := paidBy{account, of}
 		keepable := st.keepableRefunds(i, of, payer, limit)
-		limit = minus(limit, st.coverWith(i, by, keepable, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
-		within := smaller(limit, Left(tx, of.Path, payer, st.bill.key.month).Big())
-		limit = minus(limit, st.coverWith(i, by, within, func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) }))
-		if len(st.refunds) > 0 && Left(tx, of.Path, payer, st.bill.key.month).IsZero() && !amountsOf(tx, account, tx.Time).Reservable.IsZero() {
+		limit = schema.Sub(limit, st.coverWith(i, by, keepable, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
+		within := schema.Min(limit, Left(tx, of.Path, payer, st.bill.key.Month).Big())
+		limit = schema.Sub(limit, st.coverWith(i, by, within, func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) }))
+		if len(st.refunds) > 0 && Left(tx, of.Path, payer, st.bill.key.Month).IsZero() && !amountsOf(tx, account, tx.Time).Reservable.IsZero() {
 			return // the refunds free the budget, and then it is still this account's turn
 		}
 	}
@@ -213,7 +214,7 @@ func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *pr
 // takeReserved takes up to an amount from what a project's allowance holds of an account. That money
 // is already committed, so the budget does not limit it.
 func (st *billState) takeReserved(tx *command.Tx, i int, of tree.Ref, by paidBy, amount *big.Int) *big.Int {
-	return st.takeFromAllowance(tx, of, by, st.parts[i].funds.asset, clamped(amount)).Big()
+	return st.takeFromAllowance(tx, of, by, st.parts[i].funds.asset, schema.ClampToAmount(amount)).Big()
 }
 
 // keepableRefunds returns how much of an amount a payer may pay from the bill's pending refunds: as
@@ -222,14 +223,14 @@ func (st *billState) keepableRefunds(i int, of tree.Ref, payer *project.Payer, a
 	if len(st.refunds) == 0 {
 		return amount
 	}
-	used := budgetAt(of.Path, st.bill.key.month, payer.Asset).used(st.r)
-	left := minus(payer.Most.Big(), used.Big())
+	used := budgetAt(of.Path, st.bill.key.Month, payer.Asset).used(st.r)
+	left := schema.Sub(payer.Most.Big(), used.Big())
 	for _, r := range st.refunds {
 		if r.of == of && r.asset == payer.Asset {
-			left = plus(left, r.amount)
+			left = schema.Add(left, r.amount)
 		}
 	}
-	return smaller(amount, larger(left, st.dueByReassignment(i)))
+	return schema.Min(amount, schema.Max(left, st.dueByReassignment(i)))
 }
 
 // keepRefund cancels up to an amount of a pending refund, and returns how much.
@@ -238,9 +239,9 @@ func (s *sheet) keepRefund(by paidBy, amount *big.Int) *big.Int {
 	if i < 0 {
 		return new(big.Int)
 	}
-	kept := smaller(amount, s.refunds[i].amount)
+	kept := schema.Min(amount, s.refunds[i].amount)
 	pending := &s.refunds[i]
-	pending.amount = minus(pending.amount, kept)
+	pending.amount = schema.Sub(pending.amount, kept)
 	if pending.amount.Sign() == 0 {
 		s.refunds = slices.Delete(s.refunds, i, i+1)
 	}
@@ -256,7 +257,7 @@ func (st *billState) takeFree(tx *command.Tx, i int, by paidBy, amount *big.Int)
 	}
 	moved := st.transfer(tx, st.purpose(false), by.account, payee, amount)
 	if by.of.Born != 0 {
-		budgetAt(by.of.Path, st.bill.key.month, asset).spend(tx, moved)
+		budgetAt(by.of.Path, st.bill.key.Month, asset).spend(tx, moved)
 	}
 	return moved.Big()
 }
@@ -264,7 +265,7 @@ func (st *billState) takeFree(tx *command.Tx, i int, by paidBy, amount *big.Int)
 // transfer makes the bill's next step in the ledger. Statements find the steps by their numbers.
 func (st *billState) transfer(tx *command.Tx, description string, from, to project.Paying, amount *big.Int) money.Amount {
 	step := st.stepName(st.steps + 1)
-	moved := transferUpTo(tx, step, description, from, to, clamped(amount))
+	moved := transferUpTo(tx, step, description, from, to, schema.ClampToAmount(amount))
 	if ledger.HasStep(tx, step) { // the hourly attempts of an empty account make none
 		st.steps++
 	}
@@ -279,7 +280,7 @@ func (st *billState) payRefunds(tx *command.Tx) (paid bool) {
 		from, hasRevenue := st.all.paidTo(r.asset)
 		heirOf := r.of.Path
 		if st.exists(tx) {
-			heirOf = st.projectPath
+			heirOf = st.ProjectPath
 		} else if r.of.Find(tx) == nil {
 			heirOf = ""
 		}
@@ -288,12 +289,12 @@ func (st *billState) payRefunds(tx *command.Tx) (paid bool) {
 			continue
 		}
 		moved := st.transfer(tx, st.purpose(true), from, to, r.amount)
-		r.amount, paid = minus(r.amount, moved.Big()), paid || !moved.IsZero()
+		r.amount, paid = schema.Sub(r.amount, moved.Big()), paid || !moved.IsZero()
 		if r.of.Find(tx) != nil {
 			budgetAt(r.of.Path, start, r.asset).unspend(tx, moved)
 		}
 		if a, isAllocation := allocationOfAccount(tx, r.account.ID); isAllocation {
-			a.backdate(timeRange{start, min(tx.Time, end-1)}, minus(nil, moved.Big()))
+			a.backdate(schema.TimeRange{First: start, Last: min(tx.Time, end-1)}, schema.Sub(nil, moved.Big()))
 			a.update(tx)
 		}
 	}
@@ -310,8 +311,8 @@ func (st *billState) passCredits(tx *command.Tx) {
 			continue
 		}
 		st.passCredit(i, st)
-		for _, b := range slices.Backward(billsOf(tx, st.bill.key.project)) {
-			if b.key.planOf != st.bill.key.planOf || b.key == st.bill.key || st.costs[i].Sign() == 0 {
+		for _, b := range slices.Backward(billsOf(tx, st.bill.key.Project)) {
+			if b.key.ProjectPlanKey != st.bill.key.ProjectPlanKey || b.key == st.bill.key || st.costs[i].Sign() == 0 {
 				continue
 			}
 			if other := b.evaluate(tx, st.all, tx.Time); st.passCredit(i, other) {
@@ -324,12 +325,12 @@ func (st *billState) passCredits(tx *command.Tx) {
 
 func (st *billState) passCredit(i int, to *billState) (passed bool) {
 	for _, j := range slices.Backward(to.oldestFirst()) {
-		amount := smaller(minus(nil, st.costs[i]), to.costs[j])
+		amount := schema.Min(schema.Sub(nil, st.costs[i]), to.costs[j])
 		if amount.Sign() <= 0 || to.parts[j].funds.asset != st.parts[i].funds.asset {
 			continue
 		}
-		st.parts[i].carried, st.costs[i] = minus(st.parts[i].carried, amount), plus(st.costs[i], amount)
-		to.parts[j].carried, to.costs[j] = plus(to.parts[j].carried, amount), minus(to.costs[j], amount)
+		st.parts[i].carried, st.costs[i] = schema.Sub(st.parts[i].carried, amount), schema.Add(st.costs[i], amount)
+		to.parts[j].carried, to.costs[j] = schema.Add(to.parts[j].carried, amount), schema.Sub(to.costs[j], amount)
 		passed = true
 	}
 	to.shortenLanes(lessUsage)

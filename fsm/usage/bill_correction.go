@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -27,8 +28,8 @@ type correction struct {
 }
 
 func (c *correction) fields(f kv.Fields) kv.Fields {
-	f = f.With(c.key.corrected.fields).Text(&c.key.metric).Uint32(&c.key.revision).Int(&c.key.late, &c.key.billedIn)
-	f = bigField(&c.amount, bigField(&c.quantity, f))
+	f = f.With(c.key.corrected.Fields).Text(&c.key.metric).Uint32(&c.key.revision).Int(&c.key.late, &c.key.billedIn)
+	f = schema.BigField(&c.amount, schema.BigField(&c.quantity, f))
 	f = f.Amount(&c.oldPrice, &c.newPrice)
 	if f.End(c.key.asset == "") {
 		return f
@@ -37,7 +38,7 @@ func (c *correction) fields(f kv.Fields) kv.Fields {
 }
 
 type correctionKey struct {
-	corrected billKey
+	corrected schema.BillKey
 	lineOnBill
 	billedIn int64
 	// tariff is empty before format 4.
@@ -68,11 +69,13 @@ var (
 		func(c correction) correctionKey { return c.key }, 0)
 
 	correctionsByBill = kv.NewIndex(&Schema, corrections, "usage/correction_by_bill",
-		func(c correction, add func(billKey)) { add(billKey{c.key.billedIn, c.key.corrected.planOf}) })
+		func(c correction, add func(schema.BillKey)) {
+			add(schema.BillKey{Month: c.key.billedIn, ProjectPlanKey: c.key.corrected.ProjectPlanKey})
+		})
 )
 
 // correctionsOf returns the corrections to the lines of a bill, the oldest of each line first.
-func correctionsOf(r kv.Reader, key billKey) iter.Seq[correction] {
+func correctionsOf(r kv.Reader, key schema.BillKey) iter.Seq[correction] {
 	return func(yield func(correction) bool) {
 		for c := range corrections.From(r, correctionKey{corrected: key}) {
 			if c.key.corrected != key || !yield(c) {
@@ -109,8 +112,8 @@ func totalOf(items []item) *big.Int {
 
 // snapshot holds the lines of a bill as they were before a command changed them.
 type snapshot struct {
-	key billKey
-	where
+	key schema.BillKey
+	schema.Paths
 	existed bool
 	shares  []share
 	charges []charge
@@ -118,7 +121,7 @@ type snapshot struct {
 
 // watch must be called before the lines of a month change.
 func (c *counting) watch(s *series, month int64) {
-	key := billKey{month, s.planOf()}
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
 	if !c.needsSnapshot(key) {
 		return
 	}
@@ -126,10 +129,10 @@ func (c *counting) watch(s *series, month int64) {
 	if c.tx.Format < 4 {
 		c.watched[key] = true
 		shares := (&bill{key: key}).shares(c.tx, c.versions(s.resource, s.plan), c.tx.Time)
-		c.snapshots = append(c.snapshots, snapshot{key: key, where: s.where, existed: existed, shares: shares})
+		c.snapshots = append(c.snapshots, snapshot{key: key, Paths: s.Paths, existed: existed, shares: shares})
 		return
 	}
-	st := c.loadBill(key, s.where)
+	st := c.loadBill(key, s.Paths)
 	c.watchLoaded(st)
 	if existed && sheets.Ref(c.tx, key) == nil { // what an old bill inherits depends on its schedule, which may change now
 		c.storeBill(st)
@@ -140,12 +143,12 @@ func (c *counting) watch(s *series, month int64) {
 func (c *counting) watchLoaded(st *billState) {
 	if key := st.bill.key; c.needsSnapshot(key) {
 		c.watched[key] = true
-		c.snapshots = append(c.snapshots, snapshot{key, st.where, bills.Ref(c.tx, key) != nil, st.shares, st.charges})
+		c.snapshots = append(c.snapshots, snapshot{key, st.Paths, bills.Ref(c.tx, key) != nil, st.shares, st.charges})
 	}
 }
 
-func (c *counting) needsSnapshot(key billKey) bool {
-	return (key.month < c.open || c.listChanges) && !c.rewriteBills && !c.watched[key] && !isUncharged(key.plan)
+func (c *counting) needsSnapshot(key schema.BillKey) bool {
+	return (key.Month < c.open || c.listChanges) && !c.rewriteBills && !c.watched[key] && !isUncharged(key.Plan)
 }
 
 // bookCorrections moves the changes to closed months onto the bills of the current month. It must
@@ -163,40 +166,40 @@ func (c *counting) bookCorrections() (changes []*pb.BillChange) {
 
 // book returns how the bill has changed in each asset.
 func (c *counting) book(was *snapshot) (changes []*pb.BillChange) {
-	st := c.loadBill(was.key, was.where)
+	st := c.loadBill(was.key, was.Paths)
 	if c.repriced && was.existed {
 		st.shortenLanes(lowerPrice)
 		st.store(c.tx)
 	}
 	month, _ := calendar.Month(c.tx.Time)
-	billedIn := was.key.month
+	billedIn := was.key.Month
 	if billedIn < c.open {
 		billedIn = month
 		if c.storeCorrections(was, st.charges, month) {
-			c.touchBill(was.key, was.where)
-			c.touchBill(billKey{month, was.key.planOf}, was.where)
+			c.touchBill(was.key, was.Paths)
+			c.touchBill(schema.BillKey{Month: month, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
 		}
 	}
-	var before, after tally[billedAs]
+	var before, after schema.Tally[billedAs]
 	for _, one := range was.charges {
-		before.add(billedAs{one.asset, one.uncharged}, one.amount)
-		after.add(billedAs{one.asset, one.uncharged}, new(big.Int))
+		before.Add(billedAs{one.asset, one.uncharged}, one.amount)
+		after.Add(billedAs{one.asset, one.uncharged}, new(big.Int))
 	}
 	for _, one := range st.charges {
-		after.add(billedAs{one.asset, one.uncharged}, one.amount)
+		after.Add(billedAs{one.asset, one.uncharged}, one.amount)
 	}
-	for _, as := range after.keys {
-		difference := minus(after.total(as), before.total(as))
+	for _, as := range after.Keys {
+		difference := schema.Sub(after.Total(as), before.Total(as))
 		if difference.Sign() == 0 {
 			continue
 		}
 		scale := ledger.ScaleOf(c.tx, as.asset)
 		change := &pb.BillChange{
-			Project: string(was.projectPath), Plan: was.key.plan, Month: monthName(was.key.month), Asset: as.asset,
-			Before: formatSigned(before.total(as), scale), After: formatSigned(after.total(as), scale), Difference: formatSigned(difference, scale),
+			Project: string(was.ProjectPath), Plan: was.key.Plan, Month: schema.MonthName(was.key.Month), Asset: as.asset,
+			Before: schema.FormatSigned(before.Total(as), scale), After: schema.FormatSigned(after.Total(as), scale), Difference: schema.FormatSigned(difference, scale),
 		}
 		if !as.uncharged {
-			change.BilledIn = monthName(billedIn)
+			change.BilledIn = schema.MonthName(billedIn)
 		}
 		changes = append(changes, change)
 	}
@@ -219,12 +222,12 @@ func (c *counting) storeCorrections(was *snapshot, charges []charge, month int64
 	}
 	for _, line := range all {
 		old, now := find(was.charges, &line), find(charges, &line)
-		one := correction{correctionKey{was.key, line.lineOnBill, month, line.tariff}, minus(now.quantity, old.quantity), minus(now.amount, old.amount), old.price, now.price}
+		one := correction{correctionKey{was.key, line.lineOnBill, month, line.tariff}, schema.Sub(now.quantity, old.quantity), schema.Sub(now.amount, old.amount), old.price, now.price}
 		if line.uncharged || one.quantity.Sign() == 0 && one.oldPrice == one.newPrice {
 			continue
 		}
 		if earlier, ok := corrections.Get(c.tx, one.key); ok {
-			one.quantity, one.amount, one.oldPrice = plus(earlier.quantity, one.quantity), plus(earlier.amount, one.amount), earlier.oldPrice
+			one.quantity, one.amount, one.oldPrice = schema.Add(earlier.quantity, one.quantity), schema.Add(earlier.amount, one.amount), earlier.oldPrice
 		}
 		corrections.Put(c.tx.Tx, one)
 		stored = true
@@ -241,12 +244,10 @@ func (c *counting) settleChanged() {
 }
 
 // billAt returns the stored bill, or an empty one.
-func billAt(r kv.Reader, key billKey, paths where) bill {
+func billAt(r kv.Reader, key schema.BillKey, paths schema.Paths) bill {
 	b, ok := bills.Get(r, key)
 	if !ok {
-		b = bill{key: key, where: paths}
+		b = bill{key: key, Paths: paths}
 	}
 	return b
 }
-
-func monthName(month int64) string { return calendar.Format(month)[:7] }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // This file keeps the sheets in step with the lines while records are counted and voided.
@@ -15,16 +16,16 @@ func (c *counting) hasSheet(s *series) bool { return c.tx.Format >= 4 && !isUnch
 func (c *counting) timelineOf(s *series) timeline {
 	t, ok := c.timelines[s.planOf()]
 	if !ok {
-		t = timelineOf(c.tx, s.projectPath, s.resourcePath, c.versions(s.resource, s.plan))
+		t = timelineOf(c.tx, s.ProjectPath, s.ResourcePath, c.versions(s.resource, s.plan))
 		c.timelines[s.planOf()] = t
 	}
 	return t
 }
 
-func (c *counting) loadBill(key billKey, paths where) *billState {
+func (c *counting) loadBill(key schema.BillKey, paths schema.Paths) *billState {
 	b := billAt(c.tx, key, paths)
-	st := &billState{bill: &b, r: c.tx, all: c.versions(key.resource, key.plan), now: c.tx.Time}
-	if t, ok := c.timelines[key.planOf]; ok {
+	st := &billState{bill: &b, r: c.tx, all: c.versions(key.Resource, key.Plan), now: c.tx.Time}
+	if t, ok := c.timelines[key.ProjectPlanKey]; ok {
 		st.funds = &t
 	}
 	return st.read()
@@ -37,11 +38,11 @@ func (c *counting) storeBill(st *billState) {
 
 // fundsOfRecord returns the funds for a record on the bill of a month, and the time for which they
 // were chosen. Late usage from before the first funds is paid by those of its bill.
-func (t timeline) fundsOfRecord(r *record) (partFunds, timeRange) {
+func (t timeline) fundsOfRecord(r *record) (partFunds, schema.TimeRange) {
 	used := r.used()
 	funds := t.during(used)
 	if funds.Asset == "" && r.month != 0 {
-		used = timeRange{r.month, r.month}
+		used = schema.TimeRange{First: r.month, Last: r.month}
 		funds = t.during(used)
 	}
 	return funds.forPart(), used
@@ -50,7 +51,7 @@ func (t timeline) fundsOfRecord(r *record) (partFunds, timeRange) {
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the sheet.
 func (c *counting) joinPart(s *series, plan *planVersion, r *record) *sheet {
-	key := billKey{r.billMonth(), s.planOf()}
+	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
 	funds, used := c.timelineOf(s).fundsOfRecord(r)
 	stored, ok := sheets.Get(c.tx, key)
 	stored = stored.clone()
@@ -59,7 +60,7 @@ func (c *counting) joinPart(s *series, plan *planVersion, r *record) *sheet {
 	// Most records add to lines that their part already has, and need nothing else of the bill.
 	isOldBill := !ok && bills.Ref(c.tx, key) != nil
 	if isOldBill || len(stored.parts) > 1 && !stored.parts[r.part].hasLinesOf(r, plan) {
-		st := c.loadBill(key, s.where)
+		st := c.loadBill(key, s.Paths)
 		st.storeRests()
 		c.storeBill(st)
 		stored = st.sheet
@@ -78,7 +79,7 @@ func (p *part) hasLinesOf(r *record, plan *planVersion) bool {
 func (s *sheet) addRecord(r *record, m *metric, raised *big.Int, merged bool) {
 	s.parts[r.part].add(r.lineOf(m), raised)
 	for i := range s.parts {
-		if m.function == maximum && i != int(r.part) && (merged || s.parts[i].used.last > r.key.end) {
+		if m.function == maximum && i != int(r.part) && (merged || s.parts[i].used.Last > r.key.end) {
 			s.staleMaxima = true
 		}
 	}
@@ -101,13 +102,13 @@ func (c *counting) markStaleMaxima() {
 }
 
 type partKey struct {
-	bill billKey
+	bill schema.BillKey
 	part uint32
 }
 
 // sealBefore must be called before the points or lines of a gauge or an interval change.
 func (c *counting) sealBefore(s *series, month int64) {
-	key := billKey{month, s.planOf()}
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
 	if !c.hasSheet(s) || c.sealed[key] {
 		return
 	}
@@ -116,7 +117,7 @@ func (c *counting) sealBefore(s *series, month int64) {
 		c.segmented[key] = len(stored.segments) > 1
 		return
 	}
-	st := c.loadBill(key, s.where)
+	st := c.loadBill(key, s.Paths)
 	if len(st.segments) == 0 {
 		st.known = c.tx.Time
 	}
@@ -125,18 +126,18 @@ func (c *counting) sealBefore(s *series, month int64) {
 
 // continuesLastSegment reports whether sealing would change nothing but the time, as it mostly does.
 func (c *counting) continuesLastSegment(s *series, stored *sheet) bool {
-	_, end := calendar.Month(stored.key.month)
+	_, end := calendar.Month(stored.key.Month)
 	switch {
 	case len(stored.segments) == 0 || stored.hasUncharged() || stored.staleMaxima:
 		return false
 	case stored.sealed >= end:
 		return true
-	case !isAt(c.tx, s.projectPath, s.project):
+	case !schema.IsSameNode(c.tx, s.ProjectPath, s.project):
 		return false
 	}
 	t, at := c.timelineOf(s), stored.sealed
 	funds := t.forAccrual(c.versions(s.resource, s.plan), at, max(at, stored.known))
-	return stored.parts[stored.segments[len(stored.segments)-1].part].has(&funds) && len(t.changesIn(timeRange{at, c.tx.Time})) == 0
+	return stored.parts[stored.segments[len(stored.segments)-1].part].has(&funds) && len(t.changesIn(schema.TimeRange{First: at, Last: c.tx.Time})) == 0
 }
 
 // spreadGauge adds a change of a gauge to the segments of a month that have ended. An until of 0 is for good.
@@ -146,7 +147,7 @@ func (c *counting) spreadGauge(s *series, metric string, month int64, by *big.In
 		return
 	}
 	if until == 0 {
-		until = maxTime
+		until = schema.MaxTime
 	}
 	for _, w := range c.versions(s.resource, s.plan).windows(metric, month) {
 		stored.spread(lineOnBill{metric, w.revision, 0}, by, max(from, w.from), min(until, w.to))
@@ -157,14 +158,14 @@ func (c *counting) spreadGauge(s *series, metric string, month int64, by *big.In
 // spreadInterval is spreadGauge for an interval, which changes from the start of a record on.
 func (c *counting) spreadInterval(s *series, m *metric, month int64, by *big.Int, start int64) {
 	if stored, ok := c.segmentedSheet(s, month); ok {
-		stored.spread(lineOnBill{m.name, m.revision, 0}, by, start, maxTime)
+		stored.spread(lineOnBill{m.name, m.revision, 0}, by, start, schema.MaxTime)
 		sheets.Put(c.tx.Tx, stored)
 	}
 }
 
 // segmentedSheet returns the sheet of a month if one of its segments has ended.
 func (c *counting) segmentedSheet(s *series, month int64) (sheet, bool) {
-	key := billKey{month, s.planOf()}
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
 	if !c.segmented[key] {
 		return sheet{}, false
 	}
@@ -180,7 +181,7 @@ func (c *counting) sealBillsOf(list []record) []record {
 			continue
 		}
 		s := allSeries.Ref(c.tx, r.series)
-		stored, ok := sheets.Get(c.tx, billKey{r.billMonth(), s.planOf()})
+		stored, ok := sheets.Get(c.tx, schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()})
 		plan := &c.versions(s.resource, s.plan)[r.version-1]
 		hasIntervals := len(r.quantities) > len(plan.metrics)
 		readsRecords := !ok || stored.hasUncharged() || stored.staleMaxima || hasIntervals
@@ -194,7 +195,7 @@ func (c *counting) sealBillsOf(list []record) []record {
 
 // voidedOn are the voided records of one bill.
 type voidedOn struct {
-	key     billKey
+	key     schema.BillKey
 	series  *series
 	records []record
 }
@@ -207,7 +208,7 @@ func (c *counting) leaveParts(list []record) error {
 		if !c.hasSheet(s) || r.paid {
 			continue
 		}
-		key := billKey{r.billMonth(), s.planOf()}
+		key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
 		i := slices.IndexFunc(changed, func(v voidedOn) bool { return v.key == key })
 		if i < 0 {
 			i, changed = len(changed), append(changed, voidedOn{key: key, series: s})
@@ -215,7 +216,7 @@ func (c *counting) leaveParts(list []record) error {
 		changed[i].records = append(changed[i].records, r)
 	}
 	for _, v := range changed {
-		st := c.loadBill(v.key, v.series.where)
+		st := c.loadBill(v.key, v.series.Paths)
 		c.watchLoaded(st)
 		st.shortenLanes(lessUsage)
 		if err := st.takeBack(v.records); err != nil {
@@ -225,7 +226,7 @@ func (c *counting) leaveParts(list []record) error {
 		c.stopIntervals(v.records)
 	}
 	for _, v := range changed {
-		if stored, _ := sheets.Get(c.tx, v.key); len(stored.parts) > 1 && c.versions(v.key.resource, v.key.plan).hasMax() {
+		if stored, _ := sheets.Get(c.tx, v.key); len(stored.parts) > 1 && c.versions(v.key.Resource, v.key.Plan).hasMax() {
 			c.staleMaxima = append(c.staleMaxima, v.key)
 		}
 	}
@@ -238,7 +239,7 @@ func (c *counting) stopIntervals(voided []record) {
 		plan := &c.versions(s.resource, s.plan)[r.version-1]
 		for i := range plan.metrics {
 			if m := &plan.metrics[i]; m.function == interval && r.month == 0 {
-				c.spreadInterval(s, m, r.billMonth(), minus(r.quantities[plan.before(i)], r.quantities[i]), r.start)
+				c.spreadInterval(s, m, r.billMonth(), schema.Sub(r.quantities[plan.before(i)], r.quantities[i]), r.start)
 			}
 		}
 	}
@@ -253,7 +254,7 @@ func (c *counting) chargeImported() {
 			continue
 		}
 		b, _ := bills.Get(c.tx, key)
-		st := c.loadBill(key, b.where)
+		st := c.loadBill(key, b.Paths)
 		present := st.timeline().at(c.tx.Time).forPart()
 		present.allocations = nil
 		for i := range st.parts {
@@ -280,7 +281,7 @@ func (c *counting) lacksPrice(project uint64, s *sent, all versions, plan *planV
 	if c.tx.Format < 4 {
 		return c.lacksPriceFormat3(s, all, plan)
 	}
-	of := &series{seriesNames: seriesNames{project: project, resource: plan.ID.Resource, plan: s.plan}, where: where{s.project, s.resource}}
-	funds := c.timelineOf(of).during(timeRange{s.start, s.end})
+	of := &series{seriesNames: seriesNames{project: project, resource: plan.ID.Resource, plan: s.plan}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
+	funds := c.timelineOf(of).during(schema.TimeRange{First: s.start, Last: s.end})
 	return funds.Asset != "" && !plan.HasPrice(funds.Asset)
 }

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,8 +21,8 @@ import (
 var Credit = command.Since(4, command.Audited(command.Define(&Commands, "usage.credit", mayCredit, credit), noteCredit))
 
 func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
-	_, err := parseProject(req.Project)
-	if err = cmp.Or(err, checkMonth(req.MonthUnixNanos), checkLabel("reason", req.Reason, 1)); err != nil {
+	_, err := schema.ParseProject(req.Project)
+	if err = cmp.Or(err, schema.CheckMonth(req.MonthUnixNanos), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
 	if req.Amount != "" {
@@ -29,12 +30,12 @@ func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
 			return nil, err
 		}
 	}
-	return adminOf(req.Resource)
+	return schema.NeedAdmin(req.Resource)
 }
 
 func noteCredit(req *pb.CreditRequest) *command.Note {
-	what := "credit " + req.Project + " for " + req.Resource + " in " + describeMonth(req.MonthUnixNanos) + ": " + req.Reason
-	return noteAbout(what, req.Resource, req.Project)
+	what := "credit " + req.Project + " for " + req.Resource + " in " + schema.DescribeMonth(req.MonthUnixNanos) + ": " + req.Reason
+	return schema.NoteAbout(what, req.Resource, req.Project)
 }
 
 // crediting has the charges that a credit can draw on, and what it has given.
@@ -43,7 +44,7 @@ type crediting struct {
 	reason   string
 	bills    []*billState
 	captures []capture
-	given    tally[fundedBy]
+	given    schema.Tally[fundedBy]
 }
 
 func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
@@ -67,8 +68,8 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 		st.finish(tx)
 	}
 	res, told := &pb.CreditResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
-	for _, to := range c.given.keys {
-		one := &pb.Credited{Amount: formatSigned(c.given.sums[to], ledger.ScaleOf(tx, to.asset)), Asset: to.asset}
+	for _, to := range c.given.Keys {
+		one := &pb.Credited{Amount: schema.FormatSigned(c.given.Sums[to], ledger.ScaleOf(tx, to.asset)), Asset: to.asset}
 		if to.account != "" {
 			one.Account = told.Of(to.account)
 		}
@@ -78,13 +79,13 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 }
 
 func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
-	resource, err := findResource(c.tx, req.Resource)
+	resource, err := schema.FindResource(c.tx, req.Resource)
 	if err != nil {
 		return err
 	}
 	for _, born := range projectsAt(c.tx, req.Project) {
 		for _, b := range billsIn(c.tx, born, resource.Born, req.Plan, month) {
-			c.bills = append(c.bills, b.evaluate(c.tx, versionsOf(c.tx, resource.Born, b.key.plan), c.tx.Time))
+			c.bills = append(c.bills, b.evaluate(c.tx, versionsOf(c.tx, resource.Born, b.key.Plan), c.tx.Time))
 		}
 		for one := range capturesIn(c.tx, born, month) {
 			if one.resource == resource.Born && (req.Plan == "" || req.Plan == one.purpose.Plan) {
@@ -101,7 +102,7 @@ func (c *crediting) creditable() (all []debt) {
 	for _, st := range c.bills {
 		for _, i := range st.oldestFirst() {
 			p := &st.parts[i]
-			all = addDebt(all, debt{p.funds.asset, p.funds.scale, plus(st.dues(i).sum(), p.paidByLane().sum())})
+			all = addDebt(all, debt{p.funds.asset, p.funds.scale, schema.Add(st.dues(i).Sum(), p.paidByLane().Sum())})
 		}
 	}
 	for _, one := range c.captures {
@@ -110,7 +111,7 @@ func (c *crediting) creditable() (all []debt) {
 	return all
 }
 
-func (p *part) paidByLane() (paid amounts) {
+func (p *part) paidByLane() (paid schema.Amounts) {
 	for _, l := range p.lanes {
 		paid = append(paid, l.total(paidRun))
 	}
@@ -122,9 +123,9 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]debt, erro
 	all := slices.DeleteFunc(c.creditable(), func(d debt) bool { return req.Asset != "" && d.asset != req.Asset })
 	switch {
 	case len(all) == 0 && req.Asset != "":
-		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited", req.Project, fault.Quote(req.Asset), req.Resource, monthName(month))
+		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited", req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(month))
 	case len(all) == 0:
-		return nil, fault.NotFound.New("%s has no charges for %s in %s that can be credited", req.Project, req.Resource, monthName(month))
+		return nil, fault.NotFound.New("%s has no charges for %s in %s that can be credited", req.Project, req.Resource, schema.MonthName(month))
 	case req.Amount == "":
 		return all, nil
 	case len(all) > 1:
@@ -138,7 +139,7 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]debt, erro
 		return nil, fault.Invalid.New("the amount must be more than 0")
 	case amount.Big().Cmp(all[0].amount) > 0:
 		return nil, fault.Insufficient.New("cannot credit %s %s: only %s of what %s was charged for %s in %s is paid or due",
-			amount.Format(all[0].scale), all[0].asset, all[0].String(), req.Project, req.Resource, monthName(month))
+			amount.Format(all[0].scale), all[0].asset, all[0].String(), req.Project, req.Resource, schema.MonthName(month))
 	}
 	all[0].amount = amount.Big()
 	return all, nil
@@ -150,12 +151,12 @@ func (c *crediting) give(d debt) error {
 	c.eachPart(d.asset, func(st *billState, i int) {
 		cancelled := st.cancelDue(i, creditedRun, rest, c.reason)
 		c.note("", d.asset, cancelled)
-		rest = minus(rest, cancelled)
+		rest = schema.Sub(rest, cancelled)
 	})
-	c.eachPart(d.asset, func(st *billState, i int) { rest = minus(rest, c.refundPart(st, i, rest)) })
+	c.eachPart(d.asset, func(st *billState, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
 	for i := range slices.Backward(c.captures) {
 		one := &c.captures[i]
-		amount := smaller(rest, one.paid().Big())
+		amount := schema.Min(rest, one.paid().Big())
 		if one.asset != d.asset || amount.Sign() == 0 {
 			continue
 		}
@@ -164,9 +165,9 @@ func (c *crediting) give(d debt) error {
 			return err
 		}
 		for _, given := range credits {
-			c.note(path.Path(given.Account), d.asset, minorUnits(given.Amount))
+			c.note(path.Path(given.Account), d.asset, schema.ParseMinorUnits(given.Amount))
 		}
-		rest = minus(rest, amount)
+		rest = schema.Sub(rest, amount)
 	}
 	return nil
 }
@@ -186,12 +187,12 @@ func (c *crediting) eachPart(asset string, do func(st *billState, i int)) {
 func (c *crediting) refundPart(st *billState, i int, limit *big.Int) *big.Int {
 	p := &st.parts[i]
 	paid := p.paidByLane()
-	amount := smaller(limit, paid.sum())
+	amount := schema.Min(limit, paid.Sum())
 	if amount.Sign() == 0 {
 		return amount
 	}
 	partial := st.partialFunds(i)
-	for j, share := range paid.apportion(amount) {
+	for j, share := range paid.Apportion(amount) {
 		for _, r := range st.giveBack(i, p.lanes[j].removeLatest(paidRun, share)) {
 			c.note(r.account.Path, p.funds.asset, r.amount)
 			p.lanes[j].cover(creditFor(r, partial))
@@ -213,6 +214,6 @@ func creditFor(payment run, partial []datedAccounts) run {
 
 func (c *crediting) note(account path.Path, asset string, amount *big.Int) {
 	if amount.Sign() > 0 {
-		c.given.add(fundedBy{account, asset}, amount)
+		c.given.Add(fundedBy{account, asset}, amount)
 	}
 }

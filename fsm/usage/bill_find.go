@@ -6,27 +6,27 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
-	"acquired/proto/fault"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // billsOf returns the bills of a project, oldest first.
 func billsOf(r kv.Reader, project uint64) []bill {
-	return slices.Collect(bills.Between(r, billKey{planOf: planOf{project: project}}, billKey{planOf: planOf{project: project + 1}}))
+	return slices.Collect(bills.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: project}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: project + 1}}))
 }
 
 // billsIn returns a project's bills of a month for a resource: that of one plan, or all if plan is empty.
 func billsIn(r kv.Reader, project, resource uint64, plan string, month int64) []bill {
-	found := slices.Collect(bills.Between(r, billKey{month, planOf{project, resource, ""}}, billKey{month, planOf{project, resource + 1, ""}}))
-	return slices.DeleteFunc(found, func(b bill) bool { return plan != "" && plan != b.key.plan })
+	found := slices.Collect(bills.Between(r, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: project, Resource: resource, Plan: ""}}, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: project, Resource: resource + 1, Plan: ""}}))
+	return slices.DeleteFunc(found, func(b bill) bool { return plan != "" && plan != b.key.Plan })
 }
 
 // findBills is billsIn for the project and the resource of a request.
-func findBills(r kv.Reader, project, resource, plan string, month int64) (keys []billKey, err error) {
-	of, err := findProject(r, project)
+func findBills(r kv.Reader, project, resource, plan string, month int64) (keys []schema.BillKey, err error) {
+	of, err := schema.FindProject(r, project)
 	if err != nil {
 		return nil, err
 	}
-	used, err := findResource(r, resource)
+	used, err := schema.FindResource(r, resource)
 	if err != nil {
 		return nil, err
 	}
@@ -53,19 +53,4 @@ func formerProjectsAt(r kv.Reader, p path.Path) (found []uint64) {
 		}
 	}
 	return found
-}
-
-func checkMonth(nanos int64) error {
-	if nanos < 0 {
-		return fault.Invalid.New("the month is before 1970")
-	}
-	return nil
-}
-
-// describeMonth names the month of a request in an audit line.
-func describeMonth(nanos int64) string {
-	if nanos <= 0 {
-		return "the current month"
-	}
-	return monthName(nanos)
 }

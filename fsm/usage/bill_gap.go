@@ -3,6 +3,8 @@ package usage
 import (
 	"math/big"
 	"slices"
+
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Undoing a write-off leaves a gap in its lane. The gap is due, and keeps the runs after it with the
@@ -26,10 +28,10 @@ func (st *billState) coverLane(i, j int, next run) {
 	var filled lane
 	for k, r := range *l {
 		if r.kind == gapRun {
-			amount := smaller(next.amount, room[k])
+			amount := schema.Min(next.amount, room[k])
 			filled.cover(next.withAmount(amount))
-			next.amount = minus(next.amount, amount)
-			r.amount = minus(r.amount, amount)
+			next.amount = schema.Sub(next.amount, amount)
+			r.amount = schema.Sub(r.amount, amount)
 		}
 		filled.cover(r)
 	}
@@ -43,8 +45,8 @@ func (l *lane) trimGaps(cost *big.Int) {
 	if !l.hasGaps() {
 		return
 	}
-	excess := minus(l.amounts().sum(), cost)
-	l.removeLatest(gapRun, atLeastZero(excess))
+	excess := schema.Sub(l.amounts().Sum(), cost)
+	l.removeLatest(gapRun, schema.AtLeastZero(excess))
 	if last := len(*l) - 1; last >= 0 && (*l)[last].kind == gapRun {
 		*l = (*l)[:last]
 	}

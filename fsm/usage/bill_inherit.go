@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // inherit starts the sheet of a bill that has none. What the bill had before format 4 becomes its
@@ -15,18 +16,18 @@ func (st *billState) inherit() {
 	st.sheet = sheet{key: st.bill.key, whyWrittenOff: st.writeOffReason}
 	start, end := st.month()
 	old := *st.bill
-	if !old.hasPayer() && old.next != 0 && st.now > closesAt(st.r, start) && old.next > closesAt(st.r, start) && st.hasRecordedLines() {
+	if !old.hasPayer() && old.next != 0 && st.now > schema.ClosesAt(st.r, start) && old.next > schema.ClosesAt(st.r, start) && st.hasRecordedLines() {
 		old.assignPayer(st.r, st.all, st.now) // it was waiting for its first settlement
 	}
 	wasFree := !old.hasPayer() && old.next == 0 && st.now >= end && bills.Ref(st.r, old.key) != nil
 	if !old.hasPayer() && !wasFree && !st.hasRecordedLines() {
 		return
 	}
-	first := part{used: timeRange{start, min(st.now, end-1)}, lanes: make([]lane, 1)}
+	first := part{used: schema.TimeRange{First: start, Last: min(st.now, end-1)}, lanes: make([]lane, 1)}
 	for _, s := range st.shares {
 		if !s.metric.isContinuous() {
 			first.add(s.onBill(), s.n)
-			first.used.first = min(first.used.first, usageMonth(s.key.month, s.key.late))
+			first.used.First = min(first.used.First, usageMonth(s.key.month, s.key.late))
 		}
 	}
 	if old.hasPayer() {
@@ -50,7 +51,7 @@ func (st *billState) inheritedUntil() int64 {
 	if st.next == 0 {
 		return until
 	}
-	if changes := st.timeline().changesIn(timeRange{max(start, st.next-calendar.Day), until - 1}); len(changes) > 0 {
+	if changes := st.timeline().changesIn(schema.TimeRange{First: max(start, st.next-calendar.Day), Last: until - 1}); len(changes) > 0 {
 		return changes[0]
 	}
 	return until
@@ -70,17 +71,17 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 		}
 		p.lanes[0].cover(run{kind: paidRun, paidBy: by, amount: paid.amount.Big()})
 	}
-	p.lanes[0].cover(run{kind: writtenOffRun, amount: orZero(old.writtenOff)})
+	p.lanes[0].cover(run{kind: writtenOffRun, amount: schema.OrZero(old.writtenOff)})
 	// The corrections of format 3 were paid on the bill that lists them.
-	p.carried = orZero(old.credit)
+	p.carried = schema.OrZero(old.credit)
 	for c := range correctionsOf(st.r, old.key) {
 		if c.key.asset == "" {
-			p.carried = plus(p.carried, c.amount)
+			p.carried = schema.Add(p.carried, c.amount)
 		}
 	}
 	for c := range correctionsByBill.Scan(st.r, old.key, nil, false) {
 		if c.key.asset == "" {
-			p.carried = minus(p.carried, c.amount)
+			p.carried = schema.Sub(p.carried, c.amount)
 		}
 	}
 }
@@ -89,7 +90,7 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 func (st *billState) keepsPayer(old *bill) bool {
 	isNamed := func(payer project.Payer) bool {
 		// A removed resource is no longer in the list of any payer.
-		return slices.Equal(payer.Accounts, old.payer.Accounts) && (payer.PaysFor(st.resourcePath) || !st.exists(st.r))
+		return slices.Equal(payer.Accounts, old.payer.Accounts) && (payer.PaysFor(st.ResourcePath) || !st.exists(st.r))
 	}
 	if isNamed(project.PayerAtUpgrade(st.r, old.of)) {
 		return true
@@ -108,7 +109,7 @@ func (st *billState) outlastsInheritedUsage(payer *project.Payer) bool {
 	if payer.Until <= st.next-calendar.Day { // it ended before the last settlement
 		return false
 	}
-	if st.next == 0 && orZero(st.writtenOff).Sign() == 0 {
+	if st.next == 0 && schema.OrZero(st.writtenOff).Sign() == 0 {
 		return true // a paid bill may never get a sheet, so every query would read the records
 	}
 	later, ok := st.recordsFrom(payer.Until, maxTraced)
@@ -119,7 +120,7 @@ func (st *billState) outlastsInheritedUsage(payer *project.Payer) bool {
 // created after the bill's own is a namesake.
 func (st *billState) ancestor(of path.Path) tree.Ref {
 	ref := tree.RefTo(st.r, of)
-	if ref.Born > st.bill.key.project {
+	if ref.Born > st.bill.key.Project {
 		ref.Born = 0
 	}
 	ref.Path = of

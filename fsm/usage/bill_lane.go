@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // lane records how a cost was covered, in the order in which its usage was counted. The position of
@@ -15,7 +16,7 @@ import (
 type lane []run
 
 func (l *lane) fields(f kv.Fields) kv.Fields {
-	return kv.List(f, (*[]run)(l), maxStored, (*run).fields)
+	return kv.List(f, (*[]run)(l), schema.MaxStored, (*run).fields)
 }
 
 // maxRuns is the length after which a lane adds a payment to an earlier one of the same account.
@@ -56,7 +57,7 @@ func (r *run) fields(f kv.Fields) kv.Fields {
 	if f.Reading() {
 		r.kind = kind
 	}
-	return bigField(&r.amount, f.With(r.paidBy.fields))
+	return schema.BigField(&r.amount, f.With(r.paidBy.fields))
 }
 
 func (r run) withAmount(amount *big.Int) run {
@@ -83,10 +84,10 @@ type refund struct {
 }
 
 func (r *refund) fields(f kv.Fields) kv.Fields {
-	return bigField(&r.amount, f.With(r.paidBy.fields).Text(&r.asset))
+	return schema.BigField(&r.amount, f.With(r.paidBy.fields).Text(&r.asset))
 }
 
-func (l lane) amounts() (all amounts) {
+func (l lane) amounts() (all schema.Amounts) {
 	for _, r := range l {
 		all = append(all, r.amount)
 	}
@@ -94,7 +95,7 @@ func (l lane) amounts() (all amounts) {
 }
 
 // covered returns the length of the lane, without its gaps.
-func (l lane) covered() *big.Int { return minus(l.amounts().sum(), l.total(gapRun)) }
+func (l lane) covered() *big.Int { return schema.Sub(l.amounts().Sum(), l.total(gapRun)) }
 
 func (l lane) total(kind runKind) *big.Int {
 	sum := new(big.Int)
@@ -113,7 +114,7 @@ func (l *lane) cover(next run) {
 	}
 	for i := len(*l) - 1; i >= 0; i-- {
 		if r := &(*l)[i]; r.isLike(next) {
-			r.amount = plus(r.amount, next.amount)
+			r.amount = schema.Add(r.amount, next.amount)
 			return
 		}
 		if len(*l) < maxRuns {
@@ -124,24 +125,24 @@ func (l *lane) cover(next run) {
 }
 
 // remove takes an amount out of each run, and returns what it took, except gaps.
-func (l *lane) remove(each amounts) (removed lane) {
+func (l *lane) remove(each schema.Amounts) (removed lane) {
 	var kept lane
 	for i, r := range *l {
 		if r.kind != gapRun {
 			removed.cover(r.withAmount(each[i]))
 		}
-		kept.cover(r.withAmount(minus(r.amount, each[i])))
+		kept.cover(r.withAmount(schema.Sub(r.amount, each[i])))
 	}
 	*l = kept
 	return removed
 }
 
 // stretch returns how much of each run covers the cost from one position to another.
-func (l lane) stretch(from, to *big.Int) (each amounts) {
+func (l lane) stretch(from, to *big.Int) (each schema.Amounts) {
 	start := new(big.Int)
 	for _, r := range l {
-		end := plus(start, r.amount)
-		each = append(each, atLeastZero(minus(smaller(end, to), larger(start, from))))
+		end := schema.Add(start, r.amount)
+		each = append(each, schema.AtLeastZero(schema.Sub(schema.Min(end, to), schema.Max(start, from))))
 		start = end
 	}
 	return each
@@ -149,7 +150,7 @@ func (l lane) stretch(from, to *big.Int) (each amounts) {
 
 // withoutCredits returns an amount for each run, with 0 for the credits. A credit is for its whole
 // part, so it does not leave with the usage whose position it happens to have.
-func (l lane) withoutCredits(each amounts) amounts {
+func (l lane) withoutCredits(each schema.Amounts) schema.Amounts {
 	each = slices.Clone(each)
 	for i, r := range l {
 		if r.kind == creditedRun {
@@ -161,12 +162,12 @@ func (l lane) withoutCredits(each amounts) amounts {
 
 // removeLatest removes up to an amount from the runs of a kind, starting with the last.
 func (l *lane) removeLatest(kind runKind, amount *big.Int) (removed lane) {
-	each := make(amounts, len(*l))
+	each := make(schema.Amounts, len(*l))
 	for i, r := range slices.Backward(*l) {
 		each[i] = new(big.Int)
 		if r.kind == kind {
-			each[i] = smaller(amount, r.amount)
-			amount = minus(amount, each[i])
+			each[i] = schema.Min(amount, r.amount)
+			amount = schema.Sub(amount, each[i])
 		}
 	}
 	return l.remove(each)
@@ -188,7 +189,7 @@ const (
 // paid. Payments go next, and credits only if they exceed the cost.
 func (l *lane) shorten(cost *big.Int, why reduction) (removed lane) {
 	l.trimGaps(cost)
-	excess := func() *big.Int { return minus(l.covered(), cost) }
+	excess := func() *big.Int { return schema.Sub(l.covered(), cost) }
 	if excess().Sign() <= 0 {
 		return nil
 	}
@@ -198,7 +199,7 @@ func (l *lane) shorten(cost *big.Int, why reduction) (removed lane) {
 		removed = append(removed, l.removeLatest(paidRun, excess())...)
 	case lowerPrice:
 		payments := l.withoutCredits(l.amounts())
-		removed = append(removed, l.remove(payments.apportion(smaller(excess(), payments.sum())))...)
+		removed = append(removed, l.remove(payments.Apportion(schema.Min(excess(), payments.Sum())))...)
 	case movedUsage:
 		removed = append(removed, l.remove(l.stretch(cost, l.covered()))...)
 	}

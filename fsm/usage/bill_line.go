@@ -18,29 +18,29 @@ type share struct {
 // shares gives what a bill is made of, as it is at a time.
 func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
 	for name := ""; ; {
-		k := lineKey{planOf: b.key.planOf, metric: name, month: math.MaxInt64, revision: math.MaxUint32}
+		k := lineKey{ProjectPlanKey: b.key.ProjectPlanKey, metric: name, month: math.MaxInt64, revision: math.MaxUint32}
 		l, ok := firstLine(r, k)
-		if !ok || l.key.planOf != k.planOf {
+		if !ok || l.key.ProjectPlanKey != k.ProjectPlanKey {
 			return list
 		}
 		name = l.key.metric + "\x01" // which is before all other names
 		k.metric = l.key.metric
 		add := func(l line) {
 			kv.MeterOf(r).Charge(costOfPricing)
-			plan, m := all.priced(r, b.key.project, l.key.metric, l.key.revision, usageMonth(l.key.month, l.key.late))
+			plan, m := all.priced(r, b.key.Project, l.key.metric, l.key.revision, usageMonth(l.key.month, l.key.late))
 			list = append(list, share{l, plan, m})
 		}
 		if _, m := all.revision(l.key.metric, l.key.revision); m.function == gauge {
-			for _, w := range all.windows(k.metric, b.key.month) {
+			for _, w := range all.windows(k.metric, b.key.Month) {
 				l := gaugeLine(r, k, w)
 				l.n = l.at(at, w)
 				add(l)
 			}
 			continue
 		}
-		k.month = b.key.month
+		k.month = b.key.Month
 		for l := range lines.From(r, k) {
-			if l.key.planOf != k.planOf || l.key.metric != k.metric || l.key.month != k.month {
+			if l.key.ProjectPlanKey != k.ProjectPlanKey || l.key.metric != k.metric || l.key.month != k.month {
 				break
 			}
 			if !l.key.paid {
@@ -71,8 +71,8 @@ func (s *share) amount(asset string) *big.Int {
 // runs says whether a gauge grows; or an interval, which ends with its month.
 func (b *bill) runs(r kv.Reader, all versions, inMonth bool) bool {
 	for name := ""; ; {
-		l, ok := firstLine(r, lineKey{planOf: b.key.planOf, metric: name, month: math.MaxInt64, revision: math.MaxUint32})
-		if !ok || l.key.planOf != b.key.planOf {
+		l, ok := firstLine(r, lineKey{ProjectPlanKey: b.key.ProjectPlanKey, metric: name, month: math.MaxInt64, revision: math.MaxUint32})
+		if !ok || l.key.ProjectPlanKey != b.key.ProjectPlanKey {
 			return false
 		}
 		if _, m := all.revision(l.key.metric, l.key.revision); l.rate.Sign() != 0 && (inMonth || m.function == gauge) {

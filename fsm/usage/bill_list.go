@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -22,7 +23,7 @@ func maySeeBills(_ kv.Reader, req *pb.UsageBillsRequest) ([]command.Need, error)
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := keyAt(req.Cursor, (*billCursor).fields); err != nil {
+	if _, err := schema.DecodeCursor(req.Cursor, (*billCursor).fields); err != nil {
 		return nil, err
 	}
 	if req.MonthUnixNanos < 0 {
@@ -38,22 +39,22 @@ func maySeeBills(_ kv.Reader, req *pb.UsageBillsRequest) ([]command.Need, error)
 type billCursor struct {
 	// project is empty for a removed project. Their bills come last.
 	project path.Path
-	bill    billKey
+	bill    schema.BillKey
 }
 
-func (c *billCursor) fields(f kv.Fields) kv.Fields { return f.Path(&c.project).With(c.bill.fields) }
+func (c *billCursor) fields(f kv.Fields) kv.Fields { return f.Path(&c.project).With(c.bill.Fields) }
 
 func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsResponse, error) {
 	most, _ := command.Lines(req.Limit)
 	in, _ := scopeOf(req.Project, "")
-	after, _ := keyAt(req.Cursor, (*billCursor).fields)
+	after, _ := schema.DecodeCursor(req.Cursor, (*billCursor).fields)
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	res, told, reads := &pb.UsageBillsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	last := after
 	end := month + 1
 	unpaid := req.Unpaid || req.Overdue
 	if unpaid && req.MonthUnixNanos == 0 {
-		month, end = 0, maxTime
+		month, end = 0, schema.MaxTime
 	}
 	firstMonth := func(uint64) (int64, bool) { return month, true }
 	if req.Overdue && in.project == "" { // most projects have no bill to look at
@@ -64,7 +65,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		}
 	}
 	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), firstMonth, end, after, !req.Overdue) { // a removed project has no debts
-		if unpaid && b.next == 0 && at.project != "" || !b.readable(reads, b.key.planOf) { // a debt keeps its bill scheduled
+		if unpaid && b.next == 0 && at.project != "" || !b.IsReadable(reads, b.key.ProjectPlanKey) { // a debt keeps its bill scheduled
 			continue
 		}
 		if req.Overdue && !b.isOverdue(v) {
@@ -72,10 +73,10 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		}
 		rows := b.rows(v, told)
 		if unpaid {
-			rows = slices.DeleteFunc(rows, func(row billRow) bool { return minorUnits(row.Due).Sign() == 0 })
+			rows = slices.DeleteFunc(rows, func(row billRow) bool { return schema.ParseMinorUnits(row.Due).Sign() == 0 })
 		}
 		if len(res.Bills) > 0 && len(res.Bills)+len(rows) > most {
-			res.Cursor = cursorAt(last.fields)
+			res.Cursor = schema.EncodeCursor(last.fields)
 			return res, nil
 		}
 		last = at
@@ -99,7 +100,7 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 			if !wanted {
 				return true
 			}
-			for b := range bills.Between(r, billKey{month, planOf{project: born}}, billKey{end, planOf{project: born}}) {
+			for b := range bills.Between(r, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}, schema.BillKey{Month: end, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}) {
 				given := p == after.project && string(b.key.AppendKey(nil)) <= string(after.bill.AppendKey(nil))
 				if !given && !yield(billCursor{p, b.key}, b) {
 					return false
@@ -107,7 +108,7 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 			}
 			return true
 		}
-		first := after.bill.project
+		first := after.bill.Project
 		if after.project != "" || first == 0 {
 			for n := range from(r, top, after.project) {
 				if !each(n.Path, n.Born) {
@@ -140,11 +141,11 @@ func from(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 func (it *item) describe(all versions, scale uint8) *pb.UsageLine {
 	plan, m := all.revision(it.metric, it.revision)
 	l := &pb.UsageLine{
-		Metric: it.metric, Quantity: decimal(m.units(it.quantity, plan.digits)), Unit: m.unit,
-		Price: trimmed(it.price.Format(priceScale)), Amount: formatSigned(it.amount, scale),
+		Metric: it.metric, Quantity: schema.FormatDecimal(m.units(it.quantity, plan.digits)), Unit: m.unit,
+		Price: schema.TrimZeros(it.price.Format(priceScale)), Amount: schema.FormatSigned(it.amount, scale),
 	}
 	if it.corrects != 0 {
-		l.Correction, l.CorrectedMonth = true, monthName(it.corrects)
+		l.Correction, l.CorrectedMonth = true, schema.MonthName(it.corrects)
 	}
 	return l
 }

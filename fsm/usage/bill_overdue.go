@@ -7,19 +7,20 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // isOverdue reports whether a bill has a debt that its next settlement is not expected to pay.
 func (b *bill) isOverdue(v *command.Reading) bool {
-	st := b.evaluate(v, versionsOf(v, b.key.resource, b.key.plan), v.Time)
+	st := b.evaluate(v, versionsOf(v, b.key.Resource, b.key.Plan), v.Time)
 	if len(st.debts()) == 0 {
 		return false
 	}
-	if b.warned || b.next > v.Time+hour && v.Time >= closesAt(v, b.key.month)+calendar.Day {
+	if b.warned || b.next > v.Time+schema.Hour && v.Time >= schema.ClosesAt(v, b.key.Month)+calendar.Day {
 		return true
 	}
 	for _, i := range st.oldestFirst() {
-		if st.dues(i).sum().Cmp(st.available(&st.parts[i].funds)) > 0 {
+		if st.dues(i).Sum().Cmp(st.available(&st.parts[i].funds)) > 0 {
 			return true
 		}
 	}
@@ -29,33 +30,33 @@ func (b *bill) isOverdue(v *command.Reading) bool {
 // available returns at most how much some funds could pay now.
 func (st *billState) available(funds *partFunds) *big.Int {
 	sum := new(big.Int)
-	if a := allowances.Ref(st.r, allowanceKey{funds.of.Born, st.bill.key.resource}); a != nil {
+	if a := allowances.Ref(st.r, allowanceKey{funds.of.Born, st.bill.key.Resource}); a != nil {
 		sum = a.reservation.Held().Big()
 	}
 	for _, id := range funds.allocations {
 		a := allocationByID(st.r, id)
-		sum = plus(sum, amountsOf(st.r, a.account, st.now).Reservable.Big())
+		sum = schema.Add(sum, amountsOf(st.r, a.account, st.now).Reservable.Big())
 		if a.end <= st.now && st.now < a.end+lateWindow { // it can reclaim its remainder
-			sum = plus(sum, added(a.returned, a.carriedOut).Big())
+			sum = schema.Add(sum, schema.AddAmounts(a.returned, a.carriedOut).Big())
 		}
 	}
 	inAccounts := new(big.Int)
 	for _, account := range funds.accounts {
-		inAccounts = plus(inAccounts, amountsOf(st.r, account, st.now).Reservable.Big())
+		inAccounts = schema.Add(inAccounts, amountsOf(st.r, account, st.now).Reservable.Big())
 	}
 	if inAccounts.Sign() == 0 {
 		return sum
 	}
 	payer := project.Payer{Accounts: funds.accounts, Asset: funds.asset, Most: st.budgetOf(funds)}
-	return plus(sum, smaller(inAccounts, Left(st.r, funds.of.Path, &payer, st.bill.key.month).Big()))
+	return schema.Add(sum, schema.Min(inAccounts, Left(st.r, funds.of.Path, &payer, st.bill.key.Month).Big()))
 }
 
 // scheduledSince returns, for each project with a bill that awaits a settlement, the month of its oldest.
 func scheduledSince(r kv.Reader) map[uint64]int64 {
 	oldest := make(map[uint64]int64)
 	for d := range dues.All(r) {
-		if month, ok := oldest[d.bill.project]; !ok || d.bill.month < month {
-			oldest[d.bill.project] = d.bill.month
+		if month, ok := oldest[d.bill.Project]; !ok || d.bill.Month < month {
+			oldest[d.bill.Project] = d.bill.Month
 		}
 	}
 	return oldest

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -22,9 +23,9 @@ var PayDebts = command.Since(4, command.Audited(command.Define(&Commands, "usage
 
 // mayPayDebts leaves the permission on an allocation's source to the body.
 func mayPayDebts(_ kv.Reader, req *pb.PayDebtsRequest) ([]command.Need, error) {
-	p, err := parseProject(req.Project)
+	p, err := schema.ParseProject(req.Project)
 	_, badResource := scopeOf("", req.Resource)
-	if err = cmp.Or(err, badResource, checkMonth(req.MonthUnixNanos)); err != nil {
+	if err = cmp.Or(err, badResource, schema.CheckMonth(req.MonthUnixNanos)); err != nil {
 		return nil, err
 	}
 	needs := []command.Need{{Operation: command.Read, Path: p}}
@@ -40,7 +41,7 @@ func mayPayDebts(_ kv.Reader, req *pb.PayDebtsRequest) ([]command.Need, error) {
 }
 
 func notePayDebts(req *pb.PayDebtsRequest) *command.Note {
-	return noteAbout("pay the debts of "+req.Project+" from "+cmp.Or(req.Account, "allocation "+req.Allocation), req.Project, req.Account)
+	return schema.NoteAbout("pay the debts of "+req.Project+" from "+cmp.Or(req.Account, "allocation "+req.Allocation), req.Project, req.Account)
 }
 
 // PayableDebt adds up what PayDebts could pay of some bills from an allocation with an asset and
@@ -49,15 +50,15 @@ func PayableDebt(unpaid []*pb.UsageBill, asset string, resources []string) strin
 	sum, scale := new(big.Int), uint8(0)
 	for _, b := range unpaid {
 		covers := func(resource string) bool { return path.Path(resource).Covers(path.Path(b.Resource)) }
-		due := minorUnits(b.Due)
+		due := schema.ParseMinorUnits(b.Due)
 		if b.Asset == asset && due.Sign() > 0 && (len(resources) == 0 || slices.ContainsFunc(resources, covers)) {
-			sum, scale = plus(sum, due), decimalsOf(b.Due)
+			sum, scale = schema.Add(sum, due), decimalsOf(b.Due)
 		}
 	}
 	if sum.Sign() == 0 {
 		return ""
 	}
-	return formatSigned(sum, scale)
+	return schema.FormatSigned(sum, scale)
 }
 
 // debtPayer is an allocation, or an account if the allocation is nil.
@@ -93,7 +94,7 @@ func findDebtPayer(tx *command.Tx, req *pb.PayDebtsRequest, of path.Path) (from 
 }
 
 func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, error) {
-	n, err := findProject(tx, req.Project)
+	n, err := schema.FindProject(tx, req.Project)
 	if err != nil {
 		return nil, err
 	}
@@ -109,28 +110,28 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 	total, unpaid := new(big.Int), new(big.Int)
 	for _, key := range settleEach(tx, keys) { // their own funds pay first
 		b, _ := bills.Get(tx, key)
-		st := b.evaluate(tx, versionsOf(tx, key.resource, key.plan), tx.Time)
+		st := b.evaluate(tx, versionsOf(tx, key.Resource, key.Plan), tx.Time)
 		before := st.dueIn(from.asset)
 		from.pay(tx, st)
 		st.finish(tx)
 		if due := st.dueIn(from.asset); before.Sign() > 0 {
-			total, unpaid = plus(total, minus(before, due)), plus(unpaid, due)
+			total, unpaid = schema.Add(total, schema.Sub(before, due)), schema.Add(unpaid, due)
 			res.Debts = append(res.Debts, &pb.PaidDebt{
-				Project: string(b.projectPath), Resource: told.Of(b.resourcePath), Plan: key.plan, Month: monthName(key.month),
-				Paid: formatSigned(minus(before, due), from.scale), Due: formatSigned(due, from.scale), Asset: from.asset,
+				Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: key.Plan, Month: schema.MonthName(key.Month),
+				Paid: schema.FormatSigned(schema.Sub(before, due), from.scale), Due: schema.FormatSigned(due, from.scale), Asset: from.asset,
 			})
 		}
 	}
 	if total.Sign() == 0 && unpaid.Sign() > 0 {
 		return nil, fault.Insufficient.New("%s can pay nothing of the %s %s that is due: check its balance, and that neither it nor the revenue account is frozen",
-			from.account.Path, formatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
+			from.account.Path, schema.FormatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
 	}
-	tx.Note(&command.Note{What: formatSigned(total, from.scale) + " " + from.asset})
+	tx.Note(&command.Note{What: schema.FormatSigned(total, from.scale) + " " + from.asset})
 	return res, nil
 }
 
 // findDebts returns the bills that the funds can pay, oldest first.
-func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top path.Path) (keys []billKey, err error) {
+func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top path.Path) (keys []schema.BillKey, err error) {
 	in, _ := scopeOf("", req.Resource)
 	month, _ := calendar.Month(req.MonthUnixNanos)
 	reads := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
@@ -140,12 +141,12 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 			switch {
 			case b.next == 0 || !reads(n.Path) || !b.exists(tx):
 				continue
-			case req.MonthUnixNanos != 0 && b.key.month != month, in.resource != "" && !in.resource.Covers(b.resourcePath):
+			case req.MonthUnixNanos != 0 && b.key.Month != month, in.resource != "" && !in.resource.Covers(b.ResourcePath):
 				continue
-			case from.allocation != nil && !from.allocation.covers(tx, b.resourcePath):
+			case from.allocation != nil && !from.allocation.covers(tx, b.ResourcePath):
 				continue
 			}
-			for _, d := range b.evaluate(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time).debts() {
+			for _, d := range b.evaluate(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).debts() {
 				if d.asset == from.asset {
 					keys = append(keys, b.key)
 				} else {
@@ -163,7 +164,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 	case len(keys) == 0:
 		return nil, fault.NotFound.New("%s has no unpaid bill that %s can pay: see acquired usage bills --unpaid", top, from.account.Path)
 	}
-	slices.SortStableFunc(keys, func(a, b billKey) int { return cmp.Compare(a.month, b.month) })
+	slices.SortStableFunc(keys, func(a, b schema.BillKey) int { return cmp.Compare(a.Month, b.Month) })
 	return keys, nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
+	"acquired/fsm/usage/internal/schema"
 )
 
 const refundPrefix = "Refund of usage"
@@ -13,7 +14,7 @@ const refundPrefix = "Refund of usage"
 // stepName is the ledger id of one of the bill's payments and refunds, which count from 1.
 // Statements find them by it.
 func (b *bill) stepName(step uint64) string {
-	return fmt.Sprintf("usage#%d.%d.%s/%s/%d", b.key.project, b.key.resource, b.key.plan, monthName(b.key.month), step)
+	return fmt.Sprintf("usage#%d.%d.%s/%s/%d", b.key.Project, b.key.Resource, b.key.Plan, schema.MonthName(b.key.Month), step)
 }
 
 // purpose returns the description of a payment or refund of the bill.
@@ -22,7 +23,7 @@ func (b *bill) purpose(refund bool) string {
 	if refund {
 		what = refundPrefix
 	}
-	return what + " in " + monthName(b.key.month) + " by " + string(b.projectPath) + " of " + string(b.resourcePath) + " (plan " + b.key.plan + ")"
+	return what + " in " + schema.MonthName(b.key.Month) + " by " + string(b.ProjectPath) + " of " + string(b.ResourcePath) + " (plan " + b.key.Plan + ")"
 }
 
 // isRefund reports whether an entry of a bill of this plan went back to the payer.

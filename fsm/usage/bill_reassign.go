@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -25,18 +26,18 @@ var (
 
 func mayReassign(r kv.Reader, req *pb.ReassignRequest) ([]command.Need, error) {
 	needs, err := mayPreviewReassign(r, req)
-	return needs, cmp.Or(err, checkLabel("reason", req.Reason, 1))
+	return needs, cmp.Or(err, schema.CheckLabel("reason", req.Reason, 1))
 }
 
 func mayPreviewReassign(_ kv.Reader, req *pb.ReassignRequest) ([]command.Need, error) {
-	p, badProject := parseProject(req.Project)
-	needs, err := adminOf(req.Resource)
-	return append(needs, command.Need{Operation: command.Admin, Path: p}), cmp.Or(badProject, err, checkMonth(req.MonthUnixNanos))
+	p, badProject := schema.ParseProject(req.Project)
+	needs, err := schema.NeedAdmin(req.Resource)
+	return append(needs, command.Need{Operation: command.Admin, Path: p}), cmp.Or(badProject, err, schema.CheckMonth(req.MonthUnixNanos))
 }
 
 func noteReassign(req *pb.ReassignRequest) *command.Note {
-	what := "reassign the usage of " + req.Resource + " by " + req.Project + " in " + describeMonth(req.MonthUnixNanos) + ": " + req.Reason
-	return noteAbout(what, req.Project, req.Resource)
+	what := "reassign the usage of " + req.Resource + " by " + req.Project + " in " + schema.DescribeMonth(req.MonthUnixNanos) + ": " + req.Reason
+	return schema.NoteAbout(what, req.Project, req.Resource)
 }
 
 func previewReassign(v *command.Reading, req *pb.ReassignRequest) (*pb.ReassignResponse, error) {
@@ -57,23 +58,23 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		return nil, err
 	}
 	if len(keys) == 0 {
-		return nil, fault.NotFound.New("%s has no bill for %s in %s", req.Project, req.Resource, monthName(month))
+		return nil, fault.NotFound.New("%s has no bill for %s in %s", req.Project, req.Resource, schema.MonthName(month))
 	}
 	settleEach(tx, keys) // so that the difference has only what the reassignment changes
-	var before, after tally[fundedBy]
-	dueBefore := make(map[billKey]amounts)
+	var before, after schema.Tally[fundedBy]
+	dueBefore := make(map[schema.BillKey]schema.Amounts)
 	c := newCounting(tx)
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
-		c.watch(&series{seriesNames: seriesNames{project: key.project, resource: key.resource, plan: key.plan}, where: b.where}, month)
-		st := b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time)
+		c.watch(&series{seriesNames: seriesNames{project: key.Project, resource: key.Resource, plan: key.Plan}, Paths: b.Paths}, month)
+		st := b.evaluate(tx, c.versions(key.Resource, key.Plan), tx.Time)
 		st.addFunding(&before)
 		for i := range st.parts {
-			dueBefore[key] = append(dueBefore[key], st.dues(i).sum())
+			dueBefore[key] = append(dueBefore[key], st.dues(i).Sum())
 		}
-		list, ok := st.records(maxRecords)
+		list, ok := st.records(schema.MaxRecordsRead)
 		if !ok {
-			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d", monthName(month), maxRecords)
+			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d", schema.MonthName(month), schema.MaxRecordsRead)
 		}
 		st.releasePartialPayments(list)
 		covering := st.coveringFunds()
@@ -85,14 +86,14 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	c.bookCorrections()
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
-		st := b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time)
+		st := b.evaluate(tx, c.versions(key.Resource, key.Plan), tx.Time)
 		st.dueBefore = dueBefore[key]
 		st.reconcile(tx)
 		st.finish(tx)
 	}
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
-		b.evaluate(tx, c.versions(key.resource, key.plan), tx.Time).addFunding(&after)
+		b.evaluate(tx, c.versions(key.Resource, key.Plan), tx.Time).addFunding(&after)
 	}
 	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after)}, nil
 }
@@ -103,9 +104,9 @@ func (st *billState) dueByReassignment(i int) *big.Int {
 	case st.dueBefore == nil:
 		return new(big.Int)
 	case i >= len(st.dueBefore): // the part is new
-		return st.dues(i).sum()
+		return st.dues(i).Sum()
 	}
-	return atLeastZero(minus(st.dues(i).sum(), st.dueBefore[i]))
+	return schema.AtLeastZero(schema.Sub(st.dues(i).Sum(), st.dueBefore[i]))
 }
 
 // fundedBy is an account or, without one, what is due in an asset.
@@ -114,28 +115,28 @@ type fundedBy struct {
 	asset   string
 }
 
-func (st *billState) addFunding(to *tally[fundedBy]) {
+func (st *billState) addFunding(to *schema.Tally[fundedBy]) {
 	for _, p := range st.sheet.payments() {
-		to.add(fundedBy{p.account.Path, p.asset}, p.amount)
+		to.Add(fundedBy{p.account.Path, p.asset}, p.amount)
 	}
 	for _, d := range st.debts() {
-		to.add(fundedBy{asset: d.asset}, d.amount)
+		to.Add(fundedBy{asset: d.asset}, d.amount)
 	}
 }
 
-func fundingChanges(tx *command.Tx, before, after *tally[fundedBy]) (changes []*pb.FundingChange) {
-	keys := slices.Concat(before.keys, after.keys)
+func fundingChanges(tx *command.Tx, before, after *schema.Tally[fundedBy]) (changes []*pb.FundingChange) {
+	keys := slices.Concat(before.Keys, after.Keys)
 	slices.SortFunc(keys, func(a, b fundedBy) int {
 		return cmp.Or(cmp.Compare(a.asset, b.asset), cmp.Compare(a.account, b.account))
 	})
 	told := acl.NamesFor(tx, &tx.Caller, tx.Time)
 	for _, key := range slices.Compact(keys) {
-		was, is, scale := before.total(key), after.total(key), ledger.ScaleOf(tx, key.asset)
+		was, is, scale := before.Total(key), after.Total(key), ledger.ScaleOf(tx, key.asset)
 		if was.Cmp(is) == 0 {
 			continue
 		}
 		change := &pb.FundingChange{
-			Asset: key.asset, Before: formatSigned(was, scale), After: formatSigned(is, scale), Difference: formatSigned(minus(is, was), scale),
+			Asset: key.asset, Before: schema.FormatSigned(was, scale), After: schema.FormatSigned(is, scale), Difference: schema.FormatSigned(schema.Sub(is, was), scale),
 		}
 		if key.account != "" {
 			change.Account = told.Of(key.account)
@@ -204,10 +205,10 @@ func (st *billState) moveReliefs() {
 	earlier := len(st.reliefs)
 	st.shortenLanes(movedUsage)
 	for _, lost := range slices.Clone(st.reliefs[earlier:]) {
-		rest := minus(nil, lost.amount)
+		rest := schema.Sub(nil, lost.amount)
 		for _, i := range slices.Backward(st.oldestFirst()) {
 			if st.parts[i].funds.asset == lost.key.asset {
-				rest = minus(rest, st.cancelDue(i, lost.key.kind, rest, lost.key.reason))
+				rest = schema.Sub(rest, st.cancelDue(i, lost.key.kind, rest, lost.key.reason))
 			}
 		}
 	}
@@ -217,11 +218,11 @@ func (st *billState) moveReliefs() {
 // received some for that month while the month was open.
 func (st *billState) chargeOnceFunded() {
 	start, end := st.month()
-	if !st.hasUncharged() || st.next == 0 || min(st.now, st.next) > closesAt(st.r, start) {
+	if !st.hasUncharged() || st.next == 0 || min(st.now, st.next) > schema.ClosesAt(st.r, start) {
 		return
 	}
 	t := st.timeline()
-	if t.during(timeRange{start, end - 1}).Asset == "" {
+	if t.during(schema.TimeRange{First: start, Last: end - 1}).Asset == "" {
 		return
 	}
 	isUncharged := func(p *part) bool { return !p.funds.isCharged() }
@@ -238,7 +239,7 @@ func (st *billState) chargeOnceFunded() {
 	}
 	for i := range st.parts { // they are empty now, unless their records could not be traced
 		if p := &st.parts[i]; isUncharged(p) {
-			p.setFunds(t.during(timeRange{p.used.first, max(p.used.last, start)}).forPart())
+			p.setFunds(t.during(schema.TimeRange{First: p.used.First, Last: max(p.used.Last, start)}).forPart())
 		}
 	}
 }

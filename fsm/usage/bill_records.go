@@ -7,12 +7,13 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
 // A part keeps only sums. This file goes back to the records where more is needed.
 
-// maxTraced is how many of a project's records a settlement reads. A command that asks for it reads maxRecords.
+// maxTraced is how many of a project's records a settlement reads. A command that asks for it reads MaxRecordsRead.
 const maxTraced = 10_000
 
 // records returns the counted records of the bill, in the order in which they were counted. It
@@ -29,7 +30,7 @@ func (st *billState) recordsFrom(from int64, limit int) (list []record, ok bool)
 	key := st.bill.key
 	_, end := st.month()
 	plans := make(map[seriesID]string)
-	for r := range recordsByProject.Scan(st.r, number(key.project), recordKey{end: from}, false) {
+	for r := range recordsByProject.Scan(st.r, schema.NodeID(key.Project), recordKey{end: from}, false) {
 		if r.key.end >= end {
 			break
 		}
@@ -37,13 +38,13 @@ func (st *billState) recordsFrom(from int64, limit int) (list []record, ok bool)
 		if limit < 0 {
 			return nil, false
 		}
-		if r.paid || r.seen.resource != key.resource || r.billMonth() != key.month {
+		if r.paid || r.seen.resource != key.Resource || r.billMonth() != key.Month {
 			continue
 		}
 		if _, known := plans[r.series]; !known {
 			plans[r.series] = allSeries.Ref(st.r, r.series).plan
 		}
-		if plans[r.series] == key.plan {
+		if plans[r.series] == key.Plan {
 			list = append(list, r)
 		}
 	}
@@ -53,7 +54,7 @@ func (st *billState) recordsFrom(from int64, limit int) (list []record, ok bool)
 
 // firstUsageMonth is before the bill's own if it has late usage.
 func (st *billState) firstUsageMonth() int64 {
-	first := st.bill.key.month
+	first := st.bill.key.Month
 	for _, s := range st.shares {
 		first = min(first, usageMonth(s.key.month, s.key.late))
 	}
@@ -61,7 +62,7 @@ func (st *billState) firstUsageMonth() int64 {
 }
 
 func (st *billState) keepsRecords() bool {
-	return st.now < recordKeptUntil(st.r, st.bill.key.resource, st.firstUsageMonth())
+	return st.now < recordKeptUntil(st.r, st.bill.key.Resource, st.firstUsageMonth())
 }
 
 func byArrival(a, b record) int {
@@ -74,7 +75,7 @@ func (r *record) billMonth() int64 {
 	return cmp.Or(r.month, month)
 }
 
-func (r *record) used() timeRange { return timeRange{r.start, r.key.end} }
+func (r *record) used() schema.TimeRange { return schema.TimeRange{First: r.start, Last: r.key.end} }
 
 // lineOf returns the line on which a record's quantity of a metric is billed.
 func (r *record) lineOf(m *metric) lineOnBill {
@@ -111,7 +112,7 @@ func (st *billState) eachIncrease(list []record, add func(r *record, line lineOn
 			switch m, n := &plan.metrics[j], r.quantities[j]; {
 			case m.isContinuous() || r.backdated && n.Sign() == 0:
 			case m.function == maximum:
-				add(r, r.lineOf(m), orZero(raises[recordMetric{r.key, j}]))
+				add(r, r.lineOf(m), schema.OrZero(raises[recordMetric{r.key, j}]))
 			default:
 				add(r, r.lineOf(m), n)
 			}
@@ -154,8 +155,8 @@ func (st *billState) raises(list []record) map[recordMetric]*big.Int {
 			if key.instance == "" {
 				key.series = r.series
 			}
-			raise := atLeastZero(minus(r.quantities[j], greatest[key]))
-			raises[recordMetric{r.key, j}], greatest[key] = raise, plus(greatest[key], raise)
+			raise := schema.AtLeastZero(schema.Sub(r.quantities[j], greatest[key]))
+			raises[recordMetric{r.key, j}], greatest[key] = raise, schema.Add(greatest[key], raise)
 		}
 	}
 	return raises
@@ -186,9 +187,9 @@ func (st *billState) costOf(usage *part, in tariff) *big.Int {
 // The lines must still have the records.
 func (st *billState) takeBack(voided []record) error {
 	if slices.ContainsFunc(voided, func(r record) bool { return int(r.part) < len(st.parts) && st.needsTracing(int(r.part)) }) {
-		list, ok := st.records(maxRecords)
+		list, ok := st.records(schema.MaxRecordsRead)
 		if !ok && st.keepsRecords() {
-			return fault.Exhausted.New("finding who paid for a record reads those of its project and month, and one call reads at most %d: give a credit instead", maxRecords)
+			return fault.Exhausted.New("finding who paid for a record reads those of its project and month, and one call reads at most %d: give a credit instead", schema.MaxRecordsRead)
 		}
 		list = append(list, voided...)
 		slices.SortFunc(list, byArrival)
@@ -200,7 +201,7 @@ func (st *billState) takeBack(voided []record) error {
 		plan := &st.all[r.version-1]
 		for i := range plan.metrics {
 			if m := &plan.metrics[i]; m.function == sum && r.quantities[i].Sign() != 0 {
-				st.parts[r.part].add(r.lineOf(m), minus(nil, r.quantities[i]))
+				st.parts[r.part].add(r.lineOf(m), schema.Sub(nil, r.quantities[i]))
 			}
 		}
 	}
@@ -226,7 +227,7 @@ func (st *billState) exceedsBudget(funds *partFunds) bool {
 	if len(funds.accounts) == 0 {
 		return false
 	}
-	used := budgetAt(funds.of.Path, st.bill.key.month, funds.asset).used(st.r)
+	used := budgetAt(funds.of.Path, st.bill.key.Month, funds.asset).used(st.r)
 	return used.Cmp(st.budgetOf(funds)) > 0
 }
 
@@ -254,12 +255,12 @@ func (st *billState) removePaymentsFor(i int, list []record) {
 	if inStretch {
 		bounds = append(bounds, ofRecords)
 	}
-	weights := weightsOf(p.funds.shares)
+	weights := schema.WeightsOf(p.funds.shares)
 	for end := len(bounds) - 1; end > 0; end -= 2 {
 		// What gauges cost is taken to lie evenly between the records.
-		start := atLeastZero(scaled(bounds[end-1], st.costs[i], ofRecords))
-		length := atLeastZero(minus(bounds[end], bounds[end-1]))
-		from, to := weights.apportion(start), weights.apportion(plus(start, length))
+		start := schema.AtLeastZero(schema.MulDiv(bounds[end-1], st.costs[i], ofRecords))
+		length := schema.AtLeastZero(schema.Sub(bounds[end], bounds[end-1]))
+		from, to := weights.Apportion(start), weights.Apportion(schema.Add(start, length))
 		for j := range p.lanes {
 			l := &p.lanes[j]
 			st.giveBack(i, l.remove(l.withoutCredits(l.stretch(from[j], to[j]))))

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // relief is how much of a bill was written off or credited during one month, or taken back if it is
@@ -18,11 +19,11 @@ type relief struct {
 
 func (r *relief) fields(f kv.Fields) kv.Fields {
 	k := &r.key
-	return bigField(&r.amount, f.With(k.bill.fields).Int(&k.month).Uint8((*uint8)(&k.kind)).Text(&k.asset, &k.reason))
+	return schema.BigField(&r.amount, f.With(k.bill.Fields).Int(&k.month).Uint8((*uint8)(&k.kind)).Text(&k.asset, &k.reason))
 }
 
 type reliefKey struct {
-	bill          billKey
+	bill          schema.BillKey
 	month         int64
 	kind          runKind
 	asset, reason string
@@ -45,7 +46,7 @@ func (st *billState) noteRelief(kind runKind, asset, reason string, amount *big.
 
 func (r relief) record(tx *command.Tx) {
 	before, _ := reliefs.Get(tx, r.key)
-	reliefs.Put(tx.Tx, relief{r.key, plus(before.amount, r.amount)})
+	reliefs.Put(tx.Tx, relief{r.key, schema.Add(before.amount, r.amount)})
 }
 
 // reliefsBefore returns the bill's write-offs and credits in the months before a time.
@@ -57,7 +58,7 @@ func (b *bill) reliefsBefore(r kv.Reader, end int64) iter.Seq[relief] {
 func (st *billState) writeOff(reason string) []debt {
 	debts := st.debts()
 	for _, i := range st.oldestFirst() {
-		st.cancelDue(i, writtenOffRun, st.dues(i).sum(), reason)
+		st.cancelDue(i, writtenOffRun, st.dues(i).Sum(), reason)
 	}
 	if len(debts) > 0 {
 		st.whyWrittenOff = reason
@@ -67,7 +68,7 @@ func (st *billState) writeOff(reason string) []debt {
 
 // cancelDue covers up to a limit of what a part has due without a payment, and returns how much.
 func (st *billState) cancelDue(i int, kind runKind, limit *big.Int, reason string) *big.Int {
-	amount := smaller(limit, st.dues(i).sum())
+	amount := schema.Min(limit, st.dues(i).Sum())
 	st.coverPart(i, run{kind: kind, amount: amount})
 	st.noteRelief(kind, st.parts[i].funds.asset, reason, amount)
 	return amount
@@ -81,7 +82,7 @@ func (st *billState) undoWriteOff(reason string) (restored []debt) {
 			amount := p.lanes[j].total(writtenOffRun)
 			p.lanes[j].exchange(run{kind: writtenOffRun}, run{kind: gapRun}, amount)
 			p.lanes[j].trimGaps(st.laneCosts(i)[j])
-			st.noteRelief(writtenOffRun, p.funds.asset, reason, minus(nil, amount))
+			st.noteRelief(writtenOffRun, p.funds.asset, reason, schema.Sub(nil, amount))
 			restored = addDebt(restored, debt{p.funds.asset, p.funds.scale, amount})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -25,7 +26,7 @@ func (b *bill) rows(v *command.Reading, told *acl.Names) (rows []billRow) {
 	if system.CurrentFormat(v) < 4 {
 		return []billRow{b.rowFormat3(v, told)}
 	}
-	st := b.evaluate(v, versionsOf(v, b.key.resource, b.key.plan), v.Time)
+	st := b.evaluate(v, versionsOf(v, b.key.Resource, b.key.Plan), v.Time)
 	charges := st.chargesAsBilled()
 	var keys []billedAs
 	add := func(key billedAs) {
@@ -52,7 +53,7 @@ func (b *bill) rows(v *command.Reading, told *acl.Names) (rows []billRow) {
 // isBlank reports whether the row has neither usage nor money, as when all its usage was reassigned.
 func (row billRow) isBlank() bool {
 	hasUsage := slices.ContainsFunc(row.items, func(it item) bool { return it.quantity.Sign() != 0 || it.amount.Sign() != 0 })
-	return !hasUsage && minorUnits(row.Paid).Sign() == 0 && minorUnits(row.Due).Sign() == 0 && row.RefundDue == ""
+	return !hasUsage && schema.ParseMinorUnits(row.Paid).Sign() == 0 && schema.ParseMinorUnits(row.Due).Sign() == 0 && row.RefundDue == ""
 }
 
 // chargesAsBilled returns the bill's own lines as they were when its month closed, and then the
@@ -66,13 +67,13 @@ func (st *billState) chargesAsBilled() []charge {
 		if i < 0 {
 			i, list = len(list), append(list, charge{item: item{lineOnBill: c.key.lineOnBill, corrects: c.key.late}, tariff: in})
 		}
-		list[i].quantity, list[i].amount = minus(list[i].quantity, c.quantity), minus(list[i].amount, c.amount)
+		list[i].quantity, list[i].amount = schema.Sub(list[i].quantity, c.quantity), schema.Sub(list[i].amount, c.amount)
 		if !corrected[i] {
 			list[i].price, corrected[i] = c.oldPrice, true
 		}
 	}
 	for c := range correctionsByBill.Scan(st.r, st.bill.key, nil, false) {
-		it := item{c.key.lineOnBill, c.quantity, c.amount, c.newPrice, usageMonth(c.key.corrected.month, c.key.late)}
+		it := item{c.key.lineOnBill, c.quantity, c.amount, c.newPrice, usageMonth(c.key.corrected.Month, c.key.late)}
 		list = append(list, charge{item: it, tariff: st.tariffOf(&c)})
 	}
 	return list
@@ -86,7 +87,7 @@ func (st *billState) tariffOf(c *correction) tariff {
 func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges []charge) billRow {
 	key := st.bill.key
 	row := billRow{UsageBill: &pb.UsageBill{
-		Project: string(st.projectPath), Resource: told.Of(st.resourcePath), Plan: key.plan, Month: monthName(key.month), Asset: asset, Uncharged: uncharged,
+		Project: string(st.ProjectPath), Resource: told.Of(st.ResourcePath), Plan: key.Plan, Month: schema.MonthName(key.Month), Asset: asset, Uncharged: uncharged,
 	}}
 	var scale uint8
 	if asset != "" {
@@ -98,8 +99,8 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 		row.Lines, row.items = append(row.Lines, line), append(row.items, c.item)
 	}
 	amount := totalOf(row.items)
-	zero := formatSigned(new(big.Int), scale)
-	row.Amount, row.Paid, row.Due = formatSigned(amount, scale), zero, zero
+	zero := schema.FormatSigned(new(big.Int), scale)
+	row.Amount, row.Paid, row.Due = schema.FormatSigned(amount, scale), zero, zero
 	if uncharged {
 		return row
 	}
@@ -107,11 +108,11 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 		if n.Sign() == 0 {
 			return ""
 		}
-		return formatSigned(n, scale)
+		return schema.FormatSigned(n, scale)
 	}
 	sums := st.sumsIn(asset)
-	credit := plus(minus(amount, sums.cost), sums.credited)
-	row.Paid, row.Due = formatSigned(plus(sums.paid, credit), scale), formatSigned(sums.due, scale)
+	credit := schema.Add(schema.Sub(amount, sums.cost), sums.credited)
+	row.Paid, row.Due = schema.FormatSigned(schema.Add(sums.paid, credit), scale), schema.FormatSigned(sums.due, scale)
 	row.Credit, row.Credited, row.RefundDue = unlessZero(credit), unlessZero(sums.credited), unlessZero(sums.refundDue)
 	row.WrittenOff = unlessZero(sums.writtenOff)
 	if row.WrittenOff != "" {
@@ -135,8 +136,8 @@ func (st *billState) sumsIn(asset string) assetSums {
 			continue
 		}
 		s.cost.Add(s.cost, st.costs[i])
-		s.due.Add(s.due, st.dues(i).sum())
-		s.refundDue.Add(s.refundDue, atLeastZero(minus(nil, st.costs[i])))
+		s.due.Add(s.due, st.dues(i).Sum())
+		s.refundDue.Add(s.refundDue, schema.AtLeastZero(schema.Sub(nil, st.costs[i])))
 		for _, l := range st.parts[i].lanes {
 			s.paid.Add(s.paid, l.total(paidRun))
 			s.writtenOff.Add(s.writtenOff, l.total(writtenOffRun))

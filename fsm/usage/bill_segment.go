@@ -3,6 +3,8 @@ package usage
 import (
 	"math/big"
 	"slices"
+
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Gauges and intervals accrue all the time, so they join parts by segments of time, and not record by record.
@@ -39,7 +41,7 @@ func (st *billState) seal() {
 	}
 	from, last := max(start, st.sealed), min(st.now, end-1)
 	if len(st.segments) == 0 || st.exists(st.r) {
-		for _, at := range append([]int64{from}, st.timeline().changesIn(timeRange{from, last})...) {
+		for _, at := range append([]int64{from}, st.timeline().changesIn(schema.TimeRange{First: from, Last: last})...) {
 			st.beginSegment(at, st.partAt(at, max(at, st.known)))
 		}
 	}
@@ -49,7 +51,7 @@ func (st *billState) seal() {
 
 // partAt returns the part for what accrues at a time, with the funds that existed at another.
 func (st *billState) partAt(at, known int64) uint32 {
-	return st.findPart(st.timeline().forAccrual(st.all, at, known), timeRange{at, at})
+	return st.findPart(st.timeline().forAccrual(st.all, at, known), schema.TimeRange{First: at, Last: at})
 }
 
 func (t timeline) forAccrual(all versions, at, known int64) partFunds {
@@ -68,15 +70,15 @@ func (st *billState) beginSegment(at int64, part uint32) {
 	case open.from == at:
 		open.part = part
 	default:
-		ended, used := &st.parts[open.part], timeRange{open.from, at - 1}
+		ended, used := &st.parts[open.part], schema.TimeRange{First: open.from, Last: at - 1}
 		for _, s := range st.continuousShares() {
-			if n := minus(st.accruedUntil(s, at), st.stored(s.onBill())); n.Sign() != 0 || !ended.funds.isCharged() {
+			if n := schema.Sub(st.accruedUntil(s, at), st.stored(s.onBill())); n.Sign() != 0 || !ended.funds.isCharged() {
 				ended.add(s.onBill(), n)
 				ended.widen(used)
 			}
 		}
 		if len(st.parts[part].quantities) == 0 {
-			st.addUsage(part, timeRange{at, at})
+			st.addUsage(part, schema.TimeRange{First: at, Last: at})
 		}
 		st.segments = append(st.segments, segment{at, part})
 	}
@@ -85,7 +87,7 @@ func (st *billState) beginSegment(at int64, part uint32) {
 // widenLastPart adds the last segment, up to a time, to the range of its part.
 func (s *sheet) widenLastPart(last int64) {
 	open := s.segments[len(s.segments)-1]
-	s.parts[open.part].widen(timeRange{open.from, max(open.from, last)})
+	s.parts[open.part].widen(schema.TimeRange{First: open.from, Last: max(open.from, last)})
 }
 
 // accruedUntil returns the quantity of a gauge or an interval from the start of its line until a time.
@@ -99,11 +101,11 @@ func (st *billState) accruedUntil(s *share, at int64) *big.Int {
 		return new(big.Int)
 	case at >= s.until: // the rate has been the same since
 		grownUntil := min(max(st.now, s.until), w.to)
-		return minus(s.n, over(s.rate, at, grownUntil))
+		return schema.Sub(s.n, over(s.rate, at, grownUntil))
 	case s.metric.function == gauge:
 		sum := new(big.Int)
-		for one := range seriesByProject.Scan(st.r, number(s.key.project), nil, false) {
-			if one.planOf() == s.key.planOf {
+		for one := range seriesByProject.Scan(st.r, schema.NodeID(s.key.Project), nil, false) {
+			if one.planOf() == s.key.ProjectPlanKey {
 				sum.Add(sum, ran(st.r, pointKey{one.id, s.key.metric, min(at, w.to)}, w.from))
 			}
 		}
@@ -117,7 +119,7 @@ func (st *billState) accruedUntil(s *share, at int64) *big.Int {
 	for _, r := range list {
 		plan := &st.all[r.version-1]
 		if i := plan.position(s.onBill()); i >= 0 && r.month == 0 {
-			sum.Add(sum, over(minus(r.quantities[i], r.quantities[plan.before(i)]), r.start, at))
+			sum.Add(sum, over(schema.Sub(r.quantities[i], r.quantities[plan.before(i)]), r.start, at))
 		}
 	}
 	return sum
@@ -131,7 +133,7 @@ func (s *sheet) spread(line lineOnBill, level *big.Int, from, until int64) {
 			start = max(from, s.segments[i].from)
 		}
 		if n := over(level, start, min(until, next.from)); n.Sign() != 0 {
-			s.addUsage(s.segments[i].part, timeRange{s.segments[i].from, next.from - 1})
+			s.addUsage(s.segments[i].part, schema.TimeRange{First: s.segments[i].from, Last: next.from - 1})
 			s.parts[s.segments[i].part].add(line, n)
 		}
 	}
@@ -154,8 +156,8 @@ func (st *billState) resegment(selected []bool) {
 			continue
 		}
 		from, until := st.segmentRange(i)
-		for _, at := range append([]int64{from}, st.timeline().changesIn(timeRange{from, until - 1})...) {
-			next = append(next, segment{at, st.partAt(at, maxTime)})
+		for _, at := range append([]int64{from}, st.timeline().changesIn(schema.TimeRange{First: from, Last: until - 1})...) {
+			next = append(next, segment{at, st.partAt(at, schema.MaxTime)})
 		}
 	}
 	if len(next) == 0 {

@@ -11,14 +11,13 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 // Settle pays what is due of the bills of a project now. The cluster does so every hour.
 var Settle = command.Since(2, command.Routine(command.Define(&Commands, "usage.settle", maySettle, settleNow)))
-
-const hour = 3600 * calendar.Second
 
 const (
 	// maxSettled is how many bills a command settles.
@@ -29,12 +28,12 @@ const (
 )
 
 func maySettle(_ kv.Reader, req *pb.SettleUsageRequest) ([]command.Need, error) {
-	p, err := parseProject(req.Project)
+	p, err := schema.ParseProject(req.Project)
 	return []command.Need{{Operation: command.Admin, Path: p}}, err
 }
 
 func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageResponse, error) {
-	p, _ := parseProject(req.Project)
+	p, _ := schema.ParseProject(req.Project)
 	n := tree.Find(tx, p)
 	if n == nil {
 		return nil, command.NotFound(p)
@@ -48,9 +47,9 @@ func settleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 	if tx.Format < 3 {
 		return settleAllFormat2(tx, of)
 	}
-	var keys []billKey
-	for b := range bills.From(tx, billKey{planOf: planOf{project: of.Born}}) {
-		if b.key.project != of.Born {
+	var keys []schema.BillKey
+	for b := range bills.From(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+		if b.key.Project != of.Born {
 			break
 		}
 		if b.next != 0 || b.wasOverlooked(tx) {
@@ -59,10 +58,10 @@ func settleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 	}
 	for i := 0; i < len(keys) && len(keys) <= maxSettled; i++ {
 		b, _ := bills.Get(tx, keys[i])
-		if !isAt(tx, b.resourcePath, b.key.resource) {
+		if !schema.IsSameNode(tx, b.ResourcePath, b.key.Resource) {
 			continue
 		}
-		if next, opened := b.openNext(tx, versionsOf(tx, b.key.resource, b.key.plan)); opened {
+		if next, opened := b.openNext(tx, versionsOf(tx, b.key.Resource, b.key.Plan)); opened {
 			keys = append(keys, next)
 		}
 	}
@@ -77,7 +76,7 @@ func settleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 }
 
 // settleEach settles bills, and returns those that are not paid in full.
-func settleEach(tx *command.Tx, keys []billKey) (unpaid []billKey) {
+func settleEach(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
 	for _, key := range keys {
 		b, _ := bills.Get(tx, key)
 		if b.settle(tx) {
@@ -92,7 +91,7 @@ func (b *bill) wasOverlooked(tx *command.Tx) bool {
 	if tx.Format >= 4 && sheets.Ref(tx, b.key) != nil {
 		return false
 	}
-	return b.hasOldCredit(tx) || !b.hasPayer() && tx.Time <= closesAt(tx, b.key.month)
+	return b.hasOldCredit(tx) || !b.hasPayer() && tx.Time <= schema.ClosesAt(tx, b.key.Month)
 }
 
 // payLast refuses to remove a project that owes something.
@@ -179,14 +178,14 @@ func (b *bill) settle(tx *command.Tx) (unpaid bool) {
 	if tx.Format < 4 {
 		return !b.settleFormat3(tx).IsZero()
 	}
-	if !isAt(tx, b.resourcePath, b.key.resource) {
+	if !schema.IsSameNode(tx, b.ResourcePath, b.key.Resource) {
 		b.schedule(tx, 0) // nobody is left to be told that something stopped
 		return false
 	}
-	if b.next == 0 && tx.Time <= closesAt(tx, b.key.month) {
+	if b.next == 0 && tx.Time <= schema.ClosesAt(tx, b.key.Month) {
 		b.schedule(tx, tx.Time) // only a scheduled bill begins to be charged: see chargeOnceFunded
 	}
-	st := b.evaluate(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time)
+	st := b.evaluate(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
 	st.reconcile(tx)
 	st.finish(tx)
 	return len(st.debts()) > 0
@@ -195,7 +194,7 @@ func (b *bill) settle(tx *command.Tx) (unpaid bool) {
 // finish stores the bill with the time of its next settlement, and opens the next month's if that is needed.
 func (st *billState) finish(tx *command.Tx) {
 	st.store(tx)
-	if !isAt(tx, st.projectPath, st.bill.key.project) { // only a refund is worth another try
+	if !schema.IsSameNode(tx, st.ProjectPath, st.bill.key.Project) { // only a refund is worth another try
 		var next int64
 		if len(st.refunds) > 0 {
 			next = tx.Time + calendar.Day
@@ -215,9 +214,9 @@ func (st *billState) finish(tx *command.Tx) {
 // nextSettlement returns 0 if the bill needs none until more is counted.
 func (st *billState) nextSettlement() int64 {
 	start, end := st.month()
-	switch closes := closesAt(st.r, start); {
-	case !st.isEven() && st.now < end+termsOf(st.r, start).slack:
-		return st.now + hour
+	switch closes := schema.ClosesAt(st.r, start); {
+	case !st.isEven() && st.now < end+schema.ClosingPolicyOf(st.r, start).Slack:
+		return st.now + schema.Hour
 	case !st.isEven():
 		return st.now + calendar.Day
 	case st.now < end && (st.hasUncharged() || st.runs(st.r, st.all, true)):
@@ -229,9 +228,9 @@ func (st *billState) nextSettlement() int64 {
 }
 
 // openNext creates the bill of the following month if a gauge ran into it, and returns its key.
-func (b *bill) openNext(tx *command.Tx, all versions) (key billKey, opened bool) {
-	_, over := calendar.Month(b.key.month)
-	next := bill{key: billKey{over, b.key.planOf}, where: b.where}
+func (b *bill) openNext(tx *command.Tx, all versions) (key schema.BillKey, opened bool) {
+	_, over := calendar.Month(b.key.Month)
+	next := bill{key: schema.BillKey{Month: over, ProjectPlanKey: b.key.ProjectPlanKey}, Paths: b.Paths}
 	if tx.Time < over || bills.Ref(tx, next.key) != nil {
 		return key, false
 	}
@@ -239,14 +238,8 @@ func (b *bill) openNext(tx *command.Tx, all versions) (key billKey, opened bool)
 	if !b.runs(tx, all, false) && (tx.Format < 3 || !slices.ContainsFunc(next.shares(tx, all, tx.Time), accrued)) {
 		return key, false
 	}
-	next.schedule(tx, tx.Time+hour)
+	next.schedule(tx, tx.Time+schema.Hour)
 	return next.key, true
-}
-
-// isAt says whether a node is still the one that it was.
-func isAt(r kv.Reader, p path.Path, born uint64) bool {
-	n := tree.Find(r, p)
-	return n != nil && n.Born == born
 }
 
 // isOpen says whether an account is still the one that it was.

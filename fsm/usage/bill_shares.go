@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // A part has a lane for each share of its own payer. The accounts of a later payer with shares pay
@@ -17,8 +18,8 @@ import (
 
 // collectInShares lets a later payer with shares pay a part, but only if all of its accounts can.
 func (st *billState) collectInShares(tx *command.Tx, i int, of tree.Ref, payer *project.Payer, limit *big.Int) {
-	total := smaller(smaller(limit, st.dues(i).sum()), Left(tx, of.Path, payer, st.bill.key.month).Big())
-	shares := weightsOf(payer.Shares).apportion(total)
+	total := schema.Min(schema.Min(limit, st.dues(i).Sum()), Left(tx, of.Path, payer, st.bill.key.Month).Big())
+	shares := schema.WeightsOf(payer.Shares).Apportion(total)
 	for j, account := range payer.Accounts {
 		if amountsOf(tx, account, tx.Time).Reservable.Big().Cmp(shares[j]) < 0 {
 			return
@@ -62,7 +63,7 @@ func (p *part) keepShares(removed lane) lane {
 func (p *part) removeInProportion(sharedBy uint64, removed lane) lane {
 	before := append(slices.Concat(p.lanes...), removed...)
 	var accounts []run // the first payment of each
-	var lost, paid amounts
+	var lost, paid schema.Amounts
 	for _, r := range before {
 		if r.sharedBy == sharedBy && !slices.ContainsFunc(accounts, r.isLike) {
 			accounts = append(accounts, r)
@@ -70,11 +71,11 @@ func (p *part) removeInProportion(sharedBy uint64, removed lane) lane {
 			paid = append(paid, before.totalLike(r))
 		}
 	}
-	fair := paid.apportion(lost.sum())
+	fair := paid.Apportion(lost.Sum())
 	for tooLittle := range accounts {
 		for tooMuch := range accounts {
-			amount := atLeastZero(smaller(minus(fair[tooLittle], lost[tooLittle]), minus(lost[tooMuch], fair[tooMuch])))
-			lost[tooLittle], lost[tooMuch] = plus(lost[tooLittle], amount), minus(lost[tooMuch], amount)
+			amount := schema.AtLeastZero(schema.Min(schema.Sub(fair[tooLittle], lost[tooLittle]), schema.Sub(lost[tooMuch], fair[tooMuch])))
+			lost[tooLittle], lost[tooMuch] = schema.Add(lost[tooLittle], amount), schema.Sub(lost[tooMuch], amount)
 			removed.exchange(accounts[tooMuch], accounts[tooLittle], amount)
 			for j := range p.lanes {
 				amount = p.lanes[j].exchange(accounts[tooLittle], accounts[tooMuch], amount)
@@ -85,7 +86,7 @@ func (p *part) removeInProportion(sharedBy uint64, removed lane) lane {
 }
 
 func (l lane) totalLike(like run) *big.Int {
-	return slices.DeleteFunc(slices.Clone(l), func(r run) bool { return !r.isLike(like) }).amounts().sum()
+	return slices.DeleteFunc(slices.Clone(l), func(r run) bool { return !r.isLike(like) }).amounts().Sum()
 }
 
 // exchange replaces up to an amount of the runs like old with runs like next, and returns the rest.
@@ -93,9 +94,9 @@ func (l *lane) exchange(old, next run, amount *big.Int) (rest *big.Int) {
 	var changed lane
 	for _, r := range *l {
 		if r.isLike(old) {
-			part := smaller(amount, r.amount)
+			part := schema.Min(amount, r.amount)
 			changed.cover(next.withAmount(part))
-			r.amount, amount = minus(r.amount, part), minus(amount, part)
+			r.amount, amount = schema.Sub(r.amount, part), schema.Sub(amount, part)
 		}
 		changed.cover(r)
 	}

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // A bill has the usage of a month, during which the funds may change. Its sheet therefore divides the
@@ -19,12 +20,10 @@ import (
 const (
 	// maxParts is how many parts with funds a bill has. Further usage stays due.
 	maxParts = 256
-	// maxStored only bounds what a damaged sheet can make a node allocate.
-	maxStored = 1 << 20
 )
 
 type sheet struct {
-	key   billKey
+	key   schema.BillKey
 	parts []part
 	// segments say which part has the gauges and intervals from a time on. They are decided up to sealed.
 	segments []segment
@@ -40,12 +39,12 @@ type sheet struct {
 }
 
 func (s *sheet) fields(f kv.Fields) kv.Fields {
-	f = kv.List(f.With(s.key.fields), &s.parts, maxStored, (*part).fields)
-	f = kv.List(f, &s.segments, maxStored, func(one *segment, f kv.Fields) kv.Fields { return f.Int(&one.from).Uint32(&one.part) })
-	return kv.List(f.Int(&s.sealed, &s.known).Bool(&s.staleMaxima).Text(&s.whyWrittenOff), &s.refunds, maxStored, (*refund).fields)
+	f = kv.List(f.With(s.key.Fields), &s.parts, schema.MaxStored, (*part).fields)
+	f = kv.List(f, &s.segments, schema.MaxStored, func(one *segment, f kv.Fields) kv.Fields { return f.Int(&one.from).Uint32(&one.part) })
+	return kv.List(f.Int(&s.sealed, &s.known).Bool(&s.staleMaxima).Text(&s.whyWrittenOff), &s.refunds, schema.MaxStored, (*refund).fields)
 }
 
-var sheets = kv.NewTable(&Schema, "usage/sheet", (*sheet).fields, func(s sheet) billKey { return s.key }, 0).Filtered()
+var sheets = kv.NewTable(&Schema, "usage/sheet", (*sheet).fields, func(s sheet) schema.BillKey { return s.key }, 0).Filtered()
 
 // part is the usage of a bill that has the same funds.
 type part struct {
@@ -53,7 +52,7 @@ type part struct {
 	// inherited marks what was counted before format 4. Its funds list no allocations.
 	inherited bool
 	// used spans the times of its usage.
-	used timeRange
+	used schema.TimeRange
 	// quantities lack the time of the last segment, which is still growing.
 	quantities []lineQuantity
 	// carried is the credit that it received from negative parts, or gave to others if it is negative.
@@ -65,12 +64,12 @@ type part struct {
 }
 
 func (p *part) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.funds.fields).Bool(&p.inherited).Int(&p.used.first, &p.used.last)
-	f = kv.List(f, &p.quantities, maxStored, func(q *lineQuantity, f kv.Fields) kv.Fields {
-		return bigField(&q.n, f.Text(&q.metric).Uint32(&q.revision).Int(&q.late))
+	f = f.With(p.funds.fields).Bool(&p.inherited).Int(&p.used.First, &p.used.Last)
+	f = kv.List(f, &p.quantities, schema.MaxStored, func(q *lineQuantity, f kv.Fields) kv.Fields {
+		return schema.BigField(&q.n, f.Text(&q.metric).Uint32(&q.revision).Int(&q.late))
 	})
-	f = kv.List(bigField(&p.carried, f), &p.lanes, project.MaxPaying, (*lane).fields)
-	return kv.List(f, &p.paidLater, maxStored, (*datedAccounts).fields)
+	f = kv.List(schema.BigField(&p.carried, f), &p.lanes, project.MaxPaying, (*lane).fields)
+	return kv.List(f, &p.paidLater, schema.MaxStored, (*datedAccounts).fields)
 }
 
 // partFunds are the funds of a part, as they were when its usage was counted.
@@ -122,14 +121,14 @@ func (p *part) has(funds *partFunds) bool {
 }
 
 // partFor returns the position of the part with these funds, after adding usage in a period to its range.
-func (s *sheet) partFor(funds partFunds, used timeRange) uint32 {
+func (s *sheet) partFor(funds partFunds, used schema.TimeRange) uint32 {
 	i := s.findPart(funds, used)
 	s.addUsage(i, used)
 	return i
 }
 
 // findPart is partFor, but uses the period only for a new part.
-func (s *sheet) findPart(funds partFunds, used timeRange) uint32 {
+func (s *sheet) findPart(funds partFunds, used schema.TimeRange) uint32 {
 	i := slices.IndexFunc(s.parts, func(p part) bool { return p.has(&funds) })
 	if i < 0 && len(s.parts) >= maxParts && !funds.isEmpty() {
 		return s.findPart(partFunds{of: funds.of, tariff: funds.tariff, scale: funds.scale}, used)
@@ -144,7 +143,7 @@ func (s *sheet) findPart(funds partFunds, used timeRange) uint32 {
 
 // addUsage widens the range of a part. Time in which nothing accrued does not count, or the part would
 // seem older than it is.
-func (s *sheet) addUsage(i uint32, used timeRange) {
+func (s *sheet) addUsage(i uint32, used schema.TimeRange) {
 	p := &s.parts[i]
 	accrues := len(s.segments) > 0 && s.segments[len(s.segments)-1].part == i
 	if len(p.quantities) == 0 && p.funds.isCharged() && !p.inherited && !accrues {
@@ -158,8 +157,8 @@ func (p *part) setFunds(funds partFunds) {
 	p.funds, p.lanes = funds, make([]lane, max(1, len(funds.shares)))
 }
 
-func (p *part) widen(used timeRange) {
-	p.used = timeRange{min(p.used.first, used.first), max(p.used.last, used.last)}
+func (p *part) widen(used schema.TimeRange) {
+	p.used = schema.TimeRange{First: min(p.used.First, used.First), Last: max(p.used.Last, used.Last)}
 }
 
 func (p *part) position(line lineOnBill) int {
@@ -175,7 +174,7 @@ func (p *part) quantity(line lineOnBill) *big.Int {
 
 func (p *part) add(line lineOnBill, n *big.Int) {
 	if i := p.position(line); i >= 0 {
-		p.quantities[i].n = plus(p.quantities[i].n, n)
+		p.quantities[i].n = schema.Add(p.quantities[i].n, n)
 	} else {
 		p.quantities = append(p.quantities, lineQuantity{line, n})
 	}
@@ -197,7 +196,7 @@ func (s *sheet) oldestFirst() (order []int) {
 			order = append(order, i)
 		}
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(s.parts[a].used.first, s.parts[b].used.first) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(s.parts[a].used.First, s.parts[b].used.First) })
 	return order
 }
 
@@ -216,7 +215,7 @@ func (s sheet) clone() sheet {
 
 // billPayment is money that has left an account for a bill, and has not returned.
 type billPayment struct {
-	bill billKey
+	bill schema.BillKey
 	paidBy
 	asset  string
 	amount *big.Int

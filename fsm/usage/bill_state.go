@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // billState is a bill with its sheet, brought up to date and priced. Queries only read it. A command
@@ -27,7 +28,7 @@ type billState struct {
 	moved   []record
 	reliefs []relief
 	// dueBefore is set during a reassignment, and has what each part had due before it.
-	dueBefore amounts
+	dueBefore schema.Amounts
 	// lastTraced is the cache of tracePeriodOf.
 	lastTraced *tracedPart
 	// funds is read when it is first needed.
@@ -96,19 +97,19 @@ func (st *billState) store(tx *command.Tx) {
 	st.moved, st.reliefs = nil, nil
 }
 
-func (st *billState) month() (start, end int64) { return calendar.Month(st.bill.key.month) }
+func (st *billState) month() (start, end int64) { return calendar.Month(st.bill.key.Month) }
 
 // exists reports whether neither the project nor the resource has been removed.
 func (b *bill) exists(r kv.Reader) bool {
-	return isAt(r, b.projectPath, b.key.project) && isAt(r, b.resourcePath, b.key.resource)
+	return schema.IsSameNode(r, b.ProjectPath, b.key.Project) && schema.IsSameNode(r, b.ResourcePath, b.key.Resource)
 }
 
 // timeline has no funds if the bill's project or resource was removed: a namesake owes nothing.
 func (st *billState) timeline() timeline {
 	if st.funds == nil {
-		st.funds = &timeline{ignoreAfter: maxTime}
+		st.funds = &timeline{ignoreAfter: schema.MaxTime}
 		if st.exists(st.r) {
-			*st.funds = timelineOf(st.r, st.projectPath, st.resourcePath, st.all)
+			*st.funds = timelineOf(st.r, st.ProjectPath, st.ResourcePath, st.all)
 		}
 	}
 	return *st.funds
@@ -127,7 +128,7 @@ func (st *billState) price() {
 	st.costs, st.charges = make([]*big.Int, len(st.parts)), nil
 	st.lastTraced = nil
 	for i := range st.parts {
-		st.costs[i] = minus(nil, st.parts[i].carried)
+		st.costs[i] = schema.Sub(nil, st.parts[i].carried)
 	}
 	for _, s := range st.shares {
 		first, line := len(st.charges), s.onBill()
@@ -136,15 +137,15 @@ func (st *billState) price() {
 			p := &st.parts[i]
 			quantity := p.quantity(line)
 			if i == restTo {
-				quantity = plus(quantity, minus(s.n, st.stored(line)))
+				quantity = schema.Add(quantity, schema.Sub(s.n, st.stored(line)))
 			} else if p.position(line) < 0 {
 				continue
 			}
 			c := st.chargeFor(first, &s, &p.funds)
-			c.quantity = plus(c.quantity, quantity)
+			c.quantity = schema.Add(c.quantity, quantity)
 			amount := s.costOf(c.quantity, c.tariff)
 			if !c.uncharged {
-				st.costs[i] = plus(st.costs[i], minus(amount, c.amount))
+				st.costs[i] = schema.Add(st.costs[i], schema.Sub(amount, c.amount))
 			}
 			c.amount = amount
 		}
@@ -168,7 +169,7 @@ func (st *billState) restGoesTo(s *share) int {
 // That would otherwise move to the next part that gets the line.
 func (st *billState) storeRests() {
 	for _, s := range st.shares {
-		rest := minus(s.n, st.stored(s.onBill()))
+		rest := schema.Sub(s.n, st.stored(s.onBill()))
 		if to := st.restGoesTo(&s); to >= 0 && !s.metric.isContinuous() && rest.Sign() != 0 {
 			st.parts[to].add(s.onBill(), rest)
 		}
@@ -196,22 +197,22 @@ func (st *billState) chargeFor(first int, s *share, funds *partFunds) *charge {
 func (s *share) costOf(quantity *big.Int, in tariff) *big.Int {
 	cost := new(big.Int).Mul(quantity, s.metric.forClass(in.class).unitPrice(in.asset).Big())
 	if i := s.plan.revenueIn(in.asset); i >= 0 {
-		cost.Mul(cost, tenTo(int(s.plan.revenue[i].scale)))
+		cost.Mul(cost, schema.Pow10(int(s.plan.revenue[i].scale)))
 	}
 	divisor := s.metric.divisor(s.plan.digits)
-	return cost.Div(cost, divisor.Mul(divisor, tenTo(priceScale)))
+	return cost.Div(cost, divisor.Mul(divisor, schema.Pow10(priceScale)))
 }
 
 // laneCosts divides the cost of a part among its lanes.
-func (st *billState) laneCosts(i int) amounts {
-	return weightsOf(st.parts[i].funds.shares).apportion(atLeastZero(st.costs[i]))
+func (st *billState) laneCosts(i int) schema.Amounts {
+	return schema.WeightsOf(st.parts[i].funds.shares).Apportion(schema.AtLeastZero(st.costs[i]))
 }
 
 // dues returns what each lane of a part lacks.
-func (st *billState) dues(i int) amounts {
+func (st *billState) dues(i int) schema.Amounts {
 	dues := st.laneCosts(i)
 	for j, l := range st.parts[i].lanes {
-		dues[j] = atLeastZero(minus(dues[j], l.covered()))
+		dues[j] = schema.AtLeastZero(schema.Sub(dues[j], l.covered()))
 	}
 	return dues
 }
@@ -223,13 +224,13 @@ type debt struct {
 	amount *big.Int
 }
 
-func (d *debt) String() string { return formatSigned(d.amount, d.scale) + " " + d.asset }
+func (d *debt) String() string { return schema.FormatSigned(d.amount, d.scale) + " " + d.asset }
 
 // debts returns what is due in each asset.
 func (st *billState) debts() (all []debt) {
 	for _, i := range st.oldestFirst() {
 		funds := &st.parts[i].funds
-		all = addDebt(all, debt{funds.asset, funds.scale, st.dues(i).sum()})
+		all = addDebt(all, debt{funds.asset, funds.scale, st.dues(i).Sum()})
 	}
 	return all
 }
@@ -237,7 +238,7 @@ func (st *billState) debts() (all []debt) {
 // addDebt adds to a list that has one positive amount for each asset.
 func addDebt(all []debt, more debt) []debt {
 	if i := slices.IndexFunc(all, func(d debt) bool { return d.asset == more.asset }); i >= 0 {
-		all[i].amount = plus(all[i].amount, more.amount)
+		all[i].amount = schema.Add(all[i].amount, more.amount)
 	} else if more.amount.Sign() > 0 {
 		all = append(all, more)
 	}
@@ -270,9 +271,9 @@ func (st *billState) giveBack(i int, removed lane) lane {
 	removed = st.parts[i].keepShares(removed)
 	for _, r := range removed {
 		if r.kind != paidRun {
-			st.noteRelief(r.kind, asset, "the charge was reduced", minus(nil, r.amount))
+			st.noteRelief(r.kind, asset, "the charge was reduced", schema.Sub(nil, r.amount))
 		} else if j := st.refundTo(r.paidBy); j >= 0 {
-			st.refunds[j].amount = plus(st.refunds[j].amount, r.amount)
+			st.refunds[j].amount = schema.Add(st.refunds[j].amount, r.amount)
 		} else {
 			st.refunds = append(st.refunds, refund{r.paidBy, asset, r.amount})
 		}

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Funds that were added later may be valid for only some of a part's usage. Their payments are then
@@ -41,7 +42,7 @@ func (a *allocation) dated() datedAccounts {
 // month begins may also pay for the late usage on its bills.
 func (st *billState) coversPart(i int, funds datedAccounts) bool {
 	used := st.parts[i].used
-	return funds.start <= max(used.first, st.bill.key.month) && (funds.end == 0 || used.last < funds.end)
+	return funds.start <= max(used.First, st.bill.key.Month) && (funds.end == 0 || used.Last < funds.end)
 }
 
 // partialFunds returns the later funds that are valid for only some of a part's usage.
@@ -69,15 +70,15 @@ func (st *billState) datedLaterFunds(i int) (all []datedAccounts) {
 // stretch is consecutive usage of a part for which the same partial funds are valid.
 type stretch struct {
 	// used is the time of its first usage.
-	used timeRange
+	used schema.TimeRange
 	// leaves marks the usage that a trace asks about, such as what is voided or reassigned.
 	leaves bool
 	cost   *big.Int
 	// laneCosts divides the cost among the lanes of the part.
-	laneCosts amounts
+	laneCosts schema.Amounts
 }
 
-func (s *stretch) isWithin(funds datedAccounts) bool { return s.used.overlaps(funds.start, funds.end) }
+func (s *stretch) isWithin(funds datedAccounts) bool { return s.used.Overlaps(funds.start, funds.end) }
 
 // stretches divides the usage of a part: its records in the order of the list, and then its segments.
 func (st *billState) stretches(i int, partial []datedAccounts, list []record) (all []stretch) {
@@ -86,7 +87,7 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 	closeLast := func() {
 		if len(all) > 0 {
 			cost := st.costOf(&counted, st.parts[i].funds.tariff)
-			all[len(all)-1].cost, before = atLeastZero(minus(cost, before)), cost
+			all[len(all)-1].cost, before = schema.AtLeastZero(schema.Sub(cost, before)), cost
 		}
 	}
 	add := func(next stretch, line lineOnBill, n *big.Int) {
@@ -101,7 +102,7 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 	st.eachIncrease(list, func(r *record, line lineOnBill, n *big.Int) {
 		if r.part == uint32(i) {
 			_, m := st.all.revision(line.metric, line.revision)
-			add(stretch{used: timeRange{r.start, max(r.key.end, st.bill.key.month)}, leaves: r.void.when != 0 && m.function == sum}, line, n)
+			add(stretch{used: schema.TimeRange{First: r.start, Last: max(r.key.end, st.bill.key.Month)}, leaves: r.void.when != 0 && m.function == sum}, line, n)
 		}
 	})
 	for j, one := range st.segments {
@@ -111,28 +112,28 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 		times := st.cutSegment(j, partial)
 		for k, until := range times[1:] {
 			for _, s := range st.continuousShares() {
-				add(stretch{used: timeRange{times[k], until - 1}}, s.onBill(), minus(st.accruedUntil(s, until), st.accruedUntil(s, times[k])))
+				add(stretch{used: schema.TimeRange{First: times[k], Last: until - 1}}, s.onBill(), schema.Sub(st.accruedUntil(s, until), st.accruedUntil(s, times[k])))
 			}
 		}
 	}
 	closeLast()
-	divideAmongLanes(all, weightsOf(st.parts[i].funds.shares))
+	divideAmongLanes(all, schema.WeightsOf(st.parts[i].funds.shares))
 	return all
 }
 
 // divideAmongLanes sets the laneCosts of stretches. It rounds their running total and not each one,
 // so that they add up to the costs of the lanes.
-func divideAmongLanes(all []stretch, weights amounts) {
+func divideAmongLanes(all []stretch, weights schema.Amounts) {
 	total := new(big.Int)
 	for _, s := range all {
-		total = plus(total, s.cost)
+		total = schema.Add(total, s.cost)
 	}
-	rest := weights.apportion(total)
+	rest := weights.Apportion(total)
 	for k := range slices.Backward(all) {
-		total = minus(total, all[k].cost)
-		for j, earlier := range weights.apportion(total) {
-			earlier = smaller(earlier, rest[j]) // a smaller total can round one share up
-			all[k].laneCosts = append(all[k].laneCosts, minus(rest[j], earlier))
+		total = schema.Sub(total, all[k].cost)
+		for j, earlier := range weights.Apportion(total) {
+			earlier = schema.Min(earlier, rest[j]) // a smaller total can round one share up
+			all[k].laneCosts = append(all[k].laneCosts, schema.Sub(rest[j], earlier))
 			rest[j] = earlier
 		}
 	}
@@ -143,7 +144,7 @@ func (st *billState) cutSegment(j int, partial []datedAccounts) []int64 {
 	from, until := st.segmentRange(j)
 	times := []int64{from, max(from, until)}
 	for _, funds := range partial {
-		for _, at := range []int64{funds.start, cmp.Or(funds.end, maxTime)} {
+		for _, at := range []int64{funds.start, cmp.Or(funds.end, schema.MaxTime)} {
 			if from < at && at < until {
 				times = append(times, at)
 			}
@@ -158,7 +159,7 @@ func (st *billState) cutSegment(j int, partial []datedAccounts) []int64 {
 // comes first, and other credits last, because they outlive their usage.
 //
 // It returns how much of each run is for usage that leaves, and how much of each stretch is due.
-func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leaving, due amounts) {
+func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leaving, due schema.Amounts) {
 	for _, s := range stretches {
 		due = append(due, s.laneCosts[j])
 	}
@@ -173,8 +174,8 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 			credits = append(credits, i)
 		}
 	}
-	leaving = make(amounts, len(p.lanes[j]))
-	inGaps := make(amounts, len(stretches))
+	leaving = make(schema.Amounts, len(p.lanes[j]))
+	inGaps := make(schema.Amounts, len(stretches))
 	for _, i := range slices.Concat(refunded, others, credits) {
 		r := p.lanes[j][i]
 		rest, forLeaving := r.amount, new(big.Int)
@@ -182,13 +183,13 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 			if rest.Sign() == 0 || due[k].Sign() == 0 {
 				return
 			}
-			amount := smaller(rest, due[k])
-			rest, due[k] = minus(rest, amount), minus(due[k], amount)
+			amount := schema.Min(rest, due[k])
+			rest, due[k] = schema.Sub(rest, amount), schema.Sub(due[k], amount)
 			if r.kind == gapRun {
-				inGaps[k] = plus(inGaps[k], amount)
+				inGaps[k] = schema.Add(inGaps[k], amount)
 			}
 			if stretches[k].leaves {
-				forLeaving = plus(forLeaving, amount)
+				forLeaving = schema.Add(forLeaving, amount)
 			}
 		}
 		payers := fundsWhere(partial, func(funds datedAccounts) bool { return funds.hasPaid(r) })
@@ -204,7 +205,7 @@ func (p *part) trace(j int, stretches []stretch, partial []datedAccounts) (leavi
 	}
 	for k, amount := range inGaps {
 		if amount != nil {
-			due[k] = plus(due[k], amount)
+			due[k] = schema.Add(due[k], amount)
 		}
 	}
 	return leaving, due
@@ -224,7 +225,7 @@ type tracedPart struct {
 	partial            []datedAccounts
 	stretches          []stretch
 	// dues has what is due of each stretch, for each lane. It is nil until it is needed.
-	dues []amounts
+	dues []schema.Amounts
 }
 
 // tracePart returns a tracedPart that stays valid while the bill changes only by payments. Call
@@ -249,7 +250,7 @@ func (t *tracedPart) traceDues() {
 		return
 	}
 	p := &t.st.parts[t.i]
-	t.dues = make([]amounts, len(p.lanes))
+	t.dues = make([]schema.Amounts, len(p.lanes))
 	for j := range p.lanes {
 		_, t.dues[j] = p.trace(j, t.stretches, t.partial)
 	}
@@ -264,7 +265,7 @@ func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 		return wholeCost
 	}
 	t.read()
-	isEndedPayer := funds.of.Born != 0 && funds.end != 0 && funds.end <= p.used.last
+	isEndedPayer := funds.of.Born != 0 && funds.end != 0 && funds.end <= p.used.Last
 	if !t.hasRecords && p.inherited && !isEndedPayer {
 		return wholeCost
 	}
@@ -273,26 +274,26 @@ func (t *tracedPart) mayStillPay(funds datedAccounts) *big.Int {
 	due, unpaidByThem := new(big.Int), new(big.Int)
 	for _, s := range t.stretches {
 		if slices.ContainsFunc(sameAccounts, s.isWithin) {
-			unpaidByThem = plus(unpaidByThem, s.cost)
+			unpaidByThem = schema.Add(unpaidByThem, s.cost)
 		}
 	}
 	isInPeriod := func(s *stretch) bool { return s.isWithin(funds) }
 	for j, ofLane := range t.st.dues(t.i) {
-		due = plus(due, smaller(t.sumWhere(t.dues[j], isInPeriod), ofLane))
+		due = schema.Add(due, schema.Min(t.sumWhere(t.dues[j], isInPeriod), ofLane))
 	}
 	for _, l := range p.lanes {
 		for _, r := range l {
 			if funds.hasPaid(r) {
-				unpaidByThem = minus(unpaidByThem, r.amount)
+				unpaidByThem = schema.Sub(unpaidByThem, r.amount)
 			}
 		}
 	}
 	// A payment may have been divided among the lanes by all their debts, so due alone could stay too large.
-	return atLeastZero(smaller(due, unpaidByThem))
+	return schema.AtLeastZero(schema.Min(due, unpaidByThem))
 }
 
 // sumWhere adds up the amounts of some stretches.
-func (t *tracedPart) sumWhere(byStretch amounts, include func(*stretch) bool) *big.Int {
+func (t *tracedPart) sumWhere(byStretch schema.Amounts, include func(*stretch) bool) *big.Int {
 	sum := new(big.Int)
 	for k := range t.stretches {
 		if include(&t.stretches[k]) {
@@ -325,7 +326,7 @@ func (st *billState) tracePeriodOf(payment run, i int) (traced *tracedPart, isPa
 
 // duesFor returns what each lane of a part has due of the usage that a run is for. For a payment of
 // partial funds, that is the usage of their period, and as much other usage as the payment exceeds that by.
-func (st *billState) duesFor(next run, i int) amounts {
+func (st *billState) duesFor(next run, i int) schema.Amounts {
 	dues := st.dues(i)
 	if len(dues) == 1 || next.amount.Sign() == 0 {
 		return dues
@@ -334,17 +335,17 @@ func (st *billState) duesFor(next run, i int) amounts {
 	if !isPartial {
 		return dues
 	}
-	inPeriod := make(amounts, len(dues))
-	outside := make(amounts, len(dues))
+	inPeriod := make(schema.Amounts, len(dues))
+	outside := make(schema.Amounts, len(dues))
 	for j := range dues {
 		_, byStretch := st.parts[i].trace(j, traced.stretches, traced.partial)
 		sum := traced.sumWhere(byStretch, func(s *stretch) bool { return s.leaves })
-		inPeriod[j] = smaller(sum, dues[j])
-		outside[j] = minus(dues[j], inPeriod[j])
+		inPeriod[j] = schema.Min(sum, dues[j])
+		outside[j] = schema.Sub(dues[j], inPeriod[j])
 	}
-	excess := atLeastZero(minus(next.amount, inPeriod.sum()))
-	for j, share := range outside.apportion(excess) {
-		inPeriod[j] = plus(inPeriod[j], share)
+	excess := schema.AtLeastZero(schema.Sub(next.amount, inPeriod.Sum()))
+	for j, share := range outside.Apportion(excess) {
+		inPeriod[j] = schema.Add(inPeriod[j], share)
 	}
 	return inPeriod
 }

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -16,23 +17,23 @@ import (
 var WriteOff = command.Since(3, command.Audited(command.Define(&Commands, "usage.write_off", mayWriteOff, writeOff), noteWriteOff))
 
 func mayWriteOff(_ kv.Reader, req *pb.WriteOffRequest) ([]command.Need, error) {
-	if _, err := parseProject(req.Project); err != nil {
+	if _, err := schema.ParseProject(req.Project); err != nil {
 		return nil, err
 	}
 	if req.MonthUnixNanos < 0 {
 		return nil, fault.Invalid.New("the month is before 1970")
 	}
-	if err := checkLabel("reason", req.Reason, 1); err != nil {
+	if err := schema.CheckLabel("reason", req.Reason, 1); err != nil {
 		return nil, err
 	}
-	return adminOf(req.Resource)
+	return schema.NeedAdmin(req.Resource)
 }
 
 func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, error) {
 	if tx.Format < 4 {
 		return writeOffFormat3(tx, req)
 	}
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +50,8 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 	for _, born := range projects {
 		for _, b := range billsIn(tx, born, resource.Born, req.Plan, month) {
 			for _, d := range b.changeWriteOff(tx, req) {
-				res.Bills = append(res.Bills, &pb.WrittenOff{Plan: b.key.plan, Month: monthName(month), Amount: formatSigned(d.amount, d.scale), Asset: d.asset})
-				tx.Note(&command.Note{What: d.String() + " of plan " + b.key.plan + " in " + monthName(month)})
+				res.Bills = append(res.Bills, &pb.WrittenOff{Plan: b.key.Plan, Month: schema.MonthName(month), Amount: schema.FormatSigned(d.amount, d.scale), Asset: d.asset})
+				tx.Note(&command.Note{What: d.String() + " of plan " + b.key.Plan + " in " + schema.MonthName(month)})
 			}
 		}
 	}
@@ -59,14 +60,14 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 		if req.Undo {
 			state = "that was written off"
 		}
-		return nil, fault.NotFound.New("%s has no bill for %s in %s %s", at, resource.Path, monthName(month), state)
+		return nil, fault.NotFound.New("%s has no bill for %s in %s %s", at, resource.Path, schema.MonthName(month), state)
 	}
 	return res, nil
 }
 
 // changeWriteOff returns what it wrote off or restored. What the funds can pay, they do.
 func (b *bill) changeWriteOff(tx *command.Tx, req *pb.WriteOffRequest) (changed []debt) {
-	st := b.evaluate(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time)
+	st := b.evaluate(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
 	if req.Undo {
 		changed = st.undoWriteOff(req.Reason)
 	}
@@ -85,31 +86,5 @@ func noteWriteOff(req *pb.WriteOffRequest) *command.Note {
 	if req.Undo {
 		what = "undo the write-off of the bills of "
 	}
-	return noteAbout(what+req.Project+" for "+req.Resource+": "+req.Reason, req.Resource, req.Project)
-}
-
-// adminOf requires Admin on a resource.
-func adminOf(resource string) ([]command.Need, error) {
-	p, err := parseResource(resource)
-	return []command.Need{{Operation: command.Admin, Path: p}}, err
-}
-
-// findResource returns the node of a resource. Only an operator gets this far if there is none.
-func findResource(r kv.Reader, resource string) (*tree.Node, error) {
-	p, _ := parseResource(resource)
-	if n := tree.Find(r, p); n != nil {
-		return n, nil
-	}
-	return nil, command.NotFound(p)
-}
-
-// noteAbout returns an audit note that the readers of the paths can see.
-func noteAbout(what string, paths ...string) *command.Note {
-	n := &command.Note{What: what}
-	for _, s := range paths {
-		if p, err := path.Parse(s); err == nil {
-			n.Accounts = append(n.Accounts, p)
-		}
-	}
-	return n
+	return schema.NoteAbout(what+req.Project+" for "+req.Resource+": "+req.Reason, req.Resource, req.Project)
 }

@@ -32,7 +32,7 @@ var PlantFundsError = command.Define(&Commands, "usage.plant_funds_error", comma
 	func(tx *command.Tx, req *pb.StopUsageRequest) (_ *pb.StopUsageResponse, err error) {
 		cent := money.Amount{Lo: 1}
 		a := slices.Collect(allowances.All(tx))[0]
-		budget := budgetAt(a.projectPath, tx.Time, a.asset)
+		budget := budgetAt(a.ProjectPath, tx.Time, a.asset)
 		switch req.Instance {
 		case "orphaned hold":
 			err = ledger.Reserve(tx, "tab#1.1", "/account/physics", "/account/cloud", cent)

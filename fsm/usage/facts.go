@@ -8,9 +8,11 @@ import (
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
-// What the audit log records of the package's tables: see package facts.
+// This file says what the audit log records of billing: see package facts. The watchers stay in one
+// file, which fixes their order. Each internal package lists the tables that the log leaves out.
 
 // A version is named after its start, because the others are renumbered when one is inserted.
 var _ = facts.Watch(plans, func(r kv.Reader, p *planVersion, s *facts.Set) {
@@ -50,7 +52,7 @@ func addPrices(o *facts.Object, metric string, prices []price) {
 		if p.class != "" {
 			name += " for class " + p.class
 		}
-		o.Text(name, trimmed(p.amount.Format(priceScale)))
+		o.Text(name, schema.TrimZeros(p.amount.Format(priceScale)))
 	}
 }
 
@@ -92,7 +94,7 @@ func (k priceKey) planPrices(r kv.Reader) []price {
 
 func (p *correctedPrice) addTo(s *facts.Set, earlier []price) {
 	revision := p.key.revision
-	name := p.key.metric + " in " + monthName(p.key.month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
+	name := p.key.metric + " in " + schema.MonthName(p.key.month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
 	o := s.Add(facts.WithID(revision.Resource), "corrected price", name)
 	addPrices(o, p.key.metric, p.prices)
 	addPrices(o.Replaces(), p.key.metric, earlier)
@@ -130,7 +132,7 @@ var _ = facts.Watch(memberUses, func(r kv.Reader, u *memberUse, s *facts.Set) {
 	if !u.hasException {
 		return
 	}
-	if caps := allCaps.Ref(r, number(u.key.project)); caps != nil { // or the line says that all were removed
+	if caps := allCaps.Ref(r, schema.NodeID(u.key.project)); caps != nil { // or the line says that all were removed
 		o := s.AddFor(facts.WithID(u.key.project), "member cap", facts.WithID(u.key.member))
 		o.Text("cap", u.exception.format(caps.scale))
 		o.Replaces().Text("cap", caps.standard.format(caps.scale))
@@ -141,29 +143,48 @@ var _ = facts.Watch(bindings, func(_ kv.Reader, b *binding, s *facts.Set) {
 	s.Add(facts.Node(b.project), "Slurm account", "on "+b.cluster).Text("account", b.account).Text("mode", b.mode)
 })
 
-var _ = facts.Watch(allTerms, func(r kv.Reader, t *terms, s *facts.Set) {
-	o := s.Add(facts.At(tree.Resources), "billing terms", startingAt("", t.from))
-	t.addFacts(o)
-	earlier := termsOf(r, t.from-1)
-	earlier.addFacts(o.Replaces())
+var _ = facts.Watch(schema.ClosingPolicies, func(r kv.Reader, policy *schema.ClosingPolicy, s *facts.Set) {
+	o := s.Add(facts.At(tree.Resources), "billing terms", startingAt("", policy.From))
+	addClosingFacts(policy, o)
+	earlier := schema.ClosingPolicyOf(r, policy.From-1)
+	addClosingFacts(&earlier, o.Replaces())
 })
 
-func (t *terms) addFacts(o *facts.Object) {
-	o.Text("slack_days", strconv.FormatInt(t.slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(t.keep/calendar.Day, 10))
+func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
+	o.Text("slack_days", strconv.FormatInt(policy.Slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(policy.Keep/calendar.Day, 10))
 }
 
-var _ = facts.Watch(monthHolds, func(_ kv.Reader, h *monthHold, s *facts.Set) {
-	s.Add(facts.At(tree.Resources), "hold", "on "+monthName(h.month)).Time("until", h.until)
+var _ = facts.Watch(schema.MonthHolds, func(_ kv.Reader, h *schema.MonthHold, s *facts.Set) {
+	s.Add(facts.At(tree.Resources), "hold", "on "+schema.MonthName(h.Month)).Time("until", h.Until)
 })
 
+// The audit log leaves out these tables.
 var (
-	_ = facts.Ignore(facts.Traffic, records, failures, voided, imports)
-	_ = facts.Ignore(facts.Derived,
-		allSeries, closedSeries, totals, points, lines, instances, fingerprints, importedMonths, failedCounts, removals)
-	_ = facts.Ignore(facts.Derived,
-		dues, allocationDues, allocationSkips, allSpent, budgetWarnings, retiredNumbers, repricings, slurmResources, savedCounts)
-	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, unfinishedCosts, recordCharges)
-	_ = facts.Ignore("charges: the summary of a line has a correction, and the journal the money",
-		bills, sheets, splits, splitParts, corrections, adjustments, reliefs, writeOffChanges, captures, refundedItems)
-	_ = facts.Ignore("kept by the connector of a scheduler", allowances, allAliases, connectors, boundClusters, savedAssociations)
+	_ = facts.Ignore(facts.Traffic, records)
+	_ = facts.Ignore(facts.Derived, allSeries, totals, points, lines, importedMonths, dues, repricings)
+	_ = facts.Ignore(schema.ChargesReason, bills, sheets, splits, splitParts, corrections, adjustments, reliefs, writeOffChanges)
+)
+
+// The audit log leaves out these tables.
+var (
+	_ = facts.Ignore(facts.Derived, allocationDues, allocationSkips, allSpent, budgetWarnings, unfinishedCosts)
+	_ = facts.Ignore(schema.ChargesReason, captures)
+	_ = facts.Ignore(schema.ConnectorReason, allowances, connectors)
+)
+
+// The audit log leaves out these tables.
+var (
+	_ = facts.Ignore(facts.Traffic, failures, voided, imports)
+	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, failedCounts, removals, slurmResources)
+	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, recordCharges)
+	_ = facts.Ignore(schema.ChargesReason, refundedItems)
+)
+
+// The audit log leaves out this table.
+var _ = facts.Ignore(facts.Derived, retiredNumbers)
+
+// The audit log leaves out these tables.
+var (
+	_ = facts.Ignore(facts.Derived, savedCounts)
+	_ = facts.Ignore(schema.ConnectorReason, allAliases, boundClusters, savedAssociations)
 )

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -16,9 +17,9 @@ import (
 // so that old logs replay to the same state. Do not change what it does.
 
 func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
-	var keys []billKey
-	for b := range bills.From(tx, billKey{planOf: planOf{project: of.Born}}) {
-		if b.key.project != of.Born {
+	var keys []schema.BillKey
+	for b := range bills.From(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+		if b.key.Project != of.Born {
 			break
 		}
 		if b.next != 0 {
@@ -33,11 +34,11 @@ func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err e
 }
 
 func (b *bill) settleFormat2(tx *command.Tx) (left money.Amount) {
-	if !isAt(tx, b.projectPath, b.key.project) || !isAt(tx, b.resourcePath, b.key.resource) {
+	if !schema.IsSameNode(tx, b.ProjectPath, b.key.Project) || !schema.IsSameNode(tx, b.ResourcePath, b.key.Resource) {
 		b.schedule(tx, 0) // nobody is left to pay, or to be told that something stopped
 		return left
 	}
-	all, even := versionsOf(tx, b.key.resource, b.key.plan), true
+	all, even := versionsOf(tx, b.key.Resource, b.key.Plan), true
 	if b.findPayer(tx) {
 		owed := owed(b.shares(tx, all, tx.Time), b.payer.Asset)
 		if more, ok := owed.Sub(b.paid()); ok {
@@ -55,7 +56,7 @@ func (b *bill) settleFormat2(tx *command.Tx) (left money.Amount) {
 // findPayer says whether somebody pays. Who has paid something pays the whole bill.
 func (b *bill) findPayer(r kv.Reader) bool {
 	if b.paid().IsZero() {
-		of, payer, ok := project.PayerOf(r, b.projectPath, b.resourcePath, b.key.month)
+		of, payer, ok := project.PayerOf(r, b.ProjectPath, b.ResourcePath, b.key.Month)
 		if ok {
 			b.of, b.payer, b.moved = of, payer, make([]money.Amount, len(payer.Accounts))
 		}
@@ -83,7 +84,7 @@ func (b *bill) giveBack(tx *command.Tx, all versions, amount money.Amount) {
 		moved, _ = moved.Add(part)
 		b.moved[i], _ = b.moved[i].Sub(part)
 	}
-	Unspend(tx, b.of, b.key.month, moved)
+	Unspend(tx, b.of, b.key.Month, moved)
 }
 
 // owed is the sum of a bill. Nobody is paid for using less than nothing.
@@ -92,7 +93,7 @@ func owed(all []share, asset string) money.Amount {
 	for i := range all {
 		sum.Add(sum, all[i].amount(asset))
 	}
-	return clamped(sum)
+	return schema.ClampToAmount(sum)
 }
 
 // runOn has a gauge of which the news comes late count from the first open month on, if nothing

@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -24,7 +25,7 @@ import (
 
 // hasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.
 func (b *bill) hasOldCredit(tx *command.Tx) bool {
-	return b.hasPayer() && b.paid().IsZero() && b.payable(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time).Sign() < 0
+	return b.hasPayer() && b.paid().IsZero() && b.payable(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).Sign() < 0
 }
 
 // paid is what the payer paid, less what it got back.
@@ -44,7 +45,7 @@ func (b *bill) collect(tx *command.Tx, all versions, amount money.Amount) (moved
 	if !ok || !isOpen(tx, to) {
 		return moved
 	}
-	if most := Left(tx, b.of, &b.payer, b.key.month); most.Cmp(amount) < 0 {
+	if most := Left(tx, b.of, &b.payer, b.key.Month); most.Cmp(amount) < 0 {
 		amount = most
 	}
 	b.moved = slices.Clone(b.moved)
@@ -57,7 +58,7 @@ func (b *bill) collect(tx *command.Tx, all versions, amount money.Amount) (moved
 		moved, _ = moved.Add(part)
 		b.moved[i], _ = b.moved[i].Add(part)
 	}
-	Spend(tx, b.of, b.key.month, moved)
+	Spend(tx, b.of, b.key.Month, moved)
 	return moved
 }
 
@@ -69,7 +70,7 @@ func (b *bill) pay(tx *command.Tx, from, to project.Paying, amount money.Amount)
 	b.steps++
 	var description string
 	if tx.Format >= 3 {
-		revenue, _ := versionsOf(tx, b.key.resource, b.key.plan).paidTo(b.payer.Asset)
+		revenue, _ := versionsOf(tx, b.key.Resource, b.key.Plan).paidTo(b.payer.Asset)
 		description = b.purpose(from == revenue)
 	}
 	moved, err := ledger.PayFor(tx, b.stepName(b.steps), description, []path.Path{from.Path}, to.Path, amount)
@@ -84,12 +85,12 @@ func (b *bill) settleFormat3(tx *command.Tx) (left money.Amount) {
 	if tx.Format < 3 {
 		return b.settleFormat2(tx)
 	}
-	removed := !isAt(tx, b.projectPath, b.key.project)
-	if !isAt(tx, b.resourcePath, b.key.resource) {
+	removed := !schema.IsSameNode(tx, b.ProjectPath, b.key.Project)
+	if !schema.IsSameNode(tx, b.ResourcePath, b.key.Resource) {
 		b.schedule(tx, 0) // nobody is left to be told that something stopped
 		return left
 	}
-	all := versionsOf(tx, b.key.resource, b.key.plan)
+	all := versionsOf(tx, b.key.Resource, b.key.Plan)
 	outstanding := b.reconcile(tx, all)
 	if removed { // only a refund is worth another try
 		var next int64
@@ -99,7 +100,7 @@ func (b *bill) settleFormat3(tx *command.Tx) (left money.Amount) {
 		b.schedule(tx, next)
 		return left
 	}
-	left = clamped(outstanding)
+	left = schema.ClampToAmount(outstanding)
 	var due string
 	if !left.IsZero() {
 		due = left.Format(b.payer.Scale) + " " + b.payer.Asset
@@ -113,11 +114,11 @@ func (b *bill) settleFormat3(tx *command.Tx) (left money.Amount) {
 // next month's bill if that is needed. A bill is even if nothing is owed either way.
 func (b *bill) scheduleNext(tx *command.Tx, all versions, even bool) {
 	var next int64
-	_, over := calendar.Month(b.key.month)
+	_, over := calendar.Month(b.key.Month)
 	runs := b.runs(tx, all, tx.Time < over)
 	switch {
-	case !even && tx.Time < over+termsOf(tx, b.key.month).slack:
-		next = tx.Time + hour
+	case !even && tx.Time < over+schema.ClosingPolicyOf(tx, b.key.Month).Slack:
+		next = tx.Time + schema.Hour
 	case !even:
 		next = tx.Time + calendar.Day
 	case tx.Time < over && (runs || !b.hasPayer()):
@@ -136,18 +137,18 @@ func (b *bill) items(r kv.Reader, all versions, at int64, asset string) (list []
 	var last lineOnBill
 	for c := range correctionsOf(r, b.key) {
 		it := &list[slices.IndexFunc(list, func(it item) bool { return it.lineOnBill == c.key.lineOnBill })]
-		it.quantity, it.amount = minus(it.quantity, c.quantity), minus(it.amount, c.amount)
+		it.quantity, it.amount = schema.Sub(it.quantity, c.quantity), schema.Sub(it.amount, c.amount)
 		if c.key.lineOnBill != last {
 			it.price, last = c.oldPrice, c.key.lineOnBill
 		}
 	}
 	for c := range correctionsByBill.Scan(r, b.key, nil, false) {
-		list = append(list, item{c.key.lineOnBill, c.quantity, c.amount, c.newPrice, usageMonth(c.key.corrected.month, c.key.late)})
+		list = append(list, item{c.key.lineOnBill, c.quantity, c.amount, c.newPrice, usageMonth(c.key.corrected.Month, c.key.late)})
 	}
 	return list
 }
 
-func hasCorrections(r kv.Reader, key billKey) bool {
+func hasCorrections(r kv.Reader, key schema.BillKey) bool {
 	for range correctionsOf(r, key) {
 		return true
 	}
@@ -158,14 +159,14 @@ func hasCorrections(r kv.Reader, key billKey) bool {
 }
 
 func (c *counting) bookFormat3(was *snapshot) *pb.BillChange {
-	all := c.versions(was.key.resource, was.key.plan)
-	b := billAt(c.tx, was.key, was.where)
+	all := c.versions(was.key.Resource, was.key.Plan)
+	b := billAt(c.tx, was.key, was.Paths)
 	b.assignPayer(c.tx, all, c.tx.Time)
 	month, _ := calendar.Month(c.tx.Time)
-	current := billAt(c.tx, billKey{month, was.key.planOf}, was.where)
+	current := billAt(c.tx, schema.BillKey{Month: month, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
 	// Without a payer in the same asset, the current bill could neither collect nor refund the
 	// difference. It then stays on the bill of its own month.
-	carries := b.key.month < c.open && current.assignPayer(c.tx, all, c.tx.Time)
+	carries := b.key.Month < c.open && current.assignPayer(c.tx, all, c.tx.Time)
 	if carries && !was.existed && !b.hasPayer() {
 		b.setPayer(current.of, current.payer)
 	}
@@ -180,36 +181,36 @@ func (c *counting) bookFormat3(was *snapshot) *pb.BillChange {
 		if i := slices.IndexFunc(was.shares, func(old share) bool { return old.onBill() == s.onBill() }); i >= 0 {
 			old := &was.shares[i]
 			before.Add(before, old.amount(asset))
-			one.quantity, one.amount, one.oldPrice = minus(s.n, old.n), minus(one.amount, old.amount(asset)), old.metric.unitPrice(asset)
+			one.quantity, one.amount, one.oldPrice = schema.Sub(s.n, old.n), schema.Sub(one.amount, old.amount(asset)), old.metric.unitPrice(asset)
 		}
 		if carries && (one.quantity.Sign() != 0 || one.oldPrice != one.newPrice) {
 			if earlier, ok := corrections.Get(c.tx, one.key); ok {
-				one.quantity, one.amount, one.oldPrice = plus(earlier.quantity, one.quantity), plus(earlier.amount, one.amount), earlier.oldPrice
+				one.quantity, one.amount, one.oldPrice = schema.Add(earlier.quantity, one.quantity), schema.Add(earlier.amount, one.amount), earlier.oldPrice
 			}
 			corrections.Put(c.tx.Tx, one)
 			booked = true
 		}
 	}
-	difference := minus(after, before)
+	difference := schema.Sub(after, before)
 	if booked {
 		// A credit goes to the corrected bill first, so that it cancels a debt or reaches the
 		// accounts that paid.
-		current.creditTo(&b, smaller(new(big.Int).Neg(difference), b.payable(c.tx, all, c.tx.Time)))
+		current.creditTo(&b, schema.Min(new(big.Int).Neg(difference), b.payable(c.tx, all, c.tx.Time)))
 		bills.Put(c.tx.Tx, b)
 		bills.Put(c.tx.Tx, current)
-		c.touchBill(b.key, b.where)
-		c.touchBill(current.key, current.where)
+		c.touchBill(b.key, b.Paths)
+		c.touchBill(current.key, current.Paths)
 	}
 	if difference.Sign() == 0 {
 		return nil
 	}
 	change := &pb.BillChange{
-		Project: string(b.projectPath), Plan: b.key.plan, Month: monthName(b.key.month), Asset: asset,
-		Before: formatSigned(before, scale), After: formatSigned(after, scale), Difference: formatSigned(difference, scale),
+		Project: string(b.ProjectPath), Plan: b.key.Plan, Month: schema.MonthName(b.key.Month), Asset: asset,
+		Before: schema.FormatSigned(before, scale), After: schema.FormatSigned(after, scale), Difference: schema.FormatSigned(difference, scale),
 	}
 	switch {
 	case booked:
-		change.BilledIn = monthName(month)
+		change.BilledIn = schema.MonthName(month)
 	case b.hasPayer():
 		change.BilledIn = change.Month
 	}
@@ -217,34 +218,34 @@ func (c *counting) bookFormat3(was *snapshot) *pb.BillChange {
 }
 
 func (b *bill) rowFormat3(v *command.Reading, told *acl.Names) billRow {
-	all, format := versionsOf(v, b.key.resource, b.key.plan), system.CurrentFormat(v)
-	shown := &pb.UsageBill{Project: string(b.projectPath), Resource: told.Of(b.resourcePath), Plan: b.key.plan, Month: monthName(b.key.month)}
+	all, format := versionsOf(v, b.key.Resource, b.key.Plan), system.CurrentFormat(v)
+	shown := &pb.UsageBill{Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: b.key.Plan, Month: schema.MonthName(b.key.Month)}
 	active := b.hasPayer()
 	if format >= 3 {
 		active = b.assignPayer(v, all, v.Time)
-	} else if isAt(v, b.projectPath, b.key.project) && isAt(v, b.resourcePath, b.key.resource) { // a namesake's payer owes nothing
+	} else if schema.IsSameNode(v, b.ProjectPath, b.key.Project) && schema.IsSameNode(v, b.ResourcePath, b.key.Resource) { // a namesake's payer owes nothing
 		active = b.findPayer(v)
 	}
 	asset, scale := b.currency(b.shares(v, all, v.Time))
 	items := b.items(v, all, v.Time, asset)
 	amount, outstanding := totalOf(items), new(big.Int)
 	if format < 3 {
-		amount = clamped(amount).Big()
+		amount = schema.ClampToAmount(amount).Big()
 	}
 	if b.hasPayer() {
-		outstanding = b.outstanding(minus(amount, b.credit))
+		outstanding = b.outstanding(schema.Sub(amount, b.credit))
 	}
 	if active || outstanding.Sign() <= 0 {
 		shown.Payer = told.Of(b.of)
 	}
 	unlessZero := func(n *big.Int) string {
-		if orZero(n).Sign() == 0 {
+		if schema.OrZero(n).Sign() == 0 {
 			return ""
 		}
-		return formatSigned(n, scale)
+		return schema.FormatSigned(n, scale)
 	}
-	shown.Asset, shown.Amount, shown.Paid = asset, formatSigned(amount, scale), formatSigned(plus(b.paid().Big(), b.credit), scale)
-	shown.Due, shown.RefundDue = clamped(outstanding).Format(scale), unlessZero(clamped(minus(nil, outstanding)).Big())
+	shown.Asset, shown.Amount, shown.Paid = asset, schema.FormatSigned(amount, scale), schema.FormatSigned(schema.Add(b.paid().Big(), b.credit), scale)
+	shown.Due, shown.RefundDue = schema.ClampToAmount(outstanding).Format(scale), unlessZero(schema.ClampToAmount(schema.Sub(nil, outstanding)).Big())
 	shown.Credit, shown.WrittenOff = unlessZero(b.credit), unlessZero(b.writtenOff)
 	if shown.WrittenOff != "" {
 		shown.WriteOffReason = b.writeOffReason
@@ -278,7 +279,7 @@ func (c *counting) chargeImportedFormat3() {
 	tx := c.tx
 	for _, key := range c.bills {
 		b, _ := bills.Get(tx, key)
-		if f, ok := fundsInMonth(tx, b.projectPath, b.resourcePath, c.versions(key.resource, key.plan), tx.Time); ok && !b.hasPayer() {
+		if f, ok := fundsInMonth(tx, b.ProjectPath, b.ResourcePath, c.versions(key.Resource, key.Plan), tx.Time); ok && !b.hasPayer() {
 			b.setPayer(f.Of, f.billPayer())
 			bills.Put(tx.Tx, b)
 		}
@@ -292,11 +293,11 @@ func (c *counting) mustBePaidFormat3() error {
 		left := b.settleFormat3(c.tx)
 		switch {
 		case !b.hasPayer():
-			return fault.Insufficient.New("nobody pays for what %s uses of %s", b.projectPath, b.resourcePath).
-				With("project", string(b.projectPath)).With("resource", string(b.resourcePath))
+			return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
+				With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
 		case !left.IsZero():
-			return fault.Insufficient.New("the payer of %s lacks %s %s for %s", b.projectPath, left.Format(b.payer.Scale), b.payer.Asset, b.resourcePath).
-				With("project", string(b.projectPath)).With("resource", string(b.resourcePath)).With("due", left.Format(b.payer.Scale))
+			return fault.Insufficient.New("the payer of %s lacks %s %s for %s", b.ProjectPath, left.Format(b.payer.Scale), b.payer.Asset, b.ResourcePath).
+				With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath)).With("due", left.Format(b.payer.Scale))
 		}
 	}
 	return nil
@@ -305,20 +306,20 @@ func (c *counting) mustBePaidFormat3() error {
 func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
-	for b := range bills.Between(r, billKey{planOf: planOf{project: p.Born}}, billKey{last, planOf{project: p.Born}}) {
-		if b.key.resource != used.Born || b.hasPayer() && b.next == 0 { // a bill is settled until it is even
+	for b := range bills.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}, schema.BillKey{Month: last, ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}) {
+		if b.key.Resource != used.Born || b.hasPayer() && b.next == 0 { // a bill is settled until it is even
 			continue
 		}
-		all := versionsOf(r, used.Born, b.key.plan)
+		all := versionsOf(r, used.Born, b.key.Plan)
 		if b.hasPayer() {
-			if b.outstanding(clamped(b.payable(r, all, now)).Big()).Sign() > 0 {
-				return b.key.month, true
+			if b.outstanding(schema.ClampToAmount(b.payable(r, all, now)).Big()).Sign() > 0 {
+				return b.key.Month, true
 			}
 			continue
 		}
-		_, over := calendar.Month(b.key.month)
-		if _, funded := FundsOf(r, of, resource, b.key.plan, now); !funded && all.at(over-1) != nil && len(all.at(over-1).revenue) > 0 {
-			return b.key.month, true
+		_, over := calendar.Month(b.key.Month)
+		if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded && all.at(over-1) != nil && len(all.at(over-1).revenue) > 0 {
+			return b.key.Month, true
 		}
 	}
 	return 0, false
@@ -326,13 +327,13 @@ func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64)
 
 // assetFormat3 gives that in which a series is charged in a month, or could be.
 func (b *reporting) assetFormat3(s *series, m *metric, month int64) string {
-	key := billKey{month, s.planOf()}
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
 	asset, ok := b.assets[key]
 	if !ok {
 		of, _ := bills.Get(b.v, key)
 		asset = of.payer.Asset
-		if asset == "" && isAt(b.v, s.projectPath, s.project) {
-			f, _ := fundsInMonth(b.v, s.projectPath, s.resourcePath, b.versions(s), month)
+		if asset == "" && schema.IsSameNode(b.v, s.ProjectPath, s.project) {
+			f, _ := fundsInMonth(b.v, s.ProjectPath, s.ResourcePath, b.versions(s), month)
 			asset = f.Asset
 		}
 		b.assets[key] = asset
@@ -348,7 +349,7 @@ func (c *counting) applyFormat3(s *series, plan *planVersion, r *record) {
 	records.Insert(c.tx.Tx, *r)
 	c.countForCap(s, plan, r)
 	month, _ := calendar.Month(r.key.end)
-	cut, isSplit := splits.Get(c.tx, billKey{cmp.Or(r.month, month), s.planOf()})
+	cut, isSplit := splits.Get(c.tx, schema.BillKey{Month: cmp.Or(r.month, month), ProjectPlanKey: s.planOf()})
 	for i := range plan.metrics {
 		m, quantity := &plan.metrics[i], r.quantities[i]
 		switch {

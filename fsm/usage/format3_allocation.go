@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Only logs of format 3 and before run this file, so that they replay to the same state.
@@ -19,10 +20,10 @@ import (
 
 // ownFunds returns the funds of the bill's month.
 func (b *bill) ownFunds(r kv.Reader, all versions) (Funds, bool) {
-	if !isAt(r, b.projectPath, b.key.project) || !isAt(r, b.resourcePath, b.key.resource) { // a namesake owes nothing
+	if !schema.IsSameNode(r, b.ProjectPath, b.key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.key.Resource) { // a namesake owes nothing
 		return Funds{}, false
 	}
-	return fundsInMonth(r, b.projectPath, b.resourcePath, all, b.key.month)
+	return fundsInMonth(r, b.ProjectPath, b.ResourcePath, all, b.key.Month)
 }
 
 // paymentOf returns the position of an allocation in the bill's payments, and what it has paid.
@@ -42,7 +43,7 @@ func (b *bill) paymentOf(a *allocation) (int, money.Amount) {
 func (b *bill) allocationRoom(tx *command.Tx, all versions) iter.Seq2[*allocation, *big.Int] {
 	return func(yield func(*allocation, *big.Int) bool) {
 		f, _ := b.ownFunds(tx, all)
-		list := slices.DeleteFunc(f.allocationsIn(b.payer.Asset), func(a allocation) bool { return a.end+lateWindow <= b.key.month })
+		list := slices.DeleteFunc(f.allocationsIn(b.payer.Asset), func(a allocation) bool { return a.end+lateWindow <= b.key.Month })
 		if len(list) == 0 {
 			return
 		}
@@ -52,16 +53,16 @@ func (b *bill) allocationRoom(tx *command.Tx, all versions) iter.Seq2[*allocatio
 			overlapping, total := []*periodCost{}, new(big.Int)
 			for i := range costs {
 				if c := &costs[i]; c.from < a.end && a.start <= c.until {
-					overlapping, total = append(overlapping, c), plus(total, c.amount)
+					overlapping, total = append(overlapping, c), schema.Add(total, c.amount)
 				}
 			}
-			if _, paid := b.paymentOf(&a); !yield(&a, minus(total, paid.Big())) {
+			if _, paid := b.paymentOf(&a); !yield(&a, schema.Sub(total, paid.Big())) {
 				return
 			}
 			_, paid := b.paymentOf(&a)
 			for _, c := range overlapping {
-				part := least(paid, clamped(c.amount))
-				c.amount, paid = minus(c.amount, part.Big()), reduced(paid, part)
+				part := schema.MinAmount(paid, schema.ClampToAmount(c.amount))
+				c.amount, paid = schema.Sub(c.amount, part.Big()), schema.SubOrZero(paid, part)
 			}
 		}
 	}
@@ -74,25 +75,25 @@ func (b *bill) collectFromAllocations(tx *command.Tx, all versions, amount money
 		return amount
 	}
 	for a, room := range b.allocationRoom(tx, all) {
-		part := least(amount, clamped(room))
+		part := schema.MinAmount(amount, schema.ClampToAmount(room))
 		i, paid := b.paymentOf(a)
 		if part.IsZero() || i < 0 && len(b.payments)+len(b.payer.Accounts) >= maxPayments {
 			continue
 		}
 		captured := b.captureFromAllocation(tx, a.account, part)
-		part = reduced(part, captured)
+		part = schema.SubOrZero(part, captured)
 		a.reclaim(tx, part)
-		part = least(part, amountsOf(tx, a.account, tx.Time).Reservable)
+		part = schema.MinAmount(part, amountsOf(tx, a.account, tx.Time).Reservable)
 		if !part.IsZero() {
 			part = b.pay(tx, a.account, to, part)
 		}
-		part = added(part, captured)
+		part = schema.AddAmounts(part, captured)
 		if i >= 0 {
-			b.payments[i].amount = added(paid, part)
+			b.payments[i].amount = schema.AddAmounts(paid, part)
 		} else if !part.IsZero() {
 			b.payments = append(b.payments, payment{account: a.account, amount: part})
 		}
-		amount = reduced(amount, part)
+		amount = schema.SubOrZero(amount, part)
 		a.update(tx)
 	}
 	return amount
@@ -106,8 +107,8 @@ func (b *bill) refundAllocations(tx *command.Tx, all versions) {
 	}
 	for a, room := range b.allocationRoom(tx, all) {
 		i, paid := b.paymentOf(a)
-		if part := least(paid, clamped(minus(nil, room))); !part.IsZero() {
-			b.payments[i].amount = reduced(paid, b.pay(tx, from, a.account, part))
+		if part := schema.MinAmount(paid, schema.ClampToAmount(schema.Sub(nil, room))); !part.IsZero() {
+			b.payments[i].amount = schema.SubOrZero(paid, b.pay(tx, from, a.account, part))
 			a.update(tx)
 		}
 	}
@@ -116,19 +117,19 @@ func (b *bill) refundAllocations(tx *command.Tx, all versions) {
 // captureAllowance pays up to an amount of the bill from the allowance's holds that match. It calls
 // paid for each payment, and returns the rest.
 func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches func(*reservedPart) bool, paid func(*reservedPart, money.Amount)) money.Amount {
-	a, ok := allowances.Get(tx, allowanceKey{tree.RefTo(tx, b.of).Born, b.key.resource})
-	if !ok || a.asset != b.payer.Asset || !isAt(tx, b.projectPath, b.key.project) {
+	a, ok := allowances.Get(tx, allowanceKey{tree.RefTo(tx, b.of).Born, b.key.Resource})
+	if !ok || a.asset != b.payer.Asset || !schema.IsSameNode(tx, b.ProjectPath, b.key.Project) {
 		return amount
 	}
 	holds := a.copyHolds()
 	for i := range holds {
 		p := &holds[i]
-		part := least(amount, p.amount)
+		part := schema.MinAmount(amount, p.amount)
 		if part.IsZero() || !matches(p) || ledger.CaptureDelivered(tx, b.stepName(b.steps+1), p.hold, b.purpose(false), part) != nil {
 			continue
 		}
 		b.steps++
-		p.amount, amount = reduced(p.amount, part), reduced(amount, part)
+		p.amount, amount = schema.SubOrZero(p.amount, part), schema.SubOrZero(amount, part)
 		paid(p, part)
 	}
 	a.setHolds(holds)
@@ -139,7 +140,7 @@ func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches fun
 // captureFromAllocation pays up to an amount from what the allowance holds of an allocation, and
 // returns how much that was.
 func (b *bill) captureFromAllocation(tx *command.Tx, account project.Paying, amount money.Amount) money.Amount {
-	return reduced(amount, b.captureAllowance(tx, amount, func(p *reservedPart) bool { return p.account == account }, func(*reservedPart, money.Amount) {}))
+	return schema.SubOrZero(amount, b.captureAllowance(tx, amount, func(p *reservedPart) bool { return p.account == account }, func(*reservedPart, money.Amount) {}))
 }
 
 // captureFromPayers pays up to an amount from what the allowance holds of payers' accounts, and returns
@@ -150,36 +151,36 @@ func (b *bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amou
 	}
 	return b.captureAllowance(tx, amount, matches, func(p *reservedPart, part money.Amount) {
 		Unspend(tx, p.budget.payer, p.budget.month, part)
-		Spend(tx, p.budget.payer, b.key.month, part)
+		Spend(tx, p.budget.payer, b.key.Month, part)
 		b.payments = slices.Clone(b.payments)
 		i := slices.IndexFunc(b.payments, func(old payment) bool { return old.account == p.account && old.of == p.budget.payer })
 		if i < 0 {
 			i, b.payments = len(b.payments), append(b.payments, payment{account: p.account, of: p.budget.payer})
 		}
-		b.payments[i].amount = added(b.payments[i].amount, part)
+		b.payments[i].amount = schema.AddAmounts(b.payments[i].amount, part)
 	})
 }
 
 func (f *funding) addUpBillsFormat3(r kv.Reader) {
 	month, _ := calendar.Month(f.now)
-	for n := range tree.Subtree(r, f.projectPath, "") {
-		for b := range bills.Between(r, billKey{planOf: planOf{project: n.Born}}, billKey{planOf: planOf{project: n.Born + 1}}) {
+	for n := range tree.Subtree(r, f.ProjectPath, "") {
+		for b := range bills.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
 			var due money.Amount
 			if b.next != 0 {
-				all := versionsOf(r, b.key.resource, b.key.plan)
-				if b.assignPayer(r, all, f.now); b.of == f.projectPath && b.payer.Asset == f.asset {
-					due = clamped(b.outstanding(b.payable(r, all, f.now)))
+				all := versionsOf(r, b.key.Resource, b.key.Plan)
+				if b.assignPayer(r, all, f.now); b.of == f.ProjectPath && b.payer.Asset == f.asset {
+					due = schema.ClampToAmount(b.outstanding(b.payable(r, all, f.now)))
 				}
 			}
-			f.due = least(added(f.due, due), money.Max)
-			if b.key.resource != f.key.resource {
+			f.due = schema.MinAmount(schema.AddAmounts(f.due, due), money.Max)
+			if b.key.Resource != f.key.resource {
 				continue
 			}
 			if !due.IsZero() {
 				f.unpaid = append(f.unpaid, b.key)
 			}
-			if b.key.month == month && b.of == f.projectPath && b.payer.Asset == f.asset {
-				f.paid = least(added(f.paid, b.paid()), money.Max)
+			if b.key.Month == month && b.of == f.ProjectPath && b.payer.Asset == f.asset {
+				f.paid = schema.MinAmount(schema.AddAmounts(f.paid, b.paid()), money.Max)
 			}
 		}
 	}

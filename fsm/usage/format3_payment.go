@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // This file settles bills as format 3 did, so that old logs replay to the same state. Do not change
@@ -61,18 +62,18 @@ func (b *bill) setPayer(of path.Path, payer project.Payer) {
 func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
 	own, funded := b.ownFunds(r, all)
 	if !b.hasPayer() {
-		inTime := func(a allocation) bool { return a.created <= closesAt(r, b.key.month) }
+		inTime := func(a allocation) bool { return a.created <= schema.ClosesAt(r, b.key.Month) }
 		if !funded || payerOf(&own).Asset == "" && !slices.ContainsFunc(allocationsOf(&own), inTime) {
 			return false
 		}
 		b.setPayer(own.Of, own.billPayer())
 	}
-	if !isAt(r, b.projectPath, b.key.project) || !isAt(r, b.resourcePath, b.key.resource) {
+	if !schema.IsSameNode(r, b.ProjectPath, b.key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.key.Resource) {
 		return false
 	}
-	current, _ := fundsInMonth(r, b.projectPath, b.resourcePath, all, now)
+	current, _ := fundsInMonth(r, b.ProjectPath, b.ResourcePath, all, now)
 	asset := cmp.Or(payerOf(&current).Asset, b.payer.Asset)
-	if slices.ContainsFunc(allocationsOf(&own), func(a allocation) bool { return a.end > b.key.month }) {
+	if slices.ContainsFunc(allocationsOf(&own), func(a allocation) bool { return a.end > b.key.Month }) {
 		asset = own.Asset
 	}
 	if asset != b.payer.Asset && b.canConvert(r, all, asset) {
@@ -93,24 +94,24 @@ func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
 // the present one, and the debt would not vanish for lack of a price.
 func (b *bill) canConvert(r kv.Reader, all versions, asset string) bool {
 	_, priced := all.paidTo(asset)
-	return priced && b.paid().IsZero() && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0 && !hasCorrections(r, b.key)
+	return priced && b.paid().IsZero() && schema.OrZero(b.credit).Sign() == 0 && schema.OrZero(b.writtenOff).Sign() == 0 && !hasCorrections(r, b.key)
 }
 
 // payable returns the amount of the bill after credits from or to other bills.
 func (b *bill) payable(r kv.Reader, all versions, now int64) *big.Int {
-	return minus(totalOf(b.items(r, all, now, b.payer.Asset)), b.credit)
+	return schema.Sub(totalOf(b.items(r, all, now, b.payer.Asset)), b.credit)
 }
 
 // outstanding returns how much of a payable amount is neither paid nor written off. It is negative
 // if the project is owed money.
 func (b *bill) outstanding(payable *big.Int) *big.Int {
-	return minus(payable, plus(b.paid().Big(), b.writtenOff))
+	return schema.Sub(payable, schema.Add(b.paid().Big(), b.writtenOff))
 }
 
 // creditTo moves a credit, if it is positive, to another bill.
 func (b *bill) creditTo(other *bill, amount *big.Int) {
 	if amount.Sign() > 0 {
-		b.credit, other.credit = minus(b.credit, amount), plus(other.credit, amount)
+		b.credit, other.credit = schema.Sub(b.credit, amount), schema.Add(other.credit, amount)
 	}
 }
 
@@ -129,14 +130,14 @@ func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
 	b.refundAllocations(tx, all)
 	switch left := b.outstanding(payable); {
 	case left.Sign() > 0 && active:
-		b.collect(tx, all, b.captureFromPayers(tx, b.collectFromAllocations(tx, all, clamped(left))))
+		b.collect(tx, all, b.captureFromPayers(tx, b.collectFromAllocations(tx, all, schema.ClampToAmount(left))))
 	case left.Sign() > 0:
-		b.captureFromPayers(tx, clamped(left))
+		b.captureFromPayers(tx, schema.ClampToAmount(left))
 	case left.Sign() < 0: // what was written off was never paid, so it is reduced first
 		excess := left.Neg(left)
-		cancelled := smaller(excess, orZero(b.writtenOff))
-		b.addWriteOff(tx, minus(nil, cancelled))
-		b.refund(tx, all, clamped(minus(excess, cancelled)), active)
+		cancelled := schema.Min(excess, schema.OrZero(b.writtenOff))
+		b.addWriteOff(tx, schema.Sub(nil, cancelled))
+		b.refund(tx, all, schema.ClampToAmount(schema.Sub(excess, cancelled)), active)
 	}
 	b.notePayments()
 	return b.outstanding(payable)
@@ -146,9 +147,9 @@ func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
 // to those that the bill corrects, then to the newest.
 func (b *bill) passCredit(tx *command.Tx, all versions, credit *big.Int) {
 	var months []int64
-	for other := range bills.Between(tx, billKey{planOf: planOf{project: b.key.project}}, billKey{planOf: planOf{project: b.key.project + 1}}) {
-		if other.key.planOf == b.key.planOf {
-			months = append(months, other.key.month)
+	for other := range bills.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: b.key.Project}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: b.key.Project + 1}}) {
+		if other.key.ProjectPlanKey == b.key.ProjectPlanKey {
+			months = append(months, other.key.Month)
 		}
 	}
 	for _, it := range b.items(tx, all, tx.Time, b.payer.Asset) {
@@ -157,16 +158,16 @@ func (b *bill) passCredit(tx *command.Tx, all versions, credit *big.Int) {
 		}
 	}
 	for _, month := range slices.Backward(months) {
-		other, ok := bills.Get(tx, billKey{month, b.key.planOf})
-		if !ok || month == b.key.month || credit.Sign() == 0 {
+		other, ok := bills.Get(tx, schema.BillKey{Month: month, ProjectPlanKey: b.key.ProjectPlanKey})
+		if !ok || month == b.key.Month || credit.Sign() == 0 {
 			continue
 		}
 		if other.assignPayer(tx, all, tx.Time); other.payer.Asset != b.payer.Asset {
 			continue
 		}
-		if part := smaller(credit, other.payable(tx, all, tx.Time)); part.Sign() > 0 {
+		if part := schema.Min(credit, other.payable(tx, all, tx.Time)); part.Sign() > 0 {
 			b.creditTo(&other, part)
-			credit = minus(credit, part)
+			credit = schema.Sub(credit, part)
 			other.settle(tx)
 		}
 	}
@@ -183,7 +184,7 @@ func (b *bill) refund(tx *command.Tx, all versions, amount money.Amount, active 
 	heir := slices.IndexFunc(b.payer.Accounts, func(a project.Paying) bool { return active && isOpen(tx, a) })
 	for i := range slices.Backward(b.payments) {
 		p := &b.payments[i]
-		to, part := p.account, money.FromBig(smaller(amount.Big(), p.amount.Big()))
+		to, part := p.account, money.FromBig(schema.Min(amount.Big(), p.amount.Big()))
 		if part.IsZero() {
 			continue
 		}
@@ -199,8 +200,8 @@ func (b *bill) refund(tx *command.Tx, all versions, amount money.Amount, active 
 		p.amount, _ = p.amount.Sub(moved)
 		if p.of == "" {
 			updateAllocationOf(tx, p.account)
-		} else if isAt(tx, b.projectPath, b.key.project) {
-			Unspend(tx, p.of, b.key.month, moved)
+		} else if schema.IsSameNode(tx, b.ProjectPath, b.key.Project) {
+			Unspend(tx, p.of, b.key.Month, moved)
 		}
 	}
 	b.payments = slices.DeleteFunc(b.payments, func(p payment) bool { return p.amount.IsZero() })

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // reasonFormat3 is reason in the words of format 3, which its notifications store. Do not change what it does.
@@ -28,9 +29,9 @@ func (f *funding) reasonFormat3(r kv.Reader) string {
 	}
 	var reservable money.Amount
 	for _, account := range f.funds.payer.Accounts {
-		reservable = least(added(reservable, amountsOf(r, account, f.now).Reservable), money.Max)
+		reservable = schema.MinAmount(schema.AddAmounts(reservable, amountsOf(r, account, f.now).Reservable), money.Max)
 	}
-	if f.funds.payer.Most != money.Max && Left(r, f.projectPath, &f.funds.payer, f.now).Cmp(reservable) < 0 {
+	if f.funds.payer.Most != money.Max && Left(r, f.ProjectPath, &f.funds.payer, f.now).Cmp(reservable) < 0 {
 		return "its monthly budget is " + f.funds.payer.Most.Format(f.scale) + " " + f.asset
 	}
 	return ""

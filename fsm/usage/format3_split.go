@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Only logs of format 3 and before run this file, so that they replay to the same state.
@@ -19,12 +20,12 @@ import (
 
 // split lists the times, in order, at which a bill's quantities are split.
 type split struct {
-	bill billKey
+	bill schema.BillKey
 	cuts []int64
 }
 
 func (s *split) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.With(s.bill.fields), &s.cuts, 2*maxAllocations, func(t *int64, f kv.Fields) kv.Fields { return f.Int(t) })
+	return kv.List(f.With(s.bill.Fields), &s.cuts, 2*maxAllocations, func(t *int64, f kv.Fields) kv.Fields { return f.Int(t) })
 }
 
 // span is the start and the end of some usage, each rounded down to a cut. That is all that is needed
@@ -39,7 +40,7 @@ func (s *split) spanOf(start, end int64) span {
 		return 0
 	}
 	// An allocation that is valid when the month begins may also pay for its late usage.
-	return span{floor(start), max(floor(end), s.bill.month)}
+	return span{floor(start), max(floor(end), s.bill.Month)}
 }
 
 // splitPart is the quantity of a sum or a max in one span.
@@ -49,12 +50,12 @@ type splitPart struct {
 }
 
 func (p *splitPart) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.key.bill.fields).Text(&p.key.metric).Uint32(&p.key.revision).Int(&p.key.late, &p.key.from, &p.key.until)
-	return bigField(&p.n, f)
+	f = f.With(p.key.bill.Fields).Text(&p.key.metric).Uint32(&p.key.revision).Int(&p.key.late, &p.key.from, &p.key.until)
+	return schema.BigField(&p.n, f)
 }
 
 type splitKey struct {
-	bill billKey
+	bill schema.BillKey
 	lineOnBill
 	span
 }
@@ -66,11 +67,11 @@ func (k splitKey) AppendKey(b []byte) []byte {
 }
 
 var (
-	splits     = kv.NewTable(&Schema, "usage/split", (*split).fields, func(s split) billKey { return s.bill }, 0).Filtered()
+	splits     = kv.NewTable(&Schema, "usage/split", (*split).fields, func(s split) schema.BillKey { return s.bill }, 0).Filtered()
 	splitParts = kv.NewTable(&Schema, "usage/split_part", (*splitPart).fields, func(p splitPart) splitKey { return p.key }, 0)
 )
 
-func partsOf(r kv.Reader, key billKey) (parts []splitPart) {
+func partsOf(r kv.Reader, key schema.BillKey) (parts []splitPart) {
 	for p := range splitParts.From(r, splitKey{bill: key}) {
 		if p.key.bill != key {
 			break
@@ -90,24 +91,24 @@ func (s *split) add(tx *command.Tx, r *record, m *metric, by *big.Int) {
 		key.late, _ = calendar.Month(r.key.end)
 	}
 	was, _ := splitParts.Get(tx, key)
-	splitParts.Put(tx.Tx, splitPart{key, plus(was.n, by)})
+	splitParts.Put(tx.Tx, splitPart{key, schema.Add(was.n, by)})
 }
 
 // rebuild computes the parts from the records that end at or after a time. Usage whose records are
-// gone, or beyond maxRecords, stays unsplit.
+// gone, or beyond MaxRecordsRead, stays unsplit.
 func (s *split) rebuild(tx *command.Tx, all versions, since int64) {
 	for _, p := range partsOf(tx, s.bill) {
 		splitParts.Delete(tx.Tx, p.key)
 	}
 	splits.Put(tx.Tx, *s)
-	_, over := calendar.Month(s.bill.month)
+	_, over := calendar.Month(s.bill.Month)
 	var billed []record
-	for r := range recordsByProject.Scan(tx, number(s.bill.project), recordKey{end: since}, false) {
-		if r.key.end >= over || len(billed) == maxRecords {
+	for r := range recordsByProject.Scan(tx, schema.NodeID(s.bill.Project), recordKey{end: since}, false) {
+		if r.key.end >= over || len(billed) == schema.MaxRecordsRead {
 			break
 		}
 		month, _ := calendar.Month(r.key.end)
-		if r.seen.resource == s.bill.resource && cmp.Or(r.month, month) == s.bill.month && allSeries.Ref(tx, r.series).plan == s.bill.plan {
+		if r.seen.resource == s.bill.Resource && cmp.Or(r.month, month) == s.bill.Month && allSeries.Ref(tx, r.series).plan == s.bill.Plan {
 			billed = append(billed, r)
 		}
 	}
@@ -118,8 +119,8 @@ func (s *split) rebuild(tx *command.Tx, all versions, since int64) {
 			key := totalKey{series: r.series, metric: m.name, revision: m.revision, late: r.month}
 			if m.function == sum {
 				s.add(tx, &r, m, q)
-			} else if m.function == maximum && q.Cmp(valueAt(greatest, key)) > 0 {
-				s.add(tx, &r, m, minus(q, greatest[key]))
+			} else if m.function == maximum && q.Cmp(schema.ValueOrZero(greatest, key)) > 0 {
+				s.add(tx, &r, m, schema.Sub(q, greatest[key]))
 				greatest[key] = q
 			}
 		}
@@ -137,8 +138,8 @@ func (s *split) gaugeParts(tx *command.Tx, all versions, of *share) (parts []spl
 	}
 	var group []series
 	if len(bounds) > 1 {
-		group = slices.DeleteFunc(slices.Collect(seriesByProject.Scan(tx, number(s.bill.project), nil, false)),
-			func(one series) bool { return one.planOf() != s.bill.planOf })
+		group = slices.DeleteFunc(slices.Collect(seriesByProject.Scan(tx, schema.NodeID(s.bill.Project), nil, false)),
+			func(one series) bool { return one.planOf() != s.bill.ProjectPlanKey })
 	}
 	rest := of.n
 	for i, from := range bounds {
@@ -149,7 +150,7 @@ func (s *split) gaugeParts(tx *command.Tx, all versions, of *share) (parts []spl
 				n.Add(n, ran(tx, pointKey{one.id, of.key.metric, bounds[i+1]}, from))
 			}
 		}
-		rest, parts = minus(rest, n), append(parts, splitPart{splitKey{s.bill, of.onBill(), s.spanOf(from, from)}, n})
+		rest, parts = schema.Sub(rest, n), append(parts, splitPart{splitKey{s.bill, of.onBill(), s.spanOf(from, from)}, n})
 	}
 	return parts
 }
@@ -162,10 +163,10 @@ type periodCost struct {
 
 // costsByPeriod splits the bill at the starts and ends of allocations. The result is ordered by until.
 func (b *bill) costsByPeriod(tx *command.Tx, all versions, list []allocation) (costs []periodCost) {
-	_, over := calendar.Month(b.key.month)
-	s, shares, since := split{bill: b.key}, b.shares(tx, all, tx.Time), b.key.month
+	_, over := calendar.Month(b.key.Month)
+	s, shares, since := split{bill: b.key}, b.shares(tx, all, tx.Time), b.key.Month
 	for _, a := range list {
-		if a.start > b.key.month {
+		if a.start > b.key.Month {
 			s.cuts = append(s.cuts, a.start)
 		}
 		if a.end < over {
@@ -194,14 +195,14 @@ func (b *bill) costsByPeriod(tx *command.Tx, all versions, list []allocation) (c
 			if p.key.lineOnBill == one.onBill() {
 				one.n = p.n
 				costs = append(costs, periodCost{p.key.span, one.amount(b.payer.Asset)})
-				rest = minus(rest, costs[len(costs)-1].amount)
+				rest = schema.Sub(rest, costs[len(costs)-1].amount)
 			}
 		}
 		costs = append(costs, periodCost{span{usageMonth(one.key.month, one.key.late), latest}, rest})
 	}
 	for c := range correctionsByBill.Scan(tx, b.key, nil, false) {
 		if c.amount.Sign() > 0 {
-			costs = append(costs, periodCost{span{c.key.corrected.month, latest}, c.amount})
+			costs = append(costs, periodCost{span{c.key.corrected.Month, latest}, c.amount})
 		}
 	}
 	slices.SortStableFunc(costs, func(a, b periodCost) int { return cmp.Compare(a.until, b.until) })

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -27,11 +28,11 @@ type writeOffChange struct {
 }
 
 func (c *writeOffChange) fields(f kv.Fields) kv.Fields {
-	return bigField(&c.amount, f.With(c.key.bill.fields).Int(&c.key.month)).Text(&c.reason)
+	return schema.BigField(&c.amount, f.With(c.key.bill.Fields).Int(&c.key.month)).Text(&c.reason)
 }
 
 type writeOffKey struct {
-	bill  billKey
+	bill  schema.BillKey
 	month int64
 }
 
@@ -48,11 +49,11 @@ func (b *bill) addWriteOff(tx *command.Tx, amount *big.Int) {
 	if amount.Sign() == 0 {
 		return
 	}
-	b.writtenOff = plus(b.writtenOff, amount)
+	b.writtenOff = schema.Add(b.writtenOff, amount)
 	month, _ := calendar.Month(tx.Time)
 	key := writeOffKey{b.key, month}
 	before, _ := writeOffChanges.Get(tx, key)
-	writeOffChanges.Put(tx.Tx, writeOffChange{key, plus(before.amount, amount), b.writeOffReason})
+	writeOffChanges.Put(tx.Tx, writeOffChange{key, schema.Add(before.amount, amount), b.writeOffReason})
 }
 
 // writeOffsBefore returns the bill's changes in the months before a time.
@@ -61,7 +62,7 @@ func (b *bill) writeOffsBefore(r kv.Reader, end int64) iter.Seq[writeOffChange] 
 }
 
 func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
@@ -69,16 +70,16 @@ func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffRespo
 	var found []bill
 	at, _ := path.Parse(req.Project)
 	if n := tree.Find(tx, at); n != nil {
-		found = slices.Collect(bills.Between(tx, billKey{month, planOf{n.Born, resource.Born, ""}}, billKey{month, planOf{n.Born, resource.Born + 1, ""}}))
+		found = slices.Collect(bills.Between(tx, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born, Plan: ""}}, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born + 1, Plan: ""}}))
 	}
 	res := &pb.WriteOffResponse{Index: tx.Index}
 	for _, b := range found {
-		if req.Plan != "" && req.Plan != b.key.plan {
+		if req.Plan != "" && req.Plan != b.key.Plan {
 			continue
 		}
-		amount := orZero(b.writtenOff)
+		amount := schema.OrZero(b.writtenOff)
 		if req.Undo {
-			b.addWriteOff(tx, minus(nil, amount))
+			b.addWriteOff(tx, schema.Sub(nil, amount))
 			b.writeOffReason = ""
 		} else if amount = b.settleFormat3(tx).Big(); amount.Sign() > 0 {
 			b.writeOffReason = req.Reason
@@ -86,7 +87,7 @@ func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffRespo
 		}
 		if amount.Sign() > 0 {
 			b.settle(tx)
-			one := &pb.WrittenOff{Plan: b.key.plan, Month: monthName(month), Amount: formatSigned(amount, b.payer.Scale), Asset: b.payer.Asset}
+			one := &pb.WrittenOff{Plan: b.key.Plan, Month: schema.MonthName(month), Amount: schema.FormatSigned(amount, b.payer.Scale), Asset: b.payer.Asset}
 			res.Bills = append(res.Bills, one)
 			tx.Note(&command.Note{What: one.Amount + " " + one.Asset + " of plan " + one.Plan + " in " + one.Month})
 		}
@@ -96,7 +97,7 @@ func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffRespo
 		if req.Undo {
 			state = "that was written off"
 		}
-		return nil, fault.NotFound.New("%s has no bill for %s in %s %s", at, resource.Path, monthName(month), state)
+		return nil, fault.NotFound.New("%s has no bill for %s in %s %s", at, resource.Path, schema.MonthName(month), state)
 	}
 	return res, nil
 }

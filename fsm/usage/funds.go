@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Funds are the money with which a project can pay for a plan of a resource: first allocations, in
@@ -79,31 +80,31 @@ func (f *Funds) Accounts(r kv.Reader) (paths []path.Path) {
 
 // Available returns how much more can be reserved.
 func (f *Funds) Available(r kv.Reader, now int64) money.Amount {
-	return least(added(f.availableFromAllocations(r, now), f.availableFromPayer(r, now)), money.Max)
+	return schema.MinAmount(schema.AddAmounts(f.availableFromAllocations(r, now), f.availableFromPayer(r, now)), money.Max)
 }
 
 func (f *Funds) availableFromAllocations(r kv.Reader, now int64) (sum money.Amount) {
 	for _, a := range f.allocations {
-		sum = least(added(sum, amountsOf(r, a.account, now).Reservable), money.Max)
+		sum = schema.MinAmount(schema.AddAmounts(sum, amountsOf(r, a.account, now).Reservable), money.Max)
 	}
 	return sum
 }
 
 func (f *Funds) availableFromPayer(r kv.Reader, now int64) money.Amount {
 	inAccounts, _ := f.inPayerAccounts(r, now)
-	return least(inAccounts, Left(r, f.Of, &f.payer, now))
+	return schema.MinAmount(inAccounts, Left(r, f.Of, &f.payer, now))
 }
 
 // inPayerAccounts returns how much the payer's accounts could reserve without a budget. If they share
 // each cost, scarcest is the position of the account that sets this limit; otherwise it is -1.
 func (f *Funds) inPayerAccounts(r kv.Reader, now int64) (sum money.Amount, scarcest int) {
 	scarcest = -1
-	shares := weightsOf(f.payer.Shares)
+	shares := schema.WeightsOf(f.payer.Shares)
 	for i, account := range f.payer.Accounts {
 		has := amountsOf(r, account, now).Reservable
 		if len(f.payer.Shares) == 0 {
-			sum = least(added(sum, has), money.Max)
-		} else if covers := clamped(scaled(has.Big(), shares.sum(), shares[i])); i == 0 || covers.Cmp(sum) < 0 {
+			sum = schema.MinAmount(schema.AddAmounts(sum, has), money.Max)
+		} else if covers := schema.ClampToAmount(schema.MulDiv(has.Big(), shares.Sum(), shares[i])); i == 0 || covers.Cmp(sum) < 0 {
 			sum, scarcest = covers, i
 		}
 	}

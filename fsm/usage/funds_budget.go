@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // monthlyBudget counts what the payers of a project have paid or reserved in one month and asset.
@@ -28,7 +29,7 @@ func budgetAt(of path.Path, at int64, asset string) monthlyBudget {
 // Left gives what a payer may still pay, or promise, in the month of a time. The payer is that of
 // a project: see project.PayerOf.
 func Left(r kv.Reader, of path.Path, payer *project.Payer, at int64) money.Amount {
-	return reduced(payer.Most, budgetAt(of, at, payer.Asset).used(r))
+	return schema.SubOrZero(payer.Most, budgetAt(of, at, payer.Asset).used(r))
 }
 
 // Spend counts what a payer pays or promises towards its budget for the month of a time. It is for

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -110,7 +111,7 @@ func (c capture) add(tx *command.Tx, at int64, p capturedPayment) {
 		return old.account == p.account && old.of == p.of && old.month == p.month
 	}
 	if i := slices.IndexFunc(c.payments, same); i >= 0 {
-		c.payments[i].amount = added(c.payments[i].amount, p.amount)
+		c.payments[i].amount = schema.AddAmounts(c.payments[i].amount, p.amount)
 	} else {
 		c.payments = append(c.payments, p)
 	}
@@ -120,7 +121,7 @@ func (c capture) add(tx *command.Tx, at int64, p capturedPayment) {
 // paid returns what was paid, less refunds.
 func (c *capture) paid() (sum money.Amount) {
 	for _, p := range c.payments {
-		sum = added(sum, p.amount)
+		sum = schema.AddAmounts(sum, p.amount)
 	}
 	return sum
 }
@@ -129,11 +130,11 @@ func (c *capture) paid() (sum money.Amount) {
 // payments. If it returns an error, the command must be refused.
 func (c *capture) refund(tx *command.Tx, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
 	c.payments = slices.Clone(c.payments)
-	var weights amounts
+	var weights schema.Amounts
 	for _, p := range c.payments {
 		weights = append(weights, p.amount.Big())
 	}
-	for i, share := range weights.apportion(amount.Big()) {
+	for i, share := range weights.Apportion(amount.Big()) {
 		p, part := &c.payments[i], money.FromBig(share)
 		if part.IsZero() {
 			continue
@@ -143,12 +144,12 @@ func (c *capture) refund(tx *command.Tx, amount money.Amount, reason string) (cr
 			return nil, fault.Conflict.New("%s, which paid, is closed, and no payer can take the refund in its place", p.account.Path).With("path", string(p.account.Path))
 		}
 		c.refunds++
-		step := c.key.name + "/refund/" + monthName(c.key.month) + "/" + strconv.FormatUint(c.refunds, 10)
+		step := c.key.name + "/refund/" + schema.MonthName(c.key.month) + "/" + strconv.FormatUint(c.refunds, 10)
 		if moved := transferUpTo(tx, step, c.describeRefund(), c.payee, to, part); moved != part {
 			return nil, fault.Insufficient.New("%s %s must move from %s to %s, but only %s can: check the balance, and that neither account is frozen or closed",
 				part.Format(c.scale), c.asset, c.payee.Path, to.Path, moved.Format(c.scale)).With("path", string(c.payee.Path))
 		}
-		p.amount = reduced(p.amount, part)
+		p.amount = schema.SubOrZero(p.amount, part)
 		if p.of.Find(tx) != nil {
 			budgetAt(p.of.Path, p.month, c.asset).unspend(tx, part)
 		}
@@ -163,7 +164,7 @@ func (c *capture) refund(tx *command.Tx, amount money.Amount, reason string) (cr
 }
 
 func (c *capture) describeRefund() string {
-	text := "Refund of " + c.purpose.Kind + " in " + monthName(c.key.month)
+	text := "Refund of " + c.purpose.Kind + " in " + schema.MonthName(c.key.month)
 	if c.purpose.Project.Path != "" {
 		text += " for " + string(c.purpose.Project.Path)
 	}

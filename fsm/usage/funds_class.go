@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -45,16 +46,16 @@ func (c *projectClasses) fields(f kv.Fields) kv.Fields {
 	})
 }
 
-var classes = kv.NewTable(&Schema, "usage/class", (*projectClasses).fields, func(c projectClasses) number { return number(c.project) }, 0).Filtered()
+var classes = kv.NewTable(&Schema, "usage/class", (*projectClasses).fields, func(c projectClasses) schema.NodeID { return schema.NodeID(c.project) }, 0).Filtered()
 
 func classesOf(r kv.Reader, project uint64) []classPeriod {
-	own, _ := classes.Get(r, number(project))
+	own, _ := classes.Get(r, schema.NodeID(project))
 	return own.periods
 }
 
 // classAt returns the class that applies to a project at a time. The standard class is empty.
 func classAt(r kv.Reader, of path.Path, when int64) string {
-	t := timeline{ignoreAfter: maxTime}
+	t := timeline{ignoreAfter: schema.MaxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
 		t.owners = append(t.owners, fundsOwner{classes: classesOf(r, tree.RefTo(r, of).Born)})
 	}
@@ -75,22 +76,22 @@ func classesBelow(r kv.Reader, top path.Path, now int64) []string {
 
 // maySetClass does not accept Admin on the project: its manager would choose the cheapest class.
 func maySetClass(_ kv.Reader, req *pb.SetClassRequest) ([]command.Need, error) {
-	p, err := parseProject(req.Project)
+	p, err := schema.ParseProject(req.Project)
 	if err == nil && req.Class != "" {
-		err = checkName("class", req.Class)
+		err = schema.CheckName("class", req.Class)
 	}
 	return []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: tree.Resources}}, err
 }
 
 func noteClass(req *pb.SetClassRequest) *command.Note {
 	if req.Class == "" {
-		return noteAbout("make "+req.Project+" inherit its class of customer", req.Project)
+		return schema.NoteAbout("make "+req.Project+" inherit its class of customer", req.Project)
 	}
-	return noteAbout("set the class of customer of "+req.Project+" to "+req.Class, req.Project)
+	return schema.NoteAbout("set the class of customer of "+req.Project+" to "+req.Class, req.Project)
 }
 
 func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, error) {
-	n, err := findProject(tx, req.Project)
+	n, err := schema.FindProject(tx, req.Project)
 	if err != nil {
 		return nil, err
 	}
@@ -108,22 +109,13 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 	return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: next.from}, nil
 }
 
-// findProject returns the node of a project whose path the command's rule has checked.
-func findProject(r kv.Reader, project string) (*tree.Node, error) {
-	p, _ := parseProject(project)
-	if n := tree.Find(r, p); n != nil {
-		return n, nil
-	}
-	return nil, command.NotFound(p)
-}
-
 func maySeeClasses(_ kv.Reader, req *pb.ClassesRequest) ([]command.Need, error) {
-	p, err := parseProject(req.Project)
+	p, err := schema.ParseProject(req.Project)
 	return []command.Need{{Operation: command.Read, Path: p}}, err
 }
 
 func listClasses(v *command.Reading, req *pb.ClassesRequest) (*pb.ClassesResponse, error) {
-	n, err := findProject(v, req.Project)
+	n, err := schema.FindProject(v, req.Project)
 	if err != nil {
 		return nil, err
 	}

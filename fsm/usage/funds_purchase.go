@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Purchase is what another domain pays for from holds instead of a bill: jobs, or a prepaid term.
@@ -63,7 +64,7 @@ func paymentFrom(r kv.Reader, h *ledger.DomainHold, budget spentKey, amount mone
 
 // capturesOf returns the captures of the purchase with a name, oldest first.
 func capturesOf(r kv.Reader, name string) []capture {
-	return slices.Collect(captures.Between(r, captureKey{name, 0}, captureKey{name, maxTime}))
+	return slices.Collect(captures.Between(r, captureKey{name, 0}, captureKey{name, schema.MaxTime}))
 }
 
 // Adopt creates the captures of what a purchase paid before format 4, from the ledger. It does nothing

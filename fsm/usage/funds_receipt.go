@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -21,9 +22,9 @@ var Receipt = command.Since(4, command.Routine(command.Define(&Commands, "usage.
 
 // mayHaveReceipt leaves the check to the body, because either of two permissions is enough.
 func mayHaveReceipt(_ kv.Reader, req *pb.UsageReceiptRequest) ([]command.Need, error) {
-	_, badProject := parseProject(req.Project)
-	_, badResource := parseResource(req.Resource)
-	if err := cmp.Or(badProject, badResource, checkMonth(req.MonthUnixNanos)); err != nil {
+	_, badProject := schema.ParseProject(req.Project)
+	_, badResource := schema.ParseResource(req.Resource)
+	if err := cmp.Or(badProject, badResource, schema.CheckMonth(req.MonthUnixNanos)); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
@@ -49,10 +50,10 @@ func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceip
 	if err := mayLearnAccounts(tx, in.project, summary.Accounts(tx)); err != nil {
 		return nil, err
 	}
-	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", of, resource, monthName(month))
-	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds", in.resource, in.project, monthName(month)))
+	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", of, resource, schema.MonthName(month))
+	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds", in.resource, in.project, schema.MonthName(month)))
 	if err == nil && len(documents) == 0 {
-		err = fault.NotFound.New("%s has paid nothing for %s in %s", in.project, in.resource, monthName(month))
+		err = fault.NotFound.New("%s has paid nothing for %s in %s", in.project, in.resource, schema.MonthName(month))
 	}
 	return &pb.UsageReceiptResponse{Index: tx.Index, Documents: documents}, err
 }
@@ -68,7 +69,7 @@ func mayLearnAccounts(tx *command.Tx, project path.Path, accounts []path.Path) e
 
 func summarizeBills(r kv.Reader, summary *ledger.Summary, of, resource uint64, month int64) {
 	for _, b := range billsIn(r, of, resource, "", month) {
-		all := versionsOf(r, resource, b.key.plan)
+		all := versionsOf(r, resource, b.key.Plan)
 		for step := uint64(1); step <= b.steps; step++ {
 			for _, p := range ledger.PaymentsOf(r, b.stepName(step)) {
 				if all.isRefund(p) {

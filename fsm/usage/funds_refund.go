@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -66,7 +67,7 @@ func (it Item) refunds(r kv.Reader) (rows []itemRefunds) {
 }
 
 func wholeUnits(parts money.Amount) money.Amount {
-	return money.FromBig(new(big.Int).Div(parts.Big(), tenTo(9)))
+	return money.FromBig(new(big.Int).Div(parts.Big(), schema.Pow10(9)))
 }
 
 // Refunded returns how much of the item's cost was given back, in minor units.
@@ -77,7 +78,7 @@ func (it Item) Refunded(r kv.Reader) money.Amount { return wholeUnits(it.refunds
 func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amount {
 	left, costs := paidFor(r, it.Purchase), [...]money.Amount{cost, groupCost}
 	for i, row := range it.refunds(r) {
-		left = least(left, reduced(wholeUnits(costs[i]), wholeUnits(row.total)))
+		left = schema.MinAmount(left, schema.SubOrZero(wholeUnits(costs[i]), wholeUnits(row.total)))
 	}
 	return left
 }
@@ -85,11 +86,11 @@ func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amoun
 // Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
 // error, the command must be refused.
 func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb.Credited, error) {
-	parts := money.FromBig(new(big.Int).Mul(amount.Big(), tenTo(9)))
+	parts := money.FromBig(new(big.Int).Mul(amount.Big(), schema.Pow10(9)))
 	rows := it.refunds(tx)
-	rows[0].unmatched = added(rows[0].unmatched, parts)
+	rows[0].unmatched = schema.AddAmounts(rows[0].unmatched, parts)
 	for _, row := range rows {
-		row.total = added(row.total, parts)
+		row.total = schema.AddAmounts(row.total, parts)
 		refundedItems.Put(tx.Tx, row)
 	}
 	return refundPurchase(tx, it.Purchase, amount, reason)
@@ -100,20 +101,20 @@ func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb
 func (it Item) refundVoided(tx *command.Tx, cost money.Amount, reason string) ([]*pb.Credited, error) {
 	var before, after money.Amount // of the last row, which is the group's if there is one
 	for _, row := range it.refunds(tx) {
-		matched := least(cost, row.unmatched)
-		cost = reduced(cost, matched)
-		before, after = row.total, added(row.total, cost)
-		row.total, row.unmatched = after, reduced(row.unmatched, matched)
+		matched := schema.MinAmount(cost, row.unmatched)
+		cost = schema.SubOrZero(cost, matched)
+		before, after = row.total, schema.AddAmounts(row.total, cost)
+		row.total, row.unmatched = after, schema.SubOrZero(row.unmatched, matched)
 		refundedItems.Put(tx.Tx, row)
 	}
-	amount := reduced(wholeUnits(after), wholeUnits(before))
-	return refundPurchase(tx, it.Purchase, least(amount, paidFor(tx, it.Purchase)), reason)
+	amount := schema.SubOrZero(wholeUnits(after), wholeUnits(before))
+	return refundPurchase(tx, it.Purchase, schema.MinAmount(amount, paidFor(tx, it.Purchase)), reason)
 }
 
 // paidFor returns what a purchase paid, less refunds and credits.
 func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
 	for _, c := range capturesOf(r, purchase) {
-		sum = added(sum, c.paid())
+		sum = schema.AddAmounts(sum, c.paid())
 	}
 	return sum
 }
@@ -122,7 +123,7 @@ func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
 func refundPurchase(tx *command.Tx, name string, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
 	refundForCap(tx, name, amount)
 	for _, c := range slices.Backward(capturesOf(tx, name)) {
-		part := least(amount, c.paid())
+		part := schema.MinAmount(amount, c.paid())
 		if part.IsZero() {
 			continue
 		}
@@ -130,7 +131,7 @@ func refundPurchase(tx *command.Tx, name string, amount money.Amount, reason str
 		if err != nil {
 			return nil, err
 		}
-		credits, amount = append(credits, more...), reduced(amount, part)
+		credits, amount = append(credits, more...), schema.SubOrZero(amount, part)
 	}
 	return credits, nil
 }
@@ -138,17 +139,14 @@ func refundPurchase(tx *command.Tx, name string, amount money.Amount, reason str
 // ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.
 func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) {
 	type accountAsset struct{ account, asset string }
-	var sums tally[accountAsset]
+	var sums schema.Tally[accountAsset]
 	for _, c := range credits {
-		sums.add(accountAsset{c.Account, c.Asset}, minorUnits(c.Amount))
+		sums.Add(accountAsset{c.Account, c.Asset}, schema.ParseMinorUnits(c.Amount))
 	}
 	told := acl.NamesFor(tx, &tx.Caller, tx.Time)
-	for _, key := range sums.keys {
-		amount := formatSigned(sums.sums[key], ledger.ScaleOf(tx, key.asset))
+	for _, key := range sums.Keys {
+		amount := schema.FormatSigned(sums.Sums[key], ledger.ScaleOf(tx, key.asset))
 		shown = append(shown, &pb.Credited{Account: told.Of(path.Path(key.account)), Amount: amount, Asset: key.asset})
 	}
 	return shown
 }
-
-// CheckReason refuses a reason for a refund that is empty, too long or has control characters.
-func CheckReason(reason string) error { return checkLabel("reason", reason, 1) }

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -21,7 +22,7 @@ func (f *Funds) Refusal(r kv.Reader, project, resource path.Path, needed money.A
 			With("path", string(project)).With("project", string(project)).With("resource", string(resource))
 	}
 	available := f.Available(r, now)
-	due, why := reduced(needed, available), f.shortage(r, needed, now)
+	due, why := schema.SubOrZero(needed, available), f.shortage(r, needed, now)
 	if due.IsZero() { // the money is there, but cannot move
 		due = needed
 	}
@@ -66,7 +67,7 @@ func (f *Funds) shortage(r kv.Reader, needed money.Amount, now int64) string {
 	if len(f.Accounts(r)) == 0 {
 		return "the accounts that paid for it are closed"
 	}
-	fromPayer := reduced(needed, f.availableFromAllocations(r, now))
+	fromPayer := schema.SubOrZero(needed, f.availableFromAllocations(r, now))
 	inAccounts, scarcest := f.inPayerAccounts(r, now)
 	budget := Left(r, f.Of, &f.payer, now)
 	if f.payer.Most != money.Max && (budget.Cmp(inAccounts) < 0 || budget.Cmp(fromPayer) < 0) {
@@ -75,7 +76,7 @@ func (f *Funds) shortage(r kv.Reader, needed money.Amount, now int64) string {
 	if scarcest >= 0 && (inAccounts.Cmp(fromPayer) < 0 || inAccounts.IsZero()) {
 		share := money.Amount{Lo: uint64(f.payer.Shares[scarcest])}.Format(2)
 		has := amountsOf(r, f.payer.Accounts[scarcest], now).Reservable
-		reasons = append(reasons, "the account that pays "+trimmed(share)+" % of each cost has "+f.format(has)+" available")
+		reasons = append(reasons, "the account that pays "+schema.TrimZeros(share)+" % of each cost has "+f.format(has)+" available")
 	}
 	return strings.Join(reasons, ", and ")
 }

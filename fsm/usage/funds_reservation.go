@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -102,7 +103,7 @@ func HoldsOf(r kv.Reader, name string) (all []ledger.DomainHold) {
 // Held returns the reserved amount.
 func (res *Reservation) Held() (sum money.Amount) {
 	for _, p := range res.holds {
-		sum = added(sum, p.amount)
+		sum = schema.AddAmounts(sum, p.amount)
 	}
 	return sum
 }
@@ -144,36 +145,36 @@ func (res *Reservation) grow(tx *command.Tx, f *Funds, amount money.Amount, desc
 	for i, account := range f.accounts() {
 		if i == len(f.allocations) && len(f.payer.Shares) > 0 {
 			shared, err := res.growInShares(tx, f, rest, description)
-			return added(reduced(amount, rest), shared), cmp.Or(refusal, err)
+			return schema.AddAmounts(schema.SubOrZero(amount, rest), shared), cmp.Or(refusal, err)
 		}
-		more := least(rest, amountsOf(tx, account, tx.Time).Reservable)
+		more := schema.MinAmount(rest, amountsOf(tx, account, tx.Time).Reservable)
 		if f.budgetOf(account, tx.Time).payer != "" {
-			more = least(more, Left(tx, f.Of, &f.payer, tx.Time))
+			more = schema.MinAmount(more, Left(tx, f.Of, &f.payer, tx.Time))
 		}
 		if err := res.growHold(tx, f, account, 0, more, description); err != nil {
 			refusal = cmp.Or(refusal, err)
 			continue
 		}
-		rest = reduced(rest, more)
+		rest = schema.SubOrZero(rest, more)
 	}
-	return reduced(amount, rest), refusal
+	return schema.SubOrZero(amount, rest), refusal
 }
 
 // growInShares reserves up to an amount from all accounts of the payer, or from none. It aims at the
 // shares of all that they hold, so that rounding does not add up when it is called often.
 func (res *Reservation) growInShares(tx *command.Tx, f *Funds, amount money.Amount, description string) (money.Amount, error) {
-	amount = least(amount, f.availableFromPayer(tx, tx.Time))
+	amount = schema.MinAmount(amount, f.availableFromPayer(tx, tx.Time))
 	accounts, total := f.payer.Accounts, amount
 	held, limits := make([]money.Amount, len(accounts)), make([]money.Amount, len(accounts))
 	for i, account := range accounts {
 		if at := res.holdOf(f, account, tx.Time); at >= 0 {
 			held[i] = res.holds[at].amount
 		}
-		limits[i], total = amountsOf(tx, account, tx.Time).Reservable, added(total, held[i])
+		limits[i], total = amountsOf(tx, account, tx.Time).Reservable, schema.AddAmounts(total, held[i])
 	}
 	wanted := res.inShares(total, f.payer.Shares)
 	for i := range wanted {
-		wanted[i] = reduced(wanted[i], held[i])
+		wanted[i] = schema.SubOrZero(wanted[i], held[i])
 	}
 	parts := distribute(amount, wanted, limits)
 	for i, account := range accounts {
@@ -208,7 +209,7 @@ func (res *Reservation) growHold(tx *command.Tx, f *Funds, account project.Payin
 	if i < 0 {
 		i, res.holds, res.placed = len(res.holds), append(res.holds, part), res.placed+1
 	}
-	res.holds[i].amount, res.holds[i].share = added(part.amount, amount), share
+	res.holds[i].amount, res.holds[i].share = schema.AddAmounts(part.amount, amount), share
 	if part.budget.payer != "" {
 		monthlyBudget{part.budget, f.Asset}.spend(tx, amount)
 	}
@@ -230,9 +231,9 @@ func (res *Reservation) releaseWhere(tx *command.Tx, amount money.Amount, matche
 	}
 	for i := range slices.Backward(res.holds) {
 		p := &res.holds[i]
-		if part := least(amount, p.amount); !part.IsZero() && matches(p) {
+		if part := schema.MinAmount(amount, p.amount); !part.IsZero() && matches(p) {
 			p.release(tx, part)
-			amount = reduced(amount, part)
+			amount = schema.SubOrZero(amount, part)
 		}
 	}
 	res.dropEmpty()
@@ -245,15 +246,15 @@ func (res *Reservation) releaseShares(tx *command.Tx, amount money.Amount, match
 	var held money.Amount
 	for i := range res.holds {
 		if p := &res.holds[i]; p.share != 0 && matches(p) {
-			shared, held = append(shared, p), added(held, p.amount)
+			shared, held = append(shared, p), schema.AddAmounts(held, p.amount)
 		}
 	}
-	for i, kept := range res.splitShared(reduced(held, amount), shared) {
+	for i, kept := range res.splitShared(schema.SubOrZero(held, amount), shared) {
 		if p := shared[i]; kept != p.amount {
-			p.release(tx, reduced(p.amount, kept))
+			p.release(tx, schema.SubOrZero(p.amount, kept))
 		}
 	}
-	return reduced(amount, held)
+	return schema.SubOrZero(amount, held)
 }
 
 func (res *Reservation) dropEmpty() {
@@ -262,7 +263,7 @@ func (res *Reservation) dropEmpty() {
 
 func (p *reservedPart) release(tx *command.Tx, amount money.Amount) {
 	_ = ledger.Release(tx, p.hold, amount) // it fails only if the hold has expired, which released it
-	p.amount = reduced(p.amount, amount)
+	p.amount = schema.SubOrZero(p.amount, amount)
 	p.freed(tx, amount)
 }
 
@@ -290,8 +291,8 @@ func (res *Reservation) split(amount money.Amount) []money.Amount {
 		if p := &res.holds[i]; p.share != 0 {
 			shared, positions = append(shared, p), append(positions, i)
 		} else {
-			parts[i] = least(amount, p.amount)
-			amount = reduced(amount, parts[i])
+			parts[i] = schema.MinAmount(amount, p.amount)
+			amount = schema.SubOrZero(amount, parts[i])
 		}
 	}
 	for i, part := range res.splitShared(amount, shared) {
@@ -315,9 +316,9 @@ func (res *Reservation) splitShared(amount money.Amount, holds []*reservedPart) 
 // inShares divides an amount. Which account gets an odd minor unit follows from the reservation's name,
 // with odds in proportion to the shares, so that many small jobs do not all favour one account.
 func (res *Reservation) inShares(amount money.Amount, shares []uint32) (parts []money.Amount) {
-	weights, hash := weightsOf(shares), sha256.Sum256([]byte(res.Name))
+	weights, hash := schema.WeightsOf(shares), sha256.Sum256([]byte(res.Name))
 	offset := new(big.Int).SetBytes(hash[:8])
-	for _, part := range weights.apportionFrom(amount.Big(), offset.Mod(offset, weights.sum())) {
+	for _, part := range weights.ApportionFrom(amount.Big(), offset.Mod(offset, weights.Sum())) {
 		parts = append(parts, money.FromBig(part))
 	}
 	return parts
@@ -328,12 +329,12 @@ func (res *Reservation) inShares(amount money.Amount, shares []uint32) (parts []
 func distribute(amount money.Amount, wanted, limits []money.Amount) []money.Amount {
 	parts := make([]money.Amount, len(limits))
 	for i := range parts {
-		parts[i] = least(amount, wanted[i], limits[i])
-		amount = reduced(amount, parts[i])
+		parts[i] = schema.MinAmount(amount, wanted[i], limits[i])
+		amount = schema.SubOrZero(amount, parts[i])
 	}
 	for i := range parts {
-		more := least(amount, reduced(limits[i], parts[i]))
-		parts[i], amount = added(parts[i], more), reduced(amount, more)
+		more := schema.MinAmount(amount, schema.SubOrZero(limits[i], parts[i]))
+		parts[i], amount = schema.AddAmounts(parts[i], more), schema.SubOrZero(amount, more)
 	}
 	return parts
 }
@@ -348,7 +349,7 @@ func (res *Reservation) Capture(tx *command.Tx, amount money.Amount, paid func(a
 func (res *Reservation) Pay(tx *command.Tx, purchase *Purchase, amount money.Amount) (paid money.Amount, err error) {
 	err = res.captureAll(tx, amount, func(p *reservedPart, part money.Amount) {
 		purchase.record(tx, p.hold, p.budget, part)
-		paid = added(paid, part)
+		paid = schema.AddAmounts(paid, part)
 	})
 	return paid, err
 }
@@ -356,17 +357,17 @@ func (res *Reservation) Pay(tx *command.Tx, purchase *Purchase, amount money.Amo
 func (res *Reservation) captureAll(tx *command.Tx, amount money.Amount, paid func(*reservedPart, money.Amount)) error {
 	var carried money.Amount // what expired holds should have paid
 	for _, share := range res.split(amount) {
-		p, due := res.holds[0], added(share, carried)
-		part := least(due, p.amount)
+		p, due := res.holds[0], schema.AddAmounts(share, carried)
+		part := schema.MinAmount(due, p.amount)
 		err := ledger.Capture(tx, p.hold, part)
 		if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["state"] != "" {
 			part = money.Amount{}
 		} else if err != nil {
 			return err
 		}
-		carried = reduced(due, part)
+		carried = schema.SubOrZero(due, part)
 		paid(&p, part)
-		p.freed(tx, reduced(p.amount, part))
+		p.freed(tx, schema.SubOrZero(p.amount, part))
 		res.holds = res.holds[1:]
 	}
 	return nil
@@ -384,7 +385,7 @@ func (res *Reservation) PayPart(tx *command.Tx, purchase *Purchase, amount money
 		if err := ledger.CapturePartFor(tx, p.hold, description, part); err != nil {
 			return paid, err
 		}
-		p.amount, paid = reduced(p.amount, part), added(paid, part)
+		p.amount, paid = schema.SubOrZero(p.amount, part), schema.AddAmounts(paid, part)
 		purchase.record(tx, p.hold, p.budget, part)
 		updateAllocationOf(tx, p.account)
 	}

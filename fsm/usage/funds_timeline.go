@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // timeline is the history of the funds that can pay for a project's use of one plan. It is the only
@@ -30,7 +31,7 @@ type fundsOwner struct {
 }
 
 func timelineOf(r kv.Reader, of, resource path.Path, all versions) timeline {
-	t := timeline{ignoreAfter: maxTime}
+	t := timeline{ignoreAfter: schema.MaxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
 		owner := fundsOwner{project: tree.RefTo(r, of)}
 		for a := range allocationsOfProject(r, owner.project.Born) {
@@ -71,28 +72,20 @@ func (t timeline) withPriceIn(plan *planVersion) timeline {
 	return t
 }
 
-// timeRange is a stretch of time. Both of its ends belong to it.
-type timeRange struct{ first, last int64 }
-
-// overlaps reports whether the period has a moment from start on and before end. An end of 0 is open.
-func (p timeRange) overlaps(start, end int64) bool {
-	return start <= p.last && (end == 0 || p.first < end)
-}
-
-func (t timeline) at(when int64) Funds { return t.during(timeRange{when, when}) }
+func (t timeline) at(when int64) Funds { return t.during(schema.TimeRange{First: when, Last: when}) }
 
 // during returns the funds for usage in a period: those of the nearest project that has any which
 // overlap it. Without such funds the result has no accounts, and its Asset is empty if the usage is free.
-func (t timeline) during(p timeRange) Funds {
+func (t timeline) during(p schema.TimeRange) Funds {
 	f, ok := t.validDuring(p)
 	if !ok {
 		f = t.lapsedBefore(p)
 	}
-	f.Class = t.classAt(p.first)
+	f.Class = t.classAt(p.First)
 	return f
 }
 
-func (t timeline) validDuring(p timeRange) (f Funds, ok bool) {
+func (t timeline) validDuring(p schema.TimeRange) (f Funds, ok bool) {
 	for _, owner := range t.owners {
 		allocations, payers := t.overlapping(&owner, p)
 		f = Funds{Of: owner.project.Path, ofBorn: owner.project.Born, allocations: allocations}
@@ -114,15 +107,15 @@ func (t timeline) validDuring(p timeRange) (f Funds, ok bool) {
 }
 
 // overlapping returns a project's own funds that are valid at some moment of a period.
-func (t timeline) overlapping(owner *fundsOwner, p timeRange) (allocations []allocation, payers []project.Payer) {
+func (t timeline) overlapping(owner *fundsOwner, p schema.TimeRange) (allocations []allocation, payers []project.Payer) {
 	for _, a := range owner.allocations {
-		if a.created <= t.ignoreAfter && p.overlaps(a.start, a.end) {
+		if a.created <= t.ignoreAfter && p.Overlaps(a.start, a.end) {
 			allocations = append(allocations, a)
 		}
 	}
 	for _, payer := range owner.payers {
 		isEmpty := payer.Until != 0 && payer.From == payer.Until
-		if payer.Created <= t.ignoreAfter && !isEmpty && p.overlaps(payer.From, payer.Until) {
+		if payer.Created <= t.ignoreAfter && !isEmpty && p.Overlaps(payer.From, payer.Until) {
 			payers = append(payers, payer)
 		}
 	}
@@ -131,17 +124,17 @@ func (t timeline) overlapping(owner *fundsOwner, p timeRange) (allocations []all
 
 // lapsedBefore returns empty funds in the asset of those that ended last before a period or, failing
 // that, of the first that begin in its month. Usage is then owed in that asset.
-func (t timeline) lapsedBefore(p timeRange) Funds {
-	_, monthEnd := calendar.Month(p.last)
+func (t timeline) lapsedBefore(p schema.TimeRange) Funds {
+	_, monthEnd := calendar.Month(p.Last)
 	var ended, coming Funds
 	latestEnd, earliestStart := int64(0), monthEnd
 	for _, owner := range t.owners {
 		consider := func(start, end int64, asset string, scale uint8) {
 			f := Funds{Of: owner.project.Path, ofBorn: owner.project.Born, Asset: asset, Scale: scale}
-			if start <= p.last && end > latestEnd {
+			if start <= p.Last && end > latestEnd {
 				ended, latestEnd = f, end
 			}
-			if start > p.last && start < earliestStart {
+			if start > p.Last && start < earliestStart {
 				coming, earliestStart = f, start
 			}
 		}
@@ -182,7 +175,7 @@ func (t timeline) classAt(when int64) string {
 }
 
 // changesIn returns, in order, the times after the first moment of a period at which the funds may change.
-func (t timeline) changesIn(p timeRange) (times []int64) {
+func (t timeline) changesIn(p schema.TimeRange) (times []int64) {
 	for _, owner := range t.owners {
 		for _, a := range owner.allocations {
 			times = append(times, a.start, a.end, max(a.start, a.created))
@@ -194,7 +187,7 @@ func (t timeline) changesIn(p timeRange) (times []int64) {
 			times = append(times, one.from, one.created)
 		}
 	}
-	times = slices.DeleteFunc(times, func(when int64) bool { return when <= p.first || when > p.last })
+	times = slices.DeleteFunc(times, func(when int64) bool { return when <= p.First || when > p.Last })
 	slices.Sort(times)
 	return slices.Compact(times)
 }

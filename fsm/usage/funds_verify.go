@@ -7,13 +7,14 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // verifyingFunds holds what payments and reservations add up to.
 type verifyingFunds struct {
 	*verifying
-	budgets  tally[budgetOfProject]
-	accounts tally[command.ID]
+	budgets  schema.Tally[budgetOfProject]
+	accounts schema.Tally[command.ID]
 }
 
 // budgetOfProject tells the budget of a project from that of an earlier one with the same path.
@@ -27,7 +28,7 @@ func (f *verifying) verifyFunds() {
 	funds := &verifyingFunds{verifying: f}
 	funds.compareHolds()
 	for p := range billPayments(f.v) {
-		funds.addPayment(p.account.ID, p.of, p.bill.month, p.asset, p.amount)
+		funds.addPayment(p.account.ID, p.of, p.bill.Month, p.asset, p.amount)
 	}
 	for c := range captures.All(f.v) {
 		for _, p := range c.payments {
@@ -39,13 +40,13 @@ func (f *verifying) verifyFunds() {
 }
 
 func (f *verifyingFunds) addPayment(account command.ID, of tree.Ref, month int64, asset string, amount *big.Int) {
-	f.accounts.add(account, amount)
+	f.accounts.Add(account, amount)
 	f.addToBudget(of, month, asset, amount)
 }
 
 func (f *verifyingFunds) addToBudget(of tree.Ref, at int64, asset string, amount *big.Int) {
 	if of.Born != 0 {
-		f.budgets.add(budgetOfProject{budgetAt(of.Path, at, asset), of.Born}, amount)
+		f.budgets.Add(budgetOfProject{budgetAt(of.Path, at, asset), of.Born}, amount)
 	}
 }
 
@@ -68,7 +69,7 @@ func (f *verifyingFunds) compareHolds() {
 		}
 		owned[h.Name] = true
 		if scale := ledger.ScaleOf(f.v, h.Asset); h.Remaining.Big().Cmp(claimed.Amount) != 0 {
-			f.find("hold %s reserves %s %s, and its owner counts %s", h.Name, h.Remaining.Format(scale), h.Asset, formatSigned(claimed.Amount, scale))
+			f.find("hold %s reserves %s %s, and its owner counts %s", h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
 		}
 		if claimed.Budget != "" {
 			f.addToBudget(tree.RefTo(f.v, claimed.Budget), claimed.Month, h.Asset, claimed.Amount)
@@ -93,17 +94,17 @@ func (f *verifyingFunds) compareBudgets() {
 			continue
 		}
 		for _, counted := range append([]assetAmount{{row.asset, row.amount}}, row.others...) {
-			f.budgets.add(budgetOfProject{monthlyBudget{row.key, counted.asset}, row.born}, new(big.Int))
+			f.budgets.Add(budgetOfProject{monthlyBudget{row.key, counted.asset}, row.born}, new(big.Int))
 		}
 	}
-	for _, b := range f.budgets.keys {
-		if row, ok := allSpent.Get(f.v, b.spentKey); ok && row.born != b.born || !isAt(f.v, b.payer, b.born) {
+	for _, b := range f.budgets.Keys {
+		if row, ok := allSpent.Get(f.v, b.spentKey); ok && row.born != b.born || !schema.IsSameNode(f.v, b.payer, b.born) {
 			continue
 		}
-		if counted, want := b.used(f.v), f.budgets.sums[b]; counted.Big().Cmp(want) != 0 {
+		if counted, want := b.used(f.v), f.budgets.Sums[b]; counted.Big().Cmp(want) != 0 {
 			scale := ledger.ScaleOf(f.v, b.asset)
 			f.find("the budget of %s for %s counts %s %s, and its payments and holds have %s",
-				b.payer, monthName(b.month), counted.Format(scale), b.asset, formatSigned(want, scale))
+				b.payer, schema.MonthName(b.month), counted.Format(scale), b.asset, schema.FormatSigned(want, scale))
 		}
 	}
 }
@@ -114,10 +115,10 @@ func (f *verifyingFunds) compareAllocations() {
 			continue
 		}
 		in := amountsOf(f.v, a.account, f.v.Time)
-		used := minus(added(a.granted, a.carriedIn).Big(), added(in.Free, in.Reserved, a.returned, a.carriedOut).Big())
-		if paid := orZero(f.accounts.sums[a.account.ID]); used.Cmp(paid) != 0 {
+		used := schema.Sub(schema.AddAmounts(a.granted, a.carriedIn).Big(), schema.AddAmounts(in.Free, in.Reserved, a.returned, a.carriedOut).Big())
+		if paid := schema.OrZero(f.accounts.Sums[a.account.ID]); used.Cmp(paid) != 0 {
 			f.find("allocation %s of %s has used %s %s, and its payments less refunds are %s",
-				a.name(), a.project.Path, formatSigned(used, a.scale), a.asset, formatSigned(paid, a.scale))
+				a.name(), a.project.Path, schema.FormatSigned(used, a.scale), a.asset, schema.FormatSigned(paid, a.scale))
 		}
 	}
 }

@@ -1,13 +1,13 @@
 package usage
 
 import (
-	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -32,7 +32,7 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 }
 
 func checkProjectIdle(tx *command.Tx, n *tree.Node) error {
-	for b := range bills.Between(tx, billKey{planOf: planOf{project: n.Born}}, billKey{planOf: planOf{project: n.Born + 1}}) {
+	for b := range bills.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
 		if b.next == 0 {
 			continue
 		}
@@ -52,15 +52,15 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 	if err := checkNotRepricing(tx, n); err != nil {
 		return err
 	}
-	if count, _ := failedCounts.Get(tx, number(n.Born)); count.n > 0 {
+	if count, _ := failedCounts.Get(tx, schema.NodeID(n.Born)); count.n > 0 {
 		return fault.Conflict.New("%s has %d failed usage records: retry or discard them first", n.Path, count.n).With("path", string(n.Path))
 	}
 	for d := range dues.All(tx) {
-		if d.bill.resource != n.Born {
+		if d.bill.Resource != n.Born {
 			continue
 		}
 		b, _ := bills.Get(tx, d.bill)
-		if !isAt(tx, b.projectPath, b.key.project) {
+		if !schema.IsSameNode(tx, b.ProjectPath, b.key.Project) {
 			continue
 		}
 		if err := b.checkStopped(tx, n.Path); err != nil {
@@ -68,17 +68,17 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 		}
 		if b.hasMoneyToMove(tx) {
 			return fault.Conflict.New("%s has bills that are not settled, such as that of %s for %s: see acquired usage bills and acquired usage settle",
-				n.Path, b.projectPath, monthName(b.key.month)).With("path", string(n.Path))
+				n.Path, b.ProjectPath, schema.MonthName(b.key.Month)).With("path", string(n.Path))
 		}
 	}
 	return nil
 }
 
 func (b *bill) hasMoneyToMove(tx *command.Tx) bool {
-	all := versionsOf(tx, b.key.resource, b.key.plan)
+	all := versionsOf(tx, b.key.Resource, b.key.Plan)
 	if tx.Format < 4 {
 		b.assignPayer(tx, all, tx.Time)
-		return b.hasPayer() && b.outstanding(clamped(b.payable(tx, all, tx.Time)).Big()).Sign() != 0
+		return b.hasPayer() && b.outstanding(schema.ClampToAmount(b.payable(tx, all, tx.Time)).Big()).Sign() != 0
 	}
 	st := b.evaluate(tx, all, tx.Time)
 	return len(st.debts())+len(st.refunds) > 0
@@ -87,12 +87,12 @@ func (b *bill) hasMoneyToMove(tx *command.Tx) bool {
 // checkStopped refuses to remove p while the usage of the bill still accrues: nobody could report
 // its end afterwards.
 func (b *bill) checkStopped(tx *command.Tx, p path.Path) error {
-	_, monthEnd := calendar.Month(b.key.month)
-	if !b.runs(tx, versionsOf(tx, b.key.resource, b.key.plan), tx.Time < monthEnd) {
+	_, monthEnd := calendar.Month(b.key.Month)
+	if !b.runs(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time < monthEnd) {
 		return nil
 	}
 	return fault.Conflict.New("%s is still using %s under plan %s: stop its instances first; acquired usage running lists them",
-		b.projectPath, b.resourcePath, b.key.plan).With("path", string(p))
+		b.ProjectPath, b.ResourcePath, b.key.Plan).With("path", string(p))
 }
 
 // removal is the second in which a project was last removed from a path.
@@ -135,18 +135,13 @@ func retireProject(tx *command.Tx, p path.Path) {
 	month, _ := calendar.Month(tx.Time)
 	allSpent.Delete(tx.Tx, spentKey{month, p})
 	budgetWarnings.Delete(tx.Tx, p)
-	classes.Delete(tx.Tx, number(tree.Find(tx, p).Born))
+	classes.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).Born))
 	cancelAllocations(tx, tree.Find(tx, p).Born)
 	removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
 }
 
-// readable reports whether the caller may Read the project or the resource that usage belongs to.
-func (w where) readable(by *acl.History, of planOf) bool {
-	return by.Reads(tree.Ref{Path: w.projectPath, Born: of.project}) || by.Reads(tree.Ref{Path: w.resourcePath, Born: of.resource})
-}
-
 // hasLines reports whether any usage of a project is on record.
 func hasLines(r kv.Reader, of tree.Ref) bool {
-	l, ok := firstLine(r, lineKey{planOf: planOf{project: of.Born}, month: maxTime})
-	return ok && l.key.project == of.Born
+	l, ok := firstLine(r, lineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}, month: schema.MaxTime})
+	return ok && l.key.Project == of.Born
 }

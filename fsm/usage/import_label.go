@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -71,7 +72,7 @@ var (
 	importsByName = kv.NewUnique(&Schema, imports, "usage/import_by_name", func(x labelledImport) importKey { return x.key })
 
 	importsByResource = kv.NewIndex(&Schema, imports, "usage/import_by_resource",
-		func(x labelledImport, add func(number)) { add(number(x.key.resource)) })
+		func(x labelledImport, add func(schema.NodeID)) { add(schema.NodeID(x.key.resource)) })
 
 	recordsByImport = kv.NewIndex(&Schema, records, "usage/record_by_import",
 		func(r record, add func(command.ID)) { addImportTerm(r.origin.id, add) })
@@ -85,8 +86,8 @@ func checkImportLabel(label *pb.ImportLabel, records []*pb.UsageRecord) ([]comma
 	if label == nil {
 		return nil, nil
 	}
-	needs, err := adminOf(records[0].GetResource())
-	if err = cmp.Or(err, checkName("import", label.Name), checkLabel("file", label.File, 0)); err != nil {
+	needs, err := schema.NeedAdmin(records[0].GetResource())
+	if err = cmp.Or(err, schema.CheckName("import", label.Name), schema.CheckLabel("file", label.File, 0)); err != nil {
 		return nil, err
 	}
 	for _, r := range records {
@@ -105,7 +106,7 @@ func (c *counting) takeLabelled(label *pb.ImportLabel, records []*pb.UsageRecord
 	if label == nil {
 		return c.takeAll(records, h)
 	}
-	resource, err := findResource(c.tx, records[0].Resource)
+	resource, err := schema.FindResource(c.tx, records[0].Resource)
 	if err != nil {
 		return nil, err
 	}
@@ -181,8 +182,8 @@ func importHasRecords(r kv.Reader, id command.ID) bool {
 
 func maySeeImports(_ kv.Reader, req *pb.UsageImportsRequest) ([]command.Need, error) {
 	_, badLimit := command.Lines(req.Limit)
-	_, badCursor := keyAt(req.Cursor, (*command.ID).Fields)
-	_, badResource := parseResource(req.Resource)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
+	_, badResource := schema.ParseResource(req.Resource)
 	if err := cmp.Or(badLimit, badCursor, badResource); err != nil {
 		return nil, err
 	}
@@ -190,25 +191,25 @@ func maySeeImports(_ kv.Reader, req *pb.UsageImportsRequest) ([]command.Need, er
 }
 
 func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImportsResponse, error) {
-	p, _ := parseResource(req.Resource)
+	p, _ := schema.ParseResource(req.Resource)
 	err := acl.Any(v, &v.Caller, v.Time,
 		command.Need{Operation: command.Read, Path: p}, command.Need{Operation: command.Meter, Path: p}, command.Need{Operation: command.Admin, Path: p})
 	if err != nil {
 		return nil, err
 	}
-	resource, err := findResource(v, req.Resource)
+	resource, err := schema.FindResource(v, req.Resource)
 	if err != nil {
 		return nil, err
 	}
 	most, _ := command.Lines(req.Limit)
-	before, _ := keyAt(req.Cursor, (*command.ID).Fields)
+	before, _ := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
 	if req.Cursor == "" {
 		before.Index = v.Index + 1
 	}
 	res, told := &pb.UsageImportsResponse{LabelsAccepted: system.CurrentFormat(v) >= 4}, acl.NamesFor(v, &v.Caller, v.Time)
-	for x := range importsByResource.Scan(v, number(resource.Born), before, true) {
+	for x := range importsByResource.Scan(v, schema.NodeID(resource.Born), before, true) {
 		if len(res.Imports) == most {
-			res.Cursor = cursorAt(before.Fields)
+			res.Cursor = schema.EncodeCursor(before.Fields)
 			break
 		}
 		before = x.id

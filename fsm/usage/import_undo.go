@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -14,19 +15,19 @@ import (
 // so that a corrected file can bring the same jobs again.
 var UndoImport = command.Since(4, command.Audited(command.Define(&Commands, "usage.undo_import", mayUndoImport, undoImport),
 	func(req *pb.UndoImportRequest) *command.Note {
-		return noteAbout("undo the import "+req.Name+" of "+req.Resource+": "+req.Reason, req.Resource)
+		return schema.NoteAbout("undo the import "+req.Name+" of "+req.Resource+": "+req.Reason, req.Resource)
 	}))
 
 func mayUndoImport(_ kv.Reader, req *pb.UndoImportRequest) ([]command.Need, error) {
 	_, err := command.Lines(req.Limit)
-	if err = cmp.Or(err, checkName("import", req.Name), checkLabel("reason", req.Reason, 1)); err != nil {
+	if err = cmp.Or(err, schema.CheckName("import", req.Name), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
-	return adminOf(req.Resource)
+	return schema.NeedAdmin(req.Resource)
 }
 
 func undoImport(tx *command.Tx, req *pb.UndoImportRequest) (*pb.UndoImportResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -72,20 +73,20 @@ type memberUse struct {
 }
 
 func (u *memberUse) fields(f kv.Fields) kv.Fields {
-	f = bigField(&u.used, f.With(u.key.fields).Bool(&u.hasException).With(u.exception.fields))
+	f = schema.BigField(&u.used, f.With(u.key.fields).Bool(&u.hasException).With(u.exception.fields))
 	return kv.List(f, (*[]schedulerRunning)(&u.running), maxRunningClusters, (*schedulerRunning).fields)
 }
 
 var (
-	allCaps = kv.NewTable(&Schema, "usage/member_caps", (*projectCaps).fields, func(c projectCaps) number { return number(c.project) }, kv.Resident)
+	allCaps = kv.NewTable(&Schema, "usage/member_caps", (*projectCaps).fields, func(c projectCaps) schema.NodeID { return schema.NodeID(c.project) }, kv.Resident)
 
 	memberUses = kv.NewTable(&Schema, "usage/member_use", (*memberUse).fields, func(u memberUse) memberKey { return u.key }, 0)
 
 	// memberUsesByNode finds the rows that refer to a principal, or to a resource on which jobs run.
-	memberUsesByNode = kv.NewIndex(&Schema, memberUses, "usage/member_use_by_node", func(u memberUse, add func(number)) {
-		add(number(u.key.member))
+	memberUsesByNode = kv.NewIndex(&Schema, memberUses, "usage/member_use_by_node", func(u memberUse, add func(schema.NodeID)) {
+		add(schema.NodeID(u.key.member))
 		for _, running := range u.running {
-			add(number(running.resource))
+			add(schema.NodeID(running.resource))
 		}
 	})
 )
@@ -125,8 +126,8 @@ type capStanding struct {
 func (c *projectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path.Path) capStanding {
 	u := memberUseAt(r, memberKey{c.project, member.Born})
 	s := capStanding{limit: c.standard, rule: byDefault, running: u.running}
-	s.used = clamped(inMinorUnits(u.used, Down))
-	s.unfinished = clamped(inMinorUnits(unfinishedCostOf(r, u.key, c.asset).cost, Up))
+	s.used = schema.ClampToAmount(inMinorUnits(u.used, Down))
+	s.unfinished = schema.ClampToAmount(inMinorUnits(unfinishedCostOf(r, u.key, c.asset).cost, Up))
 	switch {
 	case u.hasException:
 		s.limit, s.rule = u.exception, byException
@@ -137,7 +138,7 @@ func (c *projectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path
 }
 
 func inMinorUnits(parts *big.Int, to Rounding) *big.Int {
-	return rounded(new(big.Rat).SetFrac(parts, tenTo(9)), to)
+	return rounded(new(big.Rat).SetFrac(parts, schema.Pow10(9)), to)
 }
 
 // reserved returns the most that unfinished jobs can cost, without those in the scheduler of a resource, or of none for 0.
@@ -145,7 +146,7 @@ func (s *capStanding) reserved(except uint64) money.Amount {
 	sum := s.unfinished
 	for _, running := range s.running {
 		if running.resource != except {
-			sum = least(added(sum, running.cost), money.Max)
+			sum = schema.MinAmount(schema.AddAmounts(sum, running.cost), money.Max)
 		}
 	}
 	return sum
@@ -153,7 +154,7 @@ func (s *capStanding) reserved(except uint64) money.Amount {
 
 // left returns what remains of a limited cap, leaving out what reserved does.
 func (s *capStanding) left(except uint64) money.Amount {
-	return reduced(s.limit.amount, added(s.used, s.reserved(except)))
+	return schema.SubOrZero(s.limit.amount, schema.AddAmounts(s.used, s.reserved(except)))
 }
 
 // CheckMemberCap refuses jobs of the purchase that can cost more than its person's cap has left. most is
@@ -163,7 +164,7 @@ func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most mon
 	if of.Born == 0 {
 		return nil
 	}
-	c := allCaps.Ref(r, number(of.Born))
+	c := allCaps.Ref(r, schema.NodeID(of.Born))
 	if c == nil || c.asset != asset || now < c.start {
 		return nil
 	}
@@ -175,16 +176,16 @@ func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most mon
 	// The parts are added up before they are rounded, so that many small jobs fit as well as one large job.
 	others := unfinishedCostOf(r, memberKey{of.Born, member.Born}, asset).cost
 	if counted {
-		others = minus(others, most.Big())
+		others = schema.Sub(others, most.Big())
 	}
-	s.unfinished = clamped(inMinorUnits(others, Up))
-	needs := reduced(clamped(inMinorUnits(plus(others, most.Big()), Up)), s.unfinished)
-	if !s.limit.limited || added(s.used, s.reserved(0), needs).Cmp(s.limit.amount) <= 0 {
+	s.unfinished = schema.ClampToAmount(inMinorUnits(others, Up))
+	needs := schema.SubOrZero(schema.ClampToAmount(inMinorUnits(schema.Add(others, most.Big()), Up)), s.unfinished)
+	if !s.limit.limited || schema.AddAmounts(s.used, s.reserved(0), needs).Cmp(s.limit.amount) <= 0 {
 		return nil
 	}
 	return fault.Insufficient.New("the cap of %s in %s is %s %s, of which %s is used and %s reserved by unfinished jobs: the job needs %s, and %s is left; the project's manager can raise the cap",
 		member.Path, of.Path, s.limit.format(c.scale), c.asset, s.used.Format(c.scale), s.reserved(0).Format(c.scale),
-		clamped(inMinorUnits(most.Big(), Up)).Format(c.scale), s.left(0).Format(c.scale)).
+		schema.ClampToAmount(inMinorUnits(most.Big(), Up)).Format(c.scale), s.left(0).Format(c.scale)).
 		With("path", string(of.Path)).With("project", string(of.Path)).With("member", string(member.Path)).With("cap", s.limit.format(c.scale))
 }
 
@@ -199,17 +200,17 @@ func removeCaps(tx *command.Tx, p path.Path) {
 	case tree.IsResource(p):
 		forgetRunning(tx, tree.RefTo(tx, p).Born, "")
 	case identity.IsPrincipalPath(p):
-		for _, u := range slices.Collect(memberUsesByNode.Scan(tx, number(tree.RefTo(tx, p).Born), nil, false)) {
+		for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(tree.RefTo(tx, p).Born), nil, false)) {
 			memberUses.Delete(tx.Tx, u.key)
 		}
 	}
 }
 
 func dropCaps(tx *command.Tx, project uint64) {
-	if allCaps.Ref(tx, number(project)) == nil {
+	if allCaps.Ref(tx, schema.NodeID(project)) == nil {
 		return
 	}
-	allCaps.Delete(tx.Tx, number(project))
+	allCaps.Delete(tx.Tx, schema.NodeID(project))
 	for _, u := range memberUsesIn(tx, project) {
 		memberUses.Delete(tx.Tx, u.key)
 	}

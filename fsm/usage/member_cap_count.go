@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -29,7 +30,7 @@ type capCharge struct {
 }
 
 func (c *capCharge) fields(f kv.Fields) kv.Fields {
-	return bigField(&c.cost, f.With(c.of.fields, c.period.Fields))
+	return schema.BigField(&c.cost, f.With(c.of.fields, c.period.Fields))
 }
 
 // cappedRecord is the charge of a record on a bill. It is kept as long as the record. One that
@@ -69,7 +70,7 @@ func capsCounting(tx *command.Tx, project uint64, end int64) *projectCaps {
 	if tx.Format < 4 {
 		return nil
 	}
-	if caps := allCaps.Ref(tx, number(project)); caps != nil && end >= caps.start {
+	if caps := allCaps.Ref(tx, schema.NodeID(project)); caps != nil && end >= caps.start {
 		return caps
 	}
 	return nil
@@ -77,13 +78,13 @@ func capsCounting(tx *command.Tx, project uint64, end int64) *projectCaps {
 
 // isCurrent reports whether the charge still is part of its member's use.
 func (c *capCharge) isCurrent(r kv.Reader) bool {
-	caps := allCaps.Ref(r, number(c.of.project))
+	caps := allCaps.Ref(r, schema.NodeID(c.of.project))
 	return caps != nil && caps.period == c.period && memberUses.Ref(r, c.of) != nil
 }
 
 func addUse(tx *command.Tx, key memberKey, parts *big.Int) {
 	u := memberUseAt(tx, key)
-	u.used = plus(u.used, parts)
+	u.used = schema.Add(u.used, parts)
 	memberUses.Put(tx.Tx, u)
 }
 
@@ -144,7 +145,7 @@ func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, p
 func (c *counting) costIn(asset string, s *series, plan *planVersion, r *record) *big.Int {
 	kv.MeterOf(c.tx).Charge(plan.costOfQuantities())
 	all := c.versions(s.resource, s.plan)
-	class := classAt(c.tx, s.projectPath, r.start)
+	class := classAt(c.tx, s.ProjectPath, r.start)
 	month, _ := calendar.Month(r.key.end)
 	total := new(big.Rat)
 	for i := range plan.metrics {
@@ -154,7 +155,7 @@ func (c *counting) costIn(asset string, s *series, plan *planVersion, r *record)
 		}
 	}
 	total = plan.minor(asset, total)
-	return rounded(total.Mul(total, new(big.Rat).SetInt(tenTo(9))), Up)
+	return rounded(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), Up)
 }
 
 // uncountForCap takes back what a record that has been deleted added to its consumer's use.
@@ -165,7 +166,7 @@ func (c *counting) uncountForCap(r *record) {
 	}
 	c.persons[r.seen] = charge.person
 	if charge.isCurrent(c.tx) {
-		addUse(c.tx, charge.of, minus(nil, charge.cost))
+		addUse(c.tx, charge.of, schema.Sub(nil, charge.cost))
 	}
 }
 
@@ -206,27 +207,27 @@ func (caps *projectCaps) chargePurchase(tx *command.Tx, member *tree.Node, charg
 // add changes the cost, which never falls below 0: the purchase may have runs from before the period.
 func (c cappedPurchase) add(tx *command.Tx, parts *big.Int) {
 	before := inMinorUnits(c.cost, Down)
-	c.cost = atLeastZero(plus(c.cost, parts))
+	c.cost = schema.AtLeastZero(schema.Add(c.cost, parts))
 	cappedPurchases.Put(tx.Tx, c)
-	change := minus(inMinorUnits(c.cost, Down), before)
-	addUse(tx, c.of, change.Mul(change, tenTo(9)))
+	change := schema.Sub(inMinorUnits(c.cost, Down), before)
+	addUse(tx, c.of, change.Mul(change, schema.Pow10(9)))
 }
 
 // refundForCap takes a refund of a purchase, in minor units, off its person's use.
 func refundForCap(tx *command.Tx, purchase string, amount money.Amount) {
 	if c, ok := cappedPurchases.Get(tx, kv.StringKey(purchase)); ok && c.isCurrent(tx) {
-		parts := new(big.Int).Mul(amount.Big(), tenTo(9))
+		parts := new(big.Int).Mul(amount.Big(), schema.Pow10(9))
 		c.add(tx, parts.Neg(parts))
 	}
 }
 
 // recount starts a new period, and counts the records that the project has since its start.
 func (caps *projectCaps) recount(tx *command.Tx) error {
-	if caps.start < tx.Time && !isKept(tx, caps.start, tx.Time) {
-		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", monthName(caps.start))
+	if caps.start < tx.Time && !schema.IsKept(tx, caps.start, tx.Time) {
+		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", schema.MonthName(caps.start))
 	}
 	var list []record
-	for r := range recordsByProject.Scan(tx, number(caps.project), recordKey{end: caps.start}, false) {
+	for r := range recordsByProject.Scan(tx, schema.NodeID(caps.project), recordKey{end: caps.start}, false) {
 		if len(list) == maxRecounted {
 			return fault.Exhausted.New("the project has more than %d records since %s, which is the most that can be counted afterwards: choose a later start",
 				maxRecounted, calendar.Format(caps.start))
@@ -240,7 +241,7 @@ func (caps *projectCaps) recount(tx *command.Tx) error {
 		memberUses.Put(tx.Tx, u)
 	}
 	c := newCounting(tx)
-	var refunded tally[itemKey]
+	var refunded schema.Tally[itemKey]
 	for _, r := range list {
 		s := allSeries.Ref(tx, r.series)
 		switch {
@@ -255,7 +256,7 @@ func (caps *projectCaps) recount(tx *command.Tx) error {
 			c.chargeRecord(caps, member, s, &c.versions(s.resource, s.plan)[r.version-1], &r)
 		}
 	}
-	for _, item := range refunded.keys {
+	for _, item := range refunded.Keys {
 		row, _ := refundedItems.Get(tx, item)
 		refundForCap(tx, item.purchase, wholeUnits(row.unmatched))
 	}
@@ -263,7 +264,7 @@ func (caps *projectCaps) recount(tx *command.Tx) error {
 }
 
 // recountPaid counts a run of a job, and lists the items whose refunds must be taken off afterwards.
-func (caps *projectCaps) recountPaid(tx *command.Tx, s *series, r *record, refunded *tally[itemKey]) {
+func (caps *projectCaps) recountPaid(tx *command.Tx, s *series, r *record, refunded *schema.Tally[itemKey]) {
 	charge, ok := recordCharges.Get(tx, r.seen)
 	if !ok {
 		return
@@ -275,7 +276,7 @@ func (caps *projectCaps) recountPaid(tx *command.Tx, s *series, r *record, refun
 	caps.chargePurchase(tx, person.Find(tx), &charge.PaidCharge)
 	for _, row := range charge.Item.refunds(tx) {
 		if !row.unmatched.IsZero() {
-			refunded.add(row.key, new(big.Int))
+			refunded.Add(row.key, new(big.Int))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -29,7 +30,7 @@ type unfinishedCost struct {
 }
 
 func (u *unfinishedCost) fields(f kv.Fields) kv.Fields {
-	return bigField(&u.cost, f.With(u.key.of.fields).Text(&u.key.asset))
+	return schema.BigField(&u.cost, f.With(u.key.of.fields).Text(&u.key.asset))
 }
 
 type unfinishedKey struct {
@@ -62,7 +63,7 @@ func (p *Purchase) AddUnfinished(tx *kv.Tx, asset string, change *big.Int) {
 		return
 	}
 	u := unfinishedCostOf(tx, of, asset)
-	u.cost = plus(u.cost, change)
+	u.cost = schema.Add(u.cost, change)
 	if u.cost.Sign() == 0 {
 		unfinishedCosts.Delete(tx, u.key)
 		return
@@ -111,11 +112,11 @@ func (caps *projectCaps) rate(r kv.Reader, of path.Path, resource uint64, plan, 
 }
 
 func checkMembersRunning(members []*pb.MemberRunning) error {
-	if len(members) > MaxRecords {
-		return fault.Invalid.New("%d members: a call has at most %d", len(members), MaxRecords)
+	if len(members) > schema.MaxRecords {
+		return fault.Invalid.New("%d members: a call has at most %d", len(members), schema.MaxRecords)
 	}
 	for _, m := range members {
-		_, badProject := parseProject(m.GetProject())
+		_, badProject := schema.ParseProject(m.GetProject())
 		_, badPrincipal := identity.ParsePrincipal(m.GetPrincipal())
 		if err := cmp.Or(badProject, badPrincipal); err != nil {
 			return err
@@ -137,7 +138,7 @@ func setMembersRunning(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest
 		if of == nil || !identity.IsPrincipal(member) {
 			continue
 		}
-		caps := allCaps.Ref(tx, number(of.Born))
+		caps := allCaps.Ref(tx, schema.NodeID(of.Born))
 		if caps == nil || m.Quantity > 0 && !isMemberOf(tx, p, of.Path) {
 			continue
 		}
@@ -161,7 +162,7 @@ func forgetRunning(tx *command.Tx, resource uint64, top path.Path) {
 			below[n.Born] = true
 		}
 	}
-	for _, u := range slices.Collect(memberUsesByNode.Scan(tx, number(resource), nil, false)) {
+	for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(resource), nil, false)) {
 		if top == "" || below[u.key.project] {
 			u.setRunning(tx, schedulerRunning{resource: resource})
 		}
@@ -170,7 +171,7 @@ func forgetRunning(tx *command.Tx, resource uint64, top path.Path) {
 
 // memberDetails describes those of a project's members who have a Unix name, a cap or running jobs that count against one.
 func memberDetails(v *command.Reading, of, resource *tree.Node, req *pb.RosterRequest, members []string) (details []*pb.RosterMember) {
-	caps := allCaps.Ref(v, number(of.Born))
+	caps := allCaps.Ref(v, schema.NodeID(of.Born))
 	var rate *funding
 	var managers []path.Path
 	if caps != nil {

@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -31,7 +32,7 @@ var (
 
 // capNeeds is the rule of the calls about caps. The member may be empty.
 func capNeeds(o command.Operation, of, member string) ([]command.Need, error) {
-	p, err := parseProject(of)
+	p, err := schema.ParseProject(of)
 	if err == nil && member != "" {
 		_, err = identity.ParsePrincipal(member)
 	}
@@ -39,7 +40,7 @@ func capNeeds(o command.Operation, of, member string) ([]command.Need, error) {
 }
 
 func findCapProject(r kv.Reader, name string) (*tree.Node, error) {
-	p, _ := parseProject(name)
+	p, _ := schema.ParseProject(name)
 	n := tree.Find(r, p)
 	if n == nil || n.Kind != tree.Kept {
 		return nil, command.NotFound(p)
@@ -75,7 +76,7 @@ func noteSetMemberCap(req *pb.SetMemberCapRequest) *command.Note {
 }
 
 func noteOnCap(what, project, member string) *command.Note {
-	note := noteAbout(what, project)
+	note := schema.NoteAbout(what, project)
 	if p, err := path.Parse(member); err == nil {
 		note.Mentions = []path.Path{p}
 	}
@@ -87,7 +88,7 @@ func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCap
 	if err != nil {
 		return nil, err
 	}
-	caps, exist := allCaps.Get(tx, number(of.Born))
+	caps, exist := allCaps.Get(tx, schema.NodeID(of.Born))
 	if !exist {
 		if caps, err = newCaps(tx, of, req.Asset); err != nil {
 			return nil, err
@@ -134,7 +135,7 @@ func newCaps(tx *command.Tx, of *tree.Node, asset string) (projectCaps, error) {
 	}
 	scale, err := ledger.FindScale(tx, asset)
 	// Records have whole milliseconds.
-	return projectCaps{project: of.Born, asset: asset, scale: scale, start: tx.Time - tx.Time%millisecond}, err
+	return projectCaps{project: of.Born, asset: asset, scale: scale, start: tx.Time - tx.Time%schema.Millisecond}, err
 }
 
 // assetsOfFunds returns the assets of the present and future funds of the nearest project that has any.
@@ -179,7 +180,7 @@ func removeMemberCap(tx *command.Tx, req *pb.RemoveMemberCapRequest) (*pb.Remove
 	if err != nil {
 		return nil, err
 	}
-	if allCaps.Ref(tx, number(of.Born)) == nil {
+	if allCaps.Ref(tx, schema.NodeID(of.Born)) == nil {
 		return nil, fault.NotFound.New("%s has no caps", of.Path).With("path", string(of.Path))
 	}
 	if req.Member == "" {
@@ -212,7 +213,7 @@ func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCa
 		return nil, err
 	}
 	only, err := memberToList(v, of.Path, req.Member)
-	caps := allCaps.Ref(v, number(of.Born))
+	caps := allCaps.Ref(v, schema.NodeID(of.Born))
 	if err != nil || caps == nil {
 		return &pb.MemberCapsResponse{}, err
 	}

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -25,7 +26,7 @@ var (
 )
 
 func mayListUnixNames(_ kv.Reader, req *pb.UnixNamesRequest) ([]command.Need, error) {
-	resource, badResource := parseResource(req.Resource)
+	resource, badResource := schema.ParseResource(req.Resource)
 	directory, badDirectory := path.Parse(req.Directory)
 	_, badLimit := command.Lines(req.Limit)
 	if err := cmp.Or(badResource, badDirectory, badLimit); err != nil {
@@ -41,7 +42,7 @@ func mayListUnixNames(_ kv.Reader, req *pb.UnixNamesRequest) ([]command.Need, er
 }
 
 func listUnixNames(v *command.Reading, req *pb.UnixNamesRequest) (*pb.UnixNamesResponse, error) {
-	if _, err := findResource(v, req.Resource); err != nil {
+	if _, err := schema.FindResource(v, req.Resource); err != nil {
 		return nil, err
 	}
 	directory, _ := path.Parse(req.Directory)
@@ -71,10 +72,10 @@ func listUnixNames(v *command.Reading, req *pb.UnixNamesRequest) (*pb.UnixNamesR
 }
 
 func mayPinUnixNames(_ kv.Reader, req *pb.PinUnixNamesRequest) ([]command.Need, error) {
-	if len(req.Principals) > MaxRecords {
-		return nil, fault.Invalid.New("%d principals: a call has at most %d", len(req.Principals), MaxRecords)
+	if len(req.Principals) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d principals: a call has at most %d", len(req.Principals), schema.MaxRecords)
 	}
-	resource, err := parseResource(req.Resource)
+	resource, err := schema.ParseResource(req.Resource)
 	for _, name := range req.Principals {
 		_, invalid := identity.ParsePrincipal(name)
 		err = cmp.Or(err, invalid)
@@ -83,7 +84,7 @@ func mayPinUnixNames(_ kv.Reader, req *pb.PinUnixNamesRequest) ([]command.Need, 
 }
 
 func pinUnixNames(tx *command.Tx, req *pb.PinUnixNamesRequest) (*pb.PinUnixNamesResponse, error) {
-	if _, err := findResource(tx, req.Resource); err != nil {
+	if _, err := schema.FindResource(tx, req.Resource); err != nil {
 		return nil, err
 	}
 	reads := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
@@ -108,7 +109,7 @@ func pinUnixNames(tx *command.Tx, req *pb.PinUnixNamesRequest) (*pb.PinUnixNames
 		pinned = append(pinned, string(p))
 	}
 	if len(pinned) > 0 {
-		note := noteAbout("give principals the last part of their path as their Unix name", pinned...)
+		note := schema.NoteAbout("give principals the last part of their path as their Unix name", pinned...)
 		note.Details = strings.Join(pinned, " ")
 		tx.RecordChanges()
 		tx.Note(note)

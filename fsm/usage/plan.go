@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -49,8 +50,8 @@ type planVersion struct {
 
 func (p *planVersion) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.ID.Fields).Int(&p.From).Bool(&p.FailWithoutPrice).Uint8(&p.digits)
-	f = kv.List(f, &p.metrics, MaxMetrics, (*metric).fields)
-	f = kv.List(f, &p.revenue, MaxPrices, (*revenue).fields)
+	f = kv.List(f, &p.metrics, schema.MaxMetrics, (*metric).fields)
+	f = kv.List(f, &p.revenue, schema.MaxPrices, (*revenue).fields)
 	if f.End(p.number == 0 && !slices.ContainsFunc(p.metrics, func(m metric) bool { return m.factorDigits != 0 })) {
 		return f
 	}
@@ -83,11 +84,11 @@ type metric struct {
 
 func (m *metric) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&m.name, &m.unit).Uint8((*uint8)(&m.function))
-	f = kv.List(f, &m.terms, MaxTerms, (*term).fields)
+	f = kv.List(f, &m.terms, schema.MaxTerms, (*term).fields)
 	if m.function == interval {
-		f = kv.List(f, &m.before, MaxTerms, (*term).fields)
+		f = kv.List(f, &m.before, schema.MaxTerms, (*term).fields)
 	}
-	return kv.List(f.Uint(&m.per), &m.prices, MaxPrices+maxClassPrices, (*price).fields).Uint32(&m.revision).Int(&m.since)
+	return kv.List(f.Uint(&m.per), &m.prices, schema.MaxPrices+maxClassPrices, (*price).fields).Uint32(&m.revision).Int(&m.since)
 }
 
 // function says how the quantities of records make one. The numbers are stored.
@@ -108,7 +109,9 @@ type term struct {
 	measures []string
 }
 
-func (t *term) fields(f kv.Fields) kv.Fields { return f.Int(&t.factor).Texts(&t.measures, MaxFactors) }
+func (t *term) fields(f kv.Fields) kv.Fields {
+	return f.Int(&t.factor).Texts(&t.measures, schema.MaxFactors)
+}
 
 // price is what one unit costs, in 10^-priceScale.
 type price struct {
@@ -233,7 +236,7 @@ const (
 func (p *planVersion) Cost(asset string, measures []Measure, to Rounding) (money.Amount, error) {
 	scaled := make([]Measure, len(measures))
 	for i, m := range measures {
-		scaled[i] = Measure{m.Name, new(big.Int).Mul(m.Quantity, tenTo(int(p.digits)))}
+		scaled[i] = Measure{m.Name, new(big.Int).Mul(m.Quantity, schema.Pow10(int(p.digits)))}
 	}
 	total := new(big.Rat)
 	for i := range p.metrics {
@@ -242,7 +245,7 @@ func (p *planVersion) Cost(asset string, measures []Measure, to Rounding) (money
 		}
 	}
 	total = p.minor(asset, total)
-	cost := rounded(total.Mul(total, new(big.Rat).SetInt(tenTo(9))), to)
+	cost := rounded(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), to)
 	switch {
 	case cost.Sign() < 0:
 		return money.Amount{}, nil
@@ -259,20 +262,20 @@ func (p *planVersion) price(m *metric, asset string, quantity *big.Int) *big.Rat
 		return new(big.Rat)
 	}
 	cost := new(big.Int).Mul(quantity, m.prices[at].amount.Big())
-	return new(big.Rat).SetFrac(cost, new(big.Int).Mul(m.divisor(p.digits), tenTo(priceScale)))
+	return new(big.Rat).SetFrac(cost, new(big.Int).Mul(m.divisor(p.digits), schema.Pow10(priceScale)))
 }
 
 // minor gives an amount in minor units of the asset.
 func (p *planVersion) minor(asset string, amount *big.Rat) *big.Rat {
 	if to := p.revenueIn(asset); to >= 0 {
-		amount.Mul(amount, new(big.Rat).SetInt(tenTo(int(p.revenue[to].scale))))
+		amount.Mul(amount, new(big.Rat).SetInt(schema.Pow10(int(p.revenue[to].scale))))
 	}
 	return amount
 }
 
 // divisor is how much of a quantity is one unit.
 func (m *metric) divisor(digits uint8) *big.Int {
-	return new(big.Int).Mul(new(big.Int).SetUint64(m.per), tenTo(int(digits)*m.factors()))
+	return new(big.Int).Mul(new(big.Int).SetUint64(m.per), schema.Pow10(int(digits)*m.factors()))
 }
 
 // units gives a quantity in units.
@@ -308,7 +311,7 @@ func (m *metric) add(terms []term, measures []Measure, digits uint8) *big.Int {
 			}
 			product.Mul(product, measures[i].Quantity)
 		}
-		total.Add(total, product.Mul(product, tenTo(int(digits)*(m.factors()-len(t.measures)))))
+		total.Add(total, product.Mul(product, schema.Pow10(int(digits)*(m.factors()-len(t.measures)))))
 	}
 	return total
 }
@@ -350,16 +353,4 @@ func rounded(r *big.Rat, to Rounding) *big.Int {
 		return new(big.Int).Neg(rounded(new(big.Rat).Neg(r), Down))
 	}
 	return new(big.Int).Div(r.Num(), r.Denom()) // which rounds down, as denominators are positive
-}
-
-func tenTo(n int) *big.Int {
-	const digitsOfInt64 = 18
-	if n > digitsOfInt64 {
-		return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil)
-	}
-	power := int64(1)
-	for range n {
-		power *= 10
-	}
-	return big.NewInt(power)
 }

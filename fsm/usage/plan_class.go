@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -68,7 +69,7 @@ func (m *metric) addClassPrices(all []*pb.ClassPrice) error {
 }
 
 func (m *metric) checkClassTariff(which tariff) error {
-	switch err := checkName("class", which.class); {
+	switch err := schema.CheckName("class", which.class); {
 	case err != nil:
 		return err
 	case which.class == standardClass:

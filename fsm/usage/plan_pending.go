@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -18,17 +19,17 @@ import (
 // WithdrawPlan deletes a version that has not started.
 var WithdrawPlan = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "usage.withdraw_plan", mayWithdrawPlan, withdrawPlan)),
 	func(req *pb.WithdrawPlanRequest) *command.Note {
-		return noteAbout("withdraw version "+strconv.Itoa(int(req.Version))+" of plan "+req.Name+" of "+req.Resource, req.Resource)
+		return schema.NoteAbout("withdraw version "+strconv.Itoa(int(req.Version))+" of plan "+req.Name+" of "+req.Resource, req.Resource)
 	}))
 
 func mayWithdrawPlan(_ kv.Reader, req *pb.WithdrawPlanRequest) ([]command.Need, error) {
-	if err := checkName("plan", req.Name); err != nil {
+	if err := schema.CheckName("plan", req.Name); err != nil {
 		return nil, err
 	}
 	if req.Version == 0 {
 		return nil, fault.Invalid.New("name the version to withdraw")
 	}
-	return adminOf(req.Resource)
+	return schema.NeedAdmin(req.Resource)
 }
 
 func noVersion(resource, name string, version uint32) error {
@@ -39,7 +40,7 @@ func noVersion(resource, name string, version uint32) error {
 }
 
 func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlanResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +70,8 @@ func (all versions) insert(tx *command.Tx, next planVersion) (*planVersion, erro
 	if same := all.at(from); same != nil && same.says(next) {
 		return same, nil
 	}
-	if len(all) >= MaxVersions {
-		return nil, fault.Exhausted.New("plan %s has reached the limit of %d versions", next.ID.Name, MaxVersions)
+	if len(all) >= schema.MaxVersions {
+		return nil, fault.Exhausted.New("plan %s has reached the limit of %d versions", next.ID.Name, schema.MaxVersions)
 	}
 	at := len(all)
 	for at > 0 && all[at-1].From > from && all[at-1].From >= calendar.NextDay(tx.Time) {

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -38,7 +39,7 @@ type correctedPrice struct {
 
 func (p *correctedPrice) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.key.revision.Fields).Text(&p.key.metric).Int(&p.key.month)
-	return kv.List(f, &p.prices, MaxPrices+maxClassPrices, (*price).fields)
+	return kv.List(f, &p.prices, schema.MaxPrices+maxClassPrices, (*price).fields)
 }
 
 type priceKey struct {
@@ -77,11 +78,11 @@ func (m *metric) unitPrice(asset string) money.Amount {
 // describeCorrections lists the prices that replace those of a plan's metric.
 func (p *planVersion) describeCorrections(r kv.Reader, m *metric) (list []*pb.CorrectedPrice) {
 	revision := PlanID{p.ID.Resource, p.ID.Name, m.revision}
-	for c := range correctedPrices.Between(r, priceKey{revision, m.name, 0}, priceKey{revision, m.name, maxTime}) {
+	for c := range correctedPrices.Between(r, priceKey{revision, m.name, 0}, priceKey{revision, m.name, schema.MaxTime}) {
 		for _, one := range c.prices {
 			if one.amount != m.forClass(one.class).unitPrice(one.asset) {
-				amount := trimmed(one.amount.Format(priceScale))
-				list = append(list, &pb.CorrectedPrice{Month: monthName(c.key.month), Asset: one.asset, Amount: amount, Class: one.class})
+				amount := schema.TrimZeros(one.amount.Format(priceScale))
+				list = append(list, &pb.CorrectedPrice{Month: schema.MonthName(c.key.month), Asset: one.asset, Amount: amount, Class: one.class})
 			}
 		}
 	}
@@ -89,14 +90,14 @@ func (p *planVersion) describeCorrections(r kv.Reader, m *metric) (list []*pb.Co
 }
 
 func mayCorrectPrice(r kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, error) {
-	if err := checkLabel("reason", req.Reason, 1); err != nil {
+	if err := schema.CheckLabel("reason", req.Reason, 1); err != nil {
 		return nil, err
 	}
 	return mayPreviewPrice(r, req)
 }
 
 func mayPreviewPrice(_ kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, error) {
-	if err := cmp.Or(checkName("plan", req.Name), checkName("metric", req.Metric)); err != nil {
+	if err := cmp.Or(schema.CheckName("plan", req.Name), schema.CheckName("metric", req.Metric)); err != nil {
 		return nil, err
 	}
 	if _, err := money.Parse(req.Price, priceScale); err != nil {
@@ -105,7 +106,7 @@ func mayPreviewPrice(_ kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, 
 	if _, _, err := correctedMonths(req, 0); err != nil {
 		return nil, err
 	}
-	return adminOf(req.Resource)
+	return schema.NeedAdmin(req.Resource)
 }
 
 func correctedMonths(req *pb.CorrectPriceRequest, now int64) (from, until int64, err error) {
@@ -118,12 +119,12 @@ func correctedMonths(req *pb.CorrectPriceRequest, now int64) (from, until int64,
 func notePrice(req *pb.CorrectPriceRequest) *command.Note {
 	months := "the current month"
 	if from, until, err := correctedMonths(req, 0); err == nil && from != 0 {
-		months = monthName(from) + " to " + monthName(until-1)
+		months = schema.MonthName(from) + " to " + schema.MonthName(until-1)
 	}
 	if req.Class != "" {
 		months = "class " + req.Class + " in " + months
 	}
-	return noteAbout("correct the price of "+req.Metric+" in plan "+req.Name+" of "+req.Resource+" to "+req.Price+" for "+months+": "+req.Reason, req.Resource)
+	return schema.NoteAbout("correct the price of "+req.Metric+" in plan "+req.Name+" of "+req.Resource+" to "+req.Price+" for "+months+": "+req.Reason, req.Resource)
 }
 
 func correctPrice(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
@@ -160,7 +161,7 @@ func (c *counting) repriceAtOnce(req *pb.CorrectPriceRequest) error {
 
 // planRepricing checks a correction, and returns it with the new prices.
 func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, changed []correctedPrice, err error) {
-	resource, err := findResource(c.tx, req.Resource)
+	resource, err := schema.FindResource(c.tx, req.Resource)
 	if err != nil {
 		return job, nil, err
 	}
@@ -171,7 +172,7 @@ func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, ch
 	}
 	from, until, _ := correctedMonths(req, c.tx.Time)
 	if _, over := calendar.Month(c.tx.Time); until > over {
-		return job, nil, fault.Conflict.New("%s has not begun: set future prices with acquired usage plan put", monthName(until-1))
+		return job, nil, fault.Conflict.New("%s has not begun: set future prices with acquired usage plan put", schema.MonthName(until-1))
 	}
 	if err := checkNotRepricing(c.tx, resource); err != nil {
 		return job, nil, err
@@ -195,7 +196,7 @@ func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, ch
 		}
 	}
 	if len(changed) == 0 {
-		return job, nil, fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s", req.Metric, req.Name, monthName(from), monthName(until-1))
+		return job, nil, fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s", req.Metric, req.Name, schema.MonthName(from), schema.MonthName(until-1))
 	}
 	return repricing{resource: resource.Born, plan: req.Name, metric: req.Metric, from: from, until: until}, changed, nil
 }
@@ -220,11 +221,11 @@ func (p *planVersion) withPrice(prices []price, req *pb.CorrectPriceRequest) ([]
 
 // watchPriced takes a snapshot of each bill on which a line may have usage that is being repriced.
 func (c *counting) watchPriced(job *repricing, l *line) {
-	if l.key.plan != job.plan || l.key.metric != job.metric || l.key.paid {
+	if l.key.Plan != job.plan || l.key.metric != job.metric || l.key.paid {
 		return
 	}
 	c.listChanges, c.repriced = true, true
-	s := &series{seriesNames: seriesNames{project: l.key.project, resource: job.resource, plan: l.key.plan}, where: l.where}
+	s := &series{seriesNames: seriesNames{project: l.key.Project, resource: job.resource, plan: l.key.Plan}, Paths: l.Paths}
 	if l.rate.Sign() != 0 { // a gauge runs on through months that have no row
 		for month := max(job.from, l.key.month); month < job.until; _, month = calendar.Month(month) {
 			c.watch(s, month)
@@ -238,11 +239,11 @@ func (c *counting) watchPriced(job *repricing, l *line) {
 // touchRepriced sorts the snapshots, and schedules the settlement of the bills that have the metric.
 func (c *counting) touchRepriced(metric string) {
 	slices.SortFunc(c.snapshots, func(a, b snapshot) int {
-		return cmp.Or(cmp.Compare(a.projectPath, b.projectPath), cmp.Compare(a.key.month, b.key.month), cmp.Compare(a.key.project, b.key.project))
+		return cmp.Or(cmp.Compare(a.ProjectPath, b.ProjectPath), cmp.Compare(a.key.Month, b.key.Month), cmp.Compare(a.key.Project, b.key.Project))
 	})
 	for _, s := range c.snapshots {
 		if slices.ContainsFunc(s.shares, func(one share) bool { return one.key.metric == metric && one.n.Sign() != 0 }) {
-			c.touchBill(s.key, s.where)
+			c.touchBill(s.key, s.Paths)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -30,7 +31,7 @@ func (j *repricing) fields(f kv.Fields) kv.Fields {
 
 var (
 	repricings = kv.NewTable(&Schema, "usage/repricing", (*repricing).fields,
-		func(j repricing) number { return number(j.resource) }, kv.Resident)
+		func(j repricing) schema.NodeID { return schema.NodeID(j.resource) }, kv.Resident)
 
 	// pendingPrices are the new prices of the repricings. They move to correctedPrices with the last step.
 	pendingPrices = kv.NewTable(&Schema, "usage/pending_price", (*correctedPrice).fields,
@@ -42,7 +43,7 @@ const snapshotWork = budget.Step / 6
 
 // correctedPriceFor returns the corrected price that applies to a project, or nil.
 func correctedPriceFor(r kv.Reader, project uint64, key priceKey) *correctedPrice {
-	if job := repricings.Ref(r, number(key.revision.Resource)); job != nil && project < job.next {
+	if job := repricings.Ref(r, schema.NodeID(key.revision.Resource)); job != nil && project < job.next {
 		if p := pendingPrices.Ref(r, key); p != nil {
 			return p
 		}
@@ -51,7 +52,7 @@ func correctedPriceFor(r kv.Reader, project uint64, key priceKey) *correctedPric
 }
 
 func checkNotRepricing(r kv.Reader, resource *tree.Node) error {
-	if job := repricings.Ref(r, number(resource.Born)); job != nil {
+	if job := repricings.Ref(r, schema.NodeID(resource.Born)); job != nil {
 		return fault.Conflict.New("the price of %s in plan %s of %s is still being corrected: try again in a minute",
 			job.metric, job.plan, resource.Path).With("path", string(resource.Path))
 	}
@@ -86,7 +87,7 @@ func continueRepricing(tx *command.Tx) {
 
 // lines returns the lines of the resource, for the projects that still have the old price.
 func (j *repricing) lines(r kv.Reader) iter.Seq[line] {
-	return linesByResource.Scan(r, number(j.resource), lineKey{planOf: planOf{project: j.next}}, false)
+	return linesByResource.Scan(r, schema.NodeID(j.resource), lineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: j.next}}, false)
 }
 
 // step gives the next projects the new price, and adjusts their bills.
@@ -96,11 +97,11 @@ func (j *repricing) step(c *counting) (changes []*pb.BillChange, finished bool) 
 	finished = true
 	var project uint64
 	for l := range j.lines(c.tx) {
-		if l.key.project != project && project != 0 && meter.Used() >= enough {
-			j.next, finished = l.key.project, false
+		if l.key.Project != project && project != 0 && meter.Used() >= enough {
+			j.next, finished = l.key.Project, false
 			break
 		}
-		project = l.key.project
+		project = l.key.Project
 		c.watchPriced(j, &l)
 	}
 	if finished {
@@ -119,5 +120,5 @@ func (j *repricing) finish(tx *command.Tx) {
 		pendingPrices.Delete(tx.Tx, p.key)
 		correctedPrices.Put(tx.Tx, p)
 	}
-	repricings.Delete(tx.Tx, number(j.resource))
+	repricings.Delete(tx.Tx, schema.NodeID(j.resource))
 }

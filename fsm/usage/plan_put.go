@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
@@ -16,6 +15,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -39,7 +39,7 @@ func notePlan(req *pb.PutPlanRequest) *command.Note {
 // mayPutPlan: what the accounts earned is paid back from them when usage is corrected.
 func mayPutPlan(_ kv.Reader, req *pb.PutPlanRequest) ([]command.Need, error) {
 	plan := req.GetPlan()
-	resource, err := parseResource(plan.GetResource())
+	resource, err := schema.ParseResource(plan.GetResource())
 	if err != nil {
 		return nil, err
 	}
@@ -71,16 +71,16 @@ func parsePlan(req *pb.UsagePlan) (p planVersion, err error) {
 		return p, fault.Invalid.New("the version of a plan is not chosen: leave it out")
 	case req.FromUnixNanos < 0 || req.FromUnixNanos%calendar.Second != 0:
 		return p, fault.Invalid.New("the plan begins at %s: it begins at a whole second after 1970", calendar.Format(req.FromUnixNanos))
-	case req.Digits > MaxDigits:
-		return p, fault.Invalid.New("digits %d: a measure has at most %d digits after the point", req.Digits, MaxDigits)
+	case req.Digits > schema.MaxDigits:
+		return p, fault.Invalid.New("digits %d: a measure has at most %d digits after the point", req.Digits, schema.MaxDigits)
 	case req.WithoutPrice != free && req.WithoutPrice != fail:
 		return p, fault.Invalid.New(`without_price %s: it is "free" or "fail"`, fault.Quote(req.WithoutPrice))
-	case len(req.Metrics) < 1 || len(req.Metrics) > MaxMetrics:
-		return p, fault.Invalid.New("%d metrics: a plan has 1 to %d", len(req.Metrics), MaxMetrics)
-	case len(req.Revenue) > MaxPrices:
-		return p, fault.Invalid.New("%d revenue accounts: a plan has at most %d", len(req.Revenue), MaxPrices)
+	case len(req.Metrics) < 1 || len(req.Metrics) > schema.MaxMetrics:
+		return p, fault.Invalid.New("%d metrics: a plan has 1 to %d", len(req.Metrics), schema.MaxMetrics)
+	case len(req.Revenue) > schema.MaxPrices:
+		return p, fault.Invalid.New("%d revenue accounts: a plan has at most %d", len(req.Revenue), schema.MaxPrices)
 	}
-	if err := checkName("plan", req.Name); err != nil {
+	if err := schema.CheckName("plan", req.Name); err != nil {
 		return p, err
 	}
 	for _, one := range req.Metrics {
@@ -107,24 +107,24 @@ func (p *planVersion) metric(name string) *metric {
 
 func parseMetric(req *pb.UsageMetric) (m metric, err error) {
 	m = metric{name: req.GetName(), unit: req.GetUnit(), per: cmp.Or(req.GetPer(), 1)}
-	if err := checkName("metric", m.name); err != nil {
+	if err := schema.CheckName("metric", m.name); err != nil {
 		return m, err
 	}
-	if err := checkLabel("unit", m.unit, 0); err != nil {
+	if err := schema.CheckLabel("unit", m.unit, 0); err != nil {
 		return m, err
 	}
 	i := slices.Index(functions[:], req.Function)
 	switch {
 	case i < 0:
 		return m, fault.Invalid.New("function %s: it is sum, max, gauge or interval", fault.Quote(req.Function))
-	case len(req.Terms) > MaxTerms || len(req.Before) > MaxTerms:
-		return m, fault.Invalid.New("%d terms: there are at most %d", max(len(req.Terms), len(req.Before)), MaxTerms)
+	case len(req.Terms) > schema.MaxTerms || len(req.Before) > schema.MaxTerms:
+		return m, fault.Invalid.New("%d terms: there are at most %d", max(len(req.Terms), len(req.Before)), schema.MaxTerms)
 	case (function(i) == interval) != (len(req.Before) > 0):
 		return m, fault.Invalid.New("an interval, and nothing else, has the terms of what there was before")
 	case len(req.CorrectedPrices) > 0:
 		return m, fault.Invalid.New("corrected prices cannot be put: leave them out")
-	case len(req.Prices) > MaxPrices:
-		return m, fault.Invalid.New("%d prices: there are at most %d", len(req.Prices), MaxPrices)
+	case len(req.Prices) > schema.MaxPrices:
+		return m, fault.Invalid.New("%d prices: there are at most %d", len(req.Prices), schema.MaxPrices)
 	}
 	m.function = function(i)
 	if err := m.setTerms(req); err != nil {
@@ -144,7 +144,7 @@ func parseMetric(req *pb.UsageMetric) (m metric, err error) {
 }
 
 func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error) {
-	resource, err := parseResource(req.Plan.Resource)
+	resource, err := schema.ParseResource(req.Plan.Resource)
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +217,7 @@ func roomForPlan(r kv.Reader, resource path.Path, born uint64) error {
 			count, before = count+1, p.ID.Name
 		}
 	}
-	if count >= MaxPlans {
+	if count >= schema.MaxPlans {
 		return fault.Exhausted.New("%s has %d plans, which is the most", resource, count).With("path", string(resource))
 	}
 	return nil
@@ -251,7 +251,7 @@ func (p *planVersion) begin(last *planVersion, now int64) error {
 		p.From = max(tomorrow, last.From)
 	}
 	switch {
-	case last.ID.Version >= MaxVersions:
+	case last.ID.Version >= schema.MaxVersions:
 		return fault.Exhausted.New("plan %s has %d versions, which is the most", p.ID.Name, last.ID.Version)
 	case p.From < tomorrow:
 		return fault.Conflict.New("version %d of plan %s begins at %s: it can begin at %s or later, as prices do not change what was counted",
@@ -298,7 +298,7 @@ func maySeePlans(_ kv.Reader, req *pb.PlansRequest) ([]command.Need, error) {
 	if _, err := planAfter(req); err != nil {
 		return nil, err
 	}
-	resource, err := parseResource(req.Resource)
+	resource, err := schema.ParseResource(req.Resource)
 	return []command.Need{{Operation: command.View, Path: resource}}, err
 }
 
@@ -314,7 +314,7 @@ func planAfter(req *pb.PlansRequest) (after PlanID, err error) {
 		}
 		version, err := strconv.ParseUint(req.Cursor[:i], 10, 32)
 		after.Name, after.Version = req.Cursor[i+1:], uint32(version)
-		if err != nil || checkName("plan", after.Name) != nil || after.Version == math.MaxUint32 {
+		if err != nil || schema.CheckName("plan", after.Name) != nil || after.Version == math.MaxUint32 {
 			break
 		}
 		after.Version++
@@ -325,7 +325,7 @@ func planAfter(req *pb.PlansRequest) (after PlanID, err error) {
 
 func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, error) {
 	most, _ := command.Lines(req.Limit)
-	resource, _ := parseResource(req.Resource)
+	resource, _ := schema.ParseResource(req.Resource)
 	n := tree.Find(v, resource)
 	if n == nil {
 		return nil, command.NotFound(resource)
@@ -363,7 +363,7 @@ func (p *planVersion) describe(r kv.Reader, resource path.Path, told *acl.Names)
 		one := &pb.UsageMetric{Name: m.name, Unit: m.unit, Function: functions[m.function], Per: m.per / m.factorScale(), CorrectedPrices: p.describeCorrections(r, &m)}
 		one.Terms, one.Before = m.describeTerms(m.terms), m.describeTerms(m.before)
 		for _, of := range m.prices {
-			amount := trimmed(of.amount.Format(priceScale))
+			amount := schema.TrimZeros(of.amount.Format(priceScale))
 			if of.class == "" {
 				one.Prices = append(one.Prices, &pb.UsagePrice{Asset: of.asset, Amount: amount})
 			} else {
@@ -373,19 +373,4 @@ func (p *planVersion) describe(r kv.Reader, resource path.Path, told *acl.Names)
 		shown.Metrics = append(shown.Metrics, one)
 	}
 	return shown
-}
-
-// trimmed leaves out zeros after the point.
-func trimmed(s string) string {
-	if !strings.Contains(s, ".") {
-		return s
-	}
-	end := len(s)
-	for end > 0 && s[end-1] == '0' {
-		end--
-	}
-	if end > 0 && s[end-1] == '.' {
-		end--
-	}
-	return s[:end]
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -16,9 +17,9 @@ import (
 func (m *metric) setTerms(req *pb.UsageMetric) (err error) {
 	for _, t := range slices.Concat(req.Terms, req.Before) {
 		text := t.GetDecimalFactor()
-		_, fraction, _ := strings.Cut(trimmed(text), ".")
-		if text != "" && (!isDecimal(text) || len(fraction) > MaxDigits || t.Factor != 0) {
-			return fault.Invalid.New("factor %s: a term has one factor, with at most %d digits after the point", fault.Quote(text), MaxDigits)
+		_, fraction, _ := strings.Cut(schema.TrimZeros(text), ".")
+		if text != "" && (!schema.IsDecimal(text) || len(fraction) > schema.MaxDigits || t.Factor != 0) {
+			return fault.Invalid.New("factor %s: a term has one factor, with at most %d digits after the point", fault.Quote(text), schema.MaxDigits)
 		}
 		m.factorDigits = max(m.factorDigits, uint8(len(fraction)))
 	}
@@ -37,15 +38,15 @@ func (m *metric) setTerms(req *pb.UsageMetric) (err error) {
 	return err
 }
 
-func (m *metric) factorScale() uint64 { return tenTo(int(m.factorDigits)).Uint64() }
+func (m *metric) factorScale() uint64 { return schema.Pow10(int(m.factorDigits)).Uint64() }
 
 func (m *metric) parseTerms(all []*pb.UsageTerm) (terms []term, err error) {
 	for _, t := range all {
-		if len(t.GetMeasures()) > MaxFactors {
-			return nil, fault.Invalid.New("a term of %d measures: it has at most %d", len(t.Measures), MaxFactors)
+		if len(t.GetMeasures()) > schema.MaxFactors {
+			return nil, fault.Invalid.New("a term of %d measures: it has at most %d", len(t.Measures), schema.MaxFactors)
 		}
 		for _, name := range t.GetMeasures() {
-			if err := checkName("measure", name); err != nil {
+			if err := schema.CheckName("measure", name); err != nil {
 				return nil, err
 			}
 		}
@@ -65,7 +66,7 @@ func (m *metric) describeTerms(terms []term) (all []*pb.UsageTerm) {
 		if factor := big.NewRat(t.factor, int64(m.factorScale())); factor.IsInt() && t.factor != 0 {
 			shown.Factor = factor.Num().Int64()
 		} else {
-			shown.DecimalFactor = decimal(factor)
+			shown.DecimalFactor = schema.FormatDecimal(factor)
 		}
 		all = append(all, shown)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // A line adds up the totals of its series. In two cases that sum is not what was used, and an adjustment
@@ -22,12 +23,12 @@ type adjustment struct {
 }
 
 func (a *adjustment) fields(f kv.Fields) kv.Fields {
-	f = f.With(a.key.bill.fields).Text(&a.key.metric).Uint32(&a.key.revision).Int(&a.key.late).Array(a.key.owner[:])
-	return kv.List(bigField(&a.n, f), &a.series, maxStored, func(id *seriesID, f kv.Fields) kv.Fields { return f.Array(id[:]) })
+	f = f.With(a.key.bill.Fields).Text(&a.key.metric).Uint32(&a.key.revision).Int(&a.key.late).Array(a.key.owner[:])
+	return kv.List(schema.BigField(&a.n, f), &a.series, schema.MaxStored, func(id *seriesID, f kv.Fields) kv.Fields { return f.Array(id[:]) })
 }
 
 type adjustmentKey struct {
-	bill billKey
+	bill schema.BillKey
 	lineOnBill
 	owner [16]byte
 }
@@ -42,7 +43,7 @@ var adjustments = kv.NewTable(&Schema, "usage/adjustment", (*adjustment).fields,
 
 // adjustmentOf returns the key for a total of a series.
 func adjustmentOf(s *series, t totalKey, owner [16]byte) adjustmentKey {
-	return adjustmentKey{billKey{t.month, s.planOf()}, lineOnBill{t.metric, t.revision, t.late}, owner}
+	return adjustmentKey{schema.BillKey{Month: t.month, ProjectPlanKey: s.planOf()}, lineOnBill{t.metric, t.revision, t.late}, owner}
 }
 
 func (s *series) instanceHash() [16]byte {
@@ -55,8 +56,8 @@ func adjusted(r kv.Reader, l *lineKey, m *metric, n *big.Int) *big.Int {
 	if m.function != maximum && m.function != interval || l.paid {
 		return n
 	}
-	sum, _ := adjustments.Get(r, adjustmentKey{bill: billKey{l.month, l.planOf}, lineOnBill: lineOnBill{l.metric, l.revision, l.late}})
-	return plus(n, sum.n)
+	sum, _ := adjustments.Get(r, adjustmentKey{bill: schema.BillKey{Month: l.month, ProjectPlanKey: l.ProjectPlanKey}, lineOnBill: lineOnBill{l.metric, l.revision, l.late}})
+	return schema.Add(n, sum.n)
 }
 
 // counted returns what a total of the series adds to its adjusted line. The max of an instance belongs
@@ -65,7 +66,7 @@ func (s *series) counted(r kv.Reader, t *total, m *metric, now int64) *big.Int {
 	switch m.function {
 	case interval:
 		floor, _ := adjustments.Get(r, adjustmentOf(s, t.key, s.id))
-		return plus(t.atMonth(now), floor.n)
+		return schema.Add(t.atMonth(now), floor.n)
 	case maximum:
 		month := usageMonth(t.key.month, t.key.late)
 		if group := s.mergedWith(r, m, month); len(group) > 1 {
@@ -74,7 +75,7 @@ func (s *series) counted(r kv.Reader, t *total, m *metric, now int64) *big.Int {
 				previous, _ := calendar.Month(t.key.month - 1)
 				before = s.ownMax(r, group, m, month, previous)
 			}
-			return minus(s.ownMax(r, group, m, month, t.key.month), before)
+			return schema.Sub(s.ownMax(r, group, m, month, t.key.month), before)
 		}
 	}
 	return t.atMonth(now)
@@ -99,7 +100,7 @@ func (s *series) ownMax(r kv.Reader, group []seriesID, m *metric, month, bookedU
 }
 
 // maximaOf returns each series' max of a month, with what was booked of it until a later month.
-func maximaOf(r kv.Reader, group []seriesID, m *metric, month, bookedUntil int64) (maxima amounts) {
+func maximaOf(r kv.Reader, group []seriesID, m *metric, month, bookedUntil int64) (maxima schema.Amounts) {
 	for _, id := range group {
 		maxima = append(maxima, greatestOf(r, totalKey{id, bookedUntil, m.name, m.revision, month}))
 	}
@@ -108,17 +109,17 @@ func maximaOf(r kv.Reader, group []seriesID, m *metric, month, bookedUntil int64
 
 // adjustLineFor stores a row with a new quantity.
 func (c *counting) adjustLineFor(s *series, row adjustment, n *big.Int) {
-	by := minus(n, row.n)
+	by := schema.Sub(n, row.n)
 	if by.Sign() == 0 {
 		return
 	}
-	c.watch(s, row.key.bill.month)
-	c.touch(s, row.key.bill.month)
+	c.watch(s, row.key.bill.Month)
+	c.touch(s, row.key.bill.Month)
 	row.n = n
 	adjustments.Put(c.tx.Tx, row)
 	row.key.owner = [16]byte{}
 	sum, _ := adjustments.Get(c.tx, row.key)
-	adjustments.Put(c.tx.Tx, adjustment{key: row.key, n: plus(sum.n, by)})
+	adjustments.Put(c.tx.Tx, adjustment{key: row.key, n: schema.Add(sum.n, by)})
 }
 
 // mergeMax makes an instance count with the greatest of its series' maxima of a month. It must be called
@@ -143,10 +144,10 @@ func (c *counting) mergeMax(s *series, m *metric, month int64) (merged bool) {
 			key = adjustmentOf(s, totalIn(s, m, month, booked), owner)
 		}
 		maxima := maximaOf(c.tx, first.series, m, month, booked)
-		soFar := minus(slices.MaxFunc(maxima, (*big.Int).Cmp), maxima.sum())
+		soFar := schema.Sub(slices.MaxFunc(maxima, (*big.Int).Cmp), maxima.Sum())
 		row, _ := adjustments.Get(c.tx, key)
 		row.key = key
-		c.adjustLineFor(s, row, minus(soFar, earlier))
+		c.adjustLineFor(s, row, schema.Sub(soFar, earlier))
 		earlier = soFar
 	}
 	return true
@@ -161,5 +162,5 @@ func (c *counting) floorInterval(s *series, t *total) {
 	key := adjustmentOf(s, t.key, s.id)
 	row, _ := adjustments.Get(c.tx, key)
 	row.key = key
-	c.adjustLineFor(s, row, atLeastZero(minus(nil, t.atMonth(t.since))))
+	c.adjustLineFor(s, row, schema.AtLeastZero(schema.Sub(nil, t.atMonth(t.since))))
 }

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Bill is Record for usage that the project's bill is to charge for, at the price in force at its
@@ -26,18 +27,18 @@ func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month
 	}
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
-	for b := range bills.Between(r, billKey{planOf: planOf{project: p.Born}}, billKey{last, planOf{project: p.Born}}) {
-		if b.key.resource != used.Born {
+	for b := range bills.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}, schema.BillKey{Month: last, ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}) {
+		if b.key.Resource != used.Born {
 			continue
 		}
-		all := versionsOf(r, used.Born, b.key.plan)
+		all := versionsOf(r, used.Born, b.key.Plan)
 		if b.next != 0 && len(b.evaluate(r, all, now).debts()) > 0 { // a bill is settled until it is even
-			return b.key.month, true
+			return b.key.Month, true
 		}
-		_, over := calendar.Month(b.key.month)
+		_, over := calendar.Month(b.key.Month)
 		if plan := all.at(over - 1); !b.wasCharged(r) && plan != nil && len(plan.revenue) > 0 {
-			if _, funded := FundsOf(r, of, resource, b.key.plan, now); !funded {
-				return b.key.month, true
+			if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded {
+				return b.key.Month, true
 			}
 		}
 	}

@@ -10,16 +10,17 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // counting is what a command that counts records has found, and the bills that it changed.
 type counting struct {
 	tx     *command.Tx
-	plans  map[planOf]versions
-	billed map[billKey]bool
+	plans  map[schema.ProjectPlanKey]versions
+	billed map[schema.BillKey]bool
 	// failed says of which resources records failed and are kept.
 	failed map[uint64]bool
-	bills  []billKey
+	bills  []schema.BillKey
 	// open is when the first month began that is not closed.
 	open int64
 	// warning is about the record that was counted last.
@@ -28,7 +29,7 @@ type counting struct {
 	// snapshots are of the bills whose changes bookCorrections handles: those of closed months and,
 	// with listChanges, of open ones. With rewriteBills there are none, and closed bills change.
 	snapshots                 []snapshot
-	watched                   map[billKey]bool
+	watched                   map[schema.BillKey]bool
 	listChanges, rewriteBills bool
 	// repriced says that the bills change because a price has.
 	repriced bool
@@ -36,13 +37,13 @@ type counting struct {
 	paidOnly bool
 	// timelines are read once. sealed has the bills whose segments are up to date, and joined the parts
 	// that records were added to.
-	timelines map[planOf]timeline
-	sealed    map[billKey]bool
+	timelines map[schema.ProjectPlanKey]timeline
+	sealed    map[schema.BillKey]bool
 	joined    map[partKey]bool
 	// segmented has the sealed bills of which a segment has ended.
-	segmented map[billKey]bool
+	segmented map[schema.BillKey]bool
 	// staleMaxima are the bills with several parts from which records were voided.
-	staleMaxima []billKey
+	staleMaxima []schema.BillKey
 	// indexed has the projects whose instances are known to be indexed.
 	indexed map[uint64]bool
 	// newestWindows has, for some gauges, a window after which they have no line. That stays true when
@@ -62,11 +63,11 @@ type counting struct {
 
 func newCounting(tx *command.Tx) *counting {
 	return &counting{
-		tx: tx, plans: make(map[planOf]versions), billed: make(map[billKey]bool), failed: make(map[uint64]bool),
-		watched: make(map[billKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
-		timelines: make(map[planOf]timeline), sealed: make(map[billKey]bool), joined: make(map[partKey]bool), segmented: make(map[billKey]bool),
+		tx: tx, plans: make(map[schema.ProjectPlanKey]versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
+		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
+		timelines: make(map[schema.ProjectPlanKey]timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
 		newestWindows: make(map[lineKey]window), anyVoided: make(map[uint64]bool), persons: make(map[seenKey]tree.Ref),
-		open: openSince(tx, tx.Time),
+		open: schema.FirstOpenMonth(tx, tx.Time),
 	}
 }
 
@@ -141,7 +142,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 		}
 	}
 	month, _ := calendar.Month(s.end)
-	of := &series{seriesNames: seriesNames{n.Born, key.resource, s.plan, s.instance, s.space, s.consumer}, where: where{s.project, s.resource}}
+	of := &series{seriesNames: seriesNames{n.Born, key.resource, s.plan, s.instance, s.space, s.consumer}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
 	if how.uncharged {
 		of.plan += unchargedSuffix
 	}
@@ -234,7 +235,7 @@ func (c *counting) apply(s *series, plan *planVersion, r *record) {
 }
 
 func (c *counting) versions(resource uint64, plan string) versions {
-	key := planOf{resource: resource, plan: plan}
+	key := schema.ProjectPlanKey{Resource: resource, Plan: plan}
 	all, ok := c.plans[key]
 	if !ok {
 		all = versionsOf(c.tx, resource, plan)
@@ -250,7 +251,9 @@ func (c *counting) begin(s *series) {
 	}
 }
 
-func (s *series) planOf() planOf { return planOf{s.project, s.resource, s.plan} }
+func (s *series) planOf() schema.ProjectPlanKey {
+	return schema.ProjectPlanKey{Project: s.project, Resource: s.resource, Plan: s.plan}
+}
 
 // add counts a quantity of a sum or a max in its month; or in another, when that was closed.
 // It returns by how much the total grew.
@@ -289,7 +292,7 @@ func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, pa
 func (c *counting) line(s *series, key lineKey) line {
 	l, ok := lines.Get(c.tx, key)
 	if !ok {
-		l = line{key: key, where: s.where, n: new(big.Int), rate: new(big.Int)}
+		l = line{key: key, Paths: s.Paths, n: new(big.Int), rate: new(big.Int)}
 	}
 	return l
 }
@@ -323,7 +326,7 @@ func pointsUntil(r kv.Reader, k pointKey) iter.Seq[point] {
 // set has a gauge count a level from a time until that of the next point.
 func (c *counting) set(s *series, all versions, metric string, level *big.Int, from int64) {
 	by, until, known, replaces := level, int64(0), false, false
-	for p := range pointsUntil(c.tx, pointKey{s.id, metric, maxTime}) {
+	for p := range pointsUntil(c.tx, pointKey{s.id, metric, schema.MaxTime}) {
 		known = true
 		if p.key.from <= from {
 			by, replaces = new(big.Int).Sub(level, p.level), p.key.from == from
@@ -361,24 +364,21 @@ func (c *counting) set(s *series, all versions, metric string, level *big.Int, f
 	c.change(s, metric, all, by, from, until)
 }
 
-// maxTime is after all times.
-const maxTime = 1<<63 - 1
-
 // touch has the bill settled within an hour.
 func (c *counting) touch(s *series, month int64) {
 	if !isUncharged(s.plan) {
-		c.touchBill(billKey{month, s.planOf()}, s.where)
+		c.touchBill(schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}, s.Paths)
 	}
 }
 
-func (c *counting) touchBill(key billKey, paths where) {
+func (c *counting) touchBill(key schema.BillKey, paths schema.Paths) {
 	if c.billed[key] {
 		return
 	}
 	c.billed[key] = true
 	c.bills = append(c.bills, key)
 	b := billAt(c.tx, key, paths)
-	if soon := c.tx.Time + hour; b.next == 0 || b.next > soon {
+	if soon := c.tx.Time + schema.Hour; b.next == 0 || b.next > soon {
 		b.schedule(c.tx, soon)
 	}
 }

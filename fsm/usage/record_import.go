@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -41,11 +42,11 @@ func noteImport(req *pb.ImportUsageRequest) *command.Note {
 	var resources []string
 	met := make(map[string]bool)
 	for _, r := range req.Records {
-		if !met[r.GetResource()] && len(resources) < MaxResources {
+		if !met[r.GetResource()] && len(resources) < schema.MaxResources {
 			met[r.GetResource()], resources = true, append(resources, r.GetResource())
 		}
 	}
-	return noteAbout(what, resources...)
+	return schema.NoteAbout(what, resources...)
 }
 
 func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageResponse, error) {
@@ -84,7 +85,7 @@ func (c *counting) chargeHistory(s *sent, was record, importID command.ID) (*pb.
 	}
 	if was.slurm.moved { // an administrator's choice of the project stands
 		moved := *s
-		moved.project = allSeries.Ref(c.tx, was.series).projectPath
+		moved.project = allSeries.Ref(c.tx, was.series).ProjectPath
 		return c.chargeMovedHistory(&moved, was)
 	}
 	if reason := c.count(s, was.seen, how{imported: true, origin: origin}); reason != "" {
@@ -132,7 +133,7 @@ var importedMonths = kv.NewTable(&Schema, "usage/imported", (*importedMonth).fie
 func recordKeptUntil(r kv.Reader, resource uint64, end int64) int64 {
 	month, _ := calendar.Month(end)
 	imported, _ := importedMonths.Get(r, resourceMonth{resource, month})
-	return max(keptUntil(r, end), imported.keptUntil)
+	return max(schema.KeptUntil(r, end), imported.keptUntil)
 }
 
 // keepImported makes sure that the records of a month are kept, or returns why none can be imported.
@@ -146,16 +147,16 @@ func (c *counting) keepImported(resource uint64, month int64) (reason string) {
 	}
 	if c.usedMonths[resource] == nil {
 		used := make(map[int64]bool)
-		for l := range linesByResource.Scan(c.tx, number(resource), nil, false) {
+		for l := range linesByResource.Scan(c.tx, schema.NodeID(resource), nil, false) {
 			used[usageMonth(l.key.month, l.key.late)] = true
 		}
 		c.usedMonths[resource] = used
 	}
 	if c.usedMonths[resource][month] {
-		return "the resource has usage in " + monthName(month) + " whose records are no longer kept, so a duplicate could not be detected"
+		return "the resource has usage in " + schema.MonthName(month) + " whose records are no longer kept, so a duplicate could not be detected"
 	}
 	now, _ := calendar.Month(c.tx.Time)
-	importedMonths.Put(c.tx.Tx, importedMonth{resourceMonth{resource, month}, c.tx.Time + termsOf(c.tx, now).keep})
+	importedMonths.Put(c.tx.Tx, importedMonth{resourceMonth{resource, month}, c.tx.Time + schema.ClosingPolicyOf(c.tx, now).Keep})
 	return ""
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // An instance runs under one plan and one set of labels at a time. A record for it therefore ends
@@ -94,7 +95,7 @@ func (c *counting) indexInstances(project uint64) {
 	if instances.Ref(c.tx, rows[0]) != nil {
 		return
 	}
-	for s := range seriesByProject.Scan(c.tx, number(project), nil, false) {
+	for s := range seriesByProject.Scan(c.tx, schema.NodeID(project), nil, false) {
 		if len(c.versions(s.resource, s.plan).gauges()) > 0 {
 			rows = append(rows, instanceSeries{s.instanceKey(), s.id})
 		}
@@ -135,7 +136,7 @@ func (c *counting) setGauges(s *series, plan *planVersion, quantities []*big.Int
 func (c *counting) nextPoint(group []*series, after int64) (next int64) {
 	for _, s := range group {
 		for _, name := range c.versions(s.resource, s.plan).gauges() {
-			for p := range points.Between(c.tx, pointKey{s.id, name, maxTime}, pointKey{s.id, name, after}) {
+			for p := range points.Between(c.tx, pointKey{s.id, name, schema.MaxTime}, pointKey{s.id, name, after}) {
 				if next == 0 || p.key.from < next {
 					next = p.key.from
 				}
@@ -179,10 +180,10 @@ func (c *counting) resetGauges(s *series, at int64, ending []record) {
 				continue
 			}
 			before, _ := levelAt(c.tx, pointKey{one.id, name, at - 1})
-			if orZero(before.level).Sign() != 0 {
+			if schema.OrZero(before.level).Sign() != 0 {
 				c.endBy(one, name, at, next)
 			}
-			c.set(one, all, name, orZero(before.level), at)
+			c.set(one, all, name, schema.OrZero(before.level), at)
 			points.Delete(c.tx.Tx, key)
 		}
 	}

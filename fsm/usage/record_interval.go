@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // An interval is the time-based metric of Cloud Foundry Abacus. A record says what runs from its
@@ -44,7 +45,7 @@ func (t *total) atMonth(nanos int64) *big.Int {
 
 // times gives a level × a time, which may be less than nothing.
 func times(level *big.Int, nanos int64) *big.Int {
-	return new(big.Int).Mul(level, big.NewInt(nanos/millisecond))
+	return new(big.Int).Mul(level, big.NewInt(nanos/schema.Millisecond))
 }
 
 // followIntervals counts all intervals of a record.
@@ -53,7 +54,7 @@ func (c *counting) followIntervals(s *series, plan *planVersion, r *record) {
 		if m := &plan.metrics[i]; m.function == interval {
 			current, before := r.quantities[i], r.quantities[plan.before(i)]
 			c.follow(s, m, current, before, r.start, r.billMonth())
-			c.spreadInterval(s, m, r.billMonth(), minus(current, before), r.start)
+			c.spreadInterval(s, m, r.billMonth(), schema.Sub(current, before), r.start)
 		}
 	}
 }
@@ -85,7 +86,7 @@ func (c *counting) intervalWarning(s *series, plan *planVersion, r *record) stri
 	for i := range plan.metrics {
 		if m := &plan.metrics[i]; m.function == interval {
 			was, _ := totals.Get(c.tx, totalIn(s, m, month, 0))
-			if r.start >= was.since && r.quantities[plan.before(i)].Cmp(orZero(was.level)) > 0 {
+			if r.start >= was.since && r.quantities[plan.before(i)].Cmp(schema.OrZero(was.level)) > 0 {
 				return "this record ends more " + m.name + " than is running, which lowers the charge: send the missing start, or void it if it repeats a stop"
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -19,14 +20,11 @@ var (
 	Failed  = command.DefineQuery(&Commands, "usage.failed", maySeeFailed, listFailed)
 )
 
-// maxLooked is how many records a page looks at.
-const maxLooked = 10_000
-
 func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, error) {
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := keyAt(req.Cursor, (*recordKey).fields); err != nil {
+	if _, err := schema.DecodeCursor(req.Cursor, (*recordKey).fields); err != nil {
 		return nil, err
 	}
 	switch {
@@ -46,15 +44,15 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 	if err := in.find(v); err != nil {
 		return nil, err
 	}
-	after, _ := keyAt(req.Cursor, (*recordKey).fields)
+	after, _ := schema.DecodeCursor(req.Cursor, (*recordKey).fields)
 	if after.end == 0 {
-		after.end = cmp.Or(req.UntilUnixNanos, maxTime)
+		after.end = cmp.Or(req.UntilUnixNanos, schema.MaxTime)
 	}
 	res, told, reads := &pb.UsageRecordsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	looked := 0
 	for r := range in.records(v, req, after) {
-		if len(res.Records) == most || looked == maxLooked {
-			res.Cursor = cursorAt(after.fields)
+		if len(res.Records) == most || looked == schema.MaxReadPerPage {
+			res.Cursor = schema.EncodeCursor(after.fields)
 			break
 		}
 		looked, after = looked+1, r.key
@@ -62,7 +60,7 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 		if req.Voided && req.Id != "" && (r.id != req.Id || req.Source != "" && r.source != req.Source) {
 			continue
 		}
-		if (in.resource == "" || s.resourcePath == in.resource) && (s.readable(reads, s.planOf()) || r.sentByCaller(v)) {
+		if (in.resource == "" || s.ResourcePath == in.resource) && (s.IsReadable(reads, s.planOf()) || r.sentByCaller(v)) {
 			res.Records = append(res.Records, r.describe(v, &s, told))
 		}
 	}
@@ -92,9 +90,9 @@ func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before r
 	}
 	if req.Id == "" || req.Voided {
 		if s.project != "" {
-			return byProject.Scan(v, number(tree.Find(v, s.project).Born), before, true)
+			return byProject.Scan(v, schema.NodeID(tree.Find(v, s.project).Born), before, true)
 		}
-		return byResource.Scan(v, number(tree.Find(v, s.resource).Born), before, true)
+		return byResource.Scan(v, schema.NodeID(tree.Find(v, s.resource).Born), before, true)
 	}
 	return func(yield func(record) bool) {
 		key := seen(tree.Find(v, s.resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
@@ -107,14 +105,14 @@ func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before r
 func (r *record) describe(v kv.Reader, s *series, told *acl.Names) *pb.CountedUsage {
 	plan := versionByID(v, PlanID{s.resource, strings.TrimSuffix(s.plan, unchargedSuffix), r.version})
 	shown := &pb.CountedUsage{
-		Source: told.In(r.source), Id: r.id, Project: string(s.projectPath), Resource: told.Of(s.resourcePath), Plan: s.plan, Version: plan.versionNumber(),
+		Source: told.In(r.source), Id: r.id, Project: string(s.ProjectPath), Resource: told.Of(s.ResourcePath), Plan: s.plan, Version: plan.versionNumber(),
 		Instance: s.instance, Space: s.space, Consumer: s.consumer, Region: r.region, StartUnixNanos: r.start, EndUnixNanos: r.key.end,
 		CountedUnixNanos: r.counted, Index: r.key.id.Index, Paid: r.paid,
 		VoidedUnixNanos: r.void.when, VoidedBy: told.Of(r.void.by), VoidReason: r.void.reason,
 	}
 	for i := range plan.metrics {
 		m := &plan.metrics[i]
-		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.name, Quantity: decimal(m.units(r.quantities[i], plan.digits))})
+		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.name, Quantity: schema.FormatDecimal(m.units(r.quantities[i], plan.digits))})
 	}
 	return shown
 }
@@ -123,10 +121,10 @@ func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, erro
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := keyAt(req.Cursor, (*command.ID).Fields); err != nil {
+	if _, err := schema.DecodeCursor(req.Cursor, (*command.ID).Fields); err != nil {
 		return nil, err
 	}
-	if _, err := parseResource(req.Resource); err != nil {
+	if _, err := schema.ParseResource(req.Resource); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
@@ -134,7 +132,7 @@ func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, erro
 
 func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsageResponse, error) {
 	most, _ := command.Lines(req.Limit)
-	resource, _ := parseResource(req.Resource)
+	resource, _ := schema.ParseResource(req.Resource)
 	err := acl.Any(v, &v.Caller, v.Time, command.Need{Operation: command.Read, Path: resource}, command.Need{Operation: command.Admin, Path: resource})
 	if err != nil {
 		return nil, err
@@ -143,11 +141,11 @@ func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsage
 	if n == nil {
 		return nil, command.NotFound(resource)
 	}
-	after, _ := keyAt(req.Cursor, (*command.ID).Fields)
+	after, _ := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
 	res, told := &pb.FailedUsageResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
-	for f := range failuresByResource.Scan(v, number(n.Born), after, false) {
+	for f := range failuresByResource.Scan(v, schema.NodeID(n.Born), after, false) {
 		if len(res.Failed) == most {
-			res.Cursor = cursorAt(after.Fields)
+			res.Cursor = schema.EncodeCursor(after.Fields)
 			break
 		}
 		after = f.id

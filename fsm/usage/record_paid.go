@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -77,7 +78,7 @@ func (p *Paid) sent() sent {
 	s := sent{
 		source: p.Source, id: p.ID, project: p.Project, resource: p.Resource, plan: p.Plan.Name,
 		instance: p.Instance, space: p.Space, consumer: p.Consumer,
-		start: p.Start - p.Start%millisecond, end: p.End - p.End%millisecond,
+		start: p.Start - p.Start%schema.Millisecond, end: p.End - p.End%schema.Millisecond,
 	}
 	for _, m := range p.Measures {
 		s.measures = append(s.measures, sentMeasure{m.Name, m.Quantity.String()})
@@ -117,8 +118,8 @@ func (r *record) cannotBeVoided() error {
 // adjustPaid changes a total of usage that another domain charged for, and its line.
 func (c *counting) adjustPaid(s *series, key totalKey, by *big.Int) {
 	was, _ := totals.Get(c.tx, key)
-	totals.Put(c.tx.Tx, total{key: key, n: plus(was.n, by)})
+	totals.Put(c.tx.Tx, total{key: key, n: schema.Add(was.n, by)})
 	l := c.line(s, lineKey{s.planOf(), key.metric, key.month, key.revision, key.late, true})
-	l.n = plus(l.n, by)
+	l.n = schema.Add(l.n, by)
 	lines.Put(c.tx.Tx, l)
 }

@@ -3,6 +3,7 @@ package usage
 import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -27,7 +28,7 @@ func (c *counting) findRefunded(s *sent, key seenKey, how how) *pb.UsageResult {
 func (c *counting) hasVoided(resource uint64) bool {
 	found, known := c.anyVoided[resource]
 	if !known {
-		for range voidedByResource.Scan(c.tx, number(resource), nil, false) {
+		for range voidedByResource.Scan(c.tx, schema.NodeID(resource), nil, false) {
 			found = true
 			break
 		}

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -19,7 +20,7 @@ var (
 )
 
 func mayRetry(_ kv.Reader, req *pb.RetryUsageRequest) ([]command.Need, error) {
-	if _, err := keyAt(req.After, (*command.ID).Fields); err != nil {
+	if _, err := schema.DecodeCursor(req.After, (*command.ID).Fields); err != nil {
 		return nil, err
 	}
 	if len(req.Ids) > 0 && req.After != "" {
@@ -29,15 +30,15 @@ func mayRetry(_ kv.Reader, req *pb.RetryUsageRequest) ([]command.Need, error) {
 }
 
 func mayNameFailed(resource, source string, ids []string) ([]command.Need, error) {
-	if len(ids) > MaxRecords {
-		return nil, fault.Invalid.New("%d ids: a call names at most %d", len(ids), MaxRecords)
+	if len(ids) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d ids: a call names at most %d", len(ids), schema.MaxRecords)
 	}
 	if len(ids) == 0 && source != "" {
 		return nil, fault.Invalid.New("a source needs the ids of its records")
 	}
 	met := make(map[string]bool, len(ids))
 	for _, id := range ids {
-		if err := checkLabel("id", id, 1); err != nil {
+		if err := schema.CheckLabel("id", id, 1); err != nil {
 			return nil, err
 		}
 		if met[id] {
@@ -45,11 +46,11 @@ func mayNameFailed(resource, source string, ids []string) ([]command.Need, error
 		}
 		met[id] = true
 	}
-	return adminOf(resource)
+	return schema.NeedAdmin(resource)
 }
 
 func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, error) {
-	resource, _ := parseResource(req.Resource)
+	resource, _ := schema.ParseResource(req.Resource)
 	n := tree.Find(tx, resource)
 	if n == nil {
 		return nil, command.NotFound(resource)
@@ -69,10 +70,10 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 		res.Results = append(res.Results, &pb.RetriedUsage{Source: source, Id: id, State: duplicate})
 	}
 	if len(req.Ids) == 0 {
-		after, _ := keyAt(req.After, (*command.ID).Fields)
-		for f := range failuresByResource.Scan(tx, number(n.Born), after, false) {
-			if len(all) == MaxRecords {
-				res.Next = cursorAt(after.Fields)
+		after, _ := schema.DecodeCursor(req.After, (*command.ID).Fields)
+		for f := range failuresByResource.Scan(tx, schema.NodeID(n.Born), after, false) {
+			if len(all) == schema.MaxRecords {
+				res.Next = schema.EncodeCursor(after.Fields)
 				break
 			}
 			after, all = f.id, append(all, f)
@@ -102,7 +103,7 @@ func noFailed(tx *command.Tx, source, id string) error {
 }
 
 func mayDiscard(_ kv.Reader, req *pb.DiscardUsageRequest) ([]command.Need, error) {
-	if err := checkLabel("reason", req.Reason, 1); err != nil {
+	if err := schema.CheckLabel("reason", req.Reason, 1); err != nil {
 		return nil, err
 	}
 	if len(req.Ids) == 0 {
@@ -112,7 +113,7 @@ func mayDiscard(_ kv.Reader, req *pb.DiscardUsageRequest) ([]command.Need, error
 }
 
 func discard(tx *command.Tx, req *pb.DiscardUsageRequest) (*pb.DiscardUsageResponse, error) {
-	resource, _ := parseResource(req.Resource)
+	resource, _ := schema.ParseResource(req.Resource)
 	n := tree.Find(tx, resource)
 	if n == nil {
 		return nil, command.NotFound(resource)

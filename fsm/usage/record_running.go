@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,7 +21,7 @@ var Running = command.DefineQuery(&Commands, "usage.running", maySeeRunning, lis
 
 // Stop sets the gauges of an instance to 0, with records that can be voided like any other.
 var Stop = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "usage.stop", mayStop, stop)), func(req *pb.StopUsageRequest) *command.Note {
-	return noteAbout("stop instance "+req.Instance+" of "+req.Resource+": "+req.Reason, req.Resource)
+	return schema.NoteAbout("stop instance "+req.Instance+" of "+req.Resource+": "+req.Reason, req.Resource)
 }))
 
 func maySeeRunning(_ kv.Reader, req *pb.RunningUsageRequest) ([]command.Need, error) {
@@ -37,7 +38,7 @@ func maySeeRunning(_ kv.Reader, req *pb.RunningUsageRequest) ([]command.Need, er
 
 // runningPoint returns the point at which a gauge runs at a time, or will go on running.
 func runningPoint(r kv.Reader, k pointKey) (point, bool) {
-	for _, at := range [...]int64{maxTime, k.from} {
+	for _, at := range [...]int64{schema.MaxTime, k.from} {
 		if p, ok := levelAt(r, pointKey{k.series, k.metric, at}); ok && p.level.Sign() != 0 {
 			return p, true
 		}
@@ -57,9 +58,9 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	}
 	var found []entry
 	after, _ := rowAfter(req.Cursor)
-	b, told := &reporting{v: v, plans: make(map[planOf]versions)}, acl.NamesFor(v, &v.Caller, v.Time)
+	b, told := &reporting{v: v, plans: make(map[schema.ProjectPlanKey]versions)}, acl.NamesFor(v, &v.Caller, v.Time)
 	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *series, all versions, name string) {
-		at := row{of: [10]string{told.Of(s.resourcePath), s.instance, string(s.projectPath), s.plan, s.space, s.consumer, name, base64.RawURLEncoding.EncodeToString(s.id[:])}}
+		at := row{of: [10]string{told.Of(s.ResourcePath), s.instance, string(s.ProjectPath), s.plan, s.space, s.consumer, name, base64.RawURLEncoding.EncodeToString(s.id[:])}}
 		p, ok := runningPoint(v, pointKey{s.id, name, v.Time})
 		if !ok || at.compare(after) <= 0 {
 			return
@@ -67,8 +68,8 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 		plan := all.at(max(p.key.from, v.Time))
 		m := plan.metric(name)
 		found = append(found, entry{at, &pb.RunningInstance{
-			Resource: at.of[0], Instance: s.instance, Project: string(s.projectPath), Plan: s.plan, Space: s.space, Consumer: s.consumer,
-			Metric: name, PerHour: decimal(m.units(times(p.level, hour), plan.digits)), Unit: m.unit, SinceUnixNanos: p.key.from,
+			Resource: at.of[0], Instance: s.instance, Project: string(s.ProjectPath), Plan: s.plan, Space: s.space, Consumer: s.consumer,
+			Metric: name, PerHour: schema.FormatDecimal(m.units(times(p.level, schema.Hour), plan.digits)), Unit: m.unit, SinceUnixNanos: p.key.from,
 		}})
 	})
 	if err != nil {
@@ -90,31 +91,31 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 
 func mayStop(_ kv.Reader, req *pb.StopUsageRequest) ([]command.Need, error) {
 	if req.Project != "" {
-		if _, err := parseProject(req.Project); err != nil {
+		if _, err := schema.ParseProject(req.Project); err != nil {
 			return nil, err
 		}
 	}
 	if req.AtUnixNanos < 0 {
 		return nil, fault.Invalid.New("the time of the stop is before 1970")
 	}
-	if err := cmp.Or(checkLabel("instance", req.Instance, 1), checkLabel("reason", req.Reason, 1)); err != nil {
+	if err := cmp.Or(schema.CheckLabel("instance", req.Instance, 1), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
-	return adminOf(req.Resource)
+	return schema.NeedAdmin(req.Resource)
 }
 
 func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
 	at := cmp.Or(req.AtUnixNanos, tx.Time)
-	at -= at % millisecond
+	at -= at % schema.Millisecond
 	switch {
 	case at >= calendar.NextDay(tx.Time):
 		return nil, fault.Invalid.New("the stop at %s is after today (UTC)", calendar.Format(at))
 	case tx.Time >= recordKeptUntil(tx, resource.Born, at):
-		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", monthName(at))
+		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", schema.MonthName(at))
 	}
 	c := newCounting(tx)
 	c.listChanges = true
@@ -150,8 +151,8 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 // findRunning returns the series in which an instance runs at a time. There is one, unless the
 // instance was started before format 3.
 func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at int64) (running []*series, err error) {
-	for s := range seriesByResource.Scan(c.tx, number(resource.Born), nil, false) {
-		if s.instance != req.Instance || req.Project != "" && req.Project != string(s.projectPath) {
+	for s := range seriesByResource.Scan(c.tx, schema.NodeID(resource.Born), nil, false) {
+		if s.instance != req.Instance || req.Project != "" && req.Project != string(s.ProjectPath) {
 			continue
 		}
 		runs := false
@@ -159,15 +160,15 @@ func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at
 			p, ok := runningPoint(c.tx, pointKey{s.id, name, at})
 			if ok && p.key.from > at {
 				return nil, fault.Conflict.New("instance %s of %s was reported as running at %s: stop it then or later, or void that record",
-					fault.Quote(s.instance), s.projectPath, calendar.Format(p.key.from))
+					fault.Quote(s.instance), s.ProjectPath, calendar.Format(p.key.from))
 			}
 			runs = runs || ok
 		}
 		if !runs {
 			continue
 		}
-		if len(running) > 0 && running[0].projectPath != s.projectPath {
-			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project", fault.Quote(s.instance), running[0].projectPath, s.projectPath)
+		if len(running) > 0 && running[0].ProjectPath != s.ProjectPath {
+			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project", fault.Quote(s.instance), running[0].ProjectPath, s.ProjectPath)
 		}
 		running = append(running, &s)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -26,7 +27,7 @@ type sent struct {
 func (s *sent) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&s.source, &s.id).Path(&s.project, &s.resource)
 	f = f.Text(&s.plan, &s.instance, &s.space, &s.consumer, &s.region).Int(&s.start, &s.end)
-	return kv.List(f, &s.measures, MaxMeasures, (*sentMeasure).fields)
+	return kv.List(f, &s.measures, schema.MaxMeasures, (*sentMeasure).fields)
 }
 
 func (s *sent) encode() []byte { return kv.Append(make([]byte, 0, 256), s.fields) }
@@ -34,8 +35,6 @@ func (s *sent) encode() []byte { return kv.Append(make([]byte, 0, 256), s.fields
 type sentMeasure struct{ name, quantity string }
 
 func (m *sentMeasure) fields(f kv.Fields) kv.Fields { return f.Text(&m.name, &m.quantity) }
-
-const millisecond = 1_000_000
 
 // parseRecord refuses a record that breaks a rule of its fields.
 func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
@@ -49,10 +48,10 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 	if s.start == 0 {
 		s.start = s.end
 	}
-	if s.project, err = parseProject(req.Project); err != nil {
+	if s.project, err = schema.ParseProject(req.Project); err != nil {
 		return s, err
 	}
-	if s.resource, err = parseResource(req.Resource); err != nil {
+	if s.resource, err = schema.ParseResource(req.Resource); err != nil {
 		return s, err
 	}
 	for _, one := range [...]struct {
@@ -62,11 +61,11 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 		{"source", s.source, 1}, {"id", s.id, 1}, {"instance", s.instance, 1},
 		{"space", s.space, 0}, {"consumer", s.consumer, 0}, {"region", s.region, 0},
 	} {
-		if err := checkLabel(one.name, one.value, one.least); err != nil {
+		if err := schema.CheckLabel(one.name, one.value, one.least); err != nil {
 			return s, err
 		}
 	}
-	if err := checkName("plan", s.plan); err != nil {
+	if err := schema.CheckName("plan", s.plan); err != nil {
 		return s, err
 	}
 	switch {
@@ -74,20 +73,20 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 		return s, fault.Invalid.New("end and start are times after 1970; end is needed")
 	case s.start > s.end:
 		return s, fault.Invalid.New("the usage ends before it starts")
-	case s.start%millisecond != 0 || s.end%millisecond != 0:
+	case s.start%schema.Millisecond != 0 || s.end%schema.Millisecond != 0:
 		return s, fault.Invalid.New("start and end are whole milliseconds")
-	case len(req.Measures) < 1 || len(req.Measures) > MaxMeasures:
-		return s, fault.Invalid.New("%d measures: a record has 1 to %d", len(req.Measures), MaxMeasures)
+	case len(req.Measures) < 1 || len(req.Measures) > schema.MaxMeasures:
+		return s, fault.Invalid.New("%d measures: a record has 1 to %d", len(req.Measures), schema.MaxMeasures)
 	}
 	s.measures = make([]sentMeasure, 0, len(req.Measures))
 	for _, m := range req.Measures {
-		if err := checkName("measure", m.GetName()); err != nil {
+		if err := schema.CheckName("measure", m.GetName()); err != nil {
 			return s, err
 		}
-		if !isDecimal(m.Quantity) {
-			return s, fault.Invalid.New("measure %s is %s: it is a decimal number of at most %d bytes", m.Name, fault.Quote(m.Quantity), maxQuantity)
+		if !schema.IsDecimal(m.Quantity) {
+			return s, fault.Invalid.New("measure %s is %s: it is a decimal number of at most %d bytes", m.Name, fault.Quote(m.Quantity), schema.MaxQuantityLength)
 		}
-		s.measures = append(s.measures, sentMeasure{m.Name, trimmed(m.Quantity)})
+		s.measures = append(s.measures, sentMeasure{m.Name, schema.TrimZeros(m.Quantity)})
 	}
 	slices.SortFunc(s.measures, func(a, b sentMeasure) int { return strings.Compare(a.name, b.name) })
 	for i := range s.measures[1:] {
@@ -101,27 +100,7 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 	return s, nil
 }
 
-// maxQuantity and maxRecord are in bytes.
-const (
-	maxQuantity = 50
-	maxRecord   = 4096
-)
-
-// isDecimal says whether a text is a number such as "-12.5".
-func isDecimal(s string) bool {
-	whole, fraction, pointed := strings.Cut(strings.TrimPrefix(s, "-"), ".")
-	return len(s) <= maxQuantity && onlyDigits(whole) && (!pointed || onlyDigits(fraction))
-}
-
-// onlyDigits is false for the empty string.
-func onlyDigits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return s != ""
-}
+const maxRecord = 4096
 
 // scaled gives the measures in 10^-digits. It is not ok if one has more digits after the point.
 func (s *sent) scaled(digits uint8) (all []Measure, ok bool) {

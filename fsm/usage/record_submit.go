@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -26,21 +27,21 @@ const (
 
 // maySubmit: who provides a resource reports its usage. The project has no say in it.
 func maySubmit(_ kv.Reader, req *pb.SubmitUsageRequest) ([]command.Need, error) {
-	if len(req.Records) < 1 || len(req.Records) > MaxRecords {
-		return nil, fault.Invalid.New("%d records: a call has 1 to %d", len(req.Records), MaxRecords)
+	if len(req.Records) < 1 || len(req.Records) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d records: a call has 1 to %d", len(req.Records), schema.MaxRecords)
 	}
 	needs, _ := command.Public(nil, req)
 	met := make(map[path.Path]bool)
 	for _, r := range req.Records {
-		p, err := parseResource(r.GetResource())
+		p, err := schema.ParseResource(r.GetResource())
 		if err != nil || met[p] {
 			continue // the record is refused
 		}
 		met[p] = true
 		needs = append(needs, command.Need{Operation: command.Meter, Path: p})
 	}
-	if len(met) > MaxResources {
-		return nil, fault.Invalid.New("records of %d resources: a call has those of at most %d", len(met), MaxResources)
+	if len(met) > schema.MaxResources {
+		return nil, fault.Invalid.New("records of %d resources: a call has those of at most %d", len(met), schema.MaxResources)
 	}
 	more, err := checkImportLabel(req.Label, req.Records)
 	return append(needs, more...), err
@@ -113,7 +114,7 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 	}
 	failing, looked := c.failed[n.Born]
 	if !looked {
-		count, _ := failedCounts.Get(c.tx, number(n.Born))
+		count, _ := failedCounts.Get(c.tx, schema.NodeID(n.Born))
 		failing = count.n > 0
 	}
 	c.failed[n.Born] = failing || reason != ""
@@ -148,18 +149,18 @@ func (c *counting) mustBePaid() error {
 	}
 	for _, key := range c.bills {
 		b, _ := bills.Get(c.tx, key)
-		st := b.evaluate(c.tx, c.versions(key.resource, key.plan), c.tx.Time)
+		st := b.evaluate(c.tx, c.versions(key.Resource, key.Plan), c.tx.Time)
 		var refusals []error
 		changed := c.changedParts(st)
 		for _, i := range changed {
 			if !st.parts[i].funds.isCharged() {
-				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.projectPath, b.resourcePath).
-					With("project", string(b.projectPath)).With("resource", string(b.resourcePath))
+				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
+					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
 			}
-			funds := st.timeline().at(min(st.parts[i].used.last, c.tx.Time))
+			funds := st.timeline().at(min(st.parts[i].used.Last, c.tx.Time))
 			payee, _ := st.all.paidTo(funds.Asset)
 			funds.Payee = payee.Path
-			refusals = append(refusals, funds.Refusal(c.tx, b.projectPath, b.resourcePath, clamped(st.dues(i).sum()), c.tx.Time))
+			refusals = append(refusals, funds.Refusal(c.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.dues(i).Sum()), c.tx.Time))
 		}
 		st.reconcile(c.tx)
 		st.finish(c.tx)
@@ -190,7 +191,7 @@ type failedCount struct {
 func (c *failedCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.resource).Int(&c.n) }
 
 var failedCounts = kv.NewTable(&Schema, "usage/failed_count", (*failedCount).fields,
-	func(c failedCount) number { return number(c.resource) }, 0)
+	func(c failedCount) schema.NodeID { return schema.NodeID(c.resource) }, 0)
 
 // countFailed counts more or fewer failed records, and refuses more than are kept.
 func countFailed(tx *command.Tx, resource uint64, more int64) error {
@@ -198,8 +199,8 @@ func countFailed(tx *command.Tx, resource uint64, more int64) error {
 		of   uint64
 		most int64
 		what string
-	}{{resource, MaxFailed, "the resource"}, {0, MaxAllFailed, "all resources"}} {
-		c, _ := failedCounts.Get(tx, number(one.of))
+	}{{resource, schema.MaxFailed, "the resource"}, {0, schema.MaxAllFailed, "all resources"}} {
+		c, _ := failedCounts.Get(tx, schema.NodeID(one.of))
 		c.n += more
 		if more > 0 && c.n > one.most {
 			return fault.Exhausted.New("%d records of %s failed, which is the most that is kept: retry or discard them", one.most, one.what)

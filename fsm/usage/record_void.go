@@ -11,13 +11,14 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 // Void takes back records that were counted.
 var Void = command.Since(3, command.Audited(command.Define(&Commands, "usage.void", mayVoid, void), func(req *pb.VoidUsageRequest) *command.Note {
-	n := noteAbout("void "+strconv.Itoa(len(req.Ids))+" records of "+req.Resource+": "+req.Reason, req.Resource)
+	n := schema.NoteAbout("void "+strconv.Itoa(len(req.Ids))+" records of "+req.Resource+": "+req.Reason, req.Resource)
 	n.Details = strings.Join(req.Ids, ", ")
 	return n
 }))
@@ -49,10 +50,10 @@ var (
 		func(r record) contentKey { return contentKey{r.seen, r.said} }).Filtered()
 
 	voidedByProject = kv.NewIndex(&Schema, voided, "usage/voided_by_project",
-		func(r record, add func(number)) { add(number(r.project)) })
+		func(r record, add func(schema.NodeID)) { add(schema.NodeID(r.project)) })
 
 	voidedByResource = kv.NewIndex(&Schema, voided, "usage/voided_by_resource",
-		func(r record, add func(number)) { add(number(r.seen.resource)) })
+		func(r record, add func(schema.NodeID)) { add(schema.NodeID(r.seen.resource)) })
 )
 
 // maxSearched is how many records of a resource are searched for an id whose source is not given.
@@ -62,14 +63,14 @@ func mayVoid(_ kv.Reader, req *pb.VoidUsageRequest) ([]command.Need, error) {
 	if len(req.Ids) == 0 {
 		return nil, fault.Invalid.New("name the ids of the records to void")
 	}
-	if err := checkLabel("reason", req.Reason, 1); err != nil {
+	if err := schema.CheckLabel("reason", req.Reason, 1); err != nil {
 		return nil, err
 	}
 	return mayNameFailed(req.Resource, req.Source, req.Ids)
 }
 
 func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +96,7 @@ func voidRecords(tx *command.Tx, list []record, reason string) (*pb.VoidUsageRes
 		case r.paid && tx.Format < 4:
 			return nil, fault.Conflict.New("record %s belongs to a job, which was paid without a bill: refund its payment in the ledger", fault.Quote(r.id))
 		case tx.Time >= recordKeptUntil(tx, r.seen.resource, r.key.end):
-			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.id), monthName(r.key.end))
+			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.id), schema.MonthName(r.key.end))
 		case tx.Format >= 4 && wasVoidedFor(tx, r.seen, reason):
 			return nil, fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
 				fault.Quote(r.id)).With("id", r.id)
@@ -154,12 +155,12 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 	// Voided records count as matches too: otherwise a repeated request could go on to void the
 	// record that another source sent with the same id.
 	sources := make(map[string]string)
-	for _, index := range [...]*kv.Index[number, record]{voidedByResource, recordsByResource} {
+	for _, index := range [...]*kv.Index[schema.NodeID, record]{voidedByResource, recordsByResource} {
 		if index == recordsByResource && req.Source != "" {
 			break
 		}
 		searched := 0
-		for r := range index.Scan(tx, number(resource), nil, true) {
+		for r := range index.Scan(tx, schema.NodeID(resource), nil, true) {
 			searched++
 			if searched > maxSearched {
 				break
@@ -196,7 +197,7 @@ func (c *counting) uncount(list []record) error {
 		s := allSeries.Ref(c.tx, r.series)
 		plan := &c.versions(s.resource, s.plan)[r.version-1]
 		month, _ := calendar.Month(r.key.end)
-		splits.Delete(c.tx.Tx, billKey{cmp.Or(r.month, month), s.planOf()}) // so that it is rebuilt
+		splits.Delete(c.tx.Tx, schema.BillKey{Month: cmp.Or(r.month, month), ProjectPlanKey: s.planOf()}) // so that it is rebuilt
 		for i := range plan.metrics {
 			switch m, q := &plan.metrics[i], r.quantities[i]; {
 			case m.function == sum:
@@ -209,7 +210,7 @@ func (c *counting) uncount(list []record) error {
 			key := [2]uint64{r.project, uint64(r.key.end)}
 			if _, ok := ending[key]; !ok {
 				ending[key] = nil
-				for other := range recordsByProject.Scan(c.tx, number(r.project), recordKey{end: r.key.end}, false) {
+				for other := range recordsByProject.Scan(c.tx, schema.NodeID(r.project), recordKey{end: r.key.end}, false) {
 					if other.key.end != r.key.end {
 						break
 					}
@@ -250,14 +251,14 @@ func (c *counting) adjust(s *series, m *metric, month, booked int64, by *big.Int
 		}
 	}
 	was, _ := totals.Get(c.tx, key)
-	totals.Put(c.tx.Tx, total{key: key, n: plus(was.n, by)})
+	totals.Put(c.tx.Tx, total{key: key, n: schema.Add(was.n, by)})
 	c.adjustLine(s, key, by, nil)
 }
 
 func (c *counting) adjustLine(s *series, key totalKey, n, rate *big.Int) {
 	c.watch(s, key.month)
 	l := c.line(s, lineKey{s.planOf(), key.metric, key.month, key.revision, key.late, false})
-	l.n, l.rate = plus(l.n, n), plus(l.rate, rate)
+	l.n, l.rate = schema.Add(l.n, n), schema.Add(l.rate, rate)
 	lines.Put(c.tx.Tx, l)
 	c.touch(s, key.month)
 }
@@ -280,13 +281,13 @@ func (c *counting) recount(stale []staleTotal) error {
 			survivors[t.s.id] = nil
 		}
 		_, over := calendar.Month(month)
-		for r := range recordsByProject.Scan(c.tx, number(project), recordKey{end: month}, false) {
+		for r := range recordsByProject.Scan(c.tx, schema.NodeID(project), recordKey{end: month}, false) {
 			if r.key.end >= over {
 				break
 			}
 			read++
-			if read > maxRecords {
-				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d", maxRecords)
+			if read > schema.MaxRecordsRead {
+				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d", schema.MaxRecordsRead)
 			}
 			if list, wanted := survivors[r.series]; wanted {
 				survivors[r.series] = append(list, r)
@@ -320,16 +321,16 @@ func (c *counting) metricIn(t staleTotal, r *record) (*planVersion, int) {
 func (c *counting) recountMax(t staleTotal, survivors []record) {
 	greatest := make(map[int64]*big.Int)
 	for _, r := range survivors {
-		if _, i := c.metricIn(t, &r); i >= 0 && r.quantities[i].Cmp(valueAt(greatest, r.month)) > 0 {
+		if _, i := c.metricIn(t, &r); i >= 0 && r.quantities[i].Cmp(schema.ValueOrZero(greatest, r.month)) > 0 {
 			greatest[r.month] = r.quantities[i]
 		}
 	}
 	reached := new(big.Int)
 	for booked := int64(0); booked <= c.tx.Time; _, booked = calendar.Month(max(booked, t.month)) {
-		raise := minus(greatest[booked], smaller(valueAt(greatest, booked), reached))
-		reached = plus(reached, raise)
+		raise := schema.Sub(greatest[booked], schema.Min(schema.ValueOrZero(greatest, booked), reached))
+		reached = schema.Add(reached, raise)
 		was, _ := totals.Get(c.tx, totalIn(t.s, t.m, t.month, booked))
-		c.adjust(t.s, t.m, t.month, booked, minus(raise, was.n))
+		c.adjust(t.s, t.m, t.month, booked, schema.Sub(raise, was.n))
 	}
 	c.mergeMax(t.s, t.m, t.month)
 }
@@ -350,6 +351,6 @@ func (c *counting) recountInterval(t staleTotal, survivors []record) {
 	} else {
 		totals.Put(c.tx.Tx, is.total)
 	}
-	c.adjustLine(t.s, key, minus(is.n, was.n), minus(is.level, was.level))
+	c.adjustLine(t.s, key, schema.Sub(is.n, was.n), schema.Sub(is.level, was.level))
 	c.floorInterval(t.s, &is.total)
 }

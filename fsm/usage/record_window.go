@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // window is a month, as far as a metric was as it is in a revision.
@@ -66,8 +67,8 @@ func gaugeLine(r kv.Reader, k lineKey, w window) line {
 		switch {
 		case l.key == k:
 			return l
-		case l.key.planOf == k.planOf && l.key.metric == k.metric:
-			return line{k, l.where, new(big.Int), l.rate, w.from}
+		case l.key.ProjectPlanKey == k.ProjectPlanKey && l.key.metric == k.metric:
+			return line{k, l.Paths, new(big.Int), l.rate, w.from}
 		}
 		break
 	}
@@ -85,12 +86,12 @@ func over(level *big.Int, from, to int64) *big.Int {
 	if to <= from {
 		return new(big.Int)
 	}
-	return new(big.Int).Mul(level, big.NewInt((to-from)/millisecond))
+	return new(big.Int).Mul(level, big.NewInt((to-from)/schema.Millisecond))
 }
 
 // change has a gauge differ by so much from one time until another; 0 is for good.
 func (c *counting) change(s *series, metric string, all versions, by *big.Int, from, until int64) {
-	for _, l := range c.linesFrom(lineKey{planOf: s.planOf(), metric: metric}, all, from, until) {
+	for _, l := range c.linesFrom(lineKey{ProjectPlanKey: s.planOf(), metric: metric}, all, from, until) {
 		w := all.windowOf(&l.key)
 		if until != 0 && until < w.from {
 			continue
@@ -104,7 +105,7 @@ func (c *counting) change(s *series, metric string, all versions, by *big.Int, f
 			l.rate = new(big.Int).Add(l.rate, by)
 			l.until = max(l.until, begin)
 		}
-		l.where = s.where
+		l.Paths = s.Paths
 		lines.Put(c.tx.Tx, l)
 	}
 }
@@ -132,7 +133,7 @@ func (c *counting) linesFrom(gauge lineKey, all versions, from, until int64) []l
 	k := gauge
 	k.month, k.revision = math.MaxInt64, math.MaxUint32
 	for l := range lines.From(c.tx, k) {
-		if l.key.planOf != k.planOf || l.key.metric != k.metric || l.key.month == first.month && l.key.revision <= first.revision || l.key.month < first.month {
+		if l.key.ProjectPlanKey != k.ProjectPlanKey || l.key.metric != k.metric || l.key.month == first.month && l.key.revision <= first.revision || l.key.month < first.month {
 			break
 		}
 		if len(found) == 1 || l.key != found[1].key {
@@ -154,5 +155,5 @@ func (all versions) windowOf(k *lineKey) window {
 			return w
 		}
 	}
-	panic("usage: a line of plan " + k.plan + " is in no window")
+	panic("usage: a line of plan " + k.Plan + " is in no window")
 }

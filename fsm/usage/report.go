@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -25,8 +26,6 @@ var Report = command.DefineQuery(&Commands, "usage.report", maySeeReport, report
 const (
 	// maxSeries is how many series a report looks at.
 	maxSeries = 1_000_000
-	// maxRecords is how many records it looks at, if it has days.
-	maxRecords = 1_000_000
 	// maxMonths is how many months it has.
 	maxMonths = 120
 )
@@ -45,17 +44,7 @@ type row struct {
 }
 
 func (r row) compare(other row) int {
-	return cmp.Or(slices.Compare(r.of[:], other.of[:]), cmp.Compare(r.asset, other.asset), compareBool(r.correction, other.correction))
-}
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
+	return cmp.Or(slices.Compare(r.of[:], other.of[:]), cmp.Compare(r.asset, other.asset), schema.CompareBool(r.correction, other.correction))
 }
 
 // cursor names the row that was given last. No name has a control character.
@@ -127,12 +116,12 @@ type scope struct{ project, resource path.Path }
 
 func scopeOf(of, resource string) (s scope, err error) {
 	if of != "" && of != string(tree.Projects) {
-		if s.project, err = parseProject(of); err != nil {
+		if s.project, err = schema.ParseProject(of); err != nil {
 			return s, err
 		}
 	}
 	if resource != "" {
-		s.resource, err = parseResource(resource)
+		s.resource, err = schema.ParseResource(resource)
 	}
 	return s, err
 }
@@ -173,8 +162,8 @@ func (s scope) series(r kv.Reader) iter.Seq[series] {
 			return
 		}
 		for n := range tree.Subtree(r, top, "") {
-			for one := range by.Scan(r, number(n.Born), nil, false) {
-				if (s.resource == "" || s.resource.Covers(one.resourcePath)) && !yield(one) {
+			for one := range by.Scan(r, schema.NodeID(n.Born), nil, false) {
+				if (s.resource == "" || s.resource.Covers(one.ResourcePath)) && !yield(one) {
 					return
 				}
 			}
@@ -191,18 +180,18 @@ func (s scope) lines(r kv.Reader) iter.Seq[line] {
 		}
 		for n := range tree.Subtree(r, cmp.Or(s.project, s.resource), "") {
 			if s.project == "" {
-				for l := range linesByResource.Scan(r, number(n.Born), nil, false) {
+				for l := range linesByResource.Scan(r, schema.NodeID(n.Born), nil, false) {
 					if !yield(l) {
 						return
 					}
 				}
 				continue
 			}
-			for l := range lines.From(r, lineKey{planOf: planOf{project: n.Born}, month: maxTime}) {
-				if l.key.project != n.Born {
+			for l := range lines.From(r, lineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}, month: schema.MaxTime}) {
+				if l.key.Project != n.Born {
 					break
 				}
-				if (s.resource == "" || s.resource.Covers(l.resourcePath)) && !yield(l) {
+				if (s.resource == "" || s.resource.Covers(l.ResourcePath)) && !yield(l) {
 					return
 				}
 			}
@@ -252,7 +241,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 		}
 	} else if !slices.ContainsFunc(req.By, func(name string) bool { return slices.Contains(labels, name) }) {
 		for l := range in.lines(v) {
-			if l.readable(reads, l.key.planOf) {
+			if l.IsReadable(reads, l.key.ProjectPlanKey) {
 				b.addLine(&l, from, until)
 			}
 		}
@@ -262,7 +251,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 			if looked > maxSeries {
 				return nil, fault.Exhausted.New("a report by %s looks at %d series: ask about a project or a resource below", strings.Join(labels, ", "), maxSeries)
 			}
-			if s.readable(reads, s.planOf()) {
+			if s.IsReadable(reads, s.planOf()) {
 				b.add(&s, from, until)
 			}
 		}
@@ -281,9 +270,9 @@ type reporting struct {
 	by     []string
 	rows   map[row]*sums
 	order  []row
-	plans  map[planOf]versions
-	assets map[billKey]string
-	months map[billKey]billedMonth
+	plans  map[schema.ProjectPlanKey]versions
+	assets map[schema.BillKey]string
+	months map[schema.BillKey]billedMonth
 	// day and period are those of what is added, if the report has them.
 	day, period string
 	// last is the gauge of which all months were added.
@@ -296,13 +285,13 @@ type reporting struct {
 
 func newReporting(v *command.Reading, by []string) *reporting {
 	return &reporting{
-		v: v, by: by, rows: make(map[row]*sums), plans: make(map[planOf]versions), assets: make(map[billKey]string), months: make(map[billKey]billedMonth),
+		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]versions), assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
 	}
 }
 
 // addLine adds a line, or all those of a gauge, which need not have a row for each month.
 func (b *reporting) addLine(l *line, from, until int64) {
-	s := &series{seriesNames: seriesNames{project: l.key.project, resource: l.key.resource, plan: l.key.plan}, where: l.where}
+	s := &series{seriesNames: seriesNames{project: l.key.Project, resource: l.key.Resource, plan: l.key.Plan}, Paths: l.Paths}
 	all := b.versions(s)
 	if _, m := all.revision(l.key.metric, l.key.revision); m.function != gauge {
 		if from <= l.key.month && l.key.month < until {
@@ -310,7 +299,7 @@ func (b *reporting) addLine(l *line, from, until int64) {
 		}
 		return
 	}
-	k := lineKey{planOf: l.key.planOf, metric: l.key.metric}
+	k := lineKey{ProjectPlanKey: l.key.ProjectPlanKey, metric: l.key.metric}
 	if k == b.last {
 		return
 	}
@@ -326,7 +315,7 @@ func (b *reporting) addLine(l *line, from, until int64) {
 }
 
 func (b *reporting) versions(s *series) versions {
-	key := planOf{resource: s.resource, plan: s.plan}
+	key := schema.ProjectPlanKey{Resource: s.resource, Plan: s.plan}
 	all, ok := b.plans[key]
 	if !ok {
 		all = versionsOf(b.v, s.resource, s.plan)
@@ -392,15 +381,12 @@ func (b *reporting) page(cursor string, most int) *pb.UsageReportResponse {
 		sum := b.rows[r]
 		one := &pb.UsageRow{
 			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
-			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9], Amount: decimal(sum.amount), Asset: r.asset, Correction: r.correction,
+			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9], Amount: schema.FormatDecimal(sum.amount), Asset: r.asset, Correction: r.correction,
 		}
 		if !sum.mixed {
-			one.Quantity, one.Unit = decimal(sum.quantity), sum.unit
+			one.Quantity, one.Unit = schema.FormatDecimal(sum.quantity), sum.unit
 		}
 		res.Rows = append(res.Rows, one)
 	}
 	return res
 }
-
-// decimal shows a number with at most 18 digits after the point.
-func decimal(r *big.Rat) string { return trimmed(r.FloatString(18)) }

@@ -8,14 +8,15 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
 // addDays adds what was used on each day. Totals are of months, so this is worked out of the
 // records, and the points of gauges.
 func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) error {
-	if !isKept(b.v, from, b.v.Time) {
-		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", monthName(from))
+	if !schema.IsKept(b.v, from, b.v.Time) {
+		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
 	}
 	known, err := b.seriesOf(in, reads, func(s *series, all versions, name string) { b.addGaugeDays(s, all, name, from, until) })
 	if err != nil {
@@ -30,7 +31,7 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 		return err
 	}
 	for _, one := range d.order {
-		d.show(one, min(b.v.Time, maxTime-calendar.Day))
+		d.show(one, min(b.v.Time, schema.MaxTime-calendar.Day))
 	}
 	return nil
 }
@@ -39,7 +40,7 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, all versions, gauge string)) (map[seriesID]*series, error) {
 	known := make(map[seriesID]*series)
 	for s := range in.series(b.v) {
-		if !s.readable(reads, s.planOf()) {
+		if !s.IsReadable(reads, s.planOf()) {
 			continue
 		}
 		if len(known) == maxSeries {
@@ -62,8 +63,8 @@ func (b *reporting) records(in scope, from int64, add func(*record)) error {
 	looked := 0
 	for r := range in.allRecords(b.v, from) {
 		looked++
-		if looked > maxRecords {
-			return fault.Exhausted.New("a report by day or period looks at %d records: ask about a project or a resource below", maxRecords)
+		if looked > schema.MaxRecordsRead {
+			return fault.Exhausted.New("a report by day or period looks at %d records: ask about a project or a resource below", schema.MaxRecordsRead)
 		}
 		add(&r)
 	}
@@ -72,7 +73,7 @@ func (b *reporting) records(in scope, from int64, add func(*record)) error {
 
 func (b *reporting) addGaugeDays(s *series, all versions, name string, from, until int64) {
 	for day := from; day < min(until, b.v.Time); day += calendar.Day {
-		b.day = dayName(day)
+		b.day = schema.DayName(day)
 		month, _ := calendar.Month(day)
 		for _, w := range all.windows(name, month) {
 			if n := ran(b.v, pointKey{s.id, name, min(w.to, day+calendar.Day, b.v.Time)}, max(w.from, day)); n.Sign() != 0 {
@@ -131,14 +132,14 @@ func (d *days) add(r *record, s *series) {
 			if group := s.mergedWith(d.v, m, month); len(group) > 1 {
 				key.series = group[0]
 			}
-			was := valueAt(d.greatest, key)
+			was := schema.ValueOrZero(d.greatest, key)
 			if n.Cmp(was) <= 0 {
 				continue
 			}
 			d.greatest[key], n = n, new(big.Int).Sub(n, was)
 		}
 		if d.from <= booked && booked < d.until {
-			d.day = dayName(day)
+			d.day = schema.DayName(day)
 			d.enter(s, all, m.name, window{month: booked, revision: m.revision}, n, totalIn(s, m, month, r.month).late)
 		}
 	}
@@ -150,7 +151,7 @@ func (d *days) show(one *intervalDays, until int64) {
 	for ; one.next < min(until, over); one.next += calendar.Day {
 		is := one.atMonth(min(one.next+calendar.Day, d.v.Time))
 		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.key.month && one.key.month < d.until {
-			d.day = dayName(one.next)
+			d.day = schema.DayName(one.next)
 			d.enter(one.s, d.versions(one.s), one.key.metric, window{month: one.key.month, revision: one.key.revision}, n, 0)
 		}
 		one.shown = is
@@ -170,7 +171,7 @@ func (s scope) allRecords(r kv.Reader, from int64) iter.Seq[record] {
 			return
 		}
 		for n := range tree.Subtree(r, top, "") {
-			for one := range by.Scan(r, number(n.Born), recordKey{end: from}, false) {
+			for one := range by.Scan(r, schema.NodeID(n.Born), recordKey{end: from}, false) {
 				if !yield(one) {
 					return
 				}

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -41,19 +42,19 @@ func maySeeDepartments(_ kv.Reader, req *pb.UsageByDepartmentRequest) ([]command
 type departmentReport struct {
 	*reporting
 	from, until int64
-	pooled      tally[pricePool]
+	pooled      schema.Tally[pricePool]
 
 	// of is the project whose lines are being added, and tariffs has those of its bills that have only one.
 	// It is nil until it is needed.
 	of      uint64
-	tariffs map[billKey]tariff
+	tariffs map[schema.BillKey]tariff
 }
 
 // pricePool identifies the quantities of one row that have the same price.
 type pricePool struct {
 	department string
 	month      int64
-	where
+	schema.Paths
 	plan   *planVersion
 	metric *metric
 	tariff
@@ -66,7 +67,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	}
 	d := &departmentReport{reporting: newReporting(v, []string{"month", "resource"}), from: from, until: until}
 	reads := acl.HistoryFor(v)
-	for next, more := (lineKey{month: maxTime}), true; more; {
+	for next, more := (lineKey{month: schema.MaxTime}), true; more; {
 		next, more = d.addFrom(next, reads)
 	}
 	d.pricePools()
@@ -83,15 +84,15 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 
 // addFrom adds lines from a key on, until it meets some that are not wanted. It returns the key after those.
 func (d *departmentReport) addFrom(first lineKey, reads *acl.History) (next lineKey, more bool) {
-	var readable planOf
+	var readable schema.ProjectPlanKey
 	for l := range lines.From(d.v, first) {
-		next = lineKey{planOf: l.key.planOf, metric: l.key.metric + "\x01", month: math.MaxInt64, revision: math.MaxUint32}
-		if l.key.planOf != readable && !l.readable(reads, l.key.planOf) {
+		next = lineKey{ProjectPlanKey: l.key.ProjectPlanKey, metric: l.key.metric + "\x01", month: math.MaxInt64, revision: math.MaxUint32}
+		if l.key.ProjectPlanKey != readable && !l.IsReadable(reads, l.key.ProjectPlanKey) {
 			return next, true
 		}
-		readable = l.key.planOf
-		d.turnTo(tree.Ref{Path: l.projectPath, Born: l.key.project})
-		all := d.versions(&series{seriesNames: seriesNames{resource: l.key.resource, plan: l.key.plan}})
+		readable = l.key.ProjectPlanKey
+		d.turnTo(tree.Ref{Path: l.ProjectPath, Born: l.key.Project})
+		all := d.versions(&series{seriesNames: seriesNames{resource: l.key.Resource, plan: l.key.Plan}})
 		switch _, m := all.revision(l.key.metric, l.key.revision); {
 		case m.function == gauge:
 			d.addLine(&l, d.from, d.until)
@@ -119,11 +120,11 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 
 // readTariffs reads the sheets of the current project.
 func (d *departmentReport) readTariffs() {
-	d.tariffs = make(map[billKey]tariff)
+	d.tariffs = make(map[schema.BillKey]tariff)
 	if system.CurrentFormat(d.v) < 4 {
 		return
 	}
-	for s := range sheets.Between(d.v, billKey{d.from, planOf{project: d.of}}, billKey{d.until, planOf{project: d.of}}) {
+	for s := range sheets.Between(d.v, schema.BillKey{Month: d.from, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}, schema.BillKey{Month: d.until, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}) {
 		if only, ok := s.onlyTariff(); ok {
 			d.tariffs[s.key] = only
 		}
@@ -132,7 +133,7 @@ func (d *departmentReport) readTariffs() {
 
 // onlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
 func (s *sheet) onlyTariff() (only tariff, ok bool) {
-	if _, end := calendar.Month(s.key.month); len(s.parts) == 0 || len(s.segments) > 0 && s.sealed < end {
+	if _, end := calendar.Month(s.key.Month); len(s.parts) == 0 || len(s.segments) > 0 && s.sealed < end {
 		return only, false
 	}
 	only = s.parts[0].funds.tariff
@@ -165,19 +166,19 @@ func (d *departmentReport) pool(s *series, plan *planVersion, m *metric, month i
 		if d.tariffs == nil {
 			d.readTariffs()
 		}
-		only, ok = d.tariffs[billKey{month, s.planOf()}]
+		only, ok = d.tariffs[schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}]
 	}
 	if ok {
-		d.pooled.add(pricePool{d.department, month, where{resourcePath: s.resourcePath}, plan, m, only}, n)
+		d.pooled.Add(pricePool{d.department, month, schema.Paths{ResourcePath: s.ResourcePath}, plan, m, only}, n)
 	}
 	return ok
 }
 
 func (d *departmentReport) pricePools() {
-	for _, p := range d.pooled.keys {
+	for _, p := range d.pooled.Keys {
 		r := row{asset: p.asset}
-		r.of[0], r.of[2], r.of[3] = monthName(p.month), p.department, string(p.resourcePath)
-		d.addShare(r, p.plan, p.metric, pricedShare{p.tariff, big.NewRat(1, 1)}, d.pooled.sums[p])
+		r.of[0], r.of[2], r.of[3] = schema.MonthName(p.month), p.department, string(p.ResourcePath)
+		d.addShare(r, p.plan, p.metric, pricedShare{p.tariff, big.NewRat(1, 1)}, d.pooled.Sums[p])
 	}
 }
 
@@ -192,7 +193,7 @@ func (d *departmentReport) addPaidClaims(reads *acl.History) {
 				continue
 			}
 			r := row{asset: e.Asset}
-			r.of[0], r.of[2], r.of[3] = monthName(month), project.DepartmentOf(d.v, e.Project), string(e.Resource)
+			r.of[0], r.of[2], r.of[3] = schema.MonthName(month), project.DepartmentOf(d.v, e.Project), string(e.Resource)
 			sum := d.rows[r]
 			if sum == nil {
 				sum = &sums{quantity: new(big.Rat), amount: new(big.Rat)}

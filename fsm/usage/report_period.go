@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -40,7 +41,7 @@ func periodsOf(at, slack int64) (all []period) {
 	for _, of := range [...]struct {
 		name   string
 		length int64
-	}{{"second", calendar.Second}, {"minute", 60 * calendar.Second}, {"hour", hour}} {
+	}{{"second", calendar.Second}, {"minute", 60 * calendar.Second}, {"hour", schema.Hour}} {
 		from := at - at%of.length
 		all = append(all, period{of.name, from, from + of.length})
 	}
@@ -85,7 +86,7 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 		at = b.v.Time
 	}
 	month, _ := calendar.Month(at)
-	periods := periodsOf(at, termsOf(b.v, month).slack)
+	periods := periodsOf(at, schema.ClosingPolicyOf(b.v, month).Slack)
 	known, err := b.seriesOf(in, reads, func(s *series, all versions, name string) {
 		for _, p := range periods {
 			for _, w := range all.windows(name, b.enterPeriod(p)) {

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // pricedShare is the fraction of a quantity that has one tariff.
@@ -23,7 +24,7 @@ func (b *reporting) enter(s *series, all versions, name string, w window, n *big
 	r := row{correction: late != 0}
 	r.of[2] = b.department
 	for i, value := range [...]string{
-		monthName(w.month), b.day, string(s.projectPath), string(s.resourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
+		schema.MonthName(w.month), b.day, string(s.ProjectPath), string(s.ResourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
 	} {
 		if slices.Contains(b.by, columns[i]) {
 			r.of[i] = value
@@ -84,7 +85,7 @@ type billedMonth struct {
 }
 
 func (b *reporting) billed(s *series, month int64) billedMonth {
-	key := billKey{month, s.planOf()}
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
 	found, ok := b.months[key]
 	if ok {
 		return found
@@ -92,9 +93,9 @@ func (b *reporting) billed(s *series, month int64) billedMonth {
 	if of, ok := bills.Get(b.v, key); ok {
 		found.charges = of.load(b.v, b.versions(s), b.v.Time).charges
 	}
-	if isAt(b.v, s.projectPath, s.project) {
+	if schema.IsSameNode(b.v, s.ProjectPath, s.project) {
 		_, end := calendar.Month(month)
-		funds := timelineOf(b.v, s.projectPath, s.resourcePath, b.versions(s)).at(min(b.v.Time, end-1))
+		funds := timelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s)).at(min(b.v.Time, end-1))
 		found.usual = tariff{funds.Asset, funds.Class}
 	}
 	b.months[key] = found

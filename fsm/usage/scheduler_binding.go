@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -71,7 +72,7 @@ func bindingsOf(r kv.Reader, project uint64) []binding {
 
 // findBinding returns the binding that a request changes, which may be new.
 func findBinding(r kv.Reader, project, named string) (binding, error) {
-	n, err := findProject(r, project)
+	n, err := schema.FindProject(r, project)
 	if err != nil {
 		return binding{}, err
 	}
@@ -89,7 +90,7 @@ func findBinding(r kv.Reader, project, named string) (binding, error) {
 }
 
 func mayChangeBinding(r kv.Reader, project, cluster string) ([]command.Need, error) {
-	p, invalid := parseProject(project)
+	p, invalid := schema.ParseProject(project)
 	needs, err := mayAdministerCluster(r, cluster)
 	return append(needs, command.Need{Operation: command.View, Path: p}), cmp.Or(invalid, err)
 }
@@ -112,9 +113,9 @@ func onCluster(named string) string {
 
 func noteBinding(req *pb.BindAccountRequest) *command.Note {
 	if req.Account == "" {
-		return noteAbout("take the Slurm account of "+req.Project+" away"+onCluster(req.Cluster), req.Project)
+		return schema.NoteAbout("take the Slurm account of "+req.Project+" away"+onCluster(req.Cluster), req.Project)
 	}
-	return noteAbout("give "+req.Project+" the Slurm account "+req.Account+onCluster(req.Cluster), req.Project)
+	return schema.NoteAbout("give "+req.Project+" the Slurm account "+req.Account+onCluster(req.Cluster), req.Project)
 }
 
 func bindAccount(tx *command.Tx, req *pb.BindAccountRequest) (*pb.BindAccountResponse, error) {
@@ -203,9 +204,9 @@ func mayEnforceProject(r kv.Reader, req *pb.EnforceProjectRequest) ([]command.Ne
 
 func noteEnforcing(req *pb.EnforceProjectRequest) *command.Note {
 	if req.Off {
-		return noteAbout("stop enforcing the funds and members of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
+		return schema.NoteAbout("stop enforcing the funds and members of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
 	}
-	return noteAbout("enforce the funds and members of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
+	return schema.NoteAbout("enforce the funds and members of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
 }
 
 func enforceProject(tx *command.Tx, req *pb.EnforceProjectRequest) (*pb.EnforceProjectResponse, error) {
@@ -222,12 +223,12 @@ func enforceProject(tx *command.Tx, req *pb.EnforceProjectRequest) (*pb.EnforceP
 }
 
 func maySeeSchedulerAccounts(_ kv.Reader, req *pb.SchedulerAccountsRequest) ([]command.Need, error) {
-	if _, err := parseProject(req.Cursor); err != nil && req.Cursor != "" {
+	if _, err := schema.ParseProject(req.Cursor); err != nil && req.Cursor != "" {
 		return nil, command.BadCursor(req.Cursor)
 	}
 	needs, _ := command.Public(nil, req)
 	_, err := command.Lines(req.Limit)
-	return needs, cmp.Or(err, checkLabel("cluster", req.Cluster, 0))
+	return needs, cmp.Or(err, schema.CheckLabel("cluster", req.Cluster, 0))
 }
 
 func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest) (*pb.SchedulerAccountsResponse, error) {

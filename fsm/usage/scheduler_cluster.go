@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -20,24 +21,24 @@ type boundCluster struct {
 func (c *boundCluster) fields(f kv.Fields) kv.Fields { return f.With(c.resource.Fields).Text(&c.name) }
 
 var boundClusters = kv.NewTable(&Schema, "usage/bound_cluster", (*boundCluster).fields,
-	func(c boundCluster) number { return number(c.resource.Born) }, 0)
+	func(c boundCluster) schema.NodeID { return schema.NodeID(c.resource.Born) }, 0)
 
 // bindCluster binds a resource to the first cluster that connects to it, and refuses any other.
 func bindCluster(tx *command.Tx, resource *tree.Node, cluster string) error {
 	if cluster == "" { // an older connector
 		return nil
 	}
-	if err := checkLabel("cluster", cluster, 1); err != nil {
+	if err := schema.CheckLabel("cluster", cluster, 1); err != nil {
 		return err
 	}
-	if boundClusters.Ref(tx, number(resource.Born)) == nil {
+	if boundClusters.Ref(tx, schema.NodeID(resource.Born)) == nil {
 		boundClusters.Put(tx.Tx, boundCluster{tree.RefTo(tx, resource.Path), strings.ToLower(cluster)})
 	}
 	return checkCluster(tx, resource, cluster)
 }
 
 func checkCluster(r kv.Reader, resource *tree.Node, cluster string) error {
-	bound, ok := boundClusters.Get(r, number(resource.Born))
+	bound, ok := boundClusters.Get(r, schema.NodeID(resource.Born))
 	if !ok || cluster == "" || bound.name == strings.ToLower(cluster) {
 		return nil
 	}
@@ -76,7 +77,7 @@ func errNoCluster() error {
 
 // mayAdministerCluster requires Admin on the resource of a cluster, or on all resources while it has none.
 func mayAdministerCluster(r kv.Reader, named string) ([]command.Need, error) {
-	if err := checkLabel("cluster", named, 0); err != nil {
+	if err := schema.CheckLabel("cluster", named, 0); err != nil {
 		return nil, err
 	}
 	var needs []command.Need

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // checkNothingSaved refuses to remove a resource whose Slurm still has the connector's settings.
@@ -21,7 +22,7 @@ func checkNothingSaved(r kv.Reader, p path.Path) error {
 func removeBindings(tx *command.Tx, p path.Path) {
 	born := tree.RefTo(tx, p).Born
 	if tree.IsResource(p) {
-		boundClusters.Delete(tx.Tx, number(born))
+		boundClusters.Delete(tx.Tx, schema.NodeID(born))
 		return
 	}
 	for _, b := range bindingsOf(tx, born) {
@@ -59,7 +60,7 @@ func keepSchedulerState(tx *command.Tx, r *command.Restore) {
 	}
 	for _, c := range slices.Collect(boundClusters.All(tx)) {
 		if knew(c.resource.Born) {
-			boundClusters.Delete(tx.Tx, number(c.resource.Born))
+			boundClusters.Delete(tx.Tx, schema.NodeID(c.resource.Born))
 		}
 	}
 	for c := range boundClusters.All(r.Cluster) {

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,7 +21,7 @@ var (
 	// ConfirmHeld lets the connector make the changes that it has held back.
 	ConfirmHeld = command.Since(4, command.Audited(command.Essential(command.Define(&Commands, "usage.confirm_held", mayConfirmHeld, confirmHeld)),
 		func(req *pb.ConfirmHeldRequest) *command.Note {
-			return noteAbout("confirm the changes that the connector of "+req.Resource+" has held back", req.Resource)
+			return schema.NoteAbout("confirm the changes that the connector of "+req.Resource+" has held back", req.Resource)
 		}))
 )
 
@@ -70,17 +71,17 @@ func (c *savedCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.resource, 
 var (
 	savedAssociations = kv.NewTable(&Schema, "usage/saved_association", (*savedAssociation).fields, func(s savedAssociation) associationKey { return s.key }, 0)
 
-	heldAssociations = kv.NewIndex(&Schema, savedAssociations, "usage/held_association", func(s savedAssociation, add func(number)) {
+	heldAssociations = kv.NewIndex(&Schema, savedAssociations, "usage/held_association", func(s savedAssociation, add func(schema.NodeID)) {
 		if s.held != "" {
-			add(number(s.key.resource))
+			add(schema.NodeID(s.key.resource))
 		}
 	})
 
-	savedCounts = kv.NewTable(&Schema, "usage/saved_count", (*savedCount).fields, func(c savedCount) number { return number(c.resource) }, 0)
+	savedCounts = kv.NewTable(&Schema, "usage/saved_count", (*savedCount).fields, func(c savedCount) schema.NodeID { return schema.NodeID(c.resource) }, 0)
 )
 
 func countSaved(r kv.Reader, resource uint64) uint64 {
-	c, _ := savedCounts.Get(r, number(resource))
+	c, _ := savedCounts.Get(r, schema.NodeID(resource))
 	return c.count
 }
 
@@ -97,20 +98,20 @@ func (s savedAssociation) store(tx *command.Tx) {
 		count++
 	}
 	if count == 0 {
-		savedCounts.Delete(tx.Tx, number(s.key.resource))
+		savedCounts.Delete(tx.Tx, schema.NodeID(s.key.resource))
 	} else {
 		savedCounts.Put(tx.Tx, savedCount{s.key.resource, count})
 	}
 }
 
 func mayMeter(resource string) ([]command.Need, error) {
-	p, err := parseResource(resource)
+	p, err := schema.ParseResource(resource)
 	return []command.Need{{Operation: command.Meter, Path: p}}, err
 }
 
 func maySaveAssociations(_ kv.Reader, req *pb.SaveAssociationsRequest) ([]command.Need, error) {
-	if len(req.Associations) > MaxRecords {
-		return nil, fault.Invalid.New("%d associations: a call has at most %d", len(req.Associations), MaxRecords)
+	if len(req.Associations) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d associations: a call has at most %d", len(req.Associations), schema.MaxRecords)
 	}
 	for _, a := range req.Associations {
 		if err := checkAssociation(a); err != nil {
@@ -127,19 +128,19 @@ func checkAssociation(a *pb.SavedAssociation) error {
 	if held := a.GetHeld(); held != "" && held != "block" && held != "jobs" {
 		return fault.Invalid.New("held is %s: it must be block, jobs or empty", fault.Quote(held))
 	}
-	err := cmp.Or(checkLabel("account", a.GetAccount(), 1), checkLabel("user", a.GetUser(), 0), checkLabel("partition", a.GetPartition(), 0))
+	err := cmp.Or(schema.CheckLabel("account", a.GetAccount(), 1), schema.CheckLabel("user", a.GetUser(), 0), schema.CheckLabel("partition", a.GetPartition(), 0))
 	for _, s := range a.GetSettings() {
-		err = cmp.Or(err, checkName("setting", s.GetName()), checkLabel("value", s.GetValue(), 1))
+		err = cmp.Or(err, schema.CheckName("setting", s.GetName()), schema.CheckLabel("value", s.GetValue(), 1))
 	}
 	return err
 }
 
 func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.SaveAssociationsResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
-	c, _ := connectors.Get(tx, number(resource.Born))
+	c, _ := connectors.Get(tx, schema.NodeID(resource.Born))
 	if c.name == "" || c.name != req.Connector {
 		return nil, fault.Conflict.New("the connector %s does not have the lease of %s", fault.Quote(req.Connector), resource.Path)
 	}
@@ -168,7 +169,7 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 	case req.Disconnect && count > 0:
 		return nil, errSettingsLeft(resource.Path, count)
 	case req.Disconnect:
-		boundClusters.Delete(tx.Tx, number(resource.Born))
+		boundClusters.Delete(tx.Tx, schema.NodeID(resource.Born))
 		c.name = ""
 		c.seen = 0
 		connectors.Put(tx.Tx, c)
@@ -196,24 +197,24 @@ func notifyHeld(tx *command.Tx, resource path.Path) {
 func maySeeSaved(_ kv.Reader, req *pb.SavedAssociationsRequest) ([]command.Need, error) {
 	needs, err := mayMeter(req.Resource)
 	_, badLimit := command.Lines(req.Limit)
-	_, badCursor := keyAt(req.Cursor, (*associationKey).fields)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*associationKey).fields)
 	return needs, cmp.Or(err, badLimit, badCursor)
 }
 
 func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
-	resource, err := findResource(v, req.Resource)
+	resource, err := schema.FindResource(v, req.Resource)
 	if err != nil {
 		return nil, err
 	}
-	c, _ := connectors.Get(v, number(resource.Born))
-	bound, _ := boundClusters.Get(v, number(resource.Born))
+	c, _ := connectors.Get(v, schema.NodeID(resource.Born))
+	bound, _ := boundClusters.Get(v, schema.NodeID(resource.Born))
 	res := &pb.SavedAssociationsResponse{Cluster: bound.name, Connector: c.name, Plan: c.plan}
 	most, _ := command.Lines(req.Limit)
-	from, _ := keyAt(req.Cursor, (*associationKey).fields)
+	from, _ := schema.DecodeCursor(req.Cursor, (*associationKey).fields)
 	from.resource = resource.Born
 	for s := range savedAssociations.Between(v, from, associationKey{resource: resource.Born + 1}) {
 		if len(res.Associations) == most {
-			res.Cursor = cursorAt(s.key.fields)
+			res.Cursor = schema.EncodeCursor(s.key.fields)
 			break
 		}
 		shown := &pb.SavedAssociation{Account: s.key.account, User: s.key.user, Partition: s.key.partition, Managed: s.managed, Held: s.held}
@@ -226,18 +227,18 @@ func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedA
 }
 
 func mayConfirmHeld(_ kv.Reader, req *pb.ConfirmHeldRequest) ([]command.Need, error) {
-	p, err := parseResource(req.Resource)
+	p, err := schema.ParseResource(req.Resource)
 	return []command.Need{{Operation: command.Admin, Path: p}}, err
 }
 
 func confirmHeld(tx *command.Tx, req *pb.ConfirmHeldRequest) (*pb.ConfirmHeldResponse, error) {
-	resource, err := findResource(tx, req.Resource)
+	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {
 		return nil, err
 	}
 	res := &pb.ConfirmHeldResponse{Index: tx.Index}
 	var held []savedAssociation
-	for s := range heldAssociations.Scan(tx, number(resource.Born), nil, false) {
+	for s := range heldAssociations.Scan(tx, schema.NodeID(resource.Born), nil, false) {
 		if len(held) == maxConfirmed {
 			res.More = true
 			break

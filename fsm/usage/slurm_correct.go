@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -18,7 +19,7 @@ var (
 	// RefundSlurmJobs voids the records of Slurm jobs.
 	RefundSlurmJobs = command.Since(4, command.Audited(command.Define(&Commands, "usage.refund_slurm_jobs", mayRefundSlurmJobs, refundSlurmJobs),
 		func(req *pb.RefundSlurmJobsRequest) *command.Note {
-			return noteAbout("refund "+describeSlurmJobs(req.Jobs)+": "+req.Reason, req.Resource)
+			return schema.NoteAbout("refund "+describeSlurmJobs(req.Jobs)+": "+req.Reason, req.Resource)
 		}))
 	// MoveSlurmJobs charges Slurm jobs to another project.
 	MoveSlurmJobs = command.Since(4, command.Audited(command.Define(&Commands, "usage.move_slurm_jobs", mayMoveSlurmJobs, moveSlurmJobs),
@@ -27,7 +28,7 @@ var (
 			if req.Reason != "" {
 				what += ": " + req.Reason
 			}
-			return noteAbout(what, req.Resource, req.To)
+			return schema.NoteAbout(what, req.Resource, req.To)
 		}))
 )
 
@@ -43,15 +44,15 @@ func describeSlurmJobs(jobs []string) string {
 const requeueGap = calendar.Day
 
 func mayRefundSlurmJobs(r kv.Reader, req *pb.RefundSlurmJobsRequest) ([]command.Need, error) {
-	if err := cmp.Or(checkSlurmJobs(req.Cluster, req.Jobs), checkLabel("reason", req.Reason, 1)); err != nil {
+	if err := cmp.Or(checkSlurmJobs(req.Cluster, req.Jobs), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
 	return adminOfSlurm(r, req.Resource)
 }
 
 func mayMoveSlurmJobs(r kv.Reader, req *pb.MoveSlurmJobsRequest) ([]command.Need, error) {
-	to, err := parseProject(req.To)
-	if err = cmp.Or(err, checkSlurmJobs(req.Cluster, req.Jobs), checkLabel("reason", req.Reason, 0)); err != nil {
+	to, err := schema.ParseProject(req.To)
+	if err = cmp.Or(err, checkSlurmJobs(req.Cluster, req.Jobs), schema.CheckLabel("reason", req.Reason, 0)); err != nil {
 		return nil, err
 	}
 	needs, err := adminOfSlurm(r, req.Resource)
@@ -59,15 +60,15 @@ func mayMoveSlurmJobs(r kv.Reader, req *pb.MoveSlurmJobsRequest) ([]command.Need
 }
 
 func checkSlurmJobs(cluster string, jobs []string) error {
-	if len(jobs) == 0 || len(jobs) > MaxRecords {
-		return fault.Invalid.New("%d jobs: a call names 1 to %d", len(jobs), MaxRecords)
+	if len(jobs) == 0 || len(jobs) > schema.MaxRecords {
+		return fault.Invalid.New("%d jobs: a call names 1 to %d", len(jobs), schema.MaxRecords)
 	}
 	for _, job := range jobs {
-		if err := checkLabel("job id", job, 1); err != nil {
+		if err := schema.CheckLabel("job id", job, 1); err != nil {
 			return err
 		}
 	}
-	return checkLabel("cluster", cluster, 0)
+	return schema.CheckLabel("cluster", cluster, 0)
 }
 
 func adminOfSlurm(r kv.Reader, resource string) ([]command.Need, error) {
@@ -75,7 +76,7 @@ func adminOfSlurm(r kv.Reader, resource string) ([]command.Need, error) {
 	if err != nil {
 		return nil, err
 	}
-	return adminOf(resource)
+	return schema.NeedAdmin(resource)
 }
 
 func namedOrOnlySlurmResource(r kv.Reader, resource string) (string, error) {
@@ -107,7 +108,7 @@ func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.Correc
 }
 
 func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlurmJobsResponse, error) {
-	target, _ := parseProject(req.To)
+	target, _ := schema.ParseProject(req.To)
 	to := tree.Find(tx, target)
 	if to == nil {
 		return nil, command.NotFound(target)
@@ -150,19 +151,19 @@ func (c *counting) checkMovable(r *record, to *tree.Node) error {
 	s := allSeries.Ref(c.tx, r.series)
 	all := c.versions(s.resource, s.plan)
 	plan := &all[r.version-1]
-	there := &sent{project: to.Path, resource: s.resourcePath, plan: s.plan, start: r.start, end: r.key.end}
+	there := &sent{project: to.Path, resource: s.ResourcePath, plan: s.plan, start: r.start, end: r.key.end}
 	moved := *r
 	moved.month = c.monthAfterMove(s, r)
 	switch {
 	case c.tx.Time >= recordKeptUntil(c.tx, s.resource, r.key.end):
-		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.id, monthName(r.key.end))
+		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.id, schema.MonthName(r.key.end))
 	case slices.ContainsFunc(plan.metrics, func(m metric) bool { return m.isContinuous() }):
 		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.id, s.plan)
 	case plan.FailWithoutPrice && !isUncharged(s.plan) && c.lacksPrice(to.Born, there, all, plan):
 		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.id, s.plan, to.Path)
 	case !isUncharged(s.plan) && !c.hasFundsFor(s.movedTo(to), &moved) && c.isCharged(s, r):
 		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",
-			r.id, to.Path, s.resourcePath, calendar.Format(r.key.end)[:10])
+			r.id, to.Path, s.ResourcePath, calendar.Format(r.key.end)[:10])
 	}
 	return nil
 }
@@ -177,7 +178,7 @@ func (c *counting) monthAfterMove(s *series, r *record) int64 {
 
 // movedTo returns the series in another project, without its id.
 func (s series) movedTo(to *tree.Node) *series {
-	s.project, s.projectPath = to.Born, to.Path
+	s.project, s.ProjectPath = to.Born, to.Path
 	return &s
 }
 
@@ -189,7 +190,7 @@ func (c *counting) hasFundsFor(s *series, r *record) bool {
 
 // isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
 func (c *counting) isCharged(s *series, r *record) bool {
-	stored, _ := sheets.Get(c.tx, billKey{r.billMonth(), s.planOf()})
+	stored, _ := sheets.Get(c.tx, schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()})
 	return int(r.part) < len(stored.parts) && stored.parts[r.part].funds.isCharged() || c.hasFundsFor(s, r)
 }
 
@@ -202,7 +203,7 @@ func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []record,
 			res.Unchanged = append(res.Unchanged, r.id)
 		}
 	}
-	note := noteAbout("runs changed: "+strconv.Itoa(len(selected)), string(allSeries.Ref(tx, runs[0].series).resourcePath))
+	note := schema.NoteAbout("runs changed: "+strconv.Itoa(len(selected)), string(allSeries.Ref(tx, runs[0].series).ResourcePath))
 	note.Details = strings.Join(res.Runs, ", ")
 	tx.Note(note)
 	return selected
@@ -211,14 +212,14 @@ func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []record,
 // noteBillChanges adds to the audit line how much each project's charges changed.
 func noteBillChanges(tx *command.Tx, changes []*pb.BillChange) {
 	for _, change := range changes {
-		tx.Note(noteAbout(change.Project+" "+change.Difference+" "+change.Asset, change.Project))
+		tx.Note(schema.NoteAbout(change.Project+" "+change.Difference+" "+change.Asset, change.Project))
 	}
 }
 
 // findSlurmRuns returns one record for each run of the jobs: the counted one, or else a voided one.
 func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) (runs []record, err error) {
 	resourcePath, _ = namedOrOnlySlurmResource(tx, resourcePath)
-	resource, err := findResource(tx, resourcePath)
+	resource, err := schema.FindResource(tx, resourcePath)
 	if err != nil {
 		return nil, err
 	}
@@ -258,9 +259,9 @@ func (s *runSearch) readUnindexed() {
 	border := recordKey{end: slurmIndexedFrom(s.tx, s.resource.Born)}
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
 		looked := 0
-		for r := range indexes.byResource.Scan(s.tx, number(s.resource.Born), border, true) {
+		for r := range indexes.byResource.Scan(s.tx, schema.NodeID(s.resource.Born), border, true) {
 			looked++
-			if looked > maxLooked/2 {
+			if looked > schema.MaxReadPerPage/2 {
 				s.truncated = true
 				break
 			}
@@ -294,7 +295,7 @@ func (s *runSearch) runsOf(name string) ([]record, error) {
 	if err := checkOneJob(name, runs); err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(runs, func(a, b record) int { return compareBool(a.void.when != 0, b.void.when != 0) })
+	slices.SortStableFunc(runs, func(a, b record) int { return schema.CompareBool(a.void.when != 0, b.void.when != 0) })
 	return runs, nil
 }
 

@@ -6,14 +6,15 @@ import (
 	"strings"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
 // describeEnded returns the job of a counted or voided record.
 func (l *jobListing) describeEnded(r *record, s *series) *pb.SlurmJob {
 	shown := &pb.SlurmJob{
-		Id: slurmJobOf(r.id), Run: r.id, Resource: l.told.Of(s.resourcePath), Cluster: strings.TrimPrefix(r.source, slurmSourcePrefix),
-		Project: string(s.projectPath), User: s.consumer, Partition: s.instance, State: jobFinished,
+		Id: slurmJobOf(r.id), Run: r.id, Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.source, slurmSourcePrefix),
+		Project: string(s.ProjectPath), User: s.consumer, Partition: s.instance, State: jobFinished,
 		SubmitUnixNanos: r.submitted(), StartUnixNanos: r.start, EndUnixNanos: r.key.end,
 	}
 	if known, _ := allAliases.Get(l.v, allowanceKey{s.project, s.resource}); len(known.names) > 0 {
@@ -25,7 +26,7 @@ func (l *jobListing) describeEnded(r *record, s *series) *pb.SlurmJob {
 	cost := new(big.Int)
 	if funds := l.fundsOf(r, s); funds.isCharged() {
 		cost = l.costOf(r, all, funds.tariff)
-		shown.Cost, shown.Asset = formatSigned(cost, funds.scale), funds.asset
+		shown.Cost, shown.Asset = schema.FormatSigned(cost, funds.scale), funds.asset
 	}
 	switch {
 	case r.void.when != 0:
@@ -57,7 +58,7 @@ func (r *record) measured(plan *planVersion, measure string) (quantity, divisor 
 	for i := range plan.metrics {
 		m := &plan.metrics[i]
 		if m.function == sum && len(m.terms) == 1 && m.terms[0].factor > 0 && len(m.terms[0].measures) == 1 && m.terms[0].measures[0] == measure {
-			return r.quantities[i], new(big.Int).Mul(big.NewInt(m.terms[0].factor), tenTo(int(plan.digits)))
+			return r.quantities[i], new(big.Int).Mul(big.NewInt(m.terms[0].factor), schema.Pow10(int(plan.digits)))
 		}
 	}
 	return nil, nil
@@ -76,11 +77,11 @@ func (r *record) average(plan *planVersion, measure string) uint64 {
 		return 0
 	}
 	average := rounded(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), Up)
-	return smaller(average, big.NewInt(maxAllowed)).Uint64()
+	return schema.Min(average, big.NewInt(maxAllowed)).Uint64()
 }
 
 func (l *jobListing) versionsOf(s *series) versions {
-	key := planOf{resource: s.resource, plan: s.plan}
+	key := schema.ProjectPlanKey{Resource: s.resource, Plan: s.plan}
 	if l.plans[key] == nil {
 		l.plans[key] = versionsOf(l.v, s.resource, strings.TrimSuffix(s.plan, unchargedSuffix))
 	}
@@ -92,9 +93,9 @@ func (l *jobListing) fundsOf(r *record, s *series) *partFunds {
 	if isUncharged(s.plan) {
 		return &partFunds{}
 	}
-	key := billKey{r.billMonth(), s.planOf()}
+	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
 	if l.sheets[key] == nil {
-		b := billAt(l.v, key, s.where)
+		b := billAt(l.v, key, s.Paths)
 		l.sheets[key] = &b.load(l.v, l.versionsOf(s), l.v.Time).sheet
 	}
 	if parts := l.sheets[key].parts; int(r.part) < len(parts) {

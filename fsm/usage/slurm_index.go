@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // The record of a Slurm job has the source slurm/CLUSTER and the id JOBID-SUBMITTIME. From format 4,
@@ -76,12 +77,12 @@ var (
 	voidedBySlurmTerm  = kv.NewIndex(&Schema, voided, "usage/voided_by_slurm_term", slurmTerms)
 
 	slurmResources = kv.NewTable(&Schema, "usage/slurm_resource", (*slurmResource).fields,
-		func(s slurmResource) number { return number(s.resource.Born) }, 0)
+		func(s slurmResource) schema.NodeID { return schema.NodeID(s.resource.Born) }, 0)
 )
 
 // recordIndexes are the indexes of the counted records, or those of the voided ones.
 type recordIndexes struct {
-	byResource, byProject *kv.Index[number, record]
+	byResource, byProject *kv.Index[schema.NodeID, record]
 	bySlurmTerm           *kv.Index[slurmTerm, record]
 }
 
@@ -100,15 +101,15 @@ func (c *counting) markSlurmRun(s *series, r *record) {
 		return
 	}
 	c.slurmResource = s.resource
-	if slurmResources.Ref(c.tx, number(s.resource)) == nil {
-		addSlurmResource(c.tx, tree.Ref{Path: s.resourcePath, Born: s.resource})
+	if slurmResources.Ref(c.tx, schema.NodeID(s.resource)) == nil {
+		addSlurmResource(c.tx, tree.Ref{Path: s.ResourcePath, Born: s.resource})
 	}
 }
 
 func addSlurmResource(tx *command.Tx, resource tree.Ref) {
 	added := slurmResource{resource: resource}
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
-		for newest := range indexes.byResource.Scan(tx, number(resource.Born), nil, true) {
+		for newest := range indexes.byResource.Scan(tx, schema.NodeID(resource.Born), nil, true) {
 			added.indexedFrom = max(added.indexedFrom, newest.key.end+1)
 			break
 		}
@@ -117,16 +118,16 @@ func addSlurmResource(tx *command.Tx, resource tree.Ref) {
 }
 
 func slurmIndexedFrom(r kv.Reader, resource uint64) int64 {
-	if s, ok := slurmResources.Get(r, number(resource)); ok {
+	if s, ok := slurmResources.Get(r, schema.NodeID(resource)); ok {
 		return s.indexedFrom
 	}
-	return maxTime
+	return schema.MaxTime
 }
 
 // resourcesWithSlurm returns the resources that have a connector or indexed records.
 func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
 	for n := range tree.Descendants(r, tree.Resources, "") {
-		if connectors.Ref(r, number(n.Born)) != nil || slurmResources.Ref(r, number(n.Born)) != nil {
+		if connectors.Ref(r, schema.NodeID(n.Born)) != nil || slurmResources.Ref(r, schema.NodeID(n.Born)) != nil {
 			found = append(found, n)
 		}
 	}
@@ -136,8 +137,8 @@ func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
 // A recordStream returns records before a key, the newest first.
 type recordStream func(before recordKey) iter.Seq[record]
 
-func streamOf(r kv.Reader, index *kv.Index[number, record], born uint64) recordStream {
-	return func(before recordKey) iter.Seq[record] { return index.Scan(r, number(born), before, true) }
+func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, record], born uint64) recordStream {
+	return func(before recordKey) iter.Seq[record] { return index.Scan(r, schema.NodeID(born), before, true) }
 }
 
 // termStream has the records with a term, and then all of the resource that may predate the index.
@@ -156,7 +157,7 @@ func (x recordIndexes) termStream(r kv.Reader, term slurmTerm) recordStream {
 			if border.compare(before) < 0 {
 				before = border
 			}
-			x.byResource.Scan(r, number(term.resource), before, true)(yield)
+			x.byResource.Scan(r, schema.NodeID(term.resource), before, true)(yield)
 		}
 	}
 }

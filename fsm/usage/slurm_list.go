@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -49,9 +50,9 @@ func (c *jobCursor) fields(f kv.Fields) kv.Fields {
 
 func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, error) {
 	_, badLimit := command.Lines(req.Limit)
-	_, badCursor := keyAt(req.Cursor, (*jobCursor).fields)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*jobCursor).fields)
 	in, badScope := scopeOf(req.Project, req.Resource)
-	if err := cmp.Or(badLimit, badCursor, badScope, checkLabel("user", req.User, 0), checkLabel("job id", req.Job, 0)); err != nil {
+	if err := cmp.Or(badLimit, badCursor, badScope, schema.CheckLabel("user", req.User, 0), schema.CheckLabel("job id", req.Job, 0)); err != nil {
 		return nil, err
 	}
 	if !slices.Contains([]string{"", jobWaiting, jobRunning, jobFinished, jobRefunded}, req.State) {
@@ -86,15 +87,15 @@ type jobListing struct {
 	readable map[tree.Ref]bool
 	prices   map[allowanceKey]queuePrice
 	series   map[seriesID]*series
-	plans    map[planOf]versions
-	sheets   map[billKey]*sheet
+	plans    map[schema.ProjectPlanKey]versions
+	sheets   map[schema.BillKey]*sheet
 }
 
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
 		readable: make(map[tree.Ref]bool), prices: make(map[allowanceKey]queuePrice), series: make(map[seriesID]*series),
-		plans: make(map[planOf]versions), sheets: make(map[billKey]*sheet),
+		plans: make(map[schema.ProjectPlanKey]versions), sheets: make(map[schema.BillKey]*sheet),
 	}
 	l.most, _ = command.Lines(req.Limit)
 	l.in, _ = scopeOf(req.Project, req.Resource)
@@ -136,12 +137,12 @@ func (l *jobListing) mayRead(ref tree.Ref) bool {
 }
 
 func (l *jobListing) page(queueOf func(resource uint64) *Queue) *pb.SlurmJobsResponse {
-	at, _ := keyAt(l.req.Cursor, (*jobCursor).fields)
+	at, _ := schema.DecodeCursor(l.req.Cursor, (*jobCursor).fields)
 	if at.record.end == 0 {
 		if l.wantsState(jobWaiting) || l.wantsState(jobRunning) {
 			l.addQueued(queueOf, at.queued)
 		}
-		at.record.end = maxTime
+		at.record.end = schema.MaxTime
 	}
 	if l.res.Cursor == "" {
 		l.addEnded(at.record)
@@ -152,7 +153,7 @@ func (l *jobListing) page(queueOf func(resource uint64) *Queue) *pb.SlurmJobsRes
 func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queuePlace) {
 	var jobs []queuedJob
 	for _, resource := range l.resources {
-		if connectors.Ref(l.v, number(resource.Born)) == nil {
+		if connectors.Ref(l.v, schema.NodeID(resource.Born)) == nil {
 			continue
 		}
 		status := &pb.SlurmQueue{Resource: l.told.Of(resource.Path), State: "unknown"}
@@ -170,7 +171,7 @@ func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queue
 	slices.SortFunc(jobs, func(a, b queuedJob) int { return a.place.compare(b.place) })
 	if len(jobs) > l.most {
 		jobs = jobs[:l.most]
-		l.res.Cursor = cursorAt((&jobCursor{queued: jobs[l.most-1].place}).fields)
+		l.res.Cursor = schema.EncodeCursor((&jobCursor{queued: jobs[l.most-1].place}).fields)
 	}
 	for _, j := range jobs {
 		l.res.Jobs = append(l.res.Jobs, l.describeQueued(j))
@@ -187,8 +188,8 @@ func (l *jobListing) addEnded(before recordKey) {
 	}
 	looked := 0
 	for r := range mergeStreams(streams, before) {
-		if len(l.res.Jobs) == l.most || looked == maxLooked {
-			l.res.Cursor = cursorAt((&jobCursor{record: before}).fields)
+		if len(l.res.Jobs) == l.most || looked == schema.MaxReadPerPage {
+			l.res.Cursor = schema.EncodeCursor((&jobCursor{record: before}).fields)
 			return
 		}
 		looked, before = looked+1, r.key
@@ -242,7 +243,7 @@ func (l *jobListing) seriesIfWanted(r *record) *series {
 		s = allSeries.Ref(l.v, r.series)
 		l.series[r.series] = s
 	}
-	if !l.wantsUser(s.consumer) || !l.shows(tree.Ref{Path: s.projectPath, Born: s.project}, l.resources[at]) {
+	if !l.wantsUser(s.consumer) || !l.shows(tree.Ref{Path: s.ProjectPath, Born: s.project}, l.resources[at]) {
 		return nil
 	}
 	return s

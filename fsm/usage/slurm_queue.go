@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -54,11 +55,11 @@ func (p queuePlace) compare(other queuePlace) int {
 // the connector with the lease. Otherwise it calls accepted with the resource's birth number.
 func CheckQueueReport(accepted func(resource, index uint64)) command.Query[*pb.ReportQueueRequest, *pb.ReportQueueResponse] {
 	check := func(v *command.Reading, req *pb.ReportQueueRequest) (*pb.ReportQueueResponse, error) {
-		resource, err := findResource(v, req.Resource)
+		resource, err := schema.FindResource(v, req.Resource)
 		if err != nil {
 			return nil, err
 		}
-		if c, ok := connectors.Get(v, number(resource.Born)); !ok || c.name != req.Connector {
+		if c, ok := connectors.Get(v, schema.NodeID(resource.Born)); !ok || c.name != req.Connector {
 			return nil, fault.Conflict.New("the connector %s does not have the lease of %s", fault.Quote(req.Connector), resource.Path).
 				With("path", string(resource.Path))
 		}
@@ -69,8 +70,8 @@ func CheckQueueReport(accepted func(resource, index uint64)) command.Query[*pb.R
 }
 
 func mayReportQueue(_ kv.Reader, req *pb.ReportQueueRequest) ([]command.Need, error) {
-	resource, err := parseResource(req.Resource)
-	if err = cmp.Or(err, checkLabel("connector", req.Connector, 1)); err != nil {
+	resource, err := schema.ParseResource(req.Resource)
+	if err = cmp.Or(err, schema.CheckLabel("connector", req.Connector, 1)); err != nil {
 		return nil, err
 	}
 	if len(req.Jobs) > maxQueuePart {
@@ -88,11 +89,11 @@ func mayReportQueue(_ kv.Reader, req *pb.ReportQueueRequest) ([]command.Need, er
 }
 
 func checkQueuedJob(j *pb.QueuedJob) error {
-	if err := checkLabel("job id", j.GetId(), 1); err != nil {
+	if err := schema.CheckLabel("job id", j.GetId(), 1); err != nil {
 		return err
 	}
 	if j.Project != "" {
-		if _, err := parseProject(j.Project); err != nil {
+		if _, err := schema.ParseProject(j.Project); err != nil {
 			return err
 		}
 	}
@@ -100,8 +101,8 @@ func checkQueuedJob(j *pb.QueuedJob) error {
 		return fault.Invalid.New("job %s is short of %s: expected project or member", j.Id, fault.Quote(j.ShortOf))
 	}
 	for _, text := range []string{j.Record, j.Account, j.User, j.Partition, j.State, j.Reason} {
-		if len(text) > maxLabel {
-			return fault.Invalid.New("job %s has a text of %d bytes: at most %d are allowed", j.Id, len(text), maxLabel)
+		if len(text) > schema.MaxLabel {
+			return fault.Invalid.New("job %s has a text of %d bytes: at most %d are allowed", j.Id, len(text), schema.MaxLabel)
 		}
 	}
 	return nil
@@ -137,7 +138,7 @@ func (l *jobListing) queued(resource *tree.Node, queue *Queue, after queuePlace)
 		}
 		project, known := projects[j.Project]
 		if !known && j.Project != "" {
-			p, _ := parseProject(j.Project)
+			p, _ := schema.ParseProject(j.Project)
 			project = tree.RefAsOf(l.v, p, queue.Index)
 			projects[j.Project] = project
 		}
@@ -197,7 +198,7 @@ func (l *jobListing) describeQueued(j queuedJob) *pb.SlurmJob {
 	}
 	if price := l.priceNow(j.project, j.resource); price.perUnit != nil {
 		cost := rounded(new(big.Rat).Mul(price.perUnit, new(big.Rat).SetUint64(j.Quantity)), Up)
-		shown.Cost, shown.Asset = formatSigned(cost, price.scale), price.asset
+		shown.Cost, shown.Asset = schema.FormatSigned(cost, price.scale), price.asset
 	}
 	return shown
 }
@@ -220,7 +221,7 @@ func (l *jobListing) priceNow(project tree.Ref, resource *tree.Node) queuePrice 
 }
 
 func currentQueuePrice(v *command.Reading, project path.Path, resource *tree.Node) queuePrice {
-	c, _ := connectors.Get(v, number(resource.Born))
+	c, _ := connectors.Get(v, schema.NodeID(resource.Born))
 	funds, ok := FundsOf(v, project, resource.Path, c.plan, v.Time)
 	if !ok {
 		return queuePrice{}

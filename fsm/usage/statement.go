@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/big"
 	"slices"
-	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
@@ -13,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -26,9 +26,9 @@ const maxStatementLines = 15_000
 
 // maySeeStatement leaves the check to the body, because a removed project still has statements.
 func maySeeStatement(_ kv.Reader, req *pb.UsageStatementRequest) ([]command.Need, error) {
-	_, badCursor := keyAt(req.Cursor, (*projectCursor).fields)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	needs, err := mayReadSome(req.Project, "")
-	return needs, cmp.Or(checkMonth(req.MonthUnixNanos), checkMonth(req.LastMonthUnixNanos), err, badCursor)
+	return needs, cmp.Or(schema.CheckMonth(req.MonthUnixNanos), schema.CheckMonth(req.LastMonthUnixNanos), err, badCursor)
 }
 
 // statement is a statement that is being added up.
@@ -64,16 +64,16 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 		s.known = true
 	}
 	last, _ := calendar.Month(s.end - 1)
-	res := &pb.UsageStatementResponse{Project: string(top), Month: monthName(s.month), Provisional: last >= openSince(v, v.Time)}
+	res := &pb.UsageStatementResponse{Project: string(top), Month: schema.MonthName(s.month), Provisional: last >= schema.FirstOpenMonth(v, v.Time)}
 	if last != s.month {
-		res.LastMonth = monthName(last)
+		res.LastMonth = schema.MonthName(last)
 	}
-	after, _ := keyAt(req.Cursor, (*projectCursor).fields)
+	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	projects := 0
 	for at, of := range statementProjects(v, top, s.month, s.end, after) {
 		projects++
 		if req.Paged && s.known && (projects > pageProjects || s.size() >= pageLines) {
-			res.Cursor = cursorAt(after.fields)
+			res.Cursor = schema.EncodeCursor(after.fields)
 			break
 		}
 		before := s.size()
@@ -94,7 +94,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	res.Incomplete = s.incomplete
 	slices.Sort(s.codes)
 	for _, code := range s.codes {
-		if a := s.assets[code]; len(a.lines.keys) > 0 || a.opening.Sign() != 0 {
+		if a := s.assets[code]; len(a.lines.Keys) > 0 || a.opening.Sign() != 0 {
 			shown := a.describe(code)
 			if s.withoutPayments {
 				shown.OpeningBalance, shown.Payments, shown.ClosingBalance = "", "", ""
@@ -110,9 +110,9 @@ func (s *statement) setMonths(req *pb.UsageStatementRequest) error {
 	_, s.end = calendar.Month(min(cmp.Or(req.LastMonthUnixNanos, s.month), latestEnd))
 	switch {
 	case s.month > s.v.Time:
-		return fault.Invalid.New("the month %s has not begun", monthName(s.month))
+		return fault.Invalid.New("the month %s has not begun", schema.MonthName(s.month))
 	case s.end <= s.month || s.end-s.month > maxMonths*31*calendar.Day:
-		return fault.Invalid.New("a statement from %s to %s: it must have 1 to %d months", monthName(s.month), monthName(s.end-1), maxMonths)
+		return fault.Invalid.New("a statement from %s to %s: it must have 1 to %d months", schema.MonthName(s.month), schema.MonthName(s.end-1), maxMonths)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (s *statement) setMonths(req *pb.UsageStatementRequest) error {
 func (s *statement) size() (size int) {
 	for _, code := range s.codes {
 		a := s.assets[code]
-		size += len(a.lines.keys) + len(a.byPerson.keys) + len(a.byResource.keys)
+		size += len(a.lines.Keys) + len(a.byPerson.Keys) + len(a.byResource.Keys)
 	}
 	return size
 }
@@ -148,35 +148,35 @@ func (s *statement) hasFigures(of tree.Ref) bool {
 	alone.assets, alone.codes = make(map[string]*assetStatement), nil
 	alone.addFigures(of)
 	return slices.ContainsFunc(alone.codes, func(code string) bool {
-		return len(alone.assets[code].lines.keys) > 0 || alone.assets[code].opening.Sign() != 0
+		return len(alone.assets[code].lines.Keys) > 0 || alone.assets[code].opening.Sign() != 0
 	})
 }
 
 func (s *statement) addFigures(of tree.Ref) {
-	charged := make(map[billKey][]billRow)
-	for b := range bills.Between(s.v, billKey{planOf: planOf{project: of.Born}}, billKey{s.end, planOf{project: of.Born}}) {
-		if b.key.month >= s.end {
+	charged := make(map[schema.BillKey][]billRow)
+	for b := range bills.Between(s.v, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: s.end, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+		if b.key.Month >= s.end {
 			continue
 		}
 		s.known = true
-		about := statementLine{project: string(b.projectPath), resource: s.told.Of(b.resourcePath), plan: b.key.plan, period: monthName(b.key.month)}
+		about := statementLine{project: string(b.ProjectPath), resource: s.told.Of(b.ResourcePath), plan: b.key.Plan, period: schema.MonthName(b.key.Month)}
 		s.addReliefs(&b, about)
 		if !s.withoutPayments {
 			s.addPayments(&b, about)
-		} else if b.key.month < s.month {
+		} else if b.key.Month < s.month {
 			continue
 		}
 		for _, row := range b.rows(s.v, s.told) {
 			switch {
 			case row.Asset == "": // the plan has no prices
-			case b.key.month >= s.month:
+			case b.key.Month >= s.month:
 				s.addBill(b.key, row)
 				if !row.Uncharged {
 					charged[b.key] = append(charged[b.key], row)
 				}
 			case !row.Uncharged:
 				a := s.asset(row.Asset)
-				a.opening.Add(&a.opening, minorUnits(row.Amount))
+				a.opening.Add(&a.opening, schema.ParseMinorUnits(row.Amount))
 			}
 		}
 	}
@@ -188,8 +188,8 @@ func (s *statement) addFigures(of tree.Ref) {
 	}
 }
 
-func (s *statement) addBill(key billKey, b billRow) {
-	a, rest := s.asset(b.Asset), minorUnits(b.Amount)
+func (s *statement) addBill(key schema.BillKey, b billRow) {
+	a, rest := s.asset(b.Asset), schema.ParseMinorUnits(b.Amount)
 	line := func(kind string) statementLine {
 		if b.Uncharged {
 			kind = kindUncharged
@@ -197,7 +197,7 @@ func (s *statement) addBill(key billKey, b billRow) {
 		return statementLine{kind: kind, project: b.Project, resource: b.Resource, plan: b.Plan, period: b.Month}
 	}
 	for i, of := range b.Lines {
-		if of.Quantity == "0" && minorUnits(of.Amount).Sign() == 0 {
+		if of.Quantity == "0" && schema.ParseMinorUnits(of.Amount).Sign() == 0 {
 			continue
 		}
 		l := line(kindUsage)
@@ -206,12 +206,12 @@ func (s *statement) addBill(key billKey, b billRow) {
 			l.period = cmp.Or(of.CorrectedMonth, b.Month)
 		}
 		l.metric, l.quantity, l.unit, l.price, l.position = of.Metric, of.Quantity, of.Unit, of.Price, i
-		l.class, l.billed = of.Class, key.month
+		l.class, l.billed = of.Class, key.Month
 		if s.withoutPayments {
-			l.priceVersion = versionByID(s.v, PlanID{key.resource, key.plan, b.items[i].revision}).versionNumber()
+			l.priceVersion = versionByID(s.v, PlanID{key.Resource, key.Plan, b.items[i].revision}).versionNumber()
 		}
-		a.add(l, minorUnits(of.Amount))
-		rest.Sub(rest, minorUnits(of.Amount))
+		a.add(l, schema.ParseMinorUnits(of.Amount))
+		rest.Sub(rest, schema.ParseMinorUnits(of.Amount))
 	}
 	if rest.Sign() != 0 { // before format 3, a bill is never negative
 		a.add(line(kindCorrection), rest)
@@ -222,27 +222,27 @@ func (s *statement) addBill(key billKey, b billRow) {
 func (s *statement) addReliefs(b *bill, l statementLine) {
 	for c := range b.writeOffsBefore(s.v, s.end) {
 		l.kind, l.reason = kindWriteOff, c.reason
-		s.addAt(c.key.month, b.payer.Asset, l, minus(nil, c.amount))
+		s.addAt(c.key.month, b.payer.Asset, l, schema.Sub(nil, c.amount))
 	}
 	for r := range b.reliefsBefore(s.v, s.end) {
 		l.kind, l.reason = kindWriteOff, r.key.reason
 		if r.key.kind == creditedRun {
 			l.kind = kindCorrection
 		}
-		s.addAt(r.key.month, r.key.asset, l, minus(nil, r.amount))
+		s.addAt(r.key.month, r.key.asset, l, schema.Sub(nil, r.amount))
 	}
 }
 
 // addPayments adds the ledger entries of a bill.
 func (s *statement) addPayments(b *bill, l statementLine) {
-	all := versionsOf(s.v, b.key.resource, b.key.plan)
+	all := versionsOf(s.v, b.key.Resource, b.key.Plan)
 	for step := uint64(1); step <= b.steps; step++ {
 		for _, p := range ledger.PaymentsOf(s.v, b.stepName(step)) {
 			if p.Time >= s.end {
 				return
 			}
-			l.kind, l.day = kindPayment, dayName(p.Time)
-			account, amount := p.Debit, minus(nil, p.Amount.Big())
+			l.kind, l.day = kindPayment, schema.DayName(p.Time)
+			account, amount := p.Debit, schema.Sub(nil, p.Amount.Big())
 			if all.isRefund(p) {
 				l.kind, account, amount = kindRefund, p.Credit, p.Amount.Big()
 			}
@@ -268,26 +268,18 @@ func (s *statement) addAt(at int64, asset string, l statementLine, amount *big.I
 func (s *statement) addExpenses(of tree.Ref, month int64) {
 	for e := range ledger.ExpensesOf(s.v, of, month) {
 		s.known = true
-		charge := statementLine{kind: e.Kind, project: string(e.Project.Path), resource: s.told.Of(e.Resource), plan: e.Plan, period: monthName(month)}
+		charge := statementLine{kind: e.Kind, project: string(e.Project.Path), resource: s.told.Of(e.Resource), plan: e.Plan, period: schema.MonthName(month)}
 		payment, amount := charge, e.Amount.Big()
-		payment.kind, payment.day, payment.account = kindPayment, dayName(e.Day), s.told.Of(e.Account)
+		payment.kind, payment.day, payment.account = kindPayment, schema.DayName(e.Day), s.told.Of(e.Account)
 		if e.Person.Path != "" {
 			charge.person = s.told.Of(e.Person.Current(s.v))
 		}
 		if e.Refund {
-			charge.kind, charge.reason, payment.kind, amount = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind), kindRefund, minus(nil, amount)
+			charge.kind, charge.reason, payment.kind, amount = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind), kindRefund, schema.Sub(nil, amount)
 		}
 		s.asset(e.Asset).add(charge, amount)
 		if !s.withoutPayments {
-			s.asset(e.Asset).add(payment, minus(nil, amount))
+			s.asset(e.Asset).add(payment, schema.Sub(nil, amount))
 		}
 	}
-}
-
-func dayName(nanos int64) string { return calendar.Format(nanos)[:len("2006-01-02")] }
-
-// minorUnits reads an amount that was formatted with all digits of its asset. The empty text is 0.
-func minorUnits(amount string) *big.Int {
-	n, _ := new(big.Int).SetString(cmp.Or(strings.Replace(amount, ".", "", 1), "0"), 10)
-	return n
 }

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // A closed bill never changes, but the totals of its series do when records are voided. So that each
@@ -34,8 +35,8 @@ type lineQuantity struct {
 
 func (m *seriesMonth) fields(f kv.Fields) kv.Fields {
 	const revisionsInAMonth = 32 // a plan changes at most once a day
-	return kv.List(f.Array(m.key.series[:]).Int(&m.key.month), &m.quantities, revisionsInAMonth*MaxMetrics, func(q *lineQuantity, f kv.Fields) kv.Fields {
-		return bigField(&q.n, f.Text(&q.metric).Uint32(&q.revision))
+	return kv.List(f.Array(m.key.series[:]).Int(&m.key.month), &m.quantities, revisionsInAMonth*schema.MaxMetrics, func(q *lineQuantity, f kv.Fields) kv.Fields {
+		return schema.BigField(&q.n, f.Text(&q.metric).Uint32(&q.revision))
 	})
 }
 
@@ -74,33 +75,33 @@ func quantitiesOf(r kv.Reader, s *series, month int64, all versions, now int64) 
 
 // addConsumers divides the lines of a project's bills among the consumers that its records name, in
 // proportion to their quantities. Shares are rounded down, and the rest belongs to no person.
-func (s *statement) addConsumers(born uint64, charged map[billKey][]billRow) {
+func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billRow) {
 	type consumerOfLine struct {
-		bill billKey
+		bill schema.BillKey
 		lineOnBill
 		consumer string
 	}
-	var used tally[consumerOfLine]
-	plans := make(map[planOf]versions)
-	for one := range seriesByProject.Scan(s.v, number(born), nil, false) {
+	var used schema.Tally[consumerOfLine]
+	plans := make(map[schema.ProjectPlanKey]versions)
+	for one := range seriesByProject.Scan(s.v, schema.NodeID(born), nil, false) {
 		// The series of jobs have their queue as the instance. They are on no bill: see addExpenses.
 		if one.consumer == "" || strings.HasPrefix(one.instance, "/queue/") {
 			continue
 		}
 		for month := s.month; month < s.end; _, month = calendar.Month(month) {
-			key := billKey{month, one.planOf()}
+			key := schema.BillKey{Month: month, ProjectPlanKey: one.planOf()}
 			if charged[key] == nil {
 				continue
 			}
-			if plans[key.planOf] == nil {
-				plans[key.planOf] = versionsOf(s.v, key.resource, key.plan)
+			if plans[key.ProjectPlanKey] == nil {
+				plans[key.ProjectPlanKey] = versionsOf(s.v, key.Resource, key.Plan)
 			}
-			for _, q := range quantitiesOf(s.v, &one, month, plans[key.planOf], s.v.Time) {
-				used.add(consumerOfLine{key, q.lineOnBill, one.consumer}, q.n)
+			for _, q := range quantitiesOf(s.v, &one, month, plans[key.ProjectPlanKey], s.v.Time) {
+				used.Add(consumerOfLine{key, q.lineOnBill, one.consumer}, q.n)
 			}
 		}
 	}
-	for _, of := range used.keys {
+	for _, of := range used.Keys {
 		whole := new(big.Int)
 		for _, row := range charged[of.bill] {
 			quantity, _ := row.own(of.lineOnBill)
@@ -108,9 +109,9 @@ func (s *statement) addConsumers(born uint64, charged map[billKey][]billRow) {
 		}
 		for _, row := range charged[of.bill] {
 			if _, amount := row.own(of.lineOnBill); whole.Sign() != 0 {
-				a, share := s.asset(row.Asset), new(big.Int).Mul(amount, used.sums[of])
-				a.byPerson.add(s.told.In(of.consumer), share.Quo(share, whole))
-				a.byPerson.add("", minus(nil, share))
+				a, share := s.asset(row.Asset), new(big.Int).Mul(amount, used.Sums[of])
+				a.byPerson.Add(s.told.In(of.consumer), share.Quo(share, whole))
+				a.byPerson.Add("", schema.Sub(nil, share))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // A page of a statement ends with the project with which it reaches one of these limits.
@@ -56,7 +57,7 @@ func removedBelow(r kv.Reader, top path.Path, month, end int64) (all []tree.Ref)
 	for ; month < end; _, month = calendar.Month(month) {
 		var last tree.Ref
 		for e := range ledger.Expenses(r, top, month) {
-			if e.Project != last && !isAt(r, e.Project.Path, e.Project.Born) && belongsBelow(r, top, e.Project.Path, e.Project.Born) {
+			if e.Project != last && !schema.IsSameNode(r, e.Project.Path, e.Project.Born) && belongsBelow(r, top, e.Project.Path, e.Project.Born) {
 				all = append(all, e.Project)
 			}
 			last = e.Project
@@ -78,9 +79,9 @@ func removedProjects(r kv.Reader, first uint64) iter.Seq2[uint64, path.Path] {
 	return func(yield func(uint64, path.Path) bool) {
 		for more := true; more; {
 			more = false
-			for b := range bills.From(r, billKey{planOf: planOf{project: first}}) {
-				first = b.key.project + 1
-				more = isAt(r, b.projectPath, b.key.project) || yield(b.key.project, b.projectPath)
+			for b := range bills.From(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: first}}) {
+				first = b.key.Project + 1
+				more = schema.IsSameNode(r, b.ProjectPath, b.key.Project) || yield(b.key.Project, b.ProjectPath)
 				break
 			}
 		}

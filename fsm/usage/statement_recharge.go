@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -24,9 +25,9 @@ var Recharges = command.DefineQuery(&Commands, "usage.recharges", maySeeRecharge
 const costCodeTag = "cost-code"
 
 func maySeeRecharges(_ kv.Reader, req *pb.RechargesRequest) ([]command.Need, error) {
-	_, badCursor := keyAt(req.Cursor, (*projectCursor).fields)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	needs, err := mayReadSome(req.Project, "")
-	return needs, cmp.Or(err, checkMonth(req.MonthUnixNanos), badCursor)
+	return needs, cmp.Or(err, schema.CheckMonth(req.MonthUnixNanos), badCursor)
 }
 
 // rechargeKey is a row of one project. Its account is zero for what is due.
@@ -45,14 +46,14 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 		return nil, err
 	}
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
-	after, _ := keyAt(req.Cursor, (*projectCursor).fields)
-	res := &pb.RechargesResponse{Month: monthName(month), Provisional: month >= openSince(v, v.Time)}
+	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
+	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
 	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(in.project, tree.Projects)
 	looked := 0
 	for at, of := range statementProjects(v, top, month, month+1, after) {
 		looked++
 		if looked > pageProjects || len(res.Rows) >= pageLines {
-			res.Cursor = cursorAt(after.fields)
+			res.Cursor = schema.EncodeCursor(after.fields)
 			break
 		}
 		after = at
@@ -60,12 +61,12 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 			continue
 		}
 		sums := rechargesOf(v, of, month)
-		for _, key := range sums.keys {
-			if sums.sums[key].Sign() == 0 {
+		for _, key := range sums.Keys {
+			if sums.Sums[key].Sign() == 0 {
 				continue
 			}
 			row := &pb.Recharge{
-				Project: string(of.Path), Resource: told.Of(key.resource), Asset: key.asset, Amount: formatSigned(sums.sums[key], ledger.ScaleOf(v, key.asset)),
+				Project: string(of.Path), Resource: told.Of(key.resource), Asset: key.asset, Amount: schema.FormatSigned(sums.Sums[key], ledger.ScaleOf(v, key.asset)),
 			}
 			if key.account.Path != "" {
 				row.Account = told.Of(key.account.Path)
@@ -82,20 +83,20 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 	return res, nil
 }
 
-func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums tally[rechargeKey]) {
-	for b := range bills.Between(v, billKey{month, planOf{project: of.Born}}, billKey{month + 1, planOf{project: of.Born}}) {
-		st := b.evaluate(v, versionsOf(v, b.key.resource, b.key.plan), v.Time)
+func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
+	for b := range bills.Between(v, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: month + 1, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+		st := b.evaluate(v, versionsOf(v, b.key.Resource, b.key.Plan), v.Time)
 		for _, p := range st.sheet.payments() {
-			sums.add(rechargeKey{p.account, b.resourcePath, p.asset}, p.amount)
+			sums.Add(rechargeKey{p.account, b.ResourcePath, p.asset}, p.amount)
 		}
 		for _, d := range st.debts() {
-			sums.add(rechargeKey{resource: b.resourcePath, asset: d.asset}, d.amount)
+			sums.Add(rechargeKey{resource: b.ResourcePath, asset: d.asset}, d.amount)
 		}
 	}
 	for c := range capturesIn(v, of.Born, month) {
 		for _, p := range c.payments {
 			if c.purpose.Kind == kindStorage { // which is paid after its month
-				sums.add(rechargeKey{p.account, c.purpose.Resource, c.asset}, p.amount.Big())
+				sums.Add(rechargeKey{p.account, c.purpose.Resource, c.asset}, p.amount.Big())
 			}
 		}
 	}
@@ -111,11 +112,11 @@ func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums tally[recha
 		if e.Refund {
 			amount.Neg(amount)
 		}
-		i := slices.IndexFunc(sums.keys, func(k rechargeKey) bool { return k.account.Path == e.Account })
+		i := slices.IndexFunc(sums.Keys, func(k rechargeKey) bool { return k.account.Path == e.Account })
 		if i >= 0 {
-			account = sums.keys[i].account
+			account = sums.Keys[i].account
 		}
-		sums.add(rechargeKey{account, e.Resource, e.Asset}, amount)
+		sums.Add(rechargeKey{account, e.Resource, e.Asset}, amount)
 	}
 	return sums
 }

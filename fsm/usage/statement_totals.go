@@ -5,6 +5,7 @@ import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -42,64 +43,38 @@ func (l statementLine) compare(other statementLine) int {
 		[]string{other.day, other.project, other.resource, other.plan, other.period, other.person, other.account}))
 }
 
-// tally adds up minor units by key. Its zero value is empty.
-type tally[K comparable] struct {
-	keys []K
-	sums map[K]*big.Int
-}
-
-func (t *tally[K]) add(key K, amount *big.Int) {
-	if t.sums == nil {
-		t.sums = make(map[K]*big.Int)
-	}
-	if t.sums[key] == nil {
-		t.keys, t.sums[key] = append(t.keys, key), new(big.Int)
-	}
-	t.sums[key].Add(t.sums[key], amount)
-}
-
-func (t *tally[K]) total(keys ...K) *big.Int {
-	total := new(big.Int)
-	for _, key := range keys {
-		if n := t.sums[key]; n != nil {
-			total.Add(total, n)
-		}
-	}
-	return total
-}
-
 // assetStatement is the part of a statement in one asset.
 type assetStatement struct {
 	scale                        uint8
 	opening                      big.Int
-	lines                        tally[statementLine]
-	byKind, byResource, byPerson tally[string]
+	lines                        schema.Tally[statementLine]
+	byKind, byResource, byPerson schema.Tally[string]
 }
 
-func (a *assetStatement) format(n *big.Int) string { return formatSigned(n, a.scale) }
+func (a *assetStatement) format(n *big.Int) string { return schema.FormatSigned(n, a.scale) }
 
 func (a *assetStatement) add(l statementLine, amount *big.Int) {
-	a.lines.add(l, amount)
-	a.byKind.add(l.kind, amount)
+	a.lines.Add(l, amount)
+	a.byKind.Add(l.kind, amount)
 	if l.kind == kindUsage || l.kind == kindJobs || l.kind == kindClaims || l.kind == kindStorage {
-		a.byResource.add(l.resource, amount)
-		a.byPerson.add(l.person, amount)
+		a.byResource.Add(l.resource, amount)
+		a.byPerson.Add(l.person, amount)
 	}
 }
 
 func (a *assetStatement) describe(code string) *pb.UsageAssetStatement {
-	closing := a.byKind.total(kindUsage, kindJobs, kindClaims, kindStorage, kindCorrection, kindWriteOff, kindPayment, kindRefund)
-	writtenOff, payments := a.byKind.total(kindWriteOff), a.byKind.total(kindPayment, kindRefund)
+	closing := a.byKind.Total(kindUsage, kindJobs, kindClaims, kindStorage, kindCorrection, kindWriteOff, kindPayment, kindRefund)
+	writtenOff, payments := a.byKind.Total(kindWriteOff), a.byKind.Total(kindPayment, kindRefund)
 	shown := &pb.UsageAssetStatement{
 		Asset: code, OpeningBalance: a.format(&a.opening), ClosingBalance: a.format(closing.Add(closing, &a.opening)),
-		Charges: a.format(a.byKind.total(kindUsage, kindJobs, kindClaims, kindStorage)), Corrections: a.format(a.byKind.total(kindCorrection)),
+		Charges: a.format(a.byKind.Total(kindUsage, kindJobs, kindClaims, kindStorage)), Corrections: a.format(a.byKind.Total(kindCorrection)),
 		WrittenOff: a.format(writtenOff.Neg(writtenOff)), Payments: a.format(payments.Neg(payments)),
-		Uncharged: a.format(a.byKind.total(kindUncharged)), ByResource: a.subtotals(&a.byResource), ByPerson: a.subtotals(&a.byPerson),
+		Uncharged: a.format(a.byKind.Total(kindUncharged)), ByResource: a.subtotals(&a.byResource), ByPerson: a.subtotals(&a.byPerson),
 	}
-	slices.SortStableFunc(a.lines.keys, statementLine.compare)
-	for _, l := range a.lines.keys {
+	slices.SortStableFunc(a.lines.Keys, statementLine.compare)
+	for _, l := range a.lines.Keys {
 		shown.Lines = append(shown.Lines, &pb.UsageStatementLine{
-			Kind: l.kind, Project: l.project, Resource: l.resource, Plan: l.plan, Period: l.period, Amount: a.format(a.lines.sums[l]),
+			Kind: l.kind, Project: l.project, Resource: l.resource, Plan: l.plan, Period: l.period, Amount: a.format(a.lines.Sums[l]),
 			Metric: l.metric, Quantity: l.quantity, Unit: l.unit, Price: l.price, Person: l.person, Day: l.day, Account: l.account, Reason: l.reason,
 			Class: l.class, PriceVersion: l.priceVersion,
 		})
@@ -107,11 +82,11 @@ func (a *assetStatement) describe(code string) *pb.UsageAssetStatement {
 	return shown
 }
 
-func (a *assetStatement) subtotals(t *tally[string]) (all []*pb.UsageSubtotal) {
-	slices.Sort(t.keys)
-	for _, name := range t.keys {
-		if t.sums[name].Sign() != 0 {
-			all = append(all, &pb.UsageSubtotal{Name: name, Amount: a.format(t.sums[name])})
+func (a *assetStatement) subtotals(t *schema.Tally[string]) (all []*pb.UsageSubtotal) {
+	slices.Sort(t.Keys)
+	for _, name := range t.Keys {
+		if t.Sums[name].Sign() != 0 {
+			all = append(all, &pb.UsageSubtotal{Name: name, Amount: a.format(t.Sums[name])})
 		}
 	}
 	return all

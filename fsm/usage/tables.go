@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Nodes are named by their birth number here: see tree.Node. A project that is made anew has
@@ -55,7 +56,7 @@ func (r *record) fields(f kv.Fields) kv.Fields {
 		r.start = r.key.end - length
 	}
 	f = f.Int(&r.counted, &r.month).Uint32(&r.version)
-	f = kv.List(f, &r.quantities, 2*MaxMetrics, bigField).Text(&r.region).Bool(&r.paid)
+	f = kv.List(f, &r.quantities, 2*schema.MaxMetrics, schema.BigField).Text(&r.region).Bool(&r.paid)
 	unmarked := r.origin == importOrigin{} && r.slurm == slurmMark{}
 	if f.End(!r.backdated && r.fingerprint == [16]byte{} && r.void.when == 0 && r.part == 0 && unmarked) {
 		return f
@@ -101,12 +102,6 @@ func (k seenKey) AppendKey(b []byte) []byte {
 	return append(kv.AppendUint64Key(b, k.resource), k.hash[:]...)
 }
 
-// number is a birth number.
-type number uint64
-
-// AppendKey implements kv.Key.
-func (n number) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, uint64(n)) }
-
 // failed is usage that could not be counted.
 type failed struct {
 	id     command.ID
@@ -130,12 +125,12 @@ func (r *failed) fields(f kv.Fields) kv.Fields {
 type series struct {
 	id seriesID
 	seriesNames
-	where
+	schema.Paths
 }
 
 func (s *series) fields(f kv.Fields) kv.Fields {
 	f = f.Array(s.id[:]).Uint(&s.project, &s.resource).Text(&s.plan, &s.instance, &s.space, &s.consumer)
-	return f.Path(&s.projectPath, &s.resourcePath)
+	return f.Path(&s.ProjectPath, &s.ResourcePath)
 }
 
 // seriesID is the hash of the names.
@@ -143,9 +138,6 @@ type seriesID [16]byte
 
 // AppendKey implements kv.Key.
 func (id seriesID) AppendKey(b []byte) []byte { return append(b, id[:]...) }
-
-// where is where the nodes of a project and a resource are.
-type where struct{ projectPath, resourcePath path.Path }
 
 // seriesNames say which thing it is.
 type seriesNames struct {
@@ -174,11 +166,11 @@ type total struct {
 
 func (t *total) fields(f kv.Fields) kv.Fields {
 	f = f.Array(t.key.series[:]).Int(&t.key.month).Text(&t.key.metric).Uint32(&t.key.revision).Int(&t.key.late)
-	f = bigField(&t.n, f)
+	f = schema.BigField(&t.n, f)
 	if f.End(t.since == 0) {
 		return f
 	}
-	return bigField(&t.level, f).Int(&t.since)
+	return schema.BigField(&t.level, f).Int(&t.since)
 }
 
 // totalKey names a window of a metric: a month, as far as the revision of the metric counted.
@@ -205,7 +197,7 @@ type point struct {
 
 func (p *point) fields(f kv.Fields) kv.Fields {
 	f = f.Array(p.key.series[:]).Text(&p.key.metric).Int(&p.key.from)
-	return bigField(&p.level, f)
+	return schema.BigField(&p.level, f)
 }
 
 type pointKey struct {
@@ -222,7 +214,7 @@ func (k pointKey) AppendKey(b []byte) []byte {
 // line is what the series of a project have together of a metric in a window.
 type line struct {
 	key lineKey
-	where
+	schema.Paths
 	// n is the quantity. That of a gauge is n and, for each millisecond of the window, rate.
 	n, rate *big.Int
 	// until is the time of the last change of a gauge: no earlier time can be asked for.
@@ -230,14 +222,14 @@ type line struct {
 }
 
 func (l *line) fields(f kv.Fields) kv.Fields {
-	f = f.With(l.key.planOf.fields).Text(&l.key.metric).Int(&l.key.month).Uint32(&l.key.revision).Int(&l.key.late)
-	f = f.Bool(&l.key.paid).Path(&l.projectPath, &l.resourcePath)
-	f = bigField(&l.n, f)
-	return bigField(&l.rate, f).Int(&l.until)
+	f = f.With(l.key.ProjectPlanKey.Fields).Text(&l.key.metric).Int(&l.key.month).Uint32(&l.key.revision).Int(&l.key.late)
+	f = f.Bool(&l.key.paid).Path(&l.ProjectPath, &l.ResourcePath)
+	f = schema.BigField(&l.n, f)
+	return schema.BigField(&l.rate, f).Int(&l.until)
 }
 
 type lineKey struct {
-	planOf
+	schema.ProjectPlanKey
 	metric   string
 	month    int64
 	revision uint32
@@ -246,29 +238,16 @@ type lineKey struct {
 	paid bool
 }
 
-// planOf is a plan as a project uses it.
-type planOf struct {
-	project, resource uint64
-	plan              string
-}
-
-func (k *planOf) fields(f kv.Fields) kv.Fields { return f.Uint(&k.project, &k.resource).Text(&k.plan) }
-
-// AppendKey implements kv.Key.
-func (k planOf) AppendKey(b []byte) []byte {
-	return kv.StringKey(k.plan).AppendKey(kv.AppendUint64Key(kv.AppendUint64Key(b, k.project), k.resource))
-}
-
 // AppendKey implements kv.Key. The newest window is first.
 func (k lineKey) AppendKey(b []byte) []byte {
-	b = kv.AppendUint64Key(kv.StringKey(k.metric).AppendKey(k.planOf.AppendKey(b)), ^uint64(k.month))
+	b = kv.AppendUint64Key(kv.StringKey(k.metric).AppendKey(k.ProjectPlanKey.AppendKey(b)), ^uint64(k.month))
 	return kv.AppendBool(kv.AppendUint64Key(kv.AppendUint32Key(b, ^k.revision), uint64(k.late)), k.paid)
 }
 
 // bill is what a project owes for a plan and a month.
 type bill struct {
-	key billKey
-	where
+	key schema.BillKey
+	schema.Paths
 	// next is when it is settled next; 0 is when more is counted.
 	next int64
 	// From format 4, the bill's sheet takes over from payer, of, moved, payments, credit and writtenOff.
@@ -289,40 +268,27 @@ type bill struct {
 }
 
 func (b *bill) fields(f kv.Fields) kv.Fields {
-	f = f.With(b.key.fields).Path(&b.projectPath, &b.resourcePath).Int(&b.next).With(b.payer.Fields).Path(&b.of)
+	f = f.With(b.key.Fields).Path(&b.ProjectPath, &b.ResourcePath).Int(&b.next).With(b.payer.Fields).Path(&b.of)
 	f = kv.List(f, &b.moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
 	f = f.Uint(&b.steps)
-	if f.End(len(b.payments) == 0 && orZero(b.credit).Sign() == 0 && orZero(b.writtenOff).Sign() == 0 && !b.warned) {
+	if f.End(len(b.payments) == 0 && schema.OrZero(b.credit).Sign() == 0 && schema.OrZero(b.writtenOff).Sign() == 0 && !b.warned) {
 		return f
 	}
 	f = kv.List(f, &b.payments, maxPayments, (*payment).fields)
-	f = bigField(&b.writtenOff, bigField(&b.credit, f)).Text(&b.writeOffReason)
+	f = schema.BigField(&b.writtenOff, schema.BigField(&b.credit, f)).Text(&b.writeOffReason)
 	if f.End(!b.warned) {
 		return f
 	}
 	return f.Bool(&b.warned)
 }
 
-type billKey struct {
-	month int64
-	planOf
-}
-
-func (k *billKey) fields(f kv.Fields) kv.Fields { return f.Int(&k.month).With(k.planOf.fields) }
-
-// AppendKey implements kv.Key.
-func (k billKey) AppendKey(b []byte) []byte {
-	b = kv.AppendUint64Key(kv.AppendUint64Key(b, k.project), uint64(k.month))
-	return kv.StringKey(k.plan).AppendKey(kv.AppendUint64Key(b, k.resource))
-}
-
 // due is when a bill is settled.
 type due struct {
 	when int64
-	bill billKey
+	bill schema.BillKey
 }
 
-func (d *due) fields(f kv.Fields) kv.Fields { return f.Int(&d.when).With(d.bill.fields) }
+func (d *due) fields(f kv.Fields) kv.Fields { return f.Int(&d.when).With(d.bill.Fields) }
 
 // AppendKey implements kv.Key.
 func (d due) AppendKey(b []byte) []byte {
@@ -372,10 +338,10 @@ var (
 	recordsSeen = kv.NewUnique(&Schema, records, "usage/record_seen", func(r record) seenKey { return r.seen }).Filtered()
 
 	recordsByProject = kv.NewIndex(&Schema, records, "usage/record_by_project",
-		func(r record, add func(number)) { add(number(r.project)) })
+		func(r record, add func(schema.NodeID)) { add(schema.NodeID(r.project)) })
 
 	recordsByResource = kv.NewIndex(&Schema, records, "usage/record_by_resource",
-		func(r record, add func(number)) { add(number(r.seen.resource)) })
+		func(r record, add func(schema.NodeID)) { add(schema.NodeID(r.seen.resource)) })
 
 	failures = kv.NewTable(&Schema, "usage/failed", (*failed).fields,
 		func(f failed) command.ID { return f.id }, 0)
@@ -383,16 +349,16 @@ var (
 	failuresSeen = kv.NewUnique(&Schema, failures, "usage/failed_seen", func(f failed) seenKey { return f.seen })
 
 	failuresByResource = kv.NewIndex(&Schema, failures, "usage/failed_by_resource",
-		func(f failed, add func(number)) { add(number(f.seen.resource)) })
+		func(f failed, add func(schema.NodeID)) { add(schema.NodeID(f.seen.resource)) })
 
 	allSeries = kv.NewTable(&Schema, "usage/series", (*series).fields,
 		func(s series) seriesID { return s.id }, 0)
 
 	seriesByProject = kv.NewIndex(&Schema, allSeries, "usage/series_by_project",
-		func(s series, add func(number)) { add(number(s.project)) })
+		func(s series, add func(schema.NodeID)) { add(schema.NodeID(s.project)) })
 
 	seriesByResource = kv.NewIndex(&Schema, allSeries, "usage/series_by_resource",
-		func(s series, add func(number)) { add(number(s.resource)) })
+		func(s series, add func(schema.NodeID)) { add(schema.NodeID(s.resource)) })
 
 	totals = kv.NewTable(&Schema, "usage/total", (*total).fields,
 		func(t total) totalKey { return t.key }, 0)
@@ -404,35 +370,12 @@ var (
 		func(l line) lineKey { return l.key }, 0)
 
 	linesByResource = kv.NewIndex(&Schema, lines, "usage/line_by_resource",
-		func(l line, add func(number)) { add(number(l.key.resource)) })
+		func(l line, add func(schema.NodeID)) { add(schema.NodeID(l.key.Resource)) })
 
 	bills = kv.NewTable(&Schema, "usage/bill", (*bill).fields,
-		func(b bill) billKey { return b.key }, 0)
+		func(b bill) schema.BillKey { return b.key }, 0)
 
 	dues = kv.NewTable(&Schema, "usage/due", (*due).fields, func(d due) due { return d }, 0)
 
 	allSpent = kv.NewTable(&Schema, "usage/spent", (*spent).fields, func(s spent) spentKey { return s.key }, 0)
 )
-
-// bigField lists a whole number: a byte for its sign, and its bytes. Zero has neither.
-func bigField(n **big.Int, f kv.Fields) kv.Fields {
-	var b []byte
-	if !f.Reading() {
-		switch orZero(*n).Sign() {
-		case 1:
-			b = append([]byte{0}, (*n).Bytes()...)
-		case -1:
-			b = append([]byte{1}, (*n).Bytes()...)
-		}
-		return f.Bytes(&b)
-	}
-	*n = new(big.Int)
-	f = f.Bytes(&b)
-	if len(b) > 0 {
-		(*n).SetBytes(b[1:])
-		if b[0] == 1 {
-			(*n).Neg(*n)
-		}
-	}
-	return f
-}

@@ -11,13 +11,14 @@ import (
 	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // TestRecordsKeepTheirBytes: states that are out there have them.
 func TestRecordsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
-	id, of := command.ID{Index: 1, Counter: 2}, planOf{project: 3, resource: 4, plan: "p"}
-	key, one, at := seenKey{5, [16]byte{1, 15: 2}}, seriesID{3, 15: 4}, where{"/project/p", "/resource/r"}
+	id, of := command.ID{Index: 1, Counter: 2}, schema.ProjectPlanKey{Project: 3, Resource: 4, Plan: "p"}
+	key, one, at := seenKey{5, [16]byte{1, 15: 2}}, seriesID{3, 15: 4}, schema.Paths{ProjectPath: "/project/p", ResourcePath: "/resource/r"}
 	check(t, "plan", (*planVersion).fields, planVersion{
 		ID: PlanID{1, "a", 2}, From: 3, FailWithoutPrice: true, digits: 4,
 		metrics: []metric{{"m", "u", gauge, []term{{-5, []string{"x", "y"}}, {factor: 1}}, nil, 6, []price{{tariff{asset: "USD"}, money.Amount{Hi: 7, Lo: 8}}}, 0, 9, 10}},
@@ -36,7 +37,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	check(t, "point", (*point).fields, point{pointKey{one, "m", 3}, big.NewInt(4)}, "1003000000000000000000000000000004016d06020004")
 	check(t, "line", (*line).fields, line{lineKey{of, "m", 5, 6, 7, true}, at, big.NewInt(8), big.NewInt(-9), 10}, "03040170016d0a060e010a2f70726f6a6563742f700b2f7265736f757263652f7202000802010914")
 	check(t, "bill", (*bill).fields, bill{
-		key: billKey{5, of}, where: at, next: 6, of: "/project",
+		key: schema.BillKey{Month: 5, ProjectPlanKey: of}, Paths: at, next: 6, of: "/project",
 		payer: project.Payer{From: 7, Accounts: []project.Paying{{ID: id, Path: "/account/a"}}, Asset: "USD", Most: money.Amount{Lo: 8}, Scale: 2},
 		moved: []money.Amount{{Lo: 9}}, steps: 10,
 	}, "0a030401700a2f70726f6a6563742f700b2f7265736f757263652f720c0e000101020a2f6163636f756e742f610355534400080200082f70726f6a6563740109000a")

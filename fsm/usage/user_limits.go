@@ -1,8 +1,11 @@
 package usage
 
-import "acquired/fsm/internal/userlimit"
+import (
+	"acquired/fsm/internal/userlimit"
+	"acquired/fsm/usage/internal/schema"
+)
 
 var failedLimit = userlimit.Define(userlimit.Limit{
-	Name: "failed-usage-records", What: "failed usage records", Default: MaxAllFailed / 2,
+	Name: "failed-usage-records", What: "failed usage records", Default: schema.MaxAllFailed / 2,
 	Remedy: "have them retried or discarded",
 })

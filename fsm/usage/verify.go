@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -25,7 +26,7 @@ const maxFindings = 100
 type verifying struct {
 	v      *command.Reading
 	res    *pb.VerifyUsageResponse
-	plans  map[planOf]versions
+	plans  map[schema.ProjectPlanKey]versions
 	totals map[totalKey]*big.Int
 	points map[pointKey]*big.Int
 	lines  map[lineKey]*big.Int
@@ -48,11 +49,11 @@ func (f *verifying) find(format string, args ...any) {
 
 func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageResponse, error) {
 	f := &verifying{
-		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[planOf]versions),
+		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[schema.ProjectPlanKey]versions),
 		totals: make(map[totalKey]*big.Int), points: make(map[pointKey]*big.Int), lines: make(map[lineKey]*big.Int),
 		intervals: make(map[totalKey]*refolded), newest: make(map[instanceKey]lastReport), starters: make(map[instanceAt]seriesID),
 	}
-	for month, _ := calendar.Month(v.Time); month > 0 && isKept(v, month, v.Time); month, _ = calendar.Month(month - 1) {
+	for month, _ := calendar.Month(v.Time); month > 0 && schema.IsKept(v, month, v.Time); month, _ = calendar.Month(month - 1) {
 		f.since = month
 	}
 	for r := range records.All(v) {
@@ -71,7 +72,7 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 }
 
 func (f *verifying) versions(resource uint64, plan string) versions {
-	key := planOf{resource: resource, plan: plan}
+	key := schema.ProjectPlanKey{Resource: resource, Plan: plan}
 	all, ok := f.plans[key]
 	if !ok {
 		all = versionsOf(f.v, resource, plan)
@@ -94,7 +95,7 @@ func (f *verifying) add(r *record) {
 		if r.month != 0 {
 			key.month, key.late = r.month, month
 		}
-		was := valueAt(f.totals, key)
+		was := schema.ValueOrZero(f.totals, key)
 		switch {
 		case m.function == gauge && r.setsGauges():
 			f.points[pointKey{s.id, m.name, r.key.end}] = more // of equal ends the last counts
@@ -111,7 +112,7 @@ func (f *verifying) add(r *record) {
 		}
 		f.totals[key] = new(big.Int).Add(was, more)
 		of := lineKey{s.planOf(), m.name, key.month, m.revision, key.late, r.paid}
-		f.lines[of] = new(big.Int).Add(valueAt(f.lines, of), more)
+		f.lines[of] = new(big.Int).Add(schema.ValueOrZero(f.lines, of), more)
 	}
 }
 
@@ -130,8 +131,8 @@ func (f *verifying) endIntervals() {
 	for _, t := range f.order {
 		s, _ := allSeries.Get(f.v, t.key.series)
 		of := lineKey{s.planOf(), t.key.metric, t.key.month, t.key.revision, 0, false}
-		f.totals[t.key] = t.atMonth(maxTime)
-		f.lines[of] = new(big.Int).Add(valueAt(f.lines, of), f.totals[t.key])
+		f.totals[t.key] = t.atMonth(schema.MaxTime)
+		f.lines[of] = new(big.Int).Add(schema.ValueOrZero(f.lines, of), f.totals[t.key])
 	}
 }
 
@@ -147,14 +148,6 @@ func (f *verifying) covers(resource uint64, month, late int64) bool {
 	return kept(month) && (late == 0 || kept(late))
 }
 
-// valueAt gives a number, or nothing where there is none.
-func valueAt[K comparable](all map[K]*big.Int, k K) *big.Int {
-	if n, ok := all[k]; ok {
-		return n
-	}
-	return new(big.Int)
-}
-
 func (f *verifying) compareTotals() {
 	for t := range totals.All(f.v) {
 		s, _ := allSeries.Get(f.v, t.key.series)
@@ -162,8 +155,8 @@ func (f *verifying) compareTotals() {
 		if !f.covers(s.resource, t.key.month, t.key.late) || isLateMax(m, t.key.late) {
 			continue
 		}
-		if n := valueAt(f.totals, t.key); n.Cmp(t.atMonth(maxTime)) != 0 {
-			f.find("of %s, %s of %s has %s of %s in %s, and its records have %s", s.resourcePath, s.instance, s.projectPath, t.atMonth(maxTime), t.key.metric, monthName(t.key.month), n)
+		if n := schema.ValueOrZero(f.totals, t.key); n.Cmp(t.atMonth(schema.MaxTime)) != 0 {
+			f.find("of %s, %s of %s has %s of %s in %s, and its records have %s", s.ResourcePath, s.instance, s.ProjectPath, t.atMonth(schema.MaxTime), t.key.metric, schema.MonthName(t.key.month), n)
 		}
 		delete(f.totals, t.key)
 	}
@@ -175,23 +168,23 @@ func (f *verifying) compareTotals() {
 func (f *verifying) compareLines() {
 	for l := range lines.All(f.v) {
 		f.res.Lines++
-		all := f.versions(l.key.resource, l.key.plan)
+		all := f.versions(l.key.Resource, l.key.Plan)
 		_, m := all.revision(l.key.metric, l.key.revision)
-		if !f.covers(l.key.resource, l.key.month, l.key.late) || isLateMax(m, l.key.late) {
+		if !f.covers(l.key.Resource, l.key.month, l.key.late) || isLateMax(m, l.key.late) {
 			continue
 		}
-		is, want := l.at(maxTime, l.key.ofMonth()), valueAt(f.lines, l.key)
+		is, want := l.at(schema.MaxTime, l.key.ofMonth()), schema.ValueOrZero(f.lines, l.key)
 		if m.function == gauge {
 			w := all.windowOf(&l.key)
 			var rate *big.Int
 			is = l.at(w.to, w)
 			want, rate = f.ran(&l.key, w)
 			if rate.Cmp(l.rate) != 0 {
-				f.find("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.key.plan, l.key.metric, monthName(l.key.month), l.rate, rate)
+				f.find("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.key.Plan, l.key.metric, schema.MonthName(l.key.month), l.rate, rate)
 			}
 		}
 		if is.Cmp(want) != 0 {
-			f.find("the line of plan %s for %s in %s has %s, and its records have %s", l.key.plan, l.key.metric, monthName(l.key.month), is, want)
+			f.find("the line of plan %s for %s in %s has %s, and its records have %s", l.key.Plan, l.key.metric, schema.MonthName(l.key.month), is, want)
 		}
 		delete(f.lines, l.key)
 	}

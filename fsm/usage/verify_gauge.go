@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // instanceAt is an instance at the time of one of its records.
@@ -64,12 +65,12 @@ func (f *verifying) comparePoints() {
 		switch report, reported := f.newest[s.instanceKey()]; {
 		case p.level.Sign() == 0 && (!recorded || started && starter != s.id): // another series took over
 		case recorded && want.Cmp(p.level) != 0:
-			f.find("instance %s of %s in %s has %s at %s from %s, but its record has %s", s.instance, s.resourcePath, s.projectPath, p.key.metric, p.level, calendar.Format(p.key.from), want)
+			f.find("instance %s of %s in %s has %s at %s from %s, but its record has %s", s.instance, s.ResourcePath, s.ProjectPath, p.key.metric, p.level, calendar.Format(p.key.from), want)
 		case !recorded && !carried && covered:
-			f.find("instance %s of %s in %s has %s at %s from %s, but no record says so", s.instance, s.resourcePath, s.projectPath, p.key.metric, p.level, calendar.Format(p.key.from))
+			f.find("instance %s of %s in %s has %s at %s from %s, but no record says so", s.instance, s.ResourcePath, s.ProjectPath, p.key.metric, p.level, calendar.Format(p.key.from))
 		case isNewest && p.level.Sign() != 0 && reported && !report.running && (report.at > p.key.from || carried && covered):
 			f.find("instance %s of %s in %s is still running, but its newest record stopped it at %s: use acquired usage running stop",
-				s.instance, s.resourcePath, s.projectPath, calendar.Format(report.at))
+				s.instance, s.ResourcePath, s.ProjectPath, calendar.Format(report.at))
 		}
 	}
 	if len(f.points) > 0 {
@@ -80,11 +81,11 @@ func (f *verifying) comparePoints() {
 // ran returns what the gauges of a line add up to in its window, and their level at its end.
 func (f *verifying) ran(k *lineKey, w window) (quantity, rate *big.Int) {
 	quantity, rate = new(big.Int), new(big.Int)
-	for s := range seriesByProject.Scan(f.v, number(k.project), nil, false) {
-		if s.planOf() == k.planOf {
+	for s := range seriesByProject.Scan(f.v, schema.NodeID(k.Project), nil, false) {
+		if s.planOf() == k.ProjectPlanKey {
 			quantity.Add(quantity, ran(f.v, pointKey{s.id, k.metric, w.to}, w.from))
 			p, _ := levelAt(f.v, pointKey{s.id, k.metric, w.to - 1})
-			rate = plus(rate, p.level)
+			rate = schema.Add(rate, p.level)
 		}
 	}
 	return quantity, rate

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // This file tells a project's manager when money runs low.
@@ -51,7 +52,7 @@ func (a *allocation) warn(tx *command.Tx, in ledger.Amounts, used money.Amount) 
 			notify.Detail{Key: "reserved", Value: a.format(reserved)}, notify.Detail{Key: "left", Value: a.format(left)},
 			notify.Detail{Key: "end", Value: calendar.Format(a.end - a.end%calendar.Second)})
 	}
-	reached := threshold(used, added(used, in.Free, in.Reserved))
+	reached := threshold(used, schema.AddAmounts(used, in.Free, in.Reserved))
 	switch {
 	case reached <= a.warnedPercent:
 	case reached == lowPercent:
@@ -63,7 +64,7 @@ func (a *allocation) warn(tx *command.Tx, in ledger.Amounts, used money.Amount) 
 	if a.warnedEnd != a.end && tx.Time >= a.warnEndAt() {
 		a.warnedEnd = a.end
 		if !a.renews() {
-			tell(notify.AllocationEnding, "ends on "+dayName(a.end-1), "--end DATE")
+			tell(notify.AllocationEnding, "ends on "+schema.DayName(a.end-1), "--end DATE")
 		}
 	}
 }
@@ -99,7 +100,7 @@ func warnOfBudget(tx *command.Tx, of path.Path) {
 	if w.percent == lowPercent {
 		kind, what = notify.BudgetLow, strconv.Itoa(lowPercent)+"% used"
 	}
-	tellManager(tx, of, kind, "The budget of "+string(of)+" for "+monthName(month)+" is "+what, "To raise it, use: acquired project payer set",
+	tellManager(tx, of, kind, "The budget of "+string(of)+" for "+schema.MonthName(month)+" is "+what, "To raise it, use: acquired project payer set",
 		notify.Detail{Key: "budget", Value: payer.Most.Format(payer.Scale) + " " + payer.Asset},
 		notify.Detail{Key: "used", Value: used.Format(payer.Scale) + " " + payer.Asset})
 }
@@ -109,9 +110,9 @@ func (b *bill) warnIfUnpaid(tx *command.Tx, due string) {
 	was := b.warned
 	b.warned = due != "" && notify.Enabled(tx)
 	if b.warned && !was {
-		tellManager(tx, b.projectPath, notify.BillUnpaid, "A bill of "+string(b.projectPath)+" for "+monthName(b.key.month)+" cannot be paid",
-			"Add funds, raise the budget or ask for an allocation. To see the bill, run: acquired usage bills "+string(b.projectPath)+" --month "+monthName(b.key.month),
-			notify.Detail{Key: "resource", Value: string(b.resourcePath)}, notify.Detail{Key: "plan", Value: b.key.plan},
+		tellManager(tx, b.ProjectPath, notify.BillUnpaid, "A bill of "+string(b.ProjectPath)+" for "+schema.MonthName(b.key.Month)+" cannot be paid",
+			"Add funds, raise the budget or ask for an allocation. To see the bill, run: acquired usage bills "+string(b.ProjectPath)+" --month "+schema.MonthName(b.key.Month),
+			notify.Detail{Key: "resource", Value: string(b.ResourcePath)}, notify.Detail{Key: "plan", Value: b.key.Plan},
 			notify.Detail{Key: "due", Value: due})
 	}
 }

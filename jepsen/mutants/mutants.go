@@ -150,7 +150,7 @@ var mutants = []mutant{
 		"if part.budget.payer != \"\" {\n\t\tmonthlyBudget",
 		"if part.budget.payer != \"\" && false {\n\t\tmonthlyBudget",
 	}}, randomHistories},
-	{"equal-shares", []edit{{"fsm/usage/amounts.go",
+	{"equal-shares", []edit{{"fsm/usage/internal/schema/apportion.go",
 		"big.NewInt(int64(share))",
 		"big.NewInt(int64(min(share, 1)))",
 	}}, randomHistories},
@@ -163,8 +163,8 @@ var mutants = []mutant{
 		"if true {",
 	}}, test{"fsm/internal/paying", "TestHistoriesThatOnceFailed", ""}},
 	{"write-off-leaves-no-gap", []edit{{"fsm/usage/bill_gap.go",
-		"l.removeLatest(gapRun, atLeastZero(excess))",
-		"l.removeLatest(gapRun, plus(excess, cost))",
+		"l.removeLatest(gapRun, schema.AtLeastZero(excess))",
+		"l.removeLatest(gapRun, schema.Add(excess, cost))",
 	}}, test{"fsm/internal/paying", "TestHistoriesThatOnceFailed", ""}},
 
 	// Limits on work and data.

@@ -1,4 +1,4 @@
-package usage
+package schema
 
 import (
 	"encoding/base64"
@@ -7,13 +7,13 @@ import (
 	"acquired/fsm/kv"
 )
 
-// cursorAt gives the cursor that continues a list after a key.
-func cursorAt(key func(kv.Fields) kv.Fields) string {
+// EncodeCursor returns the cursor that continues a list after a key.
+func EncodeCursor(key func(kv.Fields) kv.Fields) string {
 	return base64.RawURLEncoding.EncodeToString(kv.Append(nil, key))
 }
 
-// keyAt is the inverse of cursorAt. The empty cursor gives the zero key.
-func keyAt[K any](cursor string, layout kv.Layout[K]) (key K, err error) {
+// DecodeCursor is the inverse of EncodeCursor. The empty cursor gives the zero key.
+func DecodeCursor[K any](cursor string, layout kv.Layout[K]) (key K, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err == nil {
 		key, err = kv.Decode(b, layout)

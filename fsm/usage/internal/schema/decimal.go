@@ -1,0 +1,58 @@
+package schema
+
+import (
+	"cmp"
+	"math/big"
+	"strings"
+)
+
+// FormatSigned formats minor units with all digits of their asset, such as "-12.50".
+func FormatSigned(n *big.Int, scale uint8) string {
+	return new(big.Rat).SetFrac(n, Pow10(int(scale))).FloatString(int(scale))
+}
+
+// FormatDecimal shows a number with at most 18 digits after the point.
+func FormatDecimal(r *big.Rat) string { return TrimZeros(r.FloatString(18)) }
+
+// TrimZeros leaves out zeros after the point.
+func TrimZeros(s string) string {
+	if !strings.Contains(s, ".") {
+		return s
+	}
+	end := len(s)
+	for end > 0 && s[end-1] == '0' {
+		end--
+	}
+	if end > 0 && s[end-1] == '.' {
+		end--
+	}
+	return s[:end]
+}
+
+// MaxQuantityLength and maxRecord are in bytes.
+const (
+	// MaxQuantityLength is how long a quantity can be as decimal text, in bytes.
+	MaxQuantityLength = 50
+)
+
+// IsDecimal reports whether a text is a number such as "-12.5".
+func IsDecimal(s string) bool {
+	whole, fraction, pointed := strings.Cut(strings.TrimPrefix(s, "-"), ".")
+	return len(s) <= MaxQuantityLength && onlyDigits(whole) && (!pointed || onlyDigits(fraction))
+}
+
+// onlyDigits is false for the empty string.
+func onlyDigits(s string) bool {
+	for i := range len(s) {
+		if s[i] < '0' || s[i] > '9' {
+			return false
+		}
+	}
+	return s != ""
+}
+
+// ParseMinorUnits reads an amount that was formatted with all digits of its asset. The empty text is 0.
+func ParseMinorUnits(amount string) *big.Int {
+	n, _ := new(big.Int).SetString(cmp.Or(strings.Replace(amount, ".", "", 1), "0"), 10)
+	return n
+}

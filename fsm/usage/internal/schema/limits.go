@@ -1,0 +1,39 @@
+package schema
+
+// Limits of the package.
+const (
+	// MaxPlans is how many plans a resource has, MaxVersions how many versions a plan.
+	MaxPlans    = 256
+	MaxVersions = 1000
+	// MaxMetrics is how many metrics a plan has, MaxTerms how many terms a metric, and
+	// MaxFactors how many measures a term.
+	MaxMetrics = 32
+	MaxTerms   = 8
+	MaxFactors = 4
+	// MaxPrices is in how many assets a metric has a price.
+	MaxPrices = 16
+	// MaxDigits is how many digits after the point a measure can have.
+	MaxDigits = 9
+	// MaxRecords is how many records a call has, and MaxResources of how many resources.
+	MaxRecords   = 1000
+	MaxResources = 100
+	// MaxMeasures is how many measures a record has.
+	MaxMeasures = 32
+	// MaxFailed is how many failed records are kept of a resource, MaxAllFailed how many of all.
+	MaxFailed    = 100_000
+	MaxAllFailed = 1_000_000
+	// MaxName is how long the name of a plan, a metric or a measure is, in bytes.
+	MaxName = 64
+)
+
+// MaxLabel is how long a label of a record can be, in bytes.
+const MaxLabel = 255
+
+// MaxStored bounds the lists of a bill, so that a damaged record cannot exhaust a node's memory.
+const MaxStored = 1 << 20
+
+// MaxRecordsRead is how many records a command or a report by day reads at most.
+const MaxRecordsRead = 1_000_000
+
+// MaxReadPerPage is how many records are read for one page of a list.
+const MaxReadPerPage = 10_000

@@ -1,0 +1,55 @@
+package schema
+
+import (
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// ParseProject reads the path of a project.
+func ParseProject(s string) (path.Path, error) { return path.ParseBelow(tree.Projects, "project", s) }
+
+// ParseResource reads the path of a resource.
+func ParseResource(s string) (path.Path, error) {
+	return path.ParseBelow(tree.Resources, "resource", s)
+}
+
+// CheckName refuses an invalid name of a plan, a metric or a measure.
+func CheckName(what, s string) error {
+	ok := len(s) >= 1 && len(s) <= MaxName
+	for i := range len(s) {
+		ok = ok && isNameByte(s[i])
+	}
+	if !ok {
+		return fault.Invalid.New("%s %s: a name is 1 to %d bytes of A-Z, a-z, 0-9 and ._~:/@+-", what, fault.Quote(s), MaxName)
+	}
+	return nil
+}
+
+func isNameByte(c byte) bool {
+	switch {
+	case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
+		return true
+	}
+	switch c {
+	case '.', '_', '~', ':', '/', '@', '+', '-':
+		return true
+	}
+	return false
+}
+
+// CheckLabel refuses texts that are too short or too long, or that no terminal should be shown.
+func CheckLabel(what, s string, least int) error {
+	if len(s) < least || len(s) > MaxLabel {
+		return fault.Invalid.New("%s of %d bytes: it has %d to %d", what, len(s), least, MaxLabel)
+	}
+	for _, r := range s {
+		if r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 {
+			return fault.Invalid.New("%s %s has a control character", what, fault.Quote(s))
+		}
+	}
+	return nil
+}
+
+// CheckReason refuses a reason for a refund that is empty, too long or has control characters.
+func CheckReason(reason string) error { return CheckLabel("reason", reason, 1) }

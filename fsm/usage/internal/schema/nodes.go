@@ -1,0 +1,49 @@
+package schema
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// FindProject returns the node of a project whose path the command's rule has checked.
+func FindProject(r kv.Reader, project string) (*tree.Node, error) {
+	p, _ := ParseProject(project)
+	if n := tree.Find(r, p); n != nil {
+		return n, nil
+	}
+	return nil, command.NotFound(p)
+}
+
+// FindResource returns the node of a resource. Only an operator gets this far if there is none.
+func FindResource(r kv.Reader, resource string) (*tree.Node, error) {
+	p, _ := ParseResource(resource)
+	if n := tree.Find(r, p); n != nil {
+		return n, nil
+	}
+	return nil, command.NotFound(p)
+}
+
+// IsSameNode reports whether the node at a path is still the one with a Born.
+func IsSameNode(r kv.Reader, p path.Path, born uint64) bool {
+	n := tree.Find(r, p)
+	return n != nil && n.Born == born
+}
+
+// NeedAdmin requires Admin on a resource.
+func NeedAdmin(resource string) ([]command.Need, error) {
+	p, err := ParseResource(resource)
+	return []command.Need{{Operation: command.Admin, Path: p}}, err
+}
+
+// NoteAbout returns an audit note that the readers of the paths can see.
+func NoteAbout(what string, paths ...string) *command.Note {
+	n := &command.Note{What: what}
+	for _, s := range paths {
+		if p, err := path.Parse(s); err == nil {
+			n.Accounts = append(n.Accounts, p)
+		}
+	}
+	return n
+}
