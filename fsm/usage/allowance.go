@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -117,38 +118,38 @@ type funding struct {
 	now    int64
 }
 
-func fundingOf(r kv.Reader, of, resource *tree.Node, plan, measure string, now int64) *funding {
+func fundingOf(r kv.Reader, of, resource *tree.Node, planName, measure string, now int64) *funding {
 	f := &funding{now: now}
 	key := allowanceKey{of.Born, resource.Born}
 	f.allowance, f.stored = allowances.Get(r, key)
 	if !f.stored {
 		f.allowance = allowance{key: key, Paths: schema.Paths{ProjectPath: of.Path, ResourcePath: resource.Path}}
 	}
-	if funds, ok := FundsOf(r, of.Path, resource.Path, plan, now); ok && funds.Of == of.Path {
+	if funds, ok := FundsOf(r, of.Path, resource.Path, planName, now); ok && funds.Of == of.Path {
 		f.funds, f.pays = funds, true
 		if f.reservation.Held().IsZero() {
 			f.asset, f.scale = funds.Asset, funds.Scale
 		}
 	}
-	f.price = highestPrice(versionsOf(r, resource.Born, plan), measure, f.asset, now, classesBelow(r, of.Path, now))
+	f.price = highestPrice(plan.VersionsOf(r, resource.Born, planName), measure, f.asset, now, classesBelow(r, of.Path, now))
 	f.addUpBills(r)
 	return f
 }
 
 // highestPrice returns what one unit of a measure can cost any of the classes from now on, in minor units. It returns nil
 // if a version of the plan has no price in the asset, or charges for anything else.
-func highestPrice(all versions, measure, asset string, now int64, classes []string) *big.Rat {
+func highestPrice(versions plan.Versions, measure, asset string, now int64, classes []string) *big.Rat {
 	var highest *big.Rat
-	for i := range all {
-		if i+1 < len(all) && all[i+1].From <= now {
+	for i := range versions {
+		if i+1 < len(versions) && versions[i+1].From <= now {
 			continue
 		}
-		p := &all[i]
-		if !p.HasPrice(asset) || p.revenueIn(asset) < 0 || !p.chargesOnlyFor(measure) {
+		version := &versions[i]
+		if !version.HasPrice(asset) || version.RevenueIn(asset) < 0 || !version.ChargesOnlyFor(measure) {
 			return nil
 		}
 		for _, class := range classes {
-			if price := p.ForClass(class).priceOfOne(measure, asset); highest == nil || price.Cmp(highest) > 0 {
+			if price := version.ForClass(class).PriceOfOne(measure, asset); highest == nil || price.Cmp(highest) > 0 {
 				highest = price
 			}
 		}
@@ -156,30 +157,12 @@ func highestPrice(all versions, measure, asset string, now int64, classes []stri
 	return highest
 }
 
-func (p *planVersion) priceOfOne(measure, asset string) *big.Rat {
-	price := new(big.Rat)
-	for i := range p.metrics {
-		m := &p.metrics[i]
-		price.Add(price, p.price(m, asset, m.quantity([]Measure{{measure, schema.Pow10(int(p.digits))}}, p.digits)))
-	}
-	return p.minor(asset, price)
-}
-
-// chargesOnlyFor reports whether the cost of a record is proportional to one measure.
-func (p *planVersion) chargesOnlyFor(measure string) bool {
-	return !slices.ContainsFunc(p.metrics, func(m metric) bool {
-		return len(m.prices) > 0 && (m.function != sum || slices.ContainsFunc(m.terms, func(t term) bool {
-			return t.factor < 0 || len(t.measures) != 1 || t.measures[0] != measure
-		}))
-	})
-}
-
 // cost returns the price of a quantity, rounded up.
 func (f *funding) cost(quantity uint64) money.Amount {
 	if f.price == nil {
 		return money.Amount{}
 	}
-	return schema.ClampToAmount(rounded(new(big.Rat).Mul(f.price, new(big.Rat).SetUint64(quantity)), Up))
+	return schema.ClampToAmount(plan.Round(new(big.Rat).Mul(f.price, new(big.Rat).SetUint64(quantity)), plan.Up))
 }
 
 // quantity returns how much an amount buys, rounded down.
@@ -190,7 +173,7 @@ func (f *funding) quantity(amount money.Amount) uint64 {
 	case f.price.Sign() == 0:
 		return maxAllowed
 	}
-	return schema.Min(rounded(new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), f.price), Down), big.NewInt(maxAllowed)).Uint64()
+	return schema.Min(plan.Round(new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), f.price), plan.Down), big.NewInt(maxAllowed)).Uint64()
 }
 
 // isCurrent reports whether new jobs may rely on a hold.

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/notify"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -88,14 +89,14 @@ func checkSize(size *pb.AllowanceSize) error {
 }
 
 // findConnected returns the node of a resource that has the plan.
-func findConnected(r kv.Reader, resource, plan string) (*tree.Node, error) {
+func findConnected(r kv.Reader, resource, planName string) (*tree.Node, error) {
 	p, _ := schema.ParseResource(resource)
 	n := tree.Find(r, p)
 	if n == nil {
 		return nil, command.NotFound(p)
 	}
-	if len(versionsOf(r, n.Born, plan)) == 0 {
-		return nil, fault.NotFound.New("%s has no plan %s", p, fault.Quote(plan)).With("plan", plan)
+	if len(plan.VersionsOf(r, n.Born, planName)) == 0 {
+		return nil, fault.NotFound.New("%s has no plan %s", p, fault.Quote(planName)).With("plan", planName)
 	}
 	return n, nil
 }

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -61,7 +62,7 @@ func (f *funding) addUpBills(r kv.Reader) {
 			if b.next == 0 && !(ofResource && b.key.Month == month) {
 				continue
 			}
-			due, paid := f.shareOf(b.evaluate(r, versionsOf(r, b.key.Resource, b.key.Plan), f.now))
+			due, paid := f.shareOf(b.evaluate(r, plan.VersionsOf(r, b.key.Resource, b.key.Plan), f.now))
 			f.due = schema.ClampToAmount(schema.Add(f.due.Big(), due))
 			if ofResource && due.Sign() > 0 {
 				f.unpaid = append(f.unpaid, b.key)
@@ -79,7 +80,7 @@ func (f *funding) shareOf(st *billState) (due, paid *big.Int) {
 	due, paid = new(big.Int), new(big.Int)
 	for _, i := range st.oldestFirst() {
 		p := &st.parts[i]
-		if p.funds.of.Born != f.key.project || p.funds.asset != f.asset {
+		if p.funds.of.Born != f.key.project || p.funds.Asset != f.asset {
 			continue
 		}
 		for _, l := range p.lanes {
@@ -96,7 +97,7 @@ func (f *funding) shareOf(st *billState) (due, paid *big.Int) {
 func (a *allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) {
 	for one := range allowances.Between(r, allowanceKey{project: a.project.Born}, allowanceKey{project: a.project.Born + 1}) {
 		c, _ := connectors.Get(r, schema.NodeID(one.key.resource))
-		f := funding{allowance: one, price: highestPrice(versionsOf(r, one.key.resource, c.plan), c.measure, one.asset, now, classesBelow(r, one.ProjectPath, now))}
+		f := funding{allowance: one, price: highestPrice(plan.VersionsOf(r, one.key.resource, c.plan), c.measure, one.asset, now, classesBelow(r, one.ProjectPath, now))}
 		running := f.cost(one.running)
 		for _, p := range one.reservation.holds {
 			needed := schema.MinAmount(running, p.amount)

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -21,11 +22,11 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 		if err != nil {
 			return err
 		}
-		plan, err := findVersion(tx, s.resource, s.plan, s.end)
+		version, err := plan.FindVersion(tx, s.resource, s.plan, s.end)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(plan.metrics, func(m metric) bool { return m.function != sum }) {
+		if slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.Function != plan.Sum }) {
 			return fault.Conflict.New("plan %s of %s cannot charge a one-time fee: all its metrics must be sums", s.plan, s.resource)
 		}
 		key, reason := seen(tree.Find(tx, s.resource).Born, s.source, s.id), duplicate

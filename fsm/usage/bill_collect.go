@@ -58,7 +58,7 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 			st.collectFromAllocation(tx, i, a.id, st.costs[i])
 		}
 	}
-	payer := project.Payer{Accounts: funds.accounts, Asset: funds.asset, Most: st.budgetOf(funds)}
+	payer := project.Payer{Accounts: funds.accounts, Asset: funds.Asset, Most: st.budgetOf(funds)}
 	if len(funds.shares) == 0 {
 		st.collectInTurn(tx, i, funds.of, &payer, st.costs[i])
 		return
@@ -96,8 +96,8 @@ func (st *billState) laterFunds(i int) (of tree.Ref, allocations []allocation, p
 	for _, owner := range t.owners {
 		allocations, payers = t.overlapping(&owner, used)
 		if len(allocations)+len(payers) > 0 {
-			allocations = slices.DeleteFunc(allocations, func(a allocation) bool { return a.asset != p.funds.asset })
-			payers = slices.DeleteFunc(payers, func(payer project.Payer) bool { return payer.Asset != p.funds.asset })
+			allocations = slices.DeleteFunc(allocations, func(a allocation) bool { return a.asset != p.funds.Asset })
+			payers = slices.DeleteFunc(payers, func(payer project.Payer) bool { return payer.Asset != p.funds.Asset })
 			return owner.project, allocations, payers
 		}
 	}
@@ -136,7 +136,7 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 	}
 	own := &st.parts[i].funds
 	if st.parts[i].inherited { // before format 4, a new payer took over the debts
-		if of, payer, ok := project.PayerOf(tx, st.ProjectPath, st.ResourcePath, tx.Time); ok && payer.Created == 0 && payer.Asset == own.asset {
+		if of, payer, ok := project.PayerOf(tx, st.ProjectPath, st.ResourcePath, tx.Time); ok && payer.Created == 0 && payer.Asset == own.Asset {
 			st.collectInTurn(tx, i, tree.RefTo(tx, of), &payer, st.costs[i])
 		}
 	}
@@ -214,7 +214,7 @@ func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *pr
 // takeReserved takes up to an amount from what a project's allowance holds of an account. That money
 // is already committed, so the budget does not limit it.
 func (st *billState) takeReserved(tx *command.Tx, i int, of tree.Ref, by paidBy, amount *big.Int) *big.Int {
-	return st.takeFromAllowance(tx, of, by, st.parts[i].funds.asset, schema.ClampToAmount(amount)).Big()
+	return st.takeFromAllowance(tx, of, by, st.parts[i].funds.Asset, schema.ClampToAmount(amount)).Big()
 }
 
 // keepableRefunds returns how much of an amount a payer may pay from the bill's pending refunds: as
@@ -250,8 +250,8 @@ func (s *sheet) keepRefund(by paidBy, amount *big.Int) *big.Int {
 
 // takeFree moves up to an amount from an account to the plan's revenue account.
 func (st *billState) takeFree(tx *command.Tx, i int, by paidBy, amount *big.Int) *big.Int {
-	asset := st.parts[i].funds.asset
-	payee, ok := st.all.paidTo(asset)
+	asset := st.parts[i].funds.Asset
+	payee, ok := st.all.PaidTo(asset)
 	if !ok || amount.Sign() == 0 {
 		return new(big.Int)
 	}
@@ -277,7 +277,7 @@ func (st *billState) payRefunds(tx *command.Tx) (paid bool) {
 	start, end := st.month()
 	for i := range st.refunds {
 		r := &st.refunds[i]
-		from, hasRevenue := st.all.paidTo(r.asset)
+		from, hasRevenue := st.all.PaidTo(r.asset)
 		heirOf := r.of.Path
 		if st.exists(tx) {
 			heirOf = st.ProjectPath
@@ -326,7 +326,7 @@ func (st *billState) passCredits(tx *command.Tx) {
 func (st *billState) passCredit(i int, to *billState) (passed bool) {
 	for _, j := range slices.Backward(to.oldestFirst()) {
 		amount := schema.Min(schema.Sub(nil, st.costs[i]), to.costs[j])
-		if amount.Sign() <= 0 || to.parts[j].funds.asset != st.parts[i].funds.asset {
+		if amount.Sign() <= 0 || to.parts[j].funds.Asset != st.parts[i].funds.Asset {
 			continue
 		}
 		st.parts[i].carried, st.costs[i] = schema.Sub(st.parts[i].carried, amount), schema.Add(st.costs[i], amount)

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -31,28 +32,28 @@ func (c *correction) fields(f kv.Fields) kv.Fields {
 	f = f.With(c.key.corrected.Fields).Text(&c.key.metric).Uint32(&c.key.revision).Int(&c.key.late, &c.key.billedIn)
 	f = schema.BigField(&c.amount, schema.BigField(&c.quantity, f))
 	f = f.Amount(&c.oldPrice, &c.newPrice)
-	if f.End(c.key.asset == "") {
+	if f.End(c.key.Asset == "") {
 		return f
 	}
-	return f.Text(&c.key.asset, &c.key.class)
+	return f.Text(&c.key.Asset, &c.key.Class)
 }
 
 type correctionKey struct {
 	corrected schema.BillKey
 	lineOnBill
 	billedIn int64
-	// tariff is empty before format 4.
-	tariff
+	// Tariff is empty before format 4.
+	plan.Tariff
 }
 
 // AppendKey implements kv.Key.
 func (k correctionKey) AppendKey(b []byte) []byte {
 	b = kv.AppendUint32Key(kv.StringKey(k.metric).AppendKey(k.corrected.AppendKey(b)), k.revision)
 	b = kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.late)), uint64(k.billedIn))
-	if k.asset == "" {
+	if k.Asset == "" {
 		return b
 	}
-	return kv.StringKey(k.class).AppendKey(kv.StringKey(k.asset).AppendKey(b))
+	return kv.StringKey(k.Class).AppendKey(kv.StringKey(k.Asset).AppendKey(b))
 }
 
 // lineOnBill identifies a line among those of one bill.
@@ -148,7 +149,7 @@ func (c *counting) watchLoaded(st *billState) {
 }
 
 func (c *counting) needsSnapshot(key schema.BillKey) bool {
-	return (key.Month < c.open || c.listChanges) && !c.rewriteBills && !c.watched[key] && !isUncharged(key.Plan)
+	return (key.Month < c.open || c.listChanges) && !c.rewriteBills && !c.watched[key] && !plan.IsUncharged(key.Plan)
 }
 
 // bookCorrections moves the changes to closed months onto the bills of the current month. It must
@@ -182,11 +183,11 @@ func (c *counting) book(was *snapshot) (changes []*pb.BillChange) {
 	}
 	var before, after schema.Tally[billedAs]
 	for _, one := range was.charges {
-		before.Add(billedAs{one.asset, one.uncharged}, one.amount)
-		after.Add(billedAs{one.asset, one.uncharged}, new(big.Int))
+		before.Add(billedAs{one.Asset, one.uncharged}, one.amount)
+		after.Add(billedAs{one.Asset, one.uncharged}, new(big.Int))
 	}
 	for _, one := range st.charges {
-		after.Add(billedAs{one.asset, one.uncharged}, one.amount)
+		after.Add(billedAs{one.Asset, one.uncharged}, one.amount)
 	}
 	for _, as := range after.Keys {
 		difference := schema.Sub(after.Total(as), before.Total(as))
@@ -222,7 +223,7 @@ func (c *counting) storeCorrections(was *snapshot, charges []charge, month int64
 	}
 	for _, line := range all {
 		old, now := find(was.charges, &line), find(charges, &line)
-		one := correction{correctionKey{was.key, line.lineOnBill, month, line.tariff}, schema.Sub(now.quantity, old.quantity), schema.Sub(now.amount, old.amount), old.price, now.price}
+		one := correction{correctionKey{was.key, line.lineOnBill, month, line.Tariff}, schema.Sub(now.quantity, old.quantity), schema.Sub(now.amount, old.amount), old.price, now.price}
 		if line.uncharged || one.quantity.Sign() == 0 && one.oldPrice == one.newPrice {
 			continue
 		}

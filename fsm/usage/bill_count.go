@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // This file keeps the sheets in step with the lines while records are counted and voided.
 
 // hasSheet reports whether usage of the series goes on a bill with a sheet.
-func (c *counting) hasSheet(s *series) bool { return c.tx.Format >= 4 && !isUncharged(s.plan) }
+func (c *counting) hasSheet(s *series) bool { return c.tx.Format >= 4 && !plan.IsUncharged(s.plan) }
 
 func (c *counting) timelineOf(s *series) timeline {
 	t, ok := c.timelines[s.planOf()]
@@ -50,7 +51,7 @@ func (t timeline) fundsOfRecord(r *record) (partFunds, schema.TimeRange) {
 
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the sheet.
-func (c *counting) joinPart(s *series, plan *planVersion, r *record) *sheet {
+func (c *counting) joinPart(s *series, version *plan.Version, r *record) *sheet {
 	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
 	funds, used := c.timelineOf(s).fundsOfRecord(r)
 	stored, ok := sheets.Get(c.tx, key)
@@ -59,7 +60,7 @@ func (c *counting) joinPart(s *series, plan *planVersion, r *record) *sheet {
 	r.part = stored.partFor(funds, used)
 	// Most records add to lines that their part already has, and need nothing else of the bill.
 	isOldBill := !ok && bills.Ref(c.tx, key) != nil
-	if isOldBill || len(stored.parts) > 1 && !stored.parts[r.part].hasLinesOf(r, plan) {
+	if isOldBill || len(stored.parts) > 1 && !stored.parts[r.part].hasLinesOf(r, version) {
 		st := c.loadBill(key, s.Paths)
 		st.storeRests()
 		c.storeBill(st)
@@ -70,25 +71,19 @@ func (c *counting) joinPart(s *series, plan *planVersion, r *record) *sheet {
 	return &stored
 }
 
-func (p *part) hasLinesOf(r *record, plan *planVersion) bool {
-	return !slices.ContainsFunc(plan.metrics, func(m metric) bool { return !m.isContinuous() && p.position(r.lineOf(&m)) < 0 })
+func (p *part) hasLinesOf(r *record, version *plan.Version) bool {
+	return !slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return !m.IsContinuous() && p.position(r.lineOf(&m)) < 0 })
 }
 
 // addRecord adds to a record's part by how much it raised a sum or a max. A max belongs to the first
 // usage that reached it, so a record that is earlier than that of another part makes the maxima stale.
-func (s *sheet) addRecord(r *record, m *metric, raised *big.Int, merged bool) {
+func (s *sheet) addRecord(r *record, m *plan.Metric, raised *big.Int, merged bool) {
 	s.parts[r.part].add(r.lineOf(m), raised)
 	for i := range s.parts {
-		if m.function == maximum && i != int(r.part) && (merged || s.parts[i].used.Last > r.key.end) {
+		if m.Function == plan.Maximum && i != int(r.part) && (merged || s.parts[i].used.Last > r.key.end) {
 			s.staleMaxima = true
 		}
 	}
-}
-
-func (all versions) hasMax() bool {
-	return slices.ContainsFunc(all, func(p planVersion) bool {
-		return slices.ContainsFunc(p.metrics, func(m metric) bool { return m.function == maximum })
-	})
 }
 
 // markStaleMaxima must be called after leaveParts, when the lines have changed.
@@ -149,16 +144,16 @@ func (c *counting) spreadGauge(s *series, metric string, month int64, by *big.In
 	if until == 0 {
 		until = schema.MaxTime
 	}
-	for _, w := range c.versions(s.resource, s.plan).windows(metric, month) {
-		stored.spread(lineOnBill{metric, w.revision, 0}, by, max(from, w.from), min(until, w.to))
+	for _, w := range c.versions(s.resource, s.plan).Windows(metric, month) {
+		stored.spread(lineOnBill{metric, w.Revision, 0}, by, max(from, w.From), min(until, w.To))
 	}
 	sheets.Put(c.tx.Tx, stored)
 }
 
 // spreadInterval is spreadGauge for an interval, which changes from the start of a record on.
-func (c *counting) spreadInterval(s *series, m *metric, month int64, by *big.Int, start int64) {
+func (c *counting) spreadInterval(s *series, m *plan.Metric, month int64, by *big.Int, start int64) {
 	if stored, ok := c.segmentedSheet(s, month); ok {
-		stored.spread(lineOnBill{m.name, m.revision, 0}, by, start, schema.MaxTime)
+		stored.spread(lineOnBill{m.Name, m.Revision, 0}, by, start, schema.MaxTime)
 		sheets.Put(c.tx.Tx, stored)
 	}
 }
@@ -182,8 +177,8 @@ func (c *counting) sealBillsOf(list []record) []record {
 		}
 		s := allSeries.Ref(c.tx, r.series)
 		stored, ok := sheets.Get(c.tx, schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()})
-		plan := &c.versions(s.resource, s.plan)[r.version-1]
-		hasIntervals := len(r.quantities) > len(plan.metrics)
+		version := &c.versions(s.resource, s.plan)[r.version-1]
+		hasIntervals := len(r.quantities) > len(version.Metrics)
 		readsRecords := !ok || stored.hasUncharged() || stored.staleMaxima || hasIntervals
 		if readsRecords || c.sealed[stored.key] {
 			c.sealBefore(s, r.billMonth())
@@ -226,7 +221,7 @@ func (c *counting) leaveParts(list []record) error {
 		c.stopIntervals(v.records)
 	}
 	for _, v := range changed {
-		if stored, _ := sheets.Get(c.tx, v.key); len(stored.parts) > 1 && c.versions(v.key.Resource, v.key.Plan).hasMax() {
+		if stored, _ := sheets.Get(c.tx, v.key); len(stored.parts) > 1 && c.versions(v.key.Resource, v.key.Plan).HasMax() {
 			c.staleMaxima = append(c.staleMaxima, v.key)
 		}
 	}
@@ -236,10 +231,10 @@ func (c *counting) leaveParts(list []record) error {
 func (c *counting) stopIntervals(voided []record) {
 	for _, r := range voided {
 		s := allSeries.Ref(c.tx, r.series)
-		plan := &c.versions(s.resource, s.plan)[r.version-1]
-		for i := range plan.metrics {
-			if m := &plan.metrics[i]; m.function == interval && r.month == 0 {
-				c.spreadInterval(s, m, r.billMonth(), schema.Sub(r.quantities[plan.before(i)], r.quantities[i]), r.start)
+		version := &c.versions(s.resource, s.plan)[r.version-1]
+		for i := range version.Metrics {
+			if m := &version.Metrics[i]; m.Function == plan.Interval && r.month == 0 {
+				c.spreadInterval(s, m, r.billMonth(), schema.Sub(r.quantities[version.BeforeIndex(i)], r.quantities[i]), r.start)
 			}
 		}
 	}
@@ -277,11 +272,11 @@ func (c *counting) monthsBetween(from, until int64) (months []int64) {
 }
 
 // lacksPrice reports whether a record of a project would be charged in an asset in which the plan has no price.
-func (c *counting) lacksPrice(project uint64, s *sent, all versions, plan *planVersion) bool {
+func (c *counting) lacksPrice(project uint64, s *sent, versions plan.Versions, version *plan.Version) bool {
 	if c.tx.Format < 4 {
-		return c.lacksPriceFormat3(s, all, plan)
+		return c.lacksPriceFormat3(s, versions, version)
 	}
-	of := &series{seriesNames: seriesNames{project: project, resource: plan.ID.Resource, plan: s.plan}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
+	of := &series{seriesNames: seriesNames{project: project, resource: version.ID.Resource, plan: s.plan}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
 	funds := c.timelineOf(of).during(schema.TimeRange{First: s.start, Last: s.end})
-	return funds.Asset != "" && !plan.HasPrice(funds.Asset)
+	return funds.Asset != "" && !version.HasPrice(funds.Asset)
 }

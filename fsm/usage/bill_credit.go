@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -85,7 +86,7 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 	}
 	for _, born := range projectsAt(c.tx, req.Project) {
 		for _, b := range billsIn(c.tx, born, resource.Born, req.Plan, month) {
-			c.bills = append(c.bills, b.evaluate(c.tx, versionsOf(c.tx, resource.Born, b.key.Plan), c.tx.Time))
+			c.bills = append(c.bills, b.evaluate(c.tx, plan.VersionsOf(c.tx, resource.Born, b.key.Plan), c.tx.Time))
 		}
 		for one := range capturesIn(c.tx, born, month) {
 			if one.resource == resource.Born && (req.Plan == "" || req.Plan == one.purpose.Plan) {
@@ -102,7 +103,7 @@ func (c *crediting) creditable() (all []debt) {
 	for _, st := range c.bills {
 		for _, i := range st.oldestFirst() {
 			p := &st.parts[i]
-			all = addDebt(all, debt{p.funds.asset, p.funds.scale, schema.Add(st.dues(i).Sum(), p.paidByLane().Sum())})
+			all = addDebt(all, debt{p.funds.Asset, p.funds.scale, schema.Add(st.dues(i).Sum(), p.paidByLane().Sum())})
 		}
 	}
 	for _, one := range c.captures {
@@ -176,7 +177,7 @@ func (c *crediting) give(d debt) error {
 func (c *crediting) eachPart(asset string, do func(st *billState, i int)) {
 	for _, st := range c.bills {
 		for _, i := range slices.Backward(st.oldestFirst()) {
-			if st.parts[i].funds.asset == asset {
+			if st.parts[i].funds.Asset == asset {
 				do(st, i)
 			}
 		}
@@ -194,11 +195,11 @@ func (c *crediting) refundPart(st *billState, i int, limit *big.Int) *big.Int {
 	partial := st.partialFunds(i)
 	for j, share := range paid.Apportion(amount) {
 		for _, r := range st.giveBack(i, p.lanes[j].removeLatest(paidRun, share)) {
-			c.note(r.account.Path, p.funds.asset, r.amount)
+			c.note(r.account.Path, p.funds.Asset, r.amount)
 			p.lanes[j].cover(creditFor(r, partial))
 		}
 	}
-	st.noteRelief(creditedRun, p.funds.asset, c.reason, amount)
+	st.noteRelief(creditedRun, p.funds.Asset, c.reason, amount)
 	return amount
 }
 

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -25,7 +26,7 @@ func (st *billState) inherit() {
 	}
 	first := part{used: schema.TimeRange{First: start, Last: min(st.now, end-1)}, lanes: make([]lane, 1)}
 	for _, s := range st.shares {
-		if !s.metric.isContinuous() {
+		if !s.metric.IsContinuous() {
 			first.add(s.onBill(), s.n)
 			first.used.First = min(first.used.First, usageMonth(s.key.month, s.key.late))
 		}
@@ -40,7 +41,7 @@ func (st *billState) inherit() {
 }
 
 func (st *billState) hasRecordedLines() bool {
-	return slices.ContainsFunc(st.shares, func(s share) bool { return !s.metric.isContinuous() })
+	return slices.ContainsFunc(st.shares, func(s share) bool { return !s.metric.IsContinuous() })
 }
 
 // inheritedUntil returns the end of the first segment: now, unless the funds have changed since the
@@ -59,7 +60,7 @@ func (st *billState) inheritedUntil() int64 {
 
 func (p *part) inheritPayments(st *billState, old *bill) {
 	p.inherited = true
-	p.funds = partFunds{of: st.ancestor(old.of), tariff: tariff{asset: old.payer.Asset}, scale: old.payer.Scale, budget: old.payer.Most}
+	p.funds = partFunds{of: st.ancestor(old.of), Tariff: plan.Tariff{Asset: old.payer.Asset}, scale: old.payer.Scale, budget: old.payer.Most}
 	if st.keepsPayer(old) {
 		p.funds.accounts = old.payer.Accounts
 	}
@@ -75,12 +76,12 @@ func (p *part) inheritPayments(st *billState, old *bill) {
 	// The corrections of format 3 were paid on the bill that lists them.
 	p.carried = schema.OrZero(old.credit)
 	for c := range correctionsOf(st.r, old.key) {
-		if c.key.asset == "" {
+		if c.key.Asset == "" {
 			p.carried = schema.Add(p.carried, c.amount)
 		}
 	}
 	for c := range correctionsByBill.Scan(st.r, old.key, nil, false) {
-		if c.key.asset == "" {
+		if c.key.Asset == "" {
 			p.carried = schema.Sub(p.carried, c.amount)
 		}
 	}

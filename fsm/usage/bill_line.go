@@ -6,17 +6,18 @@ import (
 
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/plan"
 )
 
 // share is what a line adds to a bill.
 type share struct {
 	line
-	plan   *planVersion
-	metric *metric
+	plan   *plan.Version
+	metric *plan.Metric
 }
 
 // shares gives what a bill is made of, as it is at a time.
-func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
+func (b *bill) shares(r kv.Reader, versions plan.Versions, at int64) (list []share) {
 	for name := ""; ; {
 		k := lineKey{ProjectPlanKey: b.key.ProjectPlanKey, metric: name, month: math.MaxInt64, revision: math.MaxUint32}
 		l, ok := firstLine(r, k)
@@ -27,11 +28,11 @@ func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
 		k.metric = l.key.metric
 		add := func(l line) {
 			kv.MeterOf(r).Charge(costOfPricing)
-			plan, m := all.priced(r, b.key.Project, l.key.metric, l.key.revision, usageMonth(l.key.month, l.key.late))
-			list = append(list, share{l, plan, m})
+			version, m := pricedMetric(r, versions, b.key.Project, l.key.metric, l.key.revision, usageMonth(l.key.month, l.key.late))
+			list = append(list, share{l, version, m})
 		}
-		if _, m := all.revision(l.key.metric, l.key.revision); m.function == gauge {
-			for _, w := range all.windows(k.metric, b.key.Month) {
+		if _, m := versions.Revision(l.key.metric, l.key.revision); m.Function == plan.Gauge {
+			for _, w := range versions.Windows(k.metric, b.key.Month) {
 				l := gaugeLine(r, k, w)
 				l.n = l.at(at, w)
 				add(l)
@@ -45,9 +46,9 @@ func (b *bill) shares(r kv.Reader, all versions, at int64) (list []share) {
 			}
 			if !l.key.paid {
 				l.n = l.at(at, l.key.ofMonth())
-				_, m := all.revision(l.key.metric, l.key.revision)
+				_, m := versions.Revision(l.key.metric, l.key.revision)
 				l.n = adjusted(r, &l.key, m, l.n)
-				if m.function == interval && l.n.Sign() < 0 && system.CurrentFormat(r) >= 3 {
+				if m.Function == plan.Interval && l.n.Sign() < 0 && system.CurrentFormat(r) >= 3 {
 					l.n = new(big.Int) // a stop without its start earns no credit
 				}
 				add(l)
@@ -65,17 +66,17 @@ func firstLine(r kv.Reader, k lineKey) (l line, ok bool) {
 
 // amount is what the line costs, rounded down to the minor unit of the asset.
 func (s *share) amount(asset string) *big.Int {
-	return rounded(s.plan.minor(asset, s.plan.price(s.metric, asset, s.n)), Down)
+	return plan.Round(s.plan.InMinorUnits(asset, s.plan.Price(s.metric, asset, s.n)), plan.Down)
 }
 
 // runs says whether a gauge grows; or an interval, which ends with its month.
-func (b *bill) runs(r kv.Reader, all versions, inMonth bool) bool {
+func (b *bill) runs(r kv.Reader, versions plan.Versions, inMonth bool) bool {
 	for name := ""; ; {
 		l, ok := firstLine(r, lineKey{ProjectPlanKey: b.key.ProjectPlanKey, metric: name, month: math.MaxInt64, revision: math.MaxUint32})
 		if !ok || l.key.ProjectPlanKey != b.key.ProjectPlanKey {
 			return false
 		}
-		if _, m := all.revision(l.key.metric, l.key.revision); l.rate.Sign() != 0 && (inMonth || m.function == gauge) {
+		if _, m := versions.Revision(l.key.metric, l.key.revision); l.rate.Sign() != 0 && (inMonth || m.Function == plan.Gauge) {
 			return true
 		}
 		name = l.key.metric + "\x01"
@@ -85,9 +86,9 @@ func (b *bill) runs(r kv.Reader, all versions, inMonth bool) bool {
 // firstCurrency returns the asset of the first price, in which usage is shown that is not charged.
 func firstCurrency(shares []share) (asset string, scale uint8) {
 	for _, s := range shares {
-		if len(s.metric.prices) > 0 {
-			asset = s.metric.prices[0].asset
-			return asset, s.plan.revenue[s.plan.revenueIn(asset)].scale
+		if len(s.metric.Prices) > 0 {
+			asset = s.metric.Prices[0].Asset
+			return asset, s.plan.Revenue[s.plan.RevenueIn(asset)].Scale
 		}
 	}
 	return "", 0

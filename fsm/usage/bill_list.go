@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -138,11 +139,11 @@ func from(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 	}
 }
 
-func (it *item) describe(all versions, scale uint8) *pb.UsageLine {
-	plan, m := all.revision(it.metric, it.revision)
+func (it *item) describe(versions plan.Versions, scale uint8) *pb.UsageLine {
+	version, m := versions.Revision(it.metric, it.revision)
 	l := &pb.UsageLine{
-		Metric: it.metric, Quantity: schema.FormatDecimal(m.units(it.quantity, plan.digits)), Unit: m.unit,
-		Price: schema.TrimZeros(it.price.Format(priceScale)), Amount: schema.FormatSigned(it.amount, scale),
+		Metric: it.metric, Quantity: schema.FormatDecimal(m.Units(it.quantity, version.Digits)), Unit: m.Unit,
+		Price: schema.TrimZeros(it.price.Format(plan.PriceScale)), Amount: schema.FormatSigned(it.amount, scale),
 	}
 	if it.corrects != 0 {
 		l.Correction, l.CorrectedMonth = true, schema.MonthName(it.corrects)

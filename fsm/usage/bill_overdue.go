@@ -7,12 +7,13 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // isOverdue reports whether a bill has a debt that its next settlement is not expected to pay.
 func (b *bill) isOverdue(v *command.Reading) bool {
-	st := b.evaluate(v, versionsOf(v, b.key.Resource, b.key.Plan), v.Time)
+	st := b.evaluate(v, plan.VersionsOf(v, b.key.Resource, b.key.Plan), v.Time)
 	if len(st.debts()) == 0 {
 		return false
 	}
@@ -47,7 +48,7 @@ func (st *billState) available(funds *partFunds) *big.Int {
 	if inAccounts.Sign() == 0 {
 		return sum
 	}
-	payer := project.Payer{Accounts: funds.accounts, Asset: funds.asset, Most: st.budgetOf(funds)}
+	payer := project.Payer{Accounts: funds.accounts, Asset: funds.Asset, Most: st.budgetOf(funds)}
 	return schema.Add(sum, schema.Min(inAccounts, Left(st.r, funds.of.Path, &payer, st.bill.key.Month).Big()))
 }
 

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -110,7 +111,7 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 	total, unpaid := new(big.Int), new(big.Int)
 	for _, key := range settleEach(tx, keys) { // their own funds pay first
 		b, _ := bills.Get(tx, key)
-		st := b.evaluate(tx, versionsOf(tx, key.Resource, key.Plan), tx.Time)
+		st := b.evaluate(tx, plan.VersionsOf(tx, key.Resource, key.Plan), tx.Time)
 		before := st.dueIn(from.asset)
 		from.pay(tx, st)
 		st.finish(tx)
@@ -146,7 +147,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 			case from.allocation != nil && !from.allocation.covers(tx, b.ResourcePath):
 				continue
 			}
-			for _, d := range b.evaluate(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).debts() {
+			for _, d := range b.evaluate(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).debts() {
 				if d.asset == from.asset {
 					keys = append(keys, b.key)
 				} else {
@@ -171,7 +172,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 func (from *debtPayer) pay(tx *command.Tx, st *billState) {
 	for _, i := range st.oldestFirst() {
 		switch {
-		case st.parts[i].funds.asset != from.asset:
+		case st.parts[i].funds.Asset != from.asset:
 		case from.allocation != nil:
 			st.collectFromAllocation(tx, i, from.allocation.id, st.costs[i])
 		default:

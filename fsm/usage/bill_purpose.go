@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"acquired/fsm/command"
 	"acquired/fsm/ledger"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -27,19 +27,9 @@ func (b *bill) purpose(refund bool) string {
 }
 
 // isRefund reports whether an entry of a bill of this plan went back to the payer.
-func (all versions) isRefund(p ledger.Payment) bool {
+func isRefund(versions plan.Versions, p ledger.Payment) bool {
 	if p.Description != "" { // since format 3
 		return strings.HasPrefix(p.Description, refundPrefix)
 	}
-	return !all.earns(p.Asset, p.CreditID)
-}
-
-// earns reports whether an account is the revenue account of any version of the plan.
-func (all versions) earns(asset string, account command.ID) bool {
-	for i := range all {
-		if to, ok := all[i].PaidTo(asset); ok && to.ID == account {
-			return true
-		}
-	}
-	return false
+	return !versions.Earns(p.Asset, p.CreditID)
 }

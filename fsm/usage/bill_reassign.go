@@ -207,7 +207,7 @@ func (st *billState) moveReliefs() {
 	for _, lost := range slices.Clone(st.reliefs[earlier:]) {
 		rest := schema.Sub(nil, lost.amount)
 		for _, i := range slices.Backward(st.oldestFirst()) {
-			if st.parts[i].funds.asset == lost.key.asset {
+			if st.parts[i].funds.Asset == lost.key.asset {
 				rest = schema.Sub(rest, st.cancelDue(i, lost.key.kind, rest, lost.key.reason))
 			}
 		}

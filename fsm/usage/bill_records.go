@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -78,8 +79,8 @@ func (r *record) billMonth() int64 {
 func (r *record) used() schema.TimeRange { return schema.TimeRange{First: r.start, Last: r.key.end} }
 
 // lineOf returns the line on which a record's quantity of a metric is billed.
-func (r *record) lineOf(m *metric) lineOnBill {
-	line := lineOnBill{metric: m.name, revision: m.revision}
+func (r *record) lineOf(m *plan.Metric) lineOnBill {
+	line := lineOnBill{metric: m.Name, revision: m.Revision}
 	if r.month != 0 {
 		line.late, _ = calendar.Month(r.key.end)
 	}
@@ -87,18 +88,18 @@ func (r *record) lineOf(m *metric) lineOnBill {
 }
 
 // joinsPart reports whether the record has a sum or a max that is counted.
-func (r *record) joinsPart(plan *planVersion) bool {
-	for i := range plan.metrics {
-		if !plan.metrics[i].isContinuous() && (!r.backdated || r.quantities[i].Sign() != 0) {
+func (r *record) joinsPart(version *plan.Version) bool {
+	for i := range version.Metrics {
+		if !version.Metrics[i].IsContinuous() && (!r.backdated || r.quantities[i].Sign() != 0) {
 			return true
 		}
 	}
 	return false
 }
 
-// position returns that of a line's metric in the plan, or -1.
-func (p *planVersion) position(line lineOnBill) int {
-	return slices.IndexFunc(p.metrics, func(m metric) bool { return m.name == line.metric && m.revision == line.revision })
+// metricIndex returns that of a line's metric in the plan, or -1.
+func metricIndex(version *plan.Version, line lineOnBill) int {
+	return slices.IndexFunc(version.Metrics, func(m plan.Metric) bool { return m.Name == line.metric && m.Revision == line.revision })
 }
 
 // eachIncrease calls add with what each record adds to each sum and max, in the order of the list.
@@ -106,12 +107,12 @@ func (st *billState) eachIncrease(list []record, add func(r *record, line lineOn
 	raises := st.raises(list)
 	for i := range list {
 		r := &list[i]
-		plan := &st.all[r.version-1]
-		kv.MeterOf(st.r).Charge(len(plan.metrics) * (4 + len(plan.metrics)/4))
-		for j := range plan.metrics {
-			switch m, n := &plan.metrics[j], r.quantities[j]; {
-			case m.isContinuous() || r.backdated && n.Sign() == 0:
-			case m.function == maximum:
+		version := &st.all[r.version-1]
+		kv.MeterOf(st.r).Charge(len(version.Metrics) * (4 + len(version.Metrics)/4))
+		for j := range version.Metrics {
+			switch m, n := &version.Metrics[j], r.quantities[j]; {
+			case m.IsContinuous() || r.backdated && n.Sign() == 0:
+			case m.Function == plan.Maximum:
 				add(r, r.lineOf(m), schema.OrZero(raises[recordMetric{r.key, j}]))
 			default:
 				add(r, r.lineOf(m), n)
@@ -129,7 +130,7 @@ type recordMetric struct {
 // raises returns by how much the records raise the max of their instances, in the order of the usage.
 // Late records have none, because theirs depends on the closed month: see restGoesTo.
 func (st *billState) raises(list []record) map[recordMetric]*big.Int {
-	if !st.all.hasMax() {
+	if !st.all.HasMax() {
 		return nil
 	}
 	type instanceLine struct {
@@ -145,10 +146,10 @@ func (st *billState) raises(list []record) map[recordMetric]*big.Int {
 		if _, known := names[r.series]; !known {
 			names[r.series] = allSeries.Ref(st.r, r.series).instance
 		}
-		plan := &st.all[r.version-1]
-		for j := range plan.metrics {
-			m := &plan.metrics[j]
-			if m.function != maximum || r.month != 0 {
+		version := &st.all[r.version-1]
+		for j := range version.Metrics {
+			m := &version.Metrics[j]
+			if m.Function != plan.Maximum || r.month != 0 {
 				continue
 			}
 			key := instanceLine{instance: names[r.series], lineOnBill: r.lineOf(m)}
@@ -165,7 +166,7 @@ func (st *billState) raises(list []record) map[recordMetric]*big.Int {
 // recount sets the sums and maxima of all parts from the bill's records.
 func (st *billState) recount(list []record) {
 	for _, s := range st.shares {
-		if !s.metric.isContinuous() {
+		if !s.metric.IsContinuous() {
 			st.forget(s.onBill())
 		}
 	}
@@ -173,7 +174,7 @@ func (st *billState) recount(list []record) {
 }
 
 // costOf returns what some quantities cost in a tariff.
-func (st *billState) costOf(usage *part, in tariff) *big.Int {
+func (st *billState) costOf(usage *part, in plan.Tariff) *big.Int {
 	cost := new(big.Int)
 	for _, s := range st.shares {
 		if i := usage.position(s.onBill()); i >= 0 {
@@ -198,9 +199,9 @@ func (st *billState) takeBack(voided []record) error {
 		}
 	}
 	for _, r := range voided {
-		plan := &st.all[r.version-1]
-		for i := range plan.metrics {
-			if m := &plan.metrics[i]; m.function == sum && r.quantities[i].Sign() != 0 {
+		version := &st.all[r.version-1]
+		for i := range version.Metrics {
+			if m := &version.Metrics[i]; m.Function == plan.Sum && r.quantities[i].Sign() != 0 {
 				st.parts[r.part].add(r.lineOf(m), schema.Sub(nil, r.quantities[i]))
 			}
 		}
@@ -227,7 +228,7 @@ func (st *billState) exceedsBudget(funds *partFunds) bool {
 	if len(funds.accounts) == 0 {
 		return false
 	}
-	used := budgetAt(funds.of.Path, st.bill.key.Month, funds.asset).used(st.r)
+	used := budgetAt(funds.of.Path, st.bill.key.Month, funds.Asset).used(st.r)
 	return used.Cmp(st.budgetOf(funds)) > 0
 }
 
@@ -245,13 +246,13 @@ func (st *billState) removePaymentsFor(i int, list []record) {
 		if r.part != uint32(i) {
 			return
 		}
-		_, m := st.all.revision(line.metric, line.revision)
-		if isVoided := r.void.when != 0 && m.function == sum; isVoided != inStretch {
-			bounds, inStretch = append(bounds, st.costOf(&counted, p.funds.tariff)), isVoided
+		_, m := st.all.Revision(line.metric, line.revision)
+		if isVoided := r.void.when != 0 && m.Function == plan.Sum; isVoided != inStretch {
+			bounds, inStretch = append(bounds, st.costOf(&counted, p.funds.Tariff)), isVoided
 		}
 		counted.add(line, n)
 	})
-	ofRecords := st.costOf(&counted, p.funds.tariff)
+	ofRecords := st.costOf(&counted, p.funds.Tariff)
 	if inStretch {
 		bounds = append(bounds, ofRecords)
 	}

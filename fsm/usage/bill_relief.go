@@ -70,7 +70,7 @@ func (st *billState) writeOff(reason string) []debt {
 func (st *billState) cancelDue(i int, kind runKind, limit *big.Int, reason string) *big.Int {
 	amount := schema.Min(limit, st.dues(i).Sum())
 	st.coverPart(i, run{kind: kind, amount: amount})
-	st.noteRelief(kind, st.parts[i].funds.asset, reason, amount)
+	st.noteRelief(kind, st.parts[i].funds.Asset, reason, amount)
 	return amount
 }
 
@@ -82,8 +82,8 @@ func (st *billState) undoWriteOff(reason string) (restored []debt) {
 			amount := p.lanes[j].total(writtenOffRun)
 			p.lanes[j].exchange(run{kind: writtenOffRun}, run{kind: gapRun}, amount)
 			p.lanes[j].trimGaps(st.laneCosts(i)[j])
-			st.noteRelief(writtenOffRun, p.funds.asset, reason, schema.Sub(nil, amount))
-			restored = addDebt(restored, debt{p.funds.asset, p.funds.scale, amount})
+			st.noteRelief(writtenOffRun, p.funds.Asset, reason, schema.Sub(nil, amount))
+			restored = addDebt(restored, debt{p.funds.Asset, p.funds.scale, amount})
 		}
 	}
 	st.whyWrittenOff = ""

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -26,7 +27,7 @@ func (b *bill) rows(v *command.Reading, told *acl.Names) (rows []billRow) {
 	if system.CurrentFormat(v) < 4 {
 		return []billRow{b.rowFormat3(v, told)}
 	}
-	st := b.evaluate(v, versionsOf(v, b.key.Resource, b.key.Plan), v.Time)
+	st := b.evaluate(v, plan.VersionsOf(v, b.key.Resource, b.key.Plan), v.Time)
 	charges := st.chargesAsBilled()
 	var keys []billedAs
 	add := func(key billedAs) {
@@ -35,13 +36,13 @@ func (b *bill) rows(v *command.Reading, told *acl.Names) (rows []billRow) {
 		}
 	}
 	for _, c := range charges {
-		add(billedAs{c.asset, c.uncharged})
+		add(billedAs{c.Asset, c.uncharged})
 	}
 	for _, i := range st.oldestFirst() {
-		add(billedAs{asset: st.parts[i].funds.asset})
+		add(billedAs{asset: st.parts[i].funds.Asset})
 	}
 	for _, key := range keys {
-		own := slices.DeleteFunc(slices.Clone(charges), func(c charge) bool { return c.asset != key.asset || c.uncharged != key.uncharged })
+		own := slices.DeleteFunc(slices.Clone(charges), func(c charge) bool { return c.Asset != key.asset || c.uncharged != key.uncharged })
 		rows = append(rows, st.row(told, key.asset, key.uncharged, own))
 	}
 	if used := slices.DeleteFunc(slices.Clone(rows), billRow.isBlank); len(used) > 0 {
@@ -63,9 +64,9 @@ func (st *billState) chargesAsBilled() []charge {
 	corrected := make(map[int]bool)
 	for c := range correctionsOf(st.r, st.bill.key) {
 		in := st.tariffOf(&c)
-		i := slices.IndexFunc(list, func(one charge) bool { return one.lineOnBill == c.key.lineOnBill && one.tariff == in && !one.uncharged })
+		i := slices.IndexFunc(list, func(one charge) bool { return one.lineOnBill == c.key.lineOnBill && one.Tariff == in && !one.uncharged })
 		if i < 0 {
-			i, list = len(list), append(list, charge{item: item{lineOnBill: c.key.lineOnBill, corrects: c.key.late}, tariff: in})
+			i, list = len(list), append(list, charge{item: item{lineOnBill: c.key.lineOnBill, corrects: c.key.late}, Tariff: in})
 		}
 		list[i].quantity, list[i].amount = schema.Sub(list[i].quantity, c.quantity), schema.Sub(list[i].amount, c.amount)
 		if !corrected[i] {
@@ -74,14 +75,14 @@ func (st *billState) chargesAsBilled() []charge {
 	}
 	for c := range correctionsByBill.Scan(st.r, st.bill.key, nil, false) {
 		it := item{c.key.lineOnBill, c.quantity, c.amount, c.newPrice, usageMonth(c.key.corrected.Month, c.key.late)}
-		list = append(list, charge{item: it, tariff: st.tariffOf(&c)})
+		list = append(list, charge{item: it, Tariff: st.tariffOf(&c)})
 	}
 	return list
 }
 
 // tariffOf returns that of a correction. Before format 4, it was in the only asset of both its bills.
-func (st *billState) tariffOf(c *correction) tariff {
-	return tariff{cmp.Or(c.key.asset, st.payer.Asset), c.key.class}
+func (st *billState) tariffOf(c *correction) plan.Tariff {
+	return plan.Tariff{Asset: cmp.Or(c.key.Asset, st.payer.Asset), Class: c.key.Class}
 }
 
 func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges []charge) billRow {
@@ -95,7 +96,7 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 	}
 	for _, c := range charges {
 		line := c.describe(st.all, scale)
-		line.Class = c.class
+		line.Class = c.Class
 		row.Lines, row.items = append(row.Lines, line), append(row.items, c.item)
 	}
 	amount := totalOf(row.items)
@@ -119,7 +120,7 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 		row.WriteOffReason = st.whyWrittenOff
 	}
 	for _, i := range st.oldestFirst() {
-		if funds := &st.parts[i].funds; funds.asset == asset && (!funds.isEmpty() || st.parts[i].inherited || sums.due.Sign() == 0) {
+		if funds := &st.parts[i].funds; funds.Asset == asset && (!funds.isEmpty() || st.parts[i].inherited || sums.due.Sign() == 0) {
 			row.Payer = told.Of(funds.of.Path)
 		}
 	}
@@ -132,7 +133,7 @@ type assetSums struct{ cost, paid, writtenOff, credited, due, refundDue *big.Int
 func (st *billState) sumsIn(asset string) assetSums {
 	s := assetSums{new(big.Int), new(big.Int), new(big.Int), new(big.Int), new(big.Int), new(big.Int)}
 	for i := range st.parts {
-		if st.parts[i].funds.asset != asset {
+		if st.parts[i].funds.Asset != asset {
 			continue
 		}
 		s.cost.Add(s.cost, st.costs[i])

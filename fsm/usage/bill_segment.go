@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -15,11 +16,9 @@ type segment struct {
 	part uint32
 }
 
-func (m *metric) isContinuous() bool { return m.function == gauge || m.function == interval }
-
 func (st *billState) continuousShares() (list []*share) {
 	for i := range st.shares {
-		if st.shares[i].metric.isContinuous() {
+		if st.shares[i].metric.IsContinuous() {
 			list = append(list, &st.shares[i])
 		}
 	}
@@ -28,7 +27,7 @@ func (st *billState) continuousShares() (list []*share) {
 
 func (st *billState) hasAccrued() bool {
 	return slices.ContainsFunc(st.continuousShares(), func(s *share) bool {
-		return s.metric.function == interval || s.n.Sign() != 0 || s.rate.Sign() != 0
+		return s.metric.Function == plan.Interval || s.n.Sign() != 0 || s.rate.Sign() != 0
 	})
 }
 
@@ -54,8 +53,8 @@ func (st *billState) partAt(at, known int64) uint32 {
 	return st.findPart(st.timeline().forAccrual(st.all, at, known), schema.TimeRange{First: at, Last: at})
 }
 
-func (t timeline) forAccrual(all versions, at, known int64) partFunds {
-	return t.knownAt(known).withPriceIn(all.at(at)).at(at).forPart()
+func (t timeline) forAccrual(versions plan.Versions, at, known int64) partFunds {
+	return t.knownAt(known).withPriceIn(versions.At(at)).at(at).forPart()
 }
 
 // beginSegment gives the time from at on to a part, and stores the quantities of the segment before.
@@ -93,20 +92,20 @@ func (s *sheet) widenLastPart(last int64) {
 // accruedUntil returns the quantity of a gauge or an interval from the start of its line until a time.
 func (st *billState) accruedUntil(s *share, at int64) *big.Int {
 	w := s.key.ofMonth()
-	if s.metric.function == gauge {
-		w = st.all.windowOf(&s.key)
+	if s.metric.Function == plan.Gauge {
+		w = windowOf(st.all, &s.key)
 	}
 	switch {
-	case at <= w.from:
+	case at <= w.From:
 		return new(big.Int)
 	case at >= s.until: // the rate has been the same since
-		grownUntil := min(max(st.now, s.until), w.to)
+		grownUntil := min(max(st.now, s.until), w.To)
 		return schema.Sub(s.n, over(s.rate, at, grownUntil))
-	case s.metric.function == gauge:
+	case s.metric.Function == plan.Gauge:
 		sum := new(big.Int)
 		for one := range seriesByProject.Scan(st.r, schema.NodeID(s.key.Project), nil, false) {
 			if one.planOf() == s.key.ProjectPlanKey {
-				sum.Add(sum, ran(st.r, pointKey{one.id, s.key.metric, min(at, w.to)}, w.from))
+				sum.Add(sum, ran(st.r, pointKey{one.id, s.key.metric, min(at, w.To)}, w.From))
 			}
 		}
 		return sum
@@ -117,9 +116,9 @@ func (st *billState) accruedUntil(s *share, at int64) *big.Int {
 	}
 	sum := new(big.Int)
 	for _, r := range list {
-		plan := &st.all[r.version-1]
-		if i := plan.position(s.onBill()); i >= 0 && r.month == 0 {
-			sum.Add(sum, over(schema.Sub(r.quantities[i], r.quantities[plan.before(i)]), r.start, at))
+		version := &st.all[r.version-1]
+		if i := metricIndex(version, s.onBill()); i >= 0 && r.month == 0 {
+			sum.Add(sum, over(schema.Sub(r.quantities[i], r.quantities[version.BeforeIndex(i)]), r.start, at))
 		}
 	}
 	return sum

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -61,7 +62,7 @@ func settleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 		if !schema.IsSameNode(tx, b.ResourcePath, b.key.Resource) {
 			continue
 		}
-		if next, opened := b.openNext(tx, versionsOf(tx, b.key.Resource, b.key.Plan)); opened {
+		if next, opened := b.openNext(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan)); opened {
 			keys = append(keys, next)
 		}
 	}
@@ -185,7 +186,7 @@ func (b *bill) settle(tx *command.Tx) (unpaid bool) {
 	if b.next == 0 && tx.Time <= schema.ClosesAt(tx, b.key.Month) {
 		b.schedule(tx, tx.Time) // only a scheduled bill begins to be charged: see chargeOnceFunded
 	}
-	st := b.evaluate(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
+	st := b.evaluate(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
 	st.reconcile(tx)
 	st.finish(tx)
 	return len(st.debts()) > 0
@@ -228,14 +229,14 @@ func (st *billState) nextSettlement() int64 {
 }
 
 // openNext creates the bill of the following month if a gauge ran into it, and returns its key.
-func (b *bill) openNext(tx *command.Tx, all versions) (key schema.BillKey, opened bool) {
+func (b *bill) openNext(tx *command.Tx, versions plan.Versions) (key schema.BillKey, opened bool) {
 	_, over := calendar.Month(b.key.Month)
 	next := bill{key: schema.BillKey{Month: over, ProjectPlanKey: b.key.ProjectPlanKey}, Paths: b.Paths}
 	if tx.Time < over || bills.Ref(tx, next.key) != nil {
 		return key, false
 	}
 	accrued := func(s share) bool { return s.n.Sign() != 0 }
-	if !b.runs(tx, all, false) && (tx.Format < 3 || !slices.ContainsFunc(next.shares(tx, all, tx.Time), accrued)) {
+	if !b.runs(tx, versions, false) && (tx.Format < 3 || !slices.ContainsFunc(next.shares(tx, versions, tx.Time), accrued)) {
 		return key, false
 	}
 	next.schedule(tx, tx.Time+schema.Hour)
@@ -246,15 +247,4 @@ func (b *bill) openNext(tx *command.Tx, all versions) (key schema.BillKey, opene
 func isOpen(r kv.Reader, a project.Paying) bool {
 	id, _, _, err := ledger.AccountAt(r, a.Path)
 	return err == nil && id == a.ID
-}
-
-// paidTo gives the account that is paid now.
-func (all versions) paidTo(asset string) (to project.Paying, ok bool) {
-	for i := range slices.Backward(all) {
-		to, ok = all[i].PaidTo(asset)
-		if ok {
-			break
-		}
-	}
-	return to, ok
 }

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -76,7 +77,7 @@ func (p *part) fields(f kv.Fields) kv.Fields {
 type partFunds struct {
 	of tree.Ref
 	// The asset is empty if the usage is not charged.
-	tariff
+	plan.Tariff
 	scale       uint8
 	allocations []uint64
 	accounts    []project.Paying
@@ -86,7 +87,7 @@ type partFunds struct {
 }
 
 func (p *partFunds) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.of.Fields).Text(&p.asset, &p.class).Uint8(&p.scale)
+	f = f.With(p.of.Fields).Text(&p.Asset, &p.Class).Uint8(&p.scale)
 	f = kv.List(f, &p.allocations, maxAllocations, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
 	f = kv.List(f, &p.accounts, project.MaxPaying, (*project.Paying).Fields)
 	f = kv.List(f, &p.shares, project.MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
@@ -95,7 +96,7 @@ func (p *partFunds) fields(f kv.Fields) kv.Fields {
 
 func (f Funds) forPart() partFunds {
 	funds := partFunds{
-		of: tree.Ref{Path: f.Of, Born: f.ofBorn}, tariff: tariff{f.Asset, f.Class}, scale: f.Scale,
+		of: tree.Ref{Path: f.Of, Born: f.ofBorn}, Tariff: plan.Tariff{Asset: f.Asset, Class: f.Class}, scale: f.Scale,
 		accounts: f.payer.Accounts, shares: f.payer.Shares, budget: f.payer.Most,
 	}
 	for _, a := range f.allocations {
@@ -104,7 +105,7 @@ func (f Funds) forPart() partFunds {
 	return funds
 }
 
-func (p *partFunds) isCharged() bool { return p.asset != "" }
+func (p *partFunds) isCharged() bool { return p.Asset != "" }
 
 func (p *partFunds) isEmpty() bool { return len(p.allocations)+len(p.accounts) == 0 }
 
@@ -116,7 +117,7 @@ func (p *partFunds) hasPayer(of tree.Ref, payer *project.Payer) bool {
 // has reports whether the part takes usage with these funds. A change of the budget does not matter.
 func (p *part) has(funds *partFunds) bool {
 	own := &p.funds
-	return !p.inherited && own.of == funds.of && own.tariff == funds.tariff && slices.Equal(own.allocations, funds.allocations) &&
+	return !p.inherited && own.of == funds.of && own.Tariff == funds.Tariff && slices.Equal(own.allocations, funds.allocations) &&
 		slices.Equal(own.accounts, funds.accounts) && slices.Equal(own.shares, funds.shares)
 }
 
@@ -131,7 +132,7 @@ func (s *sheet) partFor(funds partFunds, used schema.TimeRange) uint32 {
 func (s *sheet) findPart(funds partFunds, used schema.TimeRange) uint32 {
 	i := slices.IndexFunc(s.parts, func(p part) bool { return p.has(&funds) })
 	if i < 0 && len(s.parts) >= maxParts && !funds.isEmpty() {
-		return s.findPart(partFunds{of: funds.of, tariff: funds.tariff, scale: funds.scale}, used)
+		return s.findPart(partFunds{of: funds.of, Tariff: funds.Tariff, scale: funds.scale}, used)
 	}
 	if i < 0 {
 		i = len(s.parts)
@@ -227,7 +228,7 @@ func (s *sheet) payments() (all []billPayment) {
 		for _, l := range p.lanes {
 			for _, r := range l {
 				if r.kind == paidRun {
-					all = append(all, billPayment{s.key, r.paidBy, p.funds.asset, r.amount})
+					all = append(all, billPayment{s.key, r.paidBy, p.funds.Asset, r.amount})
 				}
 			}
 		}

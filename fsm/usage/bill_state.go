@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -16,7 +17,7 @@ type billState struct {
 	*bill
 	sheet
 	r   kv.Reader
-	all versions
+	all plan.Versions
 	now int64
 
 	shares []share
@@ -39,12 +40,12 @@ type billState struct {
 type charge struct {
 	item
 	// The asset is that of the price, also if the usage is not charged.
-	tariff
+	plan.Tariff
 	uncharged bool
 }
 
 func (c *charge) isSameLine(other charge) bool {
-	return c.lineOnBill == other.lineOnBill && c.tariff == other.tariff && c.uncharged == other.uncharged
+	return c.lineOnBill == other.lineOnBill && c.Tariff == other.Tariff && c.uncharged == other.uncharged
 }
 
 // billedAs identifies one of the rows in which a bill is shown.
@@ -54,15 +55,15 @@ type billedAs struct {
 }
 
 // evaluate returns the state of the bill, in which no part is covered by more than it costs.
-func (b *bill) evaluate(r kv.Reader, all versions, now int64) *billState {
-	st := b.load(r, all, now)
+func (b *bill) evaluate(r kv.Reader, versions plan.Versions, now int64) *billState {
+	st := b.load(r, versions, now)
 	st.shortenLanes(lessUsage)
 	return st
 }
 
 // load returns the state of the bill, with its lanes as they are stored.
-func (b *bill) load(r kv.Reader, all versions, now int64) *billState {
-	st := &billState{bill: b, r: r, all: all, now: now}
+func (b *bill) load(r kv.Reader, versions plan.Versions, now int64) *billState {
+	st := &billState{bill: b, r: r, all: versions, now: now}
 	return st.read()
 }
 
@@ -143,7 +144,7 @@ func (st *billState) price() {
 			}
 			c := st.chargeFor(first, &s, &p.funds)
 			c.quantity = schema.Add(c.quantity, quantity)
-			amount := s.costOf(c.quantity, c.tariff)
+			amount := s.costOf(c.quantity, c.Tariff)
 			if !c.uncharged {
 				st.costs[i] = schema.Add(st.costs[i], schema.Sub(amount, c.amount))
 			}
@@ -154,7 +155,7 @@ func (st *billState) price() {
 
 // restGoesTo returns the part that has what the parts have not stored of a line, or -1.
 func (st *billState) restGoesTo(s *share) int {
-	if s.metric.isContinuous() && len(st.segments) > 0 {
+	if s.metric.IsContinuous() && len(st.segments) > 0 {
 		return int(st.segments[len(st.segments)-1].part)
 	}
 	for i := range slices.Backward(st.parts) {
@@ -170,7 +171,7 @@ func (st *billState) restGoesTo(s *share) int {
 func (st *billState) storeRests() {
 	for _, s := range st.shares {
 		rest := schema.Sub(s.n, st.stored(s.onBill()))
-		if to := st.restGoesTo(&s); to >= 0 && !s.metric.isContinuous() && rest.Sign() != 0 {
+		if to := st.restGoesTo(&s); to >= 0 && !s.metric.IsContinuous() && rest.Sign() != 0 {
 			st.parts[to].add(s.onBill(), rest)
 		}
 	}
@@ -178,29 +179,29 @@ func (st *billState) storeRests() {
 
 // chargeFor returns the charge of a line for some funds. Those of the line begin at first.
 func (st *billState) chargeFor(first int, s *share, funds *partFunds) *charge {
-	want := charge{tariff: funds.tariff, uncharged: !funds.isCharged()}
+	want := charge{Tariff: funds.Tariff, uncharged: !funds.isCharged()}
 	if want.uncharged {
-		want.asset, _ = firstCurrency(st.shares)
+		want.Asset, _ = firstCurrency(st.shares)
 	}
 	for i := first; i < len(st.charges); i++ {
-		if c := &st.charges[i]; c.tariff == want.tariff && c.uncharged == want.uncharged {
+		if c := &st.charges[i]; c.Tariff == want.Tariff && c.uncharged == want.uncharged {
 			return c
 		}
 	}
-	want.item = item{lineOnBill: s.onBill(), price: s.metric.forClass(want.class).unitPrice(want.asset), corrects: s.key.late}
+	want.item = item{lineOnBill: s.onBill(), price: s.metric.ForClass(want.Class).UnitPrice(want.Asset), corrects: s.key.late}
 	st.charges = append(st.charges, want)
 	return &st.charges[len(st.charges)-1]
 }
 
 // costOf returns what a quantity of the line costs, rounded down to the minor unit of the asset. It
 // is Plan.price without the fractions, which take several times as long.
-func (s *share) costOf(quantity *big.Int, in tariff) *big.Int {
-	cost := new(big.Int).Mul(quantity, s.metric.forClass(in.class).unitPrice(in.asset).Big())
-	if i := s.plan.revenueIn(in.asset); i >= 0 {
-		cost.Mul(cost, schema.Pow10(int(s.plan.revenue[i].scale)))
+func (s *share) costOf(quantity *big.Int, in plan.Tariff) *big.Int {
+	cost := new(big.Int).Mul(quantity, s.metric.ForClass(in.Class).UnitPrice(in.Asset).Big())
+	if i := s.plan.RevenueIn(in.Asset); i >= 0 {
+		cost.Mul(cost, schema.Pow10(int(s.plan.Revenue[i].Scale)))
 	}
-	divisor := s.metric.divisor(s.plan.digits)
-	return cost.Div(cost, divisor.Mul(divisor, schema.Pow10(priceScale)))
+	divisor := s.metric.Divisor(s.plan.Digits)
+	return cost.Div(cost, divisor.Mul(divisor, schema.Pow10(plan.PriceScale)))
 }
 
 // laneCosts divides the cost of a part among its lanes.
@@ -230,7 +231,7 @@ func (d *debt) String() string { return schema.FormatSigned(d.amount, d.scale) +
 func (st *billState) debts() (all []debt) {
 	for _, i := range st.oldestFirst() {
 		funds := &st.parts[i].funds
-		all = addDebt(all, debt{funds.asset, funds.scale, st.dues(i).Sum()})
+		all = addDebt(all, debt{funds.Asset, funds.scale, st.dues(i).Sum()})
 	}
 	return all
 }
@@ -267,7 +268,7 @@ func (st *billState) shortenLanes(why reduction) {
 // giveBack turns runs that were removed from a part into refunds, and takes back write-offs and credits.
 // It returns the runs as they were refunded.
 func (st *billState) giveBack(i int, removed lane) lane {
-	asset := st.parts[i].funds.asset
+	asset := st.parts[i].funds.Asset
 	removed = st.parts[i].keepShares(removed)
 	for _, r := range removed {
 		if r.kind != paidRun {

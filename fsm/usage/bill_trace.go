@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -86,7 +87,7 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 	before := new(big.Int)
 	closeLast := func() {
 		if len(all) > 0 {
-			cost := st.costOf(&counted, st.parts[i].funds.tariff)
+			cost := st.costOf(&counted, st.parts[i].funds.Tariff)
 			all[len(all)-1].cost, before = schema.AtLeastZero(schema.Sub(cost, before)), cost
 		}
 	}
@@ -101,8 +102,8 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 	}
 	st.eachIncrease(list, func(r *record, line lineOnBill, n *big.Int) {
 		if r.part == uint32(i) {
-			_, m := st.all.revision(line.metric, line.revision)
-			add(stretch{used: schema.TimeRange{First: r.start, Last: max(r.key.end, st.bill.key.Month)}, leaves: r.void.when != 0 && m.function == sum}, line, n)
+			_, m := st.all.Revision(line.metric, line.revision)
+			add(stretch{used: schema.TimeRange{First: r.start, Last: max(r.key.end, st.bill.key.Month)}, leaves: r.void.when != 0 && m.Function == plan.Sum}, line, n)
 		}
 	})
 	for j, one := range st.segments {

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -67,7 +68,7 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 
 // changeWriteOff returns what it wrote off or restored. What the funds can pay, they do.
 func (b *bill) changeWriteOff(tx *command.Tx, req *pb.WriteOffRequest) (changed []debt) {
-	st := b.evaluate(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
+	st := b.evaluate(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
 	if req.Undo {
 		changed = st.undoWriteOff(req.Reason)
 	}

@@ -17,10 +17,10 @@ var PlantLevel = command.Define(&Commands, "usage.plant_level", command.Public[*
 	func(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
 		c := newCounting(tx)
 		for _, s := range slices.Collect(allSeries.All(tx)) {
-			all := c.versions(s.resource, s.plan)
-			for _, name := range all.gauges() {
+			versions := c.versions(s.resource, s.plan)
+			for _, name := range versions.Gauges() {
 				if s.instance == req.Instance {
-					c.set(&s, all, name, big.NewInt(99), req.AtUnixNanos)
+					c.set(&s, versions, name, big.NewInt(99), req.AtUnixNanos)
 				}
 			}
 		}

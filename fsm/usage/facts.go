@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -15,13 +16,13 @@ import (
 // file, which fixes their order. Each internal package lists the tables that the log leaves out.
 
 // A version is named after its start, because the others are renumbered when one is inserted.
-var _ = facts.Watch(plans, func(r kv.Reader, p *planVersion, s *facts.Set) {
-	o := s.Add(facts.WithID(p.ID.Resource), "plan", startingAt(p.ID.Name, p.From))
-	p.addFacts(o)
-	if earlier := plans.Ref(r, PlanID{p.ID.Resource, p.ID.Name, p.ID.Version - 1}); earlier != nil {
-		earlier.addFacts(o.Replaces())
+var _ = facts.Watch(plan.Table, func(r kv.Reader, version *plan.Version, s *facts.Set) {
+	o := s.Add(facts.WithID(version.ID.Resource), "plan", startingAt(version.ID.Name, version.From))
+	addPlanFacts(version, o)
+	if earlier := plan.Table.Ref(r, plan.PlanID{Resource: version.ID.Resource, Name: version.ID.Name, Version: version.ID.Version - 1}); earlier != nil {
+		addPlanFacts(earlier, o.Replaces())
 	}
-}).Omit(facts.Derived, "ID.Version", "number", "metrics.revision", "metrics.since", "revenue.scale")
+}).Omit(facts.Derived, "ID.Version", "Number", "Metrics.Revision", "Metrics.Since", "Revenue.Scale")
 
 func startingAt(name string, from int64) string {
 	if from == 0 {
@@ -30,46 +31,30 @@ func startingAt(name string, from int64) string {
 	return strings.TrimPrefix(name+" from "+calendar.Format(from), " ")
 }
 
-func (p *planVersion) addFacts(o *facts.Object) {
-	for i := range p.metrics {
-		m := &p.metrics[i]
-		addPrices(o, m.name, m.prices)
-		o.Text("function of "+m.name, functions[m.function]).Text("unit of "+m.name, m.unit)
-		if per := m.per / m.factorScale(); per != 1 {
-			o.Number("per of "+m.name, per)
+func addPlanFacts(version *plan.Version, o *facts.Object) {
+	for i := range version.Metrics {
+		m := &version.Metrics[i]
+		addPrices(o, m.Name, m.Prices)
+		o.Text("function of "+m.Name, plan.FunctionNames[m.Function]).Text("unit of "+m.Name, m.Unit)
+		if per := m.Per / m.FactorScale(); per != 1 {
+			o.Number("per of "+m.Name, per)
 		}
-		o.Text("terms of "+m.name, m.formula(m.terms)).Text("earlier terms of "+m.name, m.formula(m.before))
+		o.Text("terms of "+m.Name, m.Formula(m.Terms)).Text("earlier terms of "+m.Name, m.Formula(m.Before))
 	}
-	for _, one := range p.revenue {
-		o.Text("revenue in "+one.asset, string(one.to.Path))
+	for _, one := range version.Revenue {
+		o.Text("revenue in "+one.Asset, string(one.To.Path))
 	}
-	o.Flag("fail_without_price", p.FailWithoutPrice).Number("digits", uint64(p.digits))
+	o.Flag("fail_without_price", version.FailWithoutPrice).Number("digits", uint64(version.Digits))
 }
 
-func addPrices(o *facts.Object, metric string, prices []price) {
+func addPrices(o *facts.Object, metric string, prices []plan.Price) {
 	for _, p := range prices {
-		name := "price of " + metric + " in " + p.asset
-		if p.class != "" {
-			name += " for class " + p.class
+		name := "price of " + metric + " in " + p.Asset
+		if p.Class != "" {
+			name += " for class " + p.Class
 		}
-		o.Text(name, schema.TrimZeros(p.amount.Format(priceScale)))
+		o.Text(name, schema.TrimZeros(p.Amount.Format(plan.PriceScale)))
 	}
-}
-
-// formula returns terms as a sum of products.
-func (m *metric) formula(terms []term) string {
-	var products []string
-	for _, t := range m.describeTerms(terms) {
-		factors := t.Measures
-		switch {
-		case t.DecimalFactor != "":
-			factors = append([]string{t.DecimalFactor}, factors...)
-		case t.Factor != 1 || len(factors) == 0:
-			factors = append([]string{strconv.FormatInt(t.Factor, 10)}, factors...)
-		}
-		products = append(products, strings.Join(factors, " * "))
-	}
-	return strings.Join(products, " + ")
 }
 
 var _ = facts.Watch(correctedPrices, func(r kv.Reader, p *correctedPrice, s *facts.Set) {
@@ -85,14 +70,14 @@ var _ = facts.Watch(pendingPrices, func(r kv.Reader, p *correctedPrice, s *facts
 	p.addTo(s, p.key.planPrices(r))
 })
 
-func (k priceKey) planPrices(r kv.Reader) []price {
-	if plan := plans.Ref(r, k.revision); plan != nil && plan.metric(k.metric) != nil {
-		return plan.metric(k.metric).prices
+func (k priceKey) planPrices(r kv.Reader) []plan.Price {
+	if version := plan.Table.Ref(r, k.revision); version != nil && version.Metric(k.metric) != nil {
+		return version.Metric(k.metric).Prices
 	}
 	return nil
 }
 
-func (p *correctedPrice) addTo(s *facts.Set, earlier []price) {
+func (p *correctedPrice) addTo(s *facts.Set, earlier []plan.Price) {
 	revision := p.key.revision
 	name := p.key.metric + " in " + schema.MonthName(p.key.month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
 	o := s.Add(facts.WithID(revision.Resource), "corrected price", name)
@@ -179,9 +164,6 @@ var (
 	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, recordCharges)
 	_ = facts.Ignore(schema.ChargesReason, refundedItems)
 )
-
-// The audit log leaves out this table.
-var _ = facts.Ignore(facts.Derived, retiredNumbers)
 
 // The audit log leaves out these tables.
 var (

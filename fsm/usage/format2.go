@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -38,18 +39,18 @@ func (b *bill) settleFormat2(tx *command.Tx) (left money.Amount) {
 		b.schedule(tx, 0) // nobody is left to pay, or to be told that something stopped
 		return left
 	}
-	all, even := versionsOf(tx, b.key.Resource, b.key.Plan), true
+	versions, even := plan.VersionsOf(tx, b.key.Resource, b.key.Plan), true
 	if b.findPayer(tx) {
-		owed := owed(b.shares(tx, all, tx.Time), b.payer.Asset)
+		owed := owed(b.shares(tx, versions, tx.Time), b.payer.Asset)
 		if more, ok := owed.Sub(b.paid()); ok {
-			left, _ = more.Sub(b.collect(tx, all, more))
+			left, _ = more.Sub(b.collect(tx, versions, more))
 		} else {
 			less, _ := b.paid().Sub(owed)
-			b.giveBack(tx, all, less)
+			b.giveBack(tx, versions, less)
 		}
 		even = owed == b.paid()
 	}
-	b.scheduleNext(tx, all, even)
+	b.scheduleNext(tx, versions, even)
 	return left
 }
 
@@ -65,8 +66,8 @@ func (b *bill) findPayer(r kv.Reader) bool {
 }
 
 // giveBack moves an amount back to the accounts that paid, to the last first.
-func (b *bill) giveBack(tx *command.Tx, all versions, amount money.Amount) {
-	from, ok := all.paidTo(b.payer.Asset)
+func (b *bill) giveBack(tx *command.Tx, versions plan.Versions, amount money.Amount) {
+	from, ok := versions.PaidTo(b.payer.Asset)
 	if !ok {
 		return
 	}
@@ -98,28 +99,14 @@ func owed(all []share, asset string) money.Amount {
 
 // runOn has a gauge of which the news comes late count from the first open month on, if nothing
 // else was said since.
-func (c *counting) runOn(s *series, all versions, plan *planVersion, quantities []*big.Int, end int64) {
-	for i := range plan.metrics {
-		m := &plan.metrics[i]
-		if m.function != gauge {
+func (c *counting) runOn(s *series, versions plan.Versions, version *plan.Version, quantities []*big.Int, end int64) {
+	for i := range version.Metrics {
+		m := &version.Metrics[i]
+		if m.Function != plan.Gauge {
 			continue
 		}
-		if last, ok := levelAt(c.tx, pointKey{s.id, m.name, c.open}); !ok || last.key.from <= end {
-			c.set(s, all, m.name, quantities[i], c.open)
+		if last, ok := levelAt(c.tx, pointKey{s.id, m.Name, c.open}); !ok || last.key.from <= end {
+			c.set(s, versions, m.Name, quantities[i], c.open)
 		}
 	}
-}
-
-// appendFormat2 stores next as the last version of a plan, unless that already says the same.
-func (all versions) appendFormat2(tx *command.Tx, next planVersion) (*planVersion, error) {
-	last := &all[len(all)-1]
-	if last.says(next) {
-		return last, nil
-	}
-	if err := next.begin(last, tx.Time); err != nil {
-		return nil, err
-	}
-	next.follow(last, last.ID.Version+1)
-	plans.Insert(tx.Tx, next)
-	return &next, nil
 }

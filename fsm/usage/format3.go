@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -25,7 +26,7 @@ import (
 
 // hasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.
 func (b *bill) hasOldCredit(tx *command.Tx) bool {
-	return b.hasPayer() && b.paid().IsZero() && b.payable(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).Sign() < 0
+	return b.hasPayer() && b.paid().IsZero() && b.payable(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).Sign() < 0
 }
 
 // paid is what the payer paid, less what it got back.
@@ -40,8 +41,8 @@ func (b *bill) paid() (sum money.Amount) {
 }
 
 // collect moves an amount from the payer to who earned it, as far as it goes.
-func (b *bill) collect(tx *command.Tx, all versions, amount money.Amount) (moved money.Amount) {
-	to, ok := all.paidTo(b.payer.Asset)
+func (b *bill) collect(tx *command.Tx, versions plan.Versions, amount money.Amount) (moved money.Amount) {
+	to, ok := versions.PaidTo(b.payer.Asset)
 	if !ok || !isOpen(tx, to) {
 		return moved
 	}
@@ -70,7 +71,7 @@ func (b *bill) pay(tx *command.Tx, from, to project.Paying, amount money.Amount)
 	b.steps++
 	var description string
 	if tx.Format >= 3 {
-		revenue, _ := versionsOf(tx, b.key.Resource, b.key.Plan).paidTo(b.payer.Asset)
+		revenue, _ := plan.VersionsOf(tx, b.key.Resource, b.key.Plan).PaidTo(b.payer.Asset)
 		description = b.purpose(from == revenue)
 	}
 	moved, err := ledger.PayFor(tx, b.stepName(b.steps), description, []path.Path{from.Path}, to.Path, amount)
@@ -90,8 +91,8 @@ func (b *bill) settleFormat3(tx *command.Tx) (left money.Amount) {
 		b.schedule(tx, 0) // nobody is left to be told that something stopped
 		return left
 	}
-	all := versionsOf(tx, b.key.Resource, b.key.Plan)
-	outstanding := b.reconcile(tx, all)
+	versions := plan.VersionsOf(tx, b.key.Resource, b.key.Plan)
+	outstanding := b.reconcile(tx, versions)
 	if removed { // only a refund is worth another try
 		var next int64
 		if outstanding.Sign() < 0 && !b.paid().IsZero() {
@@ -106,16 +107,16 @@ func (b *bill) settleFormat3(tx *command.Tx) (left money.Amount) {
 		due = left.Format(b.payer.Scale) + " " + b.payer.Asset
 	}
 	b.warnIfUnpaid(tx, due)
-	b.scheduleNext(tx, all, outstanding.Sign() == 0)
+	b.scheduleNext(tx, versions, outstanding.Sign() == 0)
 	return left
 }
 
 // scheduleNext writes a bill that was just settled, with the time of its next settlement, and opens the
 // next month's bill if that is needed. A bill is even if nothing is owed either way.
-func (b *bill) scheduleNext(tx *command.Tx, all versions, even bool) {
+func (b *bill) scheduleNext(tx *command.Tx, versions plan.Versions, even bool) {
 	var next int64
 	_, over := calendar.Month(b.key.Month)
-	runs := b.runs(tx, all, tx.Time < over)
+	runs := b.runs(tx, versions, tx.Time < over)
 	switch {
 	case !even && tx.Time < over+schema.ClosingPolicyOf(tx, b.key.Month).Slack:
 		next = tx.Time + schema.Hour
@@ -125,14 +126,14 @@ func (b *bill) scheduleNext(tx *command.Tx, all versions, even bool) {
 		next = min(tx.Time+calendar.Day, over)
 	}
 	b.schedule(tx, next)
-	b.openNext(tx, all)
+	b.openNext(tx, versions)
 }
 
 // items returns the contents of the bill at a time: its own lines as they were when its month
 // closed, and then the corrections of earlier months.
-func (b *bill) items(r kv.Reader, all versions, at int64, asset string) (list []item) {
-	for _, s := range b.shares(r, all, at) {
-		list = append(list, item{s.onBill(), s.n, s.amount(asset), s.metric.unitPrice(asset), s.key.late})
+func (b *bill) items(r kv.Reader, versions plan.Versions, at int64, asset string) (list []item) {
+	for _, s := range b.shares(r, versions, at) {
+		list = append(list, item{s.onBill(), s.n, s.amount(asset), s.metric.UnitPrice(asset), s.key.late})
 	}
 	var last lineOnBill
 	for c := range correctionsOf(r, b.key) {
@@ -159,29 +160,29 @@ func hasCorrections(r kv.Reader, key schema.BillKey) bool {
 }
 
 func (c *counting) bookFormat3(was *snapshot) *pb.BillChange {
-	all := c.versions(was.key.Resource, was.key.Plan)
+	versions := c.versions(was.key.Resource, was.key.Plan)
 	b := billAt(c.tx, was.key, was.Paths)
-	b.assignPayer(c.tx, all, c.tx.Time)
+	b.assignPayer(c.tx, versions, c.tx.Time)
 	month, _ := calendar.Month(c.tx.Time)
 	current := billAt(c.tx, schema.BillKey{Month: month, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
 	// Without a payer in the same asset, the current bill could neither collect nor refund the
 	// difference. It then stays on the bill of its own month.
-	carries := b.key.Month < c.open && current.assignPayer(c.tx, all, c.tx.Time)
+	carries := b.key.Month < c.open && current.assignPayer(c.tx, versions, c.tx.Time)
 	if carries && !was.existed && !b.hasPayer() {
 		b.setPayer(current.of, current.payer)
 	}
 	carries = carries && b.payer.Asset == current.payer.Asset
 
-	shares := b.shares(c.tx, all, c.tx.Time)
+	shares := b.shares(c.tx, versions, c.tx.Time)
 	asset, scale := b.currency(shares)
 	before, after, booked := new(big.Int), new(big.Int), false
 	for _, s := range shares {
-		one := correction{correctionKey{b.key, s.onBill(), month, tariff{}}, s.n, s.amount(asset), s.metric.unitPrice(asset), s.metric.unitPrice(asset)}
+		one := correction{correctionKey{b.key, s.onBill(), month, plan.Tariff{}}, s.n, s.amount(asset), s.metric.UnitPrice(asset), s.metric.UnitPrice(asset)}
 		after.Add(after, one.amount)
 		if i := slices.IndexFunc(was.shares, func(old share) bool { return old.onBill() == s.onBill() }); i >= 0 {
 			old := &was.shares[i]
 			before.Add(before, old.amount(asset))
-			one.quantity, one.amount, one.oldPrice = schema.Sub(s.n, old.n), schema.Sub(one.amount, old.amount(asset)), old.metric.unitPrice(asset)
+			one.quantity, one.amount, one.oldPrice = schema.Sub(s.n, old.n), schema.Sub(one.amount, old.amount(asset)), old.metric.UnitPrice(asset)
 		}
 		if carries && (one.quantity.Sign() != 0 || one.oldPrice != one.newPrice) {
 			if earlier, ok := corrections.Get(c.tx, one.key); ok {
@@ -195,7 +196,7 @@ func (c *counting) bookFormat3(was *snapshot) *pb.BillChange {
 	if booked {
 		// A credit goes to the corrected bill first, so that it cancels a debt or reaches the
 		// accounts that paid.
-		current.creditTo(&b, schema.Min(new(big.Int).Neg(difference), b.payable(c.tx, all, c.tx.Time)))
+		current.creditTo(&b, schema.Min(new(big.Int).Neg(difference), b.payable(c.tx, versions, c.tx.Time)))
 		bills.Put(c.tx.Tx, b)
 		bills.Put(c.tx.Tx, current)
 		c.touchBill(b.key, b.Paths)
@@ -218,16 +219,16 @@ func (c *counting) bookFormat3(was *snapshot) *pb.BillChange {
 }
 
 func (b *bill) rowFormat3(v *command.Reading, told *acl.Names) billRow {
-	all, format := versionsOf(v, b.key.Resource, b.key.Plan), system.CurrentFormat(v)
+	versions, format := plan.VersionsOf(v, b.key.Resource, b.key.Plan), system.CurrentFormat(v)
 	shown := &pb.UsageBill{Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: b.key.Plan, Month: schema.MonthName(b.key.Month)}
 	active := b.hasPayer()
 	if format >= 3 {
-		active = b.assignPayer(v, all, v.Time)
+		active = b.assignPayer(v, versions, v.Time)
 	} else if schema.IsSameNode(v, b.ProjectPath, b.key.Project) && schema.IsSameNode(v, b.ResourcePath, b.key.Resource) { // a namesake's payer owes nothing
 		active = b.findPayer(v)
 	}
-	asset, scale := b.currency(b.shares(v, all, v.Time))
-	items := b.items(v, all, v.Time, asset)
+	asset, scale := b.currency(b.shares(v, versions, v.Time))
+	items := b.items(v, versions, v.Time, asset)
 	amount, outstanding := totalOf(items), new(big.Int)
 	if format < 3 {
 		amount = schema.ClampToAmount(amount).Big()
@@ -251,7 +252,7 @@ func (b *bill) rowFormat3(v *command.Reading, told *acl.Names) billRow {
 		shown.WriteOffReason = b.writeOffReason
 	}
 	for _, it := range items {
-		shown.Lines = append(shown.Lines, it.describe(all, scale))
+		shown.Lines = append(shown.Lines, it.describe(versions, scale))
 	}
 	shown.Uncharged = !b.hasPayer()
 	return billRow{shown, items}
@@ -266,12 +267,12 @@ func (b *bill) currency(shares []share) (asset string, scale uint8) {
 }
 
 // lacksPriceFormat3 reports whether the record has a payer, and the plan has no price in an asset that could pay.
-func (c *counting) lacksPriceFormat3(s *sent, all versions, plan *planVersion) bool {
-	if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); !ok || plan.HasPrice(payer.Asset) {
+func (c *counting) lacksPriceFormat3(s *sent, versions plan.Versions, version *plan.Version) bool {
+	if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); !ok || version.HasPrice(payer.Asset) {
 		return false
 	}
-	f, _ := fundsInMonth(c.tx, s.project, s.resource, all, s.end)
-	return !plan.HasPrice(f.Asset)
+	f, _ := fundsInMonth(c.tx, s.project, s.resource, versions, s.end)
+	return !version.HasPrice(f.Asset)
 }
 
 // chargeImportedFormat3 gives the bills without a payer that of the present month.
@@ -310,15 +311,15 @@ func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64)
 		if b.key.Resource != used.Born || b.hasPayer() && b.next == 0 { // a bill is settled until it is even
 			continue
 		}
-		all := versionsOf(r, used.Born, b.key.Plan)
+		versions := plan.VersionsOf(r, used.Born, b.key.Plan)
 		if b.hasPayer() {
-			if b.outstanding(schema.ClampToAmount(b.payable(r, all, now)).Big()).Sign() > 0 {
+			if b.outstanding(schema.ClampToAmount(b.payable(r, versions, now)).Big()).Sign() > 0 {
 				return b.key.Month, true
 			}
 			continue
 		}
 		_, over := calendar.Month(b.key.Month)
-		if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded && all.at(over-1) != nil && len(all.at(over-1).revenue) > 0 {
+		if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded && versions.At(over-1) != nil && len(versions.At(over-1).Revenue) > 0 {
 			return b.key.Month, true
 		}
 	}
@@ -326,7 +327,7 @@ func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64)
 }
 
 // assetFormat3 gives that in which a series is charged in a month, or could be.
-func (b *reporting) assetFormat3(s *series, m *metric, month int64) string {
+func (b *reporting) assetFormat3(s *series, m *plan.Metric, month int64) string {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
 	asset, ok := b.assets[key]
 	if !ok {
@@ -338,39 +339,39 @@ func (b *reporting) assetFormat3(s *series, m *metric, month int64) string {
 		}
 		b.assets[key] = asset
 	}
-	if asset == "" && len(m.prices) > 0 {
-		return m.prices[0].asset
+	if asset == "" && len(m.Prices) > 0 {
+		return m.Prices[0].Asset
 	}
 	return asset
 }
 
 // applyFormat3 stores a record and adds it to the totals, gauges and lines.
-func (c *counting) applyFormat3(s *series, plan *planVersion, r *record) {
+func (c *counting) applyFormat3(s *series, version *plan.Version, r *record) {
 	records.Insert(c.tx.Tx, *r)
-	c.countForCap(s, plan, r)
+	c.countForCap(s, version, r)
 	month, _ := calendar.Month(r.key.end)
 	cut, isSplit := splits.Get(c.tx, schema.BillKey{Month: cmp.Or(r.month, month), ProjectPlanKey: s.planOf()})
-	for i := range plan.metrics {
-		m, quantity := &plan.metrics[i], r.quantities[i]
+	for i := range version.Metrics {
+		m, quantity := &version.Metrics[i], r.quantities[i]
 		switch {
 		case r.backdated && quantity.Sign() == 0:
-		case m.function == sum || m.function == maximum:
+		case m.Function == plan.Sum || m.Function == plan.Maximum:
 			increase := c.add(s, m, quantity, month, r.month, r.paid)
 			if isSplit {
 				cut.add(c.tx, r, m, increase)
 			}
-			if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
+			if m.Function == plan.Maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
 				c.stale = append(c.stale, staleTotal{s, m, month})
 			}
 		case r.month != 0 || r.paid:
-		case m.function == interval:
-			c.follow(s, m, quantity, r.quantities[plan.before(i)], r.start, month)
+		case m.Function == plan.Interval:
+			c.follow(s, m, quantity, r.quantities[version.BeforeIndex(i)], r.start, month)
 		case c.tx.Format < 3:
-			c.set(s, c.versions(s.resource, s.plan), m.name, quantity, r.key.end)
+			c.set(s, c.versions(s.resource, s.plan), m.Name, quantity, r.key.end)
 		}
 	}
-	if c.tx.Format >= 3 && r.setsGauges() && len(plan.gauges()) > 0 {
-		c.setGauges(s, plan, r.quantities, r.key.end)
+	if c.tx.Format >= 3 && r.setsGauges() && len(version.Gauges()) > 0 {
+		c.setGauges(s, version, r.quantities, r.key.end)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -19,11 +20,11 @@ import (
 // Do not change what it does.
 
 // ownFunds returns the funds of the bill's month.
-func (b *bill) ownFunds(r kv.Reader, all versions) (Funds, bool) {
+func (b *bill) ownFunds(r kv.Reader, versions plan.Versions) (Funds, bool) {
 	if !schema.IsSameNode(r, b.ProjectPath, b.key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.key.Resource) { // a namesake owes nothing
 		return Funds{}, false
 	}
-	return fundsInMonth(r, b.ProjectPath, b.ResourcePath, all, b.key.Month)
+	return fundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, b.key.Month)
 }
 
 // paymentOf returns the position of an allocation in the bill's payments, and what it has paid.
@@ -40,14 +41,14 @@ func (b *bill) paymentOf(a *allocation) (int, money.Amount) {
 //
 // Each allocation is matched with the earliest usage that overlaps its period. This leaves as much as
 // possible for those that end later.
-func (b *bill) allocationRoom(tx *command.Tx, all versions) iter.Seq2[*allocation, *big.Int] {
+func (b *bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[*allocation, *big.Int] {
 	return func(yield func(*allocation, *big.Int) bool) {
-		f, _ := b.ownFunds(tx, all)
+		f, _ := b.ownFunds(tx, versions)
 		list := slices.DeleteFunc(f.allocationsIn(b.payer.Asset), func(a allocation) bool { return a.end+lateWindow <= b.key.Month })
 		if len(list) == 0 {
 			return
 		}
-		costs := b.costsByPeriod(tx, all, list)
+		costs := b.costsByPeriod(tx, versions, list)
 		for _, old := range list {
 			a, _ := findAllocation(tx, old.id)
 			overlapping, total := []*periodCost{}, new(big.Int)
@@ -69,12 +70,12 @@ func (b *bill) allocationRoom(tx *command.Tx, all versions) iter.Seq2[*allocatio
 }
 
 // collectFromAllocations pays as much of an amount as the allocations can, and returns the rest.
-func (b *bill) collectFromAllocations(tx *command.Tx, all versions, amount money.Amount) money.Amount {
-	to, ok := all.paidTo(b.payer.Asset)
+func (b *bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, amount money.Amount) money.Amount {
+	to, ok := versions.PaidTo(b.payer.Asset)
 	if !ok {
 		return amount
 	}
-	for a, room := range b.allocationRoom(tx, all) {
+	for a, room := range b.allocationRoom(tx, versions) {
 		part := schema.MinAmount(amount, schema.ClampToAmount(room))
 		i, paid := b.paymentOf(a)
 		if part.IsZero() || i < 0 && len(b.payments)+len(b.payer.Accounts) >= maxPayments {
@@ -100,12 +101,12 @@ func (b *bill) collectFromAllocations(tx *command.Tx, all versions, amount money
 }
 
 // refundAllocations refunds the allocations that paid for usage which was taken back.
-func (b *bill) refundAllocations(tx *command.Tx, all versions) {
-	from, ok := all.paidTo(b.payer.Asset)
+func (b *bill) refundAllocations(tx *command.Tx, versions plan.Versions) {
+	from, ok := versions.PaidTo(b.payer.Asset)
 	if !ok || !slices.ContainsFunc(b.payments, func(p payment) bool { return p.of == "" }) {
 		return
 	}
-	for a, room := range b.allocationRoom(tx, all) {
+	for a, room := range b.allocationRoom(tx, versions) {
 		i, paid := b.paymentOf(a)
 		if part := schema.MinAmount(paid, schema.ClampToAmount(schema.Sub(nil, room))); !part.IsZero() {
 			b.payments[i].amount = schema.SubOrZero(paid, b.pay(tx, from, a.account, part))
@@ -167,9 +168,9 @@ func (f *funding) addUpBillsFormat3(r kv.Reader) {
 		for b := range bills.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
 			var due money.Amount
 			if b.next != 0 {
-				all := versionsOf(r, b.key.Resource, b.key.Plan)
-				if b.assignPayer(r, all, f.now); b.of == f.ProjectPath && b.payer.Asset == f.asset {
-					due = schema.ClampToAmount(b.outstanding(b.payable(r, all, f.now)))
+				versions := plan.VersionsOf(r, b.key.Resource, b.key.Plan)
+				if b.assignPayer(r, versions, f.now); b.of == f.ProjectPath && b.payer.Asset == f.asset {
+					due = schema.ClampToAmount(b.outstanding(b.payable(r, versions, f.now)))
 				}
 			}
 			f.due = schema.MinAmount(schema.AddAmounts(f.due, due), money.Max)

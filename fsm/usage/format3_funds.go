@@ -9,20 +9,21 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 )
 
 // This file finds funds by month as format 3 did, so that old logs replay to the same state.
 // Do not change what it does.
 
-func fundsOfFormat3(r kv.Reader, of, resource path.Path, all versions, now int64) (Funds, bool) {
-	f, ok := fundsInMonth(r, of, resource, all, now)
+func fundsOfFormat3(r kv.Reader, of, resource path.Path, versions plan.Versions, now int64) (Funds, bool) {
+	f, ok := fundsInMonth(r, of, resource, versions, now)
 	f.allocations = slices.DeleteFunc(f.allocations, func(a allocation) bool { return !a.isActive(now) })
 	f.chooseAsset(now)
 	f.allocations = f.allocationsIn(f.Asset)
 	if f.payer.Asset != f.Asset {
 		f.payer = project.Payer{}
 	}
-	payee, _ := all.paidTo(f.Asset)
+	payee, _ := versions.PaidTo(f.Asset)
 	f.Payee = payee.Path
 	return f, ok
 }
@@ -30,14 +31,14 @@ func fundsOfFormat3(r kv.Reader, of, resource path.Path, all versions, now int64
 // fundsInMonth finds the nearest project that has a payer at a time, or an allocation in its month.
 // Failing that, it finds the nearest whose allocations have ended, so that usage does not become
 // free. The result includes ended allocations, and any assets.
-func fundsInMonth(r kv.Reader, of, resource path.Path, all versions, at int64) (Funds, bool) {
+func fundsInMonth(r kv.Reader, of, resource path.Path, versions plan.Versions, at int64) (Funds, bool) {
 	month, over := calendar.Month(at)
 	withPayer, payer, _ := project.PayerOf(r, of, resource, at)
 	var lapsed Funds
 	for ; tree.IsProject(of); of = of.Parent() {
 		f := Funds{Of: of}
 		for a := range allocationsOfProject(r, tree.RefTo(r, of).Born) {
-			if _, priced := all.paidTo(a.asset); priced && a.canPay(r, at) && a.start < over && a.covers(r, resource) {
+			if _, priced := versions.PaidTo(a.asset); priced && a.canPay(r, at) && a.start < over && a.covers(r, resource) {
 				f.allocations = append(f.allocations, a)
 			}
 		}

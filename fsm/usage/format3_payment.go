@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -59,8 +60,8 @@ func (b *bill) setPayer(of path.Path, payer project.Payer) {
 
 // assignPayer hands the bill to the project's current payer, and reports whether that payer or an
 // allocation can pay it. A month in which the project had no funds stays free.
-func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
-	own, funded := b.ownFunds(r, all)
+func (b *bill) assignPayer(r kv.Reader, versions plan.Versions, now int64) bool {
+	own, funded := b.ownFunds(r, versions)
 	if !b.hasPayer() {
 		inTime := func(a allocation) bool { return a.created <= schema.ClosesAt(r, b.key.Month) }
 		if !funded || payerOf(&own).Asset == "" && !slices.ContainsFunc(allocationsOf(&own), inTime) {
@@ -71,12 +72,12 @@ func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
 	if !schema.IsSameNode(r, b.ProjectPath, b.key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.key.Resource) {
 		return false
 	}
-	current, _ := fundsInMonth(r, b.ProjectPath, b.ResourcePath, all, now)
+	current, _ := fundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, now)
 	asset := cmp.Or(payerOf(&current).Asset, b.payer.Asset)
 	if slices.ContainsFunc(allocationsOf(&own), func(a allocation) bool { return a.end > b.key.Month }) {
 		asset = own.Asset
 	}
-	if asset != b.payer.Asset && b.canConvert(r, all, asset) {
+	if asset != b.payer.Asset && b.canConvert(r, versions, asset) {
 		b.payer.Asset = asset
 	}
 	switch allocated := own.allocationsIn(b.payer.Asset); {
@@ -92,14 +93,14 @@ func (b *bill) assignPayer(r kv.Reader, all versions, now int64) bool {
 
 // canConvert reports whether the bill can be priced in another asset: no amount has been booked in
 // the present one, and the debt would not vanish for lack of a price.
-func (b *bill) canConvert(r kv.Reader, all versions, asset string) bool {
-	_, priced := all.paidTo(asset)
+func (b *bill) canConvert(r kv.Reader, versions plan.Versions, asset string) bool {
+	_, priced := versions.PaidTo(asset)
 	return priced && b.paid().IsZero() && schema.OrZero(b.credit).Sign() == 0 && schema.OrZero(b.writtenOff).Sign() == 0 && !hasCorrections(r, b.key)
 }
 
 // payable returns the amount of the bill after credits from or to other bills.
-func (b *bill) payable(r kv.Reader, all versions, now int64) *big.Int {
-	return schema.Sub(totalOf(b.items(r, all, now, b.payer.Asset)), b.credit)
+func (b *bill) payable(r kv.Reader, versions plan.Versions, now int64) *big.Int {
+	return schema.Sub(totalOf(b.items(r, versions, now, b.payer.Asset)), b.credit)
 }
 
 // outstanding returns how much of a payable amount is neither paid nor written off. It is negative
@@ -116,28 +117,28 @@ func (b *bill) creditTo(other *bill, amount *big.Int) {
 }
 
 // reconcile collects or refunds as much as possible, and returns what is outstanding afterwards.
-func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
-	active := b.assignPayer(tx, all, tx.Time)
+func (b *bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
+	active := b.assignPayer(tx, versions, tx.Time)
 	if !b.hasPayer() {
 		return new(big.Int)
 	}
-	payable := b.payable(tx, all, tx.Time)
+	payable := b.payable(tx, versions, tx.Time)
 	if payable.Sign() < 0 {
-		b.passCredit(tx, all, new(big.Int).Neg(payable))
-		payable = b.payable(tx, all, tx.Time)
+		b.passCredit(tx, versions, new(big.Int).Neg(payable))
+		payable = b.payable(tx, versions, tx.Time)
 	}
 	b.notePayments()
-	b.refundAllocations(tx, all)
+	b.refundAllocations(tx, versions)
 	switch left := b.outstanding(payable); {
 	case left.Sign() > 0 && active:
-		b.collect(tx, all, b.captureFromPayers(tx, b.collectFromAllocations(tx, all, schema.ClampToAmount(left))))
+		b.collect(tx, versions, b.captureFromPayers(tx, b.collectFromAllocations(tx, versions, schema.ClampToAmount(left))))
 	case left.Sign() > 0:
 		b.captureFromPayers(tx, schema.ClampToAmount(left))
 	case left.Sign() < 0: // what was written off was never paid, so it is reduced first
 		excess := left.Neg(left)
 		cancelled := schema.Min(excess, schema.OrZero(b.writtenOff))
 		b.addWriteOff(tx, schema.Sub(nil, cancelled))
-		b.refund(tx, all, schema.ClampToAmount(schema.Sub(excess, cancelled)), active)
+		b.refund(tx, versions, schema.ClampToAmount(schema.Sub(excess, cancelled)), active)
 	}
 	b.notePayments()
 	return b.outstanding(payable)
@@ -145,14 +146,14 @@ func (b *bill) reconcile(tx *command.Tx, all versions) *big.Int {
 
 // passCredit gives a credit to the other bills of the project and plan, as far as they reach: first
 // to those that the bill corrects, then to the newest.
-func (b *bill) passCredit(tx *command.Tx, all versions, credit *big.Int) {
+func (b *bill) passCredit(tx *command.Tx, versions plan.Versions, credit *big.Int) {
 	var months []int64
 	for other := range bills.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: b.key.Project}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: b.key.Project + 1}}) {
 		if other.key.ProjectPlanKey == b.key.ProjectPlanKey {
 			months = append(months, other.key.Month)
 		}
 	}
-	for _, it := range b.items(tx, all, tx.Time, b.payer.Asset) {
+	for _, it := range b.items(tx, versions, tx.Time, b.payer.Asset) {
 		if it.corrects != 0 && it.amount.Sign() < 0 {
 			months = append(months, it.corrects)
 		}
@@ -162,10 +163,10 @@ func (b *bill) passCredit(tx *command.Tx, all versions, credit *big.Int) {
 		if !ok || month == b.key.Month || credit.Sign() == 0 {
 			continue
 		}
-		if other.assignPayer(tx, all, tx.Time); other.payer.Asset != b.payer.Asset {
+		if other.assignPayer(tx, versions, tx.Time); other.payer.Asset != b.payer.Asset {
 			continue
 		}
-		if part := schema.Min(credit, other.payable(tx, all, tx.Time)); part.Sign() > 0 {
+		if part := schema.Min(credit, other.payable(tx, versions, tx.Time)); part.Sign() > 0 {
 			b.creditTo(&other, part)
 			credit = schema.Sub(credit, part)
 			other.settle(tx)
@@ -175,8 +176,8 @@ func (b *bill) passCredit(tx *command.Tx, all versions, credit *big.Int) {
 
 // refund returns up to an amount to the accounts that paid, the latest first. The current payer
 // receives the share of an account that has been closed.
-func (b *bill) refund(tx *command.Tx, all versions, amount money.Amount, active bool) {
-	from, ok := all.paidTo(b.payer.Asset)
+func (b *bill) refund(tx *command.Tx, versions plan.Versions, amount money.Amount, active bool) {
+	from, ok := versions.PaidTo(b.payer.Asset)
 	if !ok {
 		return
 	}

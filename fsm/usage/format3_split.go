@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -82,11 +83,11 @@ func partsOf(r kv.Reader, key schema.BillKey) (parts []splitPart) {
 }
 
 // add notes by how much a record raised a sum or a max.
-func (s *split) add(tx *command.Tx, r *record, m *metric, by *big.Int) {
+func (s *split) add(tx *command.Tx, r *record, m *plan.Metric, by *big.Int) {
 	if by.Sign() == 0 || r.paid || isLateMax(m, r.month) {
 		return
 	}
-	key := splitKey{s.bill, lineOnBill{m.name, m.revision, 0}, s.spanOf(r.start, r.key.end)}
+	key := splitKey{s.bill, lineOnBill{m.Name, m.Revision, 0}, s.spanOf(r.start, r.key.end)}
 	if r.month != 0 {
 		key.late, _ = calendar.Month(r.key.end)
 	}
@@ -96,7 +97,7 @@ func (s *split) add(tx *command.Tx, r *record, m *metric, by *big.Int) {
 
 // rebuild computes the parts from the records that end at or after a time. Usage whose records are
 // gone, or beyond MaxRecordsRead, stays unsplit.
-func (s *split) rebuild(tx *command.Tx, all versions, since int64) {
+func (s *split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
 	for _, p := range partsOf(tx, s.bill) {
 		splitParts.Delete(tx.Tx, p.key)
 	}
@@ -114,12 +115,12 @@ func (s *split) rebuild(tx *command.Tx, all versions, since int64) {
 	}
 	greatest := make(map[totalKey]*big.Int)
 	for _, r := range billed {
-		for i := range all[r.version-1].metrics {
-			m, q := &all[r.version-1].metrics[i], r.quantities[i]
-			key := totalKey{series: r.series, metric: m.name, revision: m.revision, late: r.month}
-			if m.function == sum {
+		for i := range versions[r.version-1].Metrics {
+			m, q := &versions[r.version-1].Metrics[i], r.quantities[i]
+			key := totalKey{series: r.series, metric: m.Name, revision: m.Revision, late: r.month}
+			if m.Function == plan.Sum {
 				s.add(tx, &r, m, q)
-			} else if m.function == maximum && q.Cmp(schema.ValueOrZero(greatest, key)) > 0 {
+			} else if m.Function == plan.Maximum && q.Cmp(schema.ValueOrZero(greatest, key)) > 0 {
 				s.add(tx, &r, m, schema.Sub(q, greatest[key]))
 				greatest[key] = q
 			}
@@ -128,11 +129,11 @@ func (s *split) rebuild(tx *command.Tx, all versions, since int64) {
 }
 
 // gaugeParts splits the line of a gauge.
-func (s *split) gaugeParts(tx *command.Tx, all versions, of *share) (parts []splitPart) {
-	w := all.windowOf(&of.key)
-	bounds := []int64{w.from}
+func (s *split) gaugeParts(tx *command.Tx, versions plan.Versions, of *share) (parts []splitPart) {
+	w := windowOf(versions, &of.key)
+	bounds := []int64{w.From}
 	for _, cut := range s.cuts {
-		if w.from < cut && cut < min(w.to, tx.Time) {
+		if w.From < cut && cut < min(w.To, tx.Time) {
 			bounds = append(bounds, cut)
 		}
 	}
@@ -162,9 +163,9 @@ type periodCost struct {
 }
 
 // costsByPeriod splits the bill at the starts and ends of allocations. The result is ordered by until.
-func (b *bill) costsByPeriod(tx *command.Tx, all versions, list []allocation) (costs []periodCost) {
+func (b *bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []allocation) (costs []periodCost) {
 	_, over := calendar.Month(b.key.Month)
-	s, shares, since := split{bill: b.key}, b.shares(tx, all, tx.Time), b.key.Month
+	s, shares, since := split{bill: b.key}, b.shares(tx, versions, tx.Time), b.key.Month
 	for _, a := range list {
 		if a.start > b.key.Month {
 			s.cuts = append(s.cuts, a.start)
@@ -180,7 +181,7 @@ func (b *bill) costsByPeriod(tx *command.Tx, all versions, list []allocation) (c
 	var parts []splitPart
 	if len(s.cuts) > 0 {
 		if was, _ := splits.Get(tx, b.key); !slices.Equal(was.cuts, s.cuts) {
-			s.rebuild(tx, all, since)
+			s.rebuild(tx, versions, since)
 		}
 		parts = partsOf(tx, b.key)
 	}
@@ -188,8 +189,8 @@ func (b *bill) costsByPeriod(tx *command.Tx, all versions, list []allocation) (c
 	latest := min(tx.Time, over-1)
 	for _, one := range shares {
 		rest, own := one.amount(b.payer.Asset), parts
-		if one.metric.function == gauge {
-			own = s.gaugeParts(tx, all, &one)
+		if one.metric.Function == plan.Gauge {
+			own = s.gaugeParts(tx, versions, &one)
 		}
 		for _, p := range own {
 			if p.key.lineOnBill == one.onBill() {

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -33,13 +34,13 @@ type Funds struct {
 
 // FundsOf returns the funds that a project can use now. They may be empty, as when its allocations
 // have ended. It returns false if nobody pays for the project.
-func FundsOf(r kv.Reader, of, resource path.Path, plan string, now int64) (Funds, bool) {
-	all := versionsOf(r, tree.RefTo(r, resource).Born, plan)
+func FundsOf(r kv.Reader, of, resource path.Path, planName string, now int64) (Funds, bool) {
+	versions := plan.VersionsOf(r, tree.RefTo(r, resource).Born, planName)
 	if system.CurrentFormat(r) < 4 {
-		return fundsOfFormat3(r, of, resource, all, now)
+		return fundsOfFormat3(r, of, resource, versions, now)
 	}
-	f := timelineOf(r, of, resource, all).at(now)
-	payee, _ := all.paidTo(f.Asset)
+	f := timelineOf(r, of, resource, versions).at(now)
+	payee, _ := versions.PaidTo(f.Asset)
 	f.Payee = payee.Path
 	return f, f.Asset != ""
 }

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -22,12 +23,8 @@ var (
 	Classes = command.DefineQuery(&Commands, "usage.classes", maySeeClasses, listClasses)
 )
 
-const (
-	// standardClass pays the ordinary prices, whatever the class of the project above.
-	standardClass = "standard"
-	// maxClassPeriods is how often the class of a project can change.
-	maxClassPeriods = 200
-)
+// maxClassPeriods is how often the class of a project can change.
+const maxClassPeriods = 200
 
 // classPeriod lasts until the next begins. An empty class is that of the project above.
 type classPeriod struct {
@@ -119,7 +116,7 @@ func listClasses(v *command.Reading, req *pb.ClassesRequest) (*pb.ClassesRespons
 	if err != nil {
 		return nil, err
 	}
-	res := &pb.ClassesResponse{Class: cmp.Or(classAt(v, n.Path, v.Time), standardClass)}
+	res := &pb.ClassesResponse{Class: cmp.Or(classAt(v, n.Path, v.Time), plan.StandardClass)}
 	for p := n.Path; tree.IsProject(p); p = p.Parent() {
 		periods := classesOf(v, tree.RefTo(v, p).Born)
 		for i, one := range periods {

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -69,10 +70,10 @@ func mayLearnAccounts(tx *command.Tx, project path.Path, accounts []path.Path) e
 
 func summarizeBills(r kv.Reader, summary *ledger.Summary, of, resource uint64, month int64) {
 	for _, b := range billsIn(r, of, resource, "", month) {
-		all := versionsOf(r, resource, b.key.Plan)
+		versions := plan.VersionsOf(r, resource, b.key.Plan)
 		for step := uint64(1); step <= b.steps; step++ {
 			for _, p := range ledger.PaymentsOf(r, b.stepName(step)) {
-				if all.isRefund(p) {
+				if isRefund(versions, p) {
 					summary.AddRefund(p.CreditID, p.DebitID, p.Asset, p.Amount)
 				} else {
 					summary.AddPayment(p.DebitID, p.CreditID, p.Asset, p.Amount)

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -30,12 +31,12 @@ type fundsOwner struct {
 	classes     []classPeriod
 }
 
-func timelineOf(r kv.Reader, of, resource path.Path, all versions) timeline {
+func timelineOf(r kv.Reader, of, resource path.Path, versions plan.Versions) timeline {
 	t := timeline{ignoreAfter: schema.MaxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
 		owner := fundsOwner{project: tree.RefTo(r, of)}
 		for a := range allocationsOfProject(r, owner.project.Born) {
-			_, priced := all.paidTo(a.asset)
+			_, priced := versions.PaidTo(a.asset)
 			if priced && a.start < a.end && a.covers(r, resource) {
 				owner.allocations = append(owner.allocations, a)
 			}
@@ -60,13 +61,13 @@ func (t timeline) knownAt(when int64) timeline {
 
 // withPriceIn returns the timeline without the payers whose asset the plan cannot charge in, if the
 // plan forbids free usage. A record fails in that case, but a running gauge cannot.
-func (t timeline) withPriceIn(plan *planVersion) timeline {
-	if plan == nil || !plan.FailWithoutPrice {
+func (t timeline) withPriceIn(version *plan.Version) timeline {
+	if version == nil || !version.FailWithoutPrice {
 		return t
 	}
 	t.owners = slices.Clone(t.owners)
 	for i := range t.owners {
-		unpriced := func(payer project.Payer) bool { return !plan.HasPrice(payer.Asset) }
+		unpriced := func(payer project.Payer) bool { return !version.HasPrice(payer.Asset) }
 		t.owners[i].payers = slices.DeleteFunc(slices.Clone(t.owners[i].payers), unpriced)
 	}
 	return t
@@ -164,7 +165,7 @@ func (t timeline) classAt(when int64) string {
 				class = one.class
 			}
 		}
-		if class == standardClass {
+		if class == plan.StandardClass {
 			return ""
 		}
 		if class != "" {

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -75,12 +76,12 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 }
 
 func (b *bill) hasMoneyToMove(tx *command.Tx) bool {
-	all := versionsOf(tx, b.key.Resource, b.key.Plan)
+	versions := plan.VersionsOf(tx, b.key.Resource, b.key.Plan)
 	if tx.Format < 4 {
-		b.assignPayer(tx, all, tx.Time)
-		return b.hasPayer() && b.outstanding(schema.ClampToAmount(b.payable(tx, all, tx.Time)).Big()).Sign() != 0
+		b.assignPayer(tx, versions, tx.Time)
+		return b.hasPayer() && b.outstanding(schema.ClampToAmount(b.payable(tx, versions, tx.Time)).Big()).Sign() != 0
 	}
-	st := b.evaluate(tx, all, tx.Time)
+	st := b.evaluate(tx, versions, tx.Time)
 	return len(st.debts())+len(st.refunds) > 0
 }
 
@@ -88,7 +89,7 @@ func (b *bill) hasMoneyToMove(tx *command.Tx) bool {
 // its end afterwards.
 func (b *bill) checkStopped(tx *command.Tx, p path.Path) error {
 	_, monthEnd := calendar.Month(b.key.Month)
-	if !b.runs(tx, versionsOf(tx, b.key.Resource, b.key.Plan), tx.Time < monthEnd) {
+	if !b.runs(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time < monthEnd) {
 		return nil
 	}
 	return fault.Conflict.New("%s is still using %s under plan %s: stop its instances first; acquired usage running lists them",

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -113,7 +114,7 @@ func (c *counting) restoreHistory(r record) {
 		return
 	}
 	s := *allSeries.Ref(c.tx, r.series)
-	s.plan += unchargedSuffix
+	s.plan += plan.UnchargedSuffix
 	r.origin = importOrigin{id: r.origin.history}
 	c.countAgain(s, r)
 }

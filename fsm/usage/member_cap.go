@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -126,8 +127,8 @@ type capStanding struct {
 func (c *projectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path.Path) capStanding {
 	u := memberUseAt(r, memberKey{c.project, member.Born})
 	s := capStanding{limit: c.standard, rule: byDefault, running: u.running}
-	s.used = schema.ClampToAmount(inMinorUnits(u.used, Down))
-	s.unfinished = schema.ClampToAmount(inMinorUnits(unfinishedCostOf(r, u.key, c.asset).cost, Up))
+	s.used = schema.ClampToAmount(inMinorUnits(u.used, plan.Down))
+	s.unfinished = schema.ClampToAmount(inMinorUnits(unfinishedCostOf(r, u.key, c.asset).cost, plan.Up))
 	switch {
 	case u.hasException:
 		s.limit, s.rule = u.exception, byException
@@ -137,8 +138,8 @@ func (c *projectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path
 	return s
 }
 
-func inMinorUnits(parts *big.Int, to Rounding) *big.Int {
-	return rounded(new(big.Rat).SetFrac(parts, schema.Pow10(9)), to)
+func inMinorUnits(parts *big.Int, to plan.Rounding) *big.Int {
+	return plan.Round(new(big.Rat).SetFrac(parts, schema.Pow10(9)), to)
 }
 
 // reserved returns the most that unfinished jobs can cost, without those in the scheduler of a resource, or of none for 0.
@@ -178,14 +179,14 @@ func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most mon
 	if counted {
 		others = schema.Sub(others, most.Big())
 	}
-	s.unfinished = schema.ClampToAmount(inMinorUnits(others, Up))
-	needs := schema.SubOrZero(schema.ClampToAmount(inMinorUnits(schema.Add(others, most.Big()), Up)), s.unfinished)
+	s.unfinished = schema.ClampToAmount(inMinorUnits(others, plan.Up))
+	needs := schema.SubOrZero(schema.ClampToAmount(inMinorUnits(schema.Add(others, most.Big()), plan.Up)), s.unfinished)
 	if !s.limit.limited || schema.AddAmounts(s.used, s.reserved(0), needs).Cmp(s.limit.amount) <= 0 {
 		return nil
 	}
 	return fault.Insufficient.New("the cap of %s in %s is %s %s, of which %s is used and %s reserved by unfinished jobs: the job needs %s, and %s is left; the project's manager can raise the cap",
 		member.Path, of.Path, s.limit.format(c.scale), c.asset, s.used.Format(c.scale), s.reserved(0).Format(c.scale),
-		schema.ClampToAmount(inMinorUnits(most.Big(), Up)).Format(c.scale), s.left(0).Format(c.scale)).
+		schema.ClampToAmount(inMinorUnits(most.Big(), plan.Up)).Format(c.scale), s.left(0).Format(c.scale)).
 		With("path", string(of.Path)).With("project", string(of.Path)).With("member", string(member.Path)).With("cap", s.limit.format(c.scale))
 }
 

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -102,7 +103,7 @@ func consumerOf(r kv.Reader, consumer string, counted command.ID) tree.Ref {
 }
 
 // countForCap adds a record on a bill to the use of its consumer.
-func (c *counting) countForCap(s *series, plan *planVersion, r *record) {
+func (c *counting) countForCap(s *series, version *plan.Version, r *record) {
 	if r.paid || s.consumer == "" {
 		return
 	}
@@ -110,14 +111,14 @@ func (c *counting) countForCap(s *series, plan *planVersion, r *record) {
 	if known {
 		cappedRecords.Put(c.tx.Tx, cappedRecord{r.key, person, capCharge{cost: new(big.Int)}})
 	}
-	if isUncharged(s.plan) {
+	if plan.IsUncharged(s.plan) {
 		return
 	}
 	if caps := capsCounting(c.tx, r.project, r.key.end); caps != nil {
 		if !known {
 			person = consumerOf(c.tx, s.consumer, r.key.id)
 		}
-		c.chargeRecord(caps, person, s, plan, r)
+		c.chargeRecord(caps, person, s, version, r)
 	}
 }
 
@@ -129,11 +130,11 @@ func (c *counting) keepConsumer(r *record) {
 	}
 }
 
-func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, plan *planVersion, r *record) {
+func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, version *plan.Version, r *record) {
 	if member.Find(c.tx) == nil {
 		return
 	}
-	charge := capCharge{memberKey{caps.project, member.Born}, caps.period, c.costIn(caps.asset, s, plan, r)}
+	charge := capCharge{memberKey{caps.project, member.Born}, caps.period, c.costIn(caps.asset, s, version, r)}
 	if charge.cost.Sign() != 0 {
 		cappedRecords.Put(c.tx.Tx, cappedRecord{r.key, member, charge})
 		addUse(c.tx, charge.of, charge.cost)
@@ -142,20 +143,20 @@ func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, p
 
 // costIn returns the price of a record's sums, in parts. Maxima and gauges have no price of their own.
 // It rounds up, so that thirds add up to a whole unit as they do on the bill.
-func (c *counting) costIn(asset string, s *series, plan *planVersion, r *record) *big.Int {
-	kv.MeterOf(c.tx).Charge(plan.costOfQuantities())
-	all := c.versions(s.resource, s.plan)
+func (c *counting) costIn(asset string, s *series, version *plan.Version, r *record) *big.Int {
+	kv.MeterOf(c.tx).Charge(version.WorkOfQuantities())
+	versions := c.versions(s.resource, s.plan)
 	class := classAt(c.tx, s.ProjectPath, r.start)
 	month, _ := calendar.Month(r.key.end)
 	total := new(big.Rat)
-	for i := range plan.metrics {
-		if m := &plan.metrics[i]; m.function == sum && r.quantities[i].Sign() != 0 {
-			revision, priced := all.priced(c.tx, r.project, m.name, m.revision, month)
-			total.Add(total, revision.price(priced.forClass(class), asset, r.quantities[i]))
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Sum && r.quantities[i].Sign() != 0 {
+			revision, priced := pricedMetric(c.tx, versions, r.project, m.Name, m.Revision, month)
+			total.Add(total, revision.Price(priced.ForClass(class), asset, r.quantities[i]))
 		}
 	}
-	total = plan.minor(asset, total)
-	return rounded(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), Up)
+	total = version.InMinorUnits(asset, total)
+	return plan.Round(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), plan.Up)
 }
 
 // uncountForCap takes back what a record that has been deleted added to its consumer's use.
@@ -206,10 +207,10 @@ func (caps *projectCaps) chargePurchase(tx *command.Tx, member *tree.Node, charg
 
 // add changes the cost, which never falls below 0: the purchase may have runs from before the period.
 func (c cappedPurchase) add(tx *command.Tx, parts *big.Int) {
-	before := inMinorUnits(c.cost, Down)
+	before := inMinorUnits(c.cost, plan.Down)
 	c.cost = schema.AtLeastZero(schema.Add(c.cost, parts))
 	cappedPurchases.Put(tx.Tx, c)
-	change := schema.Sub(inMinorUnits(c.cost, Down), before)
+	change := schema.Sub(inMinorUnits(c.cost, plan.Down), before)
 	addUse(tx, c.of, change.Mul(change, schema.Pow10(9)))
 }
 
@@ -245,7 +246,7 @@ func (caps *projectCaps) recount(tx *command.Tx) error {
 	for _, r := range list {
 		s := allSeries.Ref(tx, r.series)
 		switch {
-		case s == nil || s.consumer == "" || isUncharged(s.plan):
+		case s == nil || s.consumer == "" || plan.IsUncharged(s.plan):
 		case r.paid:
 			caps.recountPaid(tx, s, &r, &refunded)
 		default:

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -106,9 +107,9 @@ func (u *memberUse) setRunning(tx *command.Tx, running schedulerRunning) {
 }
 
 // rate converts between the money of the caps and a connector's measure. It has no price if the plan has none in their asset.
-func (caps *projectCaps) rate(r kv.Reader, of path.Path, resource uint64, plan, measure string, now int64) *funding {
+func (caps *projectCaps) rate(r kv.Reader, of path.Path, resource uint64, planName, measure string, now int64) *funding {
 	class := classAt(r, of, now)
-	return &funding{pays: true, price: highestPrice(versionsOf(r, resource, plan), measure, caps.asset, now, []string{class})}
+	return &funding{pays: true, price: highestPrice(plan.VersionsOf(r, resource, planName), measure, caps.asset, now, []string{class})}
 }
 
 func checkMembersRunning(members []*pb.MemberRunning) error {

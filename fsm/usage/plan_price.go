@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -34,16 +35,16 @@ const maxRepriced = 20_000
 // version stays as it is, because jobs keep the price of their submission.
 type correctedPrice struct {
 	key    priceKey
-	prices []price
+	prices []plan.Price
 }
 
 func (p *correctedPrice) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.key.revision.Fields).Text(&p.key.metric).Int(&p.key.month)
-	return kv.List(f, &p.prices, schema.MaxPrices+maxClassPrices, (*price).fields)
+	return kv.List(f, &p.prices, schema.MaxPrices+plan.MaxClassPrices, (*plan.Price).Fields)
 }
 
 type priceKey struct {
-	revision PlanID
+	revision plan.PlanID
 	metric   string
 	month    int64
 }
@@ -56,33 +57,25 @@ func (k priceKey) AppendKey(b []byte) []byte {
 var correctedPrices = kv.NewTable(&Schema, "usage/corrected_price", (*correctedPrice).fields,
 	func(p correctedPrice) priceKey { return p.key }, kv.Resident)
 
-// priced returns a revision of a metric with the prices that apply to a project's usage of a month.
-func (all versions) priced(r kv.Reader, project uint64, name string, revision uint32, month int64) (*planVersion, *metric) {
-	plan, m := all.revision(name, revision)
-	if p := correctedPriceFor(r, project, priceKey{plan.ID, name, month}); p != nil {
+// pricedMetric returns a revision of a metric with the prices that apply to a project's usage of a month.
+func pricedMetric(r kv.Reader, versions plan.Versions, project uint64, name string, revision uint32, month int64) (*plan.Version, *plan.Metric) {
+	version, m := versions.Revision(name, revision)
+	if p := correctedPriceFor(r, project, priceKey{version.ID, name, month}); p != nil {
 		corrected := *m
-		corrected.prices = p.prices
+		corrected.Prices = p.prices
 		m = &corrected
 	}
-	return plan, m
+	return version, m
 }
 
-// unitPrice returns the price in an asset, or 0 if there is none.
-func (m *metric) unitPrice(asset string) money.Amount {
-	if i := m.priceIn(asset); i >= 0 {
-		return m.prices[i].amount
-	}
-	return money.Amount{}
-}
-
-// describeCorrections lists the prices that replace those of a plan's metric.
-func (p *planVersion) describeCorrections(r kv.Reader, m *metric) (list []*pb.CorrectedPrice) {
-	revision := PlanID{p.ID.Resource, p.ID.Name, m.revision}
-	for c := range correctedPrices.Between(r, priceKey{revision, m.name, 0}, priceKey{revision, m.name, schema.MaxTime}) {
+// describeCorrectedPrices lists the prices that replace those of a plan's metric.
+func describeCorrectedPrices(r kv.Reader, version *plan.Version, m *plan.Metric) (list []*pb.CorrectedPrice) {
+	revision := plan.PlanID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
+	for c := range correctedPrices.Between(r, priceKey{revision, m.Name, 0}, priceKey{revision, m.Name, schema.MaxTime}) {
 		for _, one := range c.prices {
-			if one.amount != m.forClass(one.class).unitPrice(one.asset) {
-				amount := schema.TrimZeros(one.amount.Format(priceScale))
-				list = append(list, &pb.CorrectedPrice{Month: schema.MonthName(c.key.month), Asset: one.asset, Amount: amount, Class: one.class})
+			if one.Amount != m.ForClass(one.Class).UnitPrice(one.Asset) {
+				amount := schema.TrimZeros(one.Amount.Format(plan.PriceScale))
+				list = append(list, &pb.CorrectedPrice{Month: schema.MonthName(c.key.month), Asset: one.Asset, Amount: amount, Class: one.Class})
 			}
 		}
 	}
@@ -100,7 +93,7 @@ func mayPreviewPrice(_ kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, 
 	if err := cmp.Or(schema.CheckName("plan", req.Name), schema.CheckName("metric", req.Metric)); err != nil {
 		return nil, err
 	}
-	if _, err := money.Parse(req.Price, priceScale); err != nil {
+	if _, err := money.Parse(req.Price, plan.PriceScale); err != nil {
 		return nil, fault.In("price", err)
 	}
 	if _, _, err := correctedMonths(req, 0); err != nil {
@@ -165,10 +158,10 @@ func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, ch
 	if err != nil {
 		return job, nil, err
 	}
-	all := c.versions(resource.Born, req.Name)
-	only := all.position(req.Version)
-	if len(all) == 0 || req.Version != 0 && only < 0 {
-		return job, nil, noVersion(req.Resource, req.Name, req.Version)
+	versions := c.versions(resource.Born, req.Name)
+	only := versions.IndexOf(req.Version)
+	if len(versions) == 0 || req.Version != 0 && only < 0 {
+		return job, nil, plan.VersionNotFound(req.Resource, req.Name, req.Version)
 	}
 	from, until, _ := correctedMonths(req, c.tx.Time)
 	if _, over := calendar.Month(c.tx.Time); until > over {
@@ -178,45 +171,27 @@ func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, ch
 		return job, nil, err
 	}
 	for month := from; month < until; _, month = calendar.Month(month) {
-		for _, w := range all.windows(req.Metric, month) {
+		for _, w := range versions.Windows(req.Metric, month) {
 			if req.Version != 0 {
-				if m := all[only].metric(req.Metric); m == nil || m.revision != w.revision {
+				if m := versions[only].Metric(req.Metric); m == nil || m.Revision != w.Revision {
 					continue
 				}
 			}
-			if w.from >= calendar.NextDay(c.tx.Time) {
+			if w.From >= calendar.NextDay(c.tx.Time) {
 				continue
 			}
-			plan, m := all.priced(c.tx, 0, req.Metric, w.revision, month)
-			prices, err := plan.withPrice(m.prices, req)
+			version, m := pricedMetric(c.tx, versions, 0, req.Metric, w.Revision, month)
+			prices, err := version.WithPrice(m.Prices, req)
 			if err != nil {
 				return job, nil, err
 			}
-			changed = append(changed, correctedPrice{priceKey{plan.ID, m.name, month}, prices})
+			changed = append(changed, correctedPrice{priceKey{version.ID, m.Name, month}, prices})
 		}
 	}
 	if len(changed) == 0 {
 		return job, nil, fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s", req.Metric, req.Name, schema.MonthName(from), schema.MonthName(until-1))
 	}
 	return repricing{resource: resource.Born, plan: req.Name, metric: req.Metric, from: from, until: until}, changed, nil
-}
-
-// withPrice returns a copy of prices with the one of the request.
-func (p *planVersion) withPrice(prices []price, req *pb.CorrectPriceRequest) ([]price, error) {
-	asset := req.Asset
-	if asset == "" && len(p.revenue) == 1 {
-		asset = p.revenue[0].asset
-	}
-	if p.revenueIn(asset) < 0 {
-		return nil, fault.Invalid.New("name an asset for which version %d of plan %s has a revenue account", p.versionNumber(), p.ID.Name)
-	}
-	amount, _ := money.Parse(req.Price, priceScale)
-	which := tariff{asset, req.Class}
-	others := slices.DeleteFunc(slices.Clone(prices), func(one price) bool { return one.tariff == which })
-	if which.class != "" && len(others) == len(prices) {
-		return nil, fault.NotFound.New("version %d of plan %s has no price for class %s in %s", p.versionNumber(), p.ID.Name, fault.Quote(which.class), asset)
-	}
-	return append(others, price{which, amount}), nil
 }
 
 // watchPriced takes a snapshot of each bill on which a line may have usage that is being repriced.

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -115,7 +116,7 @@ func (j *repricing) step(c *counting) (changes []*pb.BillChange, finished bool) 
 
 // finish makes the new prices apply to all projects.
 func (j *repricing) finish(tx *command.Tx) {
-	first, end := priceKey{revision: PlanID{Resource: j.resource}}, priceKey{revision: PlanID{Resource: j.resource + 1}}
+	first, end := priceKey{revision: plan.PlanID{Resource: j.resource}}, priceKey{revision: plan.PlanID{Resource: j.resource + 1}}
 	for _, p := range slices.Collect(pendingPrices.Between(tx, first, end)) {
 		pendingPrices.Delete(tx.Tx, p.key)
 		correctedPrices.Put(tx.Tx, p)

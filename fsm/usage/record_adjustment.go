@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -52,8 +53,8 @@ func (s *series) instanceHash() [16]byte {
 }
 
 // adjusted returns the quantity of a line, with its adjustments.
-func adjusted(r kv.Reader, l *lineKey, m *metric, n *big.Int) *big.Int {
-	if m.function != maximum && m.function != interval || l.paid {
+func adjusted(r kv.Reader, l *lineKey, m *plan.Metric, n *big.Int) *big.Int {
+	if m.Function != plan.Maximum && m.Function != plan.Interval || l.paid {
 		return n
 	}
 	sum, _ := adjustments.Get(r, adjustmentKey{bill: schema.BillKey{Month: l.month, ProjectPlanKey: l.ProjectPlanKey}, lineOnBill: lineOnBill{l.metric, l.revision, l.late}})
@@ -62,12 +63,12 @@ func adjusted(r kv.Reader, l *lineKey, m *metric, n *big.Int) *big.Int {
 
 // counted returns what a total of the series adds to its adjusted line. The max of an instance belongs
 // to the first series that has it.
-func (s *series) counted(r kv.Reader, t *total, m *metric, now int64) *big.Int {
-	switch m.function {
-	case interval:
+func (s *series) counted(r kv.Reader, t *total, m *plan.Metric, now int64) *big.Int {
+	switch m.Function {
+	case plan.Interval:
 		floor, _ := adjustments.Get(r, adjustmentOf(s, t.key, s.id))
 		return schema.Add(t.atMonth(now), floor.n)
-	case maximum:
+	case plan.Maximum:
 		month := usageMonth(t.key.month, t.key.late)
 		if group := s.mergedWith(r, m, month); len(group) > 1 {
 			before := new(big.Int)
@@ -82,7 +83,7 @@ func (s *series) counted(r kv.Reader, t *total, m *metric, now int64) *big.Int {
 }
 
 // mergedWith returns the series whose max of a month counts once with this one's, itself included.
-func (s *series) mergedWith(r kv.Reader, m *metric, month int64) []seriesID {
+func (s *series) mergedWith(r kv.Reader, m *plan.Metric, month int64) []seriesID {
 	row, _ := adjustments.Get(r, adjustmentOf(s, totalIn(s, m, month, 0), s.instanceHash()))
 	if !slices.Contains(row.series, s.id) {
 		return nil
@@ -90,7 +91,7 @@ func (s *series) mergedWith(r kv.Reader, m *metric, month int64) []seriesID {
 	return row.series
 }
 
-func (s *series) ownMax(r kv.Reader, group []seriesID, m *metric, month, bookedUntil int64) *big.Int {
+func (s *series) ownMax(r kv.Reader, group []seriesID, m *plan.Metric, month, bookedUntil int64) *big.Int {
 	maxima := maximaOf(r, group, m, month, bookedUntil)
 	greatest := slices.MaxFunc(maxima, (*big.Int).Cmp)
 	if group[slices.Index(maxima, greatest)] == s.id {
@@ -100,9 +101,9 @@ func (s *series) ownMax(r kv.Reader, group []seriesID, m *metric, month, bookedU
 }
 
 // maximaOf returns each series' max of a month, with what was booked of it until a later month.
-func maximaOf(r kv.Reader, group []seriesID, m *metric, month, bookedUntil int64) (maxima schema.Amounts) {
+func maximaOf(r kv.Reader, group []seriesID, m *plan.Metric, month, bookedUntil int64) (maxima schema.Amounts) {
 	for _, id := range group {
-		maxima = append(maxima, greatestOf(r, totalKey{id, bookedUntil, m.name, m.revision, month}))
+		maxima = append(maxima, greatestOf(r, totalKey{id, bookedUntil, m.Name, m.Revision, month}))
 	}
 	return maxima
 }
@@ -124,7 +125,7 @@ func (c *counting) adjustLineFor(s *series, row adjustment, n *big.Int) {
 
 // mergeMax makes an instance count with the greatest of its series' maxima of a month. It must be called
 // when one of them has changed, and reports whether the instance has several.
-func (c *counting) mergeMax(s *series, m *metric, month int64) (merged bool) {
+func (c *counting) mergeMax(s *series, m *plan.Metric, month int64) (merged bool) {
 	if c.tx.Format < 4 || s.instance == "" || c.paidOnly {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -31,12 +32,12 @@ func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month
 		if b.key.Resource != used.Born {
 			continue
 		}
-		all := versionsOf(r, used.Born, b.key.Plan)
-		if b.next != 0 && len(b.evaluate(r, all, now).debts()) > 0 { // a bill is settled until it is even
+		versions := plan.VersionsOf(r, used.Born, b.key.Plan)
+		if b.next != 0 && len(b.evaluate(r, versions, now).debts()) > 0 { // a bill is settled until it is even
 			return b.key.Month, true
 		}
 		_, over := calendar.Month(b.key.Month)
-		if plan := all.at(over - 1); !b.wasCharged(r) && plan != nil && len(plan.revenue) > 0 {
+		if version := versions.At(over - 1); !b.wasCharged(r) && version != nil && len(version.Revenue) > 0 {
 			if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded {
 				return b.key.Month, true
 			}

@@ -10,13 +10,14 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // counting is what a command that counts records has found, and the bills that it changed.
 type counting struct {
 	tx     *command.Tx
-	plans  map[schema.ProjectPlanKey]versions
+	plans  map[schema.ProjectPlanKey]plan.Versions
 	billed map[schema.BillKey]bool
 	// failed says of which resources records failed and are kept.
 	failed map[uint64]bool
@@ -48,7 +49,7 @@ type counting struct {
 	indexed map[uint64]bool
 	// newestWindows has, for some gauges, a window after which they have no line. That stays true when
 	// a record is undone.
-	newestWindows map[lineKey]window
+	newestWindows map[lineKey]plan.Window
 	// anyVoided says which resources have voided records, and slurmResource is the last one that was
 	// found in slurmResources.
 	anyVoided     map[uint64]bool
@@ -63,10 +64,10 @@ type counting struct {
 
 func newCounting(tx *command.Tx) *counting {
 	return &counting{
-		tx: tx, plans: make(map[schema.ProjectPlanKey]versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
+		tx: tx, plans: make(map[schema.ProjectPlanKey]plan.Versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
 		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
 		timelines: make(map[schema.ProjectPlanKey]timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
-		newestWindows: make(map[lineKey]window), anyVoided: make(map[uint64]bool), persons: make(map[seenKey]tree.Ref),
+		newestWindows: make(map[lineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[seenKey]tree.Ref),
 		open: schema.FirstOpenMonth(tx, tx.Time),
 	}
 }
@@ -112,23 +113,23 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	if !how.paid && !how.imported && s.predatesRemoval(c.tx) {
 		return oldProject
 	}
-	all := c.versions(key.resource, s.plan)
-	plan := all.at(s.end)
+	versions := c.versions(key.resource, s.plan)
+	version := versions.At(s.end)
 	if how.version != 0 {
-		plan = &all[how.version-1]
+		version = &versions[how.version-1]
 	}
-	if plan == nil {
+	if version == nil {
 		return noPlan
 	}
-	if plan.FailWithoutPrice && !how.paid && c.lacksPrice(n.Born, s, all, plan) {
+	if version.FailWithoutPrice && !how.paid && c.lacksPrice(n.Born, s, versions, version) {
 		return noPrice
 	}
-	measures, ok := s.scaled(plan.digits)
+	measures, ok := s.scaled(version.Digits)
 	if !ok {
 		return digits
 	}
-	kv.MeterOf(c.tx).Charge(plan.costOfQuantities())
-	quantities := plan.quantities(measures)
+	kv.MeterOf(c.tx).Charge(version.WorkOfQuantities())
+	quantities := version.Quantities(measures)
 	if slices.ContainsFunc(quantities, func(q *big.Int) bool { return q.BitLen() > maxBits }) {
 		return tooLarge
 	}
@@ -137,17 +138,17 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	}
 	strict := c.tx.Format >= 3 && !how.paid
 	if strict {
-		if reason := plan.checkMeasures(measures); reason != "" {
+		if reason := checkMeasures(version, measures); reason != "" {
 			return reason
 		}
 	}
 	month, _ := calendar.Month(s.end)
 	of := &series{seriesNames: seriesNames{n.Born, key.resource, s.plan, s.instance, s.space, s.consumer}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
 	if how.uncharged {
-		of.plan += unchargedSuffix
+		of.plan += plan.UnchargedSuffix
 	}
 	of.id = of.seriesNames.id()
-	hasGauges := strict && len(plan.gauges()) > 0
+	hasGauges := strict && len(version.Gauges()) > 0
 	if hasGauges {
 		if others, known := c.siblings(of); !known && len(others) >= maxSiblings {
 			return tooManyLabels
@@ -155,7 +156,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	}
 	r := record{
 		key: recordKey{s.end, c.tx.NewID()}, seen: key, said: s.said(), source: s.source, id: s.id, project: n.Born, series: of.id,
-		start: s.start, counted: c.tx.Time, version: plan.ID.Version, quantities: quantities, region: s.region, paid: how.paid,
+		start: s.start, counted: c.tx.Time, version: version.ID.Version, quantities: quantities, region: s.region, paid: how.paid,
 		origin: how.origin,
 	}
 	switch {
@@ -166,59 +167,59 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	case month < c.open:
 		// A gauge cannot wait for a retry: the open months depend on its record.
 		r.month, r.backdated = c.open, hasGauges
-		hasIntervals := len(quantities) > len(plan.metrics)
+		hasIntervals := len(quantities) > len(version.Metrics)
 		if !how.intoOpen && !hasGauges || c.tx.Time >= recordKeptUntil(c.tx, key.resource, s.end) || hasIntervals {
 			switch {
-			case hasGauges && !plan.isRunning(quantities): // stopping twice does no harm
-				c.setGauges(of, plan, quantities, s.end)
+			case hasGauges && !version.IsRunning(quantities): // stopping twice does no harm
+				c.setGauges(of, version, quantities, s.end)
 			case c.tx.Format < 3 && !how.paid:
-				c.runOn(of, all, plan, quantities, s.end)
+				c.runOn(of, versions, version, quantities, s.end)
 			}
 			return late
 		}
 	}
 	if strict {
-		c.warning = cmp.Or(c.warningFor(of, plan, quantities, s.end), c.intervalWarning(of, plan, &r), plan.misspelt(measures))
+		c.warning = cmp.Or(c.warningFor(of, version, quantities, s.end), c.intervalWarning(of, version, &r), version.MisspellingWarning(measures))
 		r.fingerprint = s.fingerprint()
 		if r.fingerprint != [16]byte{} {
 			fingerprints.Insert(c.tx.Tx, fingerprint{seenKey{key.resource, r.fingerprint}, r.key})
 		}
 	}
-	c.apply(of, plan, &r)
+	c.apply(of, version, &r)
 	return ""
 }
 
 // apply stores a record and adds it to the totals, gauges and lines.
-func (c *counting) apply(s *series, plan *planVersion, r *record) {
+func (c *counting) apply(s *series, version *plan.Version, r *record) {
 	if c.tx.Format < 4 {
-		c.applyFormat3(s, plan, r)
+		c.applyFormat3(s, version, r)
 		return
 	}
-	hasIntervals := len(r.quantities) > len(plan.metrics)
+	hasIntervals := len(r.quantities) > len(version.Metrics)
 	if hasIntervals && !r.paid {
 		// Sealing reads the records of intervals, and must not see this one.
 		c.sealBefore(s, r.billMonth())
 	}
 	var parts *sheet
-	if c.hasSheet(s) && !r.paid && r.joinsPart(plan) {
-		parts = c.joinPart(s, plan, r)
+	if c.hasSheet(s) && !r.paid && r.joinsPart(version) {
+		parts = c.joinPart(s, version, r)
 	}
 	c.markSlurmRun(s, r)
 	records.Insert(c.tx.Tx, *r)
-	c.countForCap(s, plan, r)
+	c.countForCap(s, version, r)
 
 	month, _ := calendar.Month(r.key.end)
-	for i := range plan.metrics {
-		m, quantity := &plan.metrics[i], r.quantities[i]
-		if m.isContinuous() || r.backdated && quantity.Sign() == 0 {
+	for i := range version.Metrics {
+		m, quantity := &version.Metrics[i], r.quantities[i]
+		if m.IsContinuous() || r.backdated && quantity.Sign() == 0 {
 			continue
 		}
 		increase := c.add(s, m, quantity, month, r.month, r.paid)
-		merged := m.function == maximum && increase.Sign() > 0 && !r.paid && c.mergeMax(s, m, month)
+		merged := m.Function == plan.Maximum && increase.Sign() > 0 && !r.paid && c.mergeMax(s, m, month)
 		if parts != nil {
 			parts.addRecord(r, m, increase, merged)
 		}
-		if m.function == maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
+		if m.Function == plan.Maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
 			c.stale = append(c.stale, staleTotal{s, m, month})
 		}
 	}
@@ -227,21 +228,21 @@ func (c *counting) apply(s *series, plan *planVersion, r *record) {
 	}
 
 	if r.month == 0 && !r.paid {
-		c.followIntervals(s, plan, r)
+		c.followIntervals(s, version, r)
 	}
-	if r.setsGauges() && len(plan.gauges()) > 0 {
-		c.setGauges(s, plan, r.quantities, r.key.end)
+	if r.setsGauges() && len(version.Gauges()) > 0 {
+		c.setGauges(s, version, r.quantities, r.key.end)
 	}
 }
 
-func (c *counting) versions(resource uint64, plan string) versions {
-	key := schema.ProjectPlanKey{Resource: resource, Plan: plan}
-	all, ok := c.plans[key]
+func (c *counting) versions(resource uint64, planName string) plan.Versions {
+	key := schema.ProjectPlanKey{Resource: resource, Plan: planName}
+	versions, ok := c.plans[key]
 	if !ok {
-		all = versionsOf(c.tx, resource, plan)
-		c.plans[key] = all
+		versions = plan.VersionsOf(c.tx, resource, planName)
+		c.plans[key] = versions
 	}
-	return all
+	return versions
 }
 
 // begin writes the series down if it is new. It is called when something of it is.
@@ -257,7 +258,7 @@ func (s *series) planOf() schema.ProjectPlanKey {
 
 // add counts a quantity of a sum or a max in its month; or in another, when that was closed.
 // It returns by how much the total grew.
-func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, paid bool) *big.Int {
+func (c *counting) add(s *series, m *plan.Metric, q *big.Int, month, booked int64, paid bool) *big.Int {
 	key := totalIn(s, m, month, booked)
 	was, ok := totals.Get(c.tx, key)
 	if !ok {
@@ -265,7 +266,7 @@ func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, pa
 		was = total{key: key, n: new(big.Int)}
 	}
 	more := q
-	if m.function == maximum {
+	if m.Function == plan.Maximum {
 		greatest := was.n
 		if booked != 0 {
 			greatest = greatestOf(c.tx, key)
@@ -279,7 +280,7 @@ func (c *counting) add(s *series, m *metric, q *big.Int, month, booked int64, pa
 		return more
 	}
 	totals.Put(c.tx.Tx, total{key: key, n: new(big.Int).Add(was.n, more)})
-	l := c.line(s, lineKey{s.planOf(), m.name, key.month, m.revision, key.late, paid})
+	l := c.line(s, lineKey{s.planOf(), m.Name, key.month, m.Revision, key.late, paid})
 	l.n = new(big.Int).Add(l.n, more)
 	lines.Put(c.tx.Tx, l)
 	if !paid {
@@ -324,7 +325,7 @@ func pointsUntil(r kv.Reader, k pointKey) iter.Seq[point] {
 }
 
 // set has a gauge count a level from a time until that of the next point.
-func (c *counting) set(s *series, all versions, metric string, level *big.Int, from int64) {
+func (c *counting) set(s *series, versions plan.Versions, metric string, level *big.Int, from int64) {
 	by, until, known, replaces := level, int64(0), false, false
 	for p := range pointsUntil(c.tx, pointKey{s.id, metric, schema.MaxTime}) {
 		known = true
@@ -361,12 +362,12 @@ func (c *counting) set(s *series, all versions, metric string, level *big.Int, f
 		c.touch(s, month)
 		c.spreadGauge(s, metric, month, by, from, until)
 	}
-	c.change(s, metric, all, by, from, until)
+	c.change(s, metric, versions, by, from, until)
 }
 
 // touch has the bill settled within an hour.
 func (c *counting) touch(s *series, month int64) {
-	if !isUncharged(s.plan) {
+	if !plan.IsUncharged(s.plan) {
 		c.touchBill(schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}, s.Paths)
 	}
 }

@@ -2,11 +2,11 @@ package usage
 
 import (
 	"strconv"
-	"strings"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -15,14 +15,8 @@ import (
 // Import counts records in their own months, even closed ones.
 var Import = command.Since(3, command.Audited(command.Define(&Commands, "usage.import", mayImport, importRecords), noteImport))
 
-// unchargedSuffix follows the plan's name in the series of history that is not charged. Such series
-// have their own lines and no bills. No plan's name can contain "#".
-const unchargedSuffix = "#uncharged"
-
 // maxImportMonths is the age of the oldest history that can be loaded.
 const maxImportMonths = 360
-
-func isUncharged(plan string) bool { return strings.HasSuffix(plan, unchargedSuffix) }
 
 func mayImport(r kv.Reader, req *pb.ImportUsageRequest) ([]command.Need, error) {
 	needs, err := maySubmit(r, &pb.SubmitUsageRequest{Records: req.Records, Label: req.Label})
@@ -161,7 +155,7 @@ func (c *counting) keepImported(resource uint64, month int64) (reason string) {
 }
 
 // hasLateTotals reports whether usage of a month was booked in a later one.
-func (c *counting) hasLateTotals(s *series, m *metric, month int64) bool {
+func (c *counting) hasLateTotals(s *series, m *plan.Metric, month int64) bool {
 	for _, booked := calendar.Month(month); booked <= c.tx.Time; _, booked = calendar.Month(booked) {
 		if totals.Ref(c.tx, totalIn(s, m, month, booked)) != nil {
 			return true

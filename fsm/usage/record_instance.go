@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -45,28 +46,6 @@ var instances = kv.NewTable(&Schema, "usage/instance", (*instanceSeries).fields,
 // maxSiblings is how many combinations of plan, space and consumer an instance with gauges can have.
 const maxSiblings = 1000
 
-// gauges returns the names of the plan's gauges. Later versions keep them all.
-func (p *planVersion) gauges() (names []string) {
-	for i := range p.metrics {
-		if p.metrics[i].function == gauge {
-			names = append(names, p.metrics[i].name)
-		}
-	}
-	return names
-}
-
-func (all versions) gauges() []string { return all[len(all)-1].gauges() }
-
-// isRunning reports whether a record with these quantities sets a gauge to a level other than 0.
-func (p *planVersion) isRunning(quantities []*big.Int) bool {
-	for i := range p.metrics {
-		if p.metrics[i].function == gauge && quantities[i].Sign() != 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // setsGauges reports whether the record set its gauges at the time of its end.
 func (r *record) setsGauges() bool { return !r.paid && (r.month == 0 || r.backdated) }
 
@@ -96,7 +75,7 @@ func (c *counting) indexInstances(project uint64) {
 		return
 	}
 	for s := range seriesByProject.Scan(c.tx, schema.NodeID(project), nil, false) {
-		if len(c.versions(s.resource, s.plan).gauges()) > 0 {
+		if len(c.versions(s.resource, s.plan).Gauges()) > 0 {
 			rows = append(rows, instanceSeries{s.instanceKey(), s.id})
 		}
 	}
@@ -106,27 +85,27 @@ func (c *counting) indexInstances(project uint64) {
 }
 
 // setGauges applies the levels of a record to its instance.
-func (c *counting) setGauges(s *series, plan *planVersion, quantities []*big.Int, at int64) {
+func (c *counting) setGauges(s *series, version *plan.Version, quantities []*big.Int, at int64) {
 	others, known := c.siblings(s)
 	if !known {
 		instances.Put(c.tx.Tx, instanceSeries{s.instanceKey(), s.id})
 	}
-	all, next := c.versions(s.resource, s.plan), c.nextPoint(others, at)
-	for i := range plan.metrics {
-		if m := &plan.metrics[i]; m.function == gauge {
+	versions, next := c.versions(s.resource, s.plan), c.nextPoint(others, at)
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Gauge {
 			if quantities[i].Sign() != 0 {
-				c.endBy(s, m.name, at, next)
+				c.endBy(s, m.Name, at, next)
 			}
-			c.set(s, all, m.name, quantities[i], at)
+			c.set(s, versions, m.Name, quantities[i], at)
 		}
 	}
 	// A change of plan is often a stop and a start at the same time. The start wins in either order.
-	starts := plan.isRunning(quantities)
+	starts := version.IsRunning(quantities)
 	for _, other := range others {
-		all := c.versions(other.resource, other.plan)
-		for _, name := range all.gauges() {
+		versions := c.versions(other.resource, other.plan)
+		for _, name := range versions.Gauges() {
 			if p, ok := levelAt(c.tx, pointKey{other.id, name, at}); ok && p.level.Sign() != 0 && (starts || p.key.from < at) {
-				c.set(other, all, name, new(big.Int), at)
+				c.set(other, versions, name, new(big.Int), at)
 			}
 		}
 	}
@@ -135,7 +114,7 @@ func (c *counting) setGauges(s *series, plan *planVersion, quantities []*big.Int
 // nextPoint returns the time of the first point of the series after a time, or 0.
 func (c *counting) nextPoint(group []*series, after int64) (next int64) {
 	for _, s := range group {
-		for _, name := range c.versions(s.resource, s.plan).gauges() {
+		for _, name := range c.versions(s.resource, s.plan).Gauges() {
 			for p := range points.Between(c.tx, pointKey{s.id, name, schema.MaxTime}, pointKey{s.id, name, after}) {
 				if next == 0 || p.key.from < next {
 					next = p.key.from
@@ -160,7 +139,7 @@ func (c *counting) endBy(s *series, metric string, at, next int64) {
 func (c *counting) wasReported(s *series, at int64) bool {
 	others, _ := c.siblings(s)
 	return slices.ContainsFunc(append(others, s), func(one *series) bool {
-		return slices.ContainsFunc(c.versions(one.resource, one.plan).gauges(), func(name string) bool {
+		return slices.ContainsFunc(c.versions(one.resource, one.plan).Gauges(), func(name string) bool {
 			_, ok := levelAt(c.tx, pointKey{one.id, name, at})
 			return ok
 		})
@@ -173,8 +152,8 @@ func (c *counting) resetGauges(s *series, at int64, ending []record) {
 	group = append(group, s)
 	next := c.nextPoint(group, at)
 	for _, one := range group {
-		all := c.versions(one.resource, one.plan)
-		for _, name := range all.gauges() {
+		versions := c.versions(one.resource, one.plan)
+		for _, name := range versions.Gauges() {
 			key := pointKey{one.id, name, at}
 			if points.Ref(c.tx, key) == nil {
 				continue
@@ -183,14 +162,14 @@ func (c *counting) resetGauges(s *series, at int64, ending []record) {
 			if schema.OrZero(before.level).Sign() != 0 {
 				c.endBy(one, name, at, next)
 			}
-			c.set(one, all, name, schema.OrZero(before.level), at)
+			c.set(one, versions, name, schema.OrZero(before.level), at)
 			points.Delete(c.tx.Tx, key)
 		}
 	}
 	for _, r := range ending {
 		if i := slices.IndexFunc(group, func(one *series) bool { return one.id == r.series }); i >= 0 && r.setsGauges() {
-			if plan := &c.versions(group[i].resource, group[i].plan)[r.version-1]; len(plan.gauges()) > 0 {
-				c.setGauges(group[i], plan, r.quantities, at)
+			if version := &c.versions(group[i].resource, group[i].plan)[r.version-1]; len(version.Gauges()) > 0 {
+				c.setGauges(group[i], version, r.quantities, at)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -49,10 +50,10 @@ func times(level *big.Int, nanos int64) *big.Int {
 }
 
 // followIntervals counts all intervals of a record.
-func (c *counting) followIntervals(s *series, plan *planVersion, r *record) {
-	for i := range plan.metrics {
-		if m := &plan.metrics[i]; m.function == interval {
-			current, before := r.quantities[i], r.quantities[plan.before(i)]
+func (c *counting) followIntervals(s *series, version *plan.Version, r *record) {
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Interval {
+			current, before := r.quantities[i], r.quantities[version.BeforeIndex(i)]
 			c.follow(s, m, current, before, r.start, r.billMonth())
 			c.spreadInterval(s, m, r.billMonth(), schema.Sub(current, before), r.start)
 		}
@@ -60,8 +61,8 @@ func (c *counting) followIntervals(s *series, plan *planVersion, r *record) {
 }
 
 // follow counts a record of an interval in the month in which it ends.
-func (c *counting) follow(s *series, m *metric, current, before *big.Int, start, month int64) {
-	key := totalKey{series: s.id, month: month, metric: m.name, revision: m.revision}
+func (c *counting) follow(s *series, m *plan.Metric, current, before *big.Int, start, month int64) {
+	key := totalKey{series: s.id, month: month, metric: m.Name, revision: m.Revision}
 	was, ok := totals.Get(c.tx, key)
 	if !ok {
 		c.begin(s)
@@ -72,7 +73,7 @@ func (c *counting) follow(s *series, m *metric, current, before *big.Int, start,
 	is.follow(current, before, start, start >= was.since, from, to)
 	totals.Put(c.tx.Tx, is)
 	c.floorInterval(s, &is)
-	l := c.line(s, lineKey{s.planOf(), m.name, month, m.revision, 0, false})
+	l := c.line(s, lineKey{s.planOf(), m.Name, month, m.Revision, 0, false})
 	l.n = new(big.Int).Add(l.n, new(big.Int).Sub(is.n, was.n))
 	l.rate = new(big.Int).Add(l.rate, new(big.Int).Sub(is.level, was.level))
 	l.until = max(l.until, start)
@@ -81,13 +82,13 @@ func (c *counting) follow(s *series, m *metric, current, before *big.Int, start,
 }
 
 // intervalWarning returns a warning if a record ends more than is known to be running.
-func (c *counting) intervalWarning(s *series, plan *planVersion, r *record) string {
+func (c *counting) intervalWarning(s *series, version *plan.Version, r *record) string {
 	month, _ := calendar.Month(r.key.end)
-	for i := range plan.metrics {
-		if m := &plan.metrics[i]; m.function == interval {
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Interval {
 			was, _ := totals.Get(c.tx, totalIn(s, m, month, 0))
-			if r.start >= was.since && r.quantities[plan.before(i)].Cmp(schema.OrZero(was.level)) > 0 {
-				return "this record ends more " + m.name + " than is running, which lowers the charge: send the missing start, or void it if it repeats a stop"
+			if r.start >= was.since && r.quantities[version.BeforeIndex(i)].Cmp(schema.OrZero(was.level)) > 0 {
+				return "this record ends more " + m.Name + " than is running, which lowers the charge: send the missing start, or void it if it repeats a stop"
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -103,16 +104,16 @@ func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before r
 }
 
 func (r *record) describe(v kv.Reader, s *series, told *acl.Names) *pb.CountedUsage {
-	plan := versionByID(v, PlanID{s.resource, strings.TrimSuffix(s.plan, unchargedSuffix), r.version})
+	version := plan.VersionByID(v, plan.PlanID{Resource: s.resource, Name: strings.TrimSuffix(s.plan, plan.UnchargedSuffix), Version: r.version})
 	shown := &pb.CountedUsage{
-		Source: told.In(r.source), Id: r.id, Project: string(s.ProjectPath), Resource: told.Of(s.ResourcePath), Plan: s.plan, Version: plan.versionNumber(),
+		Source: told.In(r.source), Id: r.id, Project: string(s.ProjectPath), Resource: told.Of(s.ResourcePath), Plan: s.plan, Version: version.VersionNumber(),
 		Instance: s.instance, Space: s.space, Consumer: s.consumer, Region: r.region, StartUnixNanos: r.start, EndUnixNanos: r.key.end,
 		CountedUnixNanos: r.counted, Index: r.key.id.Index, Paid: r.paid,
 		VoidedUnixNanos: r.void.when, VoidedBy: told.Of(r.void.by), VoidReason: r.void.reason,
 	}
-	for i := range plan.metrics {
-		m := &plan.metrics[i]
-		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.name, Quantity: schema.FormatDecimal(m.units(r.quantities[i], plan.digits))})
+	for i := range version.Metrics {
+		m := &version.Metrics[i]
+		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.Name, Quantity: schema.FormatDecimal(m.Units(r.quantities[i], version.Digits))})
 	}
 	return shown
 }

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -20,13 +21,13 @@ import (
 type Paid struct {
 	Project, Resource path.Path
 	// Plan has the price.
-	Plan PlanID
+	Plan plan.PlanID
 	// Source and ID name the record: of a source, each id is counted once.
 	Source, ID                string
 	Instance, Space, Consumer string
 	// Start and End are log times.
 	Start, End int64
-	Measures   []Measure
+	Measures   []plan.Measure
 	// Charge lets a void refund the usage. Without it, the record cannot be voided.
 	Charge *PaidCharge
 	// Person is the principal against whose cap the Charge counts.

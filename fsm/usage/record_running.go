@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -58,18 +59,18 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	}
 	var found []entry
 	after, _ := rowAfter(req.Cursor)
-	b, told := &reporting{v: v, plans: make(map[schema.ProjectPlanKey]versions)}, acl.NamesFor(v, &v.Caller, v.Time)
-	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *series, all versions, name string) {
+	b, told := &reporting{v: v, plans: make(map[schema.ProjectPlanKey]plan.Versions)}, acl.NamesFor(v, &v.Caller, v.Time)
+	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *series, versions plan.Versions, name string) {
 		at := row{of: [10]string{told.Of(s.ResourcePath), s.instance, string(s.ProjectPath), s.plan, s.space, s.consumer, name, base64.RawURLEncoding.EncodeToString(s.id[:])}}
 		p, ok := runningPoint(v, pointKey{s.id, name, v.Time})
 		if !ok || at.compare(after) <= 0 {
 			return
 		}
-		plan := all.at(max(p.key.from, v.Time))
-		m := plan.metric(name)
+		version := versions.At(max(p.key.from, v.Time))
+		m := version.Metric(name)
 		found = append(found, entry{at, &pb.RunningInstance{
 			Resource: at.of[0], Instance: s.instance, Project: string(s.ProjectPath), Plan: s.plan, Space: s.space, Consumer: s.consumer,
-			Metric: name, PerHour: schema.FormatDecimal(m.units(times(p.level, schema.Hour), plan.digits)), Unit: m.unit, SinceUnixNanos: p.key.from,
+			Metric: name, PerHour: schema.FormatDecimal(m.Units(times(p.level, schema.Hour), version.Digits)), Unit: m.Unit, SinceUnixNanos: p.key.from,
 		}})
 	})
 	if err != nil {
@@ -125,22 +126,22 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	}
 	res := &pb.StopUsageResponse{Index: tx.Index, AtUnixNanos: at}
 	for _, s := range running {
-		plan, id := c.versions(s.resource, s.plan).at(at), tx.NewID()
+		version, id := c.versions(s.resource, s.plan).At(at), tx.NewID()
 		r := record{
 			key: recordKey{at, id}, source: string(tx.Caller.Principal), id: "stop#" + id.String(), project: s.project, series: s.id,
-			start: at, counted: tx.Time, version: plan.ID.Version,
+			start: at, counted: tx.Time, version: version.ID.Version,
 		}
 		r.seen = seen(s.resource, r.source, r.id)
 		if _, taken := recordsSeen.Find(tx, r.seen); taken {
 			return nil, fault.Conflict.New("you have already sent a record with the id %s: try again", r.id)
 		}
-		for range plan.quantities(nil) {
+		for range version.Quantities(nil) {
 			r.quantities = append(r.quantities, new(big.Int))
 		}
 		if at < c.open {
 			r.month, r.backdated = c.open, true
 		}
-		c.apply(s, plan, &r)
+		c.apply(s, version, &r)
 		res.Ids = append(res.Ids, r.id)
 	}
 	res.Changes = c.bookCorrections()
@@ -156,7 +157,7 @@ func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at
 			continue
 		}
 		runs := false
-		for _, name := range c.versions(s.resource, s.plan).gauges() {
+		for _, name := range c.versions(s.resource, s.plan).Gauges() {
 			p, ok := runningPoint(c.tx, pointKey{s.id, name, at})
 			if ok && p.key.from > at {
 				return nil, fault.Conflict.New("instance %s of %s was reported as running at %s: stop it then or later, or void that record",

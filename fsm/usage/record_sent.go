@@ -10,6 +10,7 @@ import (
 
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -103,8 +104,8 @@ func parseRecord(req *pb.UsageRecord, caller path.Path) (s sent, err error) {
 const maxRecord = 4096
 
 // scaled gives the measures in 10^-digits. It is not ok if one has more digits after the point.
-func (s *sent) scaled(digits uint8) (all []Measure, ok bool) {
-	all = make([]Measure, 0, len(s.measures))
+func (s *sent) scaled(digits uint8) (all []plan.Measure, ok bool) {
+	all = make([]plan.Measure, 0, len(s.measures))
 	for _, m := range s.measures {
 		whole, fraction, _ := strings.Cut(m.quantity, ".")
 		if len(fraction) > int(digits) {
@@ -116,7 +117,7 @@ func (s *sent) scaled(digits uint8) (all []Measure, ok bool) {
 		} else {
 			n.SetString(text, 10)
 		}
-		all = append(all, Measure{m.name, n})
+		all = append(all, plan.Measure{Name: m.name, Quantity: n})
 	}
 	return all, true
 }

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -88,7 +89,7 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 	key := seen(n.Born, s.source, s.id)
 	if was, ok := recordsSeen.Find(c.tx, key); ok {
 		result := &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: was.key.id.Index}
-		if c.tx.Format >= 3 && !how.uncharged && !result.Differs && isUncharged(allSeries.Ref(c.tx, was.series).plan) {
+		if c.tx.Format >= 3 && !how.uncharged && !result.Differs && plan.IsUncharged(allSeries.Ref(c.tx, was.series).plan) {
 			if how.imported {
 				return c.chargeHistory(s, was, how.origin.id)
 			}
@@ -158,7 +159,7 @@ func (c *counting) mustBePaid() error {
 					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
 			}
 			funds := st.timeline().at(min(st.parts[i].used.Last, c.tx.Time))
-			payee, _ := st.all.paidTo(funds.Asset)
+			payee, _ := st.all.PaidTo(funds.Asset)
 			funds.Payee = payee.Path
 			refusals = append(refusals, funds.Refusal(c.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.dues(i).Sum()), c.tx.Time))
 		}

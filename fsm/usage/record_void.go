@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -195,18 +196,18 @@ func (c *counting) uncount(list []record) error {
 	for _, r := range list {
 		c.uncountForCap(&r)
 		s := allSeries.Ref(c.tx, r.series)
-		plan := &c.versions(s.resource, s.plan)[r.version-1]
+		version := &c.versions(s.resource, s.plan)[r.version-1]
 		month, _ := calendar.Month(r.key.end)
 		splits.Delete(c.tx.Tx, schema.BillKey{Month: cmp.Or(r.month, month), ProjectPlanKey: s.planOf()}) // so that it is rebuilt
-		for i := range plan.metrics {
-			switch m, q := &plan.metrics[i], r.quantities[i]; {
-			case m.function == sum:
+		for i := range version.Metrics {
+			switch m, q := &version.Metrics[i], r.quantities[i]; {
+			case m.Function == plan.Sum:
 				c.adjust(s, m, month, r.month, new(big.Int).Neg(q))
-			case m.function == maximum && q.Sign() > 0, m.function == interval && r.month == 0 && !r.paid:
+			case m.Function == plan.Maximum && q.Sign() > 0, m.Function == plan.Interval && r.month == 0 && !r.paid:
 				stale = append(stale, staleTotal{s, m, month})
 			}
 		}
-		if r.setsGauges() && len(plan.gauges()) > 0 {
+		if r.setsGauges() && len(version.Gauges()) > 0 {
 			key := [2]uint64{r.project, uint64(r.key.end)}
 			if _, ok := ending[key]; !ok {
 				ending[key] = nil
@@ -227,15 +228,15 @@ func (c *counting) uncount(list []record) error {
 
 // totalIn returns the key of a total for usage of a month that is booked in a later one, or in its own if
 // booked is 0.
-func totalIn(s *series, m *metric, month, booked int64) totalKey {
+func totalIn(s *series, m *plan.Metric, month, booked int64) totalKey {
 	if booked == 0 {
-		return totalKey{s.id, month, m.name, m.revision, 0}
+		return totalKey{s.id, month, m.Name, m.Revision, 0}
 	}
-	return totalKey{s.id, booked, m.name, m.revision, month}
+	return totalKey{s.id, booked, m.Name, m.Revision, month}
 }
 
 // adjust changes the total of a sum or a max, and its line.
-func (c *counting) adjust(s *series, m *metric, month, booked int64, by *big.Int) {
+func (c *counting) adjust(s *series, m *plan.Metric, month, booked int64, by *big.Int) {
 	if by.Sign() == 0 {
 		return
 	}
@@ -245,7 +246,7 @@ func (c *counting) adjust(s *series, m *metric, month, booked int64, by *big.Int
 		return
 	}
 	c.saveClosed(s, key.month)
-	if m.function == maximum && key.late == 0 && c.tx.Format >= 4 { // the max may pass to another of them
+	if m.Function == plan.Maximum && key.late == 0 && c.tx.Format >= 4 { // the max may pass to another of them
 		for _, id := range s.mergedWith(c.tx, m, month) {
 			c.saveClosed(allSeries.Ref(c.tx, id), month)
 		}
@@ -266,7 +267,7 @@ func (c *counting) adjustLine(s *series, key totalKey, n, rate *big.Int) {
 // staleTotal is a max or an interval that must be computed again from the records of its month.
 type staleTotal struct {
 	s     *series
-	m     *metric
+	m     *plan.Metric
 	month int64
 }
 
@@ -300,7 +301,7 @@ func (c *counting) recount(stale []staleTotal) error {
 				continue
 			}
 			done[key] = true
-			if t.m.function == maximum {
+			if t.m.Function == plan.Maximum {
 				c.recountMax(t, survivors[t.s.id])
 			} else {
 				c.recountInterval(t, survivors[t.s.id])
@@ -312,9 +313,9 @@ func (c *counting) recount(stale []staleTotal) error {
 }
 
 // metricIn returns a record's plan and the position of the total's metric in it, or -1.
-func (c *counting) metricIn(t staleTotal, r *record) (*planVersion, int) {
-	plan := &c.versions(t.s.resource, t.s.plan)[r.version-1]
-	return plan, slices.IndexFunc(plan.metrics, func(m metric) bool { return m.name == t.m.name && m.revision == t.m.revision })
+func (c *counting) metricIn(t staleTotal, r *record) (*plan.Version, int) {
+	version := &c.versions(t.s.resource, t.s.plan)[r.version-1]
+	return version, slices.IndexFunc(version.Metrics, func(m plan.Metric) bool { return m.Name == t.m.Name && m.Revision == t.m.Revision })
 }
 
 // recountMax books in each month how much the records that were counted in it raised the maximum.
@@ -340,8 +341,8 @@ func (c *counting) recountInterval(t staleTotal, survivors []record) {
 	is := refolded{total: total{key: key, n: new(big.Int)}}
 	from, to := calendar.Month(t.month)
 	for _, r := range survivors {
-		if plan, i := c.metricIn(t, &r); i >= 0 && r.month == 0 && !r.paid {
-			is.add(&r, r.quantities[i], r.quantities[plan.before(i)], from, to)
+		if version, i := c.metricIn(t, &r); i >= 0 && r.month == 0 && !r.paid {
+			is.add(&r, r.quantities[i], r.quantities[version.BeforeIndex(i)], from, to)
 		}
 	}
 	c.saveClosed(t.s, t.month)

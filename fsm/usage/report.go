@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -270,7 +271,7 @@ type reporting struct {
 	by     []string
 	rows   map[row]*sums
 	order  []row
-	plans  map[schema.ProjectPlanKey]versions
+	plans  map[schema.ProjectPlanKey]plan.Versions
 	assets map[schema.BillKey]string
 	months map[schema.BillKey]billedMonth
 	// day and period are those of what is added, if the report has them.
@@ -280,22 +281,22 @@ type reporting struct {
 	// A report by department puts department in the column of the project. Its shortcut may take a
 	// quantity that corrects nothing, to price it later.
 	department string
-	shortcut   func(s *series, plan *planVersion, m *metric, month int64, n *big.Int) (taken bool)
+	shortcut   func(s *series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) (taken bool)
 }
 
 func newReporting(v *command.Reading, by []string) *reporting {
 	return &reporting{
-		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]versions), assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
+		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]plan.Versions), assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
 	}
 }
 
 // addLine adds a line, or all those of a gauge, which need not have a row for each month.
 func (b *reporting) addLine(l *line, from, until int64) {
 	s := &series{seriesNames: seriesNames{project: l.key.Project, resource: l.key.Resource, plan: l.key.Plan}, Paths: l.Paths}
-	all := b.versions(s)
-	if _, m := all.revision(l.key.metric, l.key.revision); m.function != gauge {
+	versions := b.versions(s)
+	if _, m := versions.Revision(l.key.metric, l.key.revision); m.Function != plan.Gauge {
 		if from <= l.key.month && l.key.month < until {
-			b.enter(s, all, l.key.metric, l.key.ofMonth(), adjusted(b.v, &l.key, m, l.at(b.v.Time, l.key.ofMonth())), l.key.late)
+			b.enter(s, versions, l.key.metric, l.key.ofMonth(), adjusted(b.v, &l.key, m, l.at(b.v.Time, l.key.ofMonth())), l.key.late)
 		}
 		return
 	}
@@ -305,43 +306,43 @@ func (b *reporting) addLine(l *line, from, until int64) {
 	}
 	b.last = k
 	for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
-		for _, w := range all.windows(k.metric, month) {
+		for _, w := range versions.Windows(k.metric, month) {
 			of := gaugeLine(b.v, k, w)
 			if n := of.at(b.v.Time, w); n.Sign() != 0 {
-				b.enter(s, all, k.metric, w, n, 0)
+				b.enter(s, versions, k.metric, w, n, 0)
 			}
 		}
 	}
 }
 
-func (b *reporting) versions(s *series) versions {
+func (b *reporting) versions(s *series) plan.Versions {
 	key := schema.ProjectPlanKey{Resource: s.resource, Plan: s.plan}
-	all, ok := b.plans[key]
+	versions, ok := b.plans[key]
 	if !ok {
-		all = versionsOf(b.v, s.resource, s.plan)
-		b.plans[key] = all
+		versions = plan.VersionsOf(b.v, s.resource, s.plan)
+		b.plans[key] = versions
 	}
-	return all
+	return versions
 }
 
 // add adds what a series has in some months.
 func (b *reporting) add(s *series, from, until int64) {
-	all := b.versions(s)
+	versions := b.versions(s)
 	for t := range totals.From(b.v, totalKey{series: s.id, month: from}) {
 		if t.key.series != s.id || t.key.month >= until {
 			break
 		}
-		_, m := all.revision(t.key.metric, t.key.revision)
-		b.enter(s, all, t.key.metric, window{month: t.key.month, revision: t.key.revision}, s.counted(b.v, &t, m, b.v.Time), t.key.late)
+		_, m := versions.Revision(t.key.metric, t.key.revision)
+		b.enter(s, versions, t.key.metric, plan.Window{Month: t.key.month, Revision: t.key.revision}, s.counted(b.v, &t, m, b.v.Time), t.key.late)
 	}
-	for _, m := range all[len(all)-1].metrics {
-		if m.function != gauge {
+	for _, m := range versions[len(versions)-1].Metrics {
+		if m.Function != plan.Gauge {
 			continue
 		}
 		for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
-			for _, w := range all.windows(m.name, month) {
-				if n := ran(b.v, pointKey{s.id, m.name, min(w.to, b.v.Time)}, w.from); n.Sign() != 0 {
-					b.enter(s, all, m.name, w, n, 0)
+			for _, w := range versions.Windows(m.Name, month) {
+				if n := ran(b.v, pointKey{s.id, m.Name, min(w.To, b.v.Time)}, w.From); n.Sign() != 0 {
+					b.enter(s, versions, m.Name, w, n, 0)
 				}
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -18,7 +19,7 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 	if !schema.IsKept(b.v, from, b.v.Time) {
 		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
 	}
-	known, err := b.seriesOf(in, reads, func(s *series, all versions, name string) { b.addGaugeDays(s, all, name, from, until) })
+	known, err := b.seriesOf(in, reads, func(s *series, versions plan.Versions, name string) { b.addGaugeDays(s, versions, name, from, until) })
 	if err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 }
 
 // seriesOf gives the series of the scope that the caller may see, and hands the gauges of each on.
-func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, all versions, gauge string)) (map[seriesID]*series, error) {
+func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, versions plan.Versions, gauge string)) (map[seriesID]*series, error) {
 	known := make(map[seriesID]*series)
 	for s := range in.series(b.v) {
 		if !s.IsReadable(reads, s.planOf()) {
@@ -47,10 +48,10 @@ func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, a
 			return nil, fault.Exhausted.New("this query looks at %d series at most: ask about a project or a resource below", maxSeries)
 		}
 		known[s.id] = &s
-		all := b.versions(&s)
-		for _, m := range all[len(all)-1].metrics {
-			if m.function == gauge {
-				add(&s, all, m.name)
+		versions := b.versions(&s)
+		for _, m := range versions[len(versions)-1].Metrics {
+			if m.Function == plan.Gauge {
+				add(&s, versions, m.Name)
 			}
 		}
 	}
@@ -71,13 +72,13 @@ func (b *reporting) records(in scope, from int64, add func(*record)) error {
 	return nil
 }
 
-func (b *reporting) addGaugeDays(s *series, all versions, name string, from, until int64) {
+func (b *reporting) addGaugeDays(s *series, versions plan.Versions, name string, from, until int64) {
 	for day := from; day < min(until, b.v.Time); day += calendar.Day {
 		b.day = schema.DayName(day)
 		month, _ := calendar.Month(day)
-		for _, w := range all.windows(name, month) {
-			if n := ran(b.v, pointKey{s.id, name, min(w.to, day+calendar.Day, b.v.Time)}, max(w.from, day)); n.Sign() != 0 {
-				b.enter(s, all, name, w, n, 0)
+		for _, w := range versions.Windows(name, month) {
+			if n := ran(b.v, pointKey{s.id, name, min(w.To, day+calendar.Day, b.v.Time)}, max(w.From, day)); n.Sign() != 0 {
+				b.enter(s, versions, name, w, n, 0)
 			}
 		}
 	}
@@ -109,15 +110,15 @@ func (d *days) add(r *record, s *series) {
 	if r.month != 0 {
 		booked, day = r.month, r.counted
 	}
-	all := d.versions(s)
-	plan := &all[r.version-1]
-	for i := range plan.metrics {
-		m, n := &plan.metrics[i], r.quantities[i]
-		key := totalKey{series: s.id, month: month, metric: m.name, revision: m.revision}
-		switch m.function {
-		case gauge:
+	versions := d.versions(s)
+	version := &versions[r.version-1]
+	for i := range version.Metrics {
+		m, n := &version.Metrics[i], r.quantities[i]
+		key := totalKey{series: s.id, month: month, metric: m.Name, revision: m.Revision}
+		switch m.Function {
+		case plan.Gauge:
 			continue
-		case interval:
+		case plan.Interval:
 			if r.month == 0 && !r.paid {
 				one, ok := d.intervals[key]
 				if !ok {
@@ -125,10 +126,10 @@ func (d *days) add(r *record, s *series) {
 					d.intervals[key], d.order = one, append(d.order, one)
 				}
 				d.show(one, r.key.end-r.key.end%calendar.Day)
-				one.add(r, n, r.quantities[plan.before(i)], month, over)
+				one.add(r, n, r.quantities[version.BeforeIndex(i)], month, over)
 			}
 			continue
-		case maximum:
+		case plan.Maximum:
 			if group := s.mergedWith(d.v, m, month); len(group) > 1 {
 				key.series = group[0]
 			}
@@ -140,7 +141,7 @@ func (d *days) add(r *record, s *series) {
 		}
 		if d.from <= booked && booked < d.until {
 			d.day = schema.DayName(day)
-			d.enter(s, all, m.name, window{month: booked, revision: m.revision}, n, totalIn(s, m, month, r.month).late)
+			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, totalIn(s, m, month, r.month).late)
 		}
 	}
 }
@@ -152,7 +153,7 @@ func (d *days) show(one *intervalDays, until int64) {
 		is := one.atMonth(min(one.next+calendar.Day, d.v.Time))
 		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.key.month && one.key.month < d.until {
 			d.day = schema.DayName(one.next)
-			d.enter(one.s, d.versions(one.s), one.key.metric, window{month: one.key.month, revision: one.key.revision}, n, 0)
+			d.enter(one.s, d.versions(one.s), one.key.metric, plan.Window{Month: one.key.month, Revision: one.key.revision}, n, 0)
 		}
 		one.shown = is
 	}

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -47,7 +48,7 @@ type departmentReport struct {
 	// of is the project whose lines are being added, and tariffs has those of its bills that have only one.
 	// It is nil until it is needed.
 	of      uint64
-	tariffs map[schema.BillKey]tariff
+	tariffs map[schema.BillKey]plan.Tariff
 }
 
 // pricePool identifies the quantities of one row that have the same price.
@@ -55,9 +56,9 @@ type pricePool struct {
 	department string
 	month      int64
 	schema.Paths
-	plan   *planVersion
-	metric *metric
-	tariff
+	plan   *plan.Version
+	metric *plan.Metric
+	plan.Tariff
 }
 
 func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*pb.UsageReportResponse, error) {
@@ -92,9 +93,9 @@ func (d *departmentReport) addFrom(first lineKey, reads *acl.History) (next line
 		}
 		readable = l.key.ProjectPlanKey
 		d.turnTo(tree.Ref{Path: l.ProjectPath, Born: l.key.Project})
-		all := d.versions(&series{seriesNames: seriesNames{resource: l.key.Resource, plan: l.key.Plan}})
-		switch _, m := all.revision(l.key.metric, l.key.revision); {
-		case m.function == gauge:
+		versions := d.versions(&series{seriesNames: seriesNames{resource: l.key.Resource, plan: l.key.Plan}})
+		switch _, m := versions.Revision(l.key.metric, l.key.revision); {
+		case m.Function == plan.Gauge:
 			d.addLine(&l, d.from, d.until)
 		case l.key.month >= d.until: // the newest line is first
 			next.metric, next.month = l.key.metric, d.until-1
@@ -120,7 +121,7 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 
 // readTariffs reads the sheets of the current project.
 func (d *departmentReport) readTariffs() {
-	d.tariffs = make(map[schema.BillKey]tariff)
+	d.tariffs = make(map[schema.BillKey]plan.Tariff)
 	if system.CurrentFormat(d.v) < 4 {
 		return
 	}
@@ -132,27 +133,13 @@ func (d *departmentReport) readTariffs() {
 }
 
 // onlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
-func (s *sheet) onlyTariff() (only tariff, ok bool) {
+func (s *sheet) onlyTariff() (only plan.Tariff, ok bool) {
 	if _, end := calendar.Month(s.key.Month); len(s.parts) == 0 || len(s.segments) > 0 && s.sealed < end {
 		return only, false
 	}
-	only = s.parts[0].funds.tariff
+	only = s.parts[0].funds.Tariff
 	for i := range s.parts {
-		if funds := &s.parts[i].funds; !funds.isCharged() || funds.tariff != only {
-			return only, false
-		}
-	}
-	return only, true
-}
-
-// onlyTariff returns the tariff of a metric with one price, if its plan has always refused every other asset.
-func (all versions) onlyTariff(m *metric) (only tariff, ok bool) {
-	if len(m.prices) != 1 {
-		return only, false
-	}
-	only = m.prices[0].tariff
-	for i := range all {
-		if plan := &all[i]; !plan.FailWithoutPrice || len(plan.revenue) != 1 || plan.revenue[0].asset != only.asset {
+		if funds := &s.parts[i].funds; !funds.isCharged() || funds.Tariff != only {
 			return only, false
 		}
 	}
@@ -160,8 +147,8 @@ func (all versions) onlyTariff(m *metric) (only tariff, ok bool) {
 }
 
 // pool takes a quantity of a bill with one tariff, to be priced later.
-func (d *departmentReport) pool(s *series, plan *planVersion, m *metric, month int64, n *big.Int) bool {
-	only, ok := d.versions(s).onlyTariff(m)
+func (d *departmentReport) pool(s *series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) bool {
+	only, ok := d.versions(s).OnlyTariff(m)
 	if !ok {
 		if d.tariffs == nil {
 			d.readTariffs()
@@ -169,16 +156,16 @@ func (d *departmentReport) pool(s *series, plan *planVersion, m *metric, month i
 		only, ok = d.tariffs[schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}]
 	}
 	if ok {
-		d.pooled.Add(pricePool{d.department, month, schema.Paths{ResourcePath: s.ResourcePath}, plan, m, only}, n)
+		d.pooled.Add(pricePool{d.department, month, schema.Paths{ResourcePath: s.ResourcePath}, version, m, only}, n)
 	}
 	return ok
 }
 
 func (d *departmentReport) pricePools() {
 	for _, p := range d.pooled.Keys {
-		r := row{asset: p.asset}
+		r := row{asset: p.Asset}
 		r.of[0], r.of[2], r.of[3] = schema.MonthName(p.month), p.department, string(p.ResourcePath)
-		d.addShare(r, p.plan, p.metric, pricedShare{p.tariff, big.NewRat(1, 1)}, d.pooled.Sums[p])
+		d.addShare(r, p.plan, p.metric, pricedShare{p.Tariff, big.NewRat(1, 1)}, d.pooled.Sums[p])
 	}
 }
 

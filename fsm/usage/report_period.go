@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -65,7 +66,7 @@ func periodsOf(at, slack int64) (all []period) {
 type folded struct {
 	refolded
 	s      *series
-	m      *metric
+	m      *plan.Metric
 	period period
 }
 
@@ -87,11 +88,11 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 	}
 	month, _ := calendar.Month(at)
 	periods := periodsOf(at, schema.ClosingPolicyOf(b.v, month).Slack)
-	known, err := b.seriesOf(in, reads, func(s *series, all versions, name string) {
+	known, err := b.seriesOf(in, reads, func(s *series, versions plan.Versions, name string) {
 		for _, p := range periods {
-			for _, w := range all.windows(name, b.enterPeriod(p)) {
-				if n := ran(b.v, pointKey{s.id, name, min(w.to, p.to, at)}, max(w.from, p.from)); n.Sign() != 0 {
-					b.enter(s, all, name, w, n, 0)
+			for _, w := range versions.Windows(name, b.enterPeriod(p)) {
+				if n := ran(b.v, pointKey{s.id, name, min(w.To, p.to, at)}, max(w.From, p.from)); n.Sign() != 0 {
+					b.enter(s, versions, name, w, n, 0)
 				}
 			}
 		}
@@ -106,34 +107,34 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 		if s == nil || r.counted > at {
 			return
 		}
-		plan := &b.versions(s)[r.version-1]
-		for i := range plan.metrics {
-			m := &plan.metrics[i]
+		version := &b.versions(s)[r.version-1]
+		for i := range version.Metrics {
+			m := &version.Metrics[i]
 			for _, p := range periods {
-				if m.function == gauge || r.key.end < p.from || r.key.end >= p.to {
+				if m.Function == plan.Gauge || r.key.end < p.from || r.key.end >= p.to {
 					continue
 				}
-				key := foldedKey{totalKey{series: s.id, metric: m.name, revision: m.revision}, p.name}
+				key := foldedKey{totalKey{series: s.id, metric: m.Name, revision: m.Revision}, p.name}
 				f, ok := met[key]
 				if !ok {
 					f = &folded{refolded{total: total{n: new(big.Int)}}, s, m, p}
 					met[key], order = f, append(order, f)
 				}
-				f.add(r, plan, i)
+				f.add(r, version, i)
 			}
 		}
 	})
 	for _, f := range order {
-		b.enter(f.s, b.versions(f.s), f.m.name, window{month: b.enterPeriod(f.period), revision: f.m.revision}, f.at(at, f.period.from, f.period.to), 0)
+		b.enter(f.s, b.versions(f.s), f.m.Name, plan.Window{Month: b.enterPeriod(f.period), Revision: f.m.Revision}, f.at(at, f.period.from, f.period.to), 0)
 	}
 	return err
 }
 
-func (f *folded) add(r *record, plan *planVersion, i int) {
-	switch q := r.quantities[i]; f.m.function {
-	case interval:
-		f.refolded.add(r, q, r.quantities[plan.before(i)], f.period.from, f.period.to)
-	case maximum:
+func (f *folded) add(r *record, version *plan.Version, i int) {
+	switch q := r.quantities[i]; f.m.Function {
+	case plan.Interval:
+		f.refolded.add(r, q, r.quantities[version.BeforeIndex(i)], f.period.from, f.period.to)
+	case plan.Maximum:
 		if q.Cmp(f.n) > 0 {
 			f.n = q
 		}

@@ -6,54 +6,55 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // pricedShare is the fraction of a quantity that has one tariff.
 type pricedShare struct {
-	tariff
+	plan.Tariff
 	fraction *big.Rat
 }
 
 // enter adds a quantity to its rows, one for each asset. late is the closed month that it corrects, or 0.
-func (b *reporting) enter(s *series, all versions, name string, w window, n *big.Int, late int64) {
-	plan, m := all.priced(b.v, s.project, name, w.revision, usageMonth(w.month, late))
-	if b.shortcut != nil && late == 0 && n.Sign() != 0 && b.shortcut(s, plan, m, w.month, n) {
+func (b *reporting) enter(s *series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
+	version, m := pricedMetric(b.v, versions, s.project, name, w.Revision, usageMonth(w.Month, late))
+	if b.shortcut != nil && late == 0 && n.Sign() != 0 && b.shortcut(s, version, m, w.Month, n) {
 		return
 	}
 	r := row{correction: late != 0}
 	r.of[2] = b.department
 	for i, value := range [...]string{
-		schema.MonthName(w.month), b.day, string(s.ProjectPath), string(s.ResourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
+		schema.MonthName(w.Month), b.day, string(s.ProjectPath), string(s.ResourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
 	} {
 		if slices.Contains(b.by, columns[i]) {
 			r.of[i] = value
 		}
 	}
-	for _, share := range b.tariffs(s, m, w.month, lineOnBill{name, w.revision, late}) {
-		b.addShare(r, plan, m, share, n)
+	for _, share := range b.tariffs(s, m, w.Month, lineOnBill{name, w.Revision, late}) {
+		b.addShare(r, version, m, share, n)
 	}
 }
 
 // addShare adds a share of a quantity to the row of its asset.
-func (b *reporting) addShare(r row, plan *planVersion, m *metric, share pricedShare, n *big.Int) {
-	r.asset = share.asset
+func (b *reporting) addShare(r row, version *plan.Version, m *plan.Metric, share pricedShare, n *big.Int) {
+	r.asset = share.Asset
 	sum := b.rows[r]
 	if sum == nil {
-		sum = &sums{new(big.Rat), new(big.Rat), m.name, m.unit, false}
+		sum = &sums{new(big.Rat), new(big.Rat), m.Name, m.Unit, false}
 		b.rows[r], b.order = sum, append(b.order, r)
 	}
-	sum.mixed = sum.mixed || sum.metric != m.name || sum.unit != m.unit
-	sum.quantity.Add(sum.quantity, new(big.Rat).Mul(share.fraction, m.units(n, plan.digits)))
-	sum.amount.Add(sum.amount, new(big.Rat).Mul(share.fraction, plan.price(m.forClass(share.class), r.asset, n)))
+	sum.mixed = sum.mixed || sum.metric != m.Name || sum.unit != m.Unit
+	sum.quantity.Add(sum.quantity, new(big.Rat).Mul(share.fraction, m.Units(n, version.Digits)))
+	sum.amount.Add(sum.amount, new(big.Rat).Mul(share.fraction, version.Price(m.ForClass(share.Class), r.asset, n)))
 }
 
 // tariffs returns how a line is charged in a month, or could be. If the bill has it in several tariffs,
 // each of its series and days is divided in the same proportion.
-func (b *reporting) tariffs(s *series, m *metric, month int64, line lineOnBill) []pricedShare {
+func (b *reporting) tariffs(s *series, m *plan.Metric, month int64, line lineOnBill) []pricedShare {
 	whole := big.NewRat(1, 1)
 	if system.CurrentFormat(b.v) < 4 {
-		return []pricedShare{{tariff{asset: b.assetFormat3(s, m, month)}, whole}}
+		return []pricedShare{{plan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
 	}
 	billed := b.billed(s, month)
 	var shares []pricedShare
@@ -61,14 +62,14 @@ func (b *reporting) tariffs(s *series, m *metric, month int64, line lineOnBill) 
 	for _, c := range billed.charges {
 		if c.lineOnBill == line && c.quantity.Sign() != 0 {
 			quantity := new(big.Rat).SetInt(c.quantity)
-			shares = append(shares, pricedShare{c.tariff, quantity})
+			shares = append(shares, pricedShare{c.Tariff, quantity})
 			total.Add(total, quantity)
 		}
 	}
 	if total.Sign() == 0 {
 		usual := billed.usual
-		if usual.asset == "" && len(m.prices) > 0 {
-			usual.asset = m.prices[0].asset
+		if usual.Asset == "" && len(m.Prices) > 0 {
+			usual.Asset = m.Prices[0].Asset
 		}
 		return []pricedShare{{usual, whole}}
 	}
@@ -81,7 +82,7 @@ func (b *reporting) tariffs(s *series, m *metric, month int64, line lineOnBill) 
 // billedMonth is what a report needs of a bill. usual is the tariff of usage that is not on it, such as jobs.
 type billedMonth struct {
 	charges []charge
-	usual   tariff
+	usual   plan.Tariff
 }
 
 func (b *reporting) billed(s *series, month int64) billedMonth {
@@ -96,7 +97,7 @@ func (b *reporting) billed(s *series, month int64) billedMonth {
 	if schema.IsSameNode(b.v, s.ProjectPath, s.project) {
 		_, end := calendar.Month(month)
 		funds := timelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s)).at(min(b.v.Time, end-1))
-		found.usual = tariff{funds.Asset, funds.Class}
+		found.usual = plan.Tariff{Asset: funds.Asset, Class: funds.Class}
 	}
 	b.months[key] = found
 	return found

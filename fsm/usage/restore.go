@@ -4,6 +4,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 )
 
 // A rebuilt cluster skips version numbers of each plan: spareVersions, and one for each minute since the backup
@@ -19,19 +20,19 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	if r.Record.Rebuild {
 		skipped := spareVersions + uint32((r.Record.Time-r.Record.BackupTime)/(60*calendar.Second))
 		sinceOrigin := spareVersions + uint32(r.Age/(60*calendar.Second))
-		for p := range plans.All(r.Backup) {
-			if p.ID.Version == 1 {
-				saved := versionsOf(r.Backup, p.ID.Resource, p.ID.Name).highestNumber(r.Backup, p.ID)
-				retireUpTo(tx, p.ID, max(sinceOrigin, saved+skipped))
+		for version := range plan.Table.All(r.Backup) {
+			if version.ID.Version == 1 {
+				saved := plan.VersionsOf(r.Backup, version.ID.Resource, version.ID.Name).HighestNumber(r.Backup, version.ID)
+				retireUpTo(tx, version.ID, max(sinceOrigin, saved+skipped))
 			}
 		}
 	}
-	for p := range plans.All(r.Cluster) {
-		if r.Knew(tree.IndexOfBirth(p.ID.Resource)) {
-			retireUpTo(tx, p.ID, p.versionNumber())
+	for version := range plan.Table.All(r.Cluster) {
+		if r.Knew(tree.IndexOfBirth(version.ID.Resource)) {
+			retireUpTo(tx, version.ID, version.VersionNumber())
 		}
 	}
-	for highest := range retiredNumbers.All(r.Cluster) {
+	for highest := range plan.RetiredNumbers.All(r.Cluster) {
 		if r.Knew(tree.IndexOfBirth(highest.Resource)) {
 			retireUpTo(tx, highest, highest.Version)
 		}
@@ -39,9 +40,9 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 }
 
 // retireUpTo makes the next version of a plan get a higher number than this one.
-func retireUpTo(tx *command.Tx, plan PlanID, highest uint32) {
-	if highest > versionsOf(tx, plan.Resource, plan.Name).highestNumber(tx, plan) {
-		plan.Version = highest
-		retiredNumbers.Put(tx.Tx, plan)
+func retireUpTo(tx *command.Tx, planID plan.PlanID, highest uint32) {
+	if highest > plan.VersionsOf(tx, planID.Resource, planID.Name).HighestNumber(tx, planID) {
+		planID.Version = highest
+		plan.RetiredNumbers.Put(tx.Tx, planID)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -149,19 +150,19 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 
 func (c *counting) checkMovable(r *record, to *tree.Node) error {
 	s := allSeries.Ref(c.tx, r.series)
-	all := c.versions(s.resource, s.plan)
-	plan := &all[r.version-1]
+	versions := c.versions(s.resource, s.plan)
+	version := &versions[r.version-1]
 	there := &sent{project: to.Path, resource: s.ResourcePath, plan: s.plan, start: r.start, end: r.key.end}
 	moved := *r
 	moved.month = c.monthAfterMove(s, r)
 	switch {
 	case c.tx.Time >= recordKeptUntil(c.tx, s.resource, r.key.end):
 		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.id, schema.MonthName(r.key.end))
-	case slices.ContainsFunc(plan.metrics, func(m metric) bool { return m.isContinuous() }):
+	case slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }):
 		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.id, s.plan)
-	case plan.FailWithoutPrice && !isUncharged(s.plan) && c.lacksPrice(to.Born, there, all, plan):
+	case version.FailWithoutPrice && !plan.IsUncharged(s.plan) && c.lacksPrice(to.Born, there, versions, version):
 		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.id, s.plan, to.Path)
-	case !isUncharged(s.plan) && !c.hasFundsFor(s.movedTo(to), &moved) && c.isCharged(s, r):
+	case !plan.IsUncharged(s.plan) && !c.hasFundsFor(s.movedTo(to), &moved) && c.isCharged(s, r):
 		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",
 			r.id, to.Path, s.ResourcePath, calendar.Format(r.key.end)[:10])
 	}
@@ -170,7 +171,7 @@ func (c *counting) checkMovable(r *record, to *tree.Node) error {
 
 // monthAfterMove returns the month in which a moved record is billed, or 0 for its own.
 func (c *counting) monthAfterMove(s *series, r *record) int64 {
-	if month, _ := calendar.Month(r.key.end); month < c.open && !isUncharged(s.plan) {
+	if month, _ := calendar.Month(r.key.end); month < c.open && !plan.IsUncharged(s.plan) {
 		return c.open
 	}
 	return 0

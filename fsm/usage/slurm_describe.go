@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -20,22 +21,22 @@ func (l *jobListing) describeEnded(r *record, s *series) *pb.SlurmJob {
 	if known, _ := allAliases.Get(l.v, allowanceKey{s.project, s.resource}); len(known.names) > 0 {
 		shown.Account = known.names[0]
 	}
-	all := l.versionsOf(s)
-	plan := &all[r.version-1]
-	shown.Cores, shown.MemoryMib, shown.Gpus = r.average(plan, "core"), r.average(plan, "memory"), r.average(plan, "gpu")
+	versions := l.versionsOf(s)
+	version := &versions[r.version-1]
+	shown.Cores, shown.MemoryMib, shown.Gpus = r.average(version, "core"), r.average(version, "memory"), r.average(version, "gpu")
 	cost := new(big.Int)
 	if funds := l.fundsOf(r, s); funds.isCharged() {
-		cost = l.costOf(r, all, funds.tariff)
-		shown.Cost, shown.Asset = schema.FormatSigned(cost, funds.scale), funds.asset
+		cost = l.costOf(r, versions, funds.Tariff)
+		shown.Cost, shown.Asset = schema.FormatSigned(cost, funds.scale), funds.Asset
 	}
 	switch {
 	case r.void.when != 0:
 		shown.State, shown.Note = jobRefunded, "refunded: "+r.void.reason
-	case isUncharged(s.plan):
+	case plan.IsUncharged(s.plan):
 		shown.Note = "not charged: imported as history"
 	case shown.Asset == "":
 		shown.Note = "not charged: the project had no funds for this resource"
-	case shown.Cores > 0 && r.hasNone(plan, "billing"):
+	case shown.Cores > 0 && r.hasNone(version, "billing"):
 		shown.Note = "free: Slurm gave it no billing, its QOS is free, or its node failed"
 	case r.slurm.moved:
 		shown.Note = "moved to this project by an administrator"
@@ -54,43 +55,43 @@ func (r *record) submitted() int64 {
 }
 
 // measured returns a measure of the record times a divisor, if a metric of its plan is just that measure.
-func (r *record) measured(plan *planVersion, measure string) (quantity, divisor *big.Int) {
-	for i := range plan.metrics {
-		m := &plan.metrics[i]
-		if m.function == sum && len(m.terms) == 1 && m.terms[0].factor > 0 && len(m.terms[0].measures) == 1 && m.terms[0].measures[0] == measure {
-			return r.quantities[i], new(big.Int).Mul(big.NewInt(m.terms[0].factor), schema.Pow10(int(plan.digits)))
+func (r *record) measured(version *plan.Version, measure string) (quantity, divisor *big.Int) {
+	for i := range version.Metrics {
+		m := &version.Metrics[i]
+		if m.Function == plan.Sum && len(m.Terms) == 1 && m.Terms[0].Factor > 0 && len(m.Terms[0].Measures) == 1 && m.Terms[0].Measures[0] == measure {
+			return r.quantities[i], new(big.Int).Mul(big.NewInt(m.Terms[0].Factor), schema.Pow10(int(version.Digits)))
 		}
 	}
 	return nil, nil
 }
 
-func (r *record) hasNone(plan *planVersion, measure string) bool {
-	quantity, _ := r.measured(plan, measure)
+func (r *record) hasNone(version *plan.Version, measure string) bool {
+	quantity, _ := r.measured(version, measure)
 	return quantity != nil && quantity.Sign() == 0
 }
 
 // average returns a measure for each second of the run, rounded up, or 0 if it is unknown.
-func (r *record) average(plan *planVersion, measure string) uint64 {
-	quantity, divisor := r.measured(plan, measure)
+func (r *record) average(version *plan.Version, measure string) uint64 {
+	quantity, divisor := r.measured(version, measure)
 	seconds := (r.key.end - r.start) / calendar.Second
 	if quantity == nil || quantity.Sign() < 0 || seconds == 0 {
 		return 0
 	}
-	average := rounded(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), Up)
+	average := plan.Round(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), plan.Up)
 	return schema.Min(average, big.NewInt(maxAllowed)).Uint64()
 }
 
-func (l *jobListing) versionsOf(s *series) versions {
+func (l *jobListing) versionsOf(s *series) plan.Versions {
 	key := schema.ProjectPlanKey{Resource: s.resource, Plan: s.plan}
 	if l.plans[key] == nil {
-		l.plans[key] = versionsOf(l.v, s.resource, strings.TrimSuffix(s.plan, unchargedSuffix))
+		l.plans[key] = plan.VersionsOf(l.v, s.resource, strings.TrimSuffix(s.plan, plan.UnchargedSuffix))
 	}
 	return l.plans[key]
 }
 
 // fundsOf returns the funds that a record is charged to.
 func (l *jobListing) fundsOf(r *record, s *series) *partFunds {
-	if isUncharged(s.plan) {
+	if plan.IsUncharged(s.plan) {
 		return &partFunds{}
 	}
 	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
@@ -105,13 +106,13 @@ func (l *jobListing) fundsOf(r *record, s *series) *partFunds {
 }
 
 // costOf returns the price of a record's sums in minor units. Its bill rounds once for all records.
-func (l *jobListing) costOf(r *record, all versions, in tariff) *big.Int {
+func (l *jobListing) costOf(r *record, versions plan.Versions, in plan.Tariff) *big.Int {
 	month, _ := calendar.Month(r.key.end)
 	cost := new(big.Int)
-	for i, m := range all[r.version-1].metrics {
-		if m.function == sum {
-			plan, priced := all.priced(l.v, r.project, m.name, m.revision, month)
-			cost.Add(cost, (&share{plan: plan, metric: priced}).costOf(r.quantities[i], in))
+	for i, m := range versions[r.version-1].Metrics {
+		if m.Function == plan.Sum {
+			version, priced := pricedMetric(l.v, versions, r.project, m.Name, m.Revision, month)
+			cost.Add(cost, (&share{plan: version, metric: priced}).costOf(r.quantities[i], in))
 		}
 	}
 	return cost

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -87,7 +88,7 @@ type jobListing struct {
 	readable map[tree.Ref]bool
 	prices   map[allowanceKey]queuePrice
 	series   map[seriesID]*series
-	plans    map[schema.ProjectPlanKey]versions
+	plans    map[schema.ProjectPlanKey]plan.Versions
 	sheets   map[schema.BillKey]*sheet
 }
 
@@ -95,7 +96,7 @@ func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing,
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
 		readable: make(map[tree.Ref]bool), prices: make(map[allowanceKey]queuePrice), series: make(map[seriesID]*series),
-		plans: make(map[schema.ProjectPlanKey]versions), sheets: make(map[schema.BillKey]*sheet),
+		plans: make(map[schema.ProjectPlanKey]plan.Versions), sheets: make(map[schema.BillKey]*sheet),
 	}
 	l.most, _ = command.Lines(req.Limit)
 	l.in, _ = scopeOf(req.Project, req.Resource)

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -197,7 +198,7 @@ func (l *jobListing) describeQueued(j queuedJob) *pb.SlurmJob {
 		return shown
 	}
 	if price := l.priceNow(j.project, j.resource); price.perUnit != nil {
-		cost := rounded(new(big.Rat).Mul(price.perUnit, new(big.Rat).SetUint64(j.Quantity)), Up)
+		cost := plan.Round(new(big.Rat).Mul(price.perUnit, new(big.Rat).SetUint64(j.Quantity)), plan.Up)
 		shown.Cost, shown.Asset = schema.FormatSigned(cost, price.scale), price.asset
 	}
 	return shown
@@ -226,6 +227,6 @@ func currentQueuePrice(v *command.Reading, project path.Path, resource *tree.Nod
 	if !ok {
 		return queuePrice{}
 	}
-	perUnit := highestPrice(versionsOf(v, resource.Born, c.plan), c.measure, funds.Asset, v.Time, []string{funds.Class})
+	perUnit := highestPrice(plan.VersionsOf(v, resource.Born, c.plan), c.measure, funds.Asset, v.Time, []string{funds.Class})
 	return queuePrice{perUnit, funds.Asset, funds.Scale}
 }

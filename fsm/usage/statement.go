@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -208,7 +209,7 @@ func (s *statement) addBill(key schema.BillKey, b billRow) {
 		l.metric, l.quantity, l.unit, l.price, l.position = of.Metric, of.Quantity, of.Unit, of.Price, i
 		l.class, l.billed = of.Class, key.Month
 		if s.withoutPayments {
-			l.priceVersion = versionByID(s.v, PlanID{key.Resource, key.Plan, b.items[i].revision}).versionNumber()
+			l.priceVersion = plan.VersionByID(s.v, plan.PlanID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].revision}).VersionNumber()
 		}
 		a.add(l, schema.ParseMinorUnits(of.Amount))
 		rest.Sub(rest, schema.ParseMinorUnits(of.Amount))
@@ -235,7 +236,7 @@ func (s *statement) addReliefs(b *bill, l statementLine) {
 
 // addPayments adds the ledger entries of a bill.
 func (s *statement) addPayments(b *bill, l statementLine) {
-	all := versionsOf(s.v, b.key.Resource, b.key.Plan)
+	versions := plan.VersionsOf(s.v, b.key.Resource, b.key.Plan)
 	for step := uint64(1); step <= b.steps; step++ {
 		for _, p := range ledger.PaymentsOf(s.v, b.stepName(step)) {
 			if p.Time >= s.end {
@@ -243,7 +244,7 @@ func (s *statement) addPayments(b *bill, l statementLine) {
 			}
 			l.kind, l.day = kindPayment, schema.DayName(p.Time)
 			account, amount := p.Debit, schema.Sub(nil, p.Amount.Big())
-			if all.isRefund(p) {
+			if isRefund(versions, p) {
 				l.kind, account, amount = kindRefund, p.Credit, p.Amount.Big()
 			}
 			l.account = s.told.Of(account)

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -45,29 +46,29 @@ var closedSeries = kv.NewTable(&Schema, "usage/closed_series", (*seriesMonth).fi
 // saveClosed must be called before a series changes in a month.
 func (c *counting) saveClosed(s *series, month int64) {
 	key := seriesMonthKey{s.id, month}
-	if c.tx.Format >= 3 && month < c.open && s.consumer != "" && !c.rewriteBills && !isUncharged(s.plan) && closedSeries.Ref(c.tx, key) == nil {
+	if c.tx.Format >= 3 && month < c.open && s.consumer != "" && !c.rewriteBills && !plan.IsUncharged(s.plan) && closedSeries.Ref(c.tx, key) == nil {
 		closedSeries.Put(c.tx.Tx, seriesMonth{key, quantitiesOf(c.tx, s, month, c.versions(s.resource, s.plan), c.tx.Time)})
 	}
 }
 
 // quantitiesOf returns what a series adds to the bill of a month, without corrections.
-func quantitiesOf(r kv.Reader, s *series, month int64, all versions, now int64) (list []lineQuantity) {
+func quantitiesOf(r kv.Reader, s *series, month int64, versions plan.Versions, now int64) (list []lineQuantity) {
 	key := seriesMonthKey{s.id, month}
 	if saved, ok := closedSeries.Get(r, key); ok {
 		return saved.quantities
 	}
 	for t := range totals.Between(r, totalKey{series: key.series, month: key.month}, totalKey{series: key.series, month: key.month + 1}) {
 		if t.key.late == 0 {
-			_, m := all.revision(t.key.metric, t.key.revision)
+			_, m := versions.Revision(t.key.metric, t.key.revision)
 			list = append(list, lineQuantity{lineOnBill{t.key.metric, t.key.revision, 0}, s.counted(r, &t, m, now)})
 		}
 	}
-	for _, m := range all[len(all)-1].metrics {
-		if m.function != gauge {
+	for _, m := range versions[len(versions)-1].Metrics {
+		if m.Function != plan.Gauge {
 			continue
 		}
-		for _, w := range all.windows(m.name, key.month) {
-			list = append(list, lineQuantity{lineOnBill{m.name, w.revision, 0}, ran(r, pointKey{key.series, m.name, min(w.to, now)}, w.from)})
+		for _, w := range versions.Windows(m.Name, key.month) {
+			list = append(list, lineQuantity{lineOnBill{m.Name, w.Revision, 0}, ran(r, pointKey{key.series, m.Name, min(w.To, now)}, w.From)})
 		}
 	}
 	return list
@@ -82,7 +83,7 @@ func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billR
 		consumer string
 	}
 	var used schema.Tally[consumerOfLine]
-	plans := make(map[schema.ProjectPlanKey]versions)
+	plans := make(map[schema.ProjectPlanKey]plan.Versions)
 	for one := range seriesByProject.Scan(s.v, schema.NodeID(born), nil, false) {
 		// The series of jobs have their queue as the instance. They are on no bill: see addExpenses.
 		if one.consumer == "" || strings.HasPrefix(one.instance, "/queue/") {
@@ -94,7 +95,7 @@ func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billR
 				continue
 			}
 			if plans[key.ProjectPlanKey] == nil {
-				plans[key.ProjectPlanKey] = versionsOf(s.v, key.Resource, key.Plan)
+				plans[key.ProjectPlanKey] = plan.VersionsOf(s.v, key.Resource, key.Plan)
 			}
 			for _, q := range quantitiesOf(s.v, &one, month, plans[key.ProjectPlanKey], s.v.Time) {
 				used.Add(consumerOfLine{key, q.lineOnBill, one.consumer}, q.n)

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -85,7 +86,7 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 
 func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
 	for b := range bills.Between(v, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: month + 1, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
-		st := b.evaluate(v, versionsOf(v, b.key.Resource, b.key.Plan), v.Time)
+		st := b.evaluate(v, plan.VersionsOf(v, b.key.Resource, b.key.Plan), v.Time)
 		for _, p := range st.sheet.payments() {
 			sums.Add(rechargeKey{p.account, b.ResourcePath, p.asset}, p.amount)
 		}

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/kv/kvtest"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -19,10 +20,10 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	t.Parallel()
 	id, of := command.ID{Index: 1, Counter: 2}, schema.ProjectPlanKey{Project: 3, Resource: 4, Plan: "p"}
 	key, one, at := seenKey{5, [16]byte{1, 15: 2}}, seriesID{3, 15: 4}, schema.Paths{ProjectPath: "/project/p", ResourcePath: "/resource/r"}
-	check(t, "plan", (*planVersion).fields, planVersion{
-		ID: PlanID{1, "a", 2}, From: 3, FailWithoutPrice: true, digits: 4,
-		metrics: []metric{{"m", "u", gauge, []term{{-5, []string{"x", "y"}}, {factor: 1}}, nil, 6, []price{{tariff{asset: "USD"}, money.Amount{Hi: 7, Lo: 8}}}, 0, 9, 10}},
-		revenue: []revenue{{"USD", 2, project.Paying{ID: id, Path: "/account/a"}}},
+	check(t, "plan", (*plan.Version).Fields, plan.Version{
+		ID: plan.PlanID{Resource: 1, Name: "a", Version: 2}, From: 3, FailWithoutPrice: true, Digits: 4,
+		Metrics: []plan.Metric{{Name: "m", Unit: "u", Function: plan.Gauge, Terms: []plan.Term{{Factor: -5, Measures: []string{"x", "y"}}, {Factor: 1}}, Before: nil, Per: 6, Prices: []plan.Price{{Tariff: plan.Tariff{Asset: "USD"}, Amount: money.Amount{Hi: 7, Lo: 8}}}, FactorDigits: 0, Revision: 9, Since: 10}},
+		Revenue: []plan.Revenue{{Asset: "USD", Scale: 2, To: project.Paying{ID: id, Path: "/account/a"}}},
 	}, "0101610206010401016d0175020209020178017902000601035553440708091401035553440201020a2f6163636f756e742f61")
 	check(t, "record", (*record).fields, record{
 		key: recordKey{100, id}, seen: key, said: 6, source: "s", id: "i", project: 7, series: one, start: 90, counted: 110, month: 8, version: 9,

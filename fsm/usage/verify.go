@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -26,7 +27,7 @@ const maxFindings = 100
 type verifying struct {
 	v      *command.Reading
 	res    *pb.VerifyUsageResponse
-	plans  map[schema.ProjectPlanKey]versions
+	plans  map[schema.ProjectPlanKey]plan.Versions
 	totals map[totalKey]*big.Int
 	points map[pointKey]*big.Int
 	lines  map[lineKey]*big.Int
@@ -49,7 +50,7 @@ func (f *verifying) find(format string, args ...any) {
 
 func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageResponse, error) {
 	f := &verifying{
-		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[schema.ProjectPlanKey]versions),
+		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[schema.ProjectPlanKey]plan.Versions),
 		totals: make(map[totalKey]*big.Int), points: make(map[pointKey]*big.Int), lines: make(map[lineKey]*big.Int),
 		intervals: make(map[totalKey]*refolded), newest: make(map[instanceKey]lastReport), starters: make(map[instanceAt]seriesID),
 	}
@@ -71,47 +72,47 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	return f.res, nil
 }
 
-func (f *verifying) versions(resource uint64, plan string) versions {
-	key := schema.ProjectPlanKey{Resource: resource, Plan: plan}
-	all, ok := f.plans[key]
+func (f *verifying) versions(resource uint64, planName string) plan.Versions {
+	key := schema.ProjectPlanKey{Resource: resource, Plan: planName}
+	versions, ok := f.plans[key]
 	if !ok {
-		all = versionsOf(f.v, resource, plan)
-		f.plans[key] = all
+		versions = plan.VersionsOf(f.v, resource, planName)
+		f.plans[key] = versions
 	}
-	return all
+	return versions
 }
 
 // add folds a record into what its series must have.
 func (f *verifying) add(r *record) {
 	s, _ := allSeries.Get(f.v, r.series)
-	plan := &f.versions(s.resource, s.plan)[r.version-1]
+	version := &f.versions(s.resource, s.plan)[r.version-1]
 	month, _ := calendar.Month(r.key.end)
 	if !r.paid {
-		f.noteReport(&s.seriesNames, plan, r.quantities, r.key.end)
+		f.noteReport(&s.seriesNames, version, r.quantities, r.key.end)
 	}
-	for i := range plan.metrics {
-		m, more := &plan.metrics[i], r.quantities[i]
-		key := totalKey{series: s.id, month: month, metric: m.name, revision: m.revision}
+	for i := range version.Metrics {
+		m, more := &version.Metrics[i], r.quantities[i]
+		key := totalKey{series: s.id, month: month, metric: m.Name, revision: m.Revision}
 		if r.month != 0 {
 			key.month, key.late = r.month, month
 		}
 		was := schema.ValueOrZero(f.totals, key)
 		switch {
-		case m.function == gauge && r.setsGauges():
-			f.points[pointKey{s.id, m.name, r.key.end}] = more // of equal ends the last counts
-		case m.function == interval && r.month == 0 && !r.paid:
-			f.addInterval(key, r, more, r.quantities[plan.before(i)])
-		case m.function == maximum && r.month == 0:
+		case m.Function == plan.Gauge && r.setsGauges():
+			f.points[pointKey{s.id, m.Name, r.key.end}] = more // of equal ends the last counts
+		case m.Function == plan.Interval && r.month == 0 && !r.paid:
+			f.addInterval(key, r, more, r.quantities[version.BeforeIndex(i)])
+		case m.Function == plan.Maximum && r.month == 0:
 			more = new(big.Int).Sub(more, was)
 			if more.Sign() < 0 {
 				more = new(big.Int)
 			}
 		}
-		if m.function == gauge || m.function == interval || isLateMax(m, r.month) || more.Sign() == 0 {
+		if m.Function == plan.Gauge || m.Function == plan.Interval || isLateMax(m, r.month) || more.Sign() == 0 {
 			continue
 		}
 		f.totals[key] = new(big.Int).Add(was, more)
-		of := lineKey{s.planOf(), m.name, key.month, m.revision, key.late, r.paid}
+		of := lineKey{s.planOf(), m.Name, key.month, m.Revision, key.late, r.paid}
 		f.lines[of] = new(big.Int).Add(schema.ValueOrZero(f.lines, of), more)
 	}
 }
@@ -137,7 +138,7 @@ func (f *verifying) endIntervals() {
 }
 
 // isLateMax: which month such a quantity is in depends on the order in which the records came.
-func isLateMax(m *metric, late int64) bool { return m.function == maximum && late != 0 }
+func isLateMax(m *plan.Metric, late int64) bool { return m.Function == plan.Maximum && late != 0 }
 
 // covers says whether the records of a month are there, and those that were late for another.
 func (f *verifying) covers(resource uint64, month, late int64) bool {
@@ -151,7 +152,7 @@ func (f *verifying) covers(resource uint64, month, late int64) bool {
 func (f *verifying) compareTotals() {
 	for t := range totals.All(f.v) {
 		s, _ := allSeries.Get(f.v, t.key.series)
-		_, m := f.versions(s.resource, s.plan).revision(t.key.metric, t.key.revision)
+		_, m := f.versions(s.resource, s.plan).Revision(t.key.metric, t.key.revision)
 		if !f.covers(s.resource, t.key.month, t.key.late) || isLateMax(m, t.key.late) {
 			continue
 		}
@@ -168,16 +169,16 @@ func (f *verifying) compareTotals() {
 func (f *verifying) compareLines() {
 	for l := range lines.All(f.v) {
 		f.res.Lines++
-		all := f.versions(l.key.Resource, l.key.Plan)
-		_, m := all.revision(l.key.metric, l.key.revision)
+		versions := f.versions(l.key.Resource, l.key.Plan)
+		_, m := versions.Revision(l.key.metric, l.key.revision)
 		if !f.covers(l.key.Resource, l.key.month, l.key.late) || isLateMax(m, l.key.late) {
 			continue
 		}
 		is, want := l.at(schema.MaxTime, l.key.ofMonth()), schema.ValueOrZero(f.lines, l.key)
-		if m.function == gauge {
-			w := all.windowOf(&l.key)
+		if m.Function == plan.Gauge {
+			w := windowOf(versions, &l.key)
 			var rate *big.Int
-			is = l.at(w.to, w)
+			is = l.at(w.To, w)
 			want, rate = f.ran(&l.key, w)
 			if rate.Cmp(l.rate) != 0 {
 				f.find("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.key.Plan, l.key.metric, schema.MonthName(l.key.month), l.rate, rate)

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -21,11 +22,11 @@ type lastReport struct {
 }
 
 // noteReport remembers what a record says about its instance. Records come in the order of their ends.
-func (f *verifying) noteReport(s *seriesNames, plan *planVersion, quantities []*big.Int, at int64) {
-	if len(plan.gauges()) == 0 {
+func (f *verifying) noteReport(s *seriesNames, version *plan.Version, quantities []*big.Int, at int64) {
+	if len(version.Gauges()) == 0 {
 		return
 	}
-	running := plan.isRunning(quantities)
+	running := version.IsRunning(quantities)
 	if running {
 		f.starters[instanceAt{s.instanceKey(), at}] = s.id()
 	}
@@ -39,12 +40,12 @@ func (f *verifying) noteReport(s *seriesNames, plan *planVersion, quantities []*
 func (f *verifying) noteLateFailures() {
 	for one := range failures.All(f.v) {
 		s, n := &one.sent, tree.Find(f.v, one.sent.project)
-		plan := f.versions(one.seen.resource, s.plan).at(s.end)
-		if one.reason != late || n == nil || plan == nil {
+		version := f.versions(one.seen.resource, s.plan).At(s.end)
+		if one.reason != late || n == nil || version == nil {
 			continue
 		}
-		if measures, ok := s.scaled(plan.digits); ok {
-			f.noteReport(&seriesNames{n.Born, one.seen.resource, s.plan, s.instance, s.space, s.consumer}, plan, plan.quantities(measures), s.end)
+		if measures, ok := s.scaled(version.Digits); ok {
+			f.noteReport(&seriesNames{n.Born, one.seen.resource, s.plan, s.instance, s.space, s.consumer}, version, version.Quantities(measures), s.end)
 		}
 	}
 }
@@ -79,12 +80,12 @@ func (f *verifying) comparePoints() {
 }
 
 // ran returns what the gauges of a line add up to in its window, and their level at its end.
-func (f *verifying) ran(k *lineKey, w window) (quantity, rate *big.Int) {
+func (f *verifying) ran(k *lineKey, w plan.Window) (quantity, rate *big.Int) {
 	quantity, rate = new(big.Int), new(big.Int)
 	for s := range seriesByProject.Scan(f.v, schema.NodeID(k.Project), nil, false) {
 		if s.planOf() == k.ProjectPlanKey {
-			quantity.Add(quantity, ran(f.v, pointKey{s.id, k.metric, w.to}, w.from))
-			p, _ := levelAt(f.v, pointKey{s.id, k.metric, w.to - 1})
+			quantity.Add(quantity, ran(f.v, pointKey{s.id, k.metric, w.To}, w.From))
+			p, _ := levelAt(f.v, pointKey{s.id, k.metric, w.To - 1})
 			rate = schema.Add(rate, p.level)
 		}
 	}

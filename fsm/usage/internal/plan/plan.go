@@ -1,4 +1,4 @@
-package usage
+package plan
 
 import (
 	"acquired/fsm/kv"
@@ -6,6 +6,24 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 )
+
+// PlanID names a version of a plan.
+type PlanID struct {
+	// Resource is the birth number of the node of the resource.
+	Resource uint64
+	Name     string
+	Version  uint32
+}
+
+// Fields is its [kv.Layout].
+func (id *PlanID) Fields(f kv.Fields) kv.Fields {
+	return f.Uint(&id.Resource).Text(&id.Name).Uint32(&id.Version)
+}
+
+// AppendKey implements kv.Key.
+func (id PlanID) AppendKey(b []byte) []byte {
+	return kv.AppendUint32Key(kv.StringKey(id.Name).AppendKey(kv.AppendUint64Key(b, id.Resource)), id.Version)
+}
 
 // Plan is a version of a plan as other domains see it: they can price usage, but not read its metrics.
 type Plan struct {
@@ -15,19 +33,19 @@ type Plan struct {
 	// FailWithoutPrice says that usage is not counted if the payer's asset has no price.
 	FailWithoutPrice bool
 
-	version planVersion
+	version Version
 }
 
-func newPlan(version *planVersion) *Plan {
+func newPlan(version *Version) *Plan {
 	return &Plan{ID: version.ID, From: version.From, FailWithoutPrice: version.FailWithoutPrice, version: *version}
 }
 
 // Find returns the version, which must exist.
-func (id PlanID) Find(r kv.Reader) *Plan { return newPlan(versionByID(r, id)) }
+func (id PlanID) Find(r kv.Reader) *Plan { return newPlan(VersionByID(r, id)) }
 
 // FindPlan returns the version of a plan that applies to usage which ends at a time.
 func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, error) {
-	version, err := findVersion(r, resource, name, at)
+	version, err := FindVersion(r, resource, name, at)
 	if err != nil {
 		return nil, err
 	}

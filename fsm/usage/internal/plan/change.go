@@ -1,0 +1,176 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Insert adds a version in the order of start times, unless it would change nothing.
+func (versions Versions) Insert(tx *command.Tx, next Version) (*Version, error) {
+	if last := &versions[len(versions)-1]; last.isSameAs(next) {
+		return last, nil
+	}
+	from := cmp.Or(next.From, calendar.NextDay(tx.Time))
+	if same := versions.At(from); same != nil && same.isSameAs(next) {
+		return same, nil
+	}
+	if len(versions) >= schema.MaxVersions {
+		return nil, fault.Exhausted.New("plan %s has reached the limit of %d versions", next.ID.Name, schema.MaxVersions)
+	}
+	at := len(versions)
+	for at > 0 && versions[at-1].From > from && versions[at-1].From >= calendar.NextDay(tx.Time) {
+		at--
+	}
+	if at > 0 {
+		next.From = from
+	}
+	next.Number = versions.NextNumber(tx, next.ID)
+	versions = slices.Insert(versions, at, next)
+	return &versions[at], versions.StoreFrom(tx, at)
+}
+
+// StoreFrom checks and stores the versions from a position on.
+func (versions Versions) StoreFrom(tx *command.Tx, first int) error {
+	for i := first; i < len(versions); i++ {
+		last := &Version{}
+		if i > 0 {
+			last = &versions[i-1]
+			if err := versions[i].startAfter(last, tx.Time); err != nil {
+				if i > first {
+					err = fault.In("the version that starts at "+calendar.Format(versions[i].From)+" must be withdrawn first", err)
+				}
+				return err
+			}
+		}
+		if tx.Format >= 4 {
+			versions[i].Number = versions[i].VersionNumber() // it keeps its number in its new position
+		}
+		versions[i].Metrics = slices.Clone(versions[i].Metrics) // the stored version shares them
+		versions[i].Follow(last, uint32(i+1))
+		Table.Put(tx.Tx, versions[i])
+	}
+	return nil
+}
+
+// SetRevenue finds the accounts that are paid, and refuses prices in assets that none holds.
+func (v *Version) SetRevenue(r kv.Reader, accounts []string) error {
+	for _, s := range accounts {
+		at, err := path.Parse(s)
+		if err != nil {
+			return err
+		}
+		id, asset, scale, err := ledger.AccountAt(r, at)
+		switch {
+		case err != nil:
+			return err
+		case v.RevenueIn(asset) >= 0:
+			return fault.Invalid.New("two revenue accounts hold %s", asset)
+		}
+		v.Revenue = append(v.Revenue, Revenue{asset, scale, project.Paying{ID: id, Path: at}})
+	}
+	for _, m := range v.Metrics {
+		for _, one := range m.Prices {
+			if v.RevenueIn(one.Asset) < 0 {
+				return fault.Invalid.New("metric %s has a price in %s, and no revenue account holds that", m.Name, fault.Quote(one.Asset))
+			}
+		}
+	}
+	return nil
+}
+
+// isSameAs reports whether a version says the same as another that may begin at another time.
+func (v *Version) isSameAs(other Version) bool {
+	if other.From != 0 && other.From != v.From {
+		return false
+	}
+	return v.FailWithoutPrice == other.FailWithoutPrice && v.Digits == other.Digits && slices.Equal(v.Revenue, other.Revenue) &&
+		slices.EqualFunc(v.Metrics, other.Metrics, func(a, b Metric) bool { return a.isSameAs(&b) })
+}
+
+// isSameAs reports whether a metric is counted and priced as another. Its unit is only a word.
+func (m *Metric) isSameAs(other *Metric) bool {
+	return m.Name == other.Name && m.Unit == other.Unit && m.countsSameAs(other) && slices.Equal(m.Prices, other.Prices)
+}
+
+// countsSameAs reports whether a metric counts the same as another.
+func (m *Metric) countsSameAs(other *Metric) bool {
+	same := func(a, b Term) bool { return a.Factor == b.Factor && slices.Equal(a.Measures, b.Measures) }
+	return m.Function == other.Function && m.Per == other.Per && slices.EqualFunc(m.Terms, other.Terms, same) && slices.EqualFunc(m.Before, other.Before, same)
+}
+
+// startAfter sets and checks the start of a version that follows another. Usage may be reported until the
+// end of the day, so a price that began today could change what was counted.
+func (v *Version) startAfter(last *Version, now int64) error {
+	tomorrow := calendar.NextDay(now)
+	if v.From == 0 {
+		v.From = max(tomorrow, last.From)
+	}
+	switch {
+	case last.ID.Version >= schema.MaxVersions:
+		return fault.Exhausted.New("plan %s has %d versions, which is the most", v.ID.Name, last.ID.Version)
+	case v.From < tomorrow:
+		return fault.Conflict.New("version %d of plan %s begins at %s: it can begin at %s or later, as prices do not change what was counted",
+			cmp.Or(v.Number, last.ID.Version+1), v.ID.Name, calendar.Format(v.From), calendar.Format(tomorrow))
+	case v.From < last.From:
+		return fault.Conflict.New("version %d of plan %s begins at %s, and the one before it at %s",
+			cmp.Or(v.Number, last.ID.Version+1), v.ID.Name, calendar.Format(v.From), calendar.Format(last.From))
+	case v.Digits != last.Digits:
+		return fault.Conflict.New("plan %s has measures of %d digits: that stays", v.ID.Name, last.Digits)
+	}
+	for i := range last.Metrics {
+		was := &last.Metrics[i]
+		is := v.Metric(was.Name)
+		month, _ := calendar.Month(v.From)
+		switch {
+		case is == nil && was.Function == Gauge:
+			return fault.Conflict.New("metric %s is a gauge, which may still run: it stays in the plan", was.Name)
+		case is == nil:
+		case is.Function != was.Function, was.Function == Gauge && !is.countsSameAs(was):
+			return fault.Conflict.New("metric %s counts in another way: give it another name", was.Name)
+		case (was.Function == Maximum || was.Function == Interval) && !is.isSameAs(was) && v.From != month:
+			return fault.Conflict.New("metric %s is of a whole month: it changes when a month begins, not at %s", was.Name, calendar.Format(v.From))
+		}
+	}
+	return nil
+}
+
+// Follow sets the position of the version. What it leaves as it was keeps its revision.
+func (v *Version) Follow(last *Version, version uint32) {
+	v.ID.Version = version
+	for i := range v.Metrics {
+		m := &v.Metrics[i]
+		m.Revision, m.Since = version, v.From
+		if was := last.Metric(m.Name); was != nil && was.isSameAs(m) {
+			m.Revision, m.Since = was.Revision, was.Since
+		}
+	}
+}
+
+// WithPrice returns a copy of prices with the one of the request.
+func (v *Version) WithPrice(prices []Price, req *pb.CorrectPriceRequest) ([]Price, error) {
+	asset := req.Asset
+	if asset == "" && len(v.Revenue) == 1 {
+		asset = v.Revenue[0].Asset
+	}
+	if v.RevenueIn(asset) < 0 {
+		return nil, fault.Invalid.New("name an asset for which version %d of plan %s has a revenue account", v.VersionNumber(), v.ID.Name)
+	}
+	amount, _ := money.Parse(req.Price, PriceScale)
+	which := Tariff{asset, req.Class}
+	others := slices.DeleteFunc(slices.Clone(prices), func(one Price) bool { return one.Tariff == which })
+	if which.Class != "" && len(others) == len(prices) {
+		return nil, fault.NotFound.New("version %d of plan %s has no price for class %s in %s", v.VersionNumber(), v.ID.Name, fault.Quote(which.Class), asset)
+	}
+	return append(others, Price{which, amount}), nil
+}

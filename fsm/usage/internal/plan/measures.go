@@ -1,0 +1,72 @@
+package plan
+
+import (
+	"math/big"
+	"slices"
+)
+
+// Measure is how much there was of something, as a whole number.
+type Measure struct {
+	Name     string
+	Quantity *big.Int
+}
+
+// Quantities returns the quantities of a record: one for each metric, and then the previous level of each
+// interval.
+func (v *Version) Quantities(measures []Measure) (all []*big.Int) {
+	for i := range v.Metrics {
+		all = append(all, v.Metrics[i].quantity(measures, v.Digits))
+	}
+	for i := range v.Metrics {
+		if m := &v.Metrics[i]; m.Function == Interval {
+			all = append(all, m.sumTerms(m.Before, measures, v.Digits))
+		}
+	}
+	return all
+}
+
+// BeforeIndex returns the index, among a record's quantities, of an interval's previous level.
+func (v *Version) BeforeIndex(metric int) int {
+	at := len(v.Metrics)
+	for i := range metric {
+		if v.Metrics[i].Function == Interval {
+			at++
+		}
+	}
+	return at
+}
+
+// WorkOfQuantities returns the units of work that the arithmetic of quantities takes.
+func (v *Version) WorkOfQuantities() (units int) {
+	for i := range v.Metrics {
+		units += 24 + 12*(len(v.Metrics[i].Terms)+len(v.Metrics[i].Before))
+	}
+	return units
+}
+
+// MisspellingWarning returns a warning if a product lacks a measure, which makes it 0, while the record has one
+// that the plan does not know.
+func (v *Version) MisspellingWarning(measures []Measure) string {
+	var known []string
+	missing := ""
+	for i := range v.Metrics {
+		for _, t := range slices.Concat(v.Metrics[i].Terms, v.Metrics[i].Before) {
+			known = append(known, t.Measures...)
+			if len(t.Measures) < 2 {
+				continue
+			}
+			absent := slices.DeleteFunc(slices.Clone(t.Measures), func(name string) bool {
+				return slices.ContainsFunc(measures, func(m Measure) bool { return m.Name == name })
+			})
+			if 0 < len(absent) && len(absent) < len(t.Measures) {
+				missing = absent[0]
+			}
+		}
+	}
+	for _, m := range measures {
+		if missing != "" && !slices.Contains(known, m.Name) {
+			return "the measure " + missing + " is missing and counts as 0, and the plan does not know " + m.Name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,133 @@
+package plan
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// Version is a version of a plan: what is counted of the usage of a resource, and what that costs.
+type Version struct {
+	ID PlanID
+	// From is when it begins.
+	From int64
+	// FailWithoutPrice: usage is not counted if who pays has an asset without a price.
+	FailWithoutPrice bool
+	Digits           uint8
+	Metrics          []Metric
+	Revenue          []Revenue
+	// Number is the version that users see, if that is not the position in ID.Version: see VersionNumber.
+	Number uint32
+}
+
+// Fields is its [kv.Layout].
+func (v *Version) Fields(f kv.Fields) kv.Fields {
+	f = f.With(v.ID.Fields).Int(&v.From).Bool(&v.FailWithoutPrice).Uint8(&v.Digits)
+	f = kv.List(f, &v.Metrics, schema.MaxMetrics, (*Metric).fields)
+	f = kv.List(f, &v.Revenue, schema.MaxPrices, (*Revenue).fields)
+	if f.End(v.Number == 0 && !slices.ContainsFunc(v.Metrics, func(m Metric) bool { return m.FactorDigits != 0 })) {
+		return f
+	}
+	for i := range v.Metrics {
+		f = f.Uint8(&v.Metrics[i].FactorDigits)
+	}
+	if f.End(v.Number == 0) {
+		return f
+	}
+	return f.Uint32(&v.Number)
+}
+
+// Revenue is an account that is paid.
+type Revenue struct {
+	Asset string
+	Scale uint8
+	To    project.Paying
+}
+
+// Table has every version of every plan.
+var Table = kv.NewTable(&schema.Tables, "usage/plan", (*Version).Fields,
+	func(version Version) PlanID { return version.ID }, 0)
+
+// VersionByID returns a version that must exist.
+func VersionByID(r kv.Reader, id PlanID) *Version {
+	version := Table.Ref(r, id)
+	if version == nil {
+		panic("usage: there is no plan " + id.Name)
+	}
+	return version
+}
+
+// FindVersion returns the version of a plan that counts for usage which ends at a time.
+func FindVersion(r kv.Reader, resource path.Path, name string, at int64) (*Version, error) {
+	n := tree.Find(r, resource)
+	if n == nil {
+		return nil, command.NotFound(resource)
+	}
+	if version := VersionsOf(r, n.Born, name).At(at); version != nil {
+		return version, nil
+	}
+	return nil, fault.NotFound.New("%s has no plan %s at %s", resource, fault.Quote(name), calendar.Format(at)).With("plan", name)
+}
+
+// VersionNotFound returns the fault for an unknown version, or for an unknown plan if the version is 0.
+func VersionNotFound(resource, name string, version uint32) error {
+	if version == 0 {
+		return fault.NotFound.New("%s has no plan %s", resource, name).With("plan", name)
+	}
+	return fault.NotFound.New("%s has no version %d of plan %s", resource, version, name).With("plan", name)
+}
+
+// Metric returns the metric with a name, or nil.
+func (v *Version) Metric(name string) *Metric {
+	i := slices.IndexFunc(v.Metrics, func(m Metric) bool { return m.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &v.Metrics[i]
+}
+
+// PaidTo returns the account that is paid in an asset.
+func (v *Version) PaidTo(asset string) (to project.Paying, ok bool) {
+	if i := v.RevenueIn(asset); i >= 0 {
+		return v.Revenue[i].To, true
+	}
+	return to, false
+}
+
+// RevenueIn returns the index of an asset's revenue account, or -1.
+func (v *Version) RevenueIn(asset string) int {
+	return slices.IndexFunc(v.Revenue, func(r Revenue) bool { return r.Asset == asset })
+}
+
+// HasPrice reports whether all that the plan has a price for has one in the asset.
+func (v *Version) HasPrice(asset string) bool {
+	return !slices.ContainsFunc(v.Metrics, func(m Metric) bool { return len(m.Prices) > 0 && m.PriceIn(asset) < 0 })
+}
+
+// Gauges returns the names of the plan's gauges. Later versions keep them all.
+func (v *Version) Gauges() (names []string) {
+	for i := range v.Metrics {
+		if v.Metrics[i].Function == Gauge {
+			names = append(names, v.Metrics[i].Name)
+		}
+	}
+	return names
+}
+
+// IsRunning reports whether a record with these quantities sets a gauge to a level other than 0.
+func (v *Version) IsRunning(quantities []*big.Int) bool {
+	for i := range v.Metrics {
+		if v.Metrics[i].Function == Gauge && quantities[i].Sign() != 0 {
+			return true
+		}
+	}
+	return false
+}
