@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -23,10 +24,10 @@ func maySeeAllocations(_ kv.Reader, req *pb.ListAllocationsRequest) ([]command.N
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := parseAllocationID(req.Cursor); err != nil && req.Cursor != "" {
+	if _, err := funds.ParseAllocationID(req.Cursor); err != nil && req.Cursor != "" {
 		return nil, command.BadCursor(req.Cursor)
 	}
-	if _, err := parseAllocationID(req.Allocation); err != nil && req.Allocation != "" {
+	if _, err := funds.ParseAllocationID(req.Allocation); err != nil && req.Allocation != "" {
 		return nil, err
 	}
 	if _, err := scopeOf(req.Project, ""); err != nil {
@@ -44,31 +45,31 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	if err := in.find(v); err != nil {
 		return nil, err
 	}
-	after, _ := parseAllocationID(req.Cursor)
-	only, _ := parseAllocationID(req.Allocation)
+	after, _ := funds.ParseAllocationID(req.Cursor)
+	only, _ := funds.ParseAllocationID(req.Allocation)
 	if only != 0 {
 		after = only - 1
 	}
 	res, told, reads := &pb.ListAllocationsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	readsSource, looked := acl.MayOne(v, &v.Caller, v.Time, command.Read), 0
 	for a := range allocationsAfter(v, in.project, after) {
-		if only != 0 && a.id != only {
+		if only != 0 && a.ID != only {
 			break
 		}
 		if len(res.Allocations) == limit || looked == schema.MaxReadPerPage {
 			res.Cursor = strconv.FormatUint(after, 10)
 			break
 		}
-		after, looked = a.id, looked+1
-		if req.Current && (a.cancelled || a.end <= v.Time) {
+		after, looked = a.ID, looked+1
+		if req.Current && (a.Cancelled || a.End <= v.Time) {
 			continue
 		}
-		if reads.Reads(a.project) || isOpen(v, a.source) && readsSource(a.source.Path) {
-			shown := a.describe(v, told, v.Time)
+		if reads.Reads(a.Project) || funds.IsOpen(v, a.Source) && readsSource(a.Source.Path) {
+			shown := a.Describe(v, told, v.Time)
 			if shown.State == "active" && req.ByMonth {
-				shown.UsedByMonth = a.usedByMonth(v)
+				shown.UsedByMonth = usedByMonth(v, &a)
 			}
-			if shown.State == "active" && ledger.IsFrozen(v, a.account.Path) { // not in describe, whose result commands store
+			if shown.State == "active" && ledger.IsFrozen(v, a.Account.Path) { // not in describe, whose result commands store
 				shown.State = "frozen"
 			}
 			res.Allocations = append(res.Allocations, shown)
@@ -78,59 +79,26 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	case len(res.Allocations) > 0 || req.Cursor != "":
 		return res, nil
 	case only != 0:
-		return nil, noAllocation(req.Allocation)
+		return nil, funds.AllocationNotFound(req.Allocation)
 	}
 	return res, in.refuse(v)
 }
 
 // allocationsAfter returns, in the order of their ids, the allocations of the nearest project at or
 // above of that has any. Without a project, it returns all.
-func allocationsAfter(r kv.Reader, of path.Path, after uint64) iter.Seq[allocation] {
-	return func(yield func(allocation) bool) {
+func allocationsAfter(r kv.Reader, of path.Path, after uint64) iter.Seq[funds.Allocation] {
+	return func(yield func(funds.Allocation) bool) {
 		if of == "" {
-			allocationsAfterID(r, after)(yield)
+			funds.AllocationsAfterID(r, after)(yield)
 			return
 		}
 		for found := false; !found && tree.IsProject(of); of = of.Parent() {
-			for a := range allocationsOfProject(r, tree.Find(r, of).Born) {
+			for a := range funds.AllocationsOfProject(r, tree.Find(r, of).Born) {
 				found = true
-				if a.id > after && !yield(a) {
+				if a.ID > after && !yield(a) {
 					return
 				}
 			}
 		}
 	}
-}
-
-func (a *allocation) describe(r kv.Reader, told *acl.Names, now int64) *pb.ProjectAllocation {
-	left, reserved, used := a.standing(r, now)
-	shown := &pb.ProjectAllocation{
-		Id: a.name(), Project: told.Of(a.project.Path), State: a.state(now), Asset: a.asset, Granted: a.granted.Format(a.scale),
-		Used: used.Format(a.scale), Reserved: reserved.Format(a.scale), Left: left.Format(a.scale),
-		CarriedIn: a.carriedIn.Format(a.scale), Returned: a.returned.Format(a.scale), CarriedOut: a.carriedOut.Format(a.scale),
-		StartUnixNanos: a.start, EndUnixNanos: a.end, RunsOutUnixNanos: a.runsOut(schema.AddAmounts(left, reserved), used, now),
-		AtEnd: atEndReturn, Source: told.Of(a.source.Path), Account: told.Of(a.account.Path), Description: a.description,
-	}
-	if a.renews() {
-		shown.Renew, shown.RenewsUntilUnixNanos = a.renewal.name(a.end), a.renewal.until
-	}
-	if a.carryOver {
-		shown.AtEnd = atEndCarryOver
-	}
-	for _, ref := range a.resources {
-		shown.Resources = append(shown.Resources, told.Of(ref.Current(r)))
-	}
-	return shown
-}
-
-func (a *allocation) state(now int64) string {
-	switch {
-	case a.cancelled:
-		return "cancelled"
-	case now >= a.end:
-		return "ended"
-	case now < a.start:
-		return "pending"
-	}
-	return "active"
 }

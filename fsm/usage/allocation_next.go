@@ -3,7 +3,6 @@ package usage
 import (
 	"cmp"
 	"google.golang.org/protobuf/proto"
-	"slices"
 	"strings"
 
 	"acquired/fsm/acl"
@@ -11,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -51,7 +51,7 @@ func performGrant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.Allocatio
 
 // mayRenew leaves the permissions to the body, because they depend on the allocation.
 func mayRenew(_ kv.Reader, req *pb.RenewAllocationRequest) ([]command.Need, error) {
-	_, err := parseAllocationID(req.Allocation)
+	_, err := funds.ParseAllocationID(req.Allocation)
 	if err == nil && req.Amount != "" {
 		err = money.Check(req.Amount)
 	}
@@ -70,55 +70,33 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	if err != nil {
 		return nil, err
 	}
-	if err := a.checkRenewable(tx); err != nil {
+	if err := a.CheckRenewable(tx); err != nil {
 		return nil, err
 	}
-	shown := a.describe(tx, acl.NamesFor(tx, &command.Caller{Operator: true}, tx.Time), tx.Time)
+	shown := a.Describe(tx, acl.NamesFor(tx, &command.Caller{Operator: true}, tx.Time), tx.Time)
 	next := Renewal(shown, req, tx.Time)
-	if next.EndUnixNanos <= a.end {
+	if next.EndUnixNanos <= a.End {
 		return nil, fault.Invalid.New("a renewal must last longer than allocation %s, whose last day is %s: to get more for the same period, increase it",
-			a.name(), schema.DayName(a.end-1)).With("field", "end")
+			a.Name(), schema.DayName(a.End-1)).With("field", "end")
 	}
 	return performGrant(tx, next)
 }
 
 // CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.
 func CheckRenewable(r kv.Reader, name string) error {
-	id, _ := parseAllocationID(name)
-	a, ok := findAllocation(r, id)
+	id, _ := funds.ParseAllocationID(name)
+	a, ok := funds.FindAllocation(r, id)
 	if !ok {
-		return noAllocation(name)
+		return funds.AllocationNotFound(name)
 	}
-	return a.checkRenewable(r)
-}
-
-// checkRenewable refuses a second renewal, such as when a manager and a deputy have both asked.
-func (a *allocation) checkRenewable(r kv.Reader) error {
-	switch {
-	case a.renews():
-		return fault.Conflict.New("allocation %s renews by itself", a.name())
-	case !isOpen(r, a.source):
-		return fault.Conflict.New("the source of allocation %s is closed: grant a new one from another account", a.name())
-	}
-	for _, resource := range a.resources {
-		if resource.Find(r) == nil {
-			return fault.Conflict.New("allocation %s pays for %s, which was removed: grant a new one", a.name(), resource.Path)
-		}
-	}
-	for other := range allocationsOfProject(r, a.project.Born) {
-		follows := other.id > a.id && other.end > a.end && !other.cancelled
-		if follows && other.source == a.source && slices.Equal(other.resources, a.resources) {
-			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.name(), other.name())
-		}
-	}
-	return nil
+	return a.CheckRenewable(r)
 }
 
 // Renewal returns the grant that renews an allocation at a time, with the defaults filled in.
 func Renewal(a *pb.ProjectAllocation, req *pb.RenewAllocationRequest, now int64) *pb.GrantAllocationRequest {
 	start, today := a.EndUnixNanos, now-now%calendar.Day
 	usedUp := strings.Trim(a.Left, "0.") == "" && a.StartUnixNanos <= now && now < a.EndUnixNanos
-	if usedUp || now >= a.EndUnixNanos+lateWindow {
+	if usedUp || now >= a.EndUnixNanos+funds.LateWindow {
 		start = today
 	}
 	start = cmp.Or(req.StartUnixNanos, start)
@@ -131,6 +109,6 @@ func Renewal(a *pb.ProjectAllocation, req *pb.RenewAllocationRequest, now int64)
 }
 
 func yearAfter(nanos int64) int64 {
-	year := renewal{first: nanos, elapsed: 12, until: latestEnd}
-	return year.periodEnd()
+	year := funds.Renewal{First: nanos, Elapsed: 12, Until: funds.LatestEnd}
+	return year.PeriodEnd()
 }

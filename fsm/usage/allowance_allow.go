@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/notify"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -64,15 +63,15 @@ func mayAllow(_ kv.Reader, req *pb.AllowRequest) ([]command.Need, error) {
 			err = cmp.Or(err, schema.CheckName("alias", name))
 		}
 	}
-	return needs, cmp.Or(err, checkMembersRunning(req.Members))
+	return needs, cmp.Or(err, funds.CheckMembersRunning(req.Members))
 }
 
 func checkSize(size *pb.AllowanceSize) error {
 	if _, err := schema.ParseProject(size.GetProject()); err != nil {
 		return err
 	}
-	if len(size.Jobs) > maxWaiting {
-		return fault.Invalid.New("%d waiting jobs of %s: list at most %d", len(size.Jobs), size.Project, maxWaiting)
+	if len(size.Jobs) > funds.MaxWaiting {
+		return fault.Invalid.New("%d waiting jobs of %s: list at most %d", len(size.Jobs), size.Project, funds.MaxWaiting)
 	}
 	largest := max(size.Want, size.Keep, size.Running, size.Waiting)
 	for _, j := range size.Jobs {
@@ -82,7 +81,7 @@ func checkSize(size *pb.AllowanceSize) error {
 		}
 		largest = max(largest, j.Quantity)
 	}
-	if largest > maxAllowed {
+	if largest > funds.MaxAllowed {
 		return fault.Invalid.New("the allowance of %s has the quantity %d: at most 2^53 is allowed", size.Project, largest)
 	}
 	return nil
@@ -126,10 +125,10 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 	}
 	for _, a := range req.Aliases {
 		if n := readable(a.Project); n != nil {
-			allAliases.Put(tx.Tx, aliases{allowanceKey{n.Born, resource.Born}, slices.Clone(a.Names)})
+			allAliases.Put(tx.Tx, aliases{funds.AllowanceKey{Project: n.Born, Resource: resource.Born}, slices.Clone(a.Names)})
 		}
 	}
-	setMembersRunning(tx, resource, req, readable)
+	funds.SetMembersRunning(tx, resource, req, readable)
 	for _, size := range req.Sizes {
 		state := &pb.AllowanceState{}
 		if n := readable(size.Project); n != nil {
@@ -141,16 +140,16 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 }
 
 func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error {
-	c, ok := connectors.Get(tx, schema.NodeID(resource.Born))
-	if ok && c.name != req.Connector && c.name != req.Replaces && tx.Time < c.seen+connectorLease {
-		return fault.Conflict.New("%s already has the connector %s: another can take over after it has been silent for 2 minutes", resource.Path, fault.Quote(c.name)).
-			With("path", string(resource.Path)).With("connector", c.name)
+	c, ok := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
+	if ok && c.Name != req.Connector && c.Name != req.Replaces && tx.Time < c.Seen+connectorLease {
+		return fault.Conflict.New("%s already has the connector %s: another can take over after it has been silent for 2 minutes", resource.Path, fault.Quote(c.Name)).
+			With("path", string(resource.Path)).With("connector", c.Name)
 	}
-	c.resource, c.name, c.plan, c.measure, c.seen = resource.Born, req.Connector, req.Plan, req.Measure, tx.Time
+	c.Resource, c.Name, c.Plan, c.Measure, c.Seen = resource.Born, req.Connector, req.Plan, req.Measure, tx.Time
 	if p := req.Position; p != nil {
-		c.since, c.until, c.rescanned = p.SinceUnixNanos, p.UntilUnixNanos, p.RescannedUnixNanos
+		c.Since, c.Until, c.Rescanned = p.SinceUnixNanos, p.UntilUnixNanos, p.RescannedUnixNanos
 	}
-	connectors.Put(tx.Tx, c)
+	funds.Connectors.Put(tx.Tx, c)
 	return nil
 }
 
@@ -178,62 +177,32 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 }
 
 func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, size *pb.AllowanceSize) *pb.AllowanceState {
-	f := fundingOf(tx, of, resource, req.Plan, req.Measure, tx.Time)
-	if len(f.unpaid) > 0 { // later, they would be paid from money that is meant for jobs
-		settleEach(tx, f.unpaid)
-		f = fundingOf(tx, of, resource, req.Plan, req.Measure, tx.Time)
+	state := fundingOf(tx, of, resource, req.Plan, req.Measure, tx.Time)
+	if len(state.Unpaid) > 0 { // later, they would be paid from money that is meant for jobs
+		settleEach(tx, state.Unpaid)
+		state = fundingOf(tx, of, resource, req.Plan, req.Measure, tx.Time)
 	}
-	if !f.stored {
-		f.reservation.Name = "allowance#" + tx.NewID().String()
+	if !state.Stored {
+		state.Reservation.Name = "allowance#" + tx.NewID().String()
 	}
-	f.resize(tx, size.Want, size.Keep)
-	beganToWait := f.waitingJobs == 0 && size.WaitingJobs > 0
-	f.running, f.waitingJobs, f.waiting, f.jobs = size.Running, size.WaitingJobs, size.Waiting, nil
+	state.Resize(tx, size.Want, size.Keep)
+	beganToWait := state.WaitingJobs == 0 && size.WaitingJobs > 0
+	state.Running, state.WaitingJobs, state.Waiting, state.Jobs = size.Running, size.WaitingJobs, size.Waiting, nil
 	for _, j := range size.Jobs {
 		if p, _ := schema.ParseProject(j.Project); of.Path.Covers(p) && tree.Find(tx, p) != nil {
-			f.jobs = append(f.jobs, waitingJob{j.Id, j.User, tree.RefTo(tx, p), j.Quantity})
+			state.Jobs = append(state.Jobs, funds.WaitingJob{ID: j.Id, User: j.User, Project: tree.RefTo(tx, p), Quantity: j.Quantity})
 		}
 	}
-	if f.pays || !f.reservation.Held().IsZero() || f.running > 0 || f.waitingJobs > 0 {
-		f.stored = true
-		allowances.Put(tx.Tx, f.allowance)
-	} else if f.stored {
-		allowances.Delete(tx.Tx, f.key)
+	if state.Pays || !state.Reservation.Held().IsZero() || state.Running > 0 || state.WaitingJobs > 0 {
+		state.Stored = true
+		funds.Allowances.Put(tx.Tx, state.Allowance)
+	} else if state.Stored {
+		funds.Allowances.Delete(tx.Tx, state.Key)
 	}
 	if beganToWait {
-		f.notifyWaiting(tx)
+		state.NotifyWaiting(tx)
 	}
-	return f.state(tx)
-}
-
-func (f *funding) state(r kv.Reader) *pb.AllowanceState {
-	return &pb.AllowanceState{
-		Held: f.quantity(f.reservation.Held()), Usable: f.quantity(f.usable(r)), Funds: f.quantity(f.total(r)),
-		Running: f.running, WaitingJobs: f.waitingJobs, Waiting: f.waiting,
-		Outdated: f.pays && !f.stored || slices.ContainsFunc(f.reservation.holds, func(p reservedPart) bool { return f.isFromEarlierMonth(r, &p) }),
-	}
-}
-
-func (f *funding) notifyWaiting(tx *command.Tx) {
-	details := []notify.Detail{
-		{Key: "project", Value: string(f.ProjectPath)}, {Key: "resource", Value: string(f.ResourcePath)},
-		{Key: "waiting_jobs", Value: strconv.FormatUint(f.waitingJobs, 10)}, {Key: "reason", Value: f.reason(tx)},
-	}
-	if f.price != nil {
-		details = append(details,
-			notify.Detail{Key: "needed", Value: f.cost(f.waiting).Format(f.scale) + " " + f.asset},
-			notify.Detail{Key: "left", Value: f.left(tx).Format(f.scale) + " " + f.asset})
-	}
-	advice := "Add funds, raise the budget or ask for an allocation."
-	if last := len(f.funds.allocations) - 1; last >= 0 {
-		advice = "Ask for more with: acquired request make -- allocation change " + f.funds.allocations[last].name() + " --add AMOUNT"
-	}
-	notify.Emit(tx, notify.Event{
-		Type: notify.JobsWaiting, About: f.ProjectPath, To: notify.Manager(tx, f.ProjectPath),
-		Subject: "Jobs of " + string(f.ProjectPath) + " are waiting for money", Details: details,
-		Hint: "See the jobs with: acquired slurm balance. " + advice,
-		Once: string(f.ProjectPath + " " + f.ResourcePath),
-	})
+	return state.Describe(tx)
 }
 
 func mayDropAllowances(_ kv.Reader, req *pb.DropAllowancesRequest) ([]command.Need, error) {
@@ -249,19 +218,19 @@ func dropAllowances(tx *command.Tx, req *pb.DropAllowancesRequest) (*pb.DropAllo
 	if tree.Find(tx, resource) == nil {
 		return nil, command.NotFound(resource)
 	}
-	all := allowancesAt(tx, resource)
+	all := funds.AllowancesAt(tx, resource)
 	if req.Project != "" {
 		p, _ := schema.ParseProject(req.Project)
-		all = slices.DeleteFunc(all, func(a allowance) bool { return a.ProjectPath != p })
+		all = slices.DeleteFunc(all, func(a funds.Allowance) bool { return a.ProjectPath != p })
 		if len(all) == 0 || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
 			return nil, fault.NotFound.New("%s has no allowance for %s", p, resource).With("path", string(p))
 		}
 	}
 	top, _ := schema.ParseProject(req.Project) // empty for all projects
-	forgetRunning(tx, tree.RefTo(tx, resource).Born, top)
+	funds.ForgetRunning(tx, tree.RefTo(tx, resource).Born, top)
 	dropped := min(len(all), schema.MaxRecords)
 	for _, a := range all[:dropped] {
-		a.drop(tx)
+		a.Drop(tx)
 	}
 	return &pb.DropAllowancesResponse{Index: tx.Index, Dropped: uint32(dropped), More: dropped < len(all)}, nil
 }

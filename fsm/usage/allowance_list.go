@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -51,10 +52,10 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 	if err := checkCluster(v, resource, req.Cluster); err != nil {
 		return nil, err
 	}
-	c, _ := connectors.Get(v, schema.NodeID(resource.Born))
+	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
 	res := &pb.RosterResponse{
-		Connector: c.name,
-		Position:  &pb.ConnectorPosition{SinceUnixNanos: c.since, UntilUnixNanos: c.until, RescannedUnixNanos: c.rescanned},
+		Connector: c.Name,
+		Position:  &pb.ConnectorPosition{SinceUnixNanos: c.Since, UntilUnixNanos: c.Until, RescannedUnixNanos: c.Rescanned},
 	}
 	if system.CurrentFormat(v) >= 4 {
 		last, _ := system.LastRestore(v)
@@ -70,7 +71,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 			res.Cursor = res.Projects[len(res.Projects)-1].Path
 			break
 		}
-		key := allowanceKey{n.Born, resource.Born}
+		key := funds.AllowanceKey{Project: n.Born, Resource: resource.Born}
 		names, _ := allAliases.Get(v, key)
 		p := &pb.RosterProject{Path: string(n.Path), Serial: n.Born, Aliases: slices.Clone(names.names)}
 		for member := range project.MembersOf(v, n.Path) {
@@ -82,18 +83,18 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 			}
 		}
 		if system.CurrentFormat(v) >= 4 {
-			p.Details = memberDetails(v, n, resource, req, p.Members)
+			p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
 		}
 		for _, text := range tree.Texts(v, n.Path) {
 			if text.Tag == req.Tag && text.InForce(v.Time) {
 				p.Annotation = text.Text
 			}
 		}
-		if funds, ok := FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && reads(funds.Of) {
-			p.Payer = string(funds.Of)
+		if valid, ok := funds.FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && reads(valid.Of) {
+			p.Payer = string(valid.Of)
 		}
-		if p.Payer == p.Path || allowances.Ref(v, key) != nil {
-			p.Allowance = fundingOf(v, n, resource, req.Plan, req.Measure, v.Time).state(v)
+		if p.Payer == p.Path || funds.Allowances.Ref(v, key) != nil {
+			p.Allowance = fundingOf(v, n, resource, req.Plan, req.Measure, v.Time).Describe(v)
 		}
 		if res.Restored != nil {
 			describeAccess(v, p, n, resource, req.Cluster)
@@ -106,7 +107,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 func maySeeAllowances(_ kv.Reader, req *pb.AllowancesRequest) ([]command.Need, error) {
 	needs, _ := command.Public(nil, req)
 	_, err := command.Lines(req.Limit)
-	_, badCursor := schema.DecodeCursor(req.Cursor, (*allowanceKey).fields)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*funds.AllowanceKey).Fields)
 	if req.Project != "" {
 		p, invalid := schema.ParseProject(req.Project)
 		needs, err = append(needs, command.Need{Operation: command.View, Path: p}), cmp.Or(err, invalid)
@@ -124,52 +125,52 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 		return nil, err
 	}
 	most, _ := command.Lines(req.Limit)
-	after, _ := schema.DecodeCursor(req.Cursor, (*allowanceKey).fields)
+	after, _ := schema.DecodeCursor(req.Cursor, (*funds.AllowanceKey).Fields)
 	res, last := &pb.AllowancesResponse{}, after
 	reads, told := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.NamesFor(v, &v.Caller, v.Time)
-	for a := range allowances.From(v, allowanceKey{after.project, after.resource + 1}) {
+	for a := range funds.Allowances.From(v, funds.AllowanceKey{Project: after.Project, Resource: after.Resource + 1}) {
 		if in.project != "" && !in.project.Covers(a.ProjectPath) && !a.ProjectPath.Covers(in.project) || in.resource != "" && !in.resource.Covers(a.ResourcePath) {
 			continue
 		}
 		whole := reads(a.ProjectPath) || reads(a.ResourcePath)
-		subprojects, more := a.subprojects(v, func(p path.Path) bool { return reads(p) && (in.project == "" || in.project.Covers(p)) })
+		subprojects, more := subprojectsOf(v, &a, func(p path.Path) bool { return reads(p) && (in.project == "" || in.project.Covers(p)) })
 		if !whole {
-			a.jobs = slices.DeleteFunc(slices.Clone(a.jobs), func(j waitingJob) bool { return j.project.Find(v) == nil || !reads(j.project.Path) })
-			if len(a.jobs) == 0 && len(subprojects) == 0 {
+			a.Jobs = slices.DeleteFunc(slices.Clone(a.Jobs), func(j funds.WaitingJob) bool { return j.Project.Find(v) == nil || !reads(j.Project.Path) })
+			if len(a.Jobs) == 0 && len(subprojects) == 0 {
 				continue
 			}
 		}
 		if len(res.Allowances) == most {
-			res.Cursor = schema.EncodeCursor(last.fields)
+			res.Cursor = schema.EncodeCursor(last.Fields)
 			break
 		}
-		shown := a.describe(v, told, whole)
+		shown := describeAllowance(v, &a, told, whole)
 		shown.Subprojects, shown.MoreSubprojects = subprojects, more
-		last, res.Allowances = a.key, append(res.Allowances, shown)
+		last, res.Allowances = a.Key, append(res.Allowances, shown)
 	}
 	return res, nil
 }
 
 // currentAlias returns a project's account in the scheduler of a resource, or "".
-func currentAlias(r kv.Reader, key allowanceKey) string {
+func currentAlias(r kv.Reader, key funds.AllowanceKey) string {
 	if known, _ := allAliases.Get(r, key); len(known.names) > 0 {
 		return known.names[0]
 	}
 	return ""
 }
 
-// subprojects returns the accounts of the wanted projects below the allowance's that it pays for.
-func (a *allowance) subprojects(v *command.Reading, wanted func(path.Path) bool) (found []*pb.SubprojectAccount, more bool) {
+// subprojectsOf returns the accounts of the wanted projects below the allowance's that it pays for.
+func subprojectsOf(v *command.Reading, a *funds.Allowance, wanted func(path.Path) bool) (found []*pb.SubprojectAccount, more bool) {
 	for n := range tree.Descendants(v, a.ProjectPath, "") {
 		if n.Kind != tree.Kept || !wanted(n.Path) {
 			continue
 		}
-		account := currentAlias(v, allowanceKey{n.Born, a.key.resource})
+		account := currentAlias(v, funds.AllowanceKey{Project: n.Born, Resource: a.Key.Resource})
 		if account == "" {
 			continue
 		}
-		c, _ := connectors.Get(v, schema.NodeID(a.key.resource))
-		if funds, _ := FundsOf(v, n.Path, a.ResourcePath, c.plan, v.Time); funds.Of != a.ProjectPath {
+		c, _ := funds.Connectors.Get(v, schema.NodeID(a.Key.Resource))
+		if valid, _ := funds.FundsOf(v, n.Path, a.ResourcePath, c.Plan, v.Time); valid.Of != a.ProjectPath {
 			continue
 		}
 		if len(found) == maxSubprojects {
@@ -180,26 +181,26 @@ func (a *allowance) subprojects(v *command.Reading, wanted func(path.Path) bool)
 	return found, false
 }
 
-func (a *allowance) describe(v *command.Reading, told *acl.Names, withAmounts bool) *pb.Allowance {
-	c, _ := connectors.Get(v, schema.NodeID(a.key.resource))
-	f := fundingOf(v, tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.plan, c.measure, v.Time)
+func describeAllowance(v *command.Reading, a *funds.Allowance, told *acl.Names, withAmounts bool) *pb.Allowance {
+	c, _ := funds.Connectors.Get(v, schema.NodeID(a.Key.Resource))
+	state := fundingOf(v, tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.Plan, c.Measure, v.Time)
 	shown := &pb.Allowance{
-		Project: told.Of(a.ProjectPath), Resource: told.Of(a.ResourcePath), Asset: f.asset, WaitingJobs: uint64(len(a.jobs)), UpdatedUnixNanos: c.seen,
+		Project: told.Of(a.ProjectPath), Resource: told.Of(a.ResourcePath), Asset: state.Asset, WaitingJobs: uint64(len(a.Jobs)), UpdatedUnixNanos: c.Seen,
 	}
-	for _, j := range a.jobs {
-		job := &pb.UnfundedJob{Id: j.id, User: j.user, Project: told.Of(j.project.Path)}
-		if f.price != nil {
-			job.Needs = f.cost(j.quantity).Format(f.scale)
+	for _, j := range a.Jobs {
+		job := &pb.UnfundedJob{Id: j.ID, User: j.User, Project: told.Of(j.Project.Path)}
+		if state.Price != nil {
+			job.Needs = state.Cost(j.Quantity).Format(state.Scale)
 		}
 		shown.Jobs = append(shown.Jobs, job)
 	}
 	if withAmounts {
-		shown.Reason, shown.WaitingJobs = f.reason(v), a.waitingJobs
-		shown.Account = currentAlias(v, a.key)
+		shown.Reason, shown.WaitingJobs = state.Reason(v), a.WaitingJobs
+		shown.Account = currentAlias(v, a.Key)
 	}
-	if running := f.cost(a.running); withAmounts && f.asset != "" {
-		shown.Paid, shown.Running = f.paid.Format(f.scale), running.Format(f.scale)
-		shown.Left, shown.Held = f.left(v).Format(f.scale), a.reservation.Held().Format(f.scale)
+	if running := state.Cost(a.Running); withAmounts && state.Asset != "" {
+		shown.Paid, shown.Running = state.Paid.Format(state.Scale), running.Format(state.Scale)
+		shown.Left, shown.Held = state.Left(v).Format(state.Scale), a.Reservation.Held().Format(state.Scale)
 	}
 	return shown
 }

@@ -1,6 +1,9 @@
 package usage
 
-import "acquired/fsm/usage/internal/schema"
+import (
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+)
 
 // Closing months.
 var (
@@ -11,4 +14,12 @@ var (
 	SetTerms = schema.SetTerms
 	// Terms returns the closing policy of the current month.
 	Terms = schema.Terms
+)
+
+// Price classes.
+var (
+	// SetClass changes the class of a project.
+	SetClass = funds.SetClass
+	// Classes lists the classes that a project has had.
+	Classes = funds.Classes
 )

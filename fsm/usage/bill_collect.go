@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -44,37 +45,37 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 	if !st.isDue(i) {
 		return
 	}
-	funds := &st.parts[i].funds
-	var own []allocation
-	for _, id := range funds.allocations {
-		own = append(own, *allocationByID(tx, id))
+	snapshot := &st.parts[i].funds
+	var own []funds.Allocation
+	for _, id := range snapshot.Allocations {
+		own = append(own, *funds.AllocationByID(tx, id))
 	}
 	// A cancelled allocation was often a mistake, so it pays only what the others cannot.
-	slices.SortStableFunc(own, func(a, b allocation) int {
-		return cmp.Or(schema.CompareBool(a.cancelled, b.cancelled), cmp.Compare(a.end, b.end))
+	slices.SortStableFunc(own, func(a, b funds.Allocation) int {
+		return cmp.Or(schema.CompareBool(a.Cancelled, b.Cancelled), cmp.Compare(a.End, b.End))
 	})
 	for _, a := range own {
-		if st.parts[i].used.Overlaps(a.start, a.end) {
-			st.collectFromAllocation(tx, i, a.id, st.costs[i])
+		if st.parts[i].used.Overlaps(a.Start, a.End) {
+			st.collectFromAllocation(tx, i, a.ID, st.costs[i])
 		}
 	}
-	payer := project.Payer{Accounts: funds.accounts, Asset: funds.Asset, Most: st.budgetOf(funds)}
-	if len(funds.shares) == 0 {
-		st.collectInTurn(tx, i, funds.of, &payer, st.costs[i])
+	payer := project.Payer{Accounts: snapshot.Accounts, Asset: snapshot.Asset, Most: st.budgetOf(snapshot)}
+	if len(snapshot.Shares) == 0 {
+		st.collectInTurn(tx, i, snapshot.Of, &payer, st.costs[i])
 		return
 	}
 	// The budget limits all shares alike, so it cannot shift a cost to the first account.
 	dues := st.dues(i)
-	within := dues.Apportion(schema.Min(dues.Sum(), Left(tx, funds.of.Path, &payer, st.bill.key.Month).Big()))
+	within := dues.Apportion(schema.Min(dues.Sum(), funds.Left(tx, snapshot.Of.Path, &payer, st.bill.key.Month).Big()))
 	keepable := dues
-	if st.keepableRefunds(i, funds.of, &payer, dues.Sum()).Cmp(dues.Sum()) < 0 {
+	if st.keepableRefunds(i, snapshot.Of, &payer, dues.Sum()).Cmp(dues.Sum()) < 0 {
 		// The refunds are paid first, and the budget that they free is then divided.
 		keepable = dues.Apportion(st.dueByReassignment(i))
 	}
-	for j, account := range funds.accounts {
-		by := paidBy{account, funds.of}
+	for j, account := range snapshot.Accounts {
+		by := paidBy{account, snapshot.Of}
 		paid := st.keepRefund(by, keepable[j])
-		paid = schema.Add(paid, st.takeReserved(tx, i, funds.of, by, schema.Sub(dues[j], paid)))
+		paid = schema.Add(paid, st.takeReserved(tx, i, snapshot.Of, by, schema.Sub(dues[j], paid)))
 		paid = schema.Add(paid, st.takeFree(tx, i, by, schema.Min(schema.Sub(dues[j], paid), within[j])))
 		st.coverLane(i, j, run{kind: paidRun, paidBy: by, amount: paid})
 	}
@@ -82,23 +83,23 @@ func (st *billState) collectFromOwnFunds(tx *command.Tx, i int) {
 
 // budgetOf returns the monthly budget of the project's latest payer with the same accounts, so that
 // raising a budget pays what it held back.
-func (st *billState) budgetOf(funds *partFunds) money.Amount {
-	if budget, ok := project.LatestBudget(st.r, funds.of.Path, funds.accounts, st.now); ok {
+func (st *billState) budgetOf(snapshot *funds.Snapshot) money.Amount {
+	if budget, ok := project.LatestBudget(st.r, snapshot.Of.Path, snapshot.Accounts, st.now); ok {
 		return budget
 	}
-	return funds.budget
+	return snapshot.Budget
 }
 
 // laterFunds returns the funds that are now valid for some of a part's usage, in its asset.
-func (st *billState) laterFunds(i int) (of tree.Ref, allocations []allocation, payers []project.Payer) {
+func (st *billState) laterFunds(i int) (of tree.Ref, allocations []funds.Allocation, payers []project.Payer) {
 	p, t := &st.parts[i], st.timeline()
 	used := schema.TimeRange{First: p.used.First, Last: max(p.used.Last, st.bill.key.Month)}
-	for _, owner := range t.owners {
-		allocations, payers = t.overlapping(&owner, used)
+	for _, owner := range t.Owners {
+		allocations, payers = t.Overlapping(&owner, used)
 		if len(allocations)+len(payers) > 0 {
-			allocations = slices.DeleteFunc(allocations, func(a allocation) bool { return a.asset != p.funds.Asset })
+			allocations = slices.DeleteFunc(allocations, func(a funds.Allocation) bool { return a.Asset != p.funds.Asset })
 			payers = slices.DeleteFunc(payers, func(payer project.Payer) bool { return payer.Asset != p.funds.Asset })
-			return owner.project, allocations, payers
+			return owner.Project, allocations, payers
 		}
 	}
 	return of, nil, nil
@@ -111,18 +112,18 @@ func (st *billState) collectFromLaterAllocations(tx *command.Tx, i int) {
 	_, list, _ := st.laterFunds(i)
 	traced := st.tracePart(i)
 	for _, a := range list {
-		if slices.Contains(st.parts[i].funds.allocations, a.id) {
+		if slices.Contains(st.parts[i].funds.Allocations, a.ID) {
 			continue
 		}
-		awaitsRefund := st.refundTo(paidBy{account: a.account}) >= 0
-		if !awaitsRefund && !allocationByID(tx, a.id).hasMoney(tx) {
+		awaitsRefund := st.refundTo(paidBy{account: a.Account}) >= 0
+		if !awaitsRefund && !funds.AllocationByID(tx, a.ID).HasMoney(tx) {
 			continue
 		}
-		limit := traced.mayStillPay(a.dated())
+		limit := traced.mayStillPay(datedAllocation(&a))
 		if limit.Sign() <= 0 {
 			continue
 		}
-		st.collectFromAllocation(tx, i, a.id, limit)
+		st.collectFromAllocation(tx, i, a.ID, limit)
 		if !st.isDue(i) {
 			return
 		}
@@ -142,10 +143,10 @@ func (st *billState) collectFromLaterPayers(tx *command.Tx, i int) {
 	}
 	of, _, payers := st.laterFunds(i)
 	for _, payer := range payers {
-		if own.hasPayer(of, &payer) || !st.isDue(i) {
+		if own.HasPayer(of, &payer) || !st.isDue(i) {
 			continue
 		}
-		payer.Most = st.budgetOf(&partFunds{of: of, accounts: payer.Accounts, budget: payer.Most})
+		payer.Most = st.budgetOf(&funds.Snapshot{Of: of, Accounts: payer.Accounts, Budget: payer.Most})
 		dated, before := datedAccounts{of, payer.Accounts, payer.From, payer.Until}, st.dues(i).Sum()
 		limit := st.tracePart(i).mayStillPay(dated)
 		if len(payer.Shares) == 0 {
@@ -178,17 +179,17 @@ func (st *billState) coverPart(i int, next run) {
 }
 
 func (st *billState) collectFromAllocation(tx *command.Tx, i int, id uint64, limit *big.Int) {
-	a, _ := findAllocation(tx, id)
-	by := paidBy{account: a.account}
+	a, _ := funds.FindAllocation(tx, id)
+	by := paidBy{account: a.Account}
 	st.coverWith(i, by, limit, func(wanted *big.Int) *big.Int {
 		kept := st.keepRefund(by, wanted)
-		paid := schema.Add(kept, st.takeReserved(tx, i, a.project, by, schema.Sub(wanted, kept)))
+		paid := schema.Add(kept, st.takeReserved(tx, i, a.Project, by, schema.Sub(wanted, kept)))
 		if rest := schema.ClampToAmount(schema.Sub(wanted, paid)); !rest.IsZero() {
-			a.reclaim(tx, rest)
-			paid = schema.Add(paid, st.takeFree(tx, i, by, schema.MinAmount(rest, amountsOf(tx, a.account, tx.Time).Reservable).Big()))
+			a.Reclaim(tx, rest)
+			paid = schema.Add(paid, st.takeFree(tx, i, by, schema.MinAmount(rest, funds.AmountsOf(tx, a.Account, tx.Time).Reservable).Big()))
 		}
-		a.backdate(st.unpaidRange(i), schema.Sub(paid, kept))
-		a.update(tx)
+		a.Backdate(st.unpaidRange(i), schema.Sub(paid, kept))
+		a.Update(tx)
 		return paid
 	})
 }
@@ -203,9 +204,9 @@ func (st *billState) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *pr
 		by := paidBy{account, of}
 		keepable := st.keepableRefunds(i, of, payer, limit)
 		limit = schema.Sub(limit, st.coverWith(i, by, keepable, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
-		within := schema.Min(limit, Left(tx, of.Path, payer, st.bill.key.Month).Big())
+		within := schema.Min(limit, funds.Left(tx, of.Path, payer, st.bill.key.Month).Big())
 		limit = schema.Sub(limit, st.coverWith(i, by, within, func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) }))
-		if len(st.refunds) > 0 && Left(tx, of.Path, payer, st.bill.key.Month).IsZero() && !amountsOf(tx, account, tx.Time).Reservable.IsZero() {
+		if len(st.refunds) > 0 && funds.Left(tx, of.Path, payer, st.bill.key.Month).IsZero() && !funds.AmountsOf(tx, account, tx.Time).Reservable.IsZero() {
 			return // the refunds free the budget, and then it is still this account's turn
 		}
 	}
@@ -223,7 +224,7 @@ func (st *billState) keepableRefunds(i int, of tree.Ref, payer *project.Payer, a
 	if len(st.refunds) == 0 {
 		return amount
 	}
-	used := budgetAt(of.Path, st.bill.key.Month, payer.Asset).used(st.r)
+	used := funds.BudgetAt(of.Path, st.bill.key.Month, payer.Asset).Used(st.r)
 	left := schema.Sub(payer.Most.Big(), used.Big())
 	for _, r := range st.refunds {
 		if r.of == of && r.asset == payer.Asset {
@@ -257,7 +258,7 @@ func (st *billState) takeFree(tx *command.Tx, i int, by paidBy, amount *big.Int)
 	}
 	moved := st.transfer(tx, st.purpose(false), by.account, payee, amount)
 	if by.of.Born != 0 {
-		budgetAt(by.of.Path, st.bill.key.Month, asset).spend(tx, moved)
+		funds.BudgetAt(by.of.Path, st.bill.key.Month, asset).Spend(tx, moved)
 	}
 	return moved.Big()
 }
@@ -265,7 +266,7 @@ func (st *billState) takeFree(tx *command.Tx, i int, by paidBy, amount *big.Int)
 // transfer makes the bill's next step in the ledger. Statements find the steps by their numbers.
 func (st *billState) transfer(tx *command.Tx, description string, from, to project.Paying, amount *big.Int) money.Amount {
 	step := st.stepName(st.steps + 1)
-	moved := transferUpTo(tx, step, description, from, to, schema.ClampToAmount(amount))
+	moved := funds.TransferUpTo(tx, step, description, from, to, schema.ClampToAmount(amount))
 	if ledger.HasStep(tx, step) { // the hourly attempts of an empty account make none
 		st.steps++
 	}
@@ -284,18 +285,18 @@ func (st *billState) payRefunds(tx *command.Tx) (paid bool) {
 		} else if r.of.Find(tx) == nil {
 			heirOf = ""
 		}
-		to, ok := refundTarget(tx, r.account, heirOf, r.asset)
+		to, ok := funds.RefundTarget(tx, r.account, heirOf, r.asset)
 		if !ok || !hasRevenue {
 			continue
 		}
 		moved := st.transfer(tx, st.purpose(true), from, to, r.amount)
 		r.amount, paid = schema.Sub(r.amount, moved.Big()), paid || !moved.IsZero()
 		if r.of.Find(tx) != nil {
-			budgetAt(r.of.Path, start, r.asset).unspend(tx, moved)
+			funds.BudgetAt(r.of.Path, start, r.asset).Unspend(tx, moved)
 		}
-		if a, isAllocation := allocationOfAccount(tx, r.account.ID); isAllocation {
-			a.backdate(schema.TimeRange{First: start, Last: min(tx.Time, end-1)}, schema.Sub(nil, moved.Big()))
-			a.update(tx)
+		if a, isAllocation := funds.AllocationOfAccount(tx, r.account.ID); isAllocation {
+			a.Backdate(schema.TimeRange{First: start, Last: min(tx.Time, end-1)}, schema.Sub(nil, moved.Big()))
+			a.Update(tx)
 		}
 	}
 	st.refunds = slices.DeleteFunc(st.refunds, func(r refund) bool { return r.amount.Sign() == 0 })

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -14,10 +15,10 @@ import (
 // hasSheet reports whether usage of the series goes on a bill with a sheet.
 func (c *counting) hasSheet(s *series) bool { return c.tx.Format >= 4 && !plan.IsUncharged(s.plan) }
 
-func (c *counting) timelineOf(s *series) timeline {
+func (c *counting) timelineOf(s *series) funds.Timeline {
 	t, ok := c.timelines[s.planOf()]
 	if !ok {
-		t = timelineOf(c.tx, s.ProjectPath, s.ResourcePath, c.versions(s.resource, s.plan))
+		t = funds.TimelineOf(c.tx, s.ProjectPath, s.ResourcePath, c.versions(s.resource, s.plan))
 		c.timelines[s.planOf()] = t
 	}
 	return t
@@ -39,21 +40,21 @@ func (c *counting) storeBill(st *billState) {
 
 // fundsOfRecord returns the funds for a record on the bill of a month, and the time for which they
 // were chosen. Late usage from before the first funds is paid by those of its bill.
-func (t timeline) fundsOfRecord(r *record) (partFunds, schema.TimeRange) {
+func fundsOfRecord(t funds.Timeline, r *record) (funds.Snapshot, schema.TimeRange) {
 	used := r.used()
-	funds := t.during(used)
-	if funds.Asset == "" && r.month != 0 {
+	valid := t.During(used)
+	if valid.Asset == "" && r.month != 0 {
 		used = schema.TimeRange{First: r.month, Last: r.month}
-		funds = t.during(used)
+		valid = t.During(used)
 	}
-	return funds.forPart(), used
+	return funds.SnapshotOf(valid), used
 }
 
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the sheet.
 func (c *counting) joinPart(s *series, version *plan.Version, r *record) *sheet {
 	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
-	funds, used := c.timelineOf(s).fundsOfRecord(r)
+	funds, used := fundsOfRecord(c.timelineOf(s), r)
 	stored, ok := sheets.Get(c.tx, key)
 	stored = stored.clone()
 	stored.key = key
@@ -131,8 +132,8 @@ func (c *counting) continuesLastSegment(s *series, stored *sheet) bool {
 		return false
 	}
 	t, at := c.timelineOf(s), stored.sealed
-	funds := t.forAccrual(c.versions(s.resource, s.plan), at, max(at, stored.known))
-	return stored.parts[stored.segments[len(stored.segments)-1].part].has(&funds) && len(t.changesIn(schema.TimeRange{First: at, Last: c.tx.Time})) == 0
+	funds := t.ForAccrual(c.versions(s.resource, s.plan), at, max(at, stored.known))
+	return stored.parts[stored.segments[len(stored.segments)-1].part].has(&funds) && len(t.ChangesIn(schema.TimeRange{First: at, Last: c.tx.Time})) == 0
 }
 
 // spreadGauge adds a change of a gauge to the segments of a month that have ended. An until of 0 is for good.
@@ -250,10 +251,10 @@ func (c *counting) chargeImported() {
 		}
 		b, _ := bills.Get(c.tx, key)
 		st := c.loadBill(key, b.Paths)
-		present := st.timeline().at(c.tx.Time).forPart()
-		present.allocations = nil
+		present := funds.SnapshotOf(st.timeline().At(c.tx.Time))
+		present.Allocations = nil
 		for i := range st.parts {
-			if p := &st.parts[i]; !p.funds.isCharged() {
+			if p := &st.parts[i]; !p.funds.IsCharged() {
 				p.setFunds(present)
 			}
 		}
@@ -277,6 +278,6 @@ func (c *counting) lacksPrice(project uint64, s *sent, versions plan.Versions, v
 		return c.lacksPriceFormat3(s, versions, version)
 	}
 	of := &series{seriesNames: seriesNames{project: project, resource: version.ID.Resource, plan: s.plan}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
-	funds := c.timelineOf(of).during(schema.TimeRange{First: s.start, Last: s.end})
+	funds := c.timelineOf(of).During(schema.TimeRange{First: s.start, Last: s.end})
 	return funds.Asset != "" && !version.HasPrice(funds.Asset)
 }

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -44,7 +45,7 @@ type crediting struct {
 	tx       *command.Tx
 	reason   string
 	bills    []*billState
-	captures []capture
+	captures []funds.Capture
 	given    schema.Tally[fundedBy]
 }
 
@@ -88,13 +89,13 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 		for _, b := range billsIn(c.tx, born, resource.Born, req.Plan, month) {
 			c.bills = append(c.bills, b.evaluate(c.tx, plan.VersionsOf(c.tx, resource.Born, b.key.Plan), c.tx.Time))
 		}
-		for one := range capturesIn(c.tx, born, month) {
-			if one.resource == resource.Born && (req.Plan == "" || req.Plan == one.purpose.Plan) {
+		for one := range funds.CapturesIn(c.tx, born, month) {
+			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
 				c.captures = append(c.captures, one)
 			}
 		}
 	}
-	slices.SortStableFunc(c.captures, func(a, b capture) int { return cmp.Compare(a.lastPaid, b.lastPaid) })
+	slices.SortStableFunc(c.captures, func(a, b funds.Capture) int { return cmp.Compare(a.LastPaid, b.LastPaid) })
 	return nil
 }
 
@@ -103,11 +104,11 @@ func (c *crediting) creditable() (all []debt) {
 	for _, st := range c.bills {
 		for _, i := range st.oldestFirst() {
 			p := &st.parts[i]
-			all = addDebt(all, debt{p.funds.Asset, p.funds.scale, schema.Add(st.dues(i).Sum(), p.paidByLane().Sum())})
+			all = addDebt(all, debt{p.funds.Asset, p.funds.Scale, schema.Add(st.dues(i).Sum(), p.paidByLane().Sum())})
 		}
 	}
 	for _, one := range c.captures {
-		all = addDebt(all, debt{one.asset, one.scale, one.paid().Big()})
+		all = addDebt(all, debt{one.Asset, one.Scale, one.Paid().Big()})
 	}
 	return all
 }
@@ -157,11 +158,11 @@ func (c *crediting) give(d debt) error {
 	c.eachPart(d.asset, func(st *billState, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
 	for i := range slices.Backward(c.captures) {
 		one := &c.captures[i]
-		amount := schema.Min(rest, one.paid().Big())
-		if one.asset != d.asset || amount.Sign() == 0 {
+		amount := schema.Min(rest, one.Paid().Big())
+		if one.Asset != d.asset || amount.Sign() == 0 {
 			continue
 		}
-		credits, err := one.refund(c.tx, money.FromBig(amount), c.reason)
+		credits, err := one.Refund(c.tx, money.FromBig(amount), c.reason)
 		if err != nil {
 			return err
 		}

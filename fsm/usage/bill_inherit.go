@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -52,7 +53,7 @@ func (st *billState) inheritedUntil() int64 {
 	if st.next == 0 {
 		return until
 	}
-	if changes := st.timeline().changesIn(schema.TimeRange{First: max(start, st.next-calendar.Day), Last: until - 1}); len(changes) > 0 {
+	if changes := st.timeline().ChangesIn(schema.TimeRange{First: max(start, st.next-calendar.Day), Last: until - 1}); len(changes) > 0 {
 		return changes[0]
 	}
 	return until
@@ -60,9 +61,9 @@ func (st *billState) inheritedUntil() int64 {
 
 func (p *part) inheritPayments(st *billState, old *bill) {
 	p.inherited = true
-	p.funds = partFunds{of: st.ancestor(old.of), Tariff: plan.Tariff{Asset: old.payer.Asset}, scale: old.payer.Scale, budget: old.payer.Most}
+	p.funds = funds.Snapshot{Of: st.ancestor(old.of), Tariff: plan.Tariff{Asset: old.payer.Asset}, Scale: old.payer.Scale, Budget: old.payer.Most}
 	if st.keepsPayer(old) {
-		p.funds.accounts = old.payer.Accounts
+		p.funds.Accounts = old.payer.Accounts
 	}
 	old.notePayments()
 	for _, paid := range old.payments {

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -29,27 +30,27 @@ func (b *bill) isOverdue(v *command.Reading) bool {
 }
 
 // available returns at most how much some funds could pay now.
-func (st *billState) available(funds *partFunds) *big.Int {
+func (st *billState) available(snapshot *funds.Snapshot) *big.Int {
 	sum := new(big.Int)
-	if a := allowances.Ref(st.r, allowanceKey{funds.of.Born, st.bill.key.Resource}); a != nil {
-		sum = a.reservation.Held().Big()
+	if a := funds.Allowances.Ref(st.r, funds.AllowanceKey{Project: snapshot.Of.Born, Resource: st.bill.key.Resource}); a != nil {
+		sum = a.Reservation.Held().Big()
 	}
-	for _, id := range funds.allocations {
-		a := allocationByID(st.r, id)
-		sum = schema.Add(sum, amountsOf(st.r, a.account, st.now).Reservable.Big())
-		if a.end <= st.now && st.now < a.end+lateWindow { // it can reclaim its remainder
-			sum = schema.Add(sum, schema.AddAmounts(a.returned, a.carriedOut).Big())
+	for _, id := range snapshot.Allocations {
+		a := funds.AllocationByID(st.r, id)
+		sum = schema.Add(sum, funds.AmountsOf(st.r, a.Account, st.now).Reservable.Big())
+		if a.End <= st.now && st.now < a.End+funds.LateWindow { // it can reclaim its remainder
+			sum = schema.Add(sum, schema.AddAmounts(a.Returned, a.CarriedOut).Big())
 		}
 	}
 	inAccounts := new(big.Int)
-	for _, account := range funds.accounts {
-		inAccounts = schema.Add(inAccounts, amountsOf(st.r, account, st.now).Reservable.Big())
+	for _, account := range snapshot.Accounts {
+		inAccounts = schema.Add(inAccounts, funds.AmountsOf(st.r, account, st.now).Reservable.Big())
 	}
 	if inAccounts.Sign() == 0 {
 		return sum
 	}
-	payer := project.Payer{Accounts: funds.accounts, Asset: funds.Asset, Most: st.budgetOf(funds)}
-	return schema.Add(sum, schema.Min(inAccounts, Left(st.r, funds.of.Path, &payer, st.bill.key.Month).Big()))
+	payer := project.Payer{Accounts: snapshot.Accounts, Asset: snapshot.Asset, Most: st.budgetOf(snapshot)}
+	return schema.Add(sum, schema.Min(inAccounts, funds.Left(st.r, snapshot.Of.Path, &payer, st.bill.key.Month).Big()))
 }
 
 // scheduledSince returns, for each project with a bill that awaits a settlement, the month of its oldest.

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -34,7 +35,7 @@ func mayPayDebts(_ kv.Reader, req *pb.PayDebtsRequest) ([]command.Need, error) {
 	case (req.Allocation == "") == (req.Account == ""):
 		return nil, fault.Invalid.New("name either the allocation or the account that pays")
 	case req.Allocation != "":
-		_, err = parseAllocationID(req.Allocation)
+		_, err = funds.ParseAllocationID(req.Allocation)
 		return needs, err
 	}
 	account, err := path.ParseBelow(ledger.Accounts, "account", req.Account)
@@ -64,7 +65,7 @@ func PayableDebt(unpaid []*pb.UsageBill, asset string, resources []string) strin
 
 // debtPayer is an allocation, or an account if the allocation is nil.
 type debtPayer struct {
-	allocation *allocation
+	allocation *funds.Allocation
 	account    project.Paying
 	asset      string
 	scale      uint8
@@ -76,8 +77,8 @@ func findDebtPayer(tx *command.Tx, req *pb.PayDebtsRequest, of path.Path) (from 
 		if from.account.ID, from.asset, from.scale, err = ledger.AccountAt(tx, from.account.Path); err != nil {
 			return from, err
 		}
-		if a, ok := allocationOfAccount(tx, from.account.ID); ok {
-			return from, fault.Conflict.New("%s belongs to allocation %s: name that allocation instead", req.Account, a.name())
+		if a, ok := funds.AllocationOfAccount(tx, from.account.ID); ok {
+			return from, fault.Conflict.New("%s belongs to allocation %s: name that allocation instead", req.Account, a.Name())
 		}
 		return from, nil
 	}
@@ -85,13 +86,13 @@ func findDebtPayer(tx *command.Tx, req *pb.PayDebtsRequest, of path.Path) (from 
 	switch {
 	case err != nil:
 		return from, err
-	case !a.project.Path.Covers(of):
-		return from, fault.Conflict.New("allocation %s belongs to %s, and pays only for that project and its subprojects", a.name(), a.project.Path)
-	case tx.Time >= a.end:
-		return from, fault.Conflict.New("allocation %s has ended: extend it, or name another", a.name())
+	case !a.Project.Path.Covers(of):
+		return from, fault.Conflict.New("allocation %s belongs to %s, and pays only for that project and its subprojects", a.Name(), a.Project.Path)
+	case tx.Time >= a.End:
+		return from, fault.Conflict.New("allocation %s has ended: extend it, or name another", a.Name())
 	}
-	a.noteOwners(tx)
-	return debtPayer{a, a.account, a.asset, a.scale}, nil
+	a.NoteOwners(tx)
+	return debtPayer{a, a.Account, a.Asset, a.Scale}, nil
 }
 
 func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, error) {
@@ -144,7 +145,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 				continue
 			case req.MonthUnixNanos != 0 && b.key.Month != month, in.resource != "" && !in.resource.Covers(b.ResourcePath):
 				continue
-			case from.allocation != nil && !from.allocation.covers(tx, b.ResourcePath):
+			case from.allocation != nil && !from.allocation.Covers(tx, b.ResourcePath):
 				continue
 			}
 			for _, d := range b.evaluate(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).debts() {
@@ -174,7 +175,7 @@ func (from *debtPayer) pay(tx *command.Tx, st *billState) {
 		switch {
 		case st.parts[i].funds.Asset != from.asset:
 		case from.allocation != nil:
-			st.collectFromAllocation(tx, i, from.allocation.id, st.costs[i])
+			st.collectFromAllocation(tx, i, from.allocation.ID, st.costs[i])
 		default:
 			by := paidBy{account: from.account}
 			st.coverWith(i, by, st.costs[i], func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) })

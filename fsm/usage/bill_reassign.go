@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -159,7 +160,7 @@ func (st *billState) reassign(list []record, selects func(*part) bool) {
 		if !r.joinsPart(&st.all[r.version-1]) || !selected[r.part] {
 			continue
 		}
-		funds, used := st.timeline().fundsOfRecord(r)
+		funds, used := fundsOfRecord(st.timeline(), r)
 		to := st.findPart(funds, used)
 		if st.parts[to].widen(used); to != r.part {
 			r.part = to
@@ -222,13 +223,13 @@ func (st *billState) chargeOnceFunded() {
 		return
 	}
 	t := st.timeline()
-	if t.during(schema.TimeRange{First: start, Last: end - 1}).Asset == "" {
+	if t.During(schema.TimeRange{First: start, Last: end - 1}).Asset == "" {
 		return
 	}
-	isUncharged := func(p *part) bool { return !p.funds.isCharged() }
+	isUncharged := func(p *part) bool { return !p.funds.IsCharged() }
 	for i := range st.parts {
-		if p := &st.parts[i]; isUncharged(p) && len(t.changesIn(p.used)) == 0 {
-			p.setFunds(t.during(p.used).forPart())
+		if p := &st.parts[i]; isUncharged(p) && len(t.ChangesIn(p.used)) == 0 {
+			p.setFunds(funds.SnapshotOf(t.During(p.used)))
 		}
 	}
 	if !st.hasUncharged() {
@@ -239,7 +240,7 @@ func (st *billState) chargeOnceFunded() {
 	}
 	for i := range st.parts { // they are empty now, unless their records could not be traced
 		if p := &st.parts[i]; isUncharged(p) {
-			p.setFunds(t.during(schema.TimeRange{First: p.used.First, Last: max(p.used.Last, start)}).forPart())
+			p.setFunds(funds.SnapshotOf(t.During(schema.TimeRange{First: p.used.First, Last: max(p.used.Last, start)})))
 		}
 	}
 }

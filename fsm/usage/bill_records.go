@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -217,19 +218,19 @@ func (st *billState) needsTracing(i int) bool {
 		if l.total(writtenOffRun).Sign() != 0 {
 			return st.isDue(i) || len(l) > 2 || l[len(l)-1].kind != writtenOffRun
 		}
-		onlyThePayer := len(l) == 1 && len(p.funds.allocations) == 0 && len(p.funds.accounts) > 0 && l[0].account == p.funds.accounts[0]
+		onlyThePayer := len(l) == 1 && len(p.funds.Allocations) == 0 && len(p.funds.Accounts) > 0 && l[0].account == p.funds.Accounts[0]
 		mixed = mixed || len(l) > 0 && !onlyThePayer
 	}
 	// Beyond the budget, a voided record's payment must not move on to the usage that is due.
 	return mixed || st.isDue(i) && st.exceedsBudget(&p.funds)
 }
 
-func (st *billState) exceedsBudget(funds *partFunds) bool {
-	if len(funds.accounts) == 0 {
+func (st *billState) exceedsBudget(snapshot *funds.Snapshot) bool {
+	if len(snapshot.Accounts) == 0 {
 		return false
 	}
-	used := budgetAt(funds.of.Path, st.bill.key.Month, funds.Asset).used(st.r)
-	return used.Cmp(st.budgetOf(funds)) > 0
+	used := funds.BudgetAt(snapshot.Of.Path, st.bill.key.Month, snapshot.Asset).Used(st.r)
+	return used.Cmp(st.budgetOf(snapshot)) > 0
 }
 
 // removePaymentsFor removes the stretches of a part's lanes that cover its voided records. The list
@@ -256,7 +257,7 @@ func (st *billState) removePaymentsFor(i int, list []record) {
 	if inStretch {
 		bounds = append(bounds, ofRecords)
 	}
-	weights := schema.WeightsOf(p.funds.shares)
+	weights := schema.WeightsOf(p.funds.Shares)
 	for end := len(bounds) - 1; end > 0; end -= 2 {
 		// What gauges cost is taken to lie evenly between the records.
 		start := schema.AtLeastZero(schema.MulDiv(bounds[end-1], st.costs[i], ofRecords))

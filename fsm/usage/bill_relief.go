@@ -83,7 +83,7 @@ func (st *billState) undoWriteOff(reason string) (restored []debt) {
 			p.lanes[j].exchange(run{kind: writtenOffRun}, run{kind: gapRun}, amount)
 			p.lanes[j].trimGaps(st.laneCosts(i)[j])
 			st.noteRelief(writtenOffRun, p.funds.Asset, reason, schema.Sub(nil, amount))
-			restored = addDebt(restored, debt{p.funds.Asset, p.funds.scale, amount})
+			restored = addDebt(restored, debt{p.funds.Asset, p.funds.Scale, amount})
 		}
 	}
 	st.whyWrittenOff = ""

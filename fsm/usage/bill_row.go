@@ -120,8 +120,8 @@ func (st *billState) row(told *acl.Names, asset string, uncharged bool, charges 
 		row.WriteOffReason = st.whyWrittenOff
 	}
 	for _, i := range st.oldestFirst() {
-		if funds := &st.parts[i].funds; funds.Asset == asset && (!funds.isEmpty() || st.parts[i].inherited || sums.due.Sign() == 0) {
-			row.Payer = told.Of(funds.of.Path)
+		if funds := &st.parts[i].funds; funds.Asset == asset && (!funds.IsEmpty() || st.parts[i].inherited || sums.due.Sign() == 0) {
+			row.Payer = told.Of(funds.Of.Path)
 		}
 	}
 	return row

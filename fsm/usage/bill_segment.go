@@ -40,7 +40,7 @@ func (st *billState) seal() {
 	}
 	from, last := max(start, st.sealed), min(st.now, end-1)
 	if len(st.segments) == 0 || st.exists(st.r) {
-		for _, at := range append([]int64{from}, st.timeline().changesIn(schema.TimeRange{First: from, Last: last})...) {
+		for _, at := range append([]int64{from}, st.timeline().ChangesIn(schema.TimeRange{First: from, Last: last})...) {
 			st.beginSegment(at, st.partAt(at, max(at, st.known)))
 		}
 	}
@@ -50,11 +50,7 @@ func (st *billState) seal() {
 
 // partAt returns the part for what accrues at a time, with the funds that existed at another.
 func (st *billState) partAt(at, known int64) uint32 {
-	return st.findPart(st.timeline().forAccrual(st.all, at, known), schema.TimeRange{First: at, Last: at})
-}
-
-func (t timeline) forAccrual(versions plan.Versions, at, known int64) partFunds {
-	return t.knownAt(known).withPriceIn(versions.At(at)).at(at).forPart()
+	return st.findPart(st.timeline().ForAccrual(st.all, at, known), schema.TimeRange{First: at, Last: at})
 }
 
 // beginSegment gives the time from at on to a part, and stores the quantities of the segment before.
@@ -71,7 +67,7 @@ func (st *billState) beginSegment(at int64, part uint32) {
 	default:
 		ended, used := &st.parts[open.part], schema.TimeRange{First: open.from, Last: at - 1}
 		for _, s := range st.continuousShares() {
-			if n := schema.Sub(st.accruedUntil(s, at), st.stored(s.onBill())); n.Sign() != 0 || !ended.funds.isCharged() {
+			if n := schema.Sub(st.accruedUntil(s, at), st.stored(s.onBill())); n.Sign() != 0 || !ended.funds.IsCharged() {
 				ended.add(s.onBill(), n)
 				ended.widen(used)
 			}
@@ -155,7 +151,7 @@ func (st *billState) resegment(selected []bool) {
 			continue
 		}
 		from, until := st.segmentRange(i)
-		for _, at := range append([]int64{from}, st.timeline().changesIn(schema.TimeRange{First: from, Last: until - 1})...) {
+		for _, at := range append([]int64{from}, st.timeline().ChangesIn(schema.TimeRange{First: from, Last: until - 1})...) {
 			next = append(next, segment{at, st.partAt(at, schema.MaxTime)})
 		}
 	}

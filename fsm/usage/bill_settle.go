@@ -7,10 +7,9 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/ledger"
 	"acquired/fsm/path"
-	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -113,8 +112,8 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 		nanos, ok = d.when, true
 		break
 	}
-	if d, found := firstAllocationDue(r); found && (!ok || d.when < nanos) {
-		nanos, ok = d.when, true
+	if d, found := funds.FirstAllocationDue(r); found && (!ok || d.When < nanos) {
+		nanos, ok = d.When, true
 	}
 	for _, table := range recordTables {
 		for old := range table.All(r) {
@@ -241,10 +240,4 @@ func (b *bill) openNext(tx *command.Tx, versions plan.Versions) (key schema.Bill
 	}
 	next.schedule(tx, tx.Time+schema.Hour)
 	return next.key, true
-}
-
-// isOpen says whether an account is still the one that it was.
-func isOpen(r kv.Reader, a project.Paying) bool {
-	id, _, _, err := ledger.AccountAt(r, a.Path)
-	return err == nil && id == a.ID
 }

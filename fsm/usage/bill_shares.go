@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -18,10 +19,10 @@ import (
 
 // collectInShares lets a later payer with shares pay a part, but only if all of its accounts can.
 func (st *billState) collectInShares(tx *command.Tx, i int, of tree.Ref, payer *project.Payer, limit *big.Int) {
-	total := schema.Min(schema.Min(limit, st.dues(i).Sum()), Left(tx, of.Path, payer, st.bill.key.Month).Big())
+	total := schema.Min(schema.Min(limit, st.dues(i).Sum()), funds.Left(tx, of.Path, payer, st.bill.key.Month).Big())
 	shares := schema.WeightsOf(payer.Shares).Apportion(total)
 	for j, account := range payer.Accounts {
-		if amountsOf(tx, account, tx.Time).Reservable.Big().Cmp(shares[j]) < 0 {
+		if funds.AmountsOf(tx, account, tx.Time).Reservable.Big().Cmp(shares[j]) < 0 {
 			return
 		}
 	}

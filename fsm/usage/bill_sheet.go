@@ -7,10 +7,8 @@ import (
 	"slices"
 
 	"acquired/fsm/kv"
-	"acquired/fsm/money"
 	"acquired/fsm/project"
-	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -49,7 +47,7 @@ var sheets = kv.NewTable(&Schema, "usage/sheet", (*sheet).fields, func(s sheet) 
 
 // part is the usage of a bill that has the same funds.
 type part struct {
-	funds partFunds
+	funds funds.Snapshot
 	// inherited marks what was counted before format 4. Its funds list no allocations.
 	inherited bool
 	// used spans the times of its usage.
@@ -65,7 +63,7 @@ type part struct {
 }
 
 func (p *part) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.funds.fields).Bool(&p.inherited).Int(&p.used.First, &p.used.Last)
+	f = f.With(p.funds.Fields).Bool(&p.inherited).Int(&p.used.First, &p.used.Last)
 	f = kv.List(f, &p.quantities, schema.MaxStored, func(q *lineQuantity, f kv.Fields) kv.Fields {
 		return schema.BigField(&q.n, f.Text(&q.metric).Uint32(&q.revision).Int(&q.late))
 	})
@@ -73,71 +71,30 @@ func (p *part) fields(f kv.Fields) kv.Fields {
 	return kv.List(f, &p.paidLater, schema.MaxStored, (*datedAccounts).fields)
 }
 
-// partFunds are the funds of a part, as they were when its usage was counted.
-type partFunds struct {
-	of tree.Ref
-	// The asset is empty if the usage is not charged.
-	plan.Tariff
-	scale       uint8
-	allocations []uint64
-	accounts    []project.Paying
-	shares      []uint32
-	// budget applies if the project no longer remembers the payer.
-	budget money.Amount
-}
-
-func (p *partFunds) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.of.Fields).Text(&p.Asset, &p.Class).Uint8(&p.scale)
-	f = kv.List(f, &p.allocations, maxAllocations, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
-	f = kv.List(f, &p.accounts, project.MaxPaying, (*project.Paying).Fields)
-	f = kv.List(f, &p.shares, project.MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
-	return f.Uint(&p.budget.Hi, &p.budget.Lo)
-}
-
-func (f Funds) forPart() partFunds {
-	funds := partFunds{
-		of: tree.Ref{Path: f.Of, Born: f.ofBorn}, Tariff: plan.Tariff{Asset: f.Asset, Class: f.Class}, scale: f.Scale,
-		accounts: f.payer.Accounts, shares: f.payer.Shares, budget: f.payer.Most,
-	}
-	for _, a := range f.allocations {
-		funds.allocations = append(funds.allocations, a.id)
-	}
-	return funds
-}
-
-func (p *partFunds) isCharged() bool { return p.Asset != "" }
-
-func (p *partFunds) isEmpty() bool { return len(p.allocations)+len(p.accounts) == 0 }
-
-// hasPayer reports whether a project's payer has the same accounts and shares as these funds.
-func (p *partFunds) hasPayer(of tree.Ref, payer *project.Payer) bool {
-	return of == p.of && slices.Equal(payer.Accounts, p.accounts) && slices.Equal(payer.Shares, p.shares)
-}
-
 // has reports whether the part takes usage with these funds. A change of the budget does not matter.
-func (p *part) has(funds *partFunds) bool {
+func (p *part) has(snapshot *funds.Snapshot) bool {
 	own := &p.funds
-	return !p.inherited && own.of == funds.of && own.Tariff == funds.Tariff && slices.Equal(own.allocations, funds.allocations) &&
-		slices.Equal(own.accounts, funds.accounts) && slices.Equal(own.shares, funds.shares)
+	return !p.inherited && own.Of == snapshot.Of && own.Tariff == snapshot.Tariff && slices.Equal(own.Allocations, snapshot.Allocations) &&
+		slices.Equal(own.Accounts, snapshot.Accounts) && slices.Equal(own.Shares, snapshot.Shares)
 }
 
 // partFor returns the position of the part with these funds, after adding usage in a period to its range.
-func (s *sheet) partFor(funds partFunds, used schema.TimeRange) uint32 {
-	i := s.findPart(funds, used)
+func (s *sheet) partFor(snapshot funds.Snapshot, used schema.TimeRange) uint32 {
+	i := s.findPart(snapshot, used)
 	s.addUsage(i, used)
 	return i
 }
 
 // findPart is partFor, but uses the period only for a new part.
-func (s *sheet) findPart(funds partFunds, used schema.TimeRange) uint32 {
-	i := slices.IndexFunc(s.parts, func(p part) bool { return p.has(&funds) })
-	if i < 0 && len(s.parts) >= maxParts && !funds.isEmpty() {
-		return s.findPart(partFunds{of: funds.of, Tariff: funds.Tariff, scale: funds.scale}, used)
+func (s *sheet) findPart(snapshot funds.Snapshot, used schema.TimeRange) uint32 {
+	i := slices.IndexFunc(s.parts, func(p part) bool { return p.has(&snapshot) })
+	if i < 0 && len(s.parts) >= maxParts && !snapshot.IsEmpty() {
+		return s.findPart(funds.Snapshot{Of: snapshot.Of, Tariff: snapshot.Tariff, Scale: snapshot.Scale}, used)
 	}
 	if i < 0 {
 		i = len(s.parts)
 		s.parts = append(s.parts, part{used: used})
-		s.parts[i].setFunds(funds)
+		s.parts[i].setFunds(snapshot)
 	}
 	return uint32(i)
 }
@@ -147,15 +104,15 @@ func (s *sheet) findPart(funds partFunds, used schema.TimeRange) uint32 {
 func (s *sheet) addUsage(i uint32, used schema.TimeRange) {
 	p := &s.parts[i]
 	accrues := len(s.segments) > 0 && s.segments[len(s.segments)-1].part == i
-	if len(p.quantities) == 0 && p.funds.isCharged() && !p.inherited && !accrues {
+	if len(p.quantities) == 0 && p.funds.IsCharged() && !p.inherited && !accrues {
 		p.used = used
 	}
 	p.widen(used)
 }
 
 // setFunds may only be called while the part has no payments.
-func (p *part) setFunds(funds partFunds) {
-	p.funds, p.lanes = funds, make([]lane, max(1, len(funds.shares)))
+func (p *part) setFunds(snapshot funds.Snapshot) {
+	p.funds, p.lanes = snapshot, make([]lane, max(1, len(snapshot.Shares)))
 }
 
 func (p *part) widen(used schema.TimeRange) {
@@ -193,7 +150,7 @@ func (s *sheet) stored(line lineOnBill) *big.Int {
 // oldestFirst returns the positions of the charged parts, in the order of their usage.
 func (s *sheet) oldestFirst() (order []int) {
 	for i := range s.parts {
-		if s.parts[i].funds.isCharged() {
+		if s.parts[i].funds.IsCharged() {
 			order = append(order, i)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -33,7 +34,7 @@ type billState struct {
 	// lastTraced is the cache of tracePeriodOf.
 	lastTraced *tracedPart
 	// funds is read when it is first needed.
-	funds *timeline
+	funds *funds.Timeline
 }
 
 // charge is a line as it appears on a bill, in one asset and class.
@@ -106,11 +107,11 @@ func (b *bill) exists(r kv.Reader) bool {
 }
 
 // timeline has no funds if the bill's project or resource was removed: a namesake owes nothing.
-func (st *billState) timeline() timeline {
+func (st *billState) timeline() funds.Timeline {
 	if st.funds == nil {
-		st.funds = &timeline{ignoreAfter: schema.MaxTime}
+		st.funds = &funds.Timeline{IgnoreAfter: schema.MaxTime}
 		if st.exists(st.r) {
-			*st.funds = timelineOf(st.r, st.ProjectPath, st.ResourcePath, st.all)
+			*st.funds = funds.TimelineOf(st.r, st.ProjectPath, st.ResourcePath, st.all)
 		}
 	}
 	return *st.funds
@@ -178,8 +179,8 @@ func (st *billState) storeRests() {
 }
 
 // chargeFor returns the charge of a line for some funds. Those of the line begin at first.
-func (st *billState) chargeFor(first int, s *share, funds *partFunds) *charge {
-	want := charge{Tariff: funds.Tariff, uncharged: !funds.isCharged()}
+func (st *billState) chargeFor(first int, s *share, snapshot *funds.Snapshot) *charge {
+	want := charge{Tariff: snapshot.Tariff, uncharged: !snapshot.IsCharged()}
 	if want.uncharged {
 		want.Asset, _ = firstCurrency(st.shares)
 	}
@@ -206,7 +207,7 @@ func (s *share) costOf(quantity *big.Int, in plan.Tariff) *big.Int {
 
 // laneCosts divides the cost of a part among its lanes.
 func (st *billState) laneCosts(i int) schema.Amounts {
-	return schema.WeightsOf(st.parts[i].funds.shares).Apportion(schema.AtLeastZero(st.costs[i]))
+	return schema.WeightsOf(st.parts[i].funds.Shares).Apportion(schema.AtLeastZero(st.costs[i]))
 }
 
 // dues returns what each lane of a part lacks.
@@ -231,7 +232,7 @@ func (d *debt) String() string { return schema.FormatSigned(d.amount, d.scale) +
 func (st *billState) debts() (all []debt) {
 	for _, i := range st.oldestFirst() {
 		funds := &st.parts[i].funds
-		all = addDebt(all, debt{funds.Asset, funds.scale, st.dues(i).Sum()})
+		all = addDebt(all, debt{funds.Asset, funds.Scale, st.dues(i).Sum()})
 	}
 	return all
 }
@@ -253,7 +254,7 @@ func (st *billState) isEven() bool {
 }
 
 func (s *sheet) hasUncharged() bool {
-	return slices.ContainsFunc(s.parts, func(p part) bool { return !p.funds.isCharged() })
+	return slices.ContainsFunc(s.parts, func(p part) bool { return !p.funds.IsCharged() })
 }
 
 // shortenLanes gives back what covers more than the parts cost.

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -35,8 +36,8 @@ func (funds datedAccounts) sharesAccountWith(other datedAccounts) bool {
 	return slices.ContainsFunc(funds.accounts, func(a project.Paying) bool { return slices.Contains(other.accounts, a) })
 }
 
-func (a *allocation) dated() datedAccounts {
-	return datedAccounts{accounts: []project.Paying{a.account}, start: a.start, end: a.end}
+func datedAllocation(a *funds.Allocation) datedAccounts {
+	return datedAccounts{accounts: []project.Paying{a.Account}, start: a.Start, end: a.End}
 }
 
 // coversPart reports whether the funds are valid for all usage of a part. Those that are valid when a
@@ -56,12 +57,12 @@ func (st *billState) datedLaterFunds(i int) (all []datedAccounts) {
 	own := &st.parts[i].funds
 	of, allocations, payers := st.laterFunds(i)
 	for _, a := range allocations {
-		if !slices.Contains(own.allocations, a.id) {
-			all = append(all, a.dated())
+		if !slices.Contains(own.Allocations, a.ID) {
+			all = append(all, datedAllocation(&a))
 		}
 	}
 	for _, payer := range payers {
-		if !own.hasPayer(of, &payer) {
+		if !own.HasPayer(of, &payer) {
 			all = append(all, datedAccounts{of, payer.Accounts, payer.From, payer.Until})
 		}
 	}
@@ -118,7 +119,7 @@ func (st *billState) stretches(i int, partial []datedAccounts, list []record) (a
 		}
 	}
 	closeLast()
-	divideAmongLanes(all, schema.WeightsOf(st.parts[i].funds.shares))
+	divideAmongLanes(all, schema.WeightsOf(st.parts[i].funds.Shares))
 	return all
 }
 

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -31,20 +32,20 @@ var PlantLevel = command.Define(&Commands, "usage.plant_level", command.Public[*
 var PlantFundsError = command.Define(&Commands, "usage.plant_funds_error", command.Public[*pb.StopUsageRequest],
 	func(tx *command.Tx, req *pb.StopUsageRequest) (_ *pb.StopUsageResponse, err error) {
 		cent := money.Amount{Lo: 1}
-		a := slices.Collect(allowances.All(tx))[0]
-		budget := budgetAt(a.ProjectPath, tx.Time, a.asset)
+		a := slices.Collect(funds.Allowances.All(tx))[0]
+		budget := funds.BudgetAt(a.ProjectPath, tx.Time, a.Asset)
 		switch req.Instance {
 		case "orphaned hold":
 			err = ledger.Reserve(tx, "tab#1.1", "/account/physics", "/account/cloud", cent)
 		case "released hold":
-			err = ledger.Release(tx, a.copyHolds()[0].hold, cent)
+			err = ledger.Release(tx, a.CopyHolds()[0].Name, cent)
 		case "miscounted budget":
-			budget.unspend(tx, cent)
+			budget.Unspend(tx, cent)
 		case "lost budget":
-			allSpent.Delete(tx.Tx, budget.spentKey)
+			funds.Spendings.Delete(tx.Tx, budget.BudgetKey)
 		case "unrecorded payment":
-			one := slices.Collect(allocations.All(tx))[0]
-			_, err = ledger.Pay(tx, "planted#1", []path.Path{"/account/physics"}, one.account.Path, cent)
+			one := slices.Collect(funds.Allocations.All(tx))[0]
+			_, err = ledger.Pay(tx, "planted#1", []path.Path{"/account/physics"}, one.Account.Path, cent)
 		}
 		return &pb.StopUsageResponse{}, err
 	})

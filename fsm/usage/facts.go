@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -85,44 +86,44 @@ func (p *correctedPrice) addTo(s *facts.Set, earlier []plan.Price) {
 	addPrices(o.Replaces(), p.key.metric, earlier)
 }
 
-var _ = facts.Watch(classes, func(_ kv.Reader, c *projectClasses, s *facts.Set) {
-	for i, period := range c.periods {
-		o := s.Add(facts.WithID(c.project), "price class", startingAt("", period.from)).Text("class", period.class)
+var _ = facts.Watch(funds.ProjectClassTable, func(_ kv.Reader, c *funds.ProjectClasses, s *facts.Set) {
+	for i, period := range c.Periods {
+		o := s.Add(facts.WithID(c.Project), "price class", startingAt("", period.From)).Text("class", period.Class)
 		if i > 0 {
-			o.Replaces().Text("class", c.periods[i-1].class)
+			o.Replaces().Text("class", c.Periods[i-1].Class)
 		}
 	}
-}).Omit(facts.InLine, "periods.created")
+}).Omit(facts.InLine, "Periods.created")
 
-var _ = facts.Watch(allocations, func(_ kv.Reader, a *allocation, s *facts.Set) {
-	o := s.Add(facts.Node(a.project), "allocation", a.name()).Names(facts.At(a.source.Path))
-	o.Text("granted", a.format(a.granted)).Text("source", string(a.source.Path)).Time("from", a.start).Time("until", a.end)
+var _ = facts.Watch(funds.Allocations, func(_ kv.Reader, a *funds.Allocation, s *facts.Set) {
+	o := s.Add(facts.Node(a.Project), "allocation", a.Name()).Names(facts.At(a.Source.Path))
+	o.Text("granted", a.Format(a.Granted)).Text("source", string(a.Source.Path)).Time("from", a.Start).Time("until", a.End)
 	var resources []string
-	for _, resource := range a.resources {
+	for _, resource := range a.Resources {
 		resources = append(resources, string(resource.Path))
 	}
-	o.List("resources", resources).Text("description", a.description).Flag("carry_over", a.carryOver).Flag("cancelled", a.cancelled)
-	if period := a.renewal.name(a.end); period != "" {
-		o.Text("renew", period).Text("renew_amount", a.format(a.renewal.amount)).Time("renew_until", a.renewal.until)
+	o.List("resources", resources).Text("description", a.Description).Flag("carry_over", a.CarryOver).Flag("cancelled", a.Cancelled)
+	if period := a.Renewal.Name(a.End); period != "" {
+		o.Text("renew", period).Text("renew_amount", a.Format(a.Renewal.Amount)).Time("renew_until", a.Renewal.Until)
 	}
-}).Omit("money, which is in the journal", "carriedIn", "carriedOut", "returned", "missing", "gaveBack", "keepsRemainder", "successor").
-	Omit(facts.Derived, "account", "audited", "due", "older", "newer", "transfers", "waitsUntil", "warnedEnd", "warnedPercent", "renewal.first", "renewal.elapsed").
-	Omit(facts.InLine, "created")
+}).Omit("money, which is in the journal", "CarriedIn", "CarriedOut", "Returned", "Missing", "GaveBack", "KeepsRemainder", "Successor").
+	Omit(facts.Derived, "Account", "Audited", "Due", "Older", "Newer", "Transfers", "WaitsUntil", "WarnedEnd", "WarnedPercent", "Renewal.First", "Renewal.Elapsed").
+	Omit(facts.InLine, "Created")
 
-var _ = facts.Watch(allCaps, func(_ kv.Reader, c *projectCaps, s *facts.Set) {
-	s.Add(facts.WithID(c.project), "member cap", "for each member").Text("cap", c.standard.format(c.scale)).Text("asset", c.asset).Time("from", c.start)
-}).Omit(facts.Derived, "period")
+var _ = facts.Watch(funds.Caps, func(_ kv.Reader, c *funds.ProjectCaps, s *facts.Set) {
+	s.Add(facts.WithID(c.Project), "member cap", "for each member").Text("cap", c.Standard.Format(c.Scale)).Text("asset", c.Asset).Time("from", c.Start)
+}).Omit(facts.Derived, "Period")
 
-var _ = facts.Watch(memberUses, func(r kv.Reader, u *memberUse, s *facts.Set) {
-	if !u.hasException {
+var _ = facts.Watch(funds.MemberUses, func(r kv.Reader, u *funds.MemberUse, s *facts.Set) {
+	if !u.HasException {
 		return
 	}
-	if caps := allCaps.Ref(r, schema.NodeID(u.key.project)); caps != nil { // or the line says that all were removed
-		o := s.AddFor(facts.WithID(u.key.project), "member cap", facts.WithID(u.key.member))
-		o.Text("cap", u.exception.format(caps.scale))
-		o.Replaces().Text("cap", caps.standard.format(caps.scale))
+	if caps := funds.Caps.Ref(r, schema.NodeID(u.Key.Project)); caps != nil { // or the line says that all were removed
+		o := s.AddFor(facts.WithID(u.Key.Project), "member cap", facts.WithID(u.Key.Member))
+		o.Text("cap", u.Exception.Format(caps.Scale))
+		o.Replaces().Text("cap", caps.Standard.Format(caps.Scale))
 	}
-}).Omit(facts.Traffic, "running", "used")
+}).Omit(facts.Traffic, "Running", "Used")
 
 var _ = facts.Watch(bindings, func(_ kv.Reader, b *binding, s *facts.Set) {
 	s.Add(facts.Node(b.project), "Slurm account", "on "+b.cluster).Text("account", b.account).Text("mode", b.mode)
@@ -148,13 +149,6 @@ var (
 	_ = facts.Ignore(facts.Traffic, records)
 	_ = facts.Ignore(facts.Derived, allSeries, totals, points, lines, importedMonths, dues, repricings)
 	_ = facts.Ignore(schema.ChargesReason, bills, sheets, splits, splitParts, corrections, adjustments, reliefs, writeOffChanges)
-)
-
-// The audit log leaves out these tables.
-var (
-	_ = facts.Ignore(facts.Derived, allocationDues, allocationSkips, allSpent, budgetWarnings, unfinishedCosts)
-	_ = facts.Ignore(schema.ChargesReason, captures)
-	_ = facts.Ignore(schema.ConnectorReason, allowances, connectors)
 )
 
 // The audit log leaves out these tables.

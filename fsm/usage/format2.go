@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -85,7 +86,7 @@ func (b *bill) giveBack(tx *command.Tx, versions plan.Versions, amount money.Amo
 		moved, _ = moved.Add(part)
 		b.moved[i], _ = b.moved[i].Sub(part)
 	}
-	Unspend(tx, b.of, b.key.Month, moved)
+	funds.Unspend(tx, b.of, b.key.Month, moved)
 }
 
 // owed is the sum of a bill. Nobody is paid for using less than nothing.

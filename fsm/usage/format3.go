@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -43,10 +44,10 @@ func (b *bill) paid() (sum money.Amount) {
 // collect moves an amount from the payer to who earned it, as far as it goes.
 func (b *bill) collect(tx *command.Tx, versions plan.Versions, amount money.Amount) (moved money.Amount) {
 	to, ok := versions.PaidTo(b.payer.Asset)
-	if !ok || !isOpen(tx, to) {
+	if !ok || !funds.IsOpen(tx, to) {
 		return moved
 	}
-	if most := Left(tx, b.of, &b.payer, b.key.Month); most.Cmp(amount) < 0 {
+	if most := funds.Left(tx, b.of, &b.payer, b.key.Month); most.Cmp(amount) < 0 {
 		amount = most
 	}
 	b.moved = slices.Clone(b.moved)
@@ -59,13 +60,13 @@ func (b *bill) collect(tx *command.Tx, versions plan.Versions, amount money.Amou
 		moved, _ = moved.Add(part)
 		b.moved[i], _ = b.moved[i].Add(part)
 	}
-	Spend(tx, b.of, b.key.Month, moved)
+	funds.Spend(tx, b.of, b.key.Month, moved)
 	return moved
 }
 
 // pay moves as much of an amount as there is. Nobody else can write the name of the step.
 func (b *bill) pay(tx *command.Tx, from, to project.Paying, amount money.Amount) money.Amount {
-	if !isOpen(tx, from) || !isOpen(tx, to) {
+	if !funds.IsOpen(tx, from) || !funds.IsOpen(tx, to) {
 		return money.Amount{}
 	}
 	b.steps++
@@ -271,7 +272,7 @@ func (c *counting) lacksPriceFormat3(s *sent, versions plan.Versions, version *p
 	if _, payer, ok := project.PayerOf(c.tx, s.project, s.resource, s.end); !ok || version.HasPrice(payer.Asset) {
 		return false
 	}
-	f, _ := fundsInMonth(c.tx, s.project, s.resource, versions, s.end)
+	f, _ := funds.FundsInMonth(c.tx, s.project, s.resource, versions, s.end)
 	return !version.HasPrice(f.Asset)
 }
 
@@ -280,8 +281,8 @@ func (c *counting) chargeImportedFormat3() {
 	tx := c.tx
 	for _, key := range c.bills {
 		b, _ := bills.Get(tx, key)
-		if f, ok := fundsInMonth(tx, b.ProjectPath, b.ResourcePath, c.versions(key.Resource, key.Plan), tx.Time); ok && !b.hasPayer() {
-			b.setPayer(f.Of, f.billPayer())
+		if f, ok := funds.FundsInMonth(tx, b.ProjectPath, b.ResourcePath, c.versions(key.Resource, key.Plan), tx.Time); ok && !b.hasPayer() {
+			b.setPayer(f.Of, funds.BillPayer(&f))
 			bills.Put(tx.Tx, b)
 		}
 	}
@@ -319,7 +320,7 @@ func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64)
 			continue
 		}
 		_, over := calendar.Month(b.key.Month)
-		if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded && versions.At(over-1) != nil && len(versions.At(over-1).Revenue) > 0 {
+		if _, funded := funds.FundsOf(r, of, resource, b.key.Plan, now); !funded && versions.At(over-1) != nil && len(versions.At(over-1).Revenue) > 0 {
 			return b.key.Month, true
 		}
 	}
@@ -334,7 +335,7 @@ func (b *reporting) assetFormat3(s *series, m *plan.Metric, month int64) string 
 		of, _ := bills.Get(b.v, key)
 		asset = of.payer.Asset
 		if asset == "" && schema.IsSameNode(b.v, s.ProjectPath, s.project) {
-			f, _ := fundsInMonth(b.v, s.ProjectPath, s.ResourcePath, b.versions(s), month)
+			f, _ := funds.FundsInMonth(b.v, s.ProjectPath, s.ResourcePath, b.versions(s), month)
 			asset = f.Asset
 		}
 		b.assets[key] = asset

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -30,9 +31,6 @@ type payment struct {
 func (p *payment) fields(f kv.Fields) kv.Fields {
 	return f.With(p.account.Fields).Path(&p.of).Amount(&p.amount)
 }
-
-// maxPayments is how many accounts can pay one bill, over all changes of its payer.
-const maxPayments = 1024
 
 // hasPayer reports whether the bill is charged. If only allocations pay it, its payer has no accounts.
 func (b *bill) hasPayer() bool { return b.payer.Asset != "" }
@@ -63,32 +61,32 @@ func (b *bill) setPayer(of path.Path, payer project.Payer) {
 func (b *bill) assignPayer(r kv.Reader, versions plan.Versions, now int64) bool {
 	own, funded := b.ownFunds(r, versions)
 	if !b.hasPayer() {
-		inTime := func(a allocation) bool { return a.created <= schema.ClosesAt(r, b.key.Month) }
-		if !funded || payerOf(&own).Asset == "" && !slices.ContainsFunc(allocationsOf(&own), inTime) {
+		inTime := func(a funds.Allocation) bool { return a.Created <= schema.ClosesAt(r, b.key.Month) }
+		if !funded || funds.PayerOf(&own).Asset == "" && !slices.ContainsFunc(funds.AllocationsOf(&own), inTime) {
 			return false
 		}
-		b.setPayer(own.Of, own.billPayer())
+		b.setPayer(own.Of, funds.BillPayer(&own))
 	}
 	if !schema.IsSameNode(r, b.ProjectPath, b.key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.key.Resource) {
 		return false
 	}
-	current, _ := fundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, now)
-	asset := cmp.Or(payerOf(&current).Asset, b.payer.Asset)
-	if slices.ContainsFunc(allocationsOf(&own), func(a allocation) bool { return a.end > b.key.Month }) {
+	current, _ := funds.FundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, now)
+	asset := cmp.Or(funds.PayerOf(&current).Asset, b.payer.Asset)
+	if slices.ContainsFunc(funds.AllocationsOf(&own), func(a funds.Allocation) bool { return a.End > b.key.Month }) {
 		asset = own.Asset
 	}
 	if asset != b.payer.Asset && b.canConvert(r, versions, asset) {
 		b.payer.Asset = asset
 	}
-	switch allocated := own.allocationsIn(b.payer.Asset); {
-	case payerOf(&current).Asset == b.payer.Asset:
-		b.setPayer(current.Of, payerOf(&current))
+	switch allocated := funds.AllocationsIn(&own, b.payer.Asset); {
+	case funds.PayerOf(&current).Asset == b.payer.Asset:
+		b.setPayer(current.Of, funds.PayerOf(&current))
 	case len(allocated) > 0:
-		b.setPayer(own.Of, project.Payer{Asset: allocated[0].asset, Scale: allocated[0].scale})
+		b.setPayer(own.Of, project.Payer{Asset: allocated[0].Asset, Scale: allocated[0].Scale})
 	default:
 		return false
 	}
-	return len(b.payments)+len(b.payer.Accounts) <= maxPayments
+	return len(b.payments)+len(b.payer.Accounts) <= funds.MaxPayments
 }
 
 // canConvert reports whether the bill can be priced in another asset: no amount has been booked in
@@ -182,17 +180,17 @@ func (b *bill) refund(tx *command.Tx, versions plan.Versions, amount money.Amoun
 		return
 	}
 	b.notePayments()
-	heir := slices.IndexFunc(b.payer.Accounts, func(a project.Paying) bool { return active && isOpen(tx, a) })
+	heir := slices.IndexFunc(b.payer.Accounts, func(a project.Paying) bool { return active && funds.IsOpen(tx, a) })
 	for i := range slices.Backward(b.payments) {
 		p := &b.payments[i]
 		to, part := p.account, money.FromBig(schema.Min(amount.Big(), p.amount.Big()))
 		if part.IsZero() {
 			continue
 		}
-		switch a, isAllocation := allocationOfAccount(tx, to.ID); {
-		case isOpen(tx, to):
+		switch a, isAllocation := funds.AllocationOfAccount(tx, to.ID); {
+		case funds.IsOpen(tx, to):
 		case isAllocation:
-			to = a.source
+			to = a.Source
 		case heir >= 0:
 			to = b.payer.Accounts[heir]
 		}
@@ -200,9 +198,9 @@ func (b *bill) refund(tx *command.Tx, versions plan.Versions, amount money.Amoun
 		amount, _ = amount.Sub(moved)
 		p.amount, _ = p.amount.Sub(moved)
 		if p.of == "" {
-			updateAllocationOf(tx, p.account)
+			funds.UpdateAllocationOf(tx, p.account)
 		} else if schema.IsSameNode(tx, b.ProjectPath, b.key.Project) {
-			Unspend(tx, p.of, b.key.Month, moved)
+			funds.Unspend(tx, p.of, b.key.Month, moved)
 		}
 	}
 	b.payments = slices.DeleteFunc(b.payments, func(p payment) bool { return p.amount.IsZero() })

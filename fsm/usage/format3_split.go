@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -26,7 +27,7 @@ type split struct {
 }
 
 func (s *split) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.With(s.bill.Fields), &s.cuts, 2*maxAllocations, func(t *int64, f kv.Fields) kv.Fields { return f.Int(t) })
+	return kv.List(f.With(s.bill.Fields), &s.cuts, 2*funds.MaxAllocations, func(t *int64, f kv.Fields) kv.Fields { return f.Int(t) })
 }
 
 // span is the start and the end of some usage, each rounded down to a cut. That is all that is needed
@@ -163,15 +164,15 @@ type periodCost struct {
 }
 
 // costsByPeriod splits the bill at the starts and ends of allocations. The result is ordered by until.
-func (b *bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []allocation) (costs []periodCost) {
+func (b *bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []funds.Allocation) (costs []periodCost) {
 	_, over := calendar.Month(b.key.Month)
 	s, shares, since := split{bill: b.key}, b.shares(tx, versions, tx.Time), b.key.Month
 	for _, a := range list {
-		if a.start > b.key.Month {
-			s.cuts = append(s.cuts, a.start)
+		if a.Start > b.key.Month {
+			s.cuts = append(s.cuts, a.Start)
 		}
-		if a.end < over {
-			s.cuts = append(s.cuts, a.end)
+		if a.End < over {
+			s.cuts = append(s.cuts, a.End)
 		}
 	}
 	s.cuts = slices.Compact(slices.Sorted(slices.Values(s.cuts)))

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -84,12 +85,12 @@ func summarizeBills(r kv.Reader, summary *ledger.Summary, of, resource uint64, m
 }
 
 func summarizeCaptures(r kv.Reader, summary *ledger.Summary, of, resource uint64, month int64) {
-	for c := range capturesIn(r, of, month) {
-		if c.resource != resource {
+	for c := range funds.CapturesIn(r, of, month) {
+		if c.Resource != resource {
 			continue
 		}
-		for _, p := range c.payments {
-			summary.AddPayment(p.account.ID, c.payee.ID, c.asset, p.amount)
+		for _, p := range c.Payments {
+			summary.AddPayment(p.Account.ID, c.Payee.ID, c.Asset, p.Amount)
 		}
 	}
 }

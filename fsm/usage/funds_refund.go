@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -113,8 +114,8 @@ func (it Item) refundVoided(tx *command.Tx, cost money.Amount, reason string) ([
 
 // paidFor returns what a purchase paid, less refunds and credits.
 func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
-	for _, c := range capturesOf(r, purchase) {
-		sum = schema.AddAmounts(sum, c.paid())
+	for _, c := range funds.CapturesOf(r, purchase) {
+		sum = schema.AddAmounts(sum, c.Paid())
 	}
 	return sum
 }
@@ -122,12 +123,12 @@ func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
 // refundPurchase refunds the latest captures first.
 func refundPurchase(tx *command.Tx, name string, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
 	refundForCap(tx, name, amount)
-	for _, c := range slices.Backward(capturesOf(tx, name)) {
-		part := schema.MinAmount(amount, c.paid())
+	for _, c := range slices.Backward(funds.CapturesOf(tx, name)) {
+		part := schema.MinAmount(amount, c.Paid())
 		if part.IsZero() {
 			continue
 		}
-		more, err := c.refund(tx, part, reason)
+		more, err := c.Refund(tx, part, reason)
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -19,24 +20,24 @@ type verifyingFunds struct {
 
 // budgetOfProject tells the budget of a project from that of an earlier one with the same path.
 type budgetOfProject struct {
-	monthlyBudget
+	funds.MonthlyBudget
 	born uint64
 }
 
 // verifyFunds checks holds, budgets and allocations against the records of what was reserved and paid.
 func (f *verifying) verifyFunds() {
-	funds := &verifyingFunds{verifying: f}
-	funds.compareHolds()
+	sums := &verifyingFunds{verifying: f}
+	sums.compareHolds()
 	for p := range billPayments(f.v) {
-		funds.addPayment(p.account.ID, p.of, p.bill.Month, p.asset, p.amount)
+		sums.addPayment(p.account.ID, p.of, p.bill.Month, p.asset, p.amount)
 	}
-	for c := range captures.All(f.v) {
-		for _, p := range c.payments {
-			funds.addPayment(p.account.ID, p.of, p.month, c.asset, p.amount.Big())
+	for c := range funds.Captures.All(f.v) {
+		for _, p := range c.Payments {
+			sums.addPayment(p.Account.ID, p.Of, p.Month, c.Asset, p.Amount.Big())
 		}
 	}
-	funds.compareBudgets()
-	funds.compareAllocations()
+	sums.compareBudgets()
+	sums.compareAllocations()
 }
 
 func (f *verifyingFunds) addPayment(account command.ID, of tree.Ref, month int64, asset string, amount *big.Int) {
@@ -46,14 +47,14 @@ func (f *verifyingFunds) addPayment(account command.ID, of tree.Ref, month int64
 
 func (f *verifyingFunds) addToBudget(of tree.Ref, at int64, asset string, amount *big.Int) {
 	if of.Born != 0 {
-		f.budgets.Add(budgetOfProject{budgetAt(of.Path, at, asset), of.Born}, amount)
+		f.budgets.Add(budgetOfProject{funds.BudgetAt(of.Path, at, asset), of.Born}, amount)
 	}
 }
 
 // listHolds implements the hook Holds.
 func listHolds(r kv.Reader, add func(command.Hold)) {
-	for a := range allowances.All(r) {
-		for _, h := range a.reservation.Holds() {
+	for a := range funds.Allowances.All(r) {
+		for _, h := range a.Reservation.Holds() {
 			add(h)
 		}
 	}
@@ -89,36 +90,36 @@ func (f *verifyingFunds) compareHolds() {
 
 // compareBudgets leaves out the months that began before format 4, whose payments are not all on record.
 func (f *verifyingFunds) compareBudgets() {
-	for row := range allSpent.All(f.v) {
-		if row.born == 0 {
+	for row := range funds.Spendings.All(f.v) {
+		if row.Born == 0 {
 			continue
 		}
-		for _, counted := range append([]assetAmount{{row.asset, row.amount}}, row.others...) {
-			f.budgets.Add(budgetOfProject{monthlyBudget{row.key, counted.asset}, row.born}, new(big.Int))
+		for _, counted := range append([]funds.AssetAmount{{Asset: row.Asset, Amount: row.Amount}}, row.Others...) {
+			f.budgets.Add(budgetOfProject{funds.MonthlyBudget{BudgetKey: row.Key, Asset: counted.Asset}, row.Born}, new(big.Int))
 		}
 	}
 	for _, b := range f.budgets.Keys {
-		if row, ok := allSpent.Get(f.v, b.spentKey); ok && row.born != b.born || !schema.IsSameNode(f.v, b.payer, b.born) {
+		if row, ok := funds.Spendings.Get(f.v, b.BudgetKey); ok && row.Born != b.born || !schema.IsSameNode(f.v, b.Payer, b.born) {
 			continue
 		}
-		if counted, want := b.used(f.v), f.budgets.Sums[b]; counted.Big().Cmp(want) != 0 {
-			scale := ledger.ScaleOf(f.v, b.asset)
+		if counted, want := b.Used(f.v), f.budgets.Sums[b]; counted.Big().Cmp(want) != 0 {
+			scale := ledger.ScaleOf(f.v, b.Asset)
 			f.find("the budget of %s for %s counts %s %s, and its payments and holds have %s",
-				b.payer, schema.MonthName(b.month), counted.Format(scale), b.asset, schema.FormatSigned(want, scale))
+				b.Payer, schema.MonthName(b.Month), counted.Format(scale), b.Asset, schema.FormatSigned(want, scale))
 		}
 	}
 }
 
 func (f *verifyingFunds) compareAllocations() {
-	for a := range allocations.All(f.v) {
-		if !a.audited {
+	for a := range funds.Allocations.All(f.v) {
+		if !a.Audited {
 			continue
 		}
-		in := amountsOf(f.v, a.account, f.v.Time)
-		used := schema.Sub(schema.AddAmounts(a.granted, a.carriedIn).Big(), schema.AddAmounts(in.Free, in.Reserved, a.returned, a.carriedOut).Big())
-		if paid := schema.OrZero(f.accounts.Sums[a.account.ID]); used.Cmp(paid) != 0 {
+		in := funds.AmountsOf(f.v, a.Account, f.v.Time)
+		used := schema.Sub(schema.AddAmounts(a.Granted, a.CarriedIn).Big(), schema.AddAmounts(in.Free, in.Reserved, a.Returned, a.CarriedOut).Big())
+		if paid := schema.OrZero(f.accounts.Sums[a.Account.ID]); used.Cmp(paid) != 0 {
 			f.find("allocation %s of %s has used %s %s, and its payments less refunds are %s",
-				a.name(), a.project.Path, schema.FormatSigned(used, a.scale), a.asset, schema.FormatSigned(paid, a.scale))
+				a.Name(), a.Project.Path, schema.FormatSigned(used, a.Scale), a.Asset, schema.FormatSigned(paid, a.Scale))
 		}
 	}
 }

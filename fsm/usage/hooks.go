@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -116,7 +117,7 @@ func (s *sent) predatesRemoval(r kv.Reader) bool {
 // this month's spending or late records.
 func onRemove(tx *command.Tx, p path.Path) {
 	removeAllowances(tx, p)
-	removeCaps(tx, p)
+	funds.RemoveCaps(tx, p)
 	if tx.Format < 4 {
 		onRemoveFormat3(tx, p)
 		return
@@ -134,9 +135,9 @@ func onRemove(tx *command.Tx, p path.Path) {
 // retireProject ends the funds of a project that is being removed, and records the removal.
 func retireProject(tx *command.Tx, p path.Path) {
 	month, _ := calendar.Month(tx.Time)
-	allSpent.Delete(tx.Tx, spentKey{month, p})
-	budgetWarnings.Delete(tx.Tx, p)
-	classes.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).Born))
+	funds.Spendings.Delete(tx.Tx, funds.BudgetKey{Month: month, Payer: p})
+	funds.BudgetWarnings.Delete(tx.Tx, p)
+	funds.ProjectClassTable.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).Born))
 	cancelAllocations(tx, tree.Find(tx, p).Born)
 	removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
 }

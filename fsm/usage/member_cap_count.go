@@ -12,12 +12,13 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
-// This file keeps memberUse.used up to date. Each charge that it adds is stored, so that a void or a
+// This file keeps MemberUse.Used up to date. Each charge that it adds is stored, so that a void or a
 // refund takes back the same amount from the same member, whatever names and prices have become.
 
 // maxRecounted is how many records are read when the caps of a project start in the past.
@@ -25,13 +26,13 @@ const maxRecounted = 5000
 
 // capCharge is what something added to a member's use, in parts.
 type capCharge struct {
-	of     memberKey
+	of     funds.MemberKey
 	period command.ID
 	cost   *big.Int
 }
 
 func (c *capCharge) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&c.cost, f.With(c.of.fields, c.period.Fields))
+	return schema.BigField(&c.cost, f.With(c.of.Fields, c.period.Fields))
 }
 
 // cappedRecord is the charge of a record on a bill. It is kept as long as the record. One that
@@ -67,11 +68,11 @@ var (
 )
 
 // capsCounting returns the caps of a project if usage that ends at a time counts against them, or nil.
-func capsCounting(tx *command.Tx, project uint64, end int64) *projectCaps {
+func capsCounting(tx *command.Tx, project uint64, end int64) *funds.ProjectCaps {
 	if tx.Format < 4 {
 		return nil
 	}
-	if caps := allCaps.Ref(tx, schema.NodeID(project)); caps != nil && end >= caps.start {
+	if caps := funds.Caps.Ref(tx, schema.NodeID(project)); caps != nil && end >= caps.Start {
 		return caps
 	}
 	return nil
@@ -79,14 +80,14 @@ func capsCounting(tx *command.Tx, project uint64, end int64) *projectCaps {
 
 // isCurrent reports whether the charge still is part of its member's use.
 func (c *capCharge) isCurrent(r kv.Reader) bool {
-	caps := allCaps.Ref(r, schema.NodeID(c.of.project))
-	return caps != nil && caps.period == c.period && memberUses.Ref(r, c.of) != nil
+	caps := funds.Caps.Ref(r, schema.NodeID(c.of.Project))
+	return caps != nil && caps.Period == c.period && funds.MemberUses.Ref(r, c.of) != nil
 }
 
-func addUse(tx *command.Tx, key memberKey, parts *big.Int) {
-	u := memberUseAt(tx, key)
-	u.used = schema.Add(u.used, parts)
-	memberUses.Put(tx.Tx, u)
+func addUse(tx *command.Tx, key funds.MemberKey, parts *big.Int) {
+	u := funds.MemberUseAt(tx, key)
+	u.Used = schema.Add(u.Used, parts)
+	funds.MemberUses.Put(tx.Tx, u)
 }
 
 // consumerOf returns the principal that a record's consumer names by its path or Unix name, or a zero
@@ -130,11 +131,11 @@ func (c *counting) keepConsumer(r *record) {
 	}
 }
 
-func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, version *plan.Version, r *record) {
+func (c *counting) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *series, version *plan.Version, r *record) {
 	if member.Find(c.tx) == nil {
 		return
 	}
-	charge := capCharge{memberKey{caps.project, member.Born}, caps.period, c.costIn(caps.asset, s, version, r)}
+	charge := capCharge{funds.MemberKey{Project: caps.Project, Member: member.Born}, caps.Period, c.costIn(caps.Asset, s, version, r)}
 	if charge.cost.Sign() != 0 {
 		cappedRecords.Put(c.tx.Tx, cappedRecord{r.key, member, charge})
 		addUse(c.tx, charge.of, charge.cost)
@@ -146,7 +147,7 @@ func (c *counting) chargeRecord(caps *projectCaps, member tree.Ref, s *series, v
 func (c *counting) costIn(asset string, s *series, version *plan.Version, r *record) *big.Int {
 	kv.MeterOf(c.tx).Charge(version.WorkOfQuantities())
 	versions := c.versions(s.resource, s.plan)
-	class := classAt(c.tx, s.ProjectPath, r.start)
+	class := funds.ClassAt(c.tx, s.ProjectPath, r.start)
 	month, _ := calendar.Month(r.key.end)
 	total := new(big.Rat)
 	for i := range version.Metrics {
@@ -186,31 +187,31 @@ func takeCappedRecord(tx *command.Tx, r *record) (charge cappedRecord, ok bool) 
 // countForCap adds usage that another domain charges for to the use of its person.
 func (p *Paid) countForCap(tx *command.Tx, end int64) {
 	if caps := capsCounting(tx, tree.RefTo(tx, p.Project).Born, end); caps != nil {
-		caps.chargePurchase(tx, p.Person.Find(tx), p.Charge)
+		chargePurchase(tx, caps, p.Person.Find(tx), p.Charge)
 	}
 }
 
-func (caps *projectCaps) chargePurchase(tx *command.Tx, member *tree.Node, charge *PaidCharge) {
+func chargePurchase(tx *command.Tx, caps *funds.ProjectCaps, member *tree.Node, charge *PaidCharge) {
 	name := charge.Item.Purchase
 	if member == nil || name == "" || charge.NamedAccount {
 		return
 	}
 	c, ok := cappedPurchases.Get(tx, kv.StringKey(name))
-	if !ok || c.period != caps.period {
-		if hold, _ := ledger.FindDomainHold(tx, holdName(name, 0)); hold.Asset != caps.asset {
+	if !ok || c.period != caps.Period {
+		if hold, _ := ledger.FindDomainHold(tx, funds.HoldName(name, 0)); hold.Asset != caps.Asset {
 			return
 		}
-		c = cappedPurchase{name, capCharge{memberKey{caps.project, member.Born}, caps.period, new(big.Int)}}
+		c = cappedPurchase{name, capCharge{funds.MemberKey{Project: caps.Project, Member: member.Born}, caps.Period, new(big.Int)}}
 	}
 	c.add(tx, charge.Cost.Big())
 }
 
 // add changes the cost, which never falls below 0: the purchase may have runs from before the period.
 func (c cappedPurchase) add(tx *command.Tx, parts *big.Int) {
-	before := inMinorUnits(c.cost, plan.Down)
+	before := funds.InMinorUnits(c.cost, plan.Down)
 	c.cost = schema.AtLeastZero(schema.Add(c.cost, parts))
 	cappedPurchases.Put(tx.Tx, c)
-	change := schema.Sub(inMinorUnits(c.cost, plan.Down), before)
+	change := schema.Sub(funds.InMinorUnits(c.cost, plan.Down), before)
 	addUse(tx, c.of, change.Mul(change, schema.Pow10(9)))
 }
 
@@ -222,24 +223,24 @@ func refundForCap(tx *command.Tx, purchase string, amount money.Amount) {
 	}
 }
 
-// recount starts a new period, and counts the records that the project has since its start.
-func (caps *projectCaps) recount(tx *command.Tx) error {
-	if caps.start < tx.Time && !schema.IsKept(tx, caps.start, tx.Time) {
-		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", schema.MonthName(caps.start))
+// recountCaps starts a new period, and counts the records that the project has since its start.
+func recountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
+	if caps.Start < tx.Time && !schema.IsKept(tx, caps.Start, tx.Time) {
+		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", schema.MonthName(caps.Start))
 	}
 	var list []record
-	for r := range recordsByProject.Scan(tx, schema.NodeID(caps.project), recordKey{end: caps.start}, false) {
+	for r := range recordsByProject.Scan(tx, schema.NodeID(caps.Project), recordKey{end: caps.Start}, false) {
 		if len(list) == maxRecounted {
 			return fault.Exhausted.New("the project has more than %d records since %s, which is the most that can be counted afterwards: choose a later start",
-				maxRecounted, calendar.Format(caps.start))
+				maxRecounted, calendar.Format(caps.Start))
 		}
 		list = append(list, r)
 	}
-	caps.period = tx.NewID()
-	allCaps.Put(tx.Tx, *caps)
-	for _, u := range memberUsesIn(tx, caps.project) {
-		u.used = new(big.Int)
-		memberUses.Put(tx.Tx, u)
+	caps.Period = tx.NewID()
+	funds.Caps.Put(tx.Tx, *caps)
+	for _, u := range funds.MemberUsesIn(tx, caps.Project) {
+		u.Used = new(big.Int)
+		funds.MemberUses.Put(tx.Tx, u)
 	}
 	c := newCounting(tx)
 	var refunded schema.Tally[itemKey]
@@ -248,7 +249,7 @@ func (caps *projectCaps) recount(tx *command.Tx) error {
 		switch {
 		case s == nil || s.consumer == "" || plan.IsUncharged(s.plan):
 		case r.paid:
-			caps.recountPaid(tx, s, &r, &refunded)
+			recountPaid(tx, caps, s, &r, &refunded)
 		default:
 			member := consumerOf(tx, s.consumer, r.key.id)
 			if earlier, ok := cappedRecords.Get(tx, r.key); ok {
@@ -265,16 +266,16 @@ func (caps *projectCaps) recount(tx *command.Tx) error {
 }
 
 // recountPaid counts a run of a job, and lists the items whose refunds must be taken off afterwards.
-func (caps *projectCaps) recountPaid(tx *command.Tx, s *series, r *record, refunded *schema.Tally[itemKey]) {
+func recountPaid(tx *command.Tx, caps *funds.ProjectCaps, s *series, r *record, refunded *schema.Tally[itemKey]) {
 	charge, ok := recordCharges.Get(tx, r.seen)
 	if !ok {
 		return
 	}
 	person := consumerOf(tx, s.consumer, r.key.id)
-	if paid := capturesOf(tx, charge.Item.Purchase); len(paid) > 0 {
-		person = paid[0].purpose.Person // it follows renames
+	if paid := funds.CapturesOf(tx, charge.Item.Purchase); len(paid) > 0 {
+		person = paid[0].Purpose.Person // it follows renames
 	}
-	caps.chargePurchase(tx, person.Find(tx), &charge.PaidCharge)
+	chargePurchase(tx, caps, person.Find(tx), &charge.PaidCharge)
 	for _, row := range charge.Item.refunds(tx) {
 		if !row.unmatched.IsZero() {
 			refunded.Add(row.key, new(big.Int))

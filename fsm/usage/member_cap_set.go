@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -88,62 +89,62 @@ func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCap
 	if err != nil {
 		return nil, err
 	}
-	caps, exist := allCaps.Get(tx, schema.NodeID(of.Born))
+	caps, exist := funds.Caps.Get(tx, schema.NodeID(of.Born))
 	if !exist {
 		if caps, err = newCaps(tx, of, req.Asset); err != nil {
 			return nil, err
 		}
 	}
-	if req.Asset != "" && req.Asset != caps.asset {
-		return nil, fault.Conflict.New("the caps of %s are in %s: remove them before you set one in %s", of.Path, caps.asset, fault.Quote(req.Asset)).With("path", string(of.Path))
+	if req.Asset != "" && req.Asset != caps.Asset {
+		return nil, fault.Conflict.New("the caps of %s are in %s: remove them before you set one in %s", of.Path, caps.Asset, fault.Quote(req.Asset)).With("path", string(of.Path))
 	}
-	limit := capLimit{limited: req.Amount != ledger.Unlimited}
-	if limit.limited {
-		if limit.amount, err = money.Parse(req.Amount, caps.scale); err != nil {
+	limit := funds.CapLimit{Limited: req.Amount != ledger.Unlimited}
+	if limit.Limited {
+		if limit.Amount, err = money.Parse(req.Amount, caps.Scale); err != nil {
 			return nil, err
 		}
 	}
 	if req.Member == "" {
-		caps.standard = limit
+		caps.Standard = limit
 	} else if err := setException(tx, of, req.Member, limit); err != nil {
 		return nil, err
 	}
-	allCaps.Put(tx.Tx, caps)
-	if start := cmp.Or(req.StartUnixNanos, caps.start); !exist || start != caps.start {
-		caps.start = start
-		if err := caps.recount(tx); err != nil {
+	funds.Caps.Put(tx.Tx, caps)
+	if start := cmp.Or(req.StartUnixNanos, caps.Start); !exist || start != caps.Start {
+		caps.Start = start
+		if err := recountCaps(tx, &caps); err != nil {
 			return nil, err
 		}
 	}
-	return &pb.SetMemberCapResponse{Index: tx.Index, Amount: limit.format(caps.scale), Asset: caps.asset, StartUnixNanos: caps.start}, nil
+	return &pb.SetMemberCapResponse{Index: tx.Index, Amount: limit.Format(caps.Scale), Asset: caps.Asset, StartUnixNanos: caps.Start}, nil
 }
 
 // newCaps returns caps that start now. They must be in an asset of the project's funds if it has any,
 // because a cap in another one would limit nothing.
-func newCaps(tx *command.Tx, of *tree.Node, asset string) (projectCaps, error) {
+func newCaps(tx *command.Tx, of *tree.Node, asset string) (funds.ProjectCaps, error) {
 	funded := assetsOfFunds(tx, of.Path, tx.Time)
 	switch {
 	case asset != "" && len(funded) > 0 && !slices.Contains(funded, asset):
-		return projectCaps{}, fault.Conflict.New("%s has no funds in %s: set the cap in %s", of.Path, fault.Quote(asset), funded[0]).With("path", string(of.Path))
+		return funds.ProjectCaps{}, fault.Conflict.New("%s has no funds in %s: set the cap in %s", of.Path, fault.Quote(asset), funded[0]).With("path", string(of.Path))
 	case asset != "":
 	case len(funded) == 1:
 		asset = funded[0]
 	case len(funded) == 0:
-		return projectCaps{}, fault.Conflict.New("%s has no funds yet: name the asset of the cap", of.Path).With("path", string(of.Path))
+		return funds.ProjectCaps{}, fault.Conflict.New("%s has no funds yet: name the asset of the cap", of.Path).With("path", string(of.Path))
 	default:
-		return projectCaps{}, fault.Conflict.New("%s has funds in %d assets: name the asset of the cap", of.Path, len(funded)).With("path", string(of.Path))
+		return funds.ProjectCaps{}, fault.Conflict.New("%s has funds in %d assets: name the asset of the cap", of.Path, len(funded)).With("path", string(of.Path))
 	}
 	scale, err := ledger.FindScale(tx, asset)
 	// Records have whole milliseconds.
-	return projectCaps{project: of.Born, asset: asset, scale: scale, start: tx.Time - tx.Time%schema.Millisecond}, err
+	return funds.ProjectCaps{Project: of.Born, Asset: asset, Scale: scale, Start: tx.Time - tx.Time%schema.Millisecond}, err
 }
 
 // assetsOfFunds returns the assets of the present and future funds of the nearest project that has any.
 func assetsOfFunds(r kv.Reader, of path.Path, now int64) (assets []string) {
 	for ; tree.IsProject(of) && len(assets) == 0; of = of.Parent() {
-		for a := range allocationsOfProject(r, tree.RefTo(r, of).Born) {
-			if max(a.start, now) < a.end {
-				assets = append(assets, a.asset)
+		for a := range funds.AllocationsOfProject(r, tree.RefTo(r, of).Born) {
+			if max(a.Start, now) < a.End {
+				assets = append(assets, a.Asset)
 			}
 		}
 		for _, payer := range project.OwnPayers(r, of) {
@@ -156,14 +157,14 @@ func assetsOfFunds(r kv.Reader, of path.Path, now int64) (assets []string) {
 	return slices.Compact(assets)
 }
 
-func setException(tx *command.Tx, of *tree.Node, member string, limit capLimit) error {
+func setException(tx *command.Tx, of *tree.Node, member string, limit funds.CapLimit) error {
 	p, _ := identity.ParsePrincipal(member)
-	if !isMemberOf(tx, p, of.Path) || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
+	if !funds.IsMemberOf(tx, p, of.Path) || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
 		return notAMember(p, of.Path)
 	}
-	u := memberUseAt(tx, memberKey{of.Born, tree.Find(tx, p).Born})
-	u.hasException, u.exception = true, limit
-	memberUses.Put(tx.Tx, u)
+	u := funds.MemberUseAt(tx, funds.MemberKey{Project: of.Born, Member: tree.Find(tx, p).Born})
+	u.HasException, u.Exception = true, limit
+	funds.MemberUses.Put(tx.Tx, u)
 	return nil
 }
 
@@ -180,20 +181,20 @@ func removeMemberCap(tx *command.Tx, req *pb.RemoveMemberCapRequest) (*pb.Remove
 	if err != nil {
 		return nil, err
 	}
-	if allCaps.Ref(tx, schema.NodeID(of.Born)) == nil {
+	if funds.Caps.Ref(tx, schema.NodeID(of.Born)) == nil {
 		return nil, fault.NotFound.New("%s has no caps", of.Path).With("path", string(of.Path))
 	}
 	if req.Member == "" {
-		dropCaps(tx, of.Born)
+		funds.DropCaps(tx, of.Born)
 		return &pb.RemoveMemberCapResponse{Index: tx.Index}, nil
 	}
 	p, _ := identity.ParsePrincipal(req.Member)
-	u := memberUseAt(tx, memberKey{of.Born, tree.RefTo(tx, p).Born})
-	if !u.hasException || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
+	u := funds.MemberUseAt(tx, funds.MemberKey{Project: of.Born, Member: tree.RefTo(tx, p).Born})
+	if !u.HasException || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
 		return nil, fault.NotFound.New("%s has no exception in %s: to exempt a member from the default, set the cap to unlimited", p, of.Path).With("path", string(p))
 	}
-	u.hasException, u.exception = false, capLimit{}
-	memberUses.Put(tx.Tx, u)
+	u.HasException, u.Exception = false, funds.CapLimit{}
+	funds.MemberUses.Put(tx.Tx, u)
 	return &pb.RemoveMemberCapResponse{Index: tx.Index}, nil
 }
 
@@ -213,14 +214,14 @@ func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCa
 		return nil, err
 	}
 	only, err := memberToList(v, of.Path, req.Member)
-	caps := allCaps.Ref(v, schema.NodeID(of.Born))
+	caps := funds.Caps.Ref(v, schema.NodeID(of.Born))
 	if err != nil || caps == nil {
 		return &pb.MemberCapsResponse{}, err
 	}
-	res := &pb.MemberCapsResponse{DefaultCap: caps.standard.format(caps.scale), Asset: caps.asset, StartUnixNanos: caps.start}
+	res := &pb.MemberCapsResponse{DefaultCap: caps.Standard.Format(caps.Scale), Asset: caps.Asset, StartUnixNanos: caps.Start}
 	managers := notify.Manager(v, of.Path)
 	if only != "" {
-		res.Members = append(res.Members, caps.describe(v, only, managers))
+		res.Members = append(res.Members, caps.Describe(v, only, managers))
 		return res, nil
 	}
 	most, _ := command.Lines(req.Limit)
@@ -233,7 +234,7 @@ func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCa
 			res.Cursor = res.Members[most-1].Member
 			break
 		}
-		res.Members = append(res.Members, caps.describe(v, member, managers))
+		res.Members = append(res.Members, caps.Describe(v, member, managers))
 	}
 	return res, nil
 }
@@ -241,7 +242,7 @@ func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCa
 // memberToList returns the one member to list, or "" for all. A member without Admin sees only her own cap.
 func memberToList(v *command.Reading, of path.Path, asked string) (path.Path, error) {
 	caller := v.Caller.Principal
-	onlyOwn := isMemberOf(v, caller, of) && !acl.MayOne(v, &v.Caller, v.Time, command.Admin)(of)
+	onlyOwn := funds.IsMemberOf(v, caller, of) && !acl.MayOne(v, &v.Caller, v.Time, command.Admin)(of)
 	p, _ := identity.ParsePrincipal(asked)
 	switch {
 	case onlyOwn && (asked == "" || p == caller):
@@ -250,17 +251,8 @@ func memberToList(v *command.Reading, of path.Path, asked string) (path.Path, er
 		return "", fault.Denied.New("%s may not see the caps of other members: that requires Admin on %s", caller, of).With("path", string(of))
 	case asked == "":
 		return "", nil
-	case !isMemberOf(v, p, of) || !acl.MayOne(v, &v.Caller, v.Time, command.View)(p):
+	case !funds.IsMemberOf(v, p, of) || !acl.MayOne(v, &v.Caller, v.Time, command.View)(p):
 		return "", notAMember(p, of)
 	}
 	return p, nil
-}
-
-func (caps *projectCaps) describe(r kv.Reader, member path.Path, managers []path.Path) *pb.MemberCap {
-	s := caps.standingOf(r, tree.Find(r, member), managers)
-	left := capLimit{s.limit.limited, s.left(0)}
-	return &pb.MemberCap{
-		Member: string(member), Cap: s.limit.format(caps.scale), Used: s.used.Format(caps.scale), Reserved: s.reserved(0).Format(caps.scale),
-		Left: left.format(caps.scale), Asset: caps.asset, Rule: s.rule,
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -38,7 +39,7 @@ func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month
 		}
 		_, over := calendar.Month(b.key.Month)
 		if version := versions.At(over - 1); !b.wasCharged(r) && version != nil && len(version.Revenue) > 0 {
-			if _, funded := FundsOf(r, of, resource, b.key.Plan, now); !funded {
+			if _, funded := funds.FundsOf(r, of, resource, b.key.Plan, now); !funded {
 				return b.key.Month, true
 			}
 		}

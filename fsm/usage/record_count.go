@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -38,7 +39,7 @@ type counting struct {
 	paidOnly bool
 	// timelines are read once. sealed has the bills whose segments are up to date, and joined the parts
 	// that records were added to.
-	timelines map[schema.ProjectPlanKey]timeline
+	timelines map[schema.ProjectPlanKey]funds.Timeline
 	sealed    map[schema.BillKey]bool
 	joined    map[partKey]bool
 	// segmented has the sealed bills of which a segment has ended.
@@ -66,7 +67,7 @@ func newCounting(tx *command.Tx) *counting {
 	return &counting{
 		tx: tx, plans: make(map[schema.ProjectPlanKey]plan.Versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
 		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
-		timelines: make(map[schema.ProjectPlanKey]timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
+		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
 		newestWindows: make(map[lineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[seenKey]tree.Ref),
 		open: schema.FirstOpenMonth(tx, tx.Time),
 	}

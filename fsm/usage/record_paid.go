@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -95,7 +96,7 @@ func refundPaidRecord(tx *command.Tx, r *record, reason string) ([]*pb.Credited,
 		return nil, r.cannotBeVoided()
 	}
 	reserves := func(h ledger.DomainHold) bool { return !h.Remaining.IsZero() }
-	if slices.ContainsFunc(HoldsOf(tx, charge.Item.Purchase), reserves) {
+	if slices.ContainsFunc(funds.HoldsOf(tx, charge.Item.Purchase), reserves) {
 		return nil, fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
 			fault.Quote(r.id)).With("id", r.id)
 	}

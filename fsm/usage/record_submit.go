@@ -154,11 +154,11 @@ func (c *counting) mustBePaid() error {
 		var refusals []error
 		changed := c.changedParts(st)
 		for _, i := range changed {
-			if !st.parts[i].funds.isCharged() {
+			if !st.parts[i].funds.IsCharged() {
 				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
 					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
 			}
-			funds := st.timeline().at(min(st.parts[i].used.Last, c.tx.Time))
+			funds := st.timeline().At(min(st.parts[i].used.Last, c.tx.Time))
 			payee, _ := st.all.PaidTo(funds.Asset)
 			funds.Payee = payee.Path
 			refusals = append(refusals, funds.Refusal(c.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.dues(i).Sum()), c.tx.Time))

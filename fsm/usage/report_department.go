@@ -139,7 +139,7 @@ func (s *sheet) onlyTariff() (only plan.Tariff, ok bool) {
 	}
 	only = s.parts[0].funds.Tariff
 	for i := range s.parts {
-		if funds := &s.parts[i].funds; !funds.isCharged() || funds.Tariff != only {
+		if funds := &s.parts[i].funds; !funds.IsCharged() || funds.Tariff != only {
 			return only, false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -96,8 +97,8 @@ func (b *reporting) billed(s *series, month int64) billedMonth {
 	}
 	if schema.IsSameNode(b.v, s.ProjectPath, s.project) {
 		_, end := calendar.Month(month)
-		funds := timelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s)).at(min(b.v.Time, end-1))
-		found.usual = plan.Tariff{Asset: funds.Asset, Class: funds.Class}
+		valid := funds.TimelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s)).At(min(b.v.Time, end-1))
+		found.usual = plan.Tariff{Asset: valid.Asset, Class: valid.Class}
 	}
 	b.months[key] = found
 	return found

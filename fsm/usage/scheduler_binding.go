@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -145,11 +146,11 @@ func holderOf(r kv.Reader, cluster, account string) uint64 {
 	}
 	for _, resource := range resourcesOf(r, cluster) {
 		for a := range allAliases.All(r) {
-			if a.key.resource != resource.Born || a.current() != account {
+			if a.key.Resource != resource.Born || a.current() != account {
 				continue
 			}
-			if b, _ := bindings.Get(r, bindingKey{a.key.project, cluster}); b.account == "" { // or it has another by now
-				return a.key.project
+			if b, _ := bindings.Get(r, bindingKey{a.key.Project, cluster}); b.account == "" { // or it has another by now
+				return a.key.Project
 			}
 		}
 	}
@@ -168,7 +169,7 @@ func accountNames(r kv.Reader, resource uint64) map[string]bool {
 	named := make(map[string]bool)
 	for a := range allAliases.All(r) {
 		for _, name := range a.names {
-			named[name] = named[name] || a.key.resource == resource
+			named[name] = named[name] || a.key.Resource == resource
 		}
 	}
 	return named
@@ -181,7 +182,7 @@ func unbind(tx *command.Tx, b binding) { giveBack(tx, b, func(string) bool { ret
 func giveBack(tx *command.Tx, b binding, chosen func(account string) bool) {
 	bindings.Delete(tx.Tx, b.key())
 	for _, resource := range resourcesOf(tx, b.cluster) {
-		key := allowanceKey{b.project.Born, resource.Born}
+		key := funds.AllowanceKey{Project: b.project.Born, Resource: resource.Born}
 		had, _ := allAliases.Get(tx, key)
 		if left := slices.DeleteFunc(slices.Clone(had.names), chosen); len(left) > 0 {
 			allAliases.Put(tx.Tx, aliases{key, left})
@@ -249,7 +250,7 @@ func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest)
 			shown.BoundBy = "administrator"
 		}
 		for _, resource := range resources {
-			if a, _ := allAliases.Get(v, allowanceKey{n.Born, resource.Born}); shown.Account == "" && a.current() != "" {
+			if a, _ := allAliases.Get(v, funds.AllowanceKey{Project: n.Born, Resource: resource.Born}); shown.Account == "" && a.current() != "" {
 				shown.Account, shown.BoundBy = a.current(), "connector"
 			}
 			saved, _ := savedAssociations.Get(v, associationKey{resource: resource.Born, account: shown.Account})

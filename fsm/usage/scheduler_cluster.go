@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -103,8 +104,8 @@ func whyBarred(r kv.Reader, of, resource path.Path, now int64) string {
 func isFundedElsewhere(r kv.Reader, of, resource path.Path) bool {
 	funded := false
 	for ; tree.IsProject(of); of = of.Parent() {
-		for a := range allocationsOfProject(r, tree.RefTo(r, of).Born) {
-			if a.covers(r, resource) {
+		for a := range funds.AllocationsOfProject(r, tree.RefTo(r, of).Born) {
+			if a.Covers(r, resource) {
 				return false
 			}
 			funded = true

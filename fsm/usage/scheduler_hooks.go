@@ -44,7 +44,7 @@ func keepSchedulerState(tx *command.Tx, r *command.Restore) {
 		}
 	}
 	for a := range allAliases.All(r.Cluster) {
-		if knew(a.key.project) && knew(a.key.resource) {
+		if knew(a.key.Project) && knew(a.key.Resource) {
 			allAliases.Put(tx.Tx, a)
 		}
 	}

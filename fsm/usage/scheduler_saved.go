@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -140,8 +141,8 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 	if err != nil {
 		return nil, err
 	}
-	c, _ := connectors.Get(tx, schema.NodeID(resource.Born))
-	if c.name == "" || c.name != req.Connector {
+	c, _ := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
+	if c.Name == "" || c.Name != req.Connector {
 		return nil, fault.Conflict.New("the connector %s does not have the lease of %s", fault.Quote(req.Connector), resource.Path)
 	}
 	var named map[string]bool
@@ -170,9 +171,9 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 		return nil, errSettingsLeft(resource.Path, count)
 	case req.Disconnect:
 		boundClusters.Delete(tx.Tx, schema.NodeID(resource.Born))
-		c.name = ""
-		c.seen = 0
-		connectors.Put(tx.Tx, c)
+		c.Name = ""
+		c.Seen = 0
+		funds.Connectors.Put(tx.Tx, c)
 	case newlyHeld > 0:
 		notifyHeld(tx, resource.Path)
 	}
@@ -206,9 +207,9 @@ func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedA
 	if err != nil {
 		return nil, err
 	}
-	c, _ := connectors.Get(v, schema.NodeID(resource.Born))
+	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
 	bound, _ := boundClusters.Get(v, schema.NodeID(resource.Born))
-	res := &pb.SavedAssociationsResponse{Cluster: bound.name, Connector: c.name, Plan: c.plan}
+	res := &pb.SavedAssociationsResponse{Cluster: bound.name, Connector: c.Name, Plan: c.Plan}
 	most, _ := command.Lines(req.Limit)
 	from, _ := schema.DecodeCursor(req.Cursor, (*associationKey).fields)
 	from.resource = resource.Born

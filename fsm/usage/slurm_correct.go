@@ -185,14 +185,14 @@ func (s series) movedTo(to *tree.Node) *series {
 
 // hasFundsFor reports whether a record would cost money in a series, even if that stays due.
 func (c *counting) hasFundsFor(s *series, r *record) bool {
-	funds, _ := c.timelineOf(s).fundsOfRecord(r)
-	return funds.isCharged()
+	funds, _ := fundsOfRecord(c.timelineOf(s), r)
+	return funds.IsCharged()
 }
 
 // isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
 func (c *counting) isCharged(s *series, r *record) bool {
 	stored, _ := sheets.Get(c.tx, schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()})
-	return int(r.part) < len(stored.parts) && stored.parts[r.part].funds.isCharged() || c.hasFundsFor(s, r)
+	return int(r.part) < len(stored.parts) && stored.parts[r.part].funds.IsCharged() || c.hasFundsFor(s, r)
 }
 
 // selectRuns returns the runs that are to change, and names all in the response and the audit log.

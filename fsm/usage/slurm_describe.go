@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -18,16 +19,16 @@ func (l *jobListing) describeEnded(r *record, s *series) *pb.SlurmJob {
 		Project: string(s.ProjectPath), User: s.consumer, Partition: s.instance, State: jobFinished,
 		SubmitUnixNanos: r.submitted(), StartUnixNanos: r.start, EndUnixNanos: r.key.end,
 	}
-	if known, _ := allAliases.Get(l.v, allowanceKey{s.project, s.resource}); len(known.names) > 0 {
+	if known, _ := allAliases.Get(l.v, funds.AllowanceKey{Project: s.project, Resource: s.resource}); len(known.names) > 0 {
 		shown.Account = known.names[0]
 	}
 	versions := l.versionsOf(s)
 	version := &versions[r.version-1]
 	shown.Cores, shown.MemoryMib, shown.Gpus = r.average(version, "core"), r.average(version, "memory"), r.average(version, "gpu")
 	cost := new(big.Int)
-	if funds := l.fundsOf(r, s); funds.isCharged() {
-		cost = l.costOf(r, versions, funds.Tariff)
-		shown.Cost, shown.Asset = schema.FormatSigned(cost, funds.scale), funds.Asset
+	if snapshot := l.fundsOf(r, s); snapshot.IsCharged() {
+		cost = l.costOf(r, versions, snapshot.Tariff)
+		shown.Cost, shown.Asset = schema.FormatSigned(cost, snapshot.Scale), snapshot.Asset
 	}
 	switch {
 	case r.void.when != 0:
@@ -78,7 +79,7 @@ func (r *record) average(version *plan.Version, measure string) uint64 {
 		return 0
 	}
 	average := plan.Round(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), plan.Up)
-	return schema.Min(average, big.NewInt(maxAllowed)).Uint64()
+	return schema.Min(average, big.NewInt(funds.MaxAllowed)).Uint64()
 }
 
 func (l *jobListing) versionsOf(s *series) plan.Versions {
@@ -90,9 +91,9 @@ func (l *jobListing) versionsOf(s *series) plan.Versions {
 }
 
 // fundsOf returns the funds that a record is charged to.
-func (l *jobListing) fundsOf(r *record, s *series) *partFunds {
+func (l *jobListing) fundsOf(r *record, s *series) *funds.Snapshot {
 	if plan.IsUncharged(s.plan) {
-		return &partFunds{}
+		return &funds.Snapshot{}
 	}
 	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
 	if l.sheets[key] == nil {
@@ -102,7 +103,7 @@ func (l *jobListing) fundsOf(r *record, s *series) *partFunds {
 	if parts := l.sheets[key].parts; int(r.part) < len(parts) {
 		return &parts[r.part].funds
 	}
-	return &partFunds{}
+	return &funds.Snapshot{}
 }
 
 // costOf returns the price of a record's sums in minor units. Its bill rounds once for all records.

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -127,7 +128,7 @@ func slurmIndexedFrom(r kv.Reader, resource uint64) int64 {
 // resourcesWithSlurm returns the resources that have a connector or indexed records.
 func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
 	for n := range tree.Descendants(r, tree.Resources, "") {
-		if connectors.Ref(r, schema.NodeID(n.Born)) != nil || slurmResources.Ref(r, schema.NodeID(n.Born)) != nil {
+		if funds.Connectors.Ref(r, schema.NodeID(n.Born)) != nil || slurmResources.Ref(r, schema.NodeID(n.Born)) != nil {
 			found = append(found, n)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -86,7 +87,7 @@ type jobListing struct {
 	reads *acl.History
 	// The maps save repeating work for each job.
 	readable map[tree.Ref]bool
-	prices   map[allowanceKey]queuePrice
+	prices   map[funds.AllowanceKey]queuePrice
 	series   map[seriesID]*series
 	plans    map[schema.ProjectPlanKey]plan.Versions
 	sheets   map[schema.BillKey]*sheet
@@ -95,7 +96,7 @@ type jobListing struct {
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
-		readable: make(map[tree.Ref]bool), prices: make(map[allowanceKey]queuePrice), series: make(map[seriesID]*series),
+		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[seriesID]*series),
 		plans: make(map[schema.ProjectPlanKey]plan.Versions), sheets: make(map[schema.BillKey]*sheet),
 	}
 	l.most, _ = command.Lines(req.Limit)
@@ -154,7 +155,7 @@ func (l *jobListing) page(queueOf func(resource uint64) *Queue) *pb.SlurmJobsRes
 func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queuePlace) {
 	var jobs []queuedJob
 	for _, resource := range l.resources {
-		if connectors.Ref(l.v, schema.NodeID(resource.Born)) == nil {
+		if funds.Connectors.Ref(l.v, schema.NodeID(resource.Born)) == nil {
 			continue
 		}
 		status := &pb.SlurmQueue{Resource: l.told.Of(resource.Path), State: "unknown"}

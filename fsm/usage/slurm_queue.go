@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -60,7 +61,7 @@ func CheckQueueReport(accepted func(resource, index uint64)) command.Query[*pb.R
 		if err != nil {
 			return nil, err
 		}
-		if c, ok := connectors.Get(v, schema.NodeID(resource.Born)); !ok || c.name != req.Connector {
+		if c, ok := funds.Connectors.Get(v, schema.NodeID(resource.Born)); !ok || c.Name != req.Connector {
 			return nil, fault.Conflict.New("the connector %s does not have the lease of %s", fault.Quote(req.Connector), resource.Path).
 				With("path", string(resource.Path))
 		}
@@ -194,7 +195,7 @@ func (l *jobListing) describeQueued(j queuedJob) *pb.SlurmJob {
 		ShortOf: j.ShortOf, Note: shortageNotes[j.ShortOf], Cores: j.Cores, MemoryMib: j.MemoryMib, Gpus: j.Gpus,
 		TimeLimitSeconds: j.TimeLimitSeconds, SubmitUnixNanos: j.SubmitUnixNanos, StartUnixNanos: j.StartUnixNanos,
 	}
-	if j.project.Find(l.v) == nil || j.Quantity >= maxAllowed {
+	if j.project.Find(l.v) == nil || j.Quantity >= funds.MaxAllowed {
 		return shown
 	}
 	if price := l.priceNow(j.project, j.resource); price.perUnit != nil {
@@ -212,7 +213,7 @@ type queuePrice struct {
 }
 
 func (l *jobListing) priceNow(project tree.Ref, resource *tree.Node) queuePrice {
-	key := allowanceKey{project.Born, resource.Born}
+	key := funds.AllowanceKey{Project: project.Born, Resource: resource.Born}
 	price, known := l.prices[key]
 	if !known {
 		price = currentQueuePrice(l.v, project.Path, resource)
@@ -222,11 +223,11 @@ func (l *jobListing) priceNow(project tree.Ref, resource *tree.Node) queuePrice 
 }
 
 func currentQueuePrice(v *command.Reading, project path.Path, resource *tree.Node) queuePrice {
-	c, _ := connectors.Get(v, schema.NodeID(resource.Born))
-	funds, ok := FundsOf(v, project, resource.Path, c.plan, v.Time)
+	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
+	valid, ok := funds.FundsOf(v, project, resource.Path, c.Plan, v.Time)
 	if !ok {
 		return queuePrice{}
 	}
-	perUnit := highestPrice(plan.VersionsOf(v, resource.Born, c.plan), c.measure, funds.Asset, v.Time, []string{funds.Class})
-	return queuePrice{perUnit, funds.Asset, funds.Scale}
+	perUnit := funds.HighestPrice(plan.VersionsOf(v, resource.Born, c.Plan), c.Measure, valid.Asset, v.Time, []string{valid.Class})
+	return queuePrice{perUnit, valid.Asset, valid.Scale}
 }

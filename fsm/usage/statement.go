@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -108,7 +109,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 
 func (s *statement) setMonths(req *pb.UsageStatementRequest) error {
 	s.month, _ = calendar.Month(cmp.Or(req.MonthUnixNanos, s.v.Time))
-	_, s.end = calendar.Month(min(cmp.Or(req.LastMonthUnixNanos, s.month), latestEnd))
+	_, s.end = calendar.Month(min(cmp.Or(req.LastMonthUnixNanos, s.month), funds.LatestEnd))
 	switch {
 	case s.month > s.v.Time:
 		return fault.Invalid.New("the month %s has not begun", schema.MonthName(s.month))

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -75,8 +76,8 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 			if row.Account != "" && row.Account == string(key.account.Path) {
 				row.CostCode = costCodeOf(v, key.account)
 			}
-			if a, ok := allocationOfAccount(v, key.account.ID); ok {
-				row.Allocation = a.name()
+			if a, ok := funds.AllocationOfAccount(v, key.account.ID); ok {
+				row.Allocation = a.Name()
 			}
 			res.Rows = append(res.Rows, row)
 		}
@@ -94,10 +95,10 @@ func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tall
 			sums.Add(rechargeKey{resource: b.ResourcePath, asset: d.asset}, d.amount)
 		}
 	}
-	for c := range capturesIn(v, of.Born, month) {
-		for _, p := range c.payments {
-			if c.purpose.Kind == kindStorage { // which is paid after its month
-				sums.Add(rechargeKey{p.account, c.purpose.Resource, c.asset}, p.amount.Big())
+	for c := range funds.CapturesIn(v, of.Born, month) {
+		for _, p := range c.Payments {
+			if c.Purpose.Kind == kindStorage { // which is paid after its month
+				sums.Add(rechargeKey{p.Account, c.Purpose.Resource, c.Asset}, p.Amount.Big())
 			}
 		}
 	}
@@ -125,7 +126,7 @@ func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tall
 // costCodeOf returns the cost code of an account, or of the nearest node above it that has one.
 func costCodeOf(v *command.Reading, account project.Paying) string {
 	p := account.Path
-	if !isOpen(v, account) { // an account that has taken its path has a code of its own
+	if !funds.IsOpen(v, account) { // an account that has taken its path has a code of its own
 		p = p.Parent()
 	}
 	for ; p != path.Root; p = p.Parent() {

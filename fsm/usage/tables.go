@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -274,7 +275,7 @@ func (b *bill) fields(f kv.Fields) kv.Fields {
 	if f.End(len(b.payments) == 0 && schema.OrZero(b.credit).Sign() == 0 && schema.OrZero(b.writtenOff).Sign() == 0 && !b.warned) {
 		return f
 	}
-	f = kv.List(f, &b.payments, maxPayments, (*payment).fields)
+	f = kv.List(f, &b.payments, funds.MaxPayments, (*payment).fields)
 	f = schema.BigField(&b.writtenOff, schema.BigField(&b.credit, f)).Text(&b.writeOffReason)
 	if f.End(!b.warned) {
 		return f
@@ -293,42 +294,6 @@ func (d *due) fields(f kv.Fields) kv.Fields { return f.Int(&d.when).With(d.bill.
 // AppendKey implements kv.Key.
 func (d due) AppendKey(b []byte) []byte {
 	return d.bill.AppendKey(kv.AppendUint64Key(b, uint64(d.when)))
-}
-
-// spent is what a payer paid in a month, or promised.
-type spent struct {
-	key    spentKey
-	amount money.Amount
-	// born is that of the project, and asset that of the amount. A row from before format 4 has neither.
-	born  uint64
-	asset string
-	// others count the other assets, if the payer changed.
-	others []assetAmount
-}
-
-type assetAmount struct {
-	asset  string
-	amount money.Amount
-}
-
-func (s *spent) fields(f kv.Fields) kv.Fields {
-	f = f.Int(&s.key.month).Path(&s.key.payer).Amount(&s.amount)
-	if f.End(s.asset == "" && len(s.others) == 0) {
-		return f
-	}
-	return kv.List(f.Uint(&s.born).Text(&s.asset), &s.others, maxPayments, func(other *assetAmount, f kv.Fields) kv.Fields {
-		return f.Text(&other.asset).Amount(&other.amount)
-	})
-}
-
-type spentKey struct {
-	month int64
-	payer path.Path
-}
-
-// AppendKey implements kv.Key.
-func (k spentKey) AppendKey(b []byte) []byte {
-	return k.payer.AppendKey(kv.AppendUint64Key(b, uint64(k.month)))
 }
 
 var (
@@ -376,6 +341,4 @@ var (
 		func(b bill) schema.BillKey { return b.key }, 0)
 
 	dues = kv.NewTable(&Schema, "usage/due", (*due).fields, func(d due) due { return d }, 0)
-
-	allSpent = kv.NewTable(&Schema, "usage/spent", (*spent).fields, func(s spent) spentKey { return s.key }, 0)
 )

@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"cmp"
@@ -25,63 +25,64 @@ type Reservation struct {
 	// Name is that of the first hold, and the prefix of the others. It must contain "#", and must
 	// never be used for another reservation.
 	Name  string
-	holds []reservedPart
+	holds []Hold
 	// placed counts the holds that were ever placed.
 	placed uint64
 }
 
 // Fields is its [kv.Layout], without what ShareFields lists.
 func (res *Reservation) Fields(f kv.Fields) kv.Fields {
-	return kv.List(f.Text(&res.Name), &res.holds, 2*maxAllocations, (*reservedPart).fields).Uint(&res.placed)
+	return kv.List(f.Text(&res.Name), &res.holds, 2*MaxAllocations, (*Hold).fields).Uint(&res.placed)
 }
 
 // ShareFields lists what format 4 added. It must come after Fields, and may be left out unless HasShares.
 func (res *Reservation) ShareFields(f kv.Fields) kv.Fields {
 	for i := range res.holds {
-		f = f.Uint32(&res.holds[i].share)
+		f = f.Uint32(&res.holds[i].Share)
 	}
 	return f
 }
 
 // HasShares reports whether accounts share the reserved cost.
 func (res *Reservation) HasShares() bool {
-	return slices.ContainsFunc(res.holds, func(p reservedPart) bool { return p.share != 0 })
+	return slices.ContainsFunc(res.holds, func(p Hold) bool { return p.Share != 0 })
 }
 
-type reservedPart struct {
-	hold    string
-	account project.Paying
-	amount  money.Amount
-	// budget is the one that the amount counts against. It is zero for an allocation.
-	budget spentKey
-	// share is the account's in a payer with Shares, or 0.
-	share uint32
+// Hold is what a reservation holds in one account.
+type Hold struct {
+	Name    string
+	Account project.Paying
+	Amount  money.Amount
+	// Budget is the one that the amount counts against. It is zero for an allocation.
+	Budget BudgetKey
+	// Share is the account's in a payer with Shares, or 0.
+	Share uint32
 }
 
-func (p *reservedPart) fields(f kv.Fields) kv.Fields {
-	return f.Text(&p.hold).With(p.account.Fields).Amount(&p.amount).Int(&p.budget.month).Path(&p.budget.payer)
+func (p *Hold) fields(f kv.Fields) kv.Fields {
+	return f.Text(&p.Name).With(p.Account.Fields).Amount(&p.Amount).Int(&p.Budget.Month).Path(&p.Budget.Payer)
 }
 
 // countedIn returns the budget of a hold that has one.
-func (p *reservedPart) countedIn(tx *command.Tx) monthlyBudget {
+func (p *Hold) countedIn(tx *command.Tx) MonthlyBudget {
 	if tx.Format < 4 {
-		return monthlyBudget{p.budget, ""}
+		return MonthlyBudget{p.Budget, ""}
 	}
-	h, _ := ledger.FindDomainHold(tx, p.hold)
-	return monthlyBudget{p.budget, h.Asset}
+	h, _ := ledger.FindDomainHold(tx, p.Name)
+	return MonthlyBudget{p.Budget, h.Asset}
 }
 
 // budgetOf returns the budget that an account of the funds counts against.
-func (f *Funds) budgetOf(account project.Paying, now int64) spentKey {
-	if slices.ContainsFunc(f.allocations, func(a allocation) bool { return a.account == account }) {
-		return spentKey{}
+func (f *Funds) budgetOf(account project.Paying, now int64) BudgetKey {
+	if slices.ContainsFunc(f.allocations, func(a Allocation) bool { return a.Account == account }) {
+		return BudgetKey{}
 	}
 	month, _ := calendar.Month(now)
-	return spentKey{month, f.Of}
+	return BudgetKey{month, f.Of}
 }
 
-// holdName returns the name of a reservation's nth hold, counting from 0.
-func holdName(reservation string, n uint64) string {
+// HoldName returns the name of a reservation's nth hold, counting from 0.
+func HoldName(reservation string, n uint64) string {
 	if n == 0 {
 		return reservation
 	}
@@ -92,7 +93,7 @@ func holdName(reservation string, n uint64) string {
 // of an account that a caller named.
 func HoldsOf(r kv.Reader, name string) (all []ledger.DomainHold) {
 	for {
-		h, ok := ledger.FindDomainHold(r, holdName(name, uint64(len(all))))
+		h, ok := ledger.FindDomainHold(r, HoldName(name, uint64(len(all))))
 		if !ok {
 			return all
 		}
@@ -103,18 +104,18 @@ func HoldsOf(r kv.Reader, name string) (all []ledger.DomainHold) {
 // Held returns the reserved amount.
 func (res *Reservation) Held() (sum money.Amount) {
 	for _, p := range res.holds {
-		sum = schema.AddAmounts(sum, p.amount)
+		sum = schema.AddAmounts(sum, p.Amount)
 	}
 	return sum
 }
 
 // FirstAccount returns the account that pays first. Something must be reserved.
-func (res *Reservation) FirstAccount() path.Path { return res.holds[0].account.Path }
+func (res *Reservation) FirstAccount() path.Path { return res.holds[0].Account.Path }
 
 // Holds returns what is reserved, for the hook of that name.
 func (res *Reservation) Holds() (all []command.Hold) {
 	for _, p := range res.holds {
-		all = append(all, command.Hold{Name: p.hold, Amount: p.amount.Big(), Budget: p.budget.payer, Month: p.budget.month})
+		all = append(all, command.Hold{Name: p.Name, Amount: p.Amount.Big(), Budget: p.Budget.Payer, Month: p.Budget.Month})
 	}
 	return all
 }
@@ -147,8 +148,8 @@ func (res *Reservation) grow(tx *command.Tx, f *Funds, amount money.Amount, desc
 			shared, err := res.growInShares(tx, f, rest, description)
 			return schema.AddAmounts(schema.SubOrZero(amount, rest), shared), cmp.Or(refusal, err)
 		}
-		more := schema.MinAmount(rest, amountsOf(tx, account, tx.Time).Reservable)
-		if f.budgetOf(account, tx.Time).payer != "" {
+		more := schema.MinAmount(rest, AmountsOf(tx, account, tx.Time).Reservable)
+		if f.budgetOf(account, tx.Time).Payer != "" {
 			more = schema.MinAmount(more, Left(tx, f.Of, &f.payer, tx.Time))
 		}
 		if err := res.growHold(tx, f, account, 0, more, description); err != nil {
@@ -168,9 +169,9 @@ func (res *Reservation) growInShares(tx *command.Tx, f *Funds, amount money.Amou
 	held, limits := make([]money.Amount, len(accounts)), make([]money.Amount, len(accounts))
 	for i, account := range accounts {
 		if at := res.holdOf(f, account, tx.Time); at >= 0 {
-			held[i] = res.holds[at].amount
+			held[i] = res.holds[at].Amount
 		}
-		limits[i], total = amountsOf(tx, account, tx.Time).Reservable, schema.AddAmounts(total, held[i])
+		limits[i], total = AmountsOf(tx, account, tx.Time).Reservable, schema.AddAmounts(total, held[i])
 	}
 	wanted := res.inShares(total, f.payer.Shares)
 	for i := range wanted {
@@ -180,7 +181,7 @@ func (res *Reservation) growInShares(tx *command.Tx, f *Funds, amount money.Amou
 	for i, account := range accounts {
 		if err := res.growHold(tx, f, account, f.payer.Shares[i], parts[i], description); err != nil {
 			for k, earlier := range accounts[:i] {
-				res.releaseWhere(tx, parts[k], func(p *reservedPart) bool { return p.account == earlier })
+				res.releaseWhere(tx, parts[k], func(p *Hold) bool { return p.Account == earlier })
 			}
 			return money.Amount{}, err
 		}
@@ -191,47 +192,47 @@ func (res *Reservation) growInShares(tx *command.Tx, f *Funds, amount money.Amou
 // holdOf returns the position of the hold to which an account of the funds adds, or -1.
 func (res *Reservation) holdOf(f *Funds, account project.Paying, now int64) int {
 	budget := f.budgetOf(account, now)
-	return slices.IndexFunc(res.holds, func(p reservedPart) bool { return p.account == account && p.budget == budget })
+	return slices.IndexFunc(res.holds, func(p Hold) bool { return p.Account == account && p.Budget == budget })
 }
 
 func (res *Reservation) growHold(tx *command.Tx, f *Funds, account project.Paying, share uint32, amount money.Amount, description string) error {
 	if amount.IsZero() {
 		return nil
 	}
-	part := reservedPart{hold: holdName(res.Name, res.placed), account: account, budget: f.budgetOf(account, tx.Time)}
+	part := Hold{Name: HoldName(res.Name, res.placed), Account: account, Budget: f.budgetOf(account, tx.Time)}
 	i := res.holdOf(f, account, tx.Time)
 	if i >= 0 {
 		part = res.holds[i]
 	}
-	if err := ledger.ReserveFor(tx, part.hold, description, account.Path, f.Payee, amount); err != nil {
+	if err := ledger.ReserveFor(tx, part.Name, description, account.Path, f.Payee, amount); err != nil {
 		return err
 	}
 	if i < 0 {
 		i, res.holds, res.placed = len(res.holds), append(res.holds, part), res.placed+1
 	}
-	res.holds[i].amount, res.holds[i].share = schema.AddAmounts(part.amount, amount), share
-	if part.budget.payer != "" {
-		monthlyBudget{part.budget, f.Asset}.spend(tx, amount)
+	res.holds[i].Amount, res.holds[i].Share = schema.AddAmounts(part.Amount, amount), share
+	if part.Budget.Payer != "" {
+		MonthlyBudget{part.Budget, f.Asset}.Spend(tx, amount)
 	}
 	return nil
 }
 
 // Shrink releases up to an amount, starting with the money that would pay last.
 func (res *Reservation) Shrink(tx *command.Tx, amount money.Amount) {
-	res.releaseWhere(tx, amount, func(*reservedPart) bool { return true })
+	res.releaseWhere(tx, amount, func(*Hold) bool { return true })
 }
 
 // Release releases everything.
 func (res *Reservation) Release(tx *command.Tx) { res.Shrink(tx, res.Held()) }
 
-func (res *Reservation) releaseWhere(tx *command.Tx, amount money.Amount, matches func(*reservedPart) bool) {
+func (res *Reservation) releaseWhere(tx *command.Tx, amount money.Amount, matches func(*Hold) bool) {
 	res.holds = slices.Clone(res.holds)
 	if res.HasShares() {
 		amount = res.releaseShares(tx, amount, matches)
 	}
 	for i := range slices.Backward(res.holds) {
 		p := &res.holds[i]
-		if part := schema.MinAmount(amount, p.amount); !part.IsZero() && matches(p) {
+		if part := schema.MinAmount(amount, p.Amount); !part.IsZero() && matches(p) {
 			p.release(tx, part)
 			amount = schema.SubOrZero(amount, part)
 		}
@@ -241,57 +242,57 @@ func (res *Reservation) releaseWhere(tx *command.Tx, amount money.Amount, matche
 
 // releaseShares releases up to an amount of the holds with shares, so that what remains is in
 // proportion. It returns the rest of the amount.
-func (res *Reservation) releaseShares(tx *command.Tx, amount money.Amount, matches func(*reservedPart) bool) money.Amount {
-	var shared []*reservedPart
+func (res *Reservation) releaseShares(tx *command.Tx, amount money.Amount, matches func(*Hold) bool) money.Amount {
+	var shared []*Hold
 	var held money.Amount
 	for i := range res.holds {
-		if p := &res.holds[i]; p.share != 0 && matches(p) {
-			shared, held = append(shared, p), schema.AddAmounts(held, p.amount)
+		if p := &res.holds[i]; p.Share != 0 && matches(p) {
+			shared, held = append(shared, p), schema.AddAmounts(held, p.Amount)
 		}
 	}
 	for i, kept := range res.splitShared(schema.SubOrZero(held, amount), shared) {
-		if p := shared[i]; kept != p.amount {
-			p.release(tx, schema.SubOrZero(p.amount, kept))
+		if p := shared[i]; kept != p.Amount {
+			p.release(tx, schema.SubOrZero(p.Amount, kept))
 		}
 	}
 	return schema.SubOrZero(amount, held)
 }
 
 func (res *Reservation) dropEmpty() {
-	res.holds = slices.DeleteFunc(res.holds, func(p reservedPart) bool { return p.amount.IsZero() })
+	res.holds = slices.DeleteFunc(res.holds, func(p Hold) bool { return p.Amount.IsZero() })
 }
 
-func (p *reservedPart) release(tx *command.Tx, amount money.Amount) {
-	_ = ledger.Release(tx, p.hold, amount) // it fails only if the hold has expired, which released it
-	p.amount = schema.SubOrZero(p.amount, amount)
+func (p *Hold) release(tx *command.Tx, amount money.Amount) {
+	_ = ledger.Release(tx, p.Name, amount) // it fails only if the hold has expired, which released it
+	p.Amount = schema.SubOrZero(p.Amount, amount)
 	p.freed(tx, amount)
 }
 
 // freed must be called when a hold has changed, with the amount that it gave back.
-func (p *reservedPart) freed(tx *command.Tx, amount money.Amount) {
-	if p.budget.payer != "" {
-		p.countedIn(tx).unspend(tx, amount)
+func (p *Hold) freed(tx *command.Tx, amount money.Amount) {
+	if p.Budget.Payer != "" {
+		p.countedIn(tx).Unspend(tx, amount)
 	}
-	updateAllocationOf(tx, p.account)
+	UpdateAllocationOf(tx, p.Account)
 }
 
 // moveTo counts a hold against the budget of another month.
-func (p *reservedPart) moveTo(tx *command.Tx, budget spentKey) {
-	p.countedIn(tx).unspend(tx, p.amount)
-	p.budget = budget
-	p.countedIn(tx).spend(tx, p.amount)
+func (p *Hold) moveTo(tx *command.Tx, budget BudgetKey) {
+	p.countedIn(tx).Unspend(tx, p.Amount)
+	p.Budget = budget
+	p.countedIn(tx).Spend(tx, p.Amount)
 }
 
 // split returns how much of an amount each hold pays: in turn, and those with shares last and together.
 func (res *Reservation) split(amount money.Amount) []money.Amount {
 	parts := make([]money.Amount, len(res.holds))
-	var shared []*reservedPart
+	var shared []*Hold
 	var positions []int
 	for i := range res.holds {
-		if p := &res.holds[i]; p.share != 0 {
+		if p := &res.holds[i]; p.Share != 0 {
 			shared, positions = append(shared, p), append(positions, i)
 		} else {
-			parts[i] = schema.MinAmount(amount, p.amount)
+			parts[i] = schema.MinAmount(amount, p.Amount)
 			amount = schema.SubOrZero(amount, parts[i])
 		}
 	}
@@ -302,13 +303,13 @@ func (res *Reservation) split(amount money.Amount) []money.Amount {
 }
 
 // splitShared divides an amount by the shares of some holds, as far as each of them goes.
-func (res *Reservation) splitShared(amount money.Amount, holds []*reservedPart) []money.Amount {
+func (res *Reservation) splitShared(amount money.Amount, holds []*Hold) []money.Amount {
 	if len(holds) == 0 {
 		return nil
 	}
 	shares, limits := make([]uint32, len(holds)), make([]money.Amount, len(holds))
 	for i, p := range holds {
-		shares[i], limits[i] = p.share, p.amount
+		shares[i], limits[i] = p.Share, p.Amount
 	}
 	return distribute(amount, res.inShares(amount, shares), limits)
 }
@@ -341,25 +342,25 @@ func distribute(amount money.Amount, wanted, limits []money.Amount) []money.Amou
 
 // Capture is Pay for the logs of format 3, which has no record of purchases. It calls paid for each account.
 func (res *Reservation) Capture(tx *command.Tx, amount money.Amount, paid func(account path.Path, amount money.Amount)) error {
-	return res.captureAll(tx, amount, func(p *reservedPart, amount money.Amount) { paid(p.account.Path, amount) })
+	return res.captureAll(tx, amount, func(p *Hold, amount money.Amount) { paid(p.Account.Path, amount) })
 }
 
 // Pay pays an amount for a purchase, releases the rest, and returns what it paid. If a payment is
 // refused, the remaining holds stay, and the caller can pay the rest of the amount later.
 func (res *Reservation) Pay(tx *command.Tx, purchase *Purchase, amount money.Amount) (paid money.Amount, err error) {
-	err = res.captureAll(tx, amount, func(p *reservedPart, part money.Amount) {
-		purchase.record(tx, p.hold, p.budget, part)
+	err = res.captureAll(tx, amount, func(p *Hold, part money.Amount) {
+		purchase.record(tx, p.Name, p.Budget, part)
 		paid = schema.AddAmounts(paid, part)
 	})
 	return paid, err
 }
 
-func (res *Reservation) captureAll(tx *command.Tx, amount money.Amount, paid func(*reservedPart, money.Amount)) error {
+func (res *Reservation) captureAll(tx *command.Tx, amount money.Amount, paid func(*Hold, money.Amount)) error {
 	var carried money.Amount // what expired holds should have paid
 	for _, share := range res.split(amount) {
 		p, due := res.holds[0], schema.AddAmounts(share, carried)
-		part := schema.MinAmount(due, p.amount)
-		err := ledger.Capture(tx, p.hold, part)
+		part := schema.MinAmount(due, p.Amount)
+		err := ledger.Capture(tx, p.Name, part)
 		if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["state"] != "" {
 			part = money.Amount{}
 		} else if err != nil {
@@ -367,7 +368,7 @@ func (res *Reservation) captureAll(tx *command.Tx, amount money.Amount, paid fun
 		}
 		carried = schema.SubOrZero(due, part)
 		paid(&p, part)
-		p.freed(tx, schema.SubOrZero(p.amount, part))
+		p.freed(tx, schema.SubOrZero(p.Amount, part))
 		res.holds = res.holds[1:]
 	}
 	return nil
@@ -382,12 +383,12 @@ func (res *Reservation) PayPart(tx *command.Tx, purchase *Purchase, amount money
 			continue
 		}
 		p := &res.holds[i]
-		if err := ledger.CapturePartFor(tx, p.hold, description, part); err != nil {
+		if err := ledger.CapturePartFor(tx, p.Name, description, part); err != nil {
 			return paid, err
 		}
-		p.amount, paid = schema.SubOrZero(p.amount, part), schema.AddAmounts(paid, part)
-		purchase.record(tx, p.hold, p.budget, part)
-		updateAllocationOf(tx, p.account)
+		p.Amount, paid = schema.SubOrZero(p.Amount, part), schema.AddAmounts(paid, part)
+		purchase.record(tx, p.Name, p.Budget, part)
+		UpdateAllocationOf(tx, p.Account)
 	}
 	return paid, nil
 }

@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"cmp"
@@ -13,71 +13,73 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// timeline is the history of the funds that can pay for a project's use of one plan. It is the only
+// Timeline is the history of the funds that can pay for a project's use of one plan. It is the only
 // place that decides which funds are valid at a time.
-type timeline struct {
-	// owners are the project and those above it, nearest first.
-	owners []fundsOwner
-	// ignoreAfter hides the funds that were created after a time.
-	ignoreAfter int64
+type Timeline struct {
+	// Owners are the project and those above it, nearest first.
+	Owners []FundsOwner
+	// IgnoreAfter hides the funds that were created after a time.
+	IgnoreAfter int64
 }
 
-// fundsOwner is a project with its own allocations, payers and classes.
-type fundsOwner struct {
-	project tree.Ref
+// FundsOwner is a project with its own allocations, payers and classes.
+type FundsOwner struct {
+	Project tree.Ref
 	// allocations are in the order of their ends, which is that in which they are spent.
-	allocations []allocation
+	allocations []Allocation
 	payers      []project.Payer
-	classes     []classPeriod
+	classes     []ClassPeriod
 }
 
-func timelineOf(r kv.Reader, of, resource path.Path, versions plan.Versions) timeline {
-	t := timeline{ignoreAfter: schema.MaxTime}
+// TimelineOf reads the allocations, payers and classes that concern a project's use of a plan.
+func TimelineOf(r kv.Reader, of, resource path.Path, versions plan.Versions) Timeline {
+	t := Timeline{IgnoreAfter: schema.MaxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
-		owner := fundsOwner{project: tree.RefTo(r, of)}
-		for a := range allocationsOfProject(r, owner.project.Born) {
-			_, priced := versions.PaidTo(a.asset)
-			if priced && a.start < a.end && a.covers(r, resource) {
+		owner := FundsOwner{Project: tree.RefTo(r, of)}
+		for a := range AllocationsOfProject(r, owner.Project.Born) {
+			_, priced := versions.PaidTo(a.Asset)
+			if priced && a.Start < a.End && a.Covers(r, resource) {
 				owner.allocations = append(owner.allocations, a)
 			}
 		}
-		slices.SortStableFunc(owner.allocations, func(a, b allocation) int { return cmp.Compare(a.end, b.end) })
+		slices.SortStableFunc(owner.allocations, func(a, b Allocation) int { return cmp.Compare(a.End, b.End) })
 		for _, payer := range project.OwnPayers(r, of) {
 			if payer.PaysFor(resource) {
 				owner.payers = append(owner.payers, payer)
 			}
 		}
-		owner.classes = classesOf(r, owner.project.Born)
-		t.owners = append(t.owners, owner)
+		owner.classes = classesOf(r, owner.Project.Born)
+		t.Owners = append(t.Owners, owner)
 	}
 	return t
 }
 
 // knownAt returns the timeline without the funds that were created after a time.
-func (t timeline) knownAt(when int64) timeline {
-	t.ignoreAfter = when
+func (t Timeline) knownAt(when int64) Timeline {
+	t.IgnoreAfter = when
 	return t
 }
 
 // withPriceIn returns the timeline without the payers whose asset the plan cannot charge in, if the
 // plan forbids free usage. A record fails in that case, but a running gauge cannot.
-func (t timeline) withPriceIn(version *plan.Version) timeline {
+func (t Timeline) withPriceIn(version *plan.Version) Timeline {
 	if version == nil || !version.FailWithoutPrice {
 		return t
 	}
-	t.owners = slices.Clone(t.owners)
-	for i := range t.owners {
+	t.Owners = slices.Clone(t.Owners)
+	for i := range t.Owners {
 		unpriced := func(payer project.Payer) bool { return !version.HasPrice(payer.Asset) }
-		t.owners[i].payers = slices.DeleteFunc(slices.Clone(t.owners[i].payers), unpriced)
+		t.Owners[i].payers = slices.DeleteFunc(slices.Clone(t.Owners[i].payers), unpriced)
 	}
 	return t
 }
 
-func (t timeline) at(when int64) Funds { return t.during(schema.TimeRange{First: when, Last: when}) }
+// At returns the funds that are valid at a time.
+func (t Timeline) At(when int64) Funds { return t.During(schema.TimeRange{First: when, Last: when}) }
 
-// during returns the funds for usage in a period: those of the nearest project that has any which
+// During returns the funds for usage in a period: those of the nearest project that has any which
 // overlap it. Without such funds the result has no accounts, and its Asset is empty if the usage is free.
-func (t timeline) during(p schema.TimeRange) Funds {
+func (t Timeline) During(p schema.TimeRange) Funds {
 	f, ok := t.validDuring(p)
 	if !ok {
 		f = t.lapsedBefore(p)
@@ -86,14 +88,14 @@ func (t timeline) during(p schema.TimeRange) Funds {
 	return f
 }
 
-func (t timeline) validDuring(p schema.TimeRange) (f Funds, ok bool) {
-	for _, owner := range t.owners {
-		allocations, payers := t.overlapping(&owner, p)
-		f = Funds{Of: owner.project.Path, ofBorn: owner.project.Born, allocations: allocations}
+func (t Timeline) validDuring(p schema.TimeRange) (f Funds, ok bool) {
+	for _, owner := range t.Owners {
+		allocations, payers := t.Overlapping(&owner, p)
+		f = Funds{Of: owner.Project.Path, ofBorn: owner.Project.Born, allocations: allocations}
 		switch {
 		case len(allocations) > 0:
-			f.Asset, f.Scale = allocations[0].asset, allocations[0].scale
-			f.allocations = f.allocationsIn(f.Asset)
+			f.Asset, f.Scale = allocations[0].Asset, allocations[0].Scale
+			f.allocations = AllocationsIn(&f, f.Asset)
 		case len(payers) > 0:
 			f.Asset, f.Scale = payers[0].Asset, payers[0].Scale
 		default:
@@ -107,16 +109,16 @@ func (t timeline) validDuring(p schema.TimeRange) (f Funds, ok bool) {
 	return Funds{}, false
 }
 
-// overlapping returns a project's own funds that are valid at some moment of a period.
-func (t timeline) overlapping(owner *fundsOwner, p schema.TimeRange) (allocations []allocation, payers []project.Payer) {
+// Overlapping returns a project's own funds that are valid at some moment of a period.
+func (t Timeline) Overlapping(owner *FundsOwner, p schema.TimeRange) (allocations []Allocation, payers []project.Payer) {
 	for _, a := range owner.allocations {
-		if a.created <= t.ignoreAfter && p.Overlaps(a.start, a.end) {
+		if a.Created <= t.IgnoreAfter && p.Overlaps(a.Start, a.End) {
 			allocations = append(allocations, a)
 		}
 	}
 	for _, payer := range owner.payers {
 		isEmpty := payer.Until != 0 && payer.From == payer.Until
-		if payer.Created <= t.ignoreAfter && !isEmpty && p.Overlaps(payer.From, payer.Until) {
+		if payer.Created <= t.IgnoreAfter && !isEmpty && p.Overlaps(payer.From, payer.Until) {
 			payers = append(payers, payer)
 		}
 	}
@@ -125,13 +127,13 @@ func (t timeline) overlapping(owner *fundsOwner, p schema.TimeRange) (allocation
 
 // lapsedBefore returns empty funds in the asset of those that ended last before a period or, failing
 // that, of the first that begin in its month. Usage is then owed in that asset.
-func (t timeline) lapsedBefore(p schema.TimeRange) Funds {
+func (t Timeline) lapsedBefore(p schema.TimeRange) Funds {
 	_, monthEnd := calendar.Month(p.Last)
 	var ended, coming Funds
 	latestEnd, earliestStart := int64(0), monthEnd
-	for _, owner := range t.owners {
+	for _, owner := range t.Owners {
 		consider := func(start, end int64, asset string, scale uint8) {
-			f := Funds{Of: owner.project.Path, ofBorn: owner.project.Born, Asset: asset, Scale: scale}
+			f := Funds{Of: owner.Project.Path, ofBorn: owner.Project.Born, Asset: asset, Scale: scale}
 			if start <= p.Last && end > latestEnd {
 				ended, latestEnd = f, end
 			}
@@ -140,12 +142,12 @@ func (t timeline) lapsedBefore(p schema.TimeRange) Funds {
 			}
 		}
 		for _, a := range owner.allocations {
-			if a.created <= t.ignoreAfter {
-				consider(a.start, a.end, a.asset, a.scale)
+			if a.Created <= t.IgnoreAfter {
+				consider(a.Start, a.End, a.Asset, a.Scale)
 			}
 		}
 		for _, payer := range owner.payers {
-			if payer.Created <= t.ignoreAfter {
+			if payer.Created <= t.IgnoreAfter {
 				consider(payer.From, payer.Until, payer.Asset, payer.Scale)
 			}
 		}
@@ -157,12 +159,12 @@ func (t timeline) lapsedBefore(p schema.TimeRange) Funds {
 }
 
 // classAt returns the class of the nearest project that has one at a time. The standard class is empty.
-func (t timeline) classAt(when int64) string {
-	for _, owner := range t.owners {
+func (t Timeline) classAt(when int64) string {
+	for _, owner := range t.Owners {
 		var class string
 		for _, one := range owner.classes {
-			if one.from <= when && one.created <= t.ignoreAfter {
-				class = one.class
+			if one.From <= when && one.created <= t.IgnoreAfter {
+				class = one.Class
 			}
 		}
 		if class == plan.StandardClass {
@@ -175,17 +177,17 @@ func (t timeline) classAt(when int64) string {
 	return ""
 }
 
-// changesIn returns, in order, the times after the first moment of a period at which the funds may change.
-func (t timeline) changesIn(p schema.TimeRange) (times []int64) {
-	for _, owner := range t.owners {
+// ChangesIn returns, in order, the times after the first moment of a period at which the funds may change.
+func (t Timeline) ChangesIn(p schema.TimeRange) (times []int64) {
+	for _, owner := range t.Owners {
 		for _, a := range owner.allocations {
-			times = append(times, a.start, a.end, max(a.start, a.created))
+			times = append(times, a.Start, a.End, max(a.Start, a.Created))
 		}
 		for _, payer := range owner.payers {
 			times = append(times, payer.From, payer.Until, max(payer.From, payer.Created))
 		}
 		for _, one := range owner.classes {
-			times = append(times, one.from, one.created)
+			times = append(times, one.From, one.created)
 		}
 	}
 	times = slices.DeleteFunc(times, func(when int64) bool { return when <= p.First || when > p.Last })

@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"cmp"
@@ -36,10 +36,10 @@ func (p *Purchase) Fields(f kv.Fields) kv.Fields {
 // RecordPayment records what was captured of the hold with the purchase's name, when it is not part of a
 // Reservation. budget is empty, unless format 3 counted the hold against that project's budget at a time.
 func (p *Purchase) RecordPayment(tx *command.Tx, amount money.Amount, budget path.Path, at int64) {
-	p.record(tx, p.Name, budgetAt(budget, at, "").spentKey, amount)
+	p.record(tx, p.Name, BudgetAt(budget, at, "").BudgetKey, amount)
 }
 
-func (p *Purchase) record(tx *command.Tx, hold string, budget spentKey, amount money.Amount) {
+func (p *Purchase) record(tx *command.Tx, hold string, budget BudgetKey, amount money.Amount) {
 	if !amount.IsZero() {
 		h, _ := ledger.FindDomainHold(tx, hold)
 		p.captureOf(tx, &h).record(tx, cmp.Or(p.UsedAt, tx.Time), paymentFrom(tx, &h, budget, amount))
@@ -47,39 +47,39 @@ func (p *Purchase) record(tx *command.Tx, hold string, budget spentKey, amount m
 }
 
 // captureOf returns the description of a capture, without its month.
-func (p *Purchase) captureOf(r kv.Reader, h *ledger.DomainHold) capture {
-	return capture{
-		key: captureKey{name: p.Name}, purpose: p.Purpose, resource: p.Resource,
-		payee: project.Paying{ID: h.CreditID, Path: h.Credit}, asset: h.Asset, scale: ledger.ScaleOf(r, h.Asset),
+func (p *Purchase) captureOf(r kv.Reader, h *ledger.DomainHold) Capture {
+	return Capture{
+		Key: CaptureKey{name: p.Name}, Purpose: p.Purpose, Resource: p.Resource,
+		Payee: project.Paying{ID: h.CreditID, Path: h.Credit}, Asset: h.Asset, Scale: ledger.ScaleOf(r, h.Asset),
 	}
 }
 
-func paymentFrom(r kv.Reader, h *ledger.DomainHold, budget spentKey, amount money.Amount) capturedPayment {
-	payment := capturedPayment{account: project.Paying{ID: h.DebitID, Path: h.Debit}, amount: amount}
-	if budget.payer != "" {
-		payment.of, payment.month = tree.RefTo(r, budget.payer), budget.month
+func paymentFrom(r kv.Reader, h *ledger.DomainHold, budget BudgetKey, amount money.Amount) CapturedPayment {
+	payment := CapturedPayment{Account: project.Paying{ID: h.DebitID, Path: h.Debit}, Amount: amount}
+	if budget.Payer != "" {
+		payment.Of, payment.Month = tree.RefTo(r, budget.Payer), budget.Month
 	}
 	return payment
 }
 
-// capturesOf returns the captures of the purchase with a name, oldest first.
-func capturesOf(r kv.Reader, name string) []capture {
-	return slices.Collect(captures.Between(r, captureKey{name, 0}, captureKey{name, schema.MaxTime}))
+// CapturesOf returns the captures of the purchase with a name, oldest first.
+func CapturesOf(r kv.Reader, name string) []Capture {
+	return slices.Collect(Captures.Between(r, CaptureKey{name, 0}, CaptureKey{name, schema.MaxTime}))
 }
 
 // Adopt creates the captures of what a purchase paid before format 4, from the ledger. It does nothing
 // if the purchase has captures. budget is the project whose funds paid, or zero.
 func (p *Purchase) Adopt(tx *command.Tx, budget tree.Ref) {
-	if len(capturesOf(tx, p.Name)) > 0 {
+	if len(CapturesOf(tx, p.Name)) > 0 {
 		return
 	}
 	for _, h := range HoldsOf(tx, p.Name) {
-		_, allocated := allocationOfAccount(tx, h.DebitID)
+		_, allocated := AllocationOfAccount(tx, h.DebitID)
 		for _, paid := range ledger.CapturesOf(tx, h.Name) {
-			payment := paymentFrom(tx, &h, spentKey{}, paid.Amount)
+			payment := paymentFrom(tx, &h, BudgetKey{}, paid.Amount)
 			if !allocated && budget.Born != 0 {
-				payment.of = budget
-				payment.month, _ = calendar.Month(h.Placed)
+				payment.Of = budget
+				payment.Month, _ = calendar.Month(h.Placed)
 			}
 			p.captureOf(tx, &h).add(tx, paid.Time, payment) // it is already on its statement
 		}

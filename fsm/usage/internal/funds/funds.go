@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"slices"
@@ -27,7 +27,7 @@ type Funds struct {
 
 	// ofBorn is the Born of the project Of. It is 0 before format 4.
 	ofBorn      uint64
-	allocations []allocation
+	allocations []Allocation
 	// payer has no accounts if there is none.
 	payer project.Payer
 }
@@ -39,20 +39,21 @@ func FundsOf(r kv.Reader, of, resource path.Path, planName string, now int64) (F
 	if system.CurrentFormat(r) < 4 {
 		return fundsOfFormat3(r, of, resource, versions, now)
 	}
-	f := timelineOf(r, of, resource, versions).at(now)
+	f := TimelineOf(r, of, resource, versions).At(now)
 	payee, _ := versions.PaidTo(f.Asset)
 	f.Payee = payee.Path
 	return f, f.Asset != ""
 }
 
-func (f *Funds) allocationsIn(asset string) []allocation {
-	return slices.DeleteFunc(slices.Clone(f.allocations), func(a allocation) bool { return a.asset != asset })
+// AllocationsIn returns a copy of the allocations that hold an asset.
+func AllocationsIn(f *Funds, asset string) []Allocation {
+	return slices.DeleteFunc(slices.Clone(f.allocations), func(a Allocation) bool { return a.Asset != asset })
 }
 
 // ValidUntil returns the funds without the allocations, and the payer, that end before a time.
 func (f Funds) ValidUntil(end int64) (valid Funds, lostAny bool) {
 	before := len(f.accounts())
-	f.allocations = slices.DeleteFunc(slices.Clone(f.allocations), func(a allocation) bool { return a.end < end })
+	f.allocations = slices.DeleteFunc(slices.Clone(f.allocations), func(a Allocation) bool { return a.End < end })
 	if f.payer.Until != 0 && f.payer.Until < end {
 		f.payer = project.Payer{}
 	}
@@ -64,7 +65,7 @@ func (f *Funds) PayerOnly() bool { return len(f.allocations) == 0 && len(f.payer
 
 func (f *Funds) accounts() (all []project.Paying) {
 	for _, a := range f.allocations {
-		all = append(all, a.account)
+		all = append(all, a.Account)
 	}
 	return append(all, f.payer.Accounts...)
 }
@@ -72,7 +73,7 @@ func (f *Funds) accounts() (all []project.Paying) {
 // Accounts returns the open accounts of the funds, in the order in which they pay.
 func (f *Funds) Accounts(r kv.Reader) (paths []path.Path) {
 	for _, account := range f.accounts() {
-		if isOpen(r, account) {
+		if IsOpen(r, account) {
 			paths = append(paths, account.Path)
 		}
 	}
@@ -86,7 +87,7 @@ func (f *Funds) Available(r kv.Reader, now int64) money.Amount {
 
 func (f *Funds) availableFromAllocations(r kv.Reader, now int64) (sum money.Amount) {
 	for _, a := range f.allocations {
-		sum = schema.MinAmount(schema.AddAmounts(sum, amountsOf(r, a.account, now).Reservable), money.Max)
+		sum = schema.MinAmount(schema.AddAmounts(sum, AmountsOf(r, a.Account, now).Reservable), money.Max)
 	}
 	return sum
 }
@@ -102,7 +103,7 @@ func (f *Funds) inPayerAccounts(r kv.Reader, now int64) (sum money.Amount, scarc
 	scarcest = -1
 	shares := schema.WeightsOf(f.payer.Shares)
 	for i, account := range f.payer.Accounts {
-		has := amountsOf(r, account, now).Reservable
+		has := AmountsOf(r, account, now).Reservable
 		if len(f.payer.Shares) == 0 {
 			sum = schema.MinAmount(schema.AddAmounts(sum, has), money.Max)
 		} else if covers := schema.ClampToAmount(schema.MulDiv(has.Big(), shares.Sum(), shares[i])); i == 0 || covers.Cmp(sum) < 0 {
@@ -117,5 +118,5 @@ func ClassOf(r kv.Reader, of path.Path, now int64) string {
 	if of == "" || system.CurrentFormat(r) < 4 {
 		return ""
 	}
-	return classAt(r, of, now)
+	return ClassAt(r, of, now)
 }

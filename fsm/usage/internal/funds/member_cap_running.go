@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"cmp"
@@ -31,11 +31,11 @@ type unfinishedCost struct {
 }
 
 func (u *unfinishedCost) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&u.cost, f.With(u.key.of.fields).Text(&u.key.asset))
+	return schema.BigField(&u.cost, f.With(u.key.of.Fields).Text(&u.key.asset))
 }
 
 type unfinishedKey struct {
-	of    memberKey
+	of    MemberKey
 	asset string
 }
 
@@ -45,10 +45,10 @@ func (k unfinishedKey) AppendKey(b []byte) []byte {
 }
 
 // unfinishedCosts follows from the jobs as an index does, so the state hash leaves it out too.
-var unfinishedCosts = kv.NewTable(&Schema, "usage/unfinished_cost", (*unfinishedCost).fields,
+var unfinishedCosts = kv.NewTable(&schema.Tables, "usage/unfinished_cost", (*unfinishedCost).fields,
 	func(u unfinishedCost) unfinishedKey { return u.key }, kv.Bookkeeping)
 
-func unfinishedCostOf(r kv.Reader, of memberKey, asset string) unfinishedCost {
+func unfinishedCostOf(r kv.Reader, of MemberKey, asset string) unfinishedCost {
 	key := unfinishedKey{of, asset}
 	if u, ok := unfinishedCosts.Get(r, key); ok {
 		return u
@@ -59,8 +59,8 @@ func unfinishedCostOf(r kv.Reader, of memberKey, asset string) unfinishedCost {
 // AddUnfinished changes the most that the unfinished jobs of the purchase can cost, in parts of the
 // asset. The changes of a purchase must add up to 0 when its last job has ended.
 func (p *Purchase) AddUnfinished(tx *kv.Tx, asset string, change *big.Int) {
-	of := memberKey{p.Purpose.Project.Born, p.Purpose.Person.Born}
-	if of.project == 0 || of.member == 0 || change.Sign() == 0 {
+	of := MemberKey{p.Purpose.Project.Born, p.Purpose.Person.Born}
+	if of.Project == 0 || of.Member == 0 || change.Sign() == 0 {
 		return
 	}
 	u := unfinishedCostOf(tx, of, asset)
@@ -83,10 +83,10 @@ func (s *schedulerRunning) fields(f kv.Fields) kv.Fields {
 	return f.Uint(&s.resource, &s.quantity).Amount(&s.cost)
 }
 
-// runningJobs has an element for each resource on which a member has any.
-type runningJobs []schedulerRunning
+// RunningJobs has an element for each resource on which a member has any.
+type RunningJobs []schedulerRunning
 
-func (all runningJobs) on(resource uint64) schedulerRunning {
+func (all RunningJobs) on(resource uint64) schedulerRunning {
 	for _, running := range all {
 		if running.resource == resource {
 			return running
@@ -95,24 +95,25 @@ func (all runningJobs) on(resource uint64) schedulerRunning {
 	return schedulerRunning{resource: resource}
 }
 
-func (u *memberUse) setRunning(tx *command.Tx, running schedulerRunning) {
-	if u.running.on(running.resource) == running {
+func (u *MemberUse) setRunning(tx *command.Tx, running schedulerRunning) {
+	if u.Running.on(running.resource) == running {
 		return
 	}
-	u.running = slices.DeleteFunc(slices.Clone(u.running), func(old schedulerRunning) bool { return old.resource == running.resource })
+	u.Running = slices.DeleteFunc(slices.Clone(u.Running), func(old schedulerRunning) bool { return old.resource == running.resource })
 	if running.quantity > 0 {
-		u.running = append(u.running, running)
+		u.Running = append(u.Running, running)
 	}
-	memberUses.Put(tx.Tx, *u)
+	MemberUses.Put(tx.Tx, *u)
 }
 
 // rate converts between the money of the caps and a connector's measure. It has no price if the plan has none in their asset.
-func (caps *projectCaps) rate(r kv.Reader, of path.Path, resource uint64, planName, measure string, now int64) *funding {
-	class := classAt(r, of, now)
-	return &funding{pays: true, price: highestPrice(plan.VersionsOf(r, resource, planName), measure, caps.asset, now, []string{class})}
+func (caps *ProjectCaps) rate(r kv.Reader, of path.Path, resource uint64, planName, measure string, now int64) *AllowanceState {
+	class := ClassAt(r, of, now)
+	return &AllowanceState{Pays: true, Price: HighestPrice(plan.VersionsOf(r, resource, planName), measure, caps.Asset, now, []string{class})}
 }
 
-func checkMembersRunning(members []*pb.MemberRunning) error {
+// CheckMembersRunning validates a connector's report of its members' running jobs.
+func CheckMembersRunning(members []*pb.MemberRunning) error {
 	if len(members) > schema.MaxRecords {
 		return fault.Invalid.New("%d members: a call has at most %d", len(members), schema.MaxRecords)
 	}
@@ -122,37 +123,37 @@ func checkMembersRunning(members []*pb.MemberRunning) error {
 		if err := cmp.Or(badProject, badPrincipal); err != nil {
 			return err
 		}
-		if m.Quantity > maxAllowed {
+		if m.Quantity > MaxAllowed {
 			return fault.Invalid.New("the running jobs of %s have the quantity %d: at most 2^53 is allowed", m.Principal, m.Quantity)
 		}
 	}
 	return nil
 }
 
-// setMembersRunning stores a connector's report. Members that it does not name keep their last one.
+// SetMembersRunning stores a connector's report. Members that it does not name keep their last one.
 // readable returns the node of a project that the caller may Read, or nil.
-func setMembersRunning(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest, readable func(project string) *tree.Node) {
-	rates := make(map[uint64]*funding)
+func SetMembersRunning(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest, readable func(project string) *tree.Node) {
+	rates := make(map[uint64]*AllowanceState)
 	for _, m := range req.Members {
 		p, _ := identity.ParsePrincipal(m.Principal)
 		of, member := readable(m.Project), tree.Find(tx, p)
 		if of == nil || !identity.IsPrincipal(member) {
 			continue
 		}
-		caps := allCaps.Ref(tx, schema.NodeID(of.Born))
-		if caps == nil || m.Quantity > 0 && !isMemberOf(tx, p, of.Path) {
+		caps := Caps.Ref(tx, schema.NodeID(of.Born))
+		if caps == nil || m.Quantity > 0 && !IsMemberOf(tx, p, of.Path) {
 			continue
 		}
 		if rates[of.Born] == nil {
 			rates[of.Born] = caps.rate(tx, of.Path, resource.Born, req.Plan, req.Measure, tx.Time)
 		}
-		u := memberUseAt(tx, memberKey{of.Born, member.Born})
-		u.setRunning(tx, schedulerRunning{resource.Born, m.Quantity, rates[of.Born].cost(m.Quantity)})
+		u := MemberUseAt(tx, MemberKey{of.Born, member.Born})
+		u.setRunning(tx, schedulerRunning{resource.Born, m.Quantity, rates[of.Born].Cost(m.Quantity)})
 	}
 }
 
-// forgetRunning drops what the connector of a resource has reported of a project and those below it, or of all for "".
-func forgetRunning(tx *command.Tx, resource uint64, top path.Path) {
+// ForgetRunning drops what the connector of a resource has reported of a project and those below it, or of all for "".
+func ForgetRunning(tx *command.Tx, resource uint64, top path.Path) {
 	if tx.Format < 4 {
 		return
 	}
@@ -164,16 +165,16 @@ func forgetRunning(tx *command.Tx, resource uint64, top path.Path) {
 		}
 	}
 	for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(resource), nil, false)) {
-		if top == "" || below[u.key.project] {
+		if top == "" || below[u.Key.Project] {
 			u.setRunning(tx, schedulerRunning{resource: resource})
 		}
 	}
 }
 
-// memberDetails describes those of a project's members who have a Unix name, a cap or running jobs that count against one.
-func memberDetails(v *command.Reading, of, resource *tree.Node, req *pb.RosterRequest, members []string) (details []*pb.RosterMember) {
-	caps := allCaps.Ref(v, schema.NodeID(of.Born))
-	var rate *funding
+// MemberDetails describes those of a project's members who have a Unix name, a cap or running jobs that count against one.
+func MemberDetails(v *command.Reading, of, resource *tree.Node, req *pb.RosterRequest, members []string) (details []*pb.RosterMember) {
+	caps := Caps.Ref(v, schema.NodeID(of.Born))
+	var rate *AllowanceState
 	var managers []path.Path
 	if caps != nil {
 		rate, managers = caps.rate(v, of.Path, resource.Born, req.Plan, req.Measure, v.Time), notify.Manager(v, of.Path)
@@ -183,7 +184,7 @@ func memberDetails(v *command.Reading, of, resource *tree.Node, req *pb.RosterRe
 		if caps != nil {
 			s := caps.standingOf(v, tree.Find(v, path.Path(name)), managers)
 			m.Running = s.running.on(resource.Born).quantity
-			if s.limit.limited && rate.price != nil && v.Time >= caps.start {
+			if s.limit.Limited && rate.Price != nil && v.Time >= caps.Start {
 				m.CapLeft = new(rate.quantity(s.left(resource.Born)))
 			}
 		}

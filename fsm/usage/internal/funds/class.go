@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"cmp"
@@ -18,53 +18,55 @@ import (
 // A project's class of customer selects among the prices of a plan. It has a history, as funds do.
 var (
 	// SetClass changes the class of a project.
-	SetClass = command.Since(4, command.Audited(command.Define(&Commands, "usage.set_class", maySetClass, setClass), noteClass))
+	SetClass = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.set_class", maySetClass, setClass), noteClass))
 	// Classes lists the classes that a project has had.
-	Classes = command.DefineQuery(&Commands, "usage.classes", maySeeClasses, listClasses)
+	Classes = command.DefineQuery(&schema.Commands, "usage.classes", maySeeClasses, listClasses)
 )
 
 // maxClassPeriods is how often the class of a project can change.
 const maxClassPeriods = 200
 
-// classPeriod lasts until the next begins. An empty class is that of the project above.
-type classPeriod struct {
-	class         string
-	from, created int64
+// ClassPeriod lasts until the next begins. An empty class is that of the project above.
+type ClassPeriod struct {
+	Class         string
+	From, created int64
 }
 
-type projectClasses struct {
-	project uint64
-	periods []classPeriod
+// ProjectClasses are the price classes that a project has had, oldest first.
+type ProjectClasses struct {
+	Project uint64
+	Periods []ClassPeriod
 }
 
-func (c *projectClasses) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.Uint(&c.project), &c.periods, maxClassPeriods, func(p *classPeriod, f kv.Fields) kv.Fields {
-		return f.Text(&p.class).Int(&p.from, &p.created)
+func (c *ProjectClasses) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Uint(&c.Project), &c.Periods, maxClassPeriods, func(p *ClassPeriod, f kv.Fields) kv.Fields {
+		return f.Text(&p.Class).Int(&p.From, &p.created)
 	})
 }
 
-var classes = kv.NewTable(&Schema, "usage/class", (*projectClasses).fields, func(c projectClasses) schema.NodeID { return schema.NodeID(c.project) }, 0).Filtered()
+// ProjectClassTable has the projects that have had a class of their own.
+var ProjectClassTable = kv.NewTable(&schema.Tables, "usage/class", (*ProjectClasses).fields, func(c ProjectClasses) schema.NodeID { return schema.NodeID(c.Project) }, 0).Filtered()
 
-func classesOf(r kv.Reader, project uint64) []classPeriod {
-	own, _ := classes.Get(r, schema.NodeID(project))
-	return own.periods
+func classesOf(r kv.Reader, project uint64) []ClassPeriod {
+	own, _ := ProjectClassTable.Get(r, schema.NodeID(project))
+	return own.Periods
 }
 
-// classAt returns the class that applies to a project at a time. The standard class is empty.
-func classAt(r kv.Reader, of path.Path, when int64) string {
-	t := timeline{ignoreAfter: schema.MaxTime}
+// ClassAt returns the class that applies to a project at a time. The standard class is empty.
+func ClassAt(r kv.Reader, of path.Path, when int64) string {
+	t := Timeline{IgnoreAfter: schema.MaxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
-		t.owners = append(t.owners, fundsOwner{classes: classesOf(r, tree.RefTo(r, of).Born)})
+		t.Owners = append(t.Owners, FundsOwner{classes: classesOf(r, tree.RefTo(r, of).Born)})
 	}
 	return t.classAt(when)
 }
 
-// classesBelow returns the classes of a project and its subprojects, which all spend its allowance.
-func classesBelow(r kv.Reader, top path.Path, now int64) []string {
-	found := []string{classAt(r, top, now)}
+// ClassesBelow returns the classes of a project and its subprojects, which all spend its allowance.
+func ClassesBelow(r kv.Reader, top path.Path, now int64) []string {
+	found := []string{ClassAt(r, top, now)}
 	for n := range tree.Descendants(r, top, "") {
 		if n.Kind == tree.Kept && len(classesOf(r, n.Born)) > 0 {
-			found = append(found, classAt(r, n.Path, now))
+			found = append(found, ClassAt(r, n.Path, now))
 		}
 	}
 	slices.Sort(found)
@@ -93,17 +95,17 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 		return nil, err
 	}
 	periods := classesOf(tx, n.Born)
-	next := classPeriod{class: req.Class, from: tx.Time, created: tx.Time}
+	next := ClassPeriod{Class: req.Class, From: tx.Time, created: tx.Time}
 	switch last := len(periods) - 1; {
 	case last < 0:
-		next.from, _ = calendar.Month(tx.Time)
-	case periods[last].class == req.Class:
-		return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: periods[last].from}, nil
+		next.From, _ = calendar.Month(tx.Time)
+	case periods[last].Class == req.Class:
+		return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: periods[last].From}, nil
 	case len(periods) == maxClassPeriods:
 		return nil, fault.Exhausted.New("the class of %s has been set %d times, which is the limit", n.Path, maxClassPeriods)
 	}
-	classes.Put(tx.Tx, projectClasses{n.Born, append(slices.Clone(periods), next)})
-	return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: next.from}, nil
+	ProjectClassTable.Put(tx.Tx, ProjectClasses{n.Born, append(slices.Clone(periods), next)})
+	return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: next.From}, nil
 }
 
 func maySeeClasses(_ kv.Reader, req *pb.ClassesRequest) ([]command.Need, error) {
@@ -116,13 +118,13 @@ func listClasses(v *command.Reading, req *pb.ClassesRequest) (*pb.ClassesRespons
 	if err != nil {
 		return nil, err
 	}
-	res := &pb.ClassesResponse{Class: cmp.Or(classAt(v, n.Path, v.Time), plan.StandardClass)}
+	res := &pb.ClassesResponse{Class: cmp.Or(ClassAt(v, n.Path, v.Time), plan.StandardClass)}
 	for p := n.Path; tree.IsProject(p); p = p.Parent() {
 		periods := classesOf(v, tree.RefTo(v, p).Born)
 		for i, one := range periods {
-			shown := &pb.ClassPeriod{Project: string(p), Class: one.class, FromUnixNanos: one.from}
+			shown := &pb.ClassPeriod{Project: string(p), Class: one.Class, FromUnixNanos: one.From}
 			if i+1 < len(periods) {
-				shown.UntilUnixNanos = periods[i+1].from
+				shown.UntilUnixNanos = periods[i+1].From
 			}
 			res.Periods = append(res.Periods, shown)
 		}

@@ -1,4 +1,4 @@
-package usage
+package funds
 
 import (
 	"slices"
@@ -75,7 +75,7 @@ func (f *Funds) shortage(r kv.Reader, needed money.Amount, now int64) string {
 	}
 	if scarcest >= 0 && (inAccounts.Cmp(fromPayer) < 0 || inAccounts.IsZero()) {
 		share := money.Amount{Lo: uint64(f.payer.Shares[scarcest])}.Format(2)
-		has := amountsOf(r, f.payer.Accounts[scarcest], now).Reservable
+		has := AmountsOf(r, f.payer.Accounts[scarcest], now).Reservable
 		reasons = append(reasons, "the account that pays "+schema.TrimZeros(share)+" % of each cost has "+f.format(has)+" available")
 	}
 	return strings.Join(reasons, ", and ")

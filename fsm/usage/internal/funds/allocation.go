@@ -1,0 +1,247 @@
+package funds
+
+import (
+	"slices"
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// An allocation is an account with a period. The ledger holds its money, and the record only tracks
+// what moved between it, its source and other allocations. What is missing otherwise was used.
+//
+// The remainder leaves as soon as the allocation ends. Usage that is reported late takes back what
+// it needs, up to the amount that left.
+
+const (
+	// MaxAllocations is how many allocations a project can have, including ended ones.
+	MaxAllocations = 1000
+	// LateWindow is for how long an ended allocation pays for late usage, or waits for a successor.
+	LateWindow = 90 * calendar.Day
+)
+
+// Allocation is a grant of money to a project for a period, which is kept in an account of its own.
+type Allocation struct {
+	ID              uint64
+	Project         tree.Ref
+	Account, Source project.Paying
+	Asset           string
+	Scale           uint8
+	// Resources is empty for all resources.
+	Resources           []tree.Ref
+	Description         string
+	Created, Start, End int64
+	CarryOver           bool
+	Cancelled           bool
+
+	Granted, CarriedIn, CarriedOut, Returned money.Amount
+	// Successor receives the remainder. Only an ended allocation has one, and chooses one that has
+	// not ended, so there are no cycles.
+	Successor uint64
+	// Transfers numbers the ledger steps.
+	Transfers uint64
+	// Due is when update runs next, or 0.
+	Due int64
+	// WarnedPercent and WarnedEnd are the subjects of the last notifications.
+	WarnedPercent uint8
+	WarnedEnd     int64
+	Older, Newer  UsageSample
+
+	// Audited says that it was granted in format 4, so that all its payments are on record.
+	Audited bool
+	// WaitsUntil extends the time for which its remainder waits for a successor, after that was cancelled.
+	WaitsUntil int64
+	Renewal    Renewal
+	// Missing is what its source lacked when it was renewed.
+	Missing money.Amount
+	// KeepsRemainder is set only during a cancellation.
+	KeepsRemainder bool
+	// GaveBack is what its cancellation returned to each predecessor.
+	GaveBack []CarriedBack
+}
+
+// CarriedBack is an amount that a cancellation returned to an earlier allocation.
+type CarriedBack struct {
+	To     uint64
+	Amount money.Amount
+}
+
+func (a *Allocation) fields(f kv.Fields) kv.Fields {
+	f = f.Uint(&a.ID).With(a.Project.Fields, a.Account.Fields, a.Source.Fields).Text(&a.Asset).Uint8(&a.Scale)
+	f = kv.List(f, &a.Resources, project.MaxPaidFor, (*tree.Ref).Fields).Text(&a.Description)
+	f = f.Int(&a.Created, &a.Start, &a.End).Bool(&a.CarryOver).Bool(&a.Cancelled)
+	f = f.Amount(&a.Granted, &a.CarriedIn, &a.CarriedOut, &a.Returned).Uint(&a.Successor, &a.Transfers)
+	f = f.Int(&a.Due).Uint8(&a.WarnedPercent).Int(&a.WarnedEnd).With(a.Older.fields, a.Newer.fields)
+	if f.End(!a.Audited && a.WaitsUntil == 0 && !a.KeepsRemainder && len(a.GaveBack) == 0) {
+		return f
+	}
+	f = f.Bool(&a.Audited).Int(&a.WaitsUntil).With(a.Renewal.fields).Amount(&a.Missing).Bool(&a.KeepsRemainder)
+	return kv.List(f, &a.GaveBack, MaxAllocations, func(c *CarriedBack, f kv.Fields) kv.Fields { return f.Uint(&c.To).Amount(&c.Amount) })
+}
+
+// Name returns the id as users see it.
+func (a *Allocation) Name() string { return strconv.FormatUint(a.ID, 10) }
+
+// Format returns an amount with the allocation's asset, such as "12.50 EUR".
+func (a *Allocation) Format(amount money.Amount) string {
+	return amount.Format(a.Scale) + " " + a.Asset
+}
+
+func (a *Allocation) isActive(now int64) bool { return a.Start <= now && now < a.End }
+
+// canPay is false for a cancelled allocation, once the jobs that reserved from it have ended.
+func (a *Allocation) canPay(r kv.Reader, at int64) bool {
+	return !a.Cancelled || !AmountsOf(r, a.Account, at).Reserved.IsZero()
+}
+
+// Covers reports whether the allocation may pay for a resource.
+func (a *Allocation) Covers(r kv.Reader, resource path.Path) bool {
+	return len(a.Resources) == 0 || slices.ContainsFunc(a.Resources, func(ref tree.Ref) bool {
+		n := ref.Find(r)
+		return n != nil && n.Path.Covers(resource)
+	})
+}
+
+// Balance returns the amounts in the allocation's account, and how much it has paid.
+func (a *Allocation) Balance(r kv.Reader, now int64) (in ledger.Amounts, used money.Amount) {
+	in = AmountsOf(r, a.Account, now)
+	return in, schema.SubOrZero(schema.AddAmounts(a.Granted, a.CarriedIn), schema.AddAmounts(in.Free, in.Reserved, a.Returned, a.CarriedOut))
+}
+
+// Transfer moves up to an amount between two accounts, and returns how much moved.
+func (a *Allocation) Transfer(tx *command.Tx, what string, from, to project.Paying, amount money.Amount) money.Amount {
+	if amount.IsZero() || !IsOpen(tx, from) || !IsOpen(tx, to) {
+		return money.Amount{}
+	}
+	a.Transfers++
+	step := "allocation#" + a.Name() + "/" + strconv.FormatUint(a.Transfers, 10)
+	moved, _ := ledger.PayFor(tx, step, what+" allocation "+a.Name()+" of "+string(a.Project.Path), []path.Path{from.Path}, to.Path, amount)
+	return moved
+}
+
+// Update passes on the remainder of an ended allocation, sends the notifications of an active one,
+// and stores it. Every change to an allocation or its account ends with it.
+func (a *Allocation) Update(tx *command.Tx) {
+	next := a.End
+	if tx.Time >= a.End {
+		if a.renews() && a.Project.Find(tx) != nil {
+			a.renew(tx)
+		}
+		next = a.passRemainder(tx)
+	} else {
+		a.fetchMissing(tx)
+		in, used := a.Balance(tx, tx.Time)
+		if tx.Time-a.Newer.At >= RateWindow {
+			a.Older, a.Newer = a.Newer, UsageSample{tx.Time, used}
+		}
+		if a.warn(tx, in, used); a.WarnedEnd != a.End {
+			next = a.warnEndAt()
+		}
+		if !a.Missing.IsZero() {
+			next = min(next, tx.Time+schema.Hour)
+		}
+	}
+	if a.Due != 0 && a.Due != next {
+		allocationDues.Delete(tx.Tx, AllocationDue{a.Due, a.ID})
+	}
+	if next != 0 && a.Due != next {
+		allocationDues.Put(tx.Tx, AllocationDue{next, a.ID})
+	}
+	a.Due = next
+	a.Store(tx)
+}
+
+// UpdateAllocationOf updates the allocation that owns an account, if there is one.
+func UpdateAllocationOf(tx *command.Tx, account project.Paying) {
+	if a, ok := AllocationOfAccount(tx, account.ID); ok {
+		a.Update(tx)
+	}
+}
+
+// passRemainder returns or carries over what is not reserved, and returns when to try again, or 0.
+func (a *Allocation) passRemainder(tx *command.Tx) (retry int64) {
+	rest := AmountsOf(tx, a.Account, tx.Time).Free
+	if rest.IsZero() || a.KeepsRemainder {
+		return 0
+	}
+	var moved money.Amount
+	waitsUntil := max(a.End+LateWindow, a.WaitsUntil)
+	if a.CarryOver && !a.Cancelled && tx.Time < waitsUntil && a.Project.Find(tx) != nil {
+		next, ok := a.findSuccessor(tx)
+		if !ok {
+			return waitsUntil
+		}
+		moved = a.Transfer(tx, "Carried over from", a.Account, next.Account, rest)
+		a.Successor, a.CarriedOut, next.CarriedIn = next.ID, schema.AddAmounts(a.CarriedOut, moved), schema.AddAmounts(next.CarriedIn, moved)
+		next.Update(tx)
+	} else {
+		moved = a.Transfer(tx, "Remainder of", a.Account, a.Source, rest)
+		a.Returned = schema.AddAmounts(a.Returned, moved)
+	}
+	if moved != rest && IsOpen(tx, a.Source) { // an account is frozen, or has a ceiling
+		return tx.Time + schema.Hour
+	}
+	return 0
+}
+
+// findSuccessor returns the successor, or the allocation with the same source and resources that ends next.
+func (a *Allocation) findSuccessor(tx *command.Tx) (next Allocation, ok bool) {
+	if a.Successor != 0 {
+		return FindAllocation(tx, a.Successor)
+	}
+	for other := range AllocationsOfProject(tx, a.Project.Born) {
+		if other.ID != a.ID && other.End > tx.Time && other.Source == a.Source && slices.Equal(other.Resources, a.Resources) && (!ok || other.End < next.End) {
+			next, ok = other, true
+		}
+	}
+	return next, ok
+}
+
+// HasMoney reports whether the allocation has something to pay with, or could reclaim it.
+func (a *Allocation) HasMoney(tx *command.Tx) bool {
+	in := AmountsOf(tx, a.Account, tx.Time)
+	mayReclaim := a.End <= tx.Time && tx.Time < a.End+LateWindow && (len(a.GaveBack) > 0 || !schema.AddAmounts(a.Returned, a.CarriedOut).IsZero())
+	return mayReclaim || !schema.AddAmounts(in.Free, in.Reserved).IsZero()
+}
+
+// Reclaim takes back as much of the remainder as is needed to have an amount in the account. The
+// caller must call Update.
+func (a *Allocation) Reclaim(tx *command.Tx, amount money.Amount) {
+	if a.Cancelled && tx.Format < 4 || tx.Time < a.End || tx.Time >= max(a.End+LateWindow, a.WaitsUntil) {
+		return
+	}
+	need := schema.SubOrZero(amount, AmountsOf(tx, a.Account, tx.Time).Free)
+	moved := a.Transfer(tx, "Late usage of", a.Source, a.Account, schema.MinAmount(need, a.Returned))
+	a.Returned, need = schema.SubOrZero(a.Returned, moved), schema.SubOrZero(need, moved)
+	need = a.reclaimFromPredecessors(tx, need)
+	next, _ := FindAllocation(tx, a.Successor)
+	need = schema.MinAmount(need, a.CarriedOut, next.CarriedIn)
+	if need.IsZero() {
+		return
+	}
+	next.Reclaim(tx, need)
+	moved = a.Transfer(tx, "Late usage of", next.Account, a.Account, need)
+	a.CarriedOut, next.CarriedIn = schema.SubOrZero(a.CarriedOut, moved), schema.SubOrZero(next.CarriedIn, moved)
+	next.Update(tx)
+}
+
+// state returns "pending", "active", "ended" or "cancelled".
+func (a *Allocation) state(now int64) string {
+	switch {
+	case a.Cancelled:
+		return "cancelled"
+	case now >= a.End:
+		return "ended"
+	case now < a.Start:
+		return "pending"
+	}
+	return "active"
+}

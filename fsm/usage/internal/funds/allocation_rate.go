@@ -1,0 +1,57 @@
+package funds
+
+import (
+	"math/big"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// RateWindow is how often the usage is sampled for the forecast.
+const RateWindow = 15 * calendar.Day
+
+// UsageSample is how much of an allocation was used at a time.
+type UsageSample struct {
+	At   int64
+	used money.Amount
+}
+
+func (s *UsageSample) fields(f kv.Fields) kv.Fields { return f.Int(&s.At).Amount(&s.used) }
+
+// Backdate adds a payment, or a refund if it is negative, to the samples that were taken after its
+// usage. The usage is taken to be spread evenly over its period.
+func (a *Allocation) Backdate(used schema.TimeRange, amount *big.Int) {
+	for _, sample := range []*UsageSample{&a.Older, &a.Newer} {
+		before := min(sample.At, used.Last+1) - used.First
+		if before > 0 {
+			share := schema.MulDiv(amount, big.NewInt(before), big.NewInt(used.Last+1-used.First))
+			sample.used = schema.ClampToAmount(schema.Add(sample.used.Big(), share))
+		}
+	}
+}
+
+// runsOut returns when an amount is used up at the rate since the older sample, or 0.
+func (a *Allocation) runsOut(left, used money.Amount, now int64) int64 {
+	recent := schema.SubOrZero(used, a.Older.used)
+	if !a.isActive(now) || left.IsZero() || recent.IsZero() {
+		return 0
+	}
+	at := new(big.Int).Mul(left.Big(), big.NewInt(max(0, now-max(a.Older.At, a.Start))))
+	if at.Div(at, recent.Big()).Add(at, big.NewInt(now)); !at.IsInt64() {
+		return 0
+	}
+	return at.Int64() - at.Int64()%calendar.Second
+}
+
+// standing is balance as people see it: what a connector has only reserved ahead is still left.
+func (a *Allocation) standing(r kv.Reader, now int64) (left, reserved, used money.Amount) {
+	in, used := a.Balance(r, now)
+	if in.Reserved.IsZero() || !a.isActive(now) || system.CurrentFormat(r) < 4 {
+		return in.Free, in.Reserved, used
+	}
+	ahead := schema.MinAmount(a.reservedAhead(r, now), in.Reserved)
+	return schema.AddAmounts(in.Free, ahead), schema.SubOrZero(in.Reserved, ahead), used
+}

@@ -1,0 +1,166 @@
+package funds
+
+import (
+	"errors"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/notify"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// Renewal makes an allocation grant its amount again when it ends. Each period is an allocation of its
+// own, to which the renewal moves on. The zero value does not renew.
+type Renewal struct {
+	// Months is the length of a period, and Elapsed the number of months from first to this period's end.
+	Months, Elapsed int64
+	// First is the start of the first period, and Until the end of the last.
+	First, Until int64
+	Amount       money.Amount
+}
+
+func (r *Renewal) fields(f kv.Fields) kv.Fields {
+	return f.Int(&r.Months, &r.Elapsed, &r.First, &r.Until).Amount(&r.Amount)
+}
+
+const (
+	renewMonthly = "month"
+	renewYearly  = "year"
+	// RenewNone stops the renewals of an allocation.
+	RenewNone = "none"
+)
+
+// MonthsOfRenewal returns the length of a renewal period, or 0 for the empty name.
+func MonthsOfRenewal(name string) (int64, error) {
+	switch name {
+	case "":
+		return 0, nil
+	case renewMonthly:
+		return 1, nil
+	case renewYearly:
+		return 12, nil
+	}
+	return 0, fault.Invalid.New("renew %s: it must be %q or %q", fault.Quote(name), renewMonthly, renewYearly)
+}
+
+// Name returns the period if another one follows that which ends at a time.
+func (r *Renewal) Name(end int64) string {
+	switch {
+	case r.Months == 0 || end >= r.Until:
+		return ""
+	case r.Months == 1:
+		return renewMonthly
+	}
+	return renewYearly
+}
+
+// renews reports whether another period follows this one.
+func (a *Allocation) renews() bool { return !a.Cancelled && a.Renewal.Name(a.End) != "" }
+
+// PeriodEnd returns the same day and time as first, elapsed months later, or the last day of a shorter month.
+func (r *Renewal) PeriodEnd() int64 {
+	month, next := calendar.Month(r.First)
+	offset := r.First - month
+	for range r.Elapsed {
+		month, next = calendar.Month(next)
+	}
+	return min(r.Until, month+offset, next-calendar.Day+offset%calendar.Day)
+}
+
+// StartRenewals shortens a new allocation to its first period.
+func (a *Allocation) StartRenewals(name string, now int64) error {
+	months, _ := MonthsOfRenewal(name)
+	if months == 0 {
+		return nil
+	}
+	a.Renewal = Renewal{Months: months, Elapsed: months, First: a.Start, Until: a.End}
+	a.End = a.Renewal.PeriodEnd()
+	if a.End <= now {
+		return fault.Invalid.New("the first %s of the allocation ended at %s: choose a later start", name, calendar.Format(a.End))
+	}
+	return nil
+}
+
+// renew grants the next period of an allocation that has ended. The caller stores the allocation.
+func (a *Allocation) renew(tx *command.Tx) {
+	tx.RecordChanges()
+	tx.Note(schema.NoteAbout("renew allocation "+a.Name()+" of "+string(a.Project.Path), string(a.Project.Path)))
+	next := &Allocation{
+		Project: a.Project, Resources: a.Resources, Description: a.Description, CarryOver: a.CarryOver, Audited: true,
+		Created: a.End, Start: a.End, Renewal: a.Renewal, Missing: a.Renewal.Amount,
+		Older: UsageSample{At: a.End}, Newer: UsageSample{At: a.End},
+	}
+	next.Renewal.Elapsed += next.Renewal.Months
+	next.End = next.Renewal.PeriodEnd()
+	a.Renewal = Renewal{}
+	a.Store(tx)
+	err := tx.Step(func() error {
+		if !IsOpen(tx, a.Source) {
+			return fault.Conflict.New("its source is closed")
+		}
+		if err := next.checkRoom(tx); err != nil {
+			return err
+		}
+		return next.OpenAccount(tx, string(a.Source.Path))
+	})
+	if f, ok := errors.AsType[*fault.Fault](err); ok {
+		tx.Note(&command.Note{What: "the renewal failed: " + f.Message})
+		a.tellOfRenewal(tx, "could not be renewed", f.Message)
+		return
+	}
+	if next.fetchMissing(tx); !next.Missing.IsZero() {
+		next.tellOfRenewal(tx, "could not be renewed in full", "its source lacks "+next.Format(next.Missing)+", which is fetched as soon as it is there")
+	}
+	next.Update(tx)
+}
+
+// fetchMissing moves what a renewal still lacks from the source, as far as that has it.
+func (a *Allocation) fetchMissing(tx *command.Tx) {
+	moved := a.Transfer(tx, "Grant to", a.Source, a.Account, a.Missing)
+	if !moved.IsZero() {
+		tx.RecordChanges()
+		tx.Note(schema.NoteAbout("the cluster funds the renewed allocation "+a.Name()+" with "+a.Format(moved), string(a.Project.Path)))
+	}
+	a.Granted, a.Missing = schema.AddAmounts(a.Granted, moved), schema.SubOrZero(a.Missing, moved)
+}
+
+func (a *Allocation) tellOfRenewal(tx *command.Tx, what, reason string) {
+	NotifyManager(tx, a.Project.Path, notify.AllocationLow, "Allocation "+a.Name()+" of "+string(a.Project.Path)+" "+what,
+		"Ask the administrator of its source.", notify.Detail{Key: "allocation", Value: a.Name()}, notify.Detail{Key: "reason", Value: reason})
+}
+
+// RenewAllocations grants the next periods of a project's allocations that have ended. Their remainders stay.
+func RenewAllocations(tx *command.Tx, of tree.Ref) {
+	for _, a := range slices.Collect(AllocationsOfProject(tx, of.Born)) {
+		if tx.Time >= a.End && a.renews() && of.Find(tx) != nil {
+			a.renew(tx)
+		}
+	}
+}
+
+// CheckRenewable refuses a second renewal, such as when a manager and a deputy have both asked.
+func (a *Allocation) CheckRenewable(r kv.Reader) error {
+	switch {
+	case a.renews():
+		return fault.Conflict.New("allocation %s renews by itself", a.Name())
+	case !IsOpen(r, a.Source):
+		return fault.Conflict.New("the source of allocation %s is closed: grant a new one from another account", a.Name())
+	}
+	for _, resource := range a.Resources {
+		if resource.Find(r) == nil {
+			return fault.Conflict.New("allocation %s pays for %s, which was removed: grant a new one", a.Name(), resource.Path)
+		}
+	}
+	for other := range AllocationsOfProject(r, a.Project.Born) {
+		follows := other.ID > a.ID && other.End > a.End && !other.Cancelled
+		if follows && other.Source == a.Source && slices.Equal(other.Resources, a.Resources) {
+			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.Name(), other.Name())
+		}
+	}
+	return nil
+}

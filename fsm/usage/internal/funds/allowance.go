@@ -1,0 +1,134 @@
+package funds
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// An allowance is money that a paying project reserves for one resource, so that an external
+// scheduler can start jobs without asking. It never expires, because the scheduler's limit does not.
+// Bills of the resource are paid from it first.
+
+const (
+	// MaxAllowed caps the quantities of an allowance.
+	MaxAllowed = 1 << 53
+	// MaxWaiting is how many waiting jobs an allowance lists.
+	MaxWaiting = 20
+)
+
+// Allowance is money that is reserved ahead, so that a scheduler can start a project's jobs on its own.
+type Allowance struct {
+	Key AllowanceKey
+	schema.Paths
+	Asset       string
+	Scale       uint8
+	Reservation Reservation
+	// Running, WaitingJobs, Waiting and Jobs are as the connector last reported them.
+	Running, WaitingJobs, Waiting uint64
+	Jobs                          []WaitingJob
+}
+
+func (a *Allowance) fields(f kv.Fields) kv.Fields {
+	f = f.With(a.Key.Fields).Path(&a.ProjectPath, &a.ResourcePath).Text(&a.Asset).Uint8(&a.Scale).With(a.Reservation.Fields)
+	f = kv.List(f.Uint(&a.Running, &a.WaitingJobs, &a.Waiting), &a.Jobs, MaxWaiting, (*WaitingJob).fields)
+	if f.End(!a.Reservation.HasShares()) {
+		return f
+	}
+	return f.With(a.Reservation.ShareFields)
+}
+
+// Drop deletes the allowance and releases its money.
+func (a *Allowance) Drop(tx *command.Tx) {
+	Allowances.Delete(tx.Tx, a.Key)
+	a.Reservation.Release(tx)
+}
+
+// CopyHolds returns a copy of the reserved amounts, which the caller may change and pass to SetHolds.
+func (a *Allowance) CopyHolds() []Hold { return slices.Clone(a.Reservation.holds) }
+
+// SetHolds replaces the reserved amounts, and drops those that are used up. The caller stores the allowance.
+func (a *Allowance) SetHolds(holds []Hold) {
+	a.Reservation.holds = holds
+	a.Reservation.dropEmpty()
+}
+
+// WaitingJob is a scheduler's job that waits for money.
+type WaitingJob struct {
+	ID, User string
+	Project  tree.Ref
+	Quantity uint64
+}
+
+func (j *WaitingJob) fields(f kv.Fields) kv.Fields {
+	return f.Text(&j.ID, &j.User).With(j.Project.Fields).Uint(&j.Quantity)
+}
+
+// AllowanceKey has the Born of a project and of a resource.
+type AllowanceKey struct{ Project, Resource uint64 }
+
+// Fields is its [kv.Layout].
+func (k *AllowanceKey) Fields(f kv.Fields) kv.Fields { return f.Uint(&k.Project, &k.Resource) }
+
+// AppendKey implements kv.Key.
+func (k AllowanceKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, k.Project), k.Resource)
+}
+
+// Connector is the process that manages the allowances of a resource.
+type Connector struct {
+	Resource            uint64
+	Name, Plan, Measure string
+	// Seen is the log time of its last call. The others are its position.
+	Seen, Since, Until, Rescanned int64
+}
+
+func (c *Connector) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&c.Resource).Text(&c.Name, &c.Plan, &c.Measure).Int(&c.Seen, &c.Since, &c.Until, &c.Rescanned)
+}
+
+var (
+	// Allowances has one row for each project and resource.
+	Allowances = kv.NewTable(&schema.Tables, "usage/allowance", (*Allowance).fields, func(a Allowance) AllowanceKey { return a.Key }, 0)
+
+	allowancesByResource = kv.NewIndex(&schema.Tables, Allowances, "usage/allowance_by_resource",
+		func(a Allowance, add func(schema.NodeID)) { add(schema.NodeID(a.Key.Resource)) })
+
+	// Connectors has one row for each resource.
+	Connectors = kv.NewTable(&schema.Tables, "usage/connector", (*Connector).fields, func(c Connector) schema.NodeID { return schema.NodeID(c.Resource) }, 0)
+)
+
+// AllowancesAt returns the allowances of a project or of a resource.
+func AllowancesAt(r kv.Reader, p path.Path) []Allowance {
+	born := tree.RefTo(r, p).Born
+	switch {
+	case tree.IsProject(p):
+		return slices.Collect(Allowances.Between(r, AllowanceKey{Project: born}, AllowanceKey{Project: born + 1}))
+	case tree.IsResource(p):
+		return slices.Collect(allowancesByResource.Scan(r, schema.NodeID(born), nil, true))
+	}
+	return nil
+}
+
+// reservedAhead returns how much of an allocation its project's allowances hold for jobs that have not started.
+func (a *Allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) {
+	for one := range Allowances.Between(r, AllowanceKey{Project: a.Project.Born}, AllowanceKey{Project: a.Project.Born + 1}) {
+		c, _ := Connectors.Get(r, schema.NodeID(one.Key.Resource))
+		state := AllowanceState{Allowance: one, Price: HighestPrice(plan.VersionsOf(r, one.Key.Resource, c.Plan), c.Measure, one.Asset, now, ClassesBelow(r, one.ProjectPath, now))}
+		running := state.Cost(one.Running)
+		for _, p := range one.Reservation.holds {
+			needed := schema.MinAmount(running, p.Amount)
+			running = schema.SubOrZero(running, needed)
+			if p.Account == a.Account {
+				ahead = schema.AddAmounts(ahead, schema.SubOrZero(p.Amount, needed))
+			}
+		}
+	}
+	return ahead
+}

@@ -1,0 +1,216 @@
+package funds
+
+import (
+	"math/big"
+	"slices"
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/notify"
+	"acquired/fsm/project"
+	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// AllowanceState is an allowance with the funds behind it, at one time.
+type AllowanceState struct {
+	Allowance
+	// Stored is false for an allowance that does not exist yet, and Pays for a project whose usage
+	// others pay, or nobody.
+	Stored, Pays bool
+	Funds        Funds
+	// Price is that of one unit of the measure, in minor units of the asset. It is nil if there is none.
+	Price *big.Rat
+	// Due is what the project's bills lack, and Paid what it paid for the resource in this month.
+	Due, Paid money.Amount
+	// Unpaid are the resource's bills with something due.
+	Unpaid []schema.BillKey
+	Now    int64
+}
+
+// HighestPrice returns what one unit of a measure can cost any of the classes from now on, in minor units. It returns nil
+// if a version of the plan has no price in the asset, or charges for anything else.
+func HighestPrice(versions plan.Versions, measure, asset string, now int64, classes []string) *big.Rat {
+	var highest *big.Rat
+	for i := range versions {
+		if i+1 < len(versions) && versions[i+1].From <= now {
+			continue
+		}
+		version := &versions[i]
+		if !version.HasPrice(asset) || version.RevenueIn(asset) < 0 || !version.ChargesOnlyFor(measure) {
+			return nil
+		}
+		for _, class := range classes {
+			if price := version.ForClass(class).PriceOfOne(measure, asset); highest == nil || price.Cmp(highest) > 0 {
+				highest = price
+			}
+		}
+	}
+	return highest
+}
+
+// Cost returns the price of a quantity, rounded up.
+func (state *AllowanceState) Cost(quantity uint64) money.Amount {
+	if state.Price == nil {
+		return money.Amount{}
+	}
+	return schema.ClampToAmount(plan.Round(new(big.Rat).Mul(state.Price, new(big.Rat).SetUint64(quantity)), plan.Up))
+}
+
+// quantity returns how much an amount buys, rounded down.
+func (state *AllowanceState) quantity(amount money.Amount) uint64 {
+	switch {
+	case state.Price == nil || !state.Pays && amount.IsZero():
+		return 0
+	case state.Price.Sign() == 0:
+		return MaxAllowed
+	}
+	return schema.Min(plan.Round(new(big.Rat).Quo(new(big.Rat).SetInt(amount.Big()), state.Price), plan.Down), big.NewInt(MaxAllowed)).Uint64()
+}
+
+// isCurrent reports whether new jobs may rely on a hold.
+func (state *AllowanceState) isCurrent(r kv.Reader, p *Hold) bool {
+	return slices.Contains(state.Funds.accounts(), p.Account) && !ledger.IsFrozen(r, p.Account.Path)
+}
+
+// usable returns the current holds, less what exceeds a lowered budget.
+func (state *AllowanceState) usable(r kv.Reader) money.Amount {
+	var allocated, budgeted money.Amount
+	month, _ := calendar.Month(state.Now)
+	used := BudgetAt(state.ProjectPath, month, state.Asset).Used(r)
+	for _, p := range state.Reservation.holds {
+		switch {
+		case !state.isCurrent(r, &p):
+		case p.Budget.Payer == "":
+			allocated = schema.AddAmounts(allocated, p.Amount)
+		default:
+			budgeted = schema.AddAmounts(budgeted, p.Amount)
+			if p.Budget.Month != month {
+				used = schema.AddAmounts(used, p.Amount)
+			}
+		}
+	}
+	return schema.AddAmounts(allocated, schema.SubOrZero(budgeted, schema.SubOrZero(used, state.Funds.payer.Most)))
+}
+
+// available returns how much more could be reserved, if nothing were due.
+func (state *AllowanceState) available(r kv.Reader) money.Amount {
+	if state.Funds.Asset != state.Asset || !state.payeeIsOpen(r) {
+		return money.Amount{}
+	}
+	funds := state.Funds
+	for _, p := range state.Reservation.holds {
+		if state.isFromEarlierMonth(r, &p) {
+			funds.payer.Most = schema.SubOrZero(funds.payer.Most, p.Amount)
+		}
+	}
+	return funds.Available(r, state.Now)
+}
+
+func (state *AllowanceState) payeeIsOpen(r kv.Reader) bool {
+	_, _, _, err := ledger.AccountAt(r, state.Funds.Payee)
+	return err == nil && !ledger.IsFrozen(r, state.Funds.Payee)
+}
+
+// total returns what the project's jobs can use, the running ones included.
+func (state *AllowanceState) total(r kv.Reader) money.Amount {
+	return schema.SubOrZero(schema.AddAmounts(state.usable(r), state.available(r)), state.Due)
+}
+
+// Left returns what further jobs can use, as people see it. Like an allocation's, it falls when a bill is paid.
+func (state *AllowanceState) Left(r kv.Reader) money.Amount {
+	if system.CurrentFormat(r) < 4 {
+		return schema.SubOrZero(state.total(r), state.Cost(state.Running))
+	}
+	return schema.SubOrZero(schema.AddAmounts(state.usable(r), state.available(r)), state.Cost(state.Running))
+}
+
+// isFromEarlierMonth reports whether a current hold still counts against an earlier budget.
+func (state *AllowanceState) isFromEarlierMonth(r kv.Reader, p *Hold) bool {
+	return state.isCurrent(r, p) && p.Budget != state.Funds.budgetOf(p.Account, state.Now)
+}
+
+// Resize reserves want as far as the funds go, and releases what exceeds both want and keep.
+func (state *AllowanceState) Resize(tx *command.Tx, want, keep uint64) {
+	if state.Price == nil && keep > 0 {
+		return // without a price, nobody can tell what keep is worth
+	}
+	res := &state.Reservation
+	res.holds = slices.Clone(res.holds)
+	for i := range res.holds {
+		if p := &res.holds[i]; state.isFromEarlierMonth(tx, p) {
+			p.moveTo(tx, state.Funds.budgetOf(p.Account, state.Now))
+		}
+	}
+	if more := schema.MinAmount(schema.SubOrZero(state.Cost(want), state.usable(tx)), schema.SubOrZero(state.available(tx), state.Due)); !more.IsZero() {
+		res.Grow(tx, &state.Funds, more, "Allowance of "+string(state.ProjectPath)+" for "+string(state.ResourcePath))
+	}
+	needed := schema.MinAmount(state.Cost(want), state.usable(tx))
+	excess := func() money.Amount {
+		return schema.MinAmount(schema.SubOrZero(res.Held(), needed), schema.SubOrZero(res.Held(), state.Cost(keep)))
+	}
+	res.releaseWhere(tx, excess(), func(p *Hold) bool { return !state.isCurrent(tx, p) })
+	res.Shrink(tx, excess())
+}
+
+// Reason says what limits the funds, other than their size, or returns "".
+func (state *AllowanceState) Reason(r kv.Reader) string {
+	canPay := len(state.Funds.accounts()) > 0
+	switch {
+	case system.CurrentFormat(r) < 4:
+		return state.reasonFormat3(r)
+	case canPay && state.Price == nil:
+		return "the plan does not price these jobs in " + state.Asset
+	case canPay && !state.Due.IsZero() && state.payeeIsOpen(r) && !state.Funds.hasFrozenAccount(r):
+		return "its bills have " + state.Due.Format(state.Scale) + " " + state.Asset + " due"
+	}
+	return state.Funds.shortage(r, money.Amount{}, state.Now)
+}
+
+// MayPay reports whether the present funds may pay for usage of a period that was charged to some accounts.
+func (state *AllowanceState) MayPay(accounts []project.Paying, used schema.TimeRange) bool {
+	present := state.Funds.accounts()
+	payer := &state.Funds.payer
+	hasAccount := slices.ContainsFunc(accounts, func(a project.Paying) bool { return slices.Contains(present, a) })
+	hasAllocation := slices.ContainsFunc(state.Funds.allocations, func(a Allocation) bool { return used.Overlaps(a.Start, a.End) })
+	hasPayer := len(payer.Accounts) > 0 && used.Overlaps(payer.From, payer.Until)
+	return hasAccount || hasAllocation || hasPayer
+}
+
+// Describe returns the allowance in the connector's measure.
+func (state *AllowanceState) Describe(r kv.Reader) *pb.AllowanceState {
+	return &pb.AllowanceState{
+		Held: state.quantity(state.Reservation.Held()), Usable: state.quantity(state.usable(r)), Funds: state.quantity(state.total(r)),
+		Running: state.Running, WaitingJobs: state.WaitingJobs, Waiting: state.Waiting,
+		Outdated: state.Pays && !state.Stored || slices.ContainsFunc(state.Reservation.holds, func(p Hold) bool { return state.isFromEarlierMonth(r, &p) }),
+	}
+}
+
+// NotifyWaiting tells the project's manager that jobs are waiting for money.
+func (state *AllowanceState) NotifyWaiting(tx *command.Tx) {
+	details := []notify.Detail{
+		{Key: "project", Value: string(state.ProjectPath)}, {Key: "resource", Value: string(state.ResourcePath)},
+		{Key: "waiting_jobs", Value: strconv.FormatUint(state.WaitingJobs, 10)}, {Key: "reason", Value: state.Reason(tx)},
+	}
+	if state.Price != nil {
+		details = append(details,
+			notify.Detail{Key: "needed", Value: state.Cost(state.Waiting).Format(state.Scale) + " " + state.Asset},
+			notify.Detail{Key: "left", Value: state.Left(tx).Format(state.Scale) + " " + state.Asset})
+	}
+	advice := "Add funds, raise the budget or ask for an allocation."
+	if last := len(state.Funds.allocations) - 1; last >= 0 {
+		advice = "Ask for more with: acquired request make -- allocation change " + state.Funds.allocations[last].Name() + " --add AMOUNT"
+	}
+	notify.Emit(tx, notify.Event{
+		Type: notify.JobsWaiting, About: state.ProjectPath, To: notify.Manager(tx, state.ProjectPath),
+		Subject: "Jobs of " + string(state.ProjectPath) + " are waiting for money", Details: details,
+		Hint: "See the jobs with: acquired slurm balance. " + advice,
+		Once: string(state.ProjectPath + " " + state.ResourcePath),
+	})
+}

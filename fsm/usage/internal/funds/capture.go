@@ -1,0 +1,174 @@
+package funds
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Capture is what a reservation, of jobs or of prepaid storage, paid for one month. It outlives its
+// owner, so that the charge can still be credited and traced to its accounts.
+type Capture struct {
+	Key     CaptureKey
+	Purpose ledger.Purpose
+	// Resource is the Born of the purpose's resource.
+	Resource uint64
+	Payee    project.Paying
+	Asset    string
+	Scale    uint8
+	Payments []CapturedPayment
+	LastPaid int64
+	// Refunds numbers the ledger steps of its refunds.
+	Refunds uint64
+}
+
+func (c *Capture) fields(f kv.Fields) kv.Fields {
+	p := &c.Purpose
+	f = f.Text(&c.Key.name).Int(&c.Key.month)
+	f = f.Text(&p.Kind).With(p.Project.Fields, p.Person.Fields).Path(&p.Resource).Text(&p.Plan)
+	f = f.Uint(&c.Resource).With(c.Payee.Fields).Text(&c.Asset).Uint8(&c.Scale).Int(&c.LastPaid).Uint(&c.Refunds)
+	return kv.List(f, &c.Payments, 2*MaxAllocations, (*CapturedPayment).fields)
+}
+
+// CapturedPayment is what one account paid, less refunds.
+type CapturedPayment struct {
+	Account project.Paying
+	// Of is the project whose budget for a month the payment counts against. It is zero for an
+	// allocation, and for an account that the caller named.
+	Of     tree.Ref
+	Month  int64
+	Amount money.Amount
+}
+
+func (p *CapturedPayment) fields(f kv.Fields) kv.Fields {
+	return f.With(p.Account.Fields, p.Of.Fields).Int(&p.Month).Amount(&p.Amount)
+}
+
+// CaptureKey names a reservation and a month.
+type CaptureKey struct {
+	// name is that of the reservation.
+	name  string
+	month int64
+}
+
+// AppendKey implements kv.Key.
+func (k CaptureKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.StringKey(k.name).AppendKey(b), uint64(k.month))
+}
+
+type projectMonth struct {
+	project uint64
+	month   int64
+}
+
+// AppendKey implements kv.Key.
+func (k projectMonth) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, k.project), uint64(k.month))
+}
+
+var (
+	// Captures has the payments that were made without a bill.
+	Captures = kv.NewTable(&schema.Tables, "usage/capture", (*Capture).fields, func(c Capture) CaptureKey { return c.Key }, 0).Filtered()
+
+	capturesByProject = kv.NewIndex(&schema.Tables, Captures, "usage/capture_by_project",
+		func(c Capture, add func(projectMonth)) { add(projectMonth{c.Purpose.Project.Born, c.Key.month}) })
+)
+
+// CapturesIn returns what a project paid in a month without a bill.
+func CapturesIn(r kv.Reader, project uint64, month int64) iter.Seq[Capture] {
+	return capturesByProject.Scan(r, projectMonth{project, month}, nil, false)
+}
+
+// record adds a payment to a reservation's capture for the month of a time, and to its project's statement.
+// The receiver describes the reservation.
+func (c Capture) record(tx *command.Tx, usedAt int64, p CapturedPayment) {
+	if p.Amount.IsZero() {
+		return
+	}
+	c.add(tx, usedAt, p)
+	if c.Purpose.Project.Born != 0 {
+		ledger.Expense{Purpose: c.Purpose, Account: p.Account.Path, Asset: c.Asset, Amount: p.Amount}.Record(tx)
+	}
+}
+
+// add adds a payment to the capture of the month of a time.
+func (c Capture) add(tx *command.Tx, at int64, p CapturedPayment) {
+	c.Key.month, _ = calendar.Month(at)
+	if stored, ok := Captures.Get(tx, c.Key); ok {
+		c = stored
+	}
+	c.Payments, c.LastPaid = slices.Clone(c.Payments), max(c.LastPaid, at)
+	same := func(old CapturedPayment) bool {
+		return old.Account == p.Account && old.Of == p.Of && old.Month == p.Month
+	}
+	if i := slices.IndexFunc(c.Payments, same); i >= 0 {
+		c.Payments[i].Amount = schema.AddAmounts(c.Payments[i].Amount, p.Amount)
+	} else {
+		c.Payments = append(c.Payments, p)
+	}
+	Captures.Put(tx.Tx, c)
+}
+
+// Paid returns what was paid, less refunds.
+func (c *Capture) Paid() (sum money.Amount) {
+	for _, p := range c.Payments {
+		sum = schema.AddAmounts(sum, p.Amount)
+	}
+	return sum
+}
+
+// Refund returns an amount, which is at most what was paid, to the accounts in proportion to their
+// payments. If it returns an error, the command must be refused.
+func (c *Capture) Refund(tx *command.Tx, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
+	c.Payments = slices.Clone(c.Payments)
+	var weights schema.Amounts
+	for _, p := range c.Payments {
+		weights = append(weights, p.Amount.Big())
+	}
+	for i, share := range weights.Apportion(amount.Big()) {
+		p, part := &c.Payments[i], money.FromBig(share)
+		if part.IsZero() {
+			continue
+		}
+		to, ok := RefundTarget(tx, p.Account, p.Of.Path, c.Asset)
+		if !ok {
+			return nil, fault.Conflict.New("%s, which paid, is closed, and no payer can take the refund in its place", p.Account.Path).With("path", string(p.Account.Path))
+		}
+		c.Refunds++
+		step := c.Key.name + "/refund/" + schema.MonthName(c.Key.month) + "/" + strconv.FormatUint(c.Refunds, 10)
+		if moved := TransferUpTo(tx, step, c.describeRefund(), c.Payee, to, part); moved != part {
+			return nil, fault.Insufficient.New("%s %s must move from %s to %s, but only %s can: check the balance, and that neither account is frozen or closed",
+				part.Format(c.Scale), c.Asset, c.Payee.Path, to.Path, moved.Format(c.Scale)).With("path", string(c.Payee.Path))
+		}
+		p.Amount = schema.SubOrZero(p.Amount, part)
+		if p.Of.Find(tx) != nil {
+			BudgetAt(p.Of.Path, p.Month, c.Asset).Unspend(tx, part)
+		}
+		UpdateAllocationOf(tx, p.Account)
+		if c.Purpose.Project.Born != 0 {
+			ledger.Expense{Purpose: c.Purpose, Account: to.Path, Asset: c.Asset, Refund: true, Amount: part, Reason: reason}.Record(tx)
+		}
+		credits = append(credits, &pb.Credited{Account: string(to.Path), Amount: part.Format(c.Scale), Asset: c.Asset})
+	}
+	Captures.Put(tx.Tx, *c)
+	return credits, nil
+}
+
+func (c *Capture) describeRefund() string {
+	text := "Refund of " + c.Purpose.Kind + " in " + schema.MonthName(c.Key.month)
+	if c.Purpose.Project.Path != "" {
+		text += " for " + string(c.Purpose.Project.Path)
+	}
+	return text + " on " + string(c.Purpose.Resource)
+}

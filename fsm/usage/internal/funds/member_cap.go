@@ -1,0 +1,239 @@
+package funds
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/notify"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A cap limits what one member can use of a project's money. It reserves nothing: jobs need both the
+// project's funds and room under the cap. Everything is kept by Born, and for every principal whether
+// or not it is a member now, so that neither a rename nor leaving resets it.
+
+// CapLimit is an amount in minor units, or none.
+type CapLimit struct {
+	Limited bool
+	Amount  money.Amount
+}
+
+func (l *CapLimit) fields(f kv.Fields) kv.Fields { return f.Bool(&l.Limited).Amount(&l.Amount) }
+
+// Format returns the amount, or "unlimited".
+func (l CapLimit) Format(scale uint8) string {
+	if !l.Limited {
+		return ledger.Unlimited
+	}
+	return l.Amount.Format(scale)
+}
+
+// ProjectCaps is what the caps of a project have in common.
+type ProjectCaps struct {
+	Project uint64
+	Asset   string
+	Scale   uint8
+	// Usage counts if it ends at start or later.
+	Start int64
+	// Period changes with start. Charges that were counted in another period no longer count.
+	Period command.ID
+	// Standard applies to all members but the manager, unless they have an exception.
+	Standard CapLimit
+}
+
+func (c *ProjectCaps) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&c.Project).Text(&c.Asset).Uint8(&c.Scale).Int(&c.Start).With(c.Period.Fields, c.Standard.fields)
+}
+
+// MemberKey has the Born of a project and of a principal.
+type MemberKey struct{ Project, Member uint64 }
+
+// Fields is its [kv.Layout].
+func (k *MemberKey) Fields(f kv.Fields) kv.Fields { return f.Uint(&k.Project, &k.Member) }
+
+// AppendKey implements kv.Key.
+func (k MemberKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(kv.AppendUint64Key(b, k.Project), k.Member)
+}
+
+// MemberUse is a principal's standing in a project that has caps.
+type MemberUse struct {
+	Key          MemberKey
+	HasException bool
+	Exception    CapLimit
+	// Used is in parts, as Plan.Cost returns them. Corrections can make it negative.
+	Used    *big.Int
+	Running RunningJobs
+}
+
+func (u *MemberUse) fields(f kv.Fields) kv.Fields {
+	f = schema.BigField(&u.Used, f.With(u.Key.Fields).Bool(&u.HasException).With(u.Exception.fields))
+	return kv.List(f, (*[]schedulerRunning)(&u.Running), maxRunningClusters, (*schedulerRunning).fields)
+}
+
+var (
+	// Caps has a row for each project that caps its members.
+	Caps = kv.NewTable(&schema.Tables, "usage/member_caps", (*ProjectCaps).fields, func(c ProjectCaps) schema.NodeID { return schema.NodeID(c.Project) }, kv.Resident)
+
+	// MemberUses has what each principal has used of a project with caps.
+	MemberUses = kv.NewTable(&schema.Tables, "usage/member_use", (*MemberUse).fields, func(u MemberUse) MemberKey { return u.Key }, 0)
+
+	// memberUsesByNode finds the rows that refer to a principal, or to a resource on which jobs run.
+	memberUsesByNode = kv.NewIndex(&schema.Tables, MemberUses, "usage/member_use_by_node", func(u MemberUse, add func(schema.NodeID)) {
+		add(schema.NodeID(u.Key.Member))
+		for _, running := range u.Running {
+			add(schema.NodeID(running.resource))
+		}
+	})
+)
+
+// MemberUseAt returns the stored row, or an empty one.
+func MemberUseAt(r kv.Reader, key MemberKey) MemberUse {
+	if u, ok := MemberUses.Get(r, key); ok {
+		return u
+	}
+	return MemberUse{Key: key, Used: new(big.Int)}
+}
+
+// MemberUsesIn returns the rows of a project.
+func MemberUsesIn(r kv.Reader, project uint64) []MemberUse {
+	return slices.Collect(MemberUses.Between(r, MemberKey{Project: project}, MemberKey{Project: project + 1}))
+}
+
+// IsMemberOf reports whether a principal is a member of a project.
+func IsMemberOf(r kv.Reader, principal, of path.Path) bool {
+	return slices.Contains(project.ProjectsOf(r, principal), of)
+}
+
+// Where a member's cap comes from.
+const (
+	byDefault   = "default"
+	byException = "exception"
+	asManager   = "manager"
+)
+
+// capStanding is a member's cap with what counts against it, in minor units.
+type capStanding struct {
+	limit CapLimit
+	rule  string
+	// used is the cost of what has ended, and unfinished the most that our own jobs can still cost.
+	used, unfinished money.Amount
+	running          RunningJobs
+}
+
+// standingOf requires the principal to be a member. managers are those of the project.
+func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path.Path) capStanding {
+	u := MemberUseAt(r, MemberKey{c.Project, member.Born})
+	s := capStanding{limit: c.Standard, rule: byDefault, running: u.Running}
+	s.used = schema.ClampToAmount(InMinorUnits(u.Used, plan.Down))
+	s.unfinished = schema.ClampToAmount(InMinorUnits(unfinishedCostOf(r, u.Key, c.Asset).cost, plan.Up))
+	switch {
+	case u.HasException:
+		s.limit, s.rule = u.Exception, byException
+	case slices.Contains(managers, member.Path):
+		s.limit, s.rule = CapLimit{}, asManager
+	}
+	return s
+}
+
+// InMinorUnits rounds a cost in parts, as Plan.Cost returns it, to minor units.
+func InMinorUnits(parts *big.Int, to plan.Rounding) *big.Int {
+	return plan.Round(new(big.Rat).SetFrac(parts, schema.Pow10(9)), to)
+}
+
+// reserved returns the most that unfinished jobs can cost, without those in the scheduler of a resource, or of none for 0.
+func (s *capStanding) reserved(except uint64) money.Amount {
+	sum := s.unfinished
+	for _, running := range s.running {
+		if running.resource != except {
+			sum = schema.MinAmount(schema.AddAmounts(sum, running.cost), money.Max)
+		}
+	}
+	return sum
+}
+
+// left returns what remains of a limited cap, leaving out what reserved does.
+func (s *capStanding) left(except uint64) money.Amount {
+	return schema.SubOrZero(s.limit.Amount, schema.AddAmounts(s.used, s.reserved(except)))
+}
+
+// CheckMemberCap refuses jobs of the purchase that can cost more than its person's cap has left. most is
+// their maximum cost, in parts of the asset. counted says that AddUnfinished has been told of it already.
+func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most money.Amount, counted bool) error {
+	of := p.Purpose.Project
+	if of.Born == 0 {
+		return nil
+	}
+	c := Caps.Ref(r, schema.NodeID(of.Born))
+	if c == nil || c.Asset != asset || now < c.Start {
+		return nil
+	}
+	member := p.Purpose.Person.Find(r)
+	if member == nil || !IsMemberOf(r, member.Path, of.Path) {
+		return nil
+	}
+	s := c.standingOf(r, member, notify.Manager(r, of.Path))
+	// The parts are added up before they are rounded, so that many small jobs fit as well as one large job.
+	others := unfinishedCostOf(r, MemberKey{of.Born, member.Born}, asset).cost
+	if counted {
+		others = schema.Sub(others, most.Big())
+	}
+	s.unfinished = schema.ClampToAmount(InMinorUnits(others, plan.Up))
+	needs := schema.SubOrZero(schema.ClampToAmount(InMinorUnits(schema.Add(others, most.Big()), plan.Up)), s.unfinished)
+	if !s.limit.Limited || schema.AddAmounts(s.used, s.reserved(0), needs).Cmp(s.limit.Amount) <= 0 {
+		return nil
+	}
+	return fault.Insufficient.New("the cap of %s in %s is %s %s, of which %s is used and %s reserved by unfinished jobs: the job needs %s, and %s is left; the project's manager can raise the cap",
+		member.Path, of.Path, s.limit.Format(c.Scale), c.Asset, s.used.Format(c.Scale), s.reserved(0).Format(c.Scale),
+		schema.ClampToAmount(InMinorUnits(most.Big(), plan.Up)).Format(c.Scale), s.left(0).Format(c.Scale)).
+		With("path", string(of.Path)).With("project", string(of.Path)).With("member", string(member.Path)).With("cap", s.limit.Format(c.Scale))
+}
+
+// RemoveCaps forgets what refers to a project, a principal or a resource that is being removed.
+func RemoveCaps(tx *command.Tx, p path.Path) {
+	if tx.Format < 4 {
+		return
+	}
+	switch {
+	case tree.IsProject(p):
+		DropCaps(tx, tree.RefTo(tx, p).Born)
+	case tree.IsResource(p):
+		ForgetRunning(tx, tree.RefTo(tx, p).Born, "")
+	case identity.IsPrincipalPath(p):
+		for _, u := range slices.Collect(memberUsesByNode.Scan(tx, schema.NodeID(tree.RefTo(tx, p).Born), nil, false)) {
+			MemberUses.Delete(tx.Tx, u.Key)
+		}
+	}
+}
+
+// DropCaps deletes a project's caps, and what its members have used of them.
+func DropCaps(tx *command.Tx, project uint64) {
+	if Caps.Ref(tx, schema.NodeID(project)) == nil {
+		return
+	}
+	Caps.Delete(tx.Tx, schema.NodeID(project))
+	for _, u := range MemberUsesIn(tx, project) {
+		MemberUses.Delete(tx.Tx, u.Key)
+	}
+}
+
+// Describe returns a member's cap as the API shows it.
+func (caps *ProjectCaps) Describe(r kv.Reader, member path.Path, managers []path.Path) *pb.MemberCap {
+	s := caps.standingOf(r, tree.Find(r, member), managers)
+	left := CapLimit{s.limit.Limited, s.left(0)}
+	return &pb.MemberCap{
+		Member: string(member), Cap: s.limit.Format(caps.Scale), Used: s.used.Format(caps.Scale), Reserved: s.reserved(0).Format(caps.Scale),
+		Left: left.Format(caps.Scale), Asset: caps.Asset, Rule: s.rule,
+	}
+}

@@ -1,0 +1,54 @@
+package funds
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+)
+
+// TransferUpTo moves as much of an amount as the accounts allow, and returns how much that was.
+func TransferUpTo(tx *command.Tx, step, description string, from, to project.Paying, amount money.Amount) money.Amount {
+	if !IsOpen(tx, from) || !IsOpen(tx, to) {
+		return money.Amount{}
+	}
+	moved, err := ledger.PayFor(tx, step, description, []path.Path{from.Path}, to.Path, amount)
+	if err != nil { // such as a ceiling of the account that is paid
+		return money.Amount{}
+	}
+	return moved
+}
+
+// RefundTarget returns the account that takes a refund: the one that paid or, if that is closed, its
+// allocation's source or an account of the present payer of the project.
+func RefundTarget(tx *command.Tx, paid project.Paying, of path.Path, asset string) (to project.Paying, ok bool) {
+	if IsOpen(tx, paid) {
+		return paid, true
+	}
+	if a, ok := AllocationOfAccount(tx, paid.ID); ok {
+		return a.Source, IsOpen(tx, a.Source)
+	}
+	for ; of != "" && tree.IsProject(of); of = of.Parent() {
+		payer, _ := project.OwnPayer(tx, of, tx.Time)
+		for _, account := range payer.Accounts {
+			if payer.Asset == asset && IsOpen(tx, account) {
+				return account, true
+			}
+		}
+	}
+	return to, false
+}
+
+// IsOpen reports whether an account still exists, and has not been replaced by a namesake.
+func IsOpen(r kv.Reader, a project.Paying) bool {
+	id, _, _, err := ledger.AccountAt(r, a.Path)
+	return err == nil && id == a.ID
+}
+
+// AmountsOf returns the balances of an account.
+func AmountsOf(r kv.Reader, account project.Paying, now int64) ledger.Amounts {
+	return ledger.AmountsOf(r, account.Path, account.ID, now)
+}
