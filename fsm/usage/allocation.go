@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 )
 
@@ -19,7 +20,7 @@ func updateAllocations(tx *command.Tx, of tree.Ref) {
 		funds.RenewAllocations(tx, of)
 	}
 	if n := of.Find(tx); n != nil {
-		_, _, _ = settleAll(tx, n) // if there are too many, they are settled within an hour
+		_, _, _ = bill.SettleAll(tx, n) // if there are too many, they are settled within an hour
 	}
 	for _, old := range slices.Collect(funds.AllocationsOfProject(tx, of.Born)) {
 		if old.Due != 0 {

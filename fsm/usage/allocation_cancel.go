@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -14,7 +15,7 @@ func cancelAfterPaying(tx *command.Tx, a *funds.Allocation) {
 	a.Cancelled, a.End = true, min(a.End, tx.Time)
 	a.KeepsRemainder = true
 	a.Store(tx)
-	_, _, _ = settleAll(tx, a.Project.Find(tx)) // if there are too many, they reclaim what they need within an hour
+	_, _, _ = bill.SettleAll(tx, a.Project.Find(tx)) // if there are too many, they reclaim what they need within an hour
 	*a, _ = funds.FindAllocation(tx, a.ID)
 	a.KeepsRemainder = false
 	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.Born)) {

@@ -8,7 +8,6 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -27,24 +26,6 @@ func (a *aliases) fields(f kv.Fields) kv.Fields {
 }
 
 var allAliases = kv.NewTable(&Schema, "usage/aliases", (*aliases).fields, func(a aliases) funds.AllowanceKey { return a.key }, 0)
-
-func fundingOf(r kv.Reader, of, resource *tree.Node, planName, measure string, now int64) *funds.AllowanceState {
-	state := &funds.AllowanceState{Now: now}
-	key := funds.AllowanceKey{Project: of.Born, Resource: resource.Born}
-	state.Allowance, state.Stored = funds.Allowances.Get(r, key)
-	if !state.Stored {
-		state.Allowance = funds.Allowance{Key: key, Paths: schema.Paths{ProjectPath: of.Path, ResourcePath: resource.Path}}
-	}
-	if valid, ok := funds.FundsOf(r, of.Path, resource.Path, planName, now); ok && valid.Of == of.Path {
-		state.Funds, state.Pays = valid, true
-		if state.Reservation.Held().IsZero() {
-			state.Asset, state.Scale = valid.Asset, valid.Scale
-		}
-	}
-	state.Price = funds.HighestPrice(plan.VersionsOf(r, resource.Born, planName), measure, state.Asset, now, funds.ClassesBelow(r, of.Path, now))
-	addUpBills(r, state)
-	return state
-}
 
 // checkNoJobsRun refuses to remove a project or resource while a scheduler runs jobs on its allowance.
 func checkNoJobsRun(tx *command.Tx, p path.Path) error {

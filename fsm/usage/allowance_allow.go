@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -172,15 +173,15 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 		results = append(results, result)
 	}
 	c.bookCorrections()
-	settleEach(tx, c.bills)
+	bill.SettleEach(tx, c.bills)
 	return results
 }
 
 func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, size *pb.AllowanceSize) *pb.AllowanceState {
-	state := fundingOf(tx, of, resource, req.Plan, req.Measure, tx.Time)
+	state := bill.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
 	if len(state.Unpaid) > 0 { // later, they would be paid from money that is meant for jobs
-		settleEach(tx, state.Unpaid)
-		state = fundingOf(tx, of, resource, req.Plan, req.Measure, tx.Time)
+		bill.SettleEach(tx, state.Unpaid)
+		state = bill.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
 	}
 	if !state.Stored {
 		state.Reservation.Name = "allowance#" + tx.NewID().String()

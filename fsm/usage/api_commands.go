@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -22,4 +23,10 @@ var (
 	SetClass = funds.SetClass
 	// Classes lists the classes that a project has had.
 	Classes = funds.Classes
+)
+
+// Settlement.
+var (
+	// Settle pays what is due of the bills of a project now. The cluster does so every hour.
+	Settle = bill.Settle
 )

@@ -20,7 +20,7 @@ const (
 	MaxPrices = schema.MaxPrices
 	// MaxDigits is how many digits after the point a measure can have.
 	MaxDigits = schema.MaxDigits
-	// MaxRecords is how many records a call has, and MaxResources of how many resources.
+	// MaxRecords is how many records a call Has, and MaxResources of how many resources.
 	MaxRecords   = schema.MaxRecords
 	MaxResources = schema.MaxResources
 	// MaxMeasures is how many measures a record has.

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -30,7 +31,7 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 			return fault.Conflict.New("plan %s of %s cannot charge a one-time fee: all its metrics must be sums", s.plan, s.resource)
 		}
 		key, reason := seen(tree.Find(tx, s.resource).Born, s.source, s.id), duplicate
-		if _, taken := recordsSeen.Find(tx, key); !taken {
+		if _, taken := bill.RecordsSeen.Find(tx, key); !taken {
 			reason = c.count(&s, key, how{})
 		}
 		if reason != "" {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -13,86 +14,61 @@ import (
 // This file keeps the sheets in step with the lines while records are counted and voided.
 
 // hasSheet reports whether usage of the series goes on a bill with a sheet.
-func (c *counting) hasSheet(s *series) bool { return c.tx.Format >= 4 && !plan.IsUncharged(s.plan) }
+func (c *counting) hasSheet(s *bill.Series) bool {
+	return c.tx.Format >= 4 && !plan.IsUncharged(s.Plan)
+}
 
-func (c *counting) timelineOf(s *series) funds.Timeline {
-	t, ok := c.timelines[s.planOf()]
+func (c *counting) timelineOf(s *bill.Series) funds.Timeline {
+	t, ok := c.timelines[s.PlanKey()]
 	if !ok {
-		t = funds.TimelineOf(c.tx, s.ProjectPath, s.ResourcePath, c.versions(s.resource, s.plan))
-		c.timelines[s.planOf()] = t
+		t = funds.TimelineOf(c.tx, s.ProjectPath, s.ResourcePath, c.versions(s.Resource, s.Plan))
+		c.timelines[s.PlanKey()] = t
 	}
 	return t
 }
 
-func (c *counting) loadBill(key schema.BillKey, paths schema.Paths) *billState {
-	b := billAt(c.tx, key, paths)
-	st := &billState{bill: &b, r: c.tx, all: c.versions(key.Resource, key.Plan), now: c.tx.Time}
+func (c *counting) loadBill(key schema.BillKey, paths schema.Paths) *bill.State {
+	b := bill.StoredOrEmpty(c.tx, key, paths)
+	st := &bill.State{Bill: &b, R: c.tx, Versions: c.versions(key.Resource, key.Plan), Now: c.tx.Time}
 	if t, ok := c.timelines[key.ProjectPlanKey]; ok {
-		st.funds = &t
+		st.CachedTimeline = &t
 	}
-	return st.read()
+	return st.Read()
 }
 
-func (c *counting) storeBill(st *billState) {
-	st.store(c.tx)
-	c.segmented[st.bill.key] = len(st.segments) > 1
-}
-
-// fundsOfRecord returns the funds for a record on the bill of a month, and the time for which they
-// were chosen. Late usage from before the first funds is paid by those of its bill.
-func fundsOfRecord(t funds.Timeline, r *record) (funds.Snapshot, schema.TimeRange) {
-	used := r.used()
-	valid := t.During(used)
-	if valid.Asset == "" && r.month != 0 {
-		used = schema.TimeRange{First: r.month, Last: r.month}
-		valid = t.During(used)
-	}
-	return funds.SnapshotOf(valid), used
+func (c *counting) storeBill(st *bill.State) {
+	st.Store(c.tx)
+	c.segmented[st.Bill.Key] = len(st.Segments) > 1
 }
 
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the sheet.
-func (c *counting) joinPart(s *series, version *plan.Version, r *record) *sheet {
-	key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
-	funds, used := fundsOfRecord(c.timelineOf(s), r)
-	stored, ok := sheets.Get(c.tx, key)
-	stored = stored.clone()
-	stored.key = key
-	r.part = stored.partFor(funds, used)
+func (c *counting) joinPart(s *bill.Series, version *plan.Version, r *bill.Record) *bill.Breakdown {
+	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
+	funds, used := bill.FundsOfRecord(c.timelineOf(s), r)
+	stored, ok := bill.Breakdowns.Get(c.tx, key)
+	stored = stored.Clone()
+	stored.Key = key
+	r.Part = stored.PartFor(funds, used)
 	// Most records add to lines that their part already has, and need nothing else of the bill.
-	isOldBill := !ok && bills.Ref(c.tx, key) != nil
-	if isOldBill || len(stored.parts) > 1 && !stored.parts[r.part].hasLinesOf(r, version) {
+	isOldBill := !ok && bill.Table.Ref(c.tx, key) != nil
+	if isOldBill || len(stored.Parts) > 1 && !stored.Parts[r.Part].HasLinesOf(r, version) {
 		st := c.loadBill(key, s.Paths)
-		st.storeRests()
+		st.StoreRests()
 		c.storeBill(st)
-		stored = st.sheet
-		r.part = stored.partFor(funds, used)
+		stored = st.Breakdown
+		r.Part = stored.PartFor(funds, used)
 	}
-	c.joined[partKey{key, r.part}] = true
+	c.joined[partKey{key, r.Part}] = true
 	return &stored
-}
-
-func (p *part) hasLinesOf(r *record, version *plan.Version) bool {
-	return !slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return !m.IsContinuous() && p.position(r.lineOf(&m)) < 0 })
-}
-
-// addRecord adds to a record's part by how much it raised a sum or a max. A max belongs to the first
-// usage that reached it, so a record that is earlier than that of another part makes the maxima stale.
-func (s *sheet) addRecord(r *record, m *plan.Metric, raised *big.Int, merged bool) {
-	s.parts[r.part].add(r.lineOf(m), raised)
-	for i := range s.parts {
-		if m.Function == plan.Maximum && i != int(r.part) && (merged || s.parts[i].used.Last > r.key.end) {
-			s.staleMaxima = true
-		}
-	}
 }
 
 // markStaleMaxima must be called after leaveParts, when the lines have changed.
 func (c *counting) markStaleMaxima() {
 	for _, key := range c.staleMaxima {
-		stored, _ := sheets.Get(c.tx, key)
-		stored.staleMaxima = true
-		sheets.Put(c.tx.Tx, stored)
+		stored, _ := bill.Breakdowns.Get(c.tx, key)
+		stored.StaleMaxima = true
+		bill.Breakdowns.Put(c.tx.Tx, stored)
 	}
 	c.staleMaxima = nil
 }
@@ -103,41 +79,41 @@ type partKey struct {
 }
 
 // sealBefore must be called before the points or lines of a gauge or an interval change.
-func (c *counting) sealBefore(s *series, month int64) {
-	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
+func (c *counting) sealBefore(s *bill.Series, month int64) {
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	if !c.hasSheet(s) || c.sealed[key] {
 		return
 	}
 	c.sealed[key] = true
-	if stored, ok := sheets.Get(c.tx, key); ok && c.continuesLastSegment(s, &stored) {
-		c.segmented[key] = len(stored.segments) > 1
+	if stored, ok := bill.Breakdowns.Get(c.tx, key); ok && c.continuesLastSegment(s, &stored) {
+		c.segmented[key] = len(stored.Segments) > 1
 		return
 	}
 	st := c.loadBill(key, s.Paths)
-	if len(st.segments) == 0 {
-		st.known = c.tx.Time
+	if len(st.Segments) == 0 {
+		st.Known = c.tx.Time
 	}
 	c.storeBill(st)
 }
 
 // continuesLastSegment reports whether sealing would change nothing but the time, as it mostly does.
-func (c *counting) continuesLastSegment(s *series, stored *sheet) bool {
-	_, end := calendar.Month(stored.key.Month)
+func (c *counting) continuesLastSegment(s *bill.Series, stored *bill.Breakdown) bool {
+	_, end := calendar.Month(stored.Key.Month)
 	switch {
-	case len(stored.segments) == 0 || stored.hasUncharged() || stored.staleMaxima:
+	case len(stored.Segments) == 0 || stored.HasUncharged() || stored.StaleMaxima:
 		return false
-	case stored.sealed >= end:
+	case stored.Sealed >= end:
 		return true
-	case !schema.IsSameNode(c.tx, s.ProjectPath, s.project):
+	case !schema.IsSameNode(c.tx, s.ProjectPath, s.Project):
 		return false
 	}
-	t, at := c.timelineOf(s), stored.sealed
-	funds := t.ForAccrual(c.versions(s.resource, s.plan), at, max(at, stored.known))
-	return stored.parts[stored.segments[len(stored.segments)-1].part].has(&funds) && len(t.ChangesIn(schema.TimeRange{First: at, Last: c.tx.Time})) == 0
+	t, at := c.timelineOf(s), stored.Sealed
+	funds := t.ForAccrual(c.versions(s.Resource, s.Plan), at, max(at, stored.Known))
+	return stored.Parts[stored.Segments[len(stored.Segments)-1].Part].Has(&funds) && len(t.ChangesIn(schema.TimeRange{First: at, Last: c.tx.Time})) == 0
 }
 
 // spreadGauge adds a change of a gauge to the segments of a month that have ended. An until of 0 is for good.
-func (c *counting) spreadGauge(s *series, metric string, month int64, by *big.Int, from, until int64) {
+func (c *counting) spreadGauge(s *bill.Series, metric string, month int64, by *big.Int, from, until int64) {
 	stored, ok := c.segmentedSheet(s, month)
 	if !ok {
 		return
@@ -145,45 +121,45 @@ func (c *counting) spreadGauge(s *series, metric string, month int64, by *big.In
 	if until == 0 {
 		until = schema.MaxTime
 	}
-	for _, w := range c.versions(s.resource, s.plan).Windows(metric, month) {
-		stored.spread(lineOnBill{metric, w.Revision, 0}, by, max(from, w.From), min(until, w.To))
+	for _, w := range c.versions(s.Resource, s.Plan).Windows(metric, month) {
+		stored.Spread(bill.LineID{Metric: metric, Revision: w.Revision, Late: 0}, by, max(from, w.From), min(until, w.To))
 	}
-	sheets.Put(c.tx.Tx, stored)
+	bill.Breakdowns.Put(c.tx.Tx, stored)
 }
 
 // spreadInterval is spreadGauge for an interval, which changes from the start of a record on.
-func (c *counting) spreadInterval(s *series, m *plan.Metric, month int64, by *big.Int, start int64) {
+func (c *counting) spreadInterval(s *bill.Series, m *plan.Metric, month int64, by *big.Int, start int64) {
 	if stored, ok := c.segmentedSheet(s, month); ok {
-		stored.spread(lineOnBill{m.Name, m.Revision, 0}, by, start, schema.MaxTime)
-		sheets.Put(c.tx.Tx, stored)
+		stored.Spread(bill.LineID{Metric: m.Name, Revision: m.Revision, Late: 0}, by, start, schema.MaxTime)
+		bill.Breakdowns.Put(c.tx.Tx, stored)
 	}
 }
 
 // segmentedSheet returns the sheet of a month if one of its segments has ended.
-func (c *counting) segmentedSheet(s *series, month int64) (sheet, bool) {
-	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
+func (c *counting) segmentedSheet(s *bill.Series, month int64) (bill.Breakdown, bool) {
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	if !c.segmented[key] {
-		return sheet{}, false
+		return bill.Breakdown{}, false
 	}
-	stored, _ := sheets.Get(c.tx, key)
-	return stored.clone(), true
+	stored, _ := bill.Breakdowns.Get(c.tx, key)
+	return stored.Clone(), true
 }
 
 // sealBillsOf brings the sheets of records up to date while these are still there, and returns the
 // records as they are then.
-func (c *counting) sealBillsOf(list []record) []record {
+func (c *counting) sealBillsOf(list []bill.Record) []bill.Record {
 	for i, r := range list {
-		if c.tx.Format < 4 || r.paid {
+		if c.tx.Format < 4 || r.Paid {
 			continue
 		}
-		s := allSeries.Ref(c.tx, r.series)
-		stored, ok := sheets.Get(c.tx, schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()})
-		version := &c.versions(s.resource, s.plan)[r.version-1]
-		hasIntervals := len(r.quantities) > len(version.Metrics)
-		readsRecords := !ok || stored.hasUncharged() || stored.staleMaxima || hasIntervals
-		if readsRecords || c.sealed[stored.key] {
-			c.sealBefore(s, r.billMonth())
-			list[i], _ = records.Get(c.tx, r.key)
+		s := bill.AllSeries.Ref(c.tx, r.Series)
+		stored, ok := bill.Breakdowns.Get(c.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
+		version := &c.versions(s.Resource, s.Plan)[r.Version-1]
+		hasIntervals := len(r.Quantities) > len(version.Metrics)
+		readsRecords := !ok || stored.HasUncharged() || stored.StaleMaxima || hasIntervals
+		if readsRecords || c.sealed[stored.Key] {
+			c.sealBefore(s, r.BillMonth())
+			list[i], _ = bill.Records.Get(c.tx, r.Key)
 		}
 	}
 	return list
@@ -192,19 +168,19 @@ func (c *counting) sealBillsOf(list []record) []record {
 // voidedOn are the voided records of one bill.
 type voidedOn struct {
 	key     schema.BillKey
-	series  *series
-	records []record
+	series  *bill.Series
+	records []bill.Record
 }
 
 // leaveParts takes records out of their sheets. It must be called before the lines change.
-func (c *counting) leaveParts(list []record) error {
+func (c *counting) leaveParts(list []bill.Record) error {
 	var changed []voidedOn
 	for _, r := range list {
-		s := allSeries.Ref(c.tx, r.series)
-		if !c.hasSheet(s) || r.paid {
+		s := bill.AllSeries.Ref(c.tx, r.Series)
+		if !c.hasSheet(s) || r.Paid {
 			continue
 		}
-		key := schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()}
+		key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
 		i := slices.IndexFunc(changed, func(v voidedOn) bool { return v.key == key })
 		if i < 0 {
 			i, changed = len(changed), append(changed, voidedOn{key: key, series: s})
@@ -214,28 +190,28 @@ func (c *counting) leaveParts(list []record) error {
 	for _, v := range changed {
 		st := c.loadBill(v.key, v.series.Paths)
 		c.watchLoaded(st)
-		st.shortenLanes(lessUsage)
-		if err := st.takeBack(v.records); err != nil {
+		st.ShortenCoverages(bill.LessUsage)
+		if err := st.TakeBack(v.records); err != nil {
 			return err
 		}
 		c.storeBill(st)
 		c.stopIntervals(v.records)
 	}
 	for _, v := range changed {
-		if stored, _ := sheets.Get(c.tx, v.key); len(stored.parts) > 1 && c.versions(v.key.Resource, v.key.Plan).HasMax() {
+		if stored, _ := bill.Breakdowns.Get(c.tx, v.key); len(stored.Parts) > 1 && c.versions(v.key.Resource, v.key.Plan).HasMax() {
 			c.staleMaxima = append(c.staleMaxima, v.key)
 		}
 	}
 	return nil
 }
 
-func (c *counting) stopIntervals(voided []record) {
+func (c *counting) stopIntervals(voided []bill.Record) {
 	for _, r := range voided {
-		s := allSeries.Ref(c.tx, r.series)
-		version := &c.versions(s.resource, s.plan)[r.version-1]
+		s := bill.AllSeries.Ref(c.tx, r.Series)
+		version := &c.versions(s.Resource, s.Plan)[r.Version-1]
 		for i := range version.Metrics {
-			if m := &version.Metrics[i]; m.Function == plan.Interval && r.month == 0 {
-				c.spreadInterval(s, m, r.billMonth(), schema.Sub(r.quantities[version.BeforeIndex(i)], r.quantities[i]), r.start)
+			if m := &version.Metrics[i]; m.Function == plan.Interval && r.Month == 0 {
+				c.spreadInterval(s, m, r.BillMonth(), schema.Sub(r.Quantities[version.BeforeIndex(i)], r.Quantities[i]), r.Start)
 			}
 		}
 	}
@@ -245,17 +221,17 @@ func (c *counting) stopIntervals(voided []record) {
 // An allocation pays only for its own period, so without a payer such usage stays due.
 func (c *counting) chargeImported() {
 	for _, key := range c.bills {
-		stored, _ := sheets.Get(c.tx, key)
-		if !stored.hasUncharged() && (len(stored.segments) > 0 || !c.sealed[key]) {
+		stored, _ := bill.Breakdowns.Get(c.tx, key)
+		if !stored.HasUncharged() && (len(stored.Segments) > 0 || !c.sealed[key]) {
 			continue
 		}
-		b, _ := bills.Get(c.tx, key)
+		b, _ := bill.Table.Get(c.tx, key)
 		st := c.loadBill(key, b.Paths)
-		present := funds.SnapshotOf(st.timeline().At(c.tx.Time))
+		present := funds.SnapshotOf(st.Timeline().At(c.tx.Time))
 		present.Allocations = nil
-		for i := range st.parts {
-			if p := &st.parts[i]; !p.funds.IsCharged() {
-				p.setFunds(present)
+		for i := range st.Parts {
+			if p := &st.Parts[i]; !p.Funds.IsCharged() {
+				p.SetFunds(present)
 			}
 		}
 		c.storeBill(st)
@@ -277,7 +253,7 @@ func (c *counting) lacksPrice(project uint64, s *sent, versions plan.Versions, v
 	if c.tx.Format < 4 {
 		return c.lacksPriceFormat3(s, versions, version)
 	}
-	of := &series{seriesNames: seriesNames{project: project, resource: version.ID.Resource, plan: s.plan}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
+	of := &bill.Series{SeriesNames: bill.SeriesNames{Project: project, Resource: version.ID.Resource, Plan: s.plan}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
 	funds := c.timelineOf(of).During(schema.TimeRange{First: s.start, Last: s.end})
 	return funds.Asset != "" && !version.HasPrice(funds.Asset)
 }

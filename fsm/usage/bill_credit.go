@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -44,7 +45,7 @@ func noteCredit(req *pb.CreditRequest) *command.Note {
 type crediting struct {
 	tx       *command.Tx
 	reason   string
-	bills    []*billState
+	bills    []*bill.State
 	captures []funds.Capture
 	given    schema.Tally[fundedBy]
 }
@@ -66,8 +67,8 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 		tx.Note(&command.Note{What: d.String()})
 	}
 	for _, st := range c.bills {
-		st.payRefunds(tx)
-		st.finish(tx)
+		st.PayRefunds(tx)
+		st.Finish(tx)
 	}
 	res, told := &pb.CreditResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
 	for _, to := range c.given.Keys {
@@ -85,9 +86,9 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 	if err != nil {
 		return err
 	}
-	for _, born := range projectsAt(c.tx, req.Project) {
-		for _, b := range billsIn(c.tx, born, resource.Born, req.Plan, month) {
-			c.bills = append(c.bills, b.evaluate(c.tx, plan.VersionsOf(c.tx, resource.Born, b.key.Plan), c.tx.Time))
+	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
+		for _, b := range bill.InMonth(c.tx, born, resource.Born, req.Plan, month) {
+			c.bills = append(c.bills, b.Evaluate(c.tx, plan.VersionsOf(c.tx, resource.Born, b.Key.Plan), c.tx.Time))
 		}
 		for one := range funds.CapturesIn(c.tx, born, month) {
 			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
@@ -100,29 +101,22 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 }
 
 // creditable returns what is paid or due in each asset.
-func (c *crediting) creditable() (all []debt) {
+func (c *crediting) creditable() (all []bill.Debt) {
 	for _, st := range c.bills {
-		for _, i := range st.oldestFirst() {
-			p := &st.parts[i]
-			all = addDebt(all, debt{p.funds.Asset, p.funds.Scale, schema.Add(st.dues(i).Sum(), p.paidByLane().Sum())})
+		for _, i := range st.OldestFirst() {
+			p := &st.Parts[i]
+			all = bill.AddDebt(all, bill.Debt{Asset: p.Funds.Asset, Scale: p.Funds.Scale, Amount: schema.Add(st.Dues(i).Sum(), p.PaidByShare().Sum())})
 		}
 	}
 	for _, one := range c.captures {
-		all = addDebt(all, debt{one.Asset, one.Scale, one.Paid().Big()})
+		all = bill.AddDebt(all, bill.Debt{Asset: one.Asset, Scale: one.Scale, Amount: one.Paid().Big()})
 	}
 	return all
 }
 
-func (p *part) paidByLane() (paid schema.Amounts) {
-	for _, l := range p.lanes {
-		paid = append(paid, l.total(paidRun))
-	}
-	return paid
-}
-
 // amountsFor returns how much the request credits in each asset.
-func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]debt, error) {
-	all := slices.DeleteFunc(c.creditable(), func(d debt) bool { return req.Asset != "" && d.asset != req.Asset })
+func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]bill.Debt, error) {
+	all := slices.DeleteFunc(c.creditable(), func(d bill.Debt) bool { return req.Asset != "" && d.Asset != req.Asset })
 	switch {
 	case len(all) == 0 && req.Asset != "":
 		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited", req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(month))
@@ -131,35 +125,35 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]debt, erro
 	case req.Amount == "":
 		return all, nil
 	case len(all) > 1:
-		return nil, fault.Invalid.New("%s was charged in %s and in %s: name the asset of the amount", req.Project, all[0].asset, all[1].asset)
+		return nil, fault.Invalid.New("%s was charged in %s and in %s: name the asset of the amount", req.Project, all[0].Asset, all[1].Asset)
 	}
-	amount, err := money.Parse(req.Amount, all[0].scale)
+	amount, err := money.Parse(req.Amount, all[0].Scale)
 	switch {
 	case err != nil:
 		return nil, err
 	case amount.IsZero():
 		return nil, fault.Invalid.New("the amount must be more than 0")
-	case amount.Big().Cmp(all[0].amount) > 0:
+	case amount.Big().Cmp(all[0].Amount) > 0:
 		return nil, fault.Insufficient.New("cannot credit %s %s: only %s of what %s was charged for %s in %s is paid or due",
-			amount.Format(all[0].scale), all[0].asset, all[0].String(), req.Project, req.Resource, schema.MonthName(month))
+			amount.Format(all[0].Scale), all[0].Asset, all[0].String(), req.Project, req.Resource, schema.MonthName(month))
 	}
-	all[0].amount = amount.Big()
+	all[0].Amount = amount.Big()
 	return all, nil
 }
 
 // give cancels debts, then refunds the latest payments of bills, and then those of jobs and storage.
-func (c *crediting) give(d debt) error {
-	rest := d.amount
-	c.eachPart(d.asset, func(st *billState, i int) {
-		cancelled := st.cancelDue(i, creditedRun, rest, c.reason)
-		c.note("", d.asset, cancelled)
+func (c *crediting) give(d bill.Debt) error {
+	rest := d.Amount
+	c.eachPart(d.Asset, func(st *bill.State, i int) {
+		cancelled := st.CancelDue(i, bill.Credited, rest, c.reason)
+		c.note("", d.Asset, cancelled)
 		rest = schema.Sub(rest, cancelled)
 	})
-	c.eachPart(d.asset, func(st *billState, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
+	c.eachPart(d.Asset, func(st *bill.State, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
 	for i := range slices.Backward(c.captures) {
 		one := &c.captures[i]
 		amount := schema.Min(rest, one.Paid().Big())
-		if one.Asset != d.asset || amount.Sign() == 0 {
+		if one.Asset != d.Asset || amount.Sign() == 0 {
 			continue
 		}
 		credits, err := one.Refund(c.tx, money.FromBig(amount), c.reason)
@@ -167,7 +161,7 @@ func (c *crediting) give(d debt) error {
 			return err
 		}
 		for _, given := range credits {
-			c.note(path.Path(given.Account), d.asset, schema.ParseMinorUnits(given.Amount))
+			c.note(path.Path(given.Account), d.Asset, schema.ParseMinorUnits(given.Amount))
 		}
 		rest = schema.Sub(rest, amount)
 	}
@@ -175,10 +169,10 @@ func (c *crediting) give(d debt) error {
 }
 
 // eachPart calls do for the parts in an asset, newest first.
-func (c *crediting) eachPart(asset string, do func(st *billState, i int)) {
+func (c *crediting) eachPart(asset string, do func(st *bill.State, i int)) {
 	for _, st := range c.bills {
-		for _, i := range slices.Backward(st.oldestFirst()) {
-			if st.parts[i].funds.Asset == asset {
+		for _, i := range slices.Backward(st.OldestFirst()) {
+			if st.Parts[i].Funds.Asset == asset {
 				do(st, i)
 			}
 		}
@@ -186,30 +180,30 @@ func (c *crediting) eachPart(asset string, do func(st *billState, i int)) {
 }
 
 // refundPart replaces up to a limit of a part's payments by a credit, and returns how much.
-func (c *crediting) refundPart(st *billState, i int, limit *big.Int) *big.Int {
-	p := &st.parts[i]
-	paid := p.paidByLane()
+func (c *crediting) refundPart(st *bill.State, i int, limit *big.Int) *big.Int {
+	p := &st.Parts[i]
+	paid := p.PaidByShare()
 	amount := schema.Min(limit, paid.Sum())
 	if amount.Sign() == 0 {
 		return amount
 	}
-	partial := st.partialFunds(i)
+	partial := st.PartialFunds(i)
 	for j, share := range paid.Apportion(amount) {
-		for _, r := range st.giveBack(i, p.lanes[j].removeLatest(paidRun, share)) {
-			c.note(r.account.Path, p.funds.Asset, r.amount)
-			p.lanes[j].cover(creditFor(r, partial))
+		for _, e := range st.GiveBack(i, p.Coverages[j].RemoveLatest(bill.Paid, share)) {
+			c.note(e.Account.Path, p.Funds.Asset, e.Amount)
+			p.Coverages[j].Cover(creditFor(e, partial))
 		}
 	}
-	st.noteRelief(creditedRun, p.funds.Asset, c.reason, amount)
+	st.NoteWaiver(bill.Credited, p.Funds.Asset, c.reason, amount)
 	return amount
 }
 
 // creditFor returns the credit that replaces a payment. If partial funds made the payment, the credit
 // names them, so that it is traced to the usage of their period and they do not pay for that again.
-func creditFor(payment run, partial []datedAccounts) run {
-	credit := run{kind: creditedRun, amount: payment.amount}
-	if slices.ContainsFunc(partial, func(funds datedAccounts) bool { return funds.hasPaid(payment) }) {
-		credit.paidBy = payment.paidBy
+func creditFor(payment bill.CoverageEntry, partial []bill.DatedAccounts) bill.CoverageEntry {
+	credit := bill.CoverageEntry{Kind: bill.Credited, Amount: payment.Amount}
+	if slices.ContainsFunc(partial, func(funds bill.DatedAccounts) bool { return funds.HasPaid(payment) }) {
+		credit.PaidBy = payment.PaidBy
 	}
 	return credit
 }

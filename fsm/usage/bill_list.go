@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -66,13 +66,13 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		}
 	}
 	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), firstMonth, end, after, !req.Overdue) { // a removed project has no debts
-		if unpaid && b.next == 0 && at.project != "" || !b.IsReadable(reads, b.key.ProjectPlanKey) { // a debt keeps its bill scheduled
+		if unpaid && b.Next == 0 && at.project != "" || !b.IsReadable(reads, b.Key.ProjectPlanKey) { // a debt keeps its bill scheduled
 			continue
 		}
-		if req.Overdue && !b.isOverdue(v) {
+		if req.Overdue && !b.IsOverdue(v) {
 			continue
 		}
-		rows := b.rows(v, told)
+		rows := billRows(v, &b, told)
 		if unpaid {
 			rows = slices.DeleteFunc(rows, func(row billRow) bool { return schema.ParseMinorUnits(row.Due).Sign() == 0 })
 		}
@@ -94,16 +94,16 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 // billsAfter returns the bills of some months that follow the cursor: first those of the projects at
 // and below top, then those of the projects that were removed from there. firstMonth returns where
 // to begin for a project, or false to skip it.
-func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64, bool), end int64, after billCursor, withRemoved bool) iter.Seq2[billCursor, bill] {
-	return func(yield func(billCursor, bill) bool) {
+func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64, bool), end int64, after billCursor, withRemoved bool) iter.Seq2[billCursor, bill.Bill] {
+	return func(yield func(billCursor, bill.Bill) bool) {
 		each := func(p path.Path, born uint64) bool {
 			month, wanted := firstMonth(born)
 			if !wanted {
 				return true
 			}
-			for b := range bills.Between(r, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}, schema.BillKey{Month: end, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}) {
-				given := p == after.project && string(b.key.AppendKey(nil)) <= string(after.bill.AppendKey(nil))
-				if !given && !yield(billCursor{p, b.key}, b) {
+			for b := range bill.Table.Between(r, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}, schema.BillKey{Month: end, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}) {
+				given := p == after.project && string(b.Key.AppendKey(nil)) <= string(after.bill.AppendKey(nil))
+				if !given && !yield(billCursor{p, b.Key}, b) {
 					return false
 				}
 			}
@@ -121,7 +121,7 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 		if !withRemoved {
 			return
 		}
-		for born, at := range removedProjects(r, first) {
+		for born, at := range bill.RemovedProjects(r, first) {
 			if belongsBelow(r, top, at, born) && !each("", born) {
 				return
 			}
@@ -137,16 +137,4 @@ func from(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 		}
 		tree.Subtree(r, top, first)(yield)
 	}
-}
-
-func (it *item) describe(versions plan.Versions, scale uint8) *pb.UsageLine {
-	version, m := versions.Revision(it.metric, it.revision)
-	l := &pb.UsageLine{
-		Metric: it.metric, Quantity: schema.FormatDecimal(m.Units(it.quantity, version.Digits)), Unit: m.Unit,
-		Price: schema.TrimZeros(it.price.Format(plan.PriceScale)), Amount: schema.FormatSigned(it.amount, scale),
-	}
-	if it.corrects != 0 {
-		l.Correction, l.CorrectedMonth = true, schema.MonthName(it.corrects)
-	}
-	return l
 }

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -110,13 +111,13 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 	}
 	res, told := &pb.PayDebtsResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
 	total, unpaid := new(big.Int), new(big.Int)
-	for _, key := range settleEach(tx, keys) { // their own funds pay first
-		b, _ := bills.Get(tx, key)
-		st := b.evaluate(tx, plan.VersionsOf(tx, key.Resource, key.Plan), tx.Time)
-		before := st.dueIn(from.asset)
+	for _, key := range bill.SettleEach(tx, keys) { // their own funds pay first
+		b, _ := bill.Table.Get(tx, key)
+		st := b.Evaluate(tx, plan.VersionsOf(tx, key.Resource, key.Plan), tx.Time)
+		before := st.DueIn(from.asset)
 		from.pay(tx, st)
-		st.finish(tx)
-		if due := st.dueIn(from.asset); before.Sign() > 0 {
+		st.Finish(tx)
+		if due := st.DueIn(from.asset); before.Sign() > 0 {
 			total, unpaid = schema.Add(total, schema.Sub(before, due)), schema.Add(unpaid, due)
 			res.Debts = append(res.Debts, &pb.PaidDebt{
 				Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: key.Plan, Month: schema.MonthName(key.Month),
@@ -139,24 +140,24 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 	reads := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
 	var otherAsset string
 	for n := range tree.Subtree(tx, top, "") {
-		for _, b := range billsOf(tx, n.Born) {
+		for _, b := range bill.OfProject(tx, n.Born) {
 			switch {
-			case b.next == 0 || !reads(n.Path) || !b.exists(tx):
+			case b.Next == 0 || !reads(n.Path) || !b.Exists(tx):
 				continue
-			case req.MonthUnixNanos != 0 && b.key.Month != month, in.resource != "" && !in.resource.Covers(b.ResourcePath):
+			case req.MonthUnixNanos != 0 && b.Key.Month != month, in.resource != "" && !in.resource.Covers(b.ResourcePath):
 				continue
 			case from.allocation != nil && !from.allocation.Covers(tx, b.ResourcePath):
 				continue
 			}
-			for _, d := range b.evaluate(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time).debts() {
-				if d.asset == from.asset {
-					keys = append(keys, b.key)
+			for _, d := range b.Evaluate(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Debts() {
+				if d.Asset == from.asset {
+					keys = append(keys, b.Key)
 				} else {
-					otherAsset = d.asset
+					otherAsset = d.Asset
 				}
 			}
-			if len(keys) > maxSettled {
-				return nil, fault.Exhausted.New("%s has more than %d unpaid bills, the limit of one call: name a month, a resource or a subproject", top, maxSettled)
+			if len(keys) > bill.MaxSettled {
+				return nil, fault.Exhausted.New("%s has more than %d unpaid bills, the limit of one call: name a month, a resource or a subproject", top, bill.MaxSettled)
 			}
 		}
 	}
@@ -170,24 +171,15 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 	return keys, nil
 }
 
-func (from *debtPayer) pay(tx *command.Tx, st *billState) {
-	for _, i := range st.oldestFirst() {
+func (from *debtPayer) pay(tx *command.Tx, st *bill.State) {
+	for _, i := range st.OldestFirst() {
 		switch {
-		case st.parts[i].funds.Asset != from.asset:
+		case st.Parts[i].Funds.Asset != from.asset:
 		case from.allocation != nil:
-			st.collectFromAllocation(tx, i, from.allocation.ID, st.costs[i])
+			st.CollectFromAllocation(tx, i, from.allocation.ID, st.Costs[i])
 		default:
-			by := paidBy{account: from.account}
-			st.coverWith(i, by, st.costs[i], func(wanted *big.Int) *big.Int { return st.takeFree(tx, i, by, wanted) })
+			by := bill.PaidBy{Account: from.account}
+			st.CoverWith(i, by, st.Costs[i], func(wanted *big.Int) *big.Int { return st.TakeFree(tx, i, by, wanted) })
 		}
 	}
-}
-
-func (st *billState) dueIn(asset string) *big.Int {
-	for _, d := range st.debts() {
-		if d.asset == asset {
-			return d.amount
-		}
-	}
-	return new(big.Int)
 }

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -42,17 +42,17 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 	at, _ := path.Parse(req.Project)
 	var projects []uint64
 	if !req.Undo { // a removed project may have debts from before format 4
-		projects = formerProjectsAt(tx, at)
+		projects = bill.FormerProjectsAt(tx, at)
 	}
 	if n := tree.Find(tx, at); n != nil {
 		projects = append(projects, n.Born)
 	}
 	res := &pb.WriteOffResponse{Index: tx.Index}
 	for _, born := range projects {
-		for _, b := range billsIn(tx, born, resource.Born, req.Plan, month) {
-			for _, d := range b.changeWriteOff(tx, req) {
-				res.Bills = append(res.Bills, &pb.WrittenOff{Plan: b.key.Plan, Month: schema.MonthName(month), Amount: schema.FormatSigned(d.amount, d.scale), Asset: d.asset})
-				tx.Note(&command.Note{What: d.String() + " of plan " + b.key.Plan + " in " + schema.MonthName(month)})
+		for _, b := range bill.InMonth(tx, born, resource.Born, req.Plan, month) {
+			for _, d := range b.ChangeWriteOff(tx, req) {
+				res.Bills = append(res.Bills, &pb.WrittenOff{Plan: b.Key.Plan, Month: schema.MonthName(month), Amount: schema.FormatSigned(d.Amount, d.Scale), Asset: d.Asset})
+				tx.Note(&command.Note{What: d.String() + " of plan " + b.Key.Plan + " in " + schema.MonthName(month)})
 			}
 		}
 	}
@@ -64,22 +64,6 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 		return nil, fault.NotFound.New("%s has no bill for %s in %s %s", at, resource.Path, schema.MonthName(month), state)
 	}
 	return res, nil
-}
-
-// changeWriteOff returns what it wrote off or restored. What the funds can pay, they do.
-func (b *bill) changeWriteOff(tx *command.Tx, req *pb.WriteOffRequest) (changed []debt) {
-	st := b.evaluate(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time)
-	if req.Undo {
-		changed = st.undoWriteOff(req.Reason)
-	}
-	if b.exists(tx) {
-		st.reconcile(tx)
-	}
-	if !req.Undo {
-		changed = st.writeOff(req.Reason)
-	}
-	st.finish(tx)
-	return changed
 }
 
 func noteWriteOff(req *pb.WriteOffRequest) *command.Note {

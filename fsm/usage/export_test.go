@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	pb "acquired/proto/acquired/v1"
 )
@@ -17,10 +18,10 @@ import (
 var PlantLevel = command.Define(&Commands, "usage.plant_level", command.Public[*pb.StopUsageRequest],
 	func(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
 		c := newCounting(tx)
-		for _, s := range slices.Collect(allSeries.All(tx)) {
-			versions := c.versions(s.resource, s.plan)
+		for _, s := range slices.Collect(bill.AllSeries.All(tx)) {
+			versions := c.versions(s.Resource, s.Plan)
 			for _, name := range versions.Gauges() {
-				if s.instance == req.Instance {
+				if s.Instance == req.Instance {
 					c.set(&s, versions, name, big.NewInt(99), req.AtUnixNanos)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -58,32 +59,25 @@ func addPrices(o *facts.Object, metric string, prices []plan.Price) {
 	}
 }
 
-var _ = facts.Watch(correctedPrices, func(r kv.Reader, p *correctedPrice, s *facts.Set) {
-	p.addTo(s, p.key.planPrices(r))
+var _ = facts.Watch(bill.CorrectedPrices, func(r kv.Reader, p *bill.CorrectedPrice, s *facts.Set) {
+	addCorrectedPriceFacts(p, s, p.Key.PlanPrices(r))
 })
 
 // A correction that continues in the background is recorded when it starts.
-var _ = facts.Watch(pendingPrices, func(r kv.Reader, p *correctedPrice, s *facts.Set) {
-	if earlier := correctedPrices.Ref(r, p.key); earlier != nil {
-		p.addTo(s, earlier.prices)
+var _ = facts.Watch(bill.PendingPrices, func(r kv.Reader, p *bill.CorrectedPrice, s *facts.Set) {
+	if earlier := bill.CorrectedPrices.Ref(r, p.Key); earlier != nil {
+		addCorrectedPriceFacts(p, s, earlier.Prices)
 		return
 	}
-	p.addTo(s, p.key.planPrices(r))
+	addCorrectedPriceFacts(p, s, p.Key.PlanPrices(r))
 })
 
-func (k priceKey) planPrices(r kv.Reader) []plan.Price {
-	if version := plan.Table.Ref(r, k.revision); version != nil && version.Metric(k.metric) != nil {
-		return version.Metric(k.metric).Prices
-	}
-	return nil
-}
-
-func (p *correctedPrice) addTo(s *facts.Set, earlier []plan.Price) {
-	revision := p.key.revision
-	name := p.key.metric + " in " + schema.MonthName(p.key.month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
+func addCorrectedPriceFacts(p *bill.CorrectedPrice, s *facts.Set, earlier []plan.Price) {
+	revision := p.Key.Revision
+	name := p.Key.Metric + " in " + schema.MonthName(p.Key.Month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
 	o := s.Add(facts.WithID(revision.Resource), "corrected price", name)
-	addPrices(o, p.key.metric, p.prices)
-	addPrices(o.Replaces(), p.key.metric, earlier)
+	addPrices(o, p.Key.Metric, p.Prices)
+	addPrices(o.Replaces(), p.Key.Metric, earlier)
 }
 
 var _ = facts.Watch(funds.ProjectClassTable, func(_ kv.Reader, c *funds.ProjectClasses, s *facts.Set) {
@@ -143,13 +137,6 @@ func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
 var _ = facts.Watch(schema.MonthHolds, func(_ kv.Reader, h *schema.MonthHold, s *facts.Set) {
 	s.Add(facts.At(tree.Resources), "hold", "on "+schema.MonthName(h.Month)).Time("until", h.Until)
 })
-
-// The audit log leaves out these tables.
-var (
-	_ = facts.Ignore(facts.Traffic, records)
-	_ = facts.Ignore(facts.Derived, allSeries, totals, points, lines, importedMonths, dues, repricings)
-	_ = facts.Ignore(schema.ChargesReason, bills, sheets, splits, splitParts, corrections, adjustments, reliefs, writeOffChanges)
-)
 
 // The audit log leaves out these tables.
 var (

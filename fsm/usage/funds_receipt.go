@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -70,11 +71,11 @@ func mayLearnAccounts(tx *command.Tx, project path.Path, accounts []path.Path) e
 }
 
 func summarizeBills(r kv.Reader, summary *ledger.Summary, of, resource uint64, month int64) {
-	for _, b := range billsIn(r, of, resource, "", month) {
-		versions := plan.VersionsOf(r, resource, b.key.Plan)
-		for step := uint64(1); step <= b.steps; step++ {
-			for _, p := range ledger.PaymentsOf(r, b.stepName(step)) {
-				if isRefund(versions, p) {
+	for _, b := range bill.InMonth(r, of, resource, "", month) {
+		versions := plan.VersionsOf(r, resource, b.Key.Plan)
+		for step := uint64(1); step <= b.Steps; step++ {
+			for _, p := range ledger.PaymentsOf(r, b.StepName(step)) {
+				if bill.IsRefund(versions, p) {
 					summary.AddRefund(p.CreditID, p.DebitID, p.Asset, p.Amount)
 				} else {
 					summary.AddPayment(p.DebitID, p.CreditID, p.Asset, p.Amount)

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -28,8 +29,8 @@ type budgetOfProject struct {
 func (f *verifying) verifyFunds() {
 	sums := &verifyingFunds{verifying: f}
 	sums.compareHolds()
-	for p := range billPayments(f.v) {
-		sums.addPayment(p.account.ID, p.of, p.bill.Month, p.asset, p.amount)
+	for p := range bill.AllPayments(f.v) {
+		sums.addPayment(p.Account.ID, p.Of, p.Bill.Month, p.Asset, p.Amount)
 	}
 	for c := range funds.Captures.All(f.v) {
 		for _, p := range c.Payments {

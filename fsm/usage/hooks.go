@@ -7,8 +7,8 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -23,7 +23,7 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 	}
 	switch {
 	case tree.IsProject(p):
-		if err := payLast(tx, p); err != nil || tx.Format < 3 {
+		if err := bill.SettleBeforeRemoval(tx, p); err != nil || tx.Format < 3 {
 			return err
 		}
 		return checkProjectIdle(tx, tree.Find(tx, p))
@@ -34,11 +34,11 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 }
 
 func checkProjectIdle(tx *command.Tx, n *tree.Node) error {
-	for b := range bills.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
-		if b.next == 0 {
+	for b := range bill.Table.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
+		if b.Next == 0 {
 			continue
 		}
-		if err := b.checkStopped(tx, n.Path); err != nil {
+		if err := b.CheckStopped(tx, n.Path); err != nil {
 			return err
 		}
 	}
@@ -57,44 +57,23 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 	if count, _ := failedCounts.Get(tx, schema.NodeID(n.Born)); count.n > 0 {
 		return fault.Conflict.New("%s has %d failed usage records: retry or discard them first", n.Path, count.n).With("path", string(n.Path))
 	}
-	for d := range dues.All(tx) {
-		if d.bill.Resource != n.Born {
+	for d := range bill.Schedule.All(tx) {
+		if d.Bill.Resource != n.Born {
 			continue
 		}
-		b, _ := bills.Get(tx, d.bill)
-		if !schema.IsSameNode(tx, b.ProjectPath, b.key.Project) {
+		b, _ := bill.Table.Get(tx, d.Bill)
+		if !schema.IsSameNode(tx, b.ProjectPath, b.Key.Project) {
 			continue
 		}
-		if err := b.checkStopped(tx, n.Path); err != nil {
+		if err := b.CheckStopped(tx, n.Path); err != nil {
 			return err
 		}
-		if b.hasMoneyToMove(tx) {
+		if b.HasMoneyToMove(tx) {
 			return fault.Conflict.New("%s has bills that are not settled, such as that of %s for %s: see acquired usage bills and acquired usage settle",
-				n.Path, b.ProjectPath, schema.MonthName(b.key.Month)).With("path", string(n.Path))
+				n.Path, b.ProjectPath, schema.MonthName(b.Key.Month)).With("path", string(n.Path))
 		}
 	}
 	return nil
-}
-
-func (b *bill) hasMoneyToMove(tx *command.Tx) bool {
-	versions := plan.VersionsOf(tx, b.key.Resource, b.key.Plan)
-	if tx.Format < 4 {
-		b.assignPayer(tx, versions, tx.Time)
-		return b.hasPayer() && b.outstanding(schema.ClampToAmount(b.payable(tx, versions, tx.Time)).Big()).Sign() != 0
-	}
-	st := b.evaluate(tx, versions, tx.Time)
-	return len(st.debts())+len(st.refunds) > 0
-}
-
-// checkStopped refuses to remove p while the usage of the bill still accrues: nobody could report
-// its end afterwards.
-func (b *bill) checkStopped(tx *command.Tx, p path.Path) error {
-	_, monthEnd := calendar.Month(b.key.Month)
-	if !b.runs(tx, plan.VersionsOf(tx, b.key.Resource, b.key.Plan), tx.Time < monthEnd) {
-		return nil
-	}
-	return fault.Conflict.New("%s is still using %s under plan %s: stop its instances first; acquired usage running lists them",
-		b.ProjectPath, b.ResourcePath, b.key.Plan).With("path", string(p))
 }
 
 // removal is the second in which a project was last removed from a path.
@@ -144,6 +123,6 @@ func retireProject(tx *command.Tx, p path.Path) {
 
 // hasLines reports whether any usage of a project is on record.
 func hasLines(r kv.Reader, of tree.Ref) bool {
-	l, ok := firstLine(r, lineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}, month: schema.MaxTime})
-	return ok && l.key.Project == of.Born
+	l, ok := bill.FirstLine(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}, Month: schema.MaxTime})
+	return ok && l.Key.Project == of.Born
 }

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -48,18 +49,6 @@ func (k importKey) AppendKey(b []byte) []byte {
 	return kv.StringKey(k.name).AppendKey(kv.AppendUint64Key(b, k.resource))
 }
 
-// importOrigin is the part of a record that says which import counted it. An id of 0 is none.
-type importOrigin struct {
-	id command.ID
-	// wasHistory says that the import only charged the record, which history had counted.
-	wasHistory bool
-	history    command.ID
-}
-
-func (o *importOrigin) fields(f kv.Fields) kv.Fields {
-	return f.With(o.id.Fields).Bool(&o.wasHistory).With(o.history.Fields)
-}
-
 func addImportTerm(id command.ID, add func(command.ID)) {
 	if id != (command.ID{}) {
 		add(id)
@@ -74,8 +63,8 @@ var (
 	importsByResource = kv.NewIndex(&Schema, imports, "usage/import_by_resource",
 		func(x labelledImport, add func(schema.NodeID)) { add(schema.NodeID(x.key.resource)) })
 
-	recordsByImport = kv.NewIndex(&Schema, records, "usage/record_by_import",
-		func(r record, add func(command.ID)) { addImportTerm(r.origin.id, add) })
+	recordsByImport = kv.NewIndex(&Schema, bill.Records, "usage/record_by_import",
+		func(r bill.Record, add func(command.ID)) { addImportTerm(r.Origin.ID, add) })
 
 	failuresByImport = kv.NewIndex(&Schema, failures, "usage/failed_by_import",
 		func(f failed, add func(command.ID)) { addImportTerm(f.importID, add) })
@@ -120,7 +109,7 @@ func (c *counting) takeLabelled(label *pb.ImportLabel, records []*pb.UsageRecord
 	case x.by.Born != caller.Born:
 		return nil, fault.Conflict.New("somebody else has made an import named %s: choose another name", label.Name)
 	}
-	h.origin, h.derived = importOrigin{id: x.id}, !label.ReplaceVoided
+	h.origin, h.derived = bill.ImportOrigin{ID: x.id}, !label.ReplaceVoided
 	res, err := c.takeAll(records, h)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -82,26 +83,26 @@ func discardImported(tx *command.Tx, x *labelledImport, most int) (int, error) {
 
 // removeImported takes back the newest records of an import, and returns how many.
 func (c *counting) removeImported(x *labelledImport, most int) (int, error) {
-	var kept, expired []record
+	var kept, expired []bill.Record
 	for r := range recordsByImport.Scan(c.tx, x.id, nil, true) {
 		if len(kept)+len(expired) == most {
 			break
 		}
-		if c.tx.Time < recordKeptUntil(c.tx, x.key.resource, r.key.end) {
+		if c.tx.Time < bill.RecordKeptUntil(c.tx, x.key.resource, r.Key.End) {
 			kept = append(kept, r)
 		} else {
 			expired = append(expired, r)
 		}
 	}
 	for _, r := range expired { // others of its month may be gone, so the month cannot be corrected
-		r.origin = importOrigin{}
-		records.Put(c.tx.Tx, r)
+		r.Origin = bill.ImportOrigin{}
+		bill.Records.Put(c.tx.Tx, r)
 	}
 	if err := c.remove(kept); err != nil {
 		return 0, err
 	}
 	for _, r := range kept {
-		if r.origin.wasHistory {
+		if r.Origin.WasHistory {
 			c.restoreHistory(r)
 		}
 	}
@@ -109,12 +110,12 @@ func (c *counting) removeImported(x *labelledImport, most int) (int, error) {
 }
 
 // restoreHistory counts a record without a charge again, unless the import that did so first was undone.
-func (c *counting) restoreHistory(r record) {
-	if first, _ := imports.Get(c.tx, r.origin.history); first.closed {
+func (c *counting) restoreHistory(r bill.Record) {
+	if first, _ := imports.Get(c.tx, r.Origin.History); first.closed {
 		return
 	}
-	s := *allSeries.Ref(c.tx, r.series)
-	s.plan += plan.UnchargedSuffix
-	r.origin = importOrigin{id: r.origin.history}
+	s := *bill.AllSeries.Ref(c.tx, r.Series)
+	s.Plan += plan.UnchargedSuffix
+	r.Origin = bill.ImportOrigin{ID: r.Origin.History}
 	c.countAgain(s, r)
 }

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -38,14 +39,14 @@ func (c *capCharge) fields(f kv.Fields) kv.Fields {
 // cappedRecord is the charge of a record on a bill. It is kept as long as the record. One that
 // has been moved to where no cap counts it has only its person.
 type cappedRecord struct {
-	record recordKey
+	record bill.RecordKey
 	// person is the member, for a later period: the record's consumer may name somebody else by then.
 	person tree.Ref
 	capCharge
 }
 
 func (c *cappedRecord) fields(f kv.Fields) kv.Fields {
-	return f.With(c.record.fields, c.person.Fields, c.capCharge.fields)
+	return f.With(c.record.Fields, c.person.Fields, c.capCharge.fields)
 }
 
 // cappedPurchase is the charge of the runs that a purchase pays for, less refunds. Like the payment,
@@ -61,7 +62,7 @@ func (c *cappedPurchase) fields(f kv.Fields) kv.Fields {
 
 var (
 	cappedRecords = kv.NewTable(&Schema, "usage/capped_record", (*cappedRecord).fields,
-		func(c cappedRecord) recordKey { return c.record }, 0).Filtered()
+		func(c cappedRecord) bill.RecordKey { return c.record }, 0).Filtered()
 
 	cappedPurchases = kv.NewTable(&Schema, "usage/capped_purchase", (*cappedPurchase).fields,
 		func(c cappedPurchase) kv.StringKey { return kv.StringKey(c.name) }, 0).Filtered()
@@ -104,20 +105,20 @@ func consumerOf(r kv.Reader, consumer string, counted command.ID) tree.Ref {
 }
 
 // countForCap adds a record on a bill to the use of its consumer.
-func (c *counting) countForCap(s *series, version *plan.Version, r *record) {
-	if r.paid || s.consumer == "" {
+func (c *counting) countForCap(s *bill.Series, version *plan.Version, r *bill.Record) {
+	if r.Paid || s.Consumer == "" {
 		return
 	}
-	person, known := c.persons[r.seen]
+	person, known := c.persons[r.Seen]
 	if known {
-		cappedRecords.Put(c.tx.Tx, cappedRecord{r.key, person, capCharge{cost: new(big.Int)}})
+		cappedRecords.Put(c.tx.Tx, cappedRecord{r.Key, person, capCharge{cost: new(big.Int)}})
 	}
-	if plan.IsUncharged(s.plan) {
+	if plan.IsUncharged(s.Plan) {
 		return
 	}
-	if caps := capsCounting(c.tx, r.project, r.key.end); caps != nil {
+	if caps := capsCounting(c.tx, r.Project, r.Key.End); caps != nil {
 		if !known {
-			person = consumerOf(c.tx, s.consumer, r.key.id)
+			person = consumerOf(c.tx, s.Consumer, r.Key.ID)
 		}
 		c.chargeRecord(caps, person, s, version, r)
 	}
@@ -125,35 +126,35 @@ func (c *counting) countForCap(s *series, version *plan.Version, r *record) {
 
 // keepConsumer resolves the consumer of a record that is about to get a new id, under which a namesake
 // would pass for it. If a cap has counted the record, uncountForCap replaces the result.
-func (c *counting) keepConsumer(r *record) {
-	if person := consumerOf(c.tx, allSeries.Ref(c.tx, r.series).consumer, r.key.id); person.Path != "" {
-		c.persons[r.seen] = person
+func (c *counting) keepConsumer(r *bill.Record) {
+	if person := consumerOf(c.tx, bill.AllSeries.Ref(c.tx, r.Series).Consumer, r.Key.ID); person.Path != "" {
+		c.persons[r.Seen] = person
 	}
 }
 
-func (c *counting) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *series, version *plan.Version, r *record) {
+func (c *counting) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *bill.Series, version *plan.Version, r *bill.Record) {
 	if member.Find(c.tx) == nil {
 		return
 	}
 	charge := capCharge{funds.MemberKey{Project: caps.Project, Member: member.Born}, caps.Period, c.costIn(caps.Asset, s, version, r)}
 	if charge.cost.Sign() != 0 {
-		cappedRecords.Put(c.tx.Tx, cappedRecord{r.key, member, charge})
+		cappedRecords.Put(c.tx.Tx, cappedRecord{r.Key, member, charge})
 		addUse(c.tx, charge.of, charge.cost)
 	}
 }
 
 // costIn returns the price of a record's sums, in parts. Maxima and gauges have no price of their own.
 // It rounds up, so that thirds add up to a whole unit as they do on the bill.
-func (c *counting) costIn(asset string, s *series, version *plan.Version, r *record) *big.Int {
+func (c *counting) costIn(asset string, s *bill.Series, version *plan.Version, r *bill.Record) *big.Int {
 	kv.MeterOf(c.tx).Charge(version.WorkOfQuantities())
-	versions := c.versions(s.resource, s.plan)
-	class := funds.ClassAt(c.tx, s.ProjectPath, r.start)
-	month, _ := calendar.Month(r.key.end)
+	versions := c.versions(s.Resource, s.Plan)
+	class := funds.ClassAt(c.tx, s.ProjectPath, r.Start)
+	month, _ := calendar.Month(r.Key.End)
 	total := new(big.Rat)
 	for i := range version.Metrics {
-		if m := &version.Metrics[i]; m.Function == plan.Sum && r.quantities[i].Sign() != 0 {
-			revision, priced := pricedMetric(c.tx, versions, r.project, m.Name, m.Revision, month)
-			total.Add(total, revision.Price(priced.ForClass(class), asset, r.quantities[i]))
+		if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
+			revision, priced := bill.PricedMetric(c.tx, versions, r.Project, m.Name, m.Revision, month)
+			total.Add(total, revision.Price(priced.ForClass(class), asset, r.Quantities[i]))
 		}
 	}
 	total = version.InMinorUnits(asset, total)
@@ -161,25 +162,25 @@ func (c *counting) costIn(asset string, s *series, version *plan.Version, r *rec
 }
 
 // uncountForCap takes back what a record that has been deleted added to its consumer's use.
-func (c *counting) uncountForCap(r *record) {
+func (c *counting) uncountForCap(r *bill.Record) {
 	charge, ok := takeCappedRecord(c.tx, r)
 	if !ok {
 		return
 	}
-	c.persons[r.seen] = charge.person
+	c.persons[r.Seen] = charge.person
 	if charge.isCurrent(c.tx) {
 		addUse(c.tx, charge.of, schema.Sub(nil, charge.cost))
 	}
 }
 
 // takeCappedRecord deletes and returns the charge of a record, if it has one.
-func takeCappedRecord(tx *command.Tx, r *record) (charge cappedRecord, ok bool) {
-	if tx.Format < 4 || r.paid {
+func takeCappedRecord(tx *command.Tx, r *bill.Record) (charge cappedRecord, ok bool) {
+	if tx.Format < 4 || r.Paid {
 		return charge, false
 	}
-	charge, ok = cappedRecords.Get(tx, r.key)
+	charge, ok = cappedRecords.Get(tx, r.Key)
 	if ok {
-		cappedRecords.Delete(tx.Tx, r.key)
+		cappedRecords.Delete(tx.Tx, r.Key)
 	}
 	return charge, ok
 }
@@ -228,8 +229,8 @@ func recountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
 	if caps.Start < tx.Time && !schema.IsKept(tx, caps.Start, tx.Time) {
 		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", schema.MonthName(caps.Start))
 	}
-	var list []record
-	for r := range recordsByProject.Scan(tx, schema.NodeID(caps.Project), recordKey{end: caps.Start}, false) {
+	var list []bill.Record
+	for r := range bill.RecordsByProject.Scan(tx, schema.NodeID(caps.Project), bill.RecordKey{End: caps.Start}, false) {
 		if len(list) == maxRecounted {
 			return fault.Exhausted.New("the project has more than %d records since %s, which is the most that can be counted afterwards: choose a later start",
 				maxRecounted, calendar.Format(caps.Start))
@@ -245,17 +246,17 @@ func recountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
 	c := newCounting(tx)
 	var refunded schema.Tally[itemKey]
 	for _, r := range list {
-		s := allSeries.Ref(tx, r.series)
+		s := bill.AllSeries.Ref(tx, r.Series)
 		switch {
-		case s == nil || s.consumer == "" || plan.IsUncharged(s.plan):
-		case r.paid:
+		case s == nil || s.Consumer == "" || plan.IsUncharged(s.Plan):
+		case r.Paid:
 			recountPaid(tx, caps, s, &r, &refunded)
 		default:
-			member := consumerOf(tx, s.consumer, r.key.id)
-			if earlier, ok := cappedRecords.Get(tx, r.key); ok {
+			member := consumerOf(tx, s.Consumer, r.Key.ID)
+			if earlier, ok := cappedRecords.Get(tx, r.Key); ok {
 				member = earlier.person
 			}
-			c.chargeRecord(caps, member, s, &c.versions(s.resource, s.plan)[r.version-1], &r)
+			c.chargeRecord(caps, member, s, &c.versions(s.Resource, s.Plan)[r.Version-1], &r)
 		}
 	}
 	for _, item := range refunded.Keys {
@@ -266,12 +267,12 @@ func recountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
 }
 
 // recountPaid counts a run of a job, and lists the items whose refunds must be taken off afterwards.
-func recountPaid(tx *command.Tx, caps *funds.ProjectCaps, s *series, r *record, refunded *schema.Tally[itemKey]) {
-	charge, ok := recordCharges.Get(tx, r.seen)
+func recountPaid(tx *command.Tx, caps *funds.ProjectCaps, s *bill.Series, r *bill.Record, refunded *schema.Tally[itemKey]) {
+	charge, ok := recordCharges.Get(tx, r.Seen)
 	if !ok {
 		return
 	}
-	person := consumerOf(tx, s.consumer, r.key.id)
+	person := consumerOf(tx, s.Consumer, r.Key.ID)
 	if paid := funds.CapturesOf(tx, charge.Item.Purchase); len(paid) > 0 {
 		person = paid[0].Purpose.Person // it follows renames
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -31,51 +32,14 @@ var PreviewPrice = command.DefineQuery(&Commands, "usage.preview_price", mayPrev
 // maxRepriced is how many bills a preview can touch, and a price correction before format 4.
 const maxRepriced = 20_000
 
-// correctedPrice overrides the prices of a metric's revision for the usage of one month. The plan's
-// version stays as it is, because jobs keep the price of their submission.
-type correctedPrice struct {
-	key    priceKey
-	prices []plan.Price
-}
-
-func (p *correctedPrice) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.key.revision.Fields).Text(&p.key.metric).Int(&p.key.month)
-	return kv.List(f, &p.prices, schema.MaxPrices+plan.MaxClassPrices, (*plan.Price).Fields)
-}
-
-type priceKey struct {
-	revision plan.PlanID
-	metric   string
-	month    int64
-}
-
-// AppendKey implements kv.Key.
-func (k priceKey) AppendKey(b []byte) []byte {
-	return kv.AppendUint64Key(kv.StringKey(k.metric).AppendKey(k.revision.AppendKey(b)), uint64(k.month))
-}
-
-var correctedPrices = kv.NewTable(&Schema, "usage/corrected_price", (*correctedPrice).fields,
-	func(p correctedPrice) priceKey { return p.key }, kv.Resident)
-
-// pricedMetric returns a revision of a metric with the prices that apply to a project's usage of a month.
-func pricedMetric(r kv.Reader, versions plan.Versions, project uint64, name string, revision uint32, month int64) (*plan.Version, *plan.Metric) {
-	version, m := versions.Revision(name, revision)
-	if p := correctedPriceFor(r, project, priceKey{version.ID, name, month}); p != nil {
-		corrected := *m
-		corrected.Prices = p.prices
-		m = &corrected
-	}
-	return version, m
-}
-
 // describeCorrectedPrices lists the prices that replace those of a plan's metric.
 func describeCorrectedPrices(r kv.Reader, version *plan.Version, m *plan.Metric) (list []*pb.CorrectedPrice) {
 	revision := plan.PlanID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
-	for c := range correctedPrices.Between(r, priceKey{revision, m.Name, 0}, priceKey{revision, m.Name, schema.MaxTime}) {
-		for _, one := range c.prices {
+	for c := range bill.CorrectedPrices.Between(r, bill.PriceKey{Revision: revision, Metric: m.Name, Month: 0}, bill.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}) {
+		for _, one := range c.Prices {
 			if one.Amount != m.ForClass(one.Class).UnitPrice(one.Asset) {
 				amount := schema.TrimZeros(one.Amount.Format(plan.PriceScale))
-				list = append(list, &pb.CorrectedPrice{Month: schema.MonthName(c.key.month), Asset: one.Asset, Amount: amount, Class: one.Class})
+				list = append(list, &pb.CorrectedPrice{Month: schema.MonthName(c.Key.Month), Asset: one.Asset, Amount: amount, Class: one.Class})
 			}
 		}
 	}
@@ -139,21 +103,21 @@ func (c *counting) repriceAtOnce(req *pb.CorrectPriceRequest) error {
 	if err != nil {
 		return err
 	}
-	for l := range job.lines(c.tx) {
+	for l := range job.Lines(c.tx) {
 		c.watchPriced(&job, &l)
 		if len(c.snapshots) > maxRepriced {
 			return fault.Exhausted.New("the correction touches more than %d bills: correct fewer months at a time", maxRepriced)
 		}
 	}
 	for _, p := range prices {
-		correctedPrices.Put(c.tx.Tx, p)
+		bill.CorrectedPrices.Put(c.tx.Tx, p)
 	}
-	c.touchRepriced(job.metric)
+	c.touchRepriced(job.Metric)
 	return nil
 }
 
 // planRepricing checks a correction, and returns it with the new prices.
-func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, changed []correctedPrice, err error) {
+func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job bill.Repricing, changed []bill.CorrectedPrice, err error) {
 	resource, err := schema.FindResource(c.tx, req.Resource)
 	if err != nil {
 		return job, nil, err
@@ -180,34 +144,34 @@ func (c *counting) planRepricing(req *pb.CorrectPriceRequest) (job repricing, ch
 			if w.From >= calendar.NextDay(c.tx.Time) {
 				continue
 			}
-			version, m := pricedMetric(c.tx, versions, 0, req.Metric, w.Revision, month)
+			version, m := bill.PricedMetric(c.tx, versions, 0, req.Metric, w.Revision, month)
 			prices, err := version.WithPrice(m.Prices, req)
 			if err != nil {
 				return job, nil, err
 			}
-			changed = append(changed, correctedPrice{priceKey{version.ID, m.Name, month}, prices})
+			changed = append(changed, bill.CorrectedPrice{Key: bill.PriceKey{Revision: version.ID, Metric: m.Name, Month: month}, Prices: prices})
 		}
 	}
 	if len(changed) == 0 {
 		return job, nil, fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s", req.Metric, req.Name, schema.MonthName(from), schema.MonthName(until-1))
 	}
-	return repricing{resource: resource.Born, plan: req.Name, metric: req.Metric, from: from, until: until}, changed, nil
+	return bill.Repricing{Resource: resource.Born, Plan: req.Name, Metric: req.Metric, From: from, Until: until}, changed, nil
 }
 
 // watchPriced takes a snapshot of each bill on which a line may have usage that is being repriced.
-func (c *counting) watchPriced(job *repricing, l *line) {
-	if l.key.Plan != job.plan || l.key.metric != job.metric || l.key.paid {
+func (c *counting) watchPriced(job *bill.Repricing, l *bill.Line) {
+	if l.Key.Plan != job.Plan || l.Key.Metric != job.Metric || l.Key.Paid {
 		return
 	}
 	c.listChanges, c.repriced = true, true
-	s := &series{seriesNames: seriesNames{project: l.key.Project, resource: job.resource, plan: l.key.Plan}, Paths: l.Paths}
-	if l.rate.Sign() != 0 { // a gauge runs on through months that have no row
-		for month := max(job.from, l.key.month); month < job.until; _, month = calendar.Month(month) {
+	s := &bill.Series{SeriesNames: bill.SeriesNames{Project: l.Key.Project, Resource: job.Resource, Plan: l.Key.Plan}, Paths: l.Paths}
+	if l.Rate.Sign() != 0 { // a gauge runs on through months that have no row
+		for month := max(job.From, l.Key.Month); month < job.Until; _, month = calendar.Month(month) {
 			c.watch(s, month)
 		}
 	}
-	if month := usageMonth(l.key.month, l.key.late); job.from <= month && month < job.until {
-		c.watch(s, l.key.month)
+	if month := bill.UsageMonth(l.Key.Month, l.Key.Late); job.From <= month && month < job.Until {
+		c.watch(s, l.Key.Month)
 	}
 }
 
@@ -217,7 +181,7 @@ func (c *counting) touchRepriced(metric string) {
 		return cmp.Or(cmp.Compare(a.ProjectPath, b.ProjectPath), cmp.Compare(a.key.Month, b.key.Month), cmp.Compare(a.key.Project, b.key.Project))
 	})
 	for _, s := range c.snapshots {
-		if slices.ContainsFunc(s.shares, func(one share) bool { return one.key.metric == metric && one.n.Sign() != 0 }) {
+		if slices.ContainsFunc(s.shares, func(one bill.LineUsage) bool { return one.Key.Metric == metric && one.Quantity.Sign() != 0 }) {
 			c.touchBill(s.key, s.Paths)
 		}
 	}

@@ -2,7 +2,6 @@ package usage
 
 import (
 	"cmp"
-	"iter"
 	"math/big"
 	"slices"
 
@@ -10,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -50,15 +50,15 @@ type counting struct {
 	indexed map[uint64]bool
 	// newestWindows has, for some gauges, a window after which they have no line. That stays true when
 	// a record is undone.
-	newestWindows map[lineKey]plan.Window
+	newestWindows map[bill.LineKey]plan.Window
 	// anyVoided says which resources have voided records, and slurmResource is the last one that was
 	// found in slurmResources.
 	anyVoided     map[uint64]bool
 	slurmResource uint64
 	// persons has the consumers of removed records, in case the command counts them again.
-	persons map[seenKey]tree.Ref
+	persons map[bill.SeenKey]tree.Ref
 	// The rest belongs to an import. kept is the last month whose records were found to be kept.
-	kept       resourceMonth
+	kept       bill.ResourceMonth
 	usedMonths map[uint64]map[int64]bool
 	stale      []staleTotal
 }
@@ -68,7 +68,7 @@ func newCounting(tx *command.Tx) *counting {
 		tx: tx, plans: make(map[schema.ProjectPlanKey]plan.Versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
 		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
 		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
-		newestWindows: make(map[lineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[seenKey]tree.Ref),
+		newestWindows: make(map[bill.LineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[bill.SeenKey]tree.Ref),
 		open: schema.FirstOpenMonth(tx, tx.Time),
 	}
 }
@@ -102,11 +102,11 @@ type how struct {
 	imported, uncharged bool
 	// derived records come from a connector or a file, and never correct a voided one.
 	derived bool
-	origin  importOrigin
+	origin  bill.ImportOrigin
 }
 
 // count counts a record that is new, or says why it cannot.
-func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
+func (c *counting) count(s *sent, key bill.SeenKey, how how) (reason string) {
 	n := tree.Find(c.tx, s.project)
 	if n == nil {
 		return noProject
@@ -114,7 +114,7 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	if !how.paid && !how.imported && s.predatesRemoval(c.tx) {
 		return oldProject
 	}
-	versions := c.versions(key.resource, s.plan)
+	versions := c.versions(key.Resource, s.plan)
 	version := versions.At(s.end)
 	if how.version != 0 {
 		version = &versions[how.version-1]
@@ -144,32 +144,32 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 		}
 	}
 	month, _ := calendar.Month(s.end)
-	of := &series{seriesNames: seriesNames{n.Born, key.resource, s.plan, s.instance, s.space, s.consumer}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
+	of := &bill.Series{SeriesNames: bill.SeriesNames{Project: n.Born, Resource: key.Resource, Plan: s.plan, Instance: s.instance, Space: s.space, Consumer: s.consumer}, Paths: schema.Paths{ProjectPath: s.project, ResourcePath: s.resource}}
 	if how.uncharged {
-		of.plan += plan.UnchargedSuffix
+		of.Plan += plan.UnchargedSuffix
 	}
-	of.id = of.seriesNames.id()
+	of.ID = of.SeriesNames.Hash()
 	hasGauges := strict && len(version.Gauges()) > 0
 	if hasGauges {
 		if others, known := c.siblings(of); !known && len(others) >= maxSiblings {
 			return tooManyLabels
 		}
 	}
-	r := record{
-		key: recordKey{s.end, c.tx.NewID()}, seen: key, said: s.said(), source: s.source, id: s.id, project: n.Born, series: of.id,
-		start: s.start, counted: c.tx.Time, version: version.ID.Version, quantities: quantities, region: s.region, paid: how.paid,
-		origin: how.origin,
+	r := bill.Record{
+		Key: bill.RecordKey{End: s.end, ID: c.tx.NewID()}, Seen: key, ContentHash: s.said(), Source: s.source, ID: s.id, Project: n.Born, Series: of.ID,
+		Start: s.start, Counted: c.tx.Time, Version: version.ID.Version, Quantities: quantities, Region: s.region, Paid: how.paid,
+		Origin: how.origin,
 	}
 	switch {
 	case how.imported:
-		if reason := c.keepImported(key.resource, month); reason != "" {
+		if reason := c.keepImported(key.Resource, month); reason != "" {
 			return reason
 		}
 	case month < c.open:
 		// A gauge cannot wait for a retry: the open months depend on its record.
-		r.month, r.backdated = c.open, hasGauges
+		r.Month, r.Backdated = c.open, hasGauges
 		hasIntervals := len(quantities) > len(version.Metrics)
-		if !how.intoOpen && !hasGauges || c.tx.Time >= recordKeptUntil(c.tx, key.resource, s.end) || hasIntervals {
+		if !how.intoOpen && !hasGauges || c.tx.Time >= bill.RecordKeptUntil(c.tx, key.Resource, s.end) || hasIntervals {
 			switch {
 			case hasGauges && !version.IsRunning(quantities): // stopping twice does no harm
 				c.setGauges(of, version, quantities, s.end)
@@ -181,9 +181,9 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 	}
 	if strict {
 		c.warning = cmp.Or(c.warningFor(of, version, quantities, s.end), c.intervalWarning(of, version, &r), version.MisspellingWarning(measures))
-		r.fingerprint = s.fingerprint()
-		if r.fingerprint != [16]byte{} {
-			fingerprints.Insert(c.tx.Tx, fingerprint{seenKey{key.resource, r.fingerprint}, r.key})
+		r.Fingerprint = s.fingerprint()
+		if r.Fingerprint != [16]byte{} {
+			fingerprints.Insert(c.tx.Tx, fingerprint{bill.SeenKey{Resource: key.Resource, Hash: r.Fingerprint}, r.Key})
 		}
 	}
 	c.apply(of, version, &r)
@@ -191,48 +191,48 @@ func (c *counting) count(s *sent, key seenKey, how how) (reason string) {
 }
 
 // apply stores a record and adds it to the totals, gauges and lines.
-func (c *counting) apply(s *series, version *plan.Version, r *record) {
+func (c *counting) apply(s *bill.Series, version *plan.Version, r *bill.Record) {
 	if c.tx.Format < 4 {
 		c.applyFormat3(s, version, r)
 		return
 	}
-	hasIntervals := len(r.quantities) > len(version.Metrics)
-	if hasIntervals && !r.paid {
+	hasIntervals := len(r.Quantities) > len(version.Metrics)
+	if hasIntervals && !r.Paid {
 		// Sealing reads the records of intervals, and must not see this one.
-		c.sealBefore(s, r.billMonth())
+		c.sealBefore(s, r.BillMonth())
 	}
-	var parts *sheet
-	if c.hasSheet(s) && !r.paid && r.joinsPart(version) {
+	var parts *bill.Breakdown
+	if c.hasSheet(s) && !r.Paid && r.JoinsPart(version) {
 		parts = c.joinPart(s, version, r)
 	}
 	c.markSlurmRun(s, r)
-	records.Insert(c.tx.Tx, *r)
+	bill.Records.Insert(c.tx.Tx, *r)
 	c.countForCap(s, version, r)
 
-	month, _ := calendar.Month(r.key.end)
+	month, _ := calendar.Month(r.Key.End)
 	for i := range version.Metrics {
-		m, quantity := &version.Metrics[i], r.quantities[i]
-		if m.IsContinuous() || r.backdated && quantity.Sign() == 0 {
+		m, quantity := &version.Metrics[i], r.Quantities[i]
+		if m.IsContinuous() || r.Backdated && quantity.Sign() == 0 {
 			continue
 		}
-		increase := c.add(s, m, quantity, month, r.month, r.paid)
-		merged := m.Function == plan.Maximum && increase.Sign() > 0 && !r.paid && c.mergeMax(s, m, month)
+		increase := c.add(s, m, quantity, month, r.Month, r.Paid)
+		merged := m.Function == plan.Maximum && increase.Sign() > 0 && !r.Paid && c.mergeMax(s, m, month)
 		if parts != nil {
-			parts.addRecord(r, m, increase, merged)
+			parts.AddRecord(r, m, increase, merged)
 		}
-		if m.Function == plan.Maximum && month < c.open && r.month == 0 && c.hasLateTotals(s, m, month) {
+		if m.Function == plan.Maximum && month < c.open && r.Month == 0 && c.hasLateTotals(s, m, month) {
 			c.stale = append(c.stale, staleTotal{s, m, month})
 		}
 	}
 	if parts != nil {
-		sheets.Put(c.tx.Tx, *parts)
+		bill.Breakdowns.Put(c.tx.Tx, *parts)
 	}
 
-	if r.month == 0 && !r.paid {
+	if r.Month == 0 && !r.Paid {
 		c.followIntervals(s, version, r)
 	}
-	if r.setsGauges() && len(version.Gauges()) > 0 {
-		c.setGauges(s, version, r.quantities, r.key.end)
+	if r.SetsGauges() && len(version.Gauges()) > 0 {
+		c.setGauges(s, version, r.Quantities, r.Key.End)
 	}
 }
 
@@ -247,28 +247,24 @@ func (c *counting) versions(resource uint64, planName string) plan.Versions {
 }
 
 // begin writes the series down if it is new. It is called when something of it is.
-func (c *counting) begin(s *series) {
-	if allSeries.Ref(c.tx, s.id) == nil {
-		allSeries.Insert(c.tx.Tx, *s)
+func (c *counting) begin(s *bill.Series) {
+	if bill.AllSeries.Ref(c.tx, s.ID) == nil {
+		bill.AllSeries.Insert(c.tx.Tx, *s)
 	}
-}
-
-func (s *series) planOf() schema.ProjectPlanKey {
-	return schema.ProjectPlanKey{Project: s.project, Resource: s.resource, Plan: s.plan}
 }
 
 // add counts a quantity of a sum or a max in its month; or in another, when that was closed.
 // It returns by how much the total grew.
-func (c *counting) add(s *series, m *plan.Metric, q *big.Int, month, booked int64, paid bool) *big.Int {
+func (c *counting) add(s *bill.Series, m *plan.Metric, q *big.Int, month, booked int64, paid bool) *big.Int {
 	key := totalIn(s, m, month, booked)
-	was, ok := totals.Get(c.tx, key)
+	was, ok := bill.Totals.Get(c.tx, key)
 	if !ok {
 		c.begin(s)
-		was = total{key: key, n: new(big.Int)}
+		was = bill.Total{Key: key, Quantity: new(big.Int)}
 	}
 	more := q
 	if m.Function == plan.Maximum {
-		greatest := was.n
+		greatest := was.Quantity
 		if booked != 0 {
 			greatest = greatestOf(c.tx, key)
 		}
@@ -280,61 +276,48 @@ func (c *counting) add(s *series, m *plan.Metric, q *big.Int, month, booked int6
 	if ok && more.Sign() == 0 {
 		return more
 	}
-	totals.Put(c.tx.Tx, total{key: key, n: new(big.Int).Add(was.n, more)})
-	l := c.line(s, lineKey{s.planOf(), m.Name, key.month, m.Revision, key.late, paid})
-	l.n = new(big.Int).Add(l.n, more)
-	lines.Put(c.tx.Tx, l)
+	bill.Totals.Put(c.tx.Tx, bill.Total{Key: key, Quantity: new(big.Int).Add(was.Quantity, more)})
+	l := c.line(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: key.Month, Revision: m.Revision, Late: key.Late, Paid: paid})
+	l.Quantity = new(big.Int).Add(l.Quantity, more)
+	bill.Lines.Put(c.tx.Tx, l)
 	if !paid {
-		c.touch(s, key.month)
+		c.touch(s, key.Month)
 	}
 	return more
 }
 
 // line gives that of a metric which is no gauge.
-func (c *counting) line(s *series, key lineKey) line {
-	l, ok := lines.Get(c.tx, key)
+func (c *counting) line(s *bill.Series, key bill.LineKey) bill.Line {
+	l, ok := bill.Lines.Get(c.tx, key)
 	if !ok {
-		l = line{key: key, Paths: s.Paths, n: new(big.Int), rate: new(big.Int)}
+		l = bill.Line{Key: key, Paths: s.Paths, Quantity: new(big.Int), Rate: new(big.Int)}
 	}
 	return l
 }
 
 // greatestOf returns a series' max of the month key.late, with what was booked of it until key.month.
-func greatestOf(r kv.Reader, key totalKey) *big.Int {
-	sum, until := new(big.Int), key.month
-	key.month, key.late = key.late, 0
-	for origin := key.month; key.month <= until; _, key.month = calendar.Month(key.month) {
-		if t, ok := totals.Get(r, key); ok {
-			sum.Add(sum, t.n)
+func greatestOf(r kv.Reader, key bill.TotalKey) *big.Int {
+	sum, until := new(big.Int), key.Month
+	key.Month, key.Late = key.Late, 0
+	for origin := key.Month; key.Month <= until; _, key.Month = calendar.Month(key.Month) {
+		if t, ok := bill.Totals.Get(r, key); ok {
+			sum.Add(sum, t.Quantity)
 		}
-		key.late = origin
+		key.Late = origin
 	}
 	return sum
 }
 
-// levelAt gives the newest point of a gauge that is not after a time.
-func levelAt(r kv.Reader, k pointKey) (p point, ok bool) {
-	for p := range pointsUntil(r, k) {
-		return p, true
-	}
-	return p, false
-}
-
-// pointsUntil gives the points of a gauge that are not after a time, the newest first.
-func pointsUntil(r kv.Reader, k pointKey) iter.Seq[point] {
-	return points.Between(r, k, pointKey{k.series, k.metric, 0}) // none is at 0
-}
-
 // set has a gauge count a level from a time until that of the next point.
-func (c *counting) set(s *series, versions plan.Versions, metric string, level *big.Int, from int64) {
+func (c *counting) set(s *bill.Series, versions plan.Versions, metric string, level *big.Int, from int64) {
 	by, until, known, replaces := level, int64(0), false, false
-	for p := range pointsUntil(c.tx, pointKey{s.id, metric, schema.MaxTime}) {
+	for p := range bill.PointsUntil(c.tx, bill.PointKey{Series: s.ID, Metric: metric, From: schema.MaxTime}) {
 		known = true
-		if p.key.from <= from {
-			by, replaces = new(big.Int).Sub(level, p.level), p.key.from == from
+		if p.Key.From <= from {
+			by, replaces = new(big.Int).Sub(level, p.Level), p.Key.From == from
 			break
 		}
-		until = p.key.from
+		until = p.Key.From
 	}
 	if !known {
 		c.begin(s)
@@ -350,10 +333,10 @@ func (c *counting) set(s *series, versions plan.Versions, metric string, level *
 		c.sealBefore(s, month)
 	}
 	// The scan does not reach a point at time 0.
-	if p := (point{pointKey{s.id, metric, from}, level}); replaces || from <= 0 {
-		points.Put(c.tx.Tx, p)
+	if p := (bill.Point{Key: bill.PointKey{Series: s.ID, Metric: metric, From: from}, Level: level}); replaces || from <= 0 {
+		bill.Points.Put(c.tx.Tx, p)
 	} else {
-		points.Insert(c.tx.Tx, p)
+		bill.Points.Insert(c.tx.Tx, p)
 	}
 	if by.Sign() == 0 {
 		return
@@ -367,9 +350,9 @@ func (c *counting) set(s *series, versions plan.Versions, metric string, level *
 }
 
 // touch has the bill settled within an hour.
-func (c *counting) touch(s *series, month int64) {
-	if !plan.IsUncharged(s.plan) {
-		c.touchBill(schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}, s.Paths)
+func (c *counting) touch(s *bill.Series, month int64) {
+	if !plan.IsUncharged(s.Plan) {
+		c.touchBill(schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, s.Paths)
 	}
 }
 
@@ -379,8 +362,8 @@ func (c *counting) touchBill(key schema.BillKey, paths schema.Paths) {
 	}
 	c.billed[key] = true
 	c.bills = append(c.bills, key)
-	b := billAt(c.tx, key, paths)
-	if soon := c.tx.Time + schema.Hour; b.next == 0 || b.next > soon {
-		b.schedule(c.tx, soon)
+	b := bill.StoredOrEmpty(c.tx, key, paths)
+	if soon := c.tx.Time + schema.Hour; b.Next == 0 || b.Next > soon {
+		b.Schedule(c.tx, soon)
 	}
 }

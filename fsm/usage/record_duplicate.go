@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -15,14 +16,14 @@ import (
 
 // fingerprint leads from the hash of a record without its source to the record, counted or voided.
 type fingerprint struct {
-	key    seenKey
-	record recordKey
+	key    bill.SeenKey
+	record bill.RecordKey
 }
 
-func (p *fingerprint) fields(f kv.Fields) kv.Fields { return f.With(p.key.fields, p.record.fields) }
+func (p *fingerprint) fields(f kv.Fields) kv.Fields { return f.With(p.key.Fields, p.record.Fields) }
 
 var fingerprints = kv.NewTable(&Schema, "usage/fingerprint", (*fingerprint).fields,
-	func(p fingerprint) seenKey { return p.key }, 0).Filtered()
+	func(p fingerprint) bill.SeenKey { return p.key }, 0).Filtered()
 
 // fingerprint returns zeros for a record whose source is not a principal.
 func (s sent) fingerprint() (hash [16]byte) {
@@ -42,10 +43,10 @@ func (c *counting) findRenamed(s sent, resource uint64) *pb.UsageResult {
 	caller := tree.RefTo(c.tx, c.tx.Caller.Principal)
 	for _, former := range caller.Paths(c.tx)[1:] {
 		s.source = string(former)
-		was, ok := recordsSeen.Find(c.tx, seen(resource, s.source, s.id))
+		was, ok := bill.RecordsSeen.Find(c.tx, seen(resource, s.source, s.id))
 		// Other principals may have had that path before or after the caller.
-		if index := was.key.id.Index; ok && index >= tree.IndexOfBirth(caller.Born) && tree.NearestAsOf(c.tx, former, index).Path != former {
-			return &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: index}
+		if index := was.Key.ID.Index; ok && index >= tree.IndexOfBirth(caller.Born) && tree.NearestAsOf(c.tx, former, index).Path != former {
+			return &pb.UsageResult{State: duplicate, Differs: was.ContentHash != s.said(), FirstIndex: index}
 		}
 	}
 	return nil
@@ -53,19 +54,19 @@ func (c *counting) findRenamed(s sent, resource uint64) *pb.UsageResult {
 
 // findCopy returns the result for a record that was voided, or that was sent under another
 // principal's name. It returns nil for a new record.
-func (c *counting) findCopy(s *sent, key seenKey) *pb.UsageResult {
-	if result := c.findRenamed(*s, key.resource); result != nil {
+func (c *counting) findCopy(s *sent, key bill.SeenKey) *pb.UsageResult {
+	if result := c.findRenamed(*s, key.Resource); result != nil {
 		return result
 	}
 	first, isVoid := voidedByContent.Find(c.tx, contentKey{key, s.said()})
 	if !isVoid {
-		p, ok := fingerprints.Get(c.tx, seenKey{key.resource, s.fingerprint()})
+		p, ok := fingerprints.Get(c.tx, bill.SeenKey{Resource: key.Resource, Hash: s.fingerprint()})
 		if !ok {
 			return nil
 		}
-		first.key, isVoid = p.record, records.Ref(c.tx, p.record) == nil
+		first.Key, isVoid = p.record, bill.Records.Ref(c.tx, p.record) == nil
 	}
-	result := &pb.UsageResult{State: duplicate, FirstIndex: first.key.id.Index}
+	result := &pb.UsageResult{State: duplicate, FirstIndex: first.Key.ID.Index}
 	if isVoid {
 		result.Reason = "this record was voided: send it with a new id to count it again"
 	}

@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -65,24 +66,24 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 }
 
 // chargeHistory replaces a record that was loaded without a charge by one that is charged.
-func (c *counting) chargeHistory(s *sent, was record, importID command.ID) (*pb.UsageResult, error) {
-	records.Delete(c.tx.Tx, was.key)
-	if was.fingerprint != [16]byte{} {
-		fingerprints.Delete(c.tx.Tx, seenKey{was.seen.resource, was.fingerprint})
+func (c *counting) chargeHistory(s *sent, was bill.Record, importID command.ID) (*pb.UsageResult, error) {
+	bill.Records.Delete(c.tx.Tx, was.Key)
+	if was.Fingerprint != [16]byte{} {
+		fingerprints.Delete(c.tx.Tx, bill.SeenKey{Resource: was.Seen.Resource, Hash: was.Fingerprint})
 	}
-	if err := c.uncount([]record{was}); err != nil {
+	if err := c.uncount([]bill.Record{was}); err != nil {
 		return nil, err
 	}
-	var origin importOrigin
+	var origin bill.ImportOrigin
 	if importID != (command.ID{}) {
-		origin = importOrigin{id: importID, wasHistory: true, history: was.origin.id}
+		origin = bill.ImportOrigin{ID: importID, WasHistory: true, History: was.Origin.ID}
 	}
-	if was.slurm.moved { // an administrator's choice of the project stands
+	if was.Slurm.Moved { // an administrator's choice of the project stands
 		moved := *s
-		moved.project = allSeries.Ref(c.tx, was.series).ProjectPath
+		moved.project = bill.AllSeries.Ref(c.tx, was.Series).ProjectPath
 		return c.chargeMovedHistory(&moved, was)
 	}
-	if reason := c.count(s, was.seen, how{imported: true, origin: origin}); reason != "" {
+	if reason := c.count(s, was.Seen, how{imported: true, origin: origin}); reason != "" {
 		return nil, fault.Conflict.New("record %s cannot be charged (%s), so nothing of this call was counted", fault.Quote(s.id), reason).With("id", s.id)
 	}
 	return &pb.UsageResult{State: counted, Reason: c.warning}, nil
@@ -90,49 +91,19 @@ func (c *counting) chargeHistory(s *sent, was record, importID command.ID) (*pb.
 
 // chargeMovedHistory charges a record in the project to which it was moved. It stays a duplicate of
 // what was sent.
-func (c *counting) chargeMovedHistory(s *sent, was record) (*pb.UsageResult, error) {
-	if reason := c.count(s, was.seen, how{imported: true}); reason != "" {
+func (c *counting) chargeMovedHistory(s *sent, was bill.Record) (*pb.UsageResult, error) {
+	if reason := c.count(s, was.Seen, how{imported: true}); reason != "" {
 		return nil, fault.Conflict.New("record %s cannot be charged (%s), so nothing of this call was counted", fault.Quote(s.id), reason).With("id", s.id)
 	}
-	r, _ := recordsSeen.Find(c.tx, was.seen)
-	r.said, r.slurm.moved = was.said, true
-	records.Put(c.tx.Tx, r)
+	r, _ := bill.RecordsSeen.Find(c.tx, was.Seen)
+	r.ContentHash, r.Slurm.Moved = was.ContentHash, true
+	bill.Records.Put(c.tx.Tx, r)
 	return &pb.UsageResult{State: counted, Reason: c.warning}, nil
-}
-
-// importedMonth keeps the records that were imported into a month which is past its retention.
-type importedMonth struct {
-	key       resourceMonth
-	keptUntil int64
-}
-
-func (m *importedMonth) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&m.key.resource).Int(&m.key.month, &m.keptUntil)
-}
-
-type resourceMonth struct {
-	resource uint64
-	month    int64
-}
-
-// AppendKey implements kv.Key.
-func (k resourceMonth) AppendKey(b []byte) []byte {
-	return kv.AppendUint64Key(kv.AppendUint64Key(b, k.resource), uint64(k.month))
-}
-
-var importedMonths = kv.NewTable(&Schema, "usage/imported", (*importedMonth).fields,
-	func(m importedMonth) resourceMonth { return m.key }, kv.Resident)
-
-// recordKeptUntil returns when a record of a resource is deleted.
-func recordKeptUntil(r kv.Reader, resource uint64, end int64) int64 {
-	month, _ := calendar.Month(end)
-	imported, _ := importedMonths.Get(r, resourceMonth{resource, month})
-	return max(schema.KeptUntil(r, end), imported.keptUntil)
 }
 
 // keepImported makes sure that the records of a month are kept, or returns why none can be imported.
 func (c *counting) keepImported(resource uint64, month int64) (reason string) {
-	if key := (resourceMonth{resource, month}); key == c.kept || c.tx.Time < recordKeptUntil(c.tx, resource, month) {
+	if key := (bill.ResourceMonth{Resource: resource, Month: month}); key == c.kept || c.tx.Time < bill.RecordKeptUntil(c.tx, resource, month) {
 		c.kept = key
 		return ""
 	}
@@ -141,8 +112,8 @@ func (c *counting) keepImported(resource uint64, month int64) (reason string) {
 	}
 	if c.usedMonths[resource] == nil {
 		used := make(map[int64]bool)
-		for l := range linesByResource.Scan(c.tx, schema.NodeID(resource), nil, false) {
-			used[usageMonth(l.key.month, l.key.late)] = true
+		for l := range bill.LinesByResource.Scan(c.tx, schema.NodeID(resource), nil, false) {
+			used[bill.UsageMonth(l.Key.Month, l.Key.Late)] = true
 		}
 		c.usedMonths[resource] = used
 	}
@@ -150,14 +121,14 @@ func (c *counting) keepImported(resource uint64, month int64) (reason string) {
 		return "the resource has usage in " + schema.MonthName(month) + " whose records are no longer kept, so a duplicate could not be detected"
 	}
 	now, _ := calendar.Month(c.tx.Time)
-	importedMonths.Put(c.tx.Tx, importedMonth{resourceMonth{resource, month}, c.tx.Time + schema.ClosingPolicyOf(c.tx, now).Keep})
+	bill.ImportedMonths.Put(c.tx.Tx, bill.ImportedMonth{Key: bill.ResourceMonth{Resource: resource, Month: month}, KeptUntil: c.tx.Time + schema.ClosingPolicyOf(c.tx, now).Keep})
 	return ""
 }
 
 // hasLateTotals reports whether usage of a month was booked in a later one.
-func (c *counting) hasLateTotals(s *series, m *plan.Metric, month int64) bool {
+func (c *counting) hasLateTotals(s *bill.Series, m *plan.Metric, month int64) bool {
 	for _, booked := calendar.Month(month); booked <= c.tx.Time; _, booked = calendar.Month(booked) {
-		if totals.Ref(c.tx, totalIn(s, m, month, booked)) != nil {
+		if bill.Totals.Ref(c.tx, totalIn(s, m, month, booked)) != nil {
 			return true
 		}
 	}

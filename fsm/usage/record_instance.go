@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -19,15 +20,15 @@ type instanceKey struct {
 	name              string
 }
 
-func (s *seriesNames) instanceKey() instanceKey {
-	return instanceKey{s.project, s.resource, s.instance}
+func instanceOf(s *bill.SeriesNames) instanceKey {
+	return instanceKey{s.Project, s.Resource, s.Instance}
 }
 
 // instanceSeries says that a series has gauges of an instance. The row that has only a project marks
 // that the project's series from before format 3 have been entered.
 type instanceSeries struct {
 	instance instanceKey
-	series   seriesID
+	series   bill.SeriesID
 }
 
 func (k *instanceSeries) fields(f kv.Fields) kv.Fields {
@@ -46,20 +47,17 @@ var instances = kv.NewTable(&Schema, "usage/instance", (*instanceSeries).fields,
 // maxSiblings is how many combinations of plan, space and consumer an instance with gauges can have.
 const maxSiblings = 1000
 
-// setsGauges reports whether the record set its gauges at the time of its end.
-func (r *record) setsGauges() bool { return !r.paid && (r.month == 0 || r.backdated) }
-
 // siblings returns the other series of the instance, and whether s itself is known.
-func (c *counting) siblings(s *series) (others []*series, known bool) {
-	c.indexInstances(s.project)
-	for row := range instances.From(c.tx, instanceSeries{instance: s.instanceKey()}) {
-		if row.instance != s.instanceKey() {
+func (c *counting) siblings(s *bill.Series) (others []*bill.Series, known bool) {
+	c.indexInstances(s.Project)
+	for row := range instances.From(c.tx, instanceSeries{instance: instanceOf(&s.SeriesNames)}) {
+		if row.instance != instanceOf(&s.SeriesNames) {
 			break
 		}
-		if row.series == s.id {
+		if row.series == s.ID {
 			known = true
 		} else {
-			others = append(others, allSeries.Ref(c.tx, row.series))
+			others = append(others, bill.AllSeries.Ref(c.tx, row.series))
 		}
 	}
 	return others, known
@@ -74,9 +72,9 @@ func (c *counting) indexInstances(project uint64) {
 	if instances.Ref(c.tx, rows[0]) != nil {
 		return
 	}
-	for s := range seriesByProject.Scan(c.tx, schema.NodeID(project), nil, false) {
-		if len(c.versions(s.resource, s.plan).Gauges()) > 0 {
-			rows = append(rows, instanceSeries{s.instanceKey(), s.id})
+	for s := range bill.SeriesByProject.Scan(c.tx, schema.NodeID(project), nil, false) {
+		if len(c.versions(s.Resource, s.Plan).Gauges()) > 0 {
+			rows = append(rows, instanceSeries{instanceOf(&s.SeriesNames), s.ID})
 		}
 	}
 	for _, row := range rows {
@@ -85,12 +83,12 @@ func (c *counting) indexInstances(project uint64) {
 }
 
 // setGauges applies the levels of a record to its instance.
-func (c *counting) setGauges(s *series, version *plan.Version, quantities []*big.Int, at int64) {
+func (c *counting) setGauges(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) {
 	others, known := c.siblings(s)
 	if !known {
-		instances.Put(c.tx.Tx, instanceSeries{s.instanceKey(), s.id})
+		instances.Put(c.tx.Tx, instanceSeries{instanceOf(&s.SeriesNames), s.ID})
 	}
-	versions, next := c.versions(s.resource, s.plan), c.nextPoint(others, at)
+	versions, next := c.versions(s.Resource, s.Plan), c.nextPoint(others, at)
 	for i := range version.Metrics {
 		if m := &version.Metrics[i]; m.Function == plan.Gauge {
 			if quantities[i].Sign() != 0 {
@@ -102,9 +100,9 @@ func (c *counting) setGauges(s *series, version *plan.Version, quantities []*big
 	// A change of plan is often a stop and a start at the same time. The start wins in either order.
 	starts := version.IsRunning(quantities)
 	for _, other := range others {
-		versions := c.versions(other.resource, other.plan)
+		versions := c.versions(other.Resource, other.Plan)
 		for _, name := range versions.Gauges() {
-			if p, ok := levelAt(c.tx, pointKey{other.id, name, at}); ok && p.level.Sign() != 0 && (starts || p.key.from < at) {
+			if p, ok := bill.LevelAt(c.tx, bill.PointKey{Series: other.ID, Metric: name, From: at}); ok && p.Level.Sign() != 0 && (starts || p.Key.From < at) {
 				c.set(other, versions, name, new(big.Int), at)
 			}
 		}
@@ -112,12 +110,12 @@ func (c *counting) setGauges(s *series, version *plan.Version, quantities []*big
 }
 
 // nextPoint returns the time of the first point of the series after a time, or 0.
-func (c *counting) nextPoint(group []*series, after int64) (next int64) {
+func (c *counting) nextPoint(group []*bill.Series, after int64) (next int64) {
 	for _, s := range group {
-		for _, name := range c.versions(s.resource, s.plan).Gauges() {
-			for p := range points.Between(c.tx, pointKey{s.id, name, schema.MaxTime}, pointKey{s.id, name, after}) {
-				if next == 0 || p.key.from < next {
-					next = p.key.from
+		for _, name := range c.versions(s.Resource, s.Plan).Gauges() {
+			for p := range bill.Points.Between(c.tx, bill.PointKey{Series: s.ID, Metric: name, From: schema.MaxTime}, bill.PointKey{Series: s.ID, Metric: name, From: after}) {
+				if next == 0 || p.Key.From < next {
+					next = p.Key.From
 				}
 			}
 		}
@@ -126,50 +124,50 @@ func (c *counting) nextPoint(group []*series, after int64) (next int64) {
 }
 
 // endBy sets a gauge to 0 at next, unless it has a point after at and up to then, or next is 0.
-func (c *counting) endBy(s *series, metric string, at, next int64) {
+func (c *counting) endBy(s *bill.Series, metric string, at, next int64) {
 	if next == 0 {
 		return
 	}
-	if p, ok := levelAt(c.tx, pointKey{s.id, metric, next}); !ok || p.key.from <= at {
-		c.set(s, c.versions(s.resource, s.plan), metric, new(big.Int), next)
+	if p, ok := bill.LevelAt(c.tx, bill.PointKey{Series: s.ID, Metric: metric, From: next}); !ok || p.Key.From <= at {
+		c.set(s, c.versions(s.Resource, s.Plan), metric, new(big.Int), next)
 	}
 }
 
 // wasReported reports whether the instance has a point at or before a time.
-func (c *counting) wasReported(s *series, at int64) bool {
+func (c *counting) wasReported(s *bill.Series, at int64) bool {
 	others, _ := c.siblings(s)
-	return slices.ContainsFunc(append(others, s), func(one *series) bool {
-		return slices.ContainsFunc(c.versions(one.resource, one.plan).Gauges(), func(name string) bool {
-			_, ok := levelAt(c.tx, pointKey{one.id, name, at})
+	return slices.ContainsFunc(append(others, s), func(one *bill.Series) bool {
+		return slices.ContainsFunc(c.versions(one.Resource, one.Plan).Gauges(), func(name string) bool {
+			_, ok := bill.LevelAt(c.tx, bill.PointKey{Series: one.ID, Metric: name, From: at})
 			return ok
 		})
 	})
 }
 
 // resetGauges rebuilds the points of an instance at one time from the records that end then.
-func (c *counting) resetGauges(s *series, at int64, ending []record) {
+func (c *counting) resetGauges(s *bill.Series, at int64, ending []bill.Record) {
 	group, _ := c.siblings(s)
 	group = append(group, s)
 	next := c.nextPoint(group, at)
 	for _, one := range group {
-		versions := c.versions(one.resource, one.plan)
+		versions := c.versions(one.Resource, one.Plan)
 		for _, name := range versions.Gauges() {
-			key := pointKey{one.id, name, at}
-			if points.Ref(c.tx, key) == nil {
+			key := bill.PointKey{Series: one.ID, Metric: name, From: at}
+			if bill.Points.Ref(c.tx, key) == nil {
 				continue
 			}
-			before, _ := levelAt(c.tx, pointKey{one.id, name, at - 1})
-			if schema.OrZero(before.level).Sign() != 0 {
+			before, _ := bill.LevelAt(c.tx, bill.PointKey{Series: one.ID, Metric: name, From: at - 1})
+			if schema.OrZero(before.Level).Sign() != 0 {
 				c.endBy(one, name, at, next)
 			}
-			c.set(one, versions, name, schema.OrZero(before.level), at)
-			points.Delete(c.tx.Tx, key)
+			c.set(one, versions, name, schema.OrZero(before.Level), at)
+			bill.Points.Delete(c.tx.Tx, key)
 		}
 	}
 	for _, r := range ending {
-		if i := slices.IndexFunc(group, func(one *series) bool { return one.id == r.series }); i >= 0 && r.setsGauges() {
-			if version := &c.versions(group[i].resource, group[i].plan)[r.version-1]; len(version.Gauges()) > 0 {
-				c.setGauges(group[i], version, r.quantities, at)
+		if i := slices.IndexFunc(group, func(one *bill.Series) bool { return one.ID == r.Series }); i >= 0 && r.SetsGauges() {
+			if version := &c.versions(group[i].Resource, group[i].Plan)[r.Version-1]; len(version.Gauges()) > 0 {
+				c.setGauges(group[i], version, r.Quantities, at)
 			}
 		}
 	}

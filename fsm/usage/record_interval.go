@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -15,33 +16,19 @@ import (
 // the quantity × time of the window. It is right in any order, and only if what each record says
 // of before is what the one before it said: a gauge needs no such care.
 
-// follow counts a record of an interval in the window of the total. The newest is the one that
+// addToInterval counts a record of an interval in the window of the total. The newest is the one that
 // started last, or came last of those that started with it.
-func (t *total) follow(current, before *big.Int, start int64, newest bool, from, to int64) {
+func addToInterval(t *bill.Total, current, before *big.Int, start int64, newest bool, from, to int64) {
 	half := (to - from) / 2
-	t.n = new(big.Int).Add(t.n, times(new(big.Int).Sub(current, before), half-(start-from)))
+	t.Quantity = new(big.Int).Add(t.Quantity, times(new(big.Int).Sub(current, before), half-(start-from)))
 	if newest {
-		was := t.level
+		was := t.Level
 		if was == nil {
 			was = new(big.Int)
 		}
-		t.n.Sub(t.n, times(new(big.Int).Sub(current, was), half))
-		t.level, t.since = current, start
+		t.Quantity.Sub(t.Quantity, times(new(big.Int).Sub(current, was), half))
+		t.Level, t.Since = current, start
 	}
-}
-
-// at gives what the total comes to at a time. That of an interval grows until its window ends.
-func (t *total) at(nanos, from, to int64) *big.Int {
-	if t.since == 0 {
-		return t.n
-	}
-	return new(big.Int).Add(t.n, over(t.level, from, min(max(nanos, t.since), to)))
-}
-
-// atMonth is at for a total of a month.
-func (t *total) atMonth(nanos int64) *big.Int {
-	from, to := calendar.Month(t.key.month)
-	return t.at(nanos, from, to)
 }
 
 // times gives a level × a time, which may be less than nothing.
@@ -50,44 +37,44 @@ func times(level *big.Int, nanos int64) *big.Int {
 }
 
 // followIntervals counts all intervals of a record.
-func (c *counting) followIntervals(s *series, version *plan.Version, r *record) {
+func (c *counting) followIntervals(s *bill.Series, version *plan.Version, r *bill.Record) {
 	for i := range version.Metrics {
 		if m := &version.Metrics[i]; m.Function == plan.Interval {
-			current, before := r.quantities[i], r.quantities[version.BeforeIndex(i)]
-			c.follow(s, m, current, before, r.start, r.billMonth())
-			c.spreadInterval(s, m, r.billMonth(), schema.Sub(current, before), r.start)
+			current, before := r.Quantities[i], r.Quantities[version.BeforeIndex(i)]
+			c.follow(s, m, current, before, r.Start, r.BillMonth())
+			c.spreadInterval(s, m, r.BillMonth(), schema.Sub(current, before), r.Start)
 		}
 	}
 }
 
 // follow counts a record of an interval in the month in which it ends.
-func (c *counting) follow(s *series, m *plan.Metric, current, before *big.Int, start, month int64) {
-	key := totalKey{series: s.id, month: month, metric: m.Name, revision: m.Revision}
-	was, ok := totals.Get(c.tx, key)
+func (c *counting) follow(s *bill.Series, m *plan.Metric, current, before *big.Int, start, month int64) {
+	key := bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
+	was, ok := bill.Totals.Get(c.tx, key)
 	if !ok {
 		c.begin(s)
-		was = total{key: key, n: new(big.Int), level: new(big.Int)}
+		was = bill.Total{Key: key, Quantity: new(big.Int), Level: new(big.Int)}
 	}
 	from, to := calendar.Month(month)
 	is := was
-	is.follow(current, before, start, start >= was.since, from, to)
-	totals.Put(c.tx.Tx, is)
+	addToInterval(&is, current, before, start, start >= was.Since, from, to)
+	bill.Totals.Put(c.tx.Tx, is)
 	c.floorInterval(s, &is)
-	l := c.line(s, lineKey{s.planOf(), m.Name, month, m.Revision, 0, false})
-	l.n = new(big.Int).Add(l.n, new(big.Int).Sub(is.n, was.n))
-	l.rate = new(big.Int).Add(l.rate, new(big.Int).Sub(is.level, was.level))
-	l.until = max(l.until, start)
-	lines.Put(c.tx.Tx, l)
+	l := c.line(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: month, Revision: m.Revision, Late: 0, Paid: false})
+	l.Quantity = new(big.Int).Add(l.Quantity, new(big.Int).Sub(is.Quantity, was.Quantity))
+	l.Rate = new(big.Int).Add(l.Rate, new(big.Int).Sub(is.Level, was.Level))
+	l.Until = max(l.Until, start)
+	bill.Lines.Put(c.tx.Tx, l)
 	c.touch(s, month)
 }
 
 // intervalWarning returns a warning if a record ends more than is known to be running.
-func (c *counting) intervalWarning(s *series, version *plan.Version, r *record) string {
-	month, _ := calendar.Month(r.key.end)
+func (c *counting) intervalWarning(s *bill.Series, version *plan.Version, r *bill.Record) string {
+	month, _ := calendar.Month(r.Key.End)
 	for i := range version.Metrics {
 		if m := &version.Metrics[i]; m.Function == plan.Interval {
-			was, _ := totals.Get(c.tx, totalIn(s, m, month, 0))
-			if r.start >= was.since && r.quantities[version.BeforeIndex(i)].Cmp(schema.OrZero(was.level)) > 0 {
+			was, _ := bill.Totals.Get(c.tx, totalIn(s, m, month, 0))
+			if r.Start >= was.Since && r.Quantities[version.BeforeIndex(i)].Cmp(schema.OrZero(was.Level)) > 0 {
 				return "this record ends more " + m.Name + " than is running, which lowers the charge: send the missing start, or void it if it repeats a stop"
 			}
 		}
@@ -97,14 +84,14 @@ func (c *counting) intervalWarning(s *series, version *plan.Version, r *record) 
 
 // refolded is the total of an interval that is worked out of records again, in any order.
 type refolded struct {
-	total
+	bill.Total
 	by command.ID
 }
 
-func (f *refolded) add(r *record, current, before *big.Int, from, to int64) {
-	newest := r.start > f.since || r.start == f.since && (r.key.id.Index > f.by.Index || r.key.id.Index == f.by.Index && r.key.id.Counter > f.by.Counter)
-	f.follow(current, before, r.start, newest, from, to)
+func (f *refolded) add(r *bill.Record, current, before *big.Int, from, to int64) {
+	newest := r.Start > f.Since || r.Start == f.Since && (r.Key.ID.Index > f.by.Index || r.Key.ID.Index == f.by.Index && r.Key.ID.Counter > f.by.Counter)
+	addToInterval(&f.Total, current, before, r.Start, newest, from, to)
 	if newest {
-		f.by = r.key.id
+		f.by = r.Key.ID
 	}
 }

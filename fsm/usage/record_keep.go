@@ -3,31 +3,32 @@ package usage
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 )
 
 // maxForgotten is how many counted records an entry deletes, and how many voided ones.
 const maxForgotten = 1000
 
 // recordTables hold the counted and the voided records.
-var recordTables = [...]*kv.Table[recordKey, record]{records, voided}
+var recordTables = [...]*kv.Table[bill.RecordKey, bill.Record]{bill.Records, voided}
 
 func forget(tx *command.Tx) {
 	for _, table := range recordTables {
-		var old []record
+		var old []bill.Record
 		for r := range table.All(tx) {
-			if tx.Time < recordKeptUntil(tx, r.seen.resource, r.key.end) || len(old) == maxForgotten {
+			if tx.Time < bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End) || len(old) == maxForgotten {
 				break
 			}
 			old = append(old, r)
 		}
 		for _, r := range old {
-			table.Delete(tx.Tx, r.key)
+			table.Delete(tx.Tx, r.Key)
 			takeCappedRecord(tx, &r)
-			if r.paid && r.void.when == 0 && tx.Format >= 4 {
-				recordCharges.Delete(tx.Tx, r.seen)
+			if r.Paid && r.Void.When == 0 && tx.Format >= 4 {
+				recordCharges.Delete(tx.Tx, r.Seen)
 			}
-			if r.fingerprint != [16]byte{} {
-				fingerprints.Delete(tx.Tx, seenKey{r.seen.resource, r.fingerprint})
+			if r.Fingerprint != [16]byte{} {
+				fingerprints.Delete(tx.Tx, bill.SeenKey{Resource: r.Seen.Resource, Hash: r.Fingerprint})
 			}
 		}
 	}

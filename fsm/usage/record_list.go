@@ -3,13 +3,12 @@ package usage
 import (
 	"cmp"
 	"iter"
-	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -25,7 +24,7 @@ func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, er
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, err := schema.DecodeCursor(req.Cursor, (*recordKey).fields); err != nil {
+	if _, err := schema.DecodeCursor(req.Cursor, (*bill.RecordKey).Fields); err != nil {
 		return nil, err
 	}
 	switch {
@@ -45,24 +44,24 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 	if err := in.find(v); err != nil {
 		return nil, err
 	}
-	after, _ := schema.DecodeCursor(req.Cursor, (*recordKey).fields)
-	if after.end == 0 {
-		after.end = cmp.Or(req.UntilUnixNanos, schema.MaxTime)
+	after, _ := schema.DecodeCursor(req.Cursor, (*bill.RecordKey).Fields)
+	if after.End == 0 {
+		after.End = cmp.Or(req.UntilUnixNanos, schema.MaxTime)
 	}
 	res, told, reads := &pb.UsageRecordsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	looked := 0
 	for r := range in.records(v, req, after) {
 		if len(res.Records) == most || looked == schema.MaxReadPerPage {
-			res.Cursor = schema.EncodeCursor(after.fields)
+			res.Cursor = schema.EncodeCursor(after.Fields)
 			break
 		}
-		looked, after = looked+1, r.key
-		s, _ := allSeries.Get(v, r.series)
-		if req.Voided && req.Id != "" && (r.id != req.Id || req.Source != "" && r.source != req.Source) {
+		looked, after = looked+1, r.Key
+		s, _ := bill.AllSeries.Get(v, r.Series)
+		if req.Voided && req.Id != "" && (r.ID != req.Id || req.Source != "" && r.Source != req.Source) {
 			continue
 		}
-		if (in.resource == "" || s.ResourcePath == in.resource) && (s.IsReadable(reads, s.planOf()) || r.sentByCaller(v)) {
-			res.Records = append(res.Records, r.describe(v, &s, told))
+		if (in.resource == "" || s.ResourcePath == in.resource) && (s.IsReadable(reads, s.PlanKey()) || r.SentByCaller(v)) {
+			res.Records = append(res.Records, r.Describe(v, &s, told))
 		}
 	}
 	if len(res.Records) == 0 && req.Cursor == "" {
@@ -76,16 +75,10 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 	return res, nil
 }
 
-// sentByCaller reports whether the source of the record is the caller, and not an earlier principal
-// with its path.
-func (r *record) sentByCaller(v *command.Reading) bool {
-	return r.source == string(v.Caller.Principal) && tree.NearestAsOf(v, v.Caller.Principal, r.key.id.Index).Path == v.Caller.Principal
-}
-
 // records gives those of a project or a resource itself, the newest first, or the one that is
 // named.
-func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before recordKey) iter.Seq[record] {
-	byProject, byResource := recordsByProject, recordsByResource
+func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
+	byProject, byResource := bill.RecordsByProject, bill.RecordsByResource
 	if req.Voided {
 		byProject, byResource = voidedByProject, voidedByResource
 	}
@@ -95,27 +88,12 @@ func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before r
 		}
 		return byResource.Scan(v, schema.NodeID(tree.Find(v, s.resource).Born), before, true)
 	}
-	return func(yield func(record) bool) {
+	return func(yield func(bill.Record) bool) {
 		key := seen(tree.Find(v, s.resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
-		if r, ok := recordsSeen.Find(v, key); ok {
+		if r, ok := bill.RecordsSeen.Find(v, key); ok {
 			yield(r)
 		}
 	}
-}
-
-func (r *record) describe(v kv.Reader, s *series, told *acl.Names) *pb.CountedUsage {
-	version := plan.VersionByID(v, plan.PlanID{Resource: s.resource, Name: strings.TrimSuffix(s.plan, plan.UnchargedSuffix), Version: r.version})
-	shown := &pb.CountedUsage{
-		Source: told.In(r.source), Id: r.id, Project: string(s.ProjectPath), Resource: told.Of(s.ResourcePath), Plan: s.plan, Version: version.VersionNumber(),
-		Instance: s.instance, Space: s.space, Consumer: s.consumer, Region: r.region, StartUnixNanos: r.start, EndUnixNanos: r.key.end,
-		CountedUnixNanos: r.counted, Index: r.key.id.Index, Paid: r.paid,
-		VoidedUnixNanos: r.void.when, VoidedBy: told.Of(r.void.by), VoidReason: r.void.reason,
-	}
-	for i := range version.Metrics {
-		m := &version.Metrics[i]
-		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.Name, Quantity: schema.FormatDecimal(m.Units(r.quantities[i], version.Digits))})
-	}
-	return shown
 }
 
 func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, error) {

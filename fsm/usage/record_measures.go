@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 )
 
@@ -37,7 +38,7 @@ func checkMeasures(version *plan.Version, measures []plan.Measure) (reason strin
 }
 
 // warningFor returns why a record that is about to be counted may not do what its sender expects.
-func (c *counting) warningFor(s *series, version *plan.Version, quantities []*big.Int, at int64) string {
+func (c *counting) warningFor(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) string {
 	for i := range version.Metrics {
 		if m := &version.Metrics[i]; quantities[i].Sign() < 0 && (m.Function == plan.Maximum || m.Function == plan.Gauge) {
 			return "a negative " + plan.FunctionNames[m.Function] + " (" + m.Name + ") does not take back an earlier record: use acquired usage void"

@@ -3,7 +3,6 @@ package usage
 import (
 	"math/big"
 	"slices"
-	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -11,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -47,26 +47,26 @@ type PaidCharge struct {
 
 // recordCharge is the PaidCharge of a record, and is kept as long as that.
 type recordCharge struct {
-	record seenKey
+	record bill.SeenKey
 	PaidCharge
 }
 
 func (c *recordCharge) fields(f kv.Fields) kv.Fields {
-	f = f.With(c.record.fields, c.Item.fields).Amount(&c.Cost)
+	f = f.With(c.record.Fields, c.Item.fields).Amount(&c.Cost)
 	if f.End(!c.NamedAccount) {
 		return f
 	}
 	return f.Bool(&c.NamedAccount)
 }
 
-var recordCharges = kv.NewTable(&Schema, "usage/record_charge", (*recordCharge).fields, func(c recordCharge) seenKey { return c.record }, 0)
+var recordCharges = kv.NewTable(&Schema, "usage/record_charge", (*recordCharge).fields, func(c recordCharge) bill.SeenKey { return c.record }, 0)
 
 // Record counts the usage for reports, and for no bill. There is nothing to do for a project that
 // has gone.
 func (p *Paid) Record(tx *command.Tx) {
 	s := p.sent()
 	key := seen(p.Plan.Resource, s.source, s.id)
-	if _, ok := recordsSeen.Find(tx, key); ok {
+	if _, ok := bill.RecordsSeen.Find(tx, key); ok {
 		return
 	}
 	refusal := newCounting(tx).count(&s, key, how{paid: true, version: p.Plan.Version})
@@ -90,38 +90,30 @@ func (p *Paid) sent() sent {
 
 // refundPaidRecord gives back what a record cost that another domain charged for, and takes it out of
 // the reports. The record must have been deleted. If it returns an error, the command must be refused.
-func refundPaidRecord(tx *command.Tx, r *record, reason string) ([]*pb.Credited, error) {
-	charge, ok := recordCharges.Get(tx, r.seen)
+func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Credited, error) {
+	charge, ok := recordCharges.Get(tx, r.Seen)
 	if !ok {
-		return nil, r.cannotBeVoided()
+		return nil, r.CannotBeVoided()
 	}
 	reserves := func(h ledger.DomainHold) bool { return !h.Remaining.IsZero() }
 	if slices.ContainsFunc(funds.HoldsOf(tx, charge.Item.Purchase), reserves) {
 		return nil, fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
-			fault.Quote(r.id)).With("id", r.id)
+			fault.Quote(r.ID)).With("id", r.ID)
 	}
-	recordCharges.Delete(tx.Tx, r.seen)
+	recordCharges.Delete(tx.Tx, r.Seen)
 	c := newCounting(tx)
 	c.paidOnly = true
-	if err := c.uncount([]record{*r}); err != nil || charge.Item.Purchase == "" {
+	if err := c.uncount([]bill.Record{*r}); err != nil || charge.Item.Purchase == "" {
 		return nil, err
 	}
 	return charge.Item.refundVoided(tx, charge.Cost, reason)
 }
 
-func (r *record) cannotBeVoided() error {
-	advice := "give money back with acquired usage credit"
-	if job, _, isRun := strings.Cut(r.id, "/"); isRun && r.source == "job" {
-		advice = "give money back with acquired job refund " + job + ", or with acquired usage credit"
-	}
-	return fault.Conflict.New("record %s was paid without a bill, and cannot be voided: %s", fault.Quote(r.id), advice).With("id", r.id)
-}
-
 // adjustPaid changes a total of usage that another domain charged for, and its line.
-func (c *counting) adjustPaid(s *series, key totalKey, by *big.Int) {
-	was, _ := totals.Get(c.tx, key)
-	totals.Put(c.tx.Tx, total{key: key, n: schema.Add(was.n, by)})
-	l := c.line(s, lineKey{s.planOf(), key.metric, key.month, key.revision, key.late, true})
-	l.n = schema.Add(l.n, by)
-	lines.Put(c.tx.Tx, l)
+func (c *counting) adjustPaid(s *bill.Series, key bill.TotalKey, by *big.Int) {
+	was, _ := bill.Totals.Get(c.tx, key)
+	bill.Totals.Put(c.tx.Tx, bill.Total{Key: key, Quantity: schema.Add(was.Quantity, by)})
+	l := c.line(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.Month, Revision: key.Revision, Late: key.Late, Paid: true})
+	l.Quantity = schema.Add(l.Quantity, by)
+	bill.Lines.Put(c.tx.Tx, l)
 }

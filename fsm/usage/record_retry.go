@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -64,7 +65,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 			all = append(all, f)
 			continue
 		}
-		if _, ok := recordsSeen.Find(tx, key); !ok {
+		if _, ok := bill.RecordsSeen.Find(tx, key); !ok {
 			return nil, noFailed(tx, req.Source, id)
 		}
 		res.Results = append(res.Results, &pb.RetriedUsage{Source: source, Id: id, State: duplicate})
@@ -80,7 +81,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 		}
 	}
 	for i := range all {
-		result, err := c.take(&all[i].sent, how{intoOpen: req.IntoOpen, origin: importOrigin{id: all[i].importID}})
+		result, err := c.take(&all[i].sent, how{intoOpen: req.IntoOpen, origin: bill.ImportOrigin{ID: all[i].importID}})
 		if err != nil {
 			return nil, err
 		}

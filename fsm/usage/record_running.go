@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -38,13 +39,13 @@ func maySeeRunning(_ kv.Reader, req *pb.RunningUsageRequest) ([]command.Need, er
 }
 
 // runningPoint returns the point at which a gauge runs at a time, or will go on running.
-func runningPoint(r kv.Reader, k pointKey) (point, bool) {
-	for _, at := range [...]int64{schema.MaxTime, k.from} {
-		if p, ok := levelAt(r, pointKey{k.series, k.metric, at}); ok && p.level.Sign() != 0 {
+func runningPoint(r kv.Reader, k bill.PointKey) (bill.Point, bool) {
+	for _, at := range [...]int64{schema.MaxTime, k.From} {
+		if p, ok := bill.LevelAt(r, bill.PointKey{Series: k.Series, Metric: k.Metric, From: at}); ok && p.Level.Sign() != 0 {
 			return p, true
 		}
 	}
-	return point{}, false
+	return bill.Point{}, false
 }
 
 func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUsageResponse, error) {
@@ -60,17 +61,17 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	var found []entry
 	after, _ := rowAfter(req.Cursor)
 	b, told := &reporting{v: v, plans: make(map[schema.ProjectPlanKey]plan.Versions)}, acl.NamesFor(v, &v.Caller, v.Time)
-	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *series, versions plan.Versions, name string) {
-		at := row{of: [10]string{told.Of(s.ResourcePath), s.instance, string(s.ProjectPath), s.plan, s.space, s.consumer, name, base64.RawURLEncoding.EncodeToString(s.id[:])}}
-		p, ok := runningPoint(v, pointKey{s.id, name, v.Time})
+	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *bill.Series, versions plan.Versions, name string) {
+		at := row{of: [10]string{told.Of(s.ResourcePath), s.Instance, string(s.ProjectPath), s.Plan, s.Space, s.Consumer, name, base64.RawURLEncoding.EncodeToString(s.ID[:])}}
+		p, ok := runningPoint(v, bill.PointKey{Series: s.ID, Metric: name, From: v.Time})
 		if !ok || at.compare(after) <= 0 {
 			return
 		}
-		version := versions.At(max(p.key.from, v.Time))
+		version := versions.At(max(p.Key.From, v.Time))
 		m := version.Metric(name)
 		found = append(found, entry{at, &pb.RunningInstance{
-			Resource: at.of[0], Instance: s.instance, Project: string(s.ProjectPath), Plan: s.plan, Space: s.space, Consumer: s.consumer,
-			Metric: name, PerHour: schema.FormatDecimal(m.Units(times(p.level, schema.Hour), version.Digits)), Unit: m.Unit, SinceUnixNanos: p.key.from,
+			Resource: at.of[0], Instance: s.Instance, Project: string(s.ProjectPath), Plan: s.Plan, Space: s.Space, Consumer: s.Consumer,
+			Metric: name, PerHour: schema.FormatDecimal(m.Units(times(p.Level, schema.Hour), version.Digits)), Unit: m.Unit, SinceUnixNanos: p.Key.From,
 		}})
 	})
 	if err != nil {
@@ -115,7 +116,7 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	switch {
 	case at >= calendar.NextDay(tx.Time):
 		return nil, fault.Invalid.New("the stop at %s is after today (UTC)", calendar.Format(at))
-	case tx.Time >= recordKeptUntil(tx, resource.Born, at):
+	case tx.Time >= bill.RecordKeptUntil(tx, resource.Born, at):
 		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", schema.MonthName(at))
 	}
 	c := newCounting(tx)
@@ -126,23 +127,23 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	}
 	res := &pb.StopUsageResponse{Index: tx.Index, AtUnixNanos: at}
 	for _, s := range running {
-		version, id := c.versions(s.resource, s.plan).At(at), tx.NewID()
-		r := record{
-			key: recordKey{at, id}, source: string(tx.Caller.Principal), id: "stop#" + id.String(), project: s.project, series: s.id,
-			start: at, counted: tx.Time, version: version.ID.Version,
+		version, id := c.versions(s.Resource, s.Plan).At(at), tx.NewID()
+		r := bill.Record{
+			Key: bill.RecordKey{End: at, ID: id}, Source: string(tx.Caller.Principal), ID: "stop#" + id.String(), Project: s.Project, Series: s.ID,
+			Start: at, Counted: tx.Time, Version: version.ID.Version,
 		}
-		r.seen = seen(s.resource, r.source, r.id)
-		if _, taken := recordsSeen.Find(tx, r.seen); taken {
-			return nil, fault.Conflict.New("you have already sent a record with the id %s: try again", r.id)
+		r.Seen = seen(s.Resource, r.Source, r.ID)
+		if _, taken := bill.RecordsSeen.Find(tx, r.Seen); taken {
+			return nil, fault.Conflict.New("you have already sent a record with the id %s: try again", r.ID)
 		}
 		for range version.Quantities(nil) {
-			r.quantities = append(r.quantities, new(big.Int))
+			r.Quantities = append(r.Quantities, new(big.Int))
 		}
 		if at < c.open {
-			r.month, r.backdated = c.open, true
+			r.Month, r.Backdated = c.open, true
 		}
 		c.apply(s, version, &r)
-		res.Ids = append(res.Ids, r.id)
+		res.Ids = append(res.Ids, r.ID)
 	}
 	res.Changes = c.bookCorrections()
 	c.settleChanged()
@@ -151,17 +152,17 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 
 // findRunning returns the series in which an instance runs at a time. There is one, unless the
 // instance was started before format 3.
-func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at int64) (running []*series, err error) {
-	for s := range seriesByResource.Scan(c.tx, schema.NodeID(resource.Born), nil, false) {
-		if s.instance != req.Instance || req.Project != "" && req.Project != string(s.ProjectPath) {
+func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at int64) (running []*bill.Series, err error) {
+	for s := range bill.SeriesByResource.Scan(c.tx, schema.NodeID(resource.Born), nil, false) {
+		if s.Instance != req.Instance || req.Project != "" && req.Project != string(s.ProjectPath) {
 			continue
 		}
 		runs := false
-		for _, name := range c.versions(s.resource, s.plan).Gauges() {
-			p, ok := runningPoint(c.tx, pointKey{s.id, name, at})
-			if ok && p.key.from > at {
+		for _, name := range c.versions(s.Resource, s.Plan).Gauges() {
+			p, ok := runningPoint(c.tx, bill.PointKey{Series: s.ID, Metric: name, From: at})
+			if ok && p.Key.From > at {
 				return nil, fault.Conflict.New("instance %s of %s was reported as running at %s: stop it then or later, or void that record",
-					fault.Quote(s.instance), s.ProjectPath, calendar.Format(p.key.from))
+					fault.Quote(s.Instance), s.ProjectPath, calendar.Format(p.Key.From))
 			}
 			runs = runs || ok
 		}
@@ -169,7 +170,7 @@ func (c *counting) findRunning(resource *tree.Node, req *pb.StopUsageRequest, at
 			continue
 		}
 		if len(running) > 0 && running[0].ProjectPath != s.ProjectPath {
-			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project", fault.Quote(s.instance), running[0].ProjectPath, s.ProjectPath)
+			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project", fault.Quote(s.Instance), running[0].ProjectPath, s.ProjectPath)
 		}
 		running = append(running, &s)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -123,10 +124,10 @@ func (s *sent) scaled(digits uint8) (all []plan.Measure, ok bool) {
 }
 
 // seen gives what a record of the resource is found out by when it comes again.
-func seen(resource uint64, source, id string) (k seenKey) {
-	k.resource = resource
+func seen(resource uint64, source, id string) (k bill.SeenKey) {
+	k.Resource = resource
 	h := sha256.Sum256(kv.AppendString(kv.AppendString(make([]byte, 0, 128), source), id))
-	copy(k.hash[:], h[:])
+	copy(k.Hash[:], h[:])
 	return k
 }
 

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -87,11 +88,11 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 		return nil, command.NotFound(s.resource)
 	}
 	key := seen(n.Born, s.source, s.id)
-	if was, ok := recordsSeen.Find(c.tx, key); ok {
-		result := &pb.UsageResult{State: duplicate, Differs: was.said != s.said(), FirstIndex: was.key.id.Index}
-		if c.tx.Format >= 3 && !how.uncharged && !result.Differs && plan.IsUncharged(allSeries.Ref(c.tx, was.series).plan) {
+	if was, ok := bill.RecordsSeen.Find(c.tx, key); ok {
+		result := &pb.UsageResult{State: duplicate, Differs: was.ContentHash != s.said(), FirstIndex: was.Key.ID.Index}
+		if c.tx.Format >= 3 && !how.uncharged && !result.Differs && plan.IsUncharged(bill.AllSeries.Ref(c.tx, was.Series).Plan) {
 			if how.imported {
-				return c.chargeHistory(s, was, how.origin.id)
+				return c.chargeHistory(s, was, how.origin.ID)
 			}
 			result.Reason = "it was loaded as history and is not charged: send it with --history --charge to bill it"
 		}
@@ -131,14 +132,14 @@ func (c *counting) take(s *sent, how how) (*pb.UsageResult, error) {
 	case reason == "":
 		return result, nil
 	case again: // it now has the contents of this call, so it belongs to its import or to none
-		failures.Put(c.tx.Tx, failed{before.id, key, before.when, reason, *s, how.origin.id})
+		failures.Put(c.tx.Tx, failed{before.id, key, before.when, reason, *s, how.origin.ID})
 		return &pb.UsageResult{State: isFailed, Reason: reason}, nil
 	}
 	id := c.tx.NewID()
 	if err := failedLimit.Charge(c.tx, userlimit.User(tree.RefTo(c.tx, c.tx.Caller.Principal)), id); err != nil {
 		return nil, err
 	}
-	failures.Insert(c.tx.Tx, failed{id, key, c.tx.Time, reason, *s, how.origin.id})
+	failures.Insert(c.tx.Tx, failed{id, key, c.tx.Time, reason, *s, how.origin.ID})
 	return &pb.UsageResult{State: isFailed, Reason: reason}, countFailed(c.tx, n.Born, 1)
 }
 
@@ -149,23 +150,23 @@ func (c *counting) mustBePaid() error {
 		return c.mustBePaidFormat3()
 	}
 	for _, key := range c.bills {
-		b, _ := bills.Get(c.tx, key)
-		st := b.evaluate(c.tx, c.versions(key.Resource, key.Plan), c.tx.Time)
+		b, _ := bill.Table.Get(c.tx, key)
+		st := b.Evaluate(c.tx, c.versions(key.Resource, key.Plan), c.tx.Time)
 		var refusals []error
 		changed := c.changedParts(st)
 		for _, i := range changed {
-			if !st.parts[i].funds.IsCharged() {
+			if !st.Parts[i].Funds.IsCharged() {
 				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
 					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
 			}
-			funds := st.timeline().At(min(st.parts[i].used.Last, c.tx.Time))
-			payee, _ := st.all.PaidTo(funds.Asset)
+			funds := st.Timeline().At(min(st.Parts[i].Used.Last, c.tx.Time))
+			payee, _ := st.Versions.PaidTo(funds.Asset)
 			funds.Payee = payee.Path
-			refusals = append(refusals, funds.Refusal(c.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.dues(i).Sum()), c.tx.Time))
+			refusals = append(refusals, funds.Refusal(c.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.Dues(i).Sum()), c.tx.Time))
 		}
-		st.reconcile(c.tx)
-		st.finish(c.tx)
-		if j := slices.IndexFunc(changed, st.isDue); j >= 0 {
+		st.Reconcile(c.tx)
+		st.Finish(c.tx)
+		if j := slices.IndexFunc(changed, st.IsDue); j >= 0 {
 			return refusals[j]
 		}
 	}
@@ -173,10 +174,10 @@ func (c *counting) mustBePaid() error {
 }
 
 // changedParts returns the parts of a bill that the counted records added to.
-func (c *counting) changedParts(st *billState) (changed []int) {
-	for i := range st.parts {
-		accrues := c.sealed[st.bill.key] && len(st.segments) > 0 && int(st.segments[len(st.segments)-1].part) == i
-		if accrues || c.joined[partKey{st.bill.key, uint32(i)}] {
+func (c *counting) changedParts(st *bill.State) (changed []int) {
+	for i := range st.Parts {
+		accrues := c.sealed[st.Bill.Key] && len(st.Segments) > 0 && int(st.Segments[len(st.Segments)-1].Part) == i
+		if accrues || c.joined[partKey{st.Bill.Key, uint32(i)}] {
 			changed = append(changed, i)
 		}
 	}

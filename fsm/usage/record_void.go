@@ -10,7 +10,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -24,16 +24,9 @@ var Void = command.Since(3, command.Audited(command.Define(&Commands, "usage.voi
 	return n
 }))
 
-// voiding says when a record was voided, by whom and why.
-type voiding struct {
-	when   int64
-	by     path.Path
-	reason string
-}
-
 // contentKey identifies a record together with what it says.
 type contentKey struct {
-	seen seenKey
+	seen bill.SeenKey
 	said uint64
 }
 
@@ -45,16 +38,16 @@ func (k contentKey) AppendKey(b []byte) []byte {
 // Voided records are kept as long as counted ones. Sending one again changes nothing, but its id is
 // free for a corrected record.
 var (
-	voided = kv.NewTable(&Schema, "usage/voided", (*record).fields, func(r record) recordKey { return r.key }, 0)
+	voided = kv.NewTable(&Schema, "usage/voided", (*bill.Record).Fields, func(r bill.Record) bill.RecordKey { return r.Key }, 0)
 
 	voidedByContent = kv.NewUnique(&Schema, voided, "usage/voided_by_content",
-		func(r record) contentKey { return contentKey{r.seen, r.said} }).Filtered()
+		func(r bill.Record) contentKey { return contentKey{r.Seen, r.ContentHash} }).Filtered()
 
 	voidedByProject = kv.NewIndex(&Schema, voided, "usage/voided_by_project",
-		func(r record, add func(schema.NodeID)) { add(schema.NodeID(r.project)) })
+		func(r bill.Record, add func(schema.NodeID)) { add(schema.NodeID(r.Project)) })
 
 	voidedByResource = kv.NewIndex(&Schema, voided, "usage/voided_by_resource",
-		func(r record, add func(schema.NodeID)) { add(schema.NodeID(r.seen.resource)) })
+		func(r bill.Record, add func(schema.NodeID)) { add(schema.NodeID(r.Seen.Resource)) })
 )
 
 // maxSearched is how many records of a resource are searched for an id whose source is not given.
@@ -88,29 +81,29 @@ func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, erro
 }
 
 // voidRecords voids counted records, and refunds what was overpaid.
-func voidRecords(tx *command.Tx, list []record, reason string) (*pb.VoidUsageResponse, error) {
+func voidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsageResponse, error) {
 	c := newCounting(tx)
 	c.listChanges = true
 	list = c.sealBillsOf(list)
 	for i, r := range list {
 		switch {
-		case r.paid && tx.Format < 4:
-			return nil, fault.Conflict.New("record %s belongs to a job, which was paid without a bill: refund its payment in the ledger", fault.Quote(r.id))
-		case tx.Time >= recordKeptUntil(tx, r.seen.resource, r.key.end):
-			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.id), schema.MonthName(r.key.end))
-		case tx.Format >= 4 && wasVoidedFor(tx, r.seen, reason):
+		case r.Paid && tx.Format < 4:
+			return nil, fault.Conflict.New("record %s belongs to a job, which was paid without a bill: refund its payment in the ledger", fault.Quote(r.ID))
+		case tx.Time >= bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End):
+			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.ID), schema.MonthName(r.Key.End))
+		case tx.Format >= 4 && wasVoidedFor(tx, r.Seen, reason):
 			return nil, fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
-				fault.Quote(r.id)).With("id", r.id)
+				fault.Quote(r.ID)).With("id", r.ID)
 		}
-		records.Delete(tx.Tx, r.key)
-		r.void = voiding{tx.Time, tx.Caller.Principal, reason}
+		bill.Records.Delete(tx.Tx, r.Key)
+		r.Void = bill.Voiding{When: tx.Time, By: tx.Caller.Principal, Reason: reason}
 		voided.Insert(tx.Tx, r)
 		list[i] = r
 	}
-	var billed []record
+	var billed []bill.Record
 	var credits []*pb.Credited
 	for _, r := range list {
-		if !r.paid {
+		if !r.Paid {
 			billed = append(billed, r)
 			continue
 		}
@@ -131,9 +124,9 @@ func voidRecords(tx *command.Tx, list []record, reason string) (*pb.VoidUsageRes
 
 // wasVoidedFor reports whether an earlier record with the same source and id was voided for the reason.
 // A corrected record may reuse the id, and a repeated request must not void it.
-func wasVoidedFor(r kv.Reader, key seenKey, reason string) bool {
+func wasVoidedFor(r kv.Reader, key bill.SeenKey, reason string) bool {
 	for earlier := range voidedByContent.WithPrefix(r, key) {
-		if earlier.void.reason == reason {
+		if earlier.Void.Reason == reason {
 			return true
 		}
 	}
@@ -141,10 +134,10 @@ func wasVoidedFor(r kv.Reader, key seenKey, reason string) bool {
 }
 
 // findToVoid returns the records that a request names, except for those that are already voided.
-func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list []record, err error) {
+func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list []bill.Record, err error) {
 	missing := make(map[string]bool)
 	for _, id := range req.Ids {
-		if r, ok := recordsSeen.Find(tx, seen(resource, cmp.Or(req.Source, string(tx.Caller.Principal)), id)); ok {
+		if r, ok := bill.RecordsSeen.Find(tx, seen(resource, cmp.Or(req.Source, string(tx.Caller.Principal)), id)); ok {
 			list = append(list, r)
 		} else {
 			missing[id] = true
@@ -156,8 +149,8 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 	// Voided records count as matches too: otherwise a repeated request could go on to void the
 	// record that another source sent with the same id.
 	sources := make(map[string]string)
-	for _, index := range [...]*kv.Index[schema.NodeID, record]{voidedByResource, recordsByResource} {
-		if index == recordsByResource && req.Source != "" {
+	for _, index := range [...]*kv.Index[schema.NodeID, bill.Record]{voidedByResource, bill.RecordsByResource} {
+		if index == bill.RecordsByResource && req.Source != "" {
 			break
 		}
 		searched := 0
@@ -166,14 +159,14 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 			if searched > maxSearched {
 				break
 			}
-			if !missing[r.id] || req.Source != "" && r.source != req.Source {
+			if !missing[r.ID] || req.Source != "" && r.Source != req.Source {
 				continue
 			}
-			if other, ok := sources[r.id]; ok && other != r.source {
-				return nil, fault.Conflict.New("several sources have sent a record %s: name the source", fault.Quote(r.id)).With("id", r.id)
+			if other, ok := sources[r.ID]; ok && other != r.Source {
+				return nil, fault.Conflict.New("several sources have sent a record %s: name the source", fault.Quote(r.ID)).With("id", r.ID)
 			}
-			sources[r.id] = r.source
-			if r.void.when == 0 {
+			sources[r.ID] = r.Source
+			if r.Void.When == 0 {
 				list = append(list, r)
 			}
 		}
@@ -187,38 +180,38 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 }
 
 // uncount removes the effect of records that have been deleted.
-func (c *counting) uncount(list []record) error {
+func (c *counting) uncount(list []bill.Record) error {
 	if err := c.leaveParts(list); err != nil {
 		return err
 	}
 	var stale []staleTotal
-	ending := make(map[[2]uint64][]record)
+	ending := make(map[[2]uint64][]bill.Record)
 	for _, r := range list {
 		c.uncountForCap(&r)
-		s := allSeries.Ref(c.tx, r.series)
-		version := &c.versions(s.resource, s.plan)[r.version-1]
-		month, _ := calendar.Month(r.key.end)
-		splits.Delete(c.tx.Tx, schema.BillKey{Month: cmp.Or(r.month, month), ProjectPlanKey: s.planOf()}) // so that it is rebuilt
+		s := bill.AllSeries.Ref(c.tx, r.Series)
+		version := &c.versions(s.Resource, s.Plan)[r.Version-1]
+		month, _ := calendar.Month(r.Key.End)
+		bill.Splits.Delete(c.tx.Tx, schema.BillKey{Month: cmp.Or(r.Month, month), ProjectPlanKey: s.PlanKey()}) // so that it is rebuilt
 		for i := range version.Metrics {
-			switch m, q := &version.Metrics[i], r.quantities[i]; {
+			switch m, q := &version.Metrics[i], r.Quantities[i]; {
 			case m.Function == plan.Sum:
-				c.adjust(s, m, month, r.month, new(big.Int).Neg(q))
-			case m.Function == plan.Maximum && q.Sign() > 0, m.Function == plan.Interval && r.month == 0 && !r.paid:
+				c.adjust(s, m, month, r.Month, new(big.Int).Neg(q))
+			case m.Function == plan.Maximum && q.Sign() > 0, m.Function == plan.Interval && r.Month == 0 && !r.Paid:
 				stale = append(stale, staleTotal{s, m, month})
 			}
 		}
-		if r.setsGauges() && len(version.Gauges()) > 0 {
-			key := [2]uint64{r.project, uint64(r.key.end)}
+		if r.SetsGauges() && len(version.Gauges()) > 0 {
+			key := [2]uint64{r.Project, uint64(r.Key.End)}
 			if _, ok := ending[key]; !ok {
 				ending[key] = nil
-				for other := range recordsByProject.Scan(c.tx, schema.NodeID(r.project), recordKey{end: r.key.end}, false) {
-					if other.key.end != r.key.end {
+				for other := range bill.RecordsByProject.Scan(c.tx, schema.NodeID(r.Project), bill.RecordKey{End: r.Key.End}, false) {
+					if other.Key.End != r.Key.End {
 						break
 					}
 					ending[key] = append(ending[key], other)
 				}
 			}
-			c.resetGauges(s, r.key.end, ending[key])
+			c.resetGauges(s, r.Key.End, ending[key])
 		}
 	}
 	err := c.recount(stale)
@@ -228,15 +221,15 @@ func (c *counting) uncount(list []record) error {
 
 // totalIn returns the key of a total for usage of a month that is booked in a later one, or in its own if
 // booked is 0.
-func totalIn(s *series, m *plan.Metric, month, booked int64) totalKey {
+func totalIn(s *bill.Series, m *plan.Metric, month, booked int64) bill.TotalKey {
 	if booked == 0 {
-		return totalKey{s.id, month, m.Name, m.Revision, 0}
+		return bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision, Late: 0}
 	}
-	return totalKey{s.id, booked, m.Name, m.Revision, month}
+	return bill.TotalKey{Series: s.ID, Month: booked, Metric: m.Name, Revision: m.Revision, Late: month}
 }
 
 // adjust changes the total of a sum or a max, and its line.
-func (c *counting) adjust(s *series, m *plan.Metric, month, booked int64, by *big.Int) {
+func (c *counting) adjust(s *bill.Series, m *plan.Metric, month, booked int64, by *big.Int) {
 	if by.Sign() == 0 {
 		return
 	}
@@ -245,28 +238,28 @@ func (c *counting) adjust(s *series, m *plan.Metric, month, booked int64, by *bi
 		c.adjustPaid(s, key, by)
 		return
 	}
-	c.saveClosed(s, key.month)
-	if m.Function == plan.Maximum && key.late == 0 && c.tx.Format >= 4 { // the max may pass to another of them
-		for _, id := range s.mergedWith(c.tx, m, month) {
-			c.saveClosed(allSeries.Ref(c.tx, id), month)
+	c.saveClosed(s, key.Month)
+	if m.Function == plan.Maximum && key.Late == 0 && c.tx.Format >= 4 { // the max may pass to another of them
+		for _, id := range mergedSeries(c.tx, s, m, month) {
+			c.saveClosed(bill.AllSeries.Ref(c.tx, id), month)
 		}
 	}
-	was, _ := totals.Get(c.tx, key)
-	totals.Put(c.tx.Tx, total{key: key, n: schema.Add(was.n, by)})
+	was, _ := bill.Totals.Get(c.tx, key)
+	bill.Totals.Put(c.tx.Tx, bill.Total{Key: key, Quantity: schema.Add(was.Quantity, by)})
 	c.adjustLine(s, key, by, nil)
 }
 
-func (c *counting) adjustLine(s *series, key totalKey, n, rate *big.Int) {
-	c.watch(s, key.month)
-	l := c.line(s, lineKey{s.planOf(), key.metric, key.month, key.revision, key.late, false})
-	l.n, l.rate = schema.Add(l.n, n), schema.Add(l.rate, rate)
-	lines.Put(c.tx.Tx, l)
-	c.touch(s, key.month)
+func (c *counting) adjustLine(s *bill.Series, key bill.TotalKey, n, rate *big.Int) {
+	c.watch(s, key.Month)
+	l := c.line(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.Month, Revision: key.Revision, Late: key.Late, Paid: false})
+	l.Quantity, l.Rate = schema.Add(l.Quantity, n), schema.Add(l.Rate, rate)
+	bill.Lines.Put(c.tx.Tx, l)
+	c.touch(s, key.Month)
 }
 
 // staleTotal is a max or an interval that must be computed again from the records of its month.
 type staleTotal struct {
-	s     *series
+	s     *bill.Series
 	m     *plan.Metric
 	month int64
 }
@@ -275,26 +268,26 @@ type staleTotal struct {
 func (c *counting) recount(stale []staleTotal) error {
 	read := 0
 	for len(stale) > 0 {
-		project, month := stale[0].s.project, stale[0].month
-		same := func(t staleTotal) bool { return t.s.project == project && t.month == month }
-		survivors := make(map[seriesID][]record)
+		project, month := stale[0].s.Project, stale[0].month
+		same := func(t staleTotal) bool { return t.s.Project == project && t.month == month }
+		survivors := make(map[bill.SeriesID][]bill.Record)
 		for _, t := range stale {
-			survivors[t.s.id] = nil
+			survivors[t.s.ID] = nil
 		}
 		_, over := calendar.Month(month)
-		for r := range recordsByProject.Scan(c.tx, schema.NodeID(project), recordKey{end: month}, false) {
-			if r.key.end >= over {
+		for r := range bill.RecordsByProject.Scan(c.tx, schema.NodeID(project), bill.RecordKey{End: month}, false) {
+			if r.Key.End >= over {
 				break
 			}
 			read++
 			if read > schema.MaxRecordsRead {
 				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d", schema.MaxRecordsRead)
 			}
-			if list, wanted := survivors[r.series]; wanted {
-				survivors[r.series] = append(list, r)
+			if list, wanted := survivors[r.Series]; wanted {
+				survivors[r.Series] = append(list, r)
 			}
 		}
-		done := make(map[totalKey]bool)
+		done := make(map[bill.TotalKey]bool)
 		for _, t := range stale {
 			key := totalIn(t.s, t.m, month, 0)
 			if !same(t) || done[key] {
@@ -302,9 +295,9 @@ func (c *counting) recount(stale []staleTotal) error {
 			}
 			done[key] = true
 			if t.m.Function == plan.Maximum {
-				c.recountMax(t, survivors[t.s.id])
+				c.recountMax(t, survivors[t.s.ID])
 			} else {
-				c.recountInterval(t, survivors[t.s.id])
+				c.recountInterval(t, survivors[t.s.ID])
 			}
 		}
 		stale = slices.DeleteFunc(stale, same)
@@ -313,45 +306,45 @@ func (c *counting) recount(stale []staleTotal) error {
 }
 
 // metricIn returns a record's plan and the position of the total's metric in it, or -1.
-func (c *counting) metricIn(t staleTotal, r *record) (*plan.Version, int) {
-	version := &c.versions(t.s.resource, t.s.plan)[r.version-1]
+func (c *counting) metricIn(t staleTotal, r *bill.Record) (*plan.Version, int) {
+	version := &c.versions(t.s.Resource, t.s.Plan)[r.Version-1]
 	return version, slices.IndexFunc(version.Metrics, func(m plan.Metric) bool { return m.Name == t.m.Name && m.Revision == t.m.Revision })
 }
 
 // recountMax books in each month how much the records that were counted in it raised the maximum.
-func (c *counting) recountMax(t staleTotal, survivors []record) {
+func (c *counting) recountMax(t staleTotal, survivors []bill.Record) {
 	greatest := make(map[int64]*big.Int)
 	for _, r := range survivors {
-		if _, i := c.metricIn(t, &r); i >= 0 && r.quantities[i].Cmp(schema.ValueOrZero(greatest, r.month)) > 0 {
-			greatest[r.month] = r.quantities[i]
+		if _, i := c.metricIn(t, &r); i >= 0 && r.Quantities[i].Cmp(schema.ValueOrZero(greatest, r.Month)) > 0 {
+			greatest[r.Month] = r.Quantities[i]
 		}
 	}
 	reached := new(big.Int)
 	for booked := int64(0); booked <= c.tx.Time; _, booked = calendar.Month(max(booked, t.month)) {
 		raise := schema.Sub(greatest[booked], schema.Min(schema.ValueOrZero(greatest, booked), reached))
 		reached = schema.Add(reached, raise)
-		was, _ := totals.Get(c.tx, totalIn(t.s, t.m, t.month, booked))
-		c.adjust(t.s, t.m, t.month, booked, schema.Sub(raise, was.n))
+		was, _ := bill.Totals.Get(c.tx, totalIn(t.s, t.m, t.month, booked))
+		c.adjust(t.s, t.m, t.month, booked, schema.Sub(raise, was.Quantity))
 	}
 	c.mergeMax(t.s, t.m, t.month)
 }
 
-func (c *counting) recountInterval(t staleTotal, survivors []record) {
+func (c *counting) recountInterval(t staleTotal, survivors []bill.Record) {
 	key := totalIn(t.s, t.m, t.month, 0)
-	is := refolded{total: total{key: key, n: new(big.Int)}}
+	is := refolded{Total: bill.Total{Key: key, Quantity: new(big.Int)}}
 	from, to := calendar.Month(t.month)
 	for _, r := range survivors {
-		if version, i := c.metricIn(t, &r); i >= 0 && r.month == 0 && !r.paid {
-			is.add(&r, r.quantities[i], r.quantities[version.BeforeIndex(i)], from, to)
+		if version, i := c.metricIn(t, &r); i >= 0 && r.Month == 0 && !r.Paid {
+			is.add(&r, r.Quantities[i], r.Quantities[version.BeforeIndex(i)], from, to)
 		}
 	}
 	c.saveClosed(t.s, t.month)
-	was, _ := totals.Get(c.tx, key)
-	if is.since == 0 {
-		totals.Delete(c.tx.Tx, key)
+	was, _ := bill.Totals.Get(c.tx, key)
+	if is.Since == 0 {
+		bill.Totals.Delete(c.tx.Tx, key)
 	} else {
-		totals.Put(c.tx.Tx, is.total)
+		bill.Totals.Put(c.tx.Tx, is.Total)
 	}
-	c.adjustLine(t.s, key, schema.Sub(is.n, was.n), schema.Sub(is.level, was.level))
-	c.floorInterval(t.s, &is.total)
+	c.adjustLine(t.s, key, schema.Sub(is.Quantity, was.Quantity), schema.Sub(is.Level, was.Level))
+	c.floorInterval(t.s, &is.Total)
 }

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -152,14 +153,14 @@ func (s scope) refuse(v *command.Reading) error {
 }
 
 // series gives those of the scope.
-func (s scope) series(r kv.Reader) iter.Seq[series] {
-	return func(yield func(series) bool) {
-		top, by := s.project, seriesByProject
+func (s scope) series(r kv.Reader) iter.Seq[bill.Series] {
+	return func(yield func(bill.Series) bool) {
+		top, by := s.project, bill.SeriesByProject
 		if top == "" {
-			top, by = s.resource, seriesByResource
+			top, by = s.resource, bill.SeriesByResource
 		}
 		if top == "" {
-			allSeries.All(r)(yield)
+			bill.AllSeries.All(r)(yield)
 			return
 		}
 		for n := range tree.Subtree(r, top, "") {
@@ -173,23 +174,23 @@ func (s scope) series(r kv.Reader) iter.Seq[series] {
 }
 
 // lines gives those of the scope, with those of a metric together.
-func (s scope) lines(r kv.Reader) iter.Seq[line] {
-	return func(yield func(line) bool) {
+func (s scope) lines(r kv.Reader) iter.Seq[bill.Line] {
+	return func(yield func(bill.Line) bool) {
 		if s.project == "" && s.resource == "" {
-			lines.All(r)(yield)
+			bill.Lines.All(r)(yield)
 			return
 		}
 		for n := range tree.Subtree(r, cmp.Or(s.project, s.resource), "") {
 			if s.project == "" {
-				for l := range linesByResource.Scan(r, schema.NodeID(n.Born), nil, false) {
+				for l := range bill.LinesByResource.Scan(r, schema.NodeID(n.Born), nil, false) {
 					if !yield(l) {
 						return
 					}
 				}
 				continue
 			}
-			for l := range lines.From(r, lineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}, month: schema.MaxTime}) {
-				if l.key.Project != n.Born {
+			for l := range bill.Lines.From(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}, Month: schema.MaxTime}) {
+				if l.Key.Project != n.Born {
 					break
 				}
 				if (s.resource == "" || s.resource.Covers(l.ResourcePath)) && !yield(l) {
@@ -242,7 +243,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 		}
 	} else if !slices.ContainsFunc(req.By, func(name string) bool { return slices.Contains(labels, name) }) {
 		for l := range in.lines(v) {
-			if l.IsReadable(reads, l.key.ProjectPlanKey) {
+			if l.IsReadable(reads, l.Key.ProjectPlanKey) {
 				b.addLine(&l, from, until)
 			}
 		}
@@ -252,7 +253,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 			if looked > maxSeries {
 				return nil, fault.Exhausted.New("a report by %s looks at %d series: ask about a project or a resource below", strings.Join(labels, ", "), maxSeries)
 			}
-			if s.IsReadable(reads, s.planOf()) {
+			if s.IsReadable(reads, s.PlanKey()) {
 				b.add(&s, from, until)
 			}
 		}
@@ -277,11 +278,11 @@ type reporting struct {
 	// day and period are those of what is added, if the report has them.
 	day, period string
 	// last is the gauge of which all months were added.
-	last lineKey
+	last bill.LineKey
 	// A report by department puts department in the column of the project. Its shortcut may take a
 	// quantity that corrects nothing, to price it later.
 	department string
-	shortcut   func(s *series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) (taken bool)
+	shortcut   func(s *bill.Series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) (taken bool)
 }
 
 func newReporting(v *command.Reading, by []string) *reporting {
@@ -291,49 +292,49 @@ func newReporting(v *command.Reading, by []string) *reporting {
 }
 
 // addLine adds a line, or all those of a gauge, which need not have a row for each month.
-func (b *reporting) addLine(l *line, from, until int64) {
-	s := &series{seriesNames: seriesNames{project: l.key.Project, resource: l.key.Resource, plan: l.key.Plan}, Paths: l.Paths}
+func (b *reporting) addLine(l *bill.Line, from, until int64) {
+	s := &bill.Series{SeriesNames: bill.SeriesNames{Project: l.Key.Project, Resource: l.Key.Resource, Plan: l.Key.Plan}, Paths: l.Paths}
 	versions := b.versions(s)
-	if _, m := versions.Revision(l.key.metric, l.key.revision); m.Function != plan.Gauge {
-		if from <= l.key.month && l.key.month < until {
-			b.enter(s, versions, l.key.metric, l.key.ofMonth(), adjusted(b.v, &l.key, m, l.at(b.v.Time, l.key.ofMonth())), l.key.late)
+	if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function != plan.Gauge {
+		if from <= l.Key.Month && l.Key.Month < until {
+			b.enter(s, versions, l.Key.Metric, l.Key.MonthWindow(), bill.AdjustedQuantity(b.v, &l.Key, m, l.At(b.v.Time, l.Key.MonthWindow())), l.Key.Late)
 		}
 		return
 	}
-	k := lineKey{ProjectPlanKey: l.key.ProjectPlanKey, metric: l.key.metric}
+	k := bill.LineKey{ProjectPlanKey: l.Key.ProjectPlanKey, Metric: l.Key.Metric}
 	if k == b.last {
 		return
 	}
 	b.last = k
 	for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
-		for _, w := range versions.Windows(k.metric, month) {
-			of := gaugeLine(b.v, k, w)
-			if n := of.at(b.v.Time, w); n.Sign() != 0 {
-				b.enter(s, versions, k.metric, w, n, 0)
+		for _, w := range versions.Windows(k.Metric, month) {
+			of := bill.GaugeLine(b.v, k, w)
+			if n := of.At(b.v.Time, w); n.Sign() != 0 {
+				b.enter(s, versions, k.Metric, w, n, 0)
 			}
 		}
 	}
 }
 
-func (b *reporting) versions(s *series) plan.Versions {
-	key := schema.ProjectPlanKey{Resource: s.resource, Plan: s.plan}
+func (b *reporting) versions(s *bill.Series) plan.Versions {
+	key := schema.ProjectPlanKey{Resource: s.Resource, Plan: s.Plan}
 	versions, ok := b.plans[key]
 	if !ok {
-		versions = plan.VersionsOf(b.v, s.resource, s.plan)
+		versions = plan.VersionsOf(b.v, s.Resource, s.Plan)
 		b.plans[key] = versions
 	}
 	return versions
 }
 
 // add adds what a series has in some months.
-func (b *reporting) add(s *series, from, until int64) {
+func (b *reporting) add(s *bill.Series, from, until int64) {
 	versions := b.versions(s)
-	for t := range totals.From(b.v, totalKey{series: s.id, month: from}) {
-		if t.key.series != s.id || t.key.month >= until {
+	for t := range bill.Totals.From(b.v, bill.TotalKey{Series: s.ID, Month: from}) {
+		if t.Key.Series != s.ID || t.Key.Month >= until {
 			break
 		}
-		_, m := versions.Revision(t.key.metric, t.key.revision)
-		b.enter(s, versions, t.key.metric, plan.Window{Month: t.key.month, Revision: t.key.revision}, s.counted(b.v, &t, m, b.v.Time), t.key.late)
+		_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
+		b.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision}, countedQuantity(b.v, s, &t, m, b.v.Time), t.Key.Late)
 	}
 	for _, m := range versions[len(versions)-1].Metrics {
 		if m.Function != plan.Gauge {
@@ -341,25 +342,12 @@ func (b *reporting) add(s *series, from, until int64) {
 		}
 		for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
 			for _, w := range versions.Windows(m.Name, month) {
-				if n := ran(b.v, pointKey{s.id, m.Name, min(w.To, b.v.Time)}, w.From); n.Sign() != 0 {
+				if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: m.Name, From: min(w.To, b.v.Time)}, w.From); n.Sign() != 0 {
 					b.enter(s, versions, m.Name, w, n, 0)
 				}
 			}
 		}
 	}
-}
-
-// ran gives what the points of a gauge come to from one time until that of the key.
-func ran(r kv.Reader, k pointKey, from int64) *big.Int {
-	sum, until := new(big.Int), k.from
-	for p := range pointsUntil(r, k) {
-		if until <= from {
-			break
-		}
-		sum.Add(sum, over(p.level, max(p.key.from, from), until))
-		until = p.key.from
-	}
-	return sum
 }
 
 // page gives the rows after the cursor.

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -19,13 +20,15 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 	if !schema.IsKept(b.v, from, b.v.Time) {
 		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
 	}
-	known, err := b.seriesOf(in, reads, func(s *series, versions plan.Versions, name string) { b.addGaugeDays(s, versions, name, from, until) })
+	known, err := b.seriesOf(in, reads, func(s *bill.Series, versions plan.Versions, name string) {
+		b.addGaugeDays(s, versions, name, from, until)
+	})
 	if err != nil {
 		return err
 	}
-	d := &days{reporting: b, from: from, until: until, greatest: make(map[totalKey]*big.Int), intervals: make(map[totalKey]*intervalDays)}
-	if err := b.records(in, 0, func(r *record) {
-		if s := known[r.series]; s != nil {
+	d := &days{reporting: b, from: from, until: until, greatest: make(map[bill.TotalKey]*big.Int), intervals: make(map[bill.TotalKey]*intervalDays)}
+	if err := b.records(in, 0, func(r *bill.Record) {
+		if s := known[r.Series]; s != nil {
 			d.add(r, s)
 		}
 	}); err != nil {
@@ -38,16 +41,16 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 }
 
 // seriesOf gives the series of the scope that the caller may see, and hands the gauges of each on.
-func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, versions plan.Versions, gauge string)) (map[seriesID]*series, error) {
-	known := make(map[seriesID]*series)
+func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
+	known := make(map[bill.SeriesID]*bill.Series)
 	for s := range in.series(b.v) {
-		if !s.IsReadable(reads, s.planOf()) {
+		if !s.IsReadable(reads, s.PlanKey()) {
 			continue
 		}
 		if len(known) == maxSeries {
 			return nil, fault.Exhausted.New("this query looks at %d series at most: ask about a project or a resource below", maxSeries)
 		}
-		known[s.id] = &s
+		known[s.ID] = &s
 		versions := b.versions(&s)
 		for _, m := range versions[len(versions)-1].Metrics {
 			if m.Function == plan.Gauge {
@@ -60,7 +63,7 @@ func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *series, v
 
 // records hands on the records that the scope may have, in the order of their ends for each node,
 // beginning with a time.
-func (b *reporting) records(in scope, from int64, add func(*record)) error {
+func (b *reporting) records(in scope, from int64, add func(*bill.Record)) error {
 	looked := 0
 	for r := range in.allRecords(b.v, from) {
 		looked++
@@ -72,12 +75,12 @@ func (b *reporting) records(in scope, from int64, add func(*record)) error {
 	return nil
 }
 
-func (b *reporting) addGaugeDays(s *series, versions plan.Versions, name string, from, until int64) {
+func (b *reporting) addGaugeDays(s *bill.Series, versions plan.Versions, name string, from, until int64) {
 	for day := from; day < min(until, b.v.Time); day += calendar.Day {
 		b.day = schema.DayName(day)
 		month, _ := calendar.Month(day)
 		for _, w := range versions.Windows(name, month) {
-			if n := ran(b.v, pointKey{s.id, name, min(w.To, day+calendar.Day, b.v.Time)}, max(w.From, day)); n.Sign() != 0 {
+			if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: name, From: min(w.To, day+calendar.Day, b.v.Time)}, max(w.From, day)); n.Sign() != 0 {
 				b.enter(s, versions, name, w, n, 0)
 			}
 		}
@@ -89,49 +92,49 @@ type days struct {
 	*reporting
 	from, until int64
 	// greatest are those of maxima so far.
-	greatest map[totalKey]*big.Int
+	greatest map[bill.TotalKey]*big.Int
 	// intervals are worked out again, day by day.
-	intervals map[totalKey]*intervalDays
+	intervals map[bill.TotalKey]*intervalDays
 	order     []*intervalDays
 }
 
 // intervalDays is an interval of which the days before next were added: they came to so much.
 type intervalDays struct {
 	refolded
-	s     *series
+	s     *bill.Series
 	next  int64
 	shown *big.Int
 }
 
 // add adds a record to its day. One that was late is of the day on which it came.
-func (d *days) add(r *record, s *series) {
-	month, over := calendar.Month(r.key.end)
-	booked, day := month, r.key.end
-	if r.month != 0 {
-		booked, day = r.month, r.counted
+func (d *days) add(r *bill.Record, s *bill.Series) {
+	month, over := calendar.Month(r.Key.End)
+	booked, day := month, r.Key.End
+	if r.Month != 0 {
+		booked, day = r.Month, r.Counted
 	}
 	versions := d.versions(s)
-	version := &versions[r.version-1]
+	version := &versions[r.Version-1]
 	for i := range version.Metrics {
-		m, n := &version.Metrics[i], r.quantities[i]
-		key := totalKey{series: s.id, month: month, metric: m.Name, revision: m.Revision}
+		m, n := &version.Metrics[i], r.Quantities[i]
+		key := bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
 		switch m.Function {
 		case plan.Gauge:
 			continue
 		case plan.Interval:
-			if r.month == 0 && !r.paid {
+			if r.Month == 0 && !r.Paid {
 				one, ok := d.intervals[key]
 				if !ok {
-					one = &intervalDays{refolded{total: total{key: key, n: new(big.Int)}}, s, month, new(big.Int)}
+					one = &intervalDays{refolded{Total: bill.Total{Key: key, Quantity: new(big.Int)}}, s, month, new(big.Int)}
 					d.intervals[key], d.order = one, append(d.order, one)
 				}
-				d.show(one, r.key.end-r.key.end%calendar.Day)
-				one.add(r, n, r.quantities[version.BeforeIndex(i)], month, over)
+				d.show(one, r.Key.End-r.Key.End%calendar.Day)
+				one.add(r, n, r.Quantities[version.BeforeIndex(i)], month, over)
 			}
 			continue
 		case plan.Maximum:
-			if group := s.mergedWith(d.v, m, month); len(group) > 1 {
-				key.series = group[0]
+			if group := mergedSeries(d.v, s, m, month); len(group) > 1 {
+				key.Series = group[0]
 			}
 			was := schema.ValueOrZero(d.greatest, key)
 			if n.Cmp(was) <= 0 {
@@ -141,19 +144,19 @@ func (d *days) add(r *record, s *series) {
 		}
 		if d.from <= booked && booked < d.until {
 			d.day = schema.DayName(day)
-			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, totalIn(s, m, month, r.month).late)
+			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, totalIn(s, m, month, r.Month).Late)
 		}
 	}
 }
 
 // show adds the days of an interval until a time.
 func (d *days) show(one *intervalDays, until int64) {
-	_, over := calendar.Month(one.key.month)
+	_, over := calendar.Month(one.Key.Month)
 	for ; one.next < min(until, over); one.next += calendar.Day {
-		is := one.atMonth(min(one.next+calendar.Day, d.v.Time))
-		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.key.month && one.key.month < d.until {
+		is := one.AtMonth(min(one.next+calendar.Day, d.v.Time))
+		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.Key.Month && one.Key.Month < d.until {
 			d.day = schema.DayName(one.next)
-			d.enter(one.s, d.versions(one.s), one.key.metric, plan.Window{Month: one.key.month, Revision: one.key.revision}, n, 0)
+			d.enter(one.s, d.versions(one.s), one.Key.Metric, plan.Window{Month: one.Key.Month, Revision: one.Key.Revision}, n, 0)
 		}
 		one.shown = is
 	}
@@ -161,18 +164,18 @@ func (d *days) show(one *intervalDays, until int64) {
 
 // allRecords gives the records that the scope may have, in the order of their ends for each node,
 // beginning with a time.
-func (s scope) allRecords(r kv.Reader, from int64) iter.Seq[record] {
-	return func(yield func(record) bool) {
-		top, by := s.project, recordsByProject
+func (s scope) allRecords(r kv.Reader, from int64) iter.Seq[bill.Record] {
+	return func(yield func(bill.Record) bool) {
+		top, by := s.project, bill.RecordsByProject
 		if top == "" {
-			top, by = s.resource, recordsByResource
+			top, by = s.resource, bill.RecordsByResource
 		}
 		if top == "" {
-			records.From(r, recordKey{end: from})(yield)
+			bill.Records.From(r, bill.RecordKey{End: from})(yield)
 			return
 		}
 		for n := range tree.Subtree(r, top, "") {
-			for one := range by.Scan(r, schema.NodeID(n.Born), recordKey{end: from}, false) {
+			for one := range by.Scan(r, schema.NodeID(n.Born), bill.RecordKey{End: from}, false) {
 				if !yield(one) {
 					return
 				}

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -68,7 +69,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	}
 	d := &departmentReport{reporting: newReporting(v, []string{"month", "resource"}), from: from, until: until}
 	reads := acl.HistoryFor(v)
-	for next, more := (lineKey{month: schema.MaxTime}), true; more; {
+	for next, more := (bill.LineKey{Month: schema.MaxTime}), true; more; {
 		next, more = d.addFrom(next, reads)
 	}
 	d.pricePools()
@@ -84,23 +85,23 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 }
 
 // addFrom adds lines from a key on, until it meets some that are not wanted. It returns the key after those.
-func (d *departmentReport) addFrom(first lineKey, reads *acl.History) (next lineKey, more bool) {
+func (d *departmentReport) addFrom(first bill.LineKey, reads *acl.History) (next bill.LineKey, more bool) {
 	var readable schema.ProjectPlanKey
-	for l := range lines.From(d.v, first) {
-		next = lineKey{ProjectPlanKey: l.key.ProjectPlanKey, metric: l.key.metric + "\x01", month: math.MaxInt64, revision: math.MaxUint32}
-		if l.key.ProjectPlanKey != readable && !l.IsReadable(reads, l.key.ProjectPlanKey) {
+	for l := range bill.Lines.From(d.v, first) {
+		next = bill.LineKey{ProjectPlanKey: l.Key.ProjectPlanKey, Metric: l.Key.Metric + "\x01", Month: math.MaxInt64, Revision: math.MaxUint32}
+		if l.Key.ProjectPlanKey != readable && !l.IsReadable(reads, l.Key.ProjectPlanKey) {
 			return next, true
 		}
-		readable = l.key.ProjectPlanKey
-		d.turnTo(tree.Ref{Path: l.ProjectPath, Born: l.key.Project})
-		versions := d.versions(&series{seriesNames: seriesNames{resource: l.key.Resource, plan: l.key.Plan}})
-		switch _, m := versions.Revision(l.key.metric, l.key.revision); {
+		readable = l.Key.ProjectPlanKey
+		d.turnTo(tree.Ref{Path: l.ProjectPath, Born: l.Key.Project})
+		versions := d.versions(&bill.Series{SeriesNames: bill.SeriesNames{Resource: l.Key.Resource, Plan: l.Key.Plan}})
+		switch _, m := versions.Revision(l.Key.Metric, l.Key.Revision); {
 		case m.Function == plan.Gauge:
 			d.addLine(&l, d.from, d.until)
-		case l.key.month >= d.until: // the newest line is first
-			next.metric, next.month = l.key.metric, d.until-1
+		case l.Key.Month >= d.until: // the newest line is first
+			next.Metric, next.Month = l.Key.Metric, d.until-1
 			return next, true
-		case l.key.month < d.from:
+		case l.Key.Month < d.from:
 			return next, true
 		default:
 			d.addLine(&l, d.from, d.until)
@@ -125,35 +126,21 @@ func (d *departmentReport) readTariffs() {
 	if system.CurrentFormat(d.v) < 4 {
 		return
 	}
-	for s := range sheets.Between(d.v, schema.BillKey{Month: d.from, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}, schema.BillKey{Month: d.until, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}) {
-		if only, ok := s.onlyTariff(); ok {
-			d.tariffs[s.key] = only
+	for s := range bill.Breakdowns.Between(d.v, schema.BillKey{Month: d.from, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}, schema.BillKey{Month: d.until, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}) {
+		if only, ok := s.OnlyTariff(); ok {
+			d.tariffs[s.Key] = only
 		}
 	}
-}
-
-// onlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
-func (s *sheet) onlyTariff() (only plan.Tariff, ok bool) {
-	if _, end := calendar.Month(s.key.Month); len(s.parts) == 0 || len(s.segments) > 0 && s.sealed < end {
-		return only, false
-	}
-	only = s.parts[0].funds.Tariff
-	for i := range s.parts {
-		if funds := &s.parts[i].funds; !funds.IsCharged() || funds.Tariff != only {
-			return only, false
-		}
-	}
-	return only, true
 }
 
 // pool takes a quantity of a bill with one tariff, to be priced later.
-func (d *departmentReport) pool(s *series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) bool {
+func (d *departmentReport) pool(s *bill.Series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) bool {
 	only, ok := d.versions(s).OnlyTariff(m)
 	if !ok {
 		if d.tariffs == nil {
 			d.readTariffs()
 		}
-		only, ok = d.tariffs[schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}]
+		only, ok = d.tariffs[schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}]
 	}
 	if ok {
 		d.pooled.Add(pricePool{d.department, month, schema.Paths{ResourcePath: s.ResourcePath}, version, m, only}, n)

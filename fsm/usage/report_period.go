@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -65,13 +66,13 @@ func periodsOf(at, slack int64) (all []period) {
 // folded is what a metric of a series comes to in a period.
 type folded struct {
 	refolded
-	s      *series
+	s      *bill.Series
 	m      *plan.Metric
 	period period
 }
 
 type foldedKey struct {
-	totalKey
+	bill.TotalKey
 	period string
 }
 
@@ -88,10 +89,10 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 	}
 	month, _ := calendar.Month(at)
 	periods := periodsOf(at, schema.ClosingPolicyOf(b.v, month).Slack)
-	known, err := b.seriesOf(in, reads, func(s *series, versions plan.Versions, name string) {
+	known, err := b.seriesOf(in, reads, func(s *bill.Series, versions plan.Versions, name string) {
 		for _, p := range periods {
 			for _, w := range versions.Windows(name, b.enterPeriod(p)) {
-				if n := ran(b.v, pointKey{s.id, name, min(w.To, p.to, at)}, max(w.From, p.from)); n.Sign() != 0 {
+				if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: name, From: min(w.To, p.to, at)}, max(w.From, p.from)); n.Sign() != 0 {
 					b.enter(s, versions, name, w, n, 0)
 				}
 			}
@@ -102,22 +103,22 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 	}
 	var order []*folded
 	met := make(map[foldedKey]*folded)
-	err = b.records(in, periods[len(periods)-1].from, func(r *record) {
-		s := known[r.series]
-		if s == nil || r.counted > at {
+	err = b.records(in, periods[len(periods)-1].from, func(r *bill.Record) {
+		s := known[r.Series]
+		if s == nil || r.Counted > at {
 			return
 		}
-		version := &b.versions(s)[r.version-1]
+		version := &b.versions(s)[r.Version-1]
 		for i := range version.Metrics {
 			m := &version.Metrics[i]
 			for _, p := range periods {
-				if m.Function == plan.Gauge || r.key.end < p.from || r.key.end >= p.to {
+				if m.Function == plan.Gauge || r.Key.End < p.from || r.Key.End >= p.to {
 					continue
 				}
-				key := foldedKey{totalKey{series: s.id, metric: m.Name, revision: m.Revision}, p.name}
+				key := foldedKey{bill.TotalKey{Series: s.ID, Metric: m.Name, Revision: m.Revision}, p.name}
 				f, ok := met[key]
 				if !ok {
-					f = &folded{refolded{total: total{n: new(big.Int)}}, s, m, p}
+					f = &folded{refolded{Total: bill.Total{Quantity: new(big.Int)}}, s, m, p}
 					met[key], order = f, append(order, f)
 				}
 				f.add(r, version, i)
@@ -125,21 +126,21 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 		}
 	})
 	for _, f := range order {
-		b.enter(f.s, b.versions(f.s), f.m.Name, plan.Window{Month: b.enterPeriod(f.period), Revision: f.m.Revision}, f.at(at, f.period.from, f.period.to), 0)
+		b.enter(f.s, b.versions(f.s), f.m.Name, plan.Window{Month: b.enterPeriod(f.period), Revision: f.m.Revision}, f.At(at, f.period.from, f.period.to), 0)
 	}
 	return err
 }
 
-func (f *folded) add(r *record, version *plan.Version, i int) {
-	switch q := r.quantities[i]; f.m.Function {
+func (f *folded) add(r *bill.Record, version *plan.Version, i int) {
+	switch q := r.Quantities[i]; f.m.Function {
 	case plan.Interval:
-		f.refolded.add(r, q, r.quantities[version.BeforeIndex(i)], f.period.from, f.period.to)
+		f.refolded.add(r, q, r.Quantities[version.BeforeIndex(i)], f.period.from, f.period.to)
 	case plan.Maximum:
-		if q.Cmp(f.n) > 0 {
-			f.n = q
+		if q.Cmp(f.Quantity) > 0 {
+			f.Quantity = q
 		}
 	default:
-		f.n = new(big.Int).Add(f.n, q)
+		f.Quantity = new(big.Int).Add(f.Quantity, q)
 	}
 }
 

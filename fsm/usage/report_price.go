@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -18,21 +19,21 @@ type pricedShare struct {
 }
 
 // enter adds a quantity to its rows, one for each asset. late is the closed month that it corrects, or 0.
-func (b *reporting) enter(s *series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
-	version, m := pricedMetric(b.v, versions, s.project, name, w.Revision, usageMonth(w.Month, late))
+func (b *reporting) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
+	version, m := bill.PricedMetric(b.v, versions, s.Project, name, w.Revision, bill.UsageMonth(w.Month, late))
 	if b.shortcut != nil && late == 0 && n.Sign() != 0 && b.shortcut(s, version, m, w.Month, n) {
 		return
 	}
 	r := row{correction: late != 0}
 	r.of[2] = b.department
 	for i, value := range [...]string{
-		schema.MonthName(w.Month), b.day, string(s.ProjectPath), string(s.ResourcePath), s.plan, s.space, s.consumer, s.instance, name, b.period,
+		schema.MonthName(w.Month), b.day, string(s.ProjectPath), string(s.ResourcePath), s.Plan, s.Space, s.Consumer, s.Instance, name, b.period,
 	} {
 		if slices.Contains(b.by, columns[i]) {
 			r.of[i] = value
 		}
 	}
-	for _, share := range b.tariffs(s, m, w.Month, lineOnBill{name, w.Revision, late}) {
+	for _, share := range b.tariffs(s, m, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}) {
 		b.addShare(r, version, m, share, n)
 	}
 }
@@ -52,7 +53,7 @@ func (b *reporting) addShare(r row, version *plan.Version, m *plan.Metric, share
 
 // tariffs returns how a line is charged in a month, or could be. If the bill has it in several tariffs,
 // each of its series and days is divided in the same proportion.
-func (b *reporting) tariffs(s *series, m *plan.Metric, month int64, line lineOnBill) []pricedShare {
+func (b *reporting) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill.LineID) []pricedShare {
 	whole := big.NewRat(1, 1)
 	if system.CurrentFormat(b.v) < 4 {
 		return []pricedShare{{plan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
@@ -61,8 +62,8 @@ func (b *reporting) tariffs(s *series, m *plan.Metric, month int64, line lineOnB
 	var shares []pricedShare
 	total := new(big.Rat)
 	for _, c := range billed.charges {
-		if c.lineOnBill == line && c.quantity.Sign() != 0 {
-			quantity := new(big.Rat).SetInt(c.quantity)
+		if c.LineID == line && c.Quantity.Sign() != 0 {
+			quantity := new(big.Rat).SetInt(c.Quantity)
 			shares = append(shares, pricedShare{c.Tariff, quantity})
 			total.Add(total, quantity)
 		}
@@ -82,20 +83,20 @@ func (b *reporting) tariffs(s *series, m *plan.Metric, month int64, line lineOnB
 
 // billedMonth is what a report needs of a bill. usual is the tariff of usage that is not on it, such as jobs.
 type billedMonth struct {
-	charges []charge
+	charges []bill.Charge
 	usual   plan.Tariff
 }
 
-func (b *reporting) billed(s *series, month int64) billedMonth {
-	key := schema.BillKey{Month: month, ProjectPlanKey: s.planOf()}
+func (b *reporting) billed(s *bill.Series, month int64) billedMonth {
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	found, ok := b.months[key]
 	if ok {
 		return found
 	}
-	if of, ok := bills.Get(b.v, key); ok {
-		found.charges = of.load(b.v, b.versions(s), b.v.Time).charges
+	if of, ok := bill.Table.Get(b.v, key); ok {
+		found.charges = of.Load(b.v, b.versions(s), b.v.Time).Charges
 	}
-	if schema.IsSameNode(b.v, s.ProjectPath, s.project) {
+	if schema.IsSameNode(b.v, s.ProjectPath, s.Project) {
 		_, end := calendar.Month(month)
 		valid := funds.TimelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s)).At(min(b.v.Time, end-1))
 		found.usual = plan.Tariff{Asset: valid.Asset, Class: valid.Class}

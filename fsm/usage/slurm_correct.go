@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -96,7 +97,7 @@ func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.Correc
 		return nil, err
 	}
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index}
-	charged := selectRuns(tx, res, runs, func(r *record) bool { return r.void.when == 0 })
+	charged := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 })
 	if len(charged) > 0 {
 		voiding, err := voidRecords(tx, charged, req.Reason)
 		if err != nil {
@@ -118,12 +119,12 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(runs, func(r record) bool { return r.void.when == 0 }) {
-		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", slurmJobOf(runs[0].id))
+	if !slices.ContainsFunc(runs, func(r bill.Record) bool { return r.Void.When == 0 }) {
+		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", slurmJobOf(runs[0].ID))
 	}
 	res, c := &pb.CorrectSlurmJobsResponse{Index: tx.Index}, newCounting(tx)
 	c.listChanges = true
-	moving := selectRuns(tx, res, runs, func(r *record) bool { return r.void.when == 0 && r.project != to.Born })
+	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.Born })
 	for i := range moving {
 		if err := c.checkMovable(&moving[i], to); err != nil {
 			return nil, err
@@ -135,8 +136,8 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	}
 	for _, r := range moving {
 		// The record keeps its id and the hash of what was sent, so the connector's copy stays a duplicate.
-		s := *allSeries.Ref(tx, r.series).movedTo(to)
-		r.slurm.moved, r.origin, r.month = true, importOrigin{}, c.monthAfterMove(&s, &r)
+		s := *bill.AllSeries.Ref(tx, r.Series).MovedTo(to)
+		r.Slurm.Moved, r.Origin, r.Month = true, bill.ImportOrigin{}, c.monthAfterMove(&s, &r)
 		c.countAgain(s, r)
 	}
 	if err := c.recount(c.stale); err != nil {
@@ -148,63 +149,57 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	return res, nil
 }
 
-func (c *counting) checkMovable(r *record, to *tree.Node) error {
-	s := allSeries.Ref(c.tx, r.series)
-	versions := c.versions(s.resource, s.plan)
-	version := &versions[r.version-1]
-	there := &sent{project: to.Path, resource: s.ResourcePath, plan: s.plan, start: r.start, end: r.key.end}
+func (c *counting) checkMovable(r *bill.Record, to *tree.Node) error {
+	s := bill.AllSeries.Ref(c.tx, r.Series)
+	versions := c.versions(s.Resource, s.Plan)
+	version := &versions[r.Version-1]
+	there := &sent{project: to.Path, resource: s.ResourcePath, plan: s.Plan, start: r.Start, end: r.Key.End}
 	moved := *r
-	moved.month = c.monthAfterMove(s, r)
+	moved.Month = c.monthAfterMove(s, r)
 	switch {
-	case c.tx.Time >= recordKeptUntil(c.tx, s.resource, r.key.end):
-		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.id, schema.MonthName(r.key.end))
+	case c.tx.Time >= bill.RecordKeptUntil(c.tx, s.Resource, r.Key.End):
+		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.ID, schema.MonthName(r.Key.End))
 	case slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }):
-		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.id, s.plan)
-	case version.FailWithoutPrice && !plan.IsUncharged(s.plan) && c.lacksPrice(to.Born, there, versions, version):
-		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.id, s.plan, to.Path)
-	case !plan.IsUncharged(s.plan) && !c.hasFundsFor(s.movedTo(to), &moved) && c.isCharged(s, r):
+		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.ID, s.Plan)
+	case version.FailWithoutPrice && !plan.IsUncharged(s.Plan) && c.lacksPrice(to.Born, there, versions, version):
+		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.ID, s.Plan, to.Path)
+	case !plan.IsUncharged(s.Plan) && !c.hasFundsFor(s.MovedTo(to), &moved) && c.isCharged(s, r):
 		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",
-			r.id, to.Path, s.ResourcePath, calendar.Format(r.key.end)[:10])
+			r.ID, to.Path, s.ResourcePath, calendar.Format(r.Key.End)[:10])
 	}
 	return nil
 }
 
 // monthAfterMove returns the month in which a moved record is billed, or 0 for its own.
-func (c *counting) monthAfterMove(s *series, r *record) int64 {
-	if month, _ := calendar.Month(r.key.end); month < c.open && !plan.IsUncharged(s.plan) {
+func (c *counting) monthAfterMove(s *bill.Series, r *bill.Record) int64 {
+	if month, _ := calendar.Month(r.Key.End); month < c.open && !plan.IsUncharged(s.Plan) {
 		return c.open
 	}
 	return 0
 }
 
-// movedTo returns the series in another project, without its id.
-func (s series) movedTo(to *tree.Node) *series {
-	s.project, s.ProjectPath = to.Born, to.Path
-	return &s
-}
-
 // hasFundsFor reports whether a record would cost money in a series, even if that stays due.
-func (c *counting) hasFundsFor(s *series, r *record) bool {
-	funds, _ := fundsOfRecord(c.timelineOf(s), r)
+func (c *counting) hasFundsFor(s *bill.Series, r *bill.Record) bool {
+	funds, _ := bill.FundsOfRecord(c.timelineOf(s), r)
 	return funds.IsCharged()
 }
 
 // isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
-func (c *counting) isCharged(s *series, r *record) bool {
-	stored, _ := sheets.Get(c.tx, schema.BillKey{Month: r.billMonth(), ProjectPlanKey: s.planOf()})
-	return int(r.part) < len(stored.parts) && stored.parts[r.part].funds.IsCharged() || c.hasFundsFor(s, r)
+func (c *counting) isCharged(s *bill.Series, r *bill.Record) bool {
+	stored, _ := bill.Breakdowns.Get(c.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
+	return int(r.Part) < len(stored.Parts) && stored.Parts[r.Part].Funds.IsCharged() || c.hasFundsFor(s, r)
 }
 
 // selectRuns returns the runs that are to change, and names all in the response and the audit log.
-func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []record, changes func(*record) bool) (selected []record) {
+func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []bill.Record, changes func(*bill.Record) bool) (selected []bill.Record) {
 	for i := range runs {
 		if r := &runs[i]; changes(r) {
-			selected, res.Runs = append(selected, *r), append(res.Runs, r.id)
+			selected, res.Runs = append(selected, *r), append(res.Runs, r.ID)
 		} else {
-			res.Unchanged = append(res.Unchanged, r.id)
+			res.Unchanged = append(res.Unchanged, r.ID)
 		}
 	}
-	note := schema.NoteAbout("runs changed: "+strconv.Itoa(len(selected)), string(allSeries.Ref(tx, runs[0].series).ResourcePath))
+	note := schema.NoteAbout("runs changed: "+strconv.Itoa(len(selected)), string(bill.AllSeries.Ref(tx, runs[0].Series).ResourcePath))
 	note.Details = strings.Join(res.Runs, ", ")
 	tx.Note(note)
 	return selected
@@ -218,7 +213,7 @@ func noteBillChanges(tx *command.Tx, changes []*pb.BillChange) {
 }
 
 // findSlurmRuns returns one record for each run of the jobs: the counted one, or else a voided one.
-func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) (runs []record, err error) {
+func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) (runs []bill.Record, err error) {
 	resourcePath, _ = namedOrOnlySlurmResource(tx, resourcePath)
 	resource, err := schema.FindResource(tx, resourcePath)
 	if err != nil {
@@ -229,15 +224,15 @@ func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) 
 		search.source = slurmSourcePrefix + strings.ToLower(cluster)
 	}
 	search.readUnindexed()
-	met := make(map[seenKey]bool)
+	met := make(map[bill.SeenKey]bool)
 	for _, job := range jobs {
 		found, err := search.runsOf(job)
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range found {
-			if !met[r.seen] {
-				met[r.seen], runs = true, append(runs, r)
+			if !met[r.Seen] {
+				met[r.Seen], runs = true, append(runs, r)
 			}
 		}
 	}
@@ -251,13 +246,13 @@ type runSearch struct {
 	// source is empty if no cluster is named.
 	source string
 	// unindexed has the newest records from before format 4 by job id, and truncated says that there are more.
-	unindexed map[string][]record
+	unindexed map[string][]bill.Record
 	truncated bool
 }
 
 func (s *runSearch) readUnindexed() {
-	s.unindexed = make(map[string][]record)
-	border := recordKey{end: slurmIndexedFrom(s.tx, s.resource.Born)}
+	s.unindexed = make(map[string][]bill.Record)
+	border := bill.RecordKey{End: slurmIndexedFrom(s.tx, s.resource.Born)}
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
 		looked := 0
 		for r := range indexes.byResource.Scan(s.tx, schema.NodeID(s.resource.Born), border, true) {
@@ -266,7 +261,7 @@ func (s *runSearch) readUnindexed() {
 				s.truncated = true
 				break
 			}
-			if job := slurmJobOf(r.id); isSlurmSource(r.source) && !r.slurm.indexed {
+			if job := slurmJobOf(r.ID); isSlurmSource(r.Source) && !r.Slurm.Indexed {
 				s.unindexed[job] = append(s.unindexed[job], r)
 			}
 		}
@@ -274,29 +269,29 @@ func (s *runSearch) readUnindexed() {
 }
 
 // runsOf returns the runs that a job id or the id of a run names. Counted records come first.
-func (s *runSearch) runsOf(name string) ([]record, error) {
+func (s *runSearch) runsOf(name string) ([]bill.Record, error) {
 	job := slurmJobOf(name)
 	runs := slices.Clone(s.unindexed[job])
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
 		runs = slices.AppendSeq(runs, indexes.bySlurmTerm.Scan(s.tx, slurmTerm{s.resource.Born, false, job}, nil, false))
 	}
 	if key := seen(s.resource.Born, s.source, name); s.truncated && name != job {
-		if r, ok := recordsSeen.Find(s.tx, key); ok {
+		if r, ok := bill.RecordsSeen.Find(s.tx, key); ok {
 			runs = append(runs, r)
 		}
 		runs = slices.AppendSeq(runs, voidedByContent.WithPrefix(s.tx, key))
 	}
-	runs = slices.DeleteFunc(runs, func(r record) bool {
-		return r.paid || s.source != "" && r.source != s.source || name != job && r.id != name
+	runs = slices.DeleteFunc(runs, func(r bill.Record) bool {
+		return r.Paid || s.source != "" && r.Source != s.source || name != job && r.ID != name
 	})
 	if len(runs) == 0 {
 		return nil, s.notFound(name)
 	}
-	slices.SortStableFunc(runs, func(a, b record) int { return a.key.compare(b.key) })
+	slices.SortStableFunc(runs, func(a, b bill.Record) int { return a.Key.Compare(b.Key) })
 	if err := checkOneJob(name, runs); err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(runs, func(a, b record) int { return schema.CompareBool(a.void.when != 0, b.void.when != 0) })
+	slices.SortStableFunc(runs, func(a, b bill.Record) int { return schema.CompareBool(a.Void.When != 0, b.Void.When != 0) })
 	return runs, nil
 }
 
@@ -312,16 +307,16 @@ func (s *runSearch) notFound(name string) error {
 }
 
 // checkOneJob refuses runs, in the order of their ends, that belong to different jobs with the same id.
-func checkOneJob(name string, runs []record) error {
+func checkOneJob(name string, runs []bill.Record) error {
 	for i := 1; i < len(runs); i++ {
 		earlier, later := &runs[i-1], &runs[i]
-		if earlier.source != later.source {
+		if earlier.Source != later.Source {
 			return fault.Conflict.New("the clusters %s and %s both have a job %s: name the cluster",
-				strings.TrimPrefix(earlier.source, slurmSourcePrefix), strings.TrimPrefix(later.source, slurmSourcePrefix), name).With("id", name)
+				strings.TrimPrefix(earlier.Source, slurmSourcePrefix), strings.TrimPrefix(later.Source, slurmSourcePrefix), name).With("id", name)
 		}
-		if earlier.id != later.id && cmp.Or(later.submitted(), later.start) > earlier.key.end+requeueGap {
+		if earlier.ID != later.ID && cmp.Or(later.Submitted(), later.Start) > earlier.Key.End+requeueGap {
 			return fault.Conflict.New("Slurm has used the id %s for several jobs: name a run instead, such as %s, which ended on %s, or %s, which ended on %s",
-				name, earlier.id, calendar.Format(earlier.key.end)[:10], later.id, calendar.Format(later.key.end)[:10]).With("id", name)
+				name, earlier.ID, calendar.Format(earlier.Key.End)[:10], later.ID, calendar.Format(later.Key.End)[:10]).With("id", name)
 		}
 	}
 	return nil

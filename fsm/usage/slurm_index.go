@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -24,18 +24,6 @@ func isSlurmSource(source string) bool { return strings.HasPrefix(source, slurmS
 func slurmJobOf(run string) string {
 	job, _, _ := strings.Cut(run, "-")
 	return job
-}
-
-// slurmMark is the part of a record that the indexes need.
-type slurmMark struct {
-	indexed bool
-	user    string
-	// moved says that an administrator chose the record's project.
-	moved bool
-}
-
-func (m *slurmMark) fields(f kv.Fields) kv.Fields {
-	return f.Bool(&m.indexed).Text(&m.user).Bool(&m.moved)
 }
 
 // slurmTerm is a user, or else a job, on a resource.
@@ -55,10 +43,10 @@ func userTerm(resource uint64, user string) slurmTerm {
 	return slurmTerm{resource, true, strings.ToLower(user)}
 }
 
-func slurmTerms(r record, add func(slurmTerm)) {
-	if r.slurm.indexed {
-		add(userTerm(r.seen.resource, r.slurm.user))
-		add(slurmTerm{r.seen.resource, false, slurmJobOf(r.id)})
+func slurmTerms(r bill.Record, add func(slurmTerm)) {
+	if r.Slurm.Indexed {
+		add(userTerm(r.Seen.Resource, r.Slurm.User))
+		add(slurmTerm{r.Seen.Resource, false, slurmJobOf(r.ID)})
 	}
 }
 
@@ -74,7 +62,7 @@ func (s *slurmResource) fields(f kv.Fields) kv.Fields {
 }
 
 var (
-	recordsBySlurmTerm = kv.NewIndex(&Schema, records, "usage/record_by_slurm_term", slurmTerms)
+	recordsBySlurmTerm = kv.NewIndex(&Schema, bill.Records, "usage/record_by_slurm_term", slurmTerms)
 	voidedBySlurmTerm  = kv.NewIndex(&Schema, voided, "usage/voided_by_slurm_term", slurmTerms)
 
 	slurmResources = kv.NewTable(&Schema, "usage/slurm_resource", (*slurmResource).fields,
@@ -83,27 +71,27 @@ var (
 
 // recordIndexes are the indexes of the counted records, or those of the voided ones.
 type recordIndexes struct {
-	byResource, byProject *kv.Index[schema.NodeID, record]
-	bySlurmTerm           *kv.Index[slurmTerm, record]
+	byResource, byProject *kv.Index[schema.NodeID, bill.Record]
+	bySlurmTerm           *kv.Index[slurmTerm, bill.Record]
 }
 
 var (
-	countedIndexes = recordIndexes{recordsByResource, recordsByProject, recordsBySlurmTerm}
+	countedIndexes = recordIndexes{bill.RecordsByResource, bill.RecordsByProject, recordsBySlurmTerm}
 	voidedIndexes  = recordIndexes{voidedByResource, voidedByProject, voidedBySlurmTerm}
 )
 
 // markSlurmRun has the record indexed if it is that of a Slurm job. Call it before the record is stored.
-func (c *counting) markSlurmRun(s *series, r *record) {
-	if c.tx.Format < 4 || !isSlurmSource(r.source) {
+func (c *counting) markSlurmRun(s *bill.Series, r *bill.Record) {
+	if c.tx.Format < 4 || !isSlurmSource(r.Source) {
 		return
 	}
-	r.slurm.indexed, r.slurm.user = true, s.consumer
-	if c.slurmResource == s.resource {
+	r.Slurm.Indexed, r.Slurm.User = true, s.Consumer
+	if c.slurmResource == s.Resource {
 		return
 	}
-	c.slurmResource = s.resource
-	if slurmResources.Ref(c.tx, schema.NodeID(s.resource)) == nil {
-		addSlurmResource(c.tx, tree.Ref{Path: s.ResourcePath, Born: s.resource})
+	c.slurmResource = s.Resource
+	if slurmResources.Ref(c.tx, schema.NodeID(s.Resource)) == nil {
+		addSlurmResource(c.tx, tree.Ref{Path: s.ResourcePath, Born: s.Resource})
 	}
 }
 
@@ -111,7 +99,7 @@ func addSlurmResource(tx *command.Tx, resource tree.Ref) {
 	added := slurmResource{resource: resource}
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
 		for newest := range indexes.byResource.Scan(tx, schema.NodeID(resource.Born), nil, true) {
-			added.indexedFrom = max(added.indexedFrom, newest.key.end+1)
+			added.indexedFrom = max(added.indexedFrom, newest.Key.End+1)
 			break
 		}
 	}
@@ -136,26 +124,28 @@ func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
 }
 
 // A recordStream returns records before a key, the newest first.
-type recordStream func(before recordKey) iter.Seq[record]
+type recordStream func(before bill.RecordKey) iter.Seq[bill.Record]
 
-func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, record], born uint64) recordStream {
-	return func(before recordKey) iter.Seq[record] { return index.Scan(r, schema.NodeID(born), before, true) }
+func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, bill.Record], born uint64) recordStream {
+	return func(before bill.RecordKey) iter.Seq[bill.Record] {
+		return index.Scan(r, schema.NodeID(born), before, true)
+	}
 }
 
 // termStream has the records with a term, and then all of the resource that may predate the index.
 func (x recordIndexes) termStream(r kv.Reader, term slurmTerm) recordStream {
-	border := recordKey{end: slurmIndexedFrom(r, term.resource)}
-	return func(before recordKey) iter.Seq[record] {
-		return func(yield func(record) bool) {
+	border := bill.RecordKey{End: slurmIndexedFrom(r, term.resource)}
+	return func(before bill.RecordKey) iter.Seq[bill.Record] {
+		return func(yield func(bill.Record) bool) {
 			for one := range x.bySlurmTerm.Scan(r, term, before, true) {
-				if one.key.end < border.end {
+				if one.Key.End < border.End {
 					break
 				}
 				if !yield(one) {
 					return
 				}
 			}
-			if border.compare(before) < 0 {
+			if border.Compare(before) < 0 {
 				before = border
 			}
 			x.byResource.Scan(r, schema.NodeID(term.resource), before, true)(yield)
@@ -163,18 +153,14 @@ func (x recordIndexes) termStream(r kv.Reader, term slurmTerm) recordStream {
 	}
 }
 
-func (k recordKey) compare(other recordKey) int {
-	return cmp.Or(cmp.Compare(k.end, other.end), cmp.Compare(k.id.Index, other.id.Index), cmp.Compare(k.id.Counter, other.id.Counter))
-}
-
 // streamBuffer reads ahead in a stream. It doubles its reads, so that many idle streams cost little.
 type streamBuffer struct {
 	stream  recordStream
-	records []record
+	records []bill.Record
 	size    int
 }
 
-func (b *streamBuffer) fill(before recordKey) {
+func (b *streamBuffer) fill(before bill.RecordKey) {
 	const largest = 256
 	b.size = min(max(2*b.size, 1), largest)
 	for one := range b.stream(before) {
@@ -186,8 +172,8 @@ func (b *streamBuffer) fill(before recordKey) {
 }
 
 // mergeStreams returns the records of all streams before a key, the newest first.
-func mergeStreams(streams []recordStream, before recordKey) iter.Seq[record] {
-	return func(yield func(record) bool) {
+func mergeStreams(streams []recordStream, before bill.RecordKey) iter.Seq[bill.Record] {
+	return func(yield func(bill.Record) bool) {
 		var buffers []*streamBuffer
 		for _, stream := range streams {
 			b := &streamBuffer{stream: stream}
@@ -199,14 +185,14 @@ func mergeStreams(streams []recordStream, before recordKey) iter.Seq[record] {
 			if len(buffers) == 0 {
 				return
 			}
-			newest := slices.MaxFunc(buffers, func(a, b *streamBuffer) int { return a.records[0].key.compare(b.records[0].key) })
+			newest := slices.MaxFunc(buffers, func(a, b *streamBuffer) int { return a.records[0].Key.Compare(b.records[0].Key) })
 			next := newest.records[0]
 			if !yield(next) {
 				return
 			}
 			newest.records = newest.records[1:]
 			if len(newest.records) == 0 {
-				newest.fill(next.key)
+				newest.fill(next.Key)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -43,11 +44,11 @@ func SlurmJobs(queueOf func(resource uint64) *Queue) command.Query[*pb.SlurmJobs
 // jobCursor is a place in the queues or, once they are listed, among the records.
 type jobCursor struct {
 	queued queuePlace
-	record recordKey
+	record bill.RecordKey
 }
 
 func (c *jobCursor) fields(f kv.Fields) kv.Fields {
-	return f.Int(&c.queued.submitted).Uint(&c.queued.resource).Text(&c.queued.id).With(c.record.fields)
+	return f.Int(&c.queued.submitted).Uint(&c.queued.resource).Text(&c.queued.id).With(c.record.Fields)
 }
 
 func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, error) {
@@ -88,16 +89,16 @@ type jobListing struct {
 	// The maps save repeating work for each job.
 	readable map[tree.Ref]bool
 	prices   map[funds.AllowanceKey]queuePrice
-	series   map[seriesID]*series
+	series   map[bill.SeriesID]*bill.Series
 	plans    map[schema.ProjectPlanKey]plan.Versions
-	sheets   map[schema.BillKey]*sheet
+	sheets   map[schema.BillKey]*bill.Breakdown
 }
 
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
-		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[seriesID]*series),
-		plans: make(map[schema.ProjectPlanKey]plan.Versions), sheets: make(map[schema.BillKey]*sheet),
+		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[bill.SeriesID]*bill.Series),
+		plans: make(map[schema.ProjectPlanKey]plan.Versions), sheets: make(map[schema.BillKey]*bill.Breakdown),
 	}
 	l.most, _ = command.Lines(req.Limit)
 	l.in, _ = scopeOf(req.Project, req.Resource)
@@ -140,11 +141,11 @@ func (l *jobListing) mayRead(ref tree.Ref) bool {
 
 func (l *jobListing) page(queueOf func(resource uint64) *Queue) *pb.SlurmJobsResponse {
 	at, _ := schema.DecodeCursor(l.req.Cursor, (*jobCursor).fields)
-	if at.record.end == 0 {
+	if at.record.End == 0 {
 		if l.wantsState(jobWaiting) || l.wantsState(jobRunning) {
 			l.addQueued(queueOf, at.queued)
 		}
-		at.record.end = schema.MaxTime
+		at.record.End = schema.MaxTime
 	}
 	if l.res.Cursor == "" {
 		l.addEnded(at.record)
@@ -180,7 +181,7 @@ func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queue
 	}
 }
 
-func (l *jobListing) addEnded(before recordKey) {
+func (l *jobListing) addEnded(before bill.RecordKey) {
 	var streams []recordStream
 	if l.wantsState(jobFinished) {
 		streams = l.streams(countedIndexes)
@@ -194,7 +195,7 @@ func (l *jobListing) addEnded(before recordKey) {
 			l.res.Cursor = schema.EncodeCursor((&jobCursor{record: before}).fields)
 			return
 		}
-		looked, before = looked+1, r.key
+		looked, before = looked+1, r.Key
 		if s := l.seriesIfWanted(&r); s != nil {
 			l.res.Jobs = append(l.res.Jobs, l.describeEnded(&r, s))
 		}
@@ -235,17 +236,17 @@ func (l *jobListing) projectStreams(indexes recordIndexes) []recordStream {
 }
 
 // seriesIfWanted returns the series of a record that belongs in the list, or nil.
-func (l *jobListing) seriesIfWanted(r *record) *series {
-	at := slices.IndexFunc(l.resources, func(n *tree.Node) bool { return n.Born == r.seen.resource })
-	if job := l.req.Job; at < 0 || !isSlurmSource(r.source) || job != "" && job != r.id && job != slurmJobOf(r.id) {
+func (l *jobListing) seriesIfWanted(r *bill.Record) *bill.Series {
+	at := slices.IndexFunc(l.resources, func(n *tree.Node) bool { return n.Born == r.Seen.Resource })
+	if job := l.req.Job; at < 0 || !isSlurmSource(r.Source) || job != "" && job != r.ID && job != slurmJobOf(r.ID) {
 		return nil
 	}
-	s := l.series[r.series]
+	s := l.series[r.Series]
 	if s == nil {
-		s = allSeries.Ref(l.v, r.series)
-		l.series[r.series] = s
+		s = bill.AllSeries.Ref(l.v, r.Series)
+		l.series[r.Series] = s
 	}
-	if !l.wantsUser(s.consumer) || !l.shows(tree.Ref{Path: s.ProjectPath, Born: s.project}, l.resources[at]) {
+	if !l.wantsUser(s.Consumer) || !l.shows(tree.Ref{Path: s.ProjectPath, Born: s.Project}, l.resources[at]) {
 		return nil
 	}
 	return s

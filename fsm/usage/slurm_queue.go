@@ -180,7 +180,7 @@ func (l *jobListing) hasEnded(resource *tree.Node, j *pb.QueuedJob) bool {
 	}
 	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
 		for r := range indexes.bySlurmTerm.Scan(l.v, slurmTerm{resource.Born, false, slurmJobOf(j.Record)}, nil, true) {
-			if r.id == j.Record {
+			if r.ID == j.Record {
 				return true
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -156,25 +157,25 @@ func (s *statement) hasFigures(of tree.Ref) bool {
 
 func (s *statement) addFigures(of tree.Ref) {
 	charged := make(map[schema.BillKey][]billRow)
-	for b := range bills.Between(s.v, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: s.end, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
-		if b.key.Month >= s.end {
+	for b := range bill.Table.Between(s.v, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: s.end, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+		if b.Key.Month >= s.end {
 			continue
 		}
 		s.known = true
-		about := statementLine{project: string(b.ProjectPath), resource: s.told.Of(b.ResourcePath), plan: b.key.Plan, period: schema.MonthName(b.key.Month)}
+		about := statementLine{project: string(b.ProjectPath), resource: s.told.Of(b.ResourcePath), plan: b.Key.Plan, period: schema.MonthName(b.Key.Month)}
 		s.addReliefs(&b, about)
 		if !s.withoutPayments {
 			s.addPayments(&b, about)
-		} else if b.key.Month < s.month {
+		} else if b.Key.Month < s.month {
 			continue
 		}
-		for _, row := range b.rows(s.v, s.told) {
+		for _, row := range billRows(s.v, &b, s.told) {
 			switch {
 			case row.Asset == "": // the plan has no prices
-			case b.key.Month >= s.month:
-				s.addBill(b.key, row)
+			case b.Key.Month >= s.month:
+				s.addBill(b.Key, row)
 				if !row.Uncharged {
-					charged[b.key] = append(charged[b.key], row)
+					charged[b.Key] = append(charged[b.Key], row)
 				}
 			case !row.Uncharged:
 				a := s.asset(row.Asset)
@@ -210,7 +211,7 @@ func (s *statement) addBill(key schema.BillKey, b billRow) {
 		l.metric, l.quantity, l.unit, l.price, l.position = of.Metric, of.Quantity, of.Unit, of.Price, i
 		l.class, l.billed = of.Class, key.Month
 		if s.withoutPayments {
-			l.priceVersion = plan.VersionByID(s.v, plan.PlanID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].revision}).VersionNumber()
+			l.priceVersion = plan.VersionByID(s.v, plan.PlanID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].Revision}).VersionNumber()
 		}
 		a.add(l, schema.ParseMinorUnits(of.Amount))
 		rest.Sub(rest, schema.ParseMinorUnits(of.Amount))
@@ -221,31 +222,31 @@ func (s *statement) addBill(key schema.BillKey, b billRow) {
 }
 
 // addReliefs adds what was written off a bill, and what was credited.
-func (s *statement) addReliefs(b *bill, l statementLine) {
-	for c := range b.writeOffsBefore(s.v, s.end) {
-		l.kind, l.reason = kindWriteOff, c.reason
-		s.addAt(c.key.month, b.payer.Asset, l, schema.Sub(nil, c.amount))
+func (s *statement) addReliefs(b *bill.Bill, l statementLine) {
+	for c := range b.WriteOffsBefore(s.v, s.end) {
+		l.kind, l.reason = kindWriteOff, c.Reason
+		s.addAt(c.Key.Month, b.Payer.Asset, l, schema.Sub(nil, c.Amount))
 	}
-	for r := range b.reliefsBefore(s.v, s.end) {
-		l.kind, l.reason = kindWriteOff, r.key.reason
-		if r.key.kind == creditedRun {
+	for w := range b.WaiversBefore(s.v, s.end) {
+		l.kind, l.reason = kindWriteOff, w.Key.Reason
+		if w.Key.Kind == bill.Credited {
 			l.kind = kindCorrection
 		}
-		s.addAt(r.key.month, r.key.asset, l, schema.Sub(nil, r.amount))
+		s.addAt(w.Key.Month, w.Key.Asset, l, schema.Sub(nil, w.Amount))
 	}
 }
 
 // addPayments adds the ledger entries of a bill.
-func (s *statement) addPayments(b *bill, l statementLine) {
-	versions := plan.VersionsOf(s.v, b.key.Resource, b.key.Plan)
-	for step := uint64(1); step <= b.steps; step++ {
-		for _, p := range ledger.PaymentsOf(s.v, b.stepName(step)) {
+func (s *statement) addPayments(b *bill.Bill, l statementLine) {
+	versions := plan.VersionsOf(s.v, b.Key.Resource, b.Key.Plan)
+	for step := uint64(1); step <= b.Steps; step++ {
+		for _, p := range ledger.PaymentsOf(s.v, b.StepName(step)) {
 			if p.Time >= s.end {
 				return
 			}
 			l.kind, l.day = kindPayment, schema.DayName(p.Time)
 			account, amount := p.Debit, schema.Sub(nil, p.Amount.Big())
-			if isRefund(versions, p) {
+			if bill.IsRefund(versions, p) {
 				l.kind, account, amount = kindRefund, p.Credit, p.Amount.Big()
 			}
 			l.account = s.told.Of(account)

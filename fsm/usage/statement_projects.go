@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -49,7 +50,7 @@ func statementProjects(r kv.Reader, top path.Path, month, end int64, after proje
 }
 
 func removedBelow(r kv.Reader, top path.Path, month, end int64) (all []tree.Ref) {
-	for born, at := range removedProjects(r, 0) {
+	for born, at := range bill.RemovedProjects(r, 0) {
 		if belongsBelow(r, top, at, born) {
 			all = append(all, tree.Ref{Path: at, Born: born})
 		}
@@ -71,19 +72,4 @@ func removedBelow(r kv.Reader, top path.Path, month, end int64) (all []tree.Ref)
 // project that was created later has nothing of it.
 func belongsBelow(r kv.Reader, top, removed path.Path, born uint64) bool {
 	return top.Covers(removed) && (top == tree.Projects || tree.RefTo(r, top).Born < born)
-}
-
-// removedProjects returns the Born and the path of the removed projects that have bills, from first on.
-// It reads one bill of each project.
-func removedProjects(r kv.Reader, first uint64) iter.Seq2[uint64, path.Path] {
-	return func(yield func(uint64, path.Path) bool) {
-		for more := true; more; {
-			more = false
-			for b := range bills.From(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: first}}) {
-				first = b.key.Project + 1
-				more = schema.IsSameNode(r, b.ProjectPath, b.key.Project) || yield(b.key.Project, b.ProjectPath)
-				break
-			}
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -86,13 +87,13 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 }
 
 func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
-	for b := range bills.Between(v, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: month + 1, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
-		st := b.evaluate(v, plan.VersionsOf(v, b.key.Resource, b.key.Plan), v.Time)
-		for _, p := range st.sheet.payments() {
-			sums.Add(rechargeKey{p.account, b.ResourcePath, p.asset}, p.amount)
+	for b := range bill.Table.Between(v, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: month + 1, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+		st := b.Evaluate(v, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
+		for _, p := range st.Breakdown.Payments() {
+			sums.Add(rechargeKey{p.Account, b.ResourcePath, p.Asset}, p.Amount)
 		}
-		for _, d := range st.debts() {
-			sums.Add(rechargeKey{resource: b.ResourcePath, asset: d.asset}, d.amount)
+		for _, d := range st.Debts() {
+			sums.Add(rechargeKey{resource: b.ResourcePath, asset: d.Asset}, d.Amount)
 		}
 	}
 	for c := range funds.CapturesIn(v, of.Born, month) {

@@ -138,7 +138,7 @@ var mutants = []mutant{
 	}}, test{"server", "TestLostRestore", ""}},
 
 	// Who pays.
-	{"void-refunds-latest-payer", []edit{{"fsm/usage/bill_records.go",
+	{"void-refunds-latest-payer", []edit{{"fsm/usage/internal/bill/recount.go",
 		"if !st.needsTracing(i) ||",
 		"if true || !st.needsTracing(i) ||",
 	}}, randomHistories},
@@ -154,17 +154,17 @@ var mutants = []mutant{
 		"big.NewInt(int64(share))",
 		"big.NewInt(int64(min(share, 1)))",
 	}}, randomHistories},
-	{"debt-paid-in-new-asset", []edit{{"fsm/usage/bill_state.go",
+	{"debt-paid-in-new-asset", []edit{{"fsm/usage/internal/bill/state.go",
 		"\tst.chargeOnceFunded()\n",
-		"\tst.chargeOnceFunded()\n\tfor i := range st.parts {\n\t\tif p, f := &st.parts[i], st.timeline().at(st.now); f.Asset != \"\" && p.funds.isCharged() && f.Asset != p.funds.asset && p.paidByLane().sum().Sign() == 0 {\n\t\t\tp.setFunds(f.forPart())\n\t\t}\n\t}\n",
+		"\tst.chargeOnceFunded()\n\tfor i := range st.Parts {\n\t\tif p, f := &st.Parts[i], st.Timeline().At(st.Now); f.Asset != \"\" && p.Funds.IsCharged() && f.Asset != p.Funds.Asset && p.PaidByShare().Sum().Sign() == 0 {\n\t\t\tp.SetFunds(funds.SnapshotOf(f))\n\t\t}\n\t}\n",
 	}}, randomHistories},
 	{"replaced-budget-forgotten", []edit{{"fsm/project/payer_budget.go",
 		"if removed.From > now {",
 		"if true {",
 	}}, test{"fsm/internal/paying", "TestHistoriesThatOnceFailed", ""}},
-	{"write-off-leaves-no-gap", []edit{{"fsm/usage/bill_gap.go",
-		"l.removeLatest(gapRun, schema.AtLeastZero(excess))",
-		"l.removeLatest(gapRun, schema.Add(excess, cost))",
+	{"write-off-leaves-no-gap", []edit{{"fsm/usage/internal/bill/coverage_gap.go",
+		"c.RemoveLatest(gapKind, schema.AtLeastZero(excess))",
+		"c.RemoveLatest(gapKind, schema.Add(excess, cost))",
 	}}, test{"fsm/internal/paying", "TestHistoriesThatOnceFailed", ""}},
 
 	// Limits on work and data.

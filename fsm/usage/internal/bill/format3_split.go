@@ -1,4 +1,4 @@
-package usage
+package bill
 
 import (
 	"cmp"
@@ -20,13 +20,13 @@ import (
 // starts or ends within the month, the bill's quantities are therefore split at those times. The
 // split is computed from the records when the bill is first settled, and then updated as they arrive.
 
-// split lists the times, in order, at which a bill's quantities are split.
-type split struct {
+// Split lists the times, in order, at which a bill's quantities are split.
+type Split struct {
 	bill schema.BillKey
 	cuts []int64
 }
 
-func (s *split) fields(f kv.Fields) kv.Fields {
+func (s *Split) fields(f kv.Fields) kv.Fields {
 	return kv.List(f.With(s.bill.Fields), &s.cuts, 2*funds.MaxAllocations, func(t *int64, f kv.Fields) kv.Fields { return f.Int(t) })
 }
 
@@ -34,7 +34,7 @@ func (s *split) fields(f kv.Fields) kv.Fields {
 // to tell which allocations it overlaps.
 type span struct{ from, until int64 }
 
-func (s *split) spanOf(start, end int64) span {
+func (s *Split) spanOf(start, end int64) span {
 	floor := func(t int64) int64 {
 		if i, _ := slices.BinarySearch(s.cuts, t+1); i > 0 {
 			return s.cuts[i-1]
@@ -52,25 +52,26 @@ type splitPart struct {
 }
 
 func (p *splitPart) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.key.bill.Fields).Text(&p.key.metric).Uint32(&p.key.revision).Int(&p.key.late, &p.key.from, &p.key.until)
+	f = f.With(p.key.bill.Fields).Text(&p.key.Metric).Uint32(&p.key.Revision).Int(&p.key.Late, &p.key.from, &p.key.until)
 	return schema.BigField(&p.n, f)
 }
 
 type splitKey struct {
 	bill schema.BillKey
-	lineOnBill
+	LineID
 	span
 }
 
 // AppendKey implements kv.Key.
 func (k splitKey) AppendKey(b []byte) []byte {
-	b = kv.AppendUint32Key(kv.StringKey(k.metric).AppendKey(k.bill.AppendKey(b)), k.revision)
-	return kv.AppendUint64Key(kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.late)), uint64(k.from)), uint64(k.until))
+	b = kv.AppendUint32Key(kv.StringKey(k.Metric).AppendKey(k.bill.AppendKey(b)), k.Revision)
+	return kv.AppendUint64Key(kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.Late)), uint64(k.from)), uint64(k.until))
 }
 
 var (
-	splits     = kv.NewTable(&Schema, "usage/split", (*split).fields, func(s split) schema.BillKey { return s.bill }, 0).Filtered()
-	splitParts = kv.NewTable(&Schema, "usage/split_part", (*splitPart).fields, func(p splitPart) splitKey { return p.key }, 0)
+	// Splits has the bills in whose month an allocation starts or ends.
+	Splits     = kv.NewTable(&schema.Tables, "usage/split", (*Split).fields, func(s Split) schema.BillKey { return s.bill }, 0).Filtered()
+	splitParts = kv.NewTable(&schema.Tables, "usage/split_part", (*splitPart).fields, func(p splitPart) splitKey { return p.key }, 0)
 )
 
 func partsOf(r kv.Reader, key schema.BillKey) (parts []splitPart) {
@@ -83,14 +84,14 @@ func partsOf(r kv.Reader, key schema.BillKey) (parts []splitPart) {
 	return parts
 }
 
-// add notes by how much a record raised a sum or a max.
-func (s *split) add(tx *command.Tx, r *record, m *plan.Metric, by *big.Int) {
-	if by.Sign() == 0 || r.paid || isLateMax(m, r.month) {
+// Add notes by how much a record raised a sum or a max.
+func (s *Split) Add(tx *command.Tx, r *Record, m *plan.Metric, by *big.Int) {
+	if by.Sign() == 0 || r.Paid || IsLateMax(m, r.Month) {
 		return
 	}
-	key := splitKey{s.bill, lineOnBill{m.Name, m.Revision, 0}, s.spanOf(r.start, r.key.end)}
-	if r.month != 0 {
-		key.late, _ = calendar.Month(r.key.end)
+	key := splitKey{s.bill, LineID{m.Name, m.Revision, 0}, s.spanOf(r.Start, r.Key.End)}
+	if r.Month != 0 {
+		key.Late, _ = calendar.Month(r.Key.End)
 	}
 	was, _ := splitParts.Get(tx, key)
 	splitParts.Put(tx.Tx, splitPart{key, schema.Add(was.n, by)})
@@ -98,31 +99,31 @@ func (s *split) add(tx *command.Tx, r *record, m *plan.Metric, by *big.Int) {
 
 // rebuild computes the parts from the records that end at or after a time. Usage whose records are
 // gone, or beyond MaxRecordsRead, stays unsplit.
-func (s *split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
+func (s *Split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
 	for _, p := range partsOf(tx, s.bill) {
 		splitParts.Delete(tx.Tx, p.key)
 	}
-	splits.Put(tx.Tx, *s)
+	Splits.Put(tx.Tx, *s)
 	_, over := calendar.Month(s.bill.Month)
-	var billed []record
-	for r := range recordsByProject.Scan(tx, schema.NodeID(s.bill.Project), recordKey{end: since}, false) {
-		if r.key.end >= over || len(billed) == schema.MaxRecordsRead {
+	var billed []Record
+	for r := range RecordsByProject.Scan(tx, schema.NodeID(s.bill.Project), RecordKey{End: since}, false) {
+		if r.Key.End >= over || len(billed) == schema.MaxRecordsRead {
 			break
 		}
-		month, _ := calendar.Month(r.key.end)
-		if r.seen.resource == s.bill.Resource && cmp.Or(r.month, month) == s.bill.Month && allSeries.Ref(tx, r.series).plan == s.bill.Plan {
+		month, _ := calendar.Month(r.Key.End)
+		if r.Seen.Resource == s.bill.Resource && cmp.Or(r.Month, month) == s.bill.Month && AllSeries.Ref(tx, r.Series).Plan == s.bill.Plan {
 			billed = append(billed, r)
 		}
 	}
-	greatest := make(map[totalKey]*big.Int)
+	greatest := make(map[TotalKey]*big.Int)
 	for _, r := range billed {
-		for i := range versions[r.version-1].Metrics {
-			m, q := &versions[r.version-1].Metrics[i], r.quantities[i]
-			key := totalKey{series: r.series, metric: m.Name, revision: m.Revision, late: r.month}
+		for i := range versions[r.Version-1].Metrics {
+			m, q := &versions[r.Version-1].Metrics[i], r.Quantities[i]
+			key := TotalKey{Series: r.Series, Metric: m.Name, Revision: m.Revision, Late: r.Month}
 			if m.Function == plan.Sum {
-				s.add(tx, &r, m, q)
+				s.Add(tx, &r, m, q)
 			} else if m.Function == plan.Maximum && q.Cmp(schema.ValueOrZero(greatest, key)) > 0 {
-				s.add(tx, &r, m, schema.Sub(q, greatest[key]))
+				s.Add(tx, &r, m, schema.Sub(q, greatest[key]))
 				greatest[key] = q
 			}
 		}
@@ -130,29 +131,29 @@ func (s *split) rebuild(tx *command.Tx, versions plan.Versions, since int64) {
 }
 
 // gaugeParts splits the line of a gauge.
-func (s *split) gaugeParts(tx *command.Tx, versions plan.Versions, of *share) (parts []splitPart) {
-	w := windowOf(versions, &of.key)
+func (s *Split) gaugeParts(tx *command.Tx, versions plan.Versions, of *LineUsage) (parts []splitPart) {
+	w := WindowOf(versions, &of.Key)
 	bounds := []int64{w.From}
 	for _, cut := range s.cuts {
 		if w.From < cut && cut < min(w.To, tx.Time) {
 			bounds = append(bounds, cut)
 		}
 	}
-	var group []series
+	var group []Series
 	if len(bounds) > 1 {
-		group = slices.DeleteFunc(slices.Collect(seriesByProject.Scan(tx, schema.NodeID(s.bill.Project), nil, false)),
-			func(one series) bool { return one.planOf() != s.bill.ProjectPlanKey })
+		group = slices.DeleteFunc(slices.Collect(SeriesByProject.Scan(tx, schema.NodeID(s.bill.Project), nil, false)),
+			func(one Series) bool { return one.PlanKey() != s.bill.ProjectPlanKey })
 	}
-	rest := of.n
+	rest := of.Quantity
 	for i, from := range bounds {
 		n := rest
 		if i+1 < len(bounds) {
 			n = new(big.Int)
 			for _, one := range group {
-				n.Add(n, ran(tx, pointKey{one.id, of.key.metric, bounds[i+1]}, from))
+				n.Add(n, GaugeQuantity(tx, PointKey{one.ID, of.Key.Metric, bounds[i+1]}, from))
 			}
 		}
-		rest, parts = schema.Sub(rest, n), append(parts, splitPart{splitKey{s.bill, of.onBill(), s.spanOf(from, from)}, n})
+		rest, parts = schema.Sub(rest, n), append(parts, splitPart{splitKey{s.bill, of.ID(), s.spanOf(from, from)}, n})
 	}
 	return parts
 }
@@ -164,11 +165,11 @@ type periodCost struct {
 }
 
 // costsByPeriod splits the bill at the starts and ends of allocations. The result is ordered by until.
-func (b *bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []funds.Allocation) (costs []periodCost) {
-	_, over := calendar.Month(b.key.Month)
-	s, shares, since := split{bill: b.key}, b.shares(tx, versions, tx.Time), b.key.Month
+func (b *Bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []funds.Allocation) (costs []periodCost) {
+	_, over := calendar.Month(b.Key.Month)
+	s, shares, since := Split{bill: b.Key}, b.LineUsages(tx, versions, tx.Time), b.Key.Month
 	for _, a := range list {
-		if a.Start > b.key.Month {
+		if a.Start > b.Key.Month {
 			s.cuts = append(s.cuts, a.Start)
 		}
 		if a.End < over {
@@ -177,34 +178,34 @@ func (b *bill) costsByPeriod(tx *command.Tx, versions plan.Versions, list []fund
 	}
 	s.cuts = slices.Compact(slices.Sorted(slices.Values(s.cuts)))
 	for _, one := range shares {
-		since = min(since, usageMonth(one.key.month, one.key.late))
+		since = min(since, UsageMonth(one.Key.Month, one.Key.Late))
 	}
 	var parts []splitPart
 	if len(s.cuts) > 0 {
-		if was, _ := splits.Get(tx, b.key); !slices.Equal(was.cuts, s.cuts) {
+		if was, _ := Splits.Get(tx, b.Key); !slices.Equal(was.cuts, s.cuts) {
 			s.rebuild(tx, versions, since)
 		}
-		parts = partsOf(tx, b.key)
+		parts = partsOf(tx, b.Key)
 	}
 	// What cannot be dated, such as an interval, may be paid by any allocation of its month.
 	latest := min(tx.Time, over-1)
 	for _, one := range shares {
-		rest, own := one.amount(b.payer.Asset), parts
-		if one.metric.Function == plan.Gauge {
+		rest, own := one.Amount(b.Payer.Asset), parts
+		if one.Metric.Function == plan.Gauge {
 			own = s.gaugeParts(tx, versions, &one)
 		}
 		for _, p := range own {
-			if p.key.lineOnBill == one.onBill() {
-				one.n = p.n
-				costs = append(costs, periodCost{p.key.span, one.amount(b.payer.Asset)})
+			if p.key.LineID == one.ID() {
+				one.Quantity = p.n
+				costs = append(costs, periodCost{p.key.span, one.Amount(b.Payer.Asset)})
 				rest = schema.Sub(rest, costs[len(costs)-1].amount)
 			}
 		}
-		costs = append(costs, periodCost{span{usageMonth(one.key.month, one.key.late), latest}, rest})
+		costs = append(costs, periodCost{span{UsageMonth(one.Key.Month, one.Key.Late), latest}, rest})
 	}
-	for c := range correctionsByBill.Scan(tx, b.key, nil, false) {
-		if c.amount.Sign() > 0 {
-			costs = append(costs, periodCost{span{c.key.corrected.Month, latest}, c.amount})
+	for c := range correctionsByBill.Scan(tx, b.Key, nil, false) {
+		if c.Amount.Sign() > 0 {
+			costs = append(costs, periodCost{span{c.Key.Corrected.Month, latest}, c.Amount})
 		}
 	}
 	slices.SortStableFunc(costs, func(a, b periodCost) int { return cmp.Compare(a.until, b.until) })

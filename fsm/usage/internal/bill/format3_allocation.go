@@ -1,4 +1,4 @@
-package usage
+package bill
 
 import (
 	"iter"
@@ -21,17 +21,17 @@ import (
 // Do not change what it does.
 
 // ownFunds returns the funds of the bill's month.
-func (b *bill) ownFunds(r kv.Reader, versions plan.Versions) (funds.Funds, bool) {
-	if !schema.IsSameNode(r, b.ProjectPath, b.key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.key.Resource) { // a namesake owes nothing
+func (b *Bill) ownFunds(r kv.Reader, versions plan.Versions) (funds.Funds, bool) {
+	if !schema.IsSameNode(r, b.ProjectPath, b.Key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.Key.Resource) { // a namesake owes nothing
 		return funds.Funds{}, false
 	}
-	return funds.FundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, b.key.Month)
+	return funds.FundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, b.Key.Month)
 }
 
 // paymentOf returns the position of an allocation in the bill's payments, and what it has paid.
-func (b *bill) paymentOf(a *funds.Allocation) (int, money.Amount) {
-	if i := slices.IndexFunc(b.payments, func(p payment) bool { return p.account == a.Account }); i >= 0 {
-		return i, b.payments[i].amount
+func (b *Bill) paymentOf(a *funds.Allocation) (int, money.Amount) {
+	if i := slices.IndexFunc(b.Payments, func(p PaymentFormat3) bool { return p.account == a.Account }); i >= 0 {
+		return i, b.Payments[i].amount
 	}
 	return -1, money.Amount{}
 }
@@ -42,10 +42,10 @@ func (b *bill) paymentOf(a *funds.Allocation) (int, money.Amount) {
 //
 // Each allocation is matched with the earliest usage that overlaps its period. This leaves as much as
 // possible for those that end later.
-func (b *bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[*funds.Allocation, *big.Int] {
+func (b *Bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[*funds.Allocation, *big.Int] {
 	return func(yield func(*funds.Allocation, *big.Int) bool) {
 		f, _ := b.ownFunds(tx, versions)
-		list := slices.DeleteFunc(funds.AllocationsIn(&f, b.payer.Asset), func(a funds.Allocation) bool { return a.End+funds.LateWindow <= b.key.Month })
+		list := slices.DeleteFunc(funds.AllocationsIn(&f, b.Payer.Asset), func(a funds.Allocation) bool { return a.End+funds.LateWindow <= b.Key.Month })
 		if len(list) == 0 {
 			return
 		}
@@ -71,15 +71,15 @@ func (b *bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[
 }
 
 // collectFromAllocations pays as much of an amount as the allocations can, and returns the rest.
-func (b *bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, amount money.Amount) money.Amount {
-	to, ok := versions.PaidTo(b.payer.Asset)
+func (b *Bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, amount money.Amount) money.Amount {
+	to, ok := versions.PaidTo(b.Payer.Asset)
 	if !ok {
 		return amount
 	}
 	for a, room := range b.allocationRoom(tx, versions) {
 		part := schema.MinAmount(amount, schema.ClampToAmount(room))
 		i, paid := b.paymentOf(a)
-		if part.IsZero() || i < 0 && len(b.payments)+len(b.payer.Accounts) >= funds.MaxPayments {
+		if part.IsZero() || i < 0 && len(b.Payments)+len(b.Payer.Accounts) >= funds.MaxPayments {
 			continue
 		}
 		captured := b.captureFromAllocation(tx, a.Account, part)
@@ -91,9 +91,9 @@ func (b *bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, am
 		}
 		part = schema.AddAmounts(part, captured)
 		if i >= 0 {
-			b.payments[i].amount = schema.AddAmounts(paid, part)
+			b.Payments[i].amount = schema.AddAmounts(paid, part)
 		} else if !part.IsZero() {
-			b.payments = append(b.payments, payment{account: a.Account, amount: part})
+			b.Payments = append(b.Payments, PaymentFormat3{account: a.Account, amount: part})
 		}
 		amount = schema.SubOrZero(amount, part)
 		a.Update(tx)
@@ -102,15 +102,15 @@ func (b *bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, am
 }
 
 // refundAllocations refunds the allocations that paid for usage which was taken back.
-func (b *bill) refundAllocations(tx *command.Tx, versions plan.Versions) {
-	from, ok := versions.PaidTo(b.payer.Asset)
-	if !ok || !slices.ContainsFunc(b.payments, func(p payment) bool { return p.of == "" }) {
+func (b *Bill) refundAllocations(tx *command.Tx, versions plan.Versions) {
+	from, ok := versions.PaidTo(b.Payer.Asset)
+	if !ok || !slices.ContainsFunc(b.Payments, func(p PaymentFormat3) bool { return p.of == "" }) {
 		return
 	}
 	for a, room := range b.allocationRoom(tx, versions) {
 		i, paid := b.paymentOf(a)
 		if part := schema.MinAmount(paid, schema.ClampToAmount(schema.Sub(nil, room))); !part.IsZero() {
-			b.payments[i].amount = schema.SubOrZero(paid, b.pay(tx, from, a.Account, part))
+			b.Payments[i].amount = schema.SubOrZero(paid, b.pay(tx, from, a.Account, part))
 			a.Update(tx)
 		}
 	}
@@ -118,19 +118,19 @@ func (b *bill) refundAllocations(tx *command.Tx, versions plan.Versions) {
 
 // captureAllowance pays up to an amount of the bill from the allowance's holds that match. It calls
 // paid for each payment, and returns the rest.
-func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches func(*funds.Hold) bool, paid func(*funds.Hold, money.Amount)) money.Amount {
-	a, ok := funds.Allowances.Get(tx, funds.AllowanceKey{Project: tree.RefTo(tx, b.of).Born, Resource: b.key.Resource})
-	if !ok || a.Asset != b.payer.Asset || !schema.IsSameNode(tx, b.ProjectPath, b.key.Project) {
+func (b *Bill) captureAllowance(tx *command.Tx, amount money.Amount, matches func(*funds.Hold) bool, paid func(*funds.Hold, money.Amount)) money.Amount {
+	a, ok := funds.Allowances.Get(tx, funds.AllowanceKey{Project: tree.RefTo(tx, b.Of).Born, Resource: b.Key.Resource})
+	if !ok || a.Asset != b.Payer.Asset || !schema.IsSameNode(tx, b.ProjectPath, b.Key.Project) {
 		return amount
 	}
 	holds := a.CopyHolds()
 	for i := range holds {
 		p := &holds[i]
 		part := schema.MinAmount(amount, p.Amount)
-		if part.IsZero() || !matches(p) || ledger.CaptureDelivered(tx, b.stepName(b.steps+1), p.Name, b.purpose(false), part) != nil {
+		if part.IsZero() || !matches(p) || ledger.CaptureDelivered(tx, b.StepName(b.Steps+1), p.Name, b.purpose(false), part) != nil {
 			continue
 		}
-		b.steps++
+		b.Steps++
 		p.Amount, amount = schema.SubOrZero(p.Amount, part), schema.SubOrZero(amount, part)
 		paid(p, part)
 	}
@@ -141,48 +141,48 @@ func (b *bill) captureAllowance(tx *command.Tx, amount money.Amount, matches fun
 
 // captureFromAllocation pays up to an amount from what the allowance holds of an allocation, and
 // returns how much that was.
-func (b *bill) captureFromAllocation(tx *command.Tx, account project.Paying, amount money.Amount) money.Amount {
+func (b *Bill) captureFromAllocation(tx *command.Tx, account project.Paying, amount money.Amount) money.Amount {
 	return schema.SubOrZero(amount, b.captureAllowance(tx, amount, func(p *funds.Hold) bool { return p.Account == account }, func(*funds.Hold, money.Amount) {}))
 }
 
 // captureFromPayers pays up to an amount from what the allowance holds of payers' accounts, and returns
 // the rest. These need not be the present payer's: jobs were started on their promise.
-func (b *bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amount {
+func (b *Bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amount {
 	matches := func(p *funds.Hold) bool {
-		return p.Budget.Payer != "" && len(b.payments)+len(b.payer.Accounts) < funds.MaxPayments
+		return p.Budget.Payer != "" && len(b.Payments)+len(b.Payer.Accounts) < funds.MaxPayments
 	}
 	return b.captureAllowance(tx, amount, matches, func(p *funds.Hold, part money.Amount) {
 		funds.Unspend(tx, p.Budget.Payer, p.Budget.Month, part)
-		funds.Spend(tx, p.Budget.Payer, b.key.Month, part)
-		b.payments = slices.Clone(b.payments)
-		i := slices.IndexFunc(b.payments, func(old payment) bool { return old.account == p.Account && old.of == p.Budget.Payer })
+		funds.Spend(tx, p.Budget.Payer, b.Key.Month, part)
+		b.Payments = slices.Clone(b.Payments)
+		i := slices.IndexFunc(b.Payments, func(old PaymentFormat3) bool { return old.account == p.Account && old.of == p.Budget.Payer })
 		if i < 0 {
-			i, b.payments = len(b.payments), append(b.payments, payment{account: p.Account, of: p.Budget.Payer})
+			i, b.Payments = len(b.Payments), append(b.Payments, PaymentFormat3{account: p.Account, of: p.Budget.Payer})
 		}
-		b.payments[i].amount = schema.AddAmounts(b.payments[i].amount, part)
+		b.Payments[i].amount = schema.AddAmounts(b.Payments[i].amount, part)
 	})
 }
 
 func addUpBillsFormat3(r kv.Reader, state *funds.AllowanceState) {
 	month, _ := calendar.Month(state.Now)
 	for n := range tree.Subtree(r, state.ProjectPath, "") {
-		for b := range bills.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
+		for b := range Table.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
 			var due money.Amount
-			if b.next != 0 {
-				versions := plan.VersionsOf(r, b.key.Resource, b.key.Plan)
-				if b.assignPayer(r, versions, state.Now); b.of == state.ProjectPath && b.payer.Asset == state.Asset {
-					due = schema.ClampToAmount(b.outstanding(b.payable(r, versions, state.Now)))
+			if b.Next != 0 {
+				versions := plan.VersionsOf(r, b.Key.Resource, b.Key.Plan)
+				if b.AssignPayer(r, versions, state.Now); b.Of == state.ProjectPath && b.Payer.Asset == state.Asset {
+					due = schema.ClampToAmount(b.Outstanding(b.Payable(r, versions, state.Now)))
 				}
 			}
 			state.Due = schema.MinAmount(schema.AddAmounts(state.Due, due), money.Max)
-			if b.key.Resource != state.Key.Resource {
+			if b.Key.Resource != state.Key.Resource {
 				continue
 			}
 			if !due.IsZero() {
-				state.Unpaid = append(state.Unpaid, b.key)
+				state.Unpaid = append(state.Unpaid, b.Key)
 			}
-			if b.key.Month == month && b.of == state.ProjectPath && b.payer.Asset == state.Asset {
-				state.Paid = schema.MinAmount(schema.AddAmounts(state.Paid, b.paid()), money.Max)
+			if b.Key.Month == month && b.Of == state.ProjectPath && b.Payer.Asset == state.Asset {
+				state.Paid = schema.MinAmount(schema.AddAmounts(state.Paid, b.Paid()), money.Max)
 			}
 		}
 	}

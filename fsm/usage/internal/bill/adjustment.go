@@ -1,0 +1,58 @@
+package bill
+
+import (
+	"crypto/sha256"
+	"math/big"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// A line adds up the totals of its series. In two cases that sum is not what was used, and an adjustment
+// makes up the difference: an instance whose labels change has a max in several series, and a stop
+// without its start makes the total of an interval negative.
+
+// Adjustment is what is added to a line for one instance or series. The row without an owner has the sum.
+type Adjustment struct {
+	Key      AdjustmentKey
+	Quantity *big.Int
+	// Series are those in which an instance has a max. Only the row of the usage's own month lists them.
+	Series []SeriesID
+}
+
+func (a *Adjustment) fields(f kv.Fields) kv.Fields {
+	f = f.With(a.Key.Bill.Fields).Text(&a.Key.Metric).Uint32(&a.Key.Revision).Int(&a.Key.Late).Array(a.Key.Owner[:])
+	return kv.List(schema.BigField(&a.Quantity, f), &a.Series, schema.MaxStored, func(id *SeriesID, f kv.Fields) kv.Fields { return f.Array(id[:]) })
+}
+
+// AdjustmentKey names a line of a bill, and the instance or series that adjusts it.
+type AdjustmentKey struct {
+	Bill schema.BillKey
+	LineID
+	Owner [16]byte
+}
+
+// AppendKey implements kv.Key.
+func (k AdjustmentKey) AppendKey(b []byte) []byte {
+	b = kv.AppendUint32Key(kv.StringKey(k.Metric).AppendKey(k.Bill.AppendKey(b)), k.Revision)
+	return append(kv.AppendUint64Key(b, uint64(k.Late)), k.Owner[:]...)
+}
+
+// Adjustments has the differences between lines and the totals of their series.
+var Adjustments = kv.NewTable(&schema.Tables, "usage/adjustment", (*Adjustment).fields, func(a Adjustment) AdjustmentKey { return a.Key }, 0).Filtered()
+
+// InstanceHash returns the owner of the adjustments for the series' instance.
+func (s *Series) InstanceHash() [16]byte {
+	hash := sha256.Sum256([]byte(s.Instance))
+	return [16]byte(hash[:])
+}
+
+// AdjustedQuantity returns the quantity of a line, with its adjustments.
+func AdjustedQuantity(r kv.Reader, l *LineKey, m *plan.Metric, n *big.Int) *big.Int {
+	if m.Function != plan.Maximum && m.Function != plan.Interval || l.Paid {
+		return n
+	}
+	sum, _ := Adjustments.Get(r, AdjustmentKey{Bill: schema.BillKey{Month: l.Month, ProjectPlanKey: l.ProjectPlanKey}, LineID: LineID{l.Metric, l.Revision, l.Late}})
+	return schema.Add(n, sum.Quantity)
+}

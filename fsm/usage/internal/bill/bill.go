@@ -1,0 +1,105 @@
+package bill
+
+import (
+	"math/big"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Bill is what a project owes for a plan and a month.
+type Bill struct {
+	Key schema.BillKey
+	schema.Paths
+	// Next is when it is settled next; 0 is when more is counted.
+	Next int64
+	// From format 4, the bill's breakdown takes over from payer, Of, Moved, Payments, Credit and WrittenOff.
+	// Payer is who pays, from when something was paid, and by the project of.
+	Payer project.Payer
+	Of    path.Path
+	// Moved is what each account of the payer paid, less what it got back, and Steps how often.
+	Moved []money.Amount
+	Steps uint64
+	// Payments take over from moved in format 3, where the payer of a bill can change.
+	Payments []PaymentFormat3
+	// Credit was received from other bills, or given to them if it is negative. Nil is 0, here and
+	// in WrittenOff.
+	Credit, WrittenOff *big.Int
+	WriteOffReason     string
+	// Warned says that the manager was told that the bill cannot be paid.
+	Warned bool
+}
+
+// Fields is its [kv.Layout].
+func (b *Bill) Fields(f kv.Fields) kv.Fields {
+	f = f.With(b.Key.Fields).Path(&b.ProjectPath, &b.ResourcePath).Int(&b.Next).With(b.Payer.Fields).Path(&b.Of)
+	f = kv.List(f, &b.Moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
+	f = f.Uint(&b.Steps)
+	if f.End(len(b.Payments) == 0 && schema.OrZero(b.Credit).Sign() == 0 && schema.OrZero(b.WrittenOff).Sign() == 0 && !b.Warned) {
+		return f
+	}
+	f = kv.List(f, &b.Payments, funds.MaxPayments, (*PaymentFormat3).fields)
+	f = schema.BigField(&b.WrittenOff, schema.BigField(&b.Credit, f)).Text(&b.WriteOffReason)
+	if f.End(!b.Warned) {
+		return f
+	}
+	return f.Bool(&b.Warned)
+}
+
+// Table has the bills, ordered by project and month.
+var Table = kv.NewTable(&schema.Tables, "usage/bill", (*Bill).Fields,
+	func(b Bill) schema.BillKey { return b.Key }, 0)
+
+// Scheduled is the next settlement of a bill.
+type Scheduled struct {
+	When int64
+	Bill schema.BillKey
+}
+
+func (d *Scheduled) fields(f kv.Fields) kv.Fields { return f.Int(&d.When).With(d.Bill.Fields) }
+
+// AppendKey implements kv.Key.
+func (d Scheduled) AppendKey(b []byte) []byte {
+	return d.Bill.AppendKey(kv.AppendUint64Key(b, uint64(d.When)))
+}
+
+// Schedule has the pending settlements, earliest first.
+var Schedule = kv.NewTable(&schema.Tables, "usage/due", (*Scheduled).fields, func(d Scheduled) Scheduled { return d }, 0)
+
+// Schedule writes the bill, and when it is settled next.
+func (b *Bill) Schedule(tx *command.Tx, next int64) {
+	if b.Next != next {
+		if b.Next != 0 {
+			Schedule.Delete(tx.Tx, Scheduled{b.Next, b.Key})
+		}
+		if next != 0 {
+			Schedule.Put(tx.Tx, Scheduled{next, b.Key})
+		}
+	}
+	b.Next = next
+	Table.Put(tx.Tx, *b)
+}
+
+// StoredOrEmpty returns the stored bill, or an empty one.
+func StoredOrEmpty(r kv.Reader, key schema.BillKey, paths schema.Paths) Bill {
+	b, ok := Table.Get(r, key)
+	if !ok {
+		b = Bill{Key: key, Paths: paths}
+	}
+	return b
+}
+
+// Exists reports whether neither the project nor the resource has been removed.
+func (b *Bill) Exists(r kv.Reader) bool {
+	return schema.IsSameNode(r, b.ProjectPath, b.Key.Project) && schema.IsSameNode(r, b.ResourcePath, b.Key.Resource)
+}
+
+func (b *Bill) wasCharged(r kv.Reader) bool {
+	s, _ := Breakdowns.Get(r, b.Key)
+	return b.HasPayer() || len(s.OldestFirst()) > 0
+}

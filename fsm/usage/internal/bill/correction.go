@@ -1,0 +1,146 @@
+package bill
+
+import (
+	"cmp"
+	"iter"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Lines always hold the best knowledge of their month, so reports show corrected usage where it
+// belongs. The bill of a closed month must not change, though. When one of its lines does, the
+// difference is stored as a correction: it is subtracted from that bill and added to the bill of
+// the current month. The bills therefore always add up to the lines. That is only how they are shown:
+// the money moves on the closed bill, whose parts know the funds and the payments.
+
+// Correction is the change that was made to one line of a closed month during one later month.
+type Correction struct {
+	Key CorrectionKey
+	// Amount is in minor units of the asset.
+	Quantity, Amount   *big.Int
+	OldPrice, NewPrice money.Amount
+}
+
+func (c *Correction) fields(f kv.Fields) kv.Fields {
+	f = f.With(c.Key.Corrected.Fields).Text(&c.Key.Metric).Uint32(&c.Key.Revision).Int(&c.Key.Late, &c.Key.BilledIn)
+	f = schema.BigField(&c.Amount, schema.BigField(&c.Quantity, f))
+	f = f.Amount(&c.OldPrice, &c.NewPrice)
+	if f.End(c.Key.Asset == "") {
+		return f
+	}
+	return f.Text(&c.Key.Asset, &c.Key.Class)
+}
+
+// CorrectionKey names the corrected line, and the month whose bill shows the correction.
+type CorrectionKey struct {
+	Corrected schema.BillKey
+	LineID
+	BilledIn int64
+	// Tariff is empty before format 4.
+	plan.Tariff
+}
+
+// AppendKey implements kv.Key.
+func (k CorrectionKey) AppendKey(b []byte) []byte {
+	b = kv.AppendUint32Key(kv.StringKey(k.Metric).AppendKey(k.Corrected.AppendKey(b)), k.Revision)
+	b = kv.AppendUint64Key(kv.AppendUint64Key(b, uint64(k.Late)), uint64(k.BilledIn))
+	if k.Asset == "" {
+		return b
+	}
+	return kv.StringKey(k.Class).AppendKey(kv.StringKey(k.Asset).AppendKey(b))
+}
+
+var (
+	// Corrections has the changes to the lines of closed months.
+	Corrections = kv.NewTable(&schema.Tables, "usage/correction", (*Correction).fields,
+		func(c Correction) CorrectionKey { return c.Key }, 0)
+
+	correctionsByBill = kv.NewIndex(&schema.Tables, Corrections, "usage/correction_by_bill",
+		func(c Correction, add func(schema.BillKey)) {
+			add(schema.BillKey{Month: c.Key.BilledIn, ProjectPlanKey: c.Key.Corrected.ProjectPlanKey})
+		})
+)
+
+// correctionsOf returns the corrections to the lines of a bill, the oldest of each line first.
+func correctionsOf(r kv.Reader, key schema.BillKey) iter.Seq[Correction] {
+	return func(yield func(Correction) bool) {
+		for c := range Corrections.From(r, CorrectionKey{Corrected: key}) {
+			if c.Key.Corrected != key || !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// Item is a line as it appears on a bill.
+type Item struct {
+	LineID
+	Quantity, Amount *big.Int
+	Price            money.Amount
+	// Corrects is the closed month that the item corrects, or 0.
+	Corrects int64
+}
+
+// UsageMonth returns the month in which the usage of a line took place.
+func UsageMonth(month, late int64) int64 {
+	if late != 0 {
+		return late
+	}
+	return month
+}
+
+// TotalOf adds up the amounts of items.
+func TotalOf(items []Item) *big.Int {
+	total := new(big.Int)
+	for _, it := range items {
+		total.Add(total, it.Amount)
+	}
+	return total
+}
+
+// Describe returns the item as the API shows it.
+func (it *Item) Describe(versions plan.Versions, scale uint8) *pb.UsageLine {
+	version, m := versions.Revision(it.Metric, it.Revision)
+	l := &pb.UsageLine{
+		Metric: it.Metric, Quantity: schema.FormatDecimal(m.Units(it.Quantity, version.Digits)), Unit: m.Unit,
+		Price: schema.TrimZeros(it.Price.Format(plan.PriceScale)), Amount: schema.FormatSigned(it.Amount, scale),
+	}
+	if it.Corrects != 0 {
+		l.Correction, l.CorrectedMonth = true, schema.MonthName(it.Corrects)
+	}
+	return l
+}
+
+// ChargesAsBilled returns the bill's own lines as they were when its month closed, and then the
+// corrections of earlier months.
+func (st *State) ChargesAsBilled() []Charge {
+	list := slices.Clone(st.Charges)
+	corrected := make(map[int]bool)
+	for c := range correctionsOf(st.R, st.Bill.Key) {
+		in := st.tariffOf(&c)
+		i := slices.IndexFunc(list, func(one Charge) bool { return one.LineID == c.Key.LineID && one.Tariff == in && !one.Uncharged })
+		if i < 0 {
+			i, list = len(list), append(list, Charge{Item: Item{LineID: c.Key.LineID, Corrects: c.Key.Late}, Tariff: in})
+		}
+		list[i].Quantity, list[i].Amount = schema.Sub(list[i].Quantity, c.Quantity), schema.Sub(list[i].Amount, c.Amount)
+		if !corrected[i] {
+			list[i].Price, corrected[i] = c.OldPrice, true
+		}
+	}
+	for c := range correctionsByBill.Scan(st.R, st.Bill.Key, nil, false) {
+		it := Item{c.Key.LineID, c.Quantity, c.Amount, c.NewPrice, UsageMonth(c.Key.Corrected.Month, c.Key.Late)}
+		list = append(list, Charge{Item: it, Tariff: st.tariffOf(&c)})
+	}
+	return list
+}
+
+// tariffOf returns that of a correction. Before format 4, it was in the only asset of both its bills.
+func (st *State) tariffOf(c *Correction) plan.Tariff {
+	return plan.Tariff{Asset: cmp.Or(c.Key.Asset, st.Payer.Asset), Class: c.Key.Class}
+}

@@ -1,0 +1,13 @@
+package bill
+
+import (
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// The audit log leaves out these tables.
+var (
+	_ = facts.Ignore(facts.Traffic, Records)
+	_ = facts.Ignore(facts.Derived, AllSeries, Totals, Points, Lines, ImportedMonths, Schedule, Repricings)
+	_ = facts.Ignore(schema.ChargesReason, Table, Breakdowns, Splits, splitParts, Corrections, Adjustments, waivers, writeOffChanges)
+)

@@ -1,0 +1,90 @@
+package bill
+
+import (
+	"math/big"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Line is a project's usage of one metric in one window: the sum over its series.
+type Line struct {
+	Key LineKey
+	schema.Paths
+	// Quantity is the quantity. That of a gauge is n and, for each millisecond of the window, Rate.
+	Quantity, Rate *big.Int
+	// Until is the time of the last change of a gauge: no earlier time can be asked for.
+	Until int64
+}
+
+// Fields is its [kv.Layout].
+func (l *Line) Fields(f kv.Fields) kv.Fields {
+	f = f.With(l.Key.ProjectPlanKey.Fields).Text(&l.Key.Metric).Int(&l.Key.Month).Uint32(&l.Key.Revision).Int(&l.Key.Late)
+	f = f.Bool(&l.Key.Paid).Path(&l.ProjectPath, &l.ResourcePath)
+	f = schema.BigField(&l.Quantity, f)
+	return schema.BigField(&l.Rate, f).Int(&l.Until)
+}
+
+// LineKey names a project's plan, and a window of one of its metrics.
+type LineKey struct {
+	schema.ProjectPlanKey
+	Metric   string
+	Month    int64
+	Revision uint32
+	Late     int64
+	// Paid: another domain charges for it, and no bill has it.
+	Paid bool
+}
+
+// AppendKey implements kv.Key. The newest window is first.
+func (k LineKey) AppendKey(b []byte) []byte {
+	b = kv.AppendUint64Key(kv.StringKey(k.Metric).AppendKey(k.ProjectPlanKey.AppendKey(b)), ^uint64(k.Month))
+	return kv.AppendBool(kv.AppendUint64Key(kv.AppendUint32Key(b, ^k.Revision), uint64(k.Late)), k.Paid)
+}
+
+var (
+	// Lines has the usage of each project.
+	Lines = kv.NewTable(&schema.Tables, "usage/line", (*Line).Fields,
+		func(l Line) LineKey { return l.Key }, 0)
+
+	// LinesByResource finds the lines of a resource.
+	LinesByResource = kv.NewIndex(&schema.Tables, Lines, "usage/line_by_resource",
+		func(l Line, add func(schema.NodeID)) { add(schema.NodeID(l.Key.Resource)) })
+)
+
+// LineID identifies a line among those of one bill.
+type LineID struct {
+	Metric   string
+	Revision uint32
+	Late     int64
+}
+
+// LineQuantity is some of the quantity of a line.
+type LineQuantity struct {
+	LineID
+	Quantity *big.Int
+}
+
+// MonthWindow returns the window of a line that is no gauge: its month.
+func (k *LineKey) MonthWindow() plan.Window {
+	_, next := calendar.Month(k.Month)
+	return plan.Window{Month: k.Month, Revision: k.Revision, From: k.Month, To: next}
+}
+
+// At returns the quantity of a line from the start of its window until a time. Only gauges and
+// intervals grow.
+func (l *Line) At(nanos int64, w plan.Window) *big.Int {
+	return new(big.Int).Add(l.Quantity, LevelOver(l.Rate, w.From, min(max(nanos, l.Until), w.To)))
+}
+
+// WindowOf returns the window of a line.
+func WindowOf(versions plan.Versions, k *LineKey) plan.Window {
+	for _, w := range versions.Windows(k.Metric, k.Month) {
+		if w.Revision == k.Revision {
+			return w
+		}
+	}
+	panic("usage: a line of plan " + k.Plan + " is in no window")
+}

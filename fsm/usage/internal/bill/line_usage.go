@@ -1,0 +1,111 @@
+package bill
+
+import (
+	"math"
+	"math/big"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// LineUsage is a line of a bill, with the plan and the metric that price it.
+type LineUsage struct {
+	Line
+	Plan   *plan.Version
+	Metric *plan.Metric
+}
+
+// LineUsages returns the lines of the bill, with their quantities at a time.
+func (b *Bill) LineUsages(r kv.Reader, versions plan.Versions, at int64) (list []LineUsage) {
+	for name := ""; ; {
+		k := LineKey{ProjectPlanKey: b.Key.ProjectPlanKey, Metric: name, Month: math.MaxInt64, Revision: math.MaxUint32}
+		l, ok := FirstLine(r, k)
+		if !ok || l.Key.ProjectPlanKey != k.ProjectPlanKey {
+			return list
+		}
+		name = l.Key.Metric + "\x01" // which is before all other names
+		k.Metric = l.Key.Metric
+		add := func(l Line) {
+			kv.MeterOf(r).Charge(costOfPricing)
+			version, m := PricedMetric(r, versions, b.Key.Project, l.Key.Metric, l.Key.Revision, UsageMonth(l.Key.Month, l.Key.Late))
+			list = append(list, LineUsage{l, version, m})
+		}
+		if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function == plan.Gauge {
+			for _, w := range versions.Windows(k.Metric, b.Key.Month) {
+				l := GaugeLine(r, k, w)
+				l.Quantity = l.At(at, w)
+				add(l)
+			}
+			continue
+		}
+		k.Month = b.Key.Month
+		for l := range Lines.From(r, k) {
+			if l.Key.ProjectPlanKey != k.ProjectPlanKey || l.Key.Metric != k.Metric || l.Key.Month != k.Month {
+				break
+			}
+			if !l.Key.Paid {
+				l.Quantity = l.At(at, l.Key.MonthWindow())
+				_, m := versions.Revision(l.Key.Metric, l.Key.Revision)
+				l.Quantity = AdjustedQuantity(r, &l.Key, m, l.Quantity)
+				if m.Function == plan.Interval && l.Quantity.Sign() < 0 && system.CurrentFormat(r) >= 3 {
+					l.Quantity = new(big.Int) // a stop without its start earns no credit
+				}
+				add(l)
+			}
+		}
+	}
+}
+
+// FirstLine returns the first line at or after a key.
+func FirstLine(r kv.Reader, k LineKey) (l Line, ok bool) {
+	for l := range Lines.From(r, k) {
+		return l, true
+	}
+	return l, false
+}
+
+// Amount is what the line costs, rounded down to the minor unit of the asset.
+func (u *LineUsage) Amount(asset string) *big.Int {
+	return plan.Round(u.Plan.InMinorUnits(asset, u.Plan.Price(u.Metric, asset, u.Quantity)), plan.Down)
+}
+
+// runs reports whether a gauge grows; or an interval, which ends with its month.
+func (b *Bill) runs(r kv.Reader, versions plan.Versions, inMonth bool) bool {
+	for name := ""; ; {
+		l, ok := FirstLine(r, LineKey{ProjectPlanKey: b.Key.ProjectPlanKey, Metric: name, Month: math.MaxInt64, Revision: math.MaxUint32})
+		if !ok || l.Key.ProjectPlanKey != b.Key.ProjectPlanKey {
+			return false
+		}
+		if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); l.Rate.Sign() != 0 && (inMonth || m.Function == plan.Gauge) {
+			return true
+		}
+		name = l.Key.Metric + "\x01"
+	}
+}
+
+// firstCurrency returns the asset of the first price, in which usage is shown that is not charged.
+func firstCurrency(shares []LineUsage) (asset string, scale uint8) {
+	for _, s := range shares {
+		if len(s.Metric.Prices) > 0 {
+			asset = s.Metric.Prices[0].Asset
+			return asset, s.Plan.Revenue[s.Plan.RevenueIn(asset)].Scale
+		}
+	}
+	return "", 0
+}
+
+// ID identifies the line among those of its bill.
+func (u *LineUsage) ID() LineID { return LineID{u.Key.Metric, u.Key.Revision, u.Key.Late} }
+
+// CostOf returns what a quantity of the line costs, rounded down to the minor unit of the asset. It
+// is Plan.price without the fractions, which take several times as long.
+func (u *LineUsage) CostOf(quantity *big.Int, in plan.Tariff) *big.Int {
+	cost := new(big.Int).Mul(quantity, u.Metric.ForClass(in.Class).UnitPrice(in.Asset).Big())
+	if i := u.Plan.RevenueIn(in.Asset); i >= 0 {
+		cost.Mul(cost, schema.Pow10(int(u.Plan.Revenue[i].Scale)))
+	}
+	divisor := u.Metric.Divisor(u.Plan.Digits)
+	return cost.Div(cost, divisor.Mul(divisor, schema.Pow10(plan.PriceScale)))
+}

@@ -1,0 +1,35 @@
+package bill
+
+import (
+	"fmt"
+	"strings"
+
+	"acquired/fsm/ledger"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+const refundPrefix = "Refund of usage"
+
+// StepName is the ledger id of one of the bill's payments and refunds, which count from 1.
+// Statements find them by it.
+func (b *Bill) StepName(step uint64) string {
+	return fmt.Sprintf("usage#%d.%d.%s/%s/%d", b.Key.Project, b.Key.Resource, b.Key.Plan, schema.MonthName(b.Key.Month), step)
+}
+
+// purpose returns the description of a payment or refund of the bill.
+func (b *Bill) purpose(refund bool) string {
+	what := "Usage"
+	if refund {
+		what = refundPrefix
+	}
+	return what + " in " + schema.MonthName(b.Key.Month) + " by " + string(b.ProjectPath) + " of " + string(b.ResourcePath) + " (plan " + b.Key.Plan + ")"
+}
+
+// IsRefund reports whether an entry of a bill of this plan went back to the payer.
+func IsRefund(versions plan.Versions, p ledger.Payment) bool {
+	if p.Description != "" { // since format 3
+		return strings.HasPrefix(p.Description, refundPrefix)
+	}
+	return !versions.Earns(p.Asset, p.CreditID)
+}

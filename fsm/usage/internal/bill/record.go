@@ -1,0 +1,189 @@
+package bill
+
+import (
+	"cmp"
+	"math/big"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Nodes are named by their birth number here: see tree.Node. A project that is made anew has
+// nothing of the one that had its name. Numbers in records are never changed, only replaced.
+
+// Record is usage that was counted.
+type Record struct {
+	Key RecordKey
+	// Seen is what a second record is found out by, ContentHash what the first one said.
+	Seen        SeenKey
+	ContentHash uint64
+	// Source and ID are of the provider.
+	Source, ID string
+	Project    uint64
+	Series     SeriesID
+	// Start is when the usage began; it ended at key.end.
+	Start int64
+	// Counted is when the record came, and in month is it counted if not in its own.
+	Counted int64
+	Month   int64
+	// Version is that of the plan, and Quantities are those of its metrics.
+	Version    uint32
+	Quantities []*big.Int
+	Region     string
+	// Paid: somebody else charges for it.
+	Paid bool
+	// Backdated says that the record set its gauges at its end, although that month was closed.
+	Backdated bool
+	// Fingerprint is zero unless the record has a row in fingerprints.
+	Fingerprint [16]byte
+	Void        Voiding
+	// Part is the position of its sums and maxima in the breakdown of its bill.
+	Part uint32
+	// Origin and Slurm are empty before format 4.
+	Origin ImportOrigin
+	Slurm  SlurmMark
+}
+
+// Fields is its [kv.Layout].
+func (r *Record) Fields(f kv.Fields) kv.Fields {
+	f = f.With(r.Key.Fields, r.Seen.Fields).Uint(&r.ContentHash).Text(&r.Source, &r.ID).Uint(&r.Project).Array(r.Series[:])
+	length := r.Key.End - r.Start
+	f = f.Int(&length)
+	if f.Reading() {
+		r.Start = r.Key.End - length
+	}
+	f = f.Int(&r.Counted, &r.Month).Uint32(&r.Version)
+	f = kv.List(f, &r.Quantities, 2*schema.MaxMetrics, schema.BigField).Text(&r.Region).Bool(&r.Paid)
+	unmarked := r.Origin == ImportOrigin{} && r.Slurm == SlurmMark{}
+	if f.End(!r.Backdated && r.Fingerprint == [16]byte{} && r.Void.When == 0 && r.Part == 0 && unmarked) {
+		return f
+	}
+	f = f.Bool(&r.Backdated).Array(r.Fingerprint[:])
+	if f.End(r.Void.When == 0 && r.Part == 0 && unmarked) {
+		return f
+	}
+	f = f.Int(&r.Void.When).Path(&r.Void.By).Text(&r.Void.Reason)
+	if f.End(r.Part == 0 && unmarked) {
+		return f
+	}
+	f = f.Uint32(&r.Part)
+	if f.End(unmarked) {
+		return f
+	}
+	return f.With(r.Origin.fields, r.Slurm.fields)
+}
+
+// RecordKey orders records by when the usage ended, and then as they came.
+type RecordKey struct {
+	End int64
+	ID  command.ID
+}
+
+// Fields is its [kv.Layout].
+func (k *RecordKey) Fields(f kv.Fields) kv.Fields { return f.Int(&k.End).With(k.ID.Fields) }
+
+// AppendKey implements kv.Key.
+func (k RecordKey) AppendKey(b []byte) []byte {
+	return k.ID.AppendKey(kv.AppendUint64Key(b, uint64(k.End)))
+}
+
+// Compare orders keys as their table does.
+func (k RecordKey) Compare(other RecordKey) int {
+	return cmp.Or(cmp.Compare(k.End, other.End), cmp.Compare(k.ID.Index, other.ID.Index), cmp.Compare(k.ID.Counter, other.ID.Counter))
+}
+
+// SeenKey is a resource, and the hash of the names that a provider gave a record.
+type SeenKey struct {
+	Resource uint64
+	Hash     [16]byte
+}
+
+// Fields is its [kv.Layout].
+func (k *SeenKey) Fields(f kv.Fields) kv.Fields { return f.Uint(&k.Resource).Array(k.Hash[:]) }
+
+// AppendKey implements kv.Key.
+func (k SeenKey) AppendKey(b []byte) []byte {
+	return append(kv.AppendUint64Key(b, k.Resource), k.Hash[:]...)
+}
+
+// Voiding says when a record was voided, by whom and why.
+type Voiding struct {
+	When   int64
+	By     path.Path
+	Reason string
+}
+
+// ImportOrigin is the part of a record that says which import counted it. An id of 0 is none.
+type ImportOrigin struct {
+	ID command.ID
+	// WasHistory says that the import only charged the record, which history had counted.
+	WasHistory bool
+	History    command.ID
+}
+
+func (o *ImportOrigin) fields(f kv.Fields) kv.Fields {
+	return f.With(o.ID.Fields).Bool(&o.WasHistory).With(o.History.Fields)
+}
+
+// SlurmMark is the part of a record that the indexes need.
+type SlurmMark struct {
+	Indexed bool
+	User    string
+	// Moved says that an administrator chose the record's project.
+	Moved bool
+}
+
+func (m *SlurmMark) fields(f kv.Fields) kv.Fields {
+	return f.Bool(&m.Indexed).Text(&m.User).Bool(&m.Moved)
+}
+
+var (
+	// Records has the counted records until their retention ends, ordered by the end of their usage.
+	Records = kv.NewTable(&schema.Tables, "usage/record", (*Record).Fields,
+		func(r Record) RecordKey { return r.Key }, 0)
+
+	// RecordsSeen finds a record by its resource, source and id.
+	RecordsSeen = kv.NewUnique(&schema.Tables, Records, "usage/record_seen", func(r Record) SeenKey { return r.Seen }).Filtered()
+
+	// RecordsByProject finds the records of a project.
+	RecordsByProject = kv.NewIndex(&schema.Tables, Records, "usage/record_by_project",
+		func(r Record, add func(schema.NodeID)) { add(schema.NodeID(r.Project)) })
+
+	// RecordsByResource finds the records of a resource.
+	RecordsByResource = kv.NewIndex(&schema.Tables, Records, "usage/record_by_resource",
+		func(r Record, add func(schema.NodeID)) { add(schema.NodeID(r.Seen.Resource)) })
+)
+
+// BillMonth returns the month whose bill has the record's sums and maxima.
+func (r *Record) BillMonth() int64 {
+	month, _ := calendar.Month(r.Key.End)
+	return cmp.Or(r.Month, month)
+}
+
+func (r *Record) used() schema.TimeRange { return schema.TimeRange{First: r.Start, Last: r.Key.End} }
+
+// lineOf returns the line on which a record's quantity of a metric is billed.
+func (r *Record) lineOf(m *plan.Metric) LineID {
+	line := LineID{Metric: m.Name, Revision: m.Revision}
+	if r.Month != 0 {
+		line.Late, _ = calendar.Month(r.Key.End)
+	}
+	return line
+}
+
+// JoinsPart reports whether the record has a sum or a max that is counted.
+func (r *Record) JoinsPart(version *plan.Version) bool {
+	for i := range version.Metrics {
+		if !version.Metrics[i].IsContinuous() && (!r.Backdated || r.Quantities[i].Sign() != 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// SetsGauges reports whether the record set its gauges at the time of its end.
+func (r *Record) SetsGauges() bool { return !r.Paid && (r.Month == 0 || r.Backdated) }

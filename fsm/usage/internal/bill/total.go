@@ -1,0 +1,67 @@
+package bill
+
+import (
+	"math/big"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Total is the quantity of a metric of a series in a window.
+type Total struct {
+	Key      TotalKey
+	Quantity *big.Int
+	// Level is what an interval has now, and Since is when that began; 0 is no interval.
+	Level *big.Int
+	Since int64
+}
+
+// Fields is its [kv.Layout].
+func (t *Total) Fields(f kv.Fields) kv.Fields {
+	f = f.Array(t.Key.Series[:]).Int(&t.Key.Month).Text(&t.Key.Metric).Uint32(&t.Key.Revision).Int(&t.Key.Late)
+	f = schema.BigField(&t.Quantity, f)
+	if f.End(t.Since == 0) {
+		return f
+	}
+	return schema.BigField(&t.Level, f).Int(&t.Since)
+}
+
+// TotalKey names a window of a metric: a month, as far as the revision of the metric counted.
+type TotalKey struct {
+	Series   SeriesID
+	Month    int64
+	Metric   string
+	Revision uint32
+	// Late is the month in which the usage was if that was closed; 0 is this one.
+	Late int64
+}
+
+// AppendKey implements kv.Key.
+func (k TotalKey) AppendKey(b []byte) []byte {
+	b = kv.StringKey(k.Metric).AppendKey(kv.AppendUint64Key(k.Series.AppendKey(b), uint64(k.Month)))
+	return kv.AppendUint64Key(kv.AppendUint32Key(b, k.Revision), uint64(k.Late))
+}
+
+// Totals has the sums, maxima and intervals of each series.
+var Totals = kv.NewTable(&schema.Tables, "usage/total", (*Total).Fields,
+	func(t Total) TotalKey { return t.Key }, 0)
+
+// At returns what the total comes to at a time. That of an interval grows until its window ends.
+func (t *Total) At(nanos, from, to int64) *big.Int {
+	if t.Since == 0 {
+		return t.Quantity
+	}
+	return new(big.Int).Add(t.Quantity, LevelOver(t.Level, from, min(max(nanos, t.Since), to)))
+}
+
+// AtMonth is at for a total of a month.
+func (t *Total) AtMonth(nanos int64) *big.Int {
+	from, to := calendar.Month(t.Key.Month)
+	return t.At(nanos, from, to)
+}
+
+// IsLateMax reports whether a quantity is a max that was reported late. The month in which it counts
+// depends on the order in which the records arrived.
+func IsLateMax(m *plan.Metric, late int64) bool { return m.Function == plan.Maximum && late != 0 }
