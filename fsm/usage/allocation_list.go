@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -30,7 +31,7 @@ func maySeeAllocations(_ kv.Reader, req *pb.ListAllocationsRequest) ([]command.N
 	if _, err := funds.ParseAllocationID(req.Allocation); err != nil && req.Allocation != "" {
 		return nil, err
 	}
-	if _, err := scopeOf(req.Project, ""); err != nil {
+	if _, err := meter.ParseScope(req.Project, ""); err != nil {
 		return nil, err
 	}
 	if req.ByMonth && req.Allocation == "" && (req.Project == "" || req.Project == string(tree.Projects)) {
@@ -41,8 +42,8 @@ func maySeeAllocations(_ kv.Reader, req *pb.ListAllocationsRequest) ([]command.N
 
 func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.ListAllocationsResponse, error) {
 	limit, _ := command.Lines(req.Limit)
-	in, _ := scopeOf(req.Project, "")
-	if err := in.find(v); err != nil {
+	in, _ := meter.ParseScope(req.Project, "")
+	if err := in.CheckExists(v); err != nil {
 		return nil, err
 	}
 	after, _ := funds.ParseAllocationID(req.Cursor)
@@ -52,7 +53,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	}
 	res, told, reads := &pb.ListAllocationsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	readsSource, looked := acl.MayOne(v, &v.Caller, v.Time, command.Read), 0
-	for a := range allocationsAfter(v, in.project, after) {
+	for a := range allocationsAfter(v, in.Project, after) {
 		if only != 0 && a.ID != only {
 			break
 		}
@@ -81,7 +82,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	case only != 0:
 		return nil, funds.AllocationNotFound(req.Allocation)
 	}
-	return res, in.refuse(v)
+	return res, in.CheckReadable(v)
 }
 
 // allocationsAfter returns, in the order of their ids, the allocations of the nearest project at or

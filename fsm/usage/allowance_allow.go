@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -157,23 +158,23 @@ func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error 
 // countAndPay counts records and settles their bills. No record stops the others: one of a closed
 // month goes into the open one, and one that cannot be kept as failed is refused.
 func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.UsageResult) {
-	c := newCounting(tx)
+	batch := meter.NewBatch(tx)
 	for _, r := range records {
 		var result *pb.UsageResult
-		s, err := parseRecord(r, tx.Caller.Principal)
+		s, err := meter.ParseRecord(r, tx.Caller.Principal)
 		if err == nil {
 			err = tx.Step(func() (err error) {
-				result, err = c.take(&s, how{intoOpen: true, derived: true})
+				result, err = batch.Submit(&s, meter.CountOptions{IntoOpen: true, Derived: true})
 				return err
 			})
 		}
 		if f, ok := errors.AsType[*fault.Fault](err); ok {
-			result = &pb.UsageResult{State: refused, Reason: f.Message}
+			result = &pb.UsageResult{State: meter.OutcomeRefused, Reason: f.Message}
 		}
 		results = append(results, result)
 	}
-	c.bookCorrections()
-	bill.SettleEach(tx, c.bills)
+	batch.BookCorrections()
+	bill.SettleEach(tx, batch.Bills)
 	return results
 }
 

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -121,8 +122,8 @@ func maySeeAllowances(_ kv.Reader, req *pb.AllowancesRequest) ([]command.Need, e
 }
 
 func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.AllowancesResponse, error) {
-	in, _ := scopeOf(req.Project, req.Resource)
-	if err := in.find(v); err != nil {
+	in, _ := meter.ParseScope(req.Project, req.Resource)
+	if err := in.CheckExists(v); err != nil {
 		return nil, err
 	}
 	most, _ := command.Lines(req.Limit)
@@ -130,11 +131,11 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 	res, last := &pb.AllowancesResponse{}, after
 	reads, told := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.NamesFor(v, &v.Caller, v.Time)
 	for a := range funds.Allowances.From(v, funds.AllowanceKey{Project: after.Project, Resource: after.Resource + 1}) {
-		if in.project != "" && !in.project.Covers(a.ProjectPath) && !a.ProjectPath.Covers(in.project) || in.resource != "" && !in.resource.Covers(a.ResourcePath) {
+		if in.Project != "" && !in.Project.Covers(a.ProjectPath) && !a.ProjectPath.Covers(in.Project) || in.Resource != "" && !in.Resource.Covers(a.ResourcePath) {
 			continue
 		}
 		whole := reads(a.ProjectPath) || reads(a.ResourcePath)
-		subprojects, more := subprojectsOf(v, &a, func(p path.Path) bool { return reads(p) && (in.project == "" || in.project.Covers(p)) })
+		subprojects, more := subprojectsOf(v, &a, func(p path.Path) bool { return reads(p) && (in.Project == "" || in.Project.Covers(p)) })
 		if !whole {
 			a.Jobs = slices.DeleteFunc(slices.Clone(a.Jobs), func(j funds.WaitingJob) bool { return j.Project.Find(v) == nil || !reads(j.Project.Path) })
 			if len(a.Jobs) == 0 && len(subprojects) == 0 {

@@ -3,6 +3,7 @@ package usage
 import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -29,4 +30,29 @@ var (
 var (
 	// Settle pays what is due of the bills of a project now. The cluster does so every hour.
 	Settle = bill.Settle
+)
+
+// Counting and correcting usage.
+var (
+	// Imports lists the imports of a resource.
+	Imports = meter.Imports
+	// UndoImport takes back some of the records of an import. It deletes them instead of voiding them,
+	// so that a corrected file can bring the same jobs again.
+	UndoImport = meter.UndoImport
+	// CorrectPrice replaces the price of a metric for whole months, and adjusts the bills.
+	CorrectPrice = meter.CorrectPrice
+	// PreviewPrice returns what CorrectPrice would change.
+	PreviewPrice = meter.PreviewPrice
+	// Import counts records in their own months, even closed ones.
+	Import = meter.Import
+	// Retry tries again to count failed records.
+	Retry = meter.Retry
+	// Discard deletes failed records.
+	Discard = meter.Discard
+	// Stop sets the gauges of an instance to 0, with records that can be voided like any other.
+	Stop = meter.Stop
+	// Submit counts records, each exactly once.
+	Submit = meter.Submit
+	// Void takes back records that were counted.
+	Void = meter.Void
 )

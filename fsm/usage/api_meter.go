@@ -1,10 +1,13 @@
 package usage
 
 import (
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
 )
 
 // CheckReason refuses a reason for a refund that is empty, too long or has control characters.
@@ -17,3 +20,30 @@ func CheckReason(reason string) error {
 func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
 	return bill.Overdue(r, of, resource, endedBefore, now)
 }
+
+// Backlog returns how many records failed and are kept, and when the bill was due that was to be
+// settled first; 0 is none.
+func Backlog(r kv.Reader) (failed, due int64) {
+	return meter.Backlog(r)
+}
+
+// Charge counts one-time fees for another domain, and pays their bills from the projects' funds. If
+// it returns an error, the command must be refused. The plans may only have sums, because nothing
+// would stop a gauge.
+func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
+	return meter.Charge(tx, fees)
+}
+
+// Item is one of the things that a purchase paid for.
+type Item = meter.Item
+
+// ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.
+func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) {
+	return meter.ShowCredits(tx, credits)
+}
+
+// Paid is usage for which another domain charges itself, such as the run of a job.
+type Paid = meter.Paid
+
+// PaidCharge says how usage is paid.
+type PaidCharge = meter.PaidCharge

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -47,7 +48,7 @@ func (c *billCursor) fields(f kv.Fields) kv.Fields { return f.Path(&c.project).W
 
 func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsResponse, error) {
 	most, _ := command.Lines(req.Limit)
-	in, _ := scopeOf(req.Project, "")
+	in, _ := meter.ParseScope(req.Project, "")
 	after, _ := schema.DecodeCursor(req.Cursor, (*billCursor).fields)
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	res, told, reads := &pb.UsageBillsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
@@ -58,14 +59,14 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		month, end = 0, schema.MaxTime
 	}
 	firstMonth := func(uint64) (int64, bool) { return month, true }
-	if req.Overdue && in.project == "" { // most projects have no bill to look at
+	if req.Overdue && in.Project == "" { // most projects have no bill to look at
 		scheduled := scheduledSince(v)
 		firstMonth = func(born uint64) (int64, bool) {
 			oldest, ok := scheduled[born]
 			return max(oldest, month), ok && oldest < end
 		}
 	}
-	for at, b := range billsAfter(v, cmp.Or(in.project, tree.Projects), firstMonth, end, after, !req.Overdue) { // a removed project has no debts
+	for at, b := range billsAfter(v, cmp.Or(in.Project, tree.Projects), firstMonth, end, after, !req.Overdue) { // a removed project has no debts
 		if unpaid && b.Next == 0 && at.project != "" || !b.IsReadable(reads, b.Key.ProjectPlanKey) { // a debt keeps its bill scheduled
 			continue
 		}
@@ -86,7 +87,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		}
 	}
 	if len(res.Bills) == 0 && req.Cursor == "" {
-		return res, cmp.Or(in.find(v), in.refuse(v))
+		return res, cmp.Or(in.CheckExists(v), in.CheckReadable(v))
 	}
 	return res, nil
 }

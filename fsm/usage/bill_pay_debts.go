@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -27,7 +28,7 @@ var PayDebts = command.Since(4, command.Audited(command.Define(&Commands, "usage
 // mayPayDebts leaves the permission on an allocation's source to the body.
 func mayPayDebts(_ kv.Reader, req *pb.PayDebtsRequest) ([]command.Need, error) {
 	p, err := schema.ParseProject(req.Project)
-	_, badResource := scopeOf("", req.Resource)
+	_, badResource := meter.ParseScope("", req.Resource)
 	if err = cmp.Or(err, badResource, schema.CheckMonth(req.MonthUnixNanos)); err != nil {
 		return nil, err
 	}
@@ -135,7 +136,7 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 
 // findDebts returns the bills that the funds can pay, oldest first.
 func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top path.Path) (keys []schema.BillKey, err error) {
-	in, _ := scopeOf("", req.Resource)
+	in, _ := meter.ParseScope("", req.Resource)
 	month, _ := calendar.Month(req.MonthUnixNanos)
 	reads := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
 	var otherAsset string
@@ -144,7 +145,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 			switch {
 			case b.Next == 0 || !reads(n.Path) || !b.Exists(tx):
 				continue
-			case req.MonthUnixNanos != 0 && b.Key.Month != month, in.resource != "" && !in.resource.Covers(b.ResourcePath):
+			case req.MonthUnixNanos != 0 && b.Key.Month != month, in.Resource != "" && !in.Resource.Covers(b.ResourcePath):
 				continue
 			case from.allocation != nil && !from.allocation.Covers(tx, b.ResourcePath):
 				continue

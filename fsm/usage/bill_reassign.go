@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -63,11 +64,11 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	bill.SettleEach(tx, keys) // so that the difference has only what the reassignment changes
 	var before, after schema.Tally[fundedBy]
 	dueBefore := make(map[schema.BillKey]schema.Amounts)
-	c := newCounting(tx)
+	batch := meter.NewBatch(tx)
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
-		c.watch(&bill.Series{SeriesNames: bill.SeriesNames{Project: key.Project, Resource: key.Resource, Plan: key.Plan}, Paths: b.Paths}, month)
-		st := b.Evaluate(tx, c.versions(key.Resource, key.Plan), tx.Time)
+		batch.WatchBill(&bill.Series{SeriesNames: bill.SeriesNames{Project: key.Project, Resource: key.Resource, Plan: key.Plan}, Paths: b.Paths}, month)
+		st := b.Evaluate(tx, batch.Versions(key.Resource, key.Plan), tx.Time)
 		addFunding(st, &before)
 		for i := range st.Parts {
 			dueBefore[key] = append(dueBefore[key], st.Dues(i).Sum())
@@ -83,17 +84,17 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		st.ReleaseOutgrownPayments(covering)
 		st.Store(tx)
 	}
-	c.bookCorrections()
+	batch.BookCorrections()
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
-		st := b.Evaluate(tx, c.versions(key.Resource, key.Plan), tx.Time)
+		st := b.Evaluate(tx, batch.Versions(key.Resource, key.Plan), tx.Time)
 		st.DueBefore = dueBefore[key]
 		st.Reconcile(tx)
 		st.Finish(tx)
 	}
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
-		addFunding(b.Evaluate(tx, c.versions(key.Resource, key.Plan), tx.Time), &after)
+		addFunding(b.Evaluate(tx, batch.Versions(key.Resource, key.Plan), tx.Time), &after)
 	}
 	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after)}, nil
 }

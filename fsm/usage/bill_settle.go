@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 )
 
 // Due gives the log time at which Expire next has work.
@@ -19,7 +20,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	if d, found := funds.FirstAllocationDue(r); found && (!ok || d.When < nanos) {
 		nanos, ok = d.When, true
 	}
-	for _, table := range recordTables {
+	for _, table := range meter.RecordTables {
 		for old := range table.All(r) {
 			if until := bill.RecordKeptUntil(r, old.Seen.Resource, old.Key.End); !ok || until < nanos {
 				nanos, ok = until, true
@@ -57,7 +58,7 @@ func Expire(tx *command.Tx) (all bool) {
 	if tx.Format < 4 {
 		expireAllocations(tx)
 	}
-	continueRepricing(tx)
-	forget(tx)
+	meter.ContinueRepricing(tx)
+	meter.DeleteExpiredRecords(tx)
 	return true
 }

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -17,12 +18,12 @@ import (
 // only the records can reveal the error.
 var PlantLevel = command.Define(&Commands, "usage.plant_level", command.Public[*pb.StopUsageRequest],
 	func(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
-		c := newCounting(tx)
+		batch := meter.NewBatch(tx)
 		for _, s := range slices.Collect(bill.AllSeries.All(tx)) {
-			versions := c.versions(s.Resource, s.Plan)
+			versions := batch.Versions(s.Resource, s.Plan)
 			for _, name := range versions.Gauges() {
 				if s.Instance == req.Instance {
-					c.set(&s, versions, name, big.NewInt(99), req.AtUnixNanos)
+					batch.SetGauge(&s, versions, name, big.NewInt(99), req.AtUnixNanos)
 				}
 			}
 		}

@@ -140,14 +140,6 @@ var _ = facts.Watch(schema.MonthHolds, func(_ kv.Reader, h *schema.MonthHold, s 
 
 // The audit log leaves out these tables.
 var (
-	_ = facts.Ignore(facts.Traffic, failures, voided, imports)
-	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, failedCounts, removals, slurmResources)
-	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, recordCharges)
-	_ = facts.Ignore(schema.ChargesReason, refundedItems)
-)
-
-// The audit log leaves out these tables.
-var (
 	_ = facts.Ignore(facts.Derived, savedCounts)
 	_ = facts.Ignore(schema.ConnectorReason, allAliases, boundClusters, savedAssociations)
 )

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -34,29 +35,29 @@ func mayHaveReceipt(_ kv.Reader, req *pb.UsageReceiptRequest) ([]command.Need, e
 }
 
 func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceiptResponse, error) {
-	in, _ := scopeOf(req.Project, req.Resource)
-	err := acl.Any(tx, &tx.Caller, tx.Time, command.Need{Operation: command.Read, Path: in.project}, command.Need{Operation: command.Read, Path: in.resource})
+	in, _ := meter.ParseScope(req.Project, req.Resource)
+	err := acl.Any(tx, &tx.Caller, tx.Time, command.Need{Operation: command.Read, Path: in.Project}, command.Need{Operation: command.Read, Path: in.Resource})
 	if err == nil && tx.Caller.Operator {
-		err = in.find(tx)
+		err = in.CheckExists(tx)
 	}
 	if err != nil {
 		return nil, err
 	}
 	// Others may not know both paths, so for them a missing one has simply paid nothing.
-	of, resource := tree.RefTo(tx, in.project).Born, tree.RefTo(tx, in.resource).Born
+	of, resource := tree.RefTo(tx, in.Project).Born, tree.RefTo(tx, in.Resource).Born
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, tx.Time))
 	var summary ledger.Summary
 	if of != 0 && resource != 0 {
 		summarizeBills(tx, &summary, of, resource, month)
 		summarizeCaptures(tx, &summary, of, resource, month)
 	}
-	if err := mayLearnAccounts(tx, in.project, summary.Accounts(tx)); err != nil {
+	if err := mayLearnAccounts(tx, in.Project, summary.Accounts(tx)); err != nil {
 		return nil, err
 	}
 	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", of, resource, schema.MonthName(month))
-	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds", in.resource, in.project, schema.MonthName(month)))
+	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds", in.Resource, in.Project, schema.MonthName(month)))
 	if err == nil && len(documents) == 0 {
-		err = fault.NotFound.New("%s has paid nothing for %s in %s", in.project, in.resource, schema.MonthName(month))
+		err = fault.NotFound.New("%s has paid nothing for %s in %s", in.Project, in.Resource, schema.MonthName(month))
 	}
 	return &pb.UsageReceiptResponse{Index: tx.Index, Documents: documents}, err
 }

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
@@ -51,11 +52,11 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 			return err
 		}
 	}
-	if err := checkNotRepricing(tx, n); err != nil {
+	if err := meter.CheckNotRepricing(tx, n); err != nil {
 		return err
 	}
-	if count, _ := failedCounts.Get(tx, schema.NodeID(n.Born)); count.n > 0 {
-		return fault.Conflict.New("%s has %d failed usage records: retry or discard them first", n.Path, count.n).With("path", string(n.Path))
+	if count, _ := meter.FailedCounts.Get(tx, schema.NodeID(n.Born)); count.N > 0 {
+		return fault.Conflict.New("%s has %d failed usage records: retry or discard them first", n.Path, count.N).With("path", string(n.Path))
 	}
 	for d := range bill.Schedule.All(tx) {
 		if d.Bill.Resource != n.Born {
@@ -74,22 +75,6 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 		}
 	}
 	return nil
-}
-
-// removal is the second in which a project was last removed from a path.
-type removal struct {
-	project path.Path
-	when    int64
-}
-
-func (x *removal) fields(f kv.Fields) kv.Fields { return f.Path(&x.project).Int(&x.when) }
-
-var removals = kv.NewTable(&Schema, "usage/removal", (*removal).fields, func(x removal) path.Path { return x.project }, 0).Filtered()
-
-// predatesRemoval reports whether the usage began under an earlier project with the same path.
-func (s *sent) predatesRemoval(r kv.Reader) bool {
-	x, _ := removals.Get(r, s.project)
-	return s.start < x.when
 }
 
 // onRemove cancels a project's allocations, and keeps the next project at its path from inheriting
@@ -118,7 +103,7 @@ func retireProject(tx *command.Tx, p path.Path) {
 	funds.BudgetWarnings.Delete(tx.Tx, p)
 	funds.ProjectClassTable.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).Born))
 	cancelAllocations(tx, tree.Find(tx, p).Born)
-	removals.Put(tx.Tx, removal{p, tx.Time - tx.Time%calendar.Second})
+	meter.Removals.Put(tx.Tx, meter.Removal{Project: p, When: tx.Time - tx.Time%calendar.Second})
 }
 
 // hasLines reports whether any usage of a project is on record.

@@ -16,6 +16,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -112,7 +113,7 @@ func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCap
 	funds.Caps.Put(tx.Tx, caps)
 	if start := cmp.Or(req.StartUnixNanos, caps.Start); !exist || start != caps.Start {
 		caps.Start = start
-		if err := recountCaps(tx, &caps); err != nil {
+		if err := meter.RecountCaps(tx, &caps); err != nil {
 			return nil, err
 		}
 	}

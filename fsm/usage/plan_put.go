@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -257,7 +258,7 @@ func describePlan(r kv.Reader, version *plan.Version, resource path.Path, told *
 		shown.Revenue = append(shown.Revenue, told.Of(one.To.Path))
 	}
 	for _, m := range version.Metrics {
-		one := &pb.UsageMetric{Name: m.Name, Unit: m.Unit, Function: plan.FunctionNames[m.Function], Per: m.Per / m.FactorScale(), CorrectedPrices: describeCorrectedPrices(r, version, &m)}
+		one := &pb.UsageMetric{Name: m.Name, Unit: m.Unit, Function: plan.FunctionNames[m.Function], Per: m.Per / m.FactorScale(), CorrectedPrices: meter.DescribeCorrectedPrices(r, version, &m)}
 		one.Terms, one.Before = m.DescribeTerms(m.Terms), m.DescribeTerms(m.Before)
 		for _, of := range m.Prices {
 			amount := schema.TrimZeros(of.Amount.Format(plan.PriceScale))

@@ -2,13 +2,13 @@ package usage
 
 import (
 	"cmp"
-	"iter"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -40,8 +40,8 @@ func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, er
 
 func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageRecordsResponse, error) {
 	most, _ := command.Lines(req.Limit)
-	in, _ := scopeOf(req.Project, req.Resource)
-	if err := in.find(v); err != nil {
+	in, _ := meter.ParseScope(req.Project, req.Resource)
+	if err := in.CheckExists(v); err != nil {
 		return nil, err
 	}
 	after, _ := schema.DecodeCursor(req.Cursor, (*bill.RecordKey).Fields)
@@ -50,7 +50,7 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 	}
 	res, told, reads := &pb.UsageRecordsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	looked := 0
-	for r := range in.records(v, req, after) {
+	for r := range in.Records(v, req, after) {
 		if len(res.Records) == most || looked == schema.MaxReadPerPage {
 			res.Cursor = schema.EncodeCursor(after.Fields)
 			break
@@ -60,12 +60,12 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 		if req.Voided && req.Id != "" && (r.ID != req.Id || req.Source != "" && r.Source != req.Source) {
 			continue
 		}
-		if (in.resource == "" || s.ResourcePath == in.resource) && (s.IsReadable(reads, s.PlanKey()) || r.SentByCaller(v)) {
+		if (in.Resource == "" || s.ResourcePath == in.Resource) && (s.IsReadable(reads, s.PlanKey()) || r.SentByCaller(v)) {
 			res.Records = append(res.Records, r.Describe(v, &s, told))
 		}
 	}
 	if len(res.Records) == 0 && req.Cursor == "" {
-		if err := in.refuse(v); err != nil {
+		if err := in.CheckReadable(v); err != nil {
 			return nil, err
 		}
 		if req.Id != "" && res.Cursor == "" {
@@ -73,27 +73,6 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 		}
 	}
 	return res, nil
-}
-
-// records gives those of a project or a resource itself, the newest first, or the one that is
-// named.
-func (s scope) records(v *command.Reading, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
-	byProject, byResource := bill.RecordsByProject, bill.RecordsByResource
-	if req.Voided {
-		byProject, byResource = voidedByProject, voidedByResource
-	}
-	if req.Id == "" || req.Voided {
-		if s.project != "" {
-			return byProject.Scan(v, schema.NodeID(tree.Find(v, s.project).Born), before, true)
-		}
-		return byResource.Scan(v, schema.NodeID(tree.Find(v, s.resource).Born), before, true)
-	}
-	return func(yield func(bill.Record) bool) {
-		key := seen(tree.Find(v, s.resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
-		if r, ok := bill.RecordsSeen.Find(v, key); ok {
-			yield(r)
-		}
-	}
 }
 
 func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, error) {
@@ -122,15 +101,15 @@ func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsage
 	}
 	after, _ := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
 	res, told := &pb.FailedUsageResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
-	for f := range failuresByResource.Scan(v, schema.NodeID(n.Born), after, false) {
+	for f := range meter.FailuresByResource.Scan(v, schema.NodeID(n.Born), after, false) {
 		if len(res.Failed) == most {
 			res.Cursor = schema.EncodeCursor(after.Fields)
 			break
 		}
-		after = f.id
-		sent := f.sent.describe()
+		after = f.ID
+		sent := f.Submitted.Describe()
 		sent.Source = told.In(sent.Source)
-		res.Failed = append(res.Failed, &pb.FailedUsage{Record: sent, Reason: f.reason, UnixNanos: f.when})
+		res.Failed = append(res.Failed, &pb.FailedUsage{Record: sent, Reason: f.Reason, UnixNanos: f.When})
 	}
 	return res, nil
 }

@@ -3,7 +3,6 @@ package usage
 import (
 	"cmp"
 	"encoding/base64"
-	"iter"
 	"math/big"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -28,8 +28,6 @@ var Report = command.DefineQuery(&Commands, "usage.report", maySeeReport, report
 const (
 	// maxSeries is how many series a report looks at.
 	maxSeries = 1_000_000
-	// maxMonths is how many months it has.
-	maxMonths = 120
 )
 
 // columns are what a report can have rows by, in the order of a row.
@@ -82,7 +80,7 @@ func maySeeReport(_ kv.Reader, req *pb.UsageReportRequest) ([]command.Need, erro
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	if _, _, err := monthsOf(req, 0); err != nil {
+	if _, _, err := meter.MonthsOf(req, 0); err != nil {
 		return nil, err
 	}
 	if err := checkPeriod(req); err != nil {
@@ -103,131 +101,23 @@ func maySeeReport(_ kv.Reader, req *pb.UsageReportRequest) ([]command.Need, erro
 
 // mayReadSome is the rule of who asks about a project, a resource, both, or neither.
 func mayReadSome(of, resource string) ([]command.Need, error) {
-	s, err := scopeOf(of, resource)
+	s, err := meter.ParseScope(of, resource)
 	if err != nil {
 		return nil, err
 	}
-	if s == (scope{}) {
+	if s == (meter.Scope{}) {
 		return []command.Need{{Operation: command.Read, Path: tree.Projects}}, nil
 	}
 	return command.Public(nil, &pb.UsageReportRequest{})
 }
 
-// scope is a project and those in it, a resource and those below it, or both.
-type scope struct{ project, resource path.Path }
-
-func scopeOf(of, resource string) (s scope, err error) {
-	if of != "" && of != string(tree.Projects) {
-		if s.project, err = schema.ParseProject(of); err != nil {
-			return s, err
-		}
-	}
-	if resource != "" {
-		s.resource, err = schema.ParseResource(resource)
-	}
-	return s, err
-}
-
-// find refuses what is not there.
-func (s scope) find(r kv.Reader) error {
-	for _, p := range [...]path.Path{s.project, s.resource} {
-		if p != "" && tree.Find(r, p) == nil {
-			return command.NotFound(p)
-		}
-	}
-	return nil
-}
-
-// refuse refuses who may Read neither.
-func (s scope) refuse(v *command.Reading) error {
-	var needs []command.Need
-	for _, p := range [...]path.Path{s.project, s.resource} {
-		if p != "" {
-			needs = append(needs, command.Need{Operation: command.Read, Path: p})
-		}
-	}
-	if needs == nil {
-		return nil // the rule asked
-	}
-	return acl.Any(v, &v.Caller, v.Time, needs...)
-}
-
-// series gives those of the scope.
-func (s scope) series(r kv.Reader) iter.Seq[bill.Series] {
-	return func(yield func(bill.Series) bool) {
-		top, by := s.project, bill.SeriesByProject
-		if top == "" {
-			top, by = s.resource, bill.SeriesByResource
-		}
-		if top == "" {
-			bill.AllSeries.All(r)(yield)
-			return
-		}
-		for n := range tree.Subtree(r, top, "") {
-			for one := range by.Scan(r, schema.NodeID(n.Born), nil, false) {
-				if (s.resource == "" || s.resource.Covers(one.ResourcePath)) && !yield(one) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// lines gives those of the scope, with those of a metric together.
-func (s scope) lines(r kv.Reader) iter.Seq[bill.Line] {
-	return func(yield func(bill.Line) bool) {
-		if s.project == "" && s.resource == "" {
-			bill.Lines.All(r)(yield)
-			return
-		}
-		for n := range tree.Subtree(r, cmp.Or(s.project, s.resource), "") {
-			if s.project == "" {
-				for l := range bill.LinesByResource.Scan(r, schema.NodeID(n.Born), nil, false) {
-					if !yield(l) {
-						return
-					}
-				}
-				continue
-			}
-			for l := range bill.Lines.From(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}, Month: schema.MaxTime}) {
-				if l.Key.Project != n.Born {
-					break
-				}
-				if (s.resource == "" || s.resource.Covers(l.ResourcePath)) && !yield(l) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// monthsOf gives from when until when a report goes.
-func monthsOf(req *pb.UsageReportRequest, now int64) (from, until int64, err error) {
-	from, until = req.FromUnixNanos, req.UntilUnixNanos
-	if from == 0 {
-		from, _ = calendar.Month(now)
-	}
-	if until == 0 {
-		_, until = calendar.Month(from)
-	}
-	for _, t := range [...]int64{from, until} {
-		if month, _ := calendar.Month(t); month != t {
-			return 0, 0, fault.Invalid.New("a report is of whole months (UTC), not from or until %s", calendar.Format(t))
-		}
-	}
-	if until <= from || until-from > maxMonths*31*calendar.Day {
-		return 0, 0, fault.Invalid.New("a report from %s until %s: it has 1 to %d months", calendar.Format(from), calendar.Format(until), maxMonths)
-	}
-	return from, until, nil
-}
-
 func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResponse, error) {
 	most, _ := command.Lines(req.Limit)
-	in, _ := scopeOf(req.Project, req.Resource)
-	if err := in.find(v); err != nil {
+	in, _ := meter.ParseScope(req.Project, req.Resource)
+	if err := in.CheckExists(v); err != nil {
 		return nil, err
 	}
-	from, until, err := monthsOf(req, v.Time)
+	from, until, err := meter.MonthsOf(req, v.Time)
 	if err != nil {
 		return nil, err
 	}
@@ -242,13 +132,13 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 			return nil, err
 		}
 	} else if !slices.ContainsFunc(req.By, func(name string) bool { return slices.Contains(labels, name) }) {
-		for l := range in.lines(v) {
+		for l := range in.Lines(v) {
 			if l.IsReadable(reads, l.Key.ProjectPlanKey) {
 				b.addLine(&l, from, until)
 			}
 		}
 	} else {
-		for s := range in.series(v) {
+		for s := range in.Series(v) {
 			looked++
 			if looked > maxSeries {
 				return nil, fault.Exhausted.New("a report by %s looks at %d series: ask about a project or a resource below", strings.Join(labels, ", "), maxSeries)
@@ -259,7 +149,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 		}
 	}
 	if len(b.rows) == 0 {
-		if err := in.refuse(v); err != nil {
+		if err := in.CheckReadable(v); err != nil {
 			return nil, err
 		}
 	}
@@ -334,7 +224,7 @@ func (b *reporting) add(s *bill.Series, from, until int64) {
 			break
 		}
 		_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
-		b.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision}, countedQuantity(b.v, s, &t, m, b.v.Time), t.Key.Late)
+		b.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision}, meter.CountedQuantity(b.v, s, &t, m, b.v.Time), t.Key.Late)
 	}
 	for _, m := range versions[len(versions)-1].Metrics {
 		if m.Function != plan.Gauge {

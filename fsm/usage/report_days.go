@@ -1,14 +1,12 @@
 package usage
 
 import (
-	"iter"
 	"math/big"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
-	"acquired/fsm/kv"
-	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -16,7 +14,7 @@ import (
 
 // addDays adds what was used on each day. Totals are of months, so this is worked out of the
 // records, and the points of gauges.
-func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) error {
+func (b *reporting) addDays(in meter.Scope, reads *acl.History, from, until int64) error {
 	if !schema.IsKept(b.v, from, b.v.Time) {
 		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
 	}
@@ -41,9 +39,9 @@ func (b *reporting) addDays(in scope, reads *acl.History, from, until int64) err
 }
 
 // seriesOf gives the series of the scope that the caller may see, and hands the gauges of each on.
-func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
+func (b *reporting) seriesOf(in meter.Scope, reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
 	known := make(map[bill.SeriesID]*bill.Series)
-	for s := range in.series(b.v) {
+	for s := range in.Series(b.v) {
 		if !s.IsReadable(reads, s.PlanKey()) {
 			continue
 		}
@@ -63,9 +61,9 @@ func (b *reporting) seriesOf(in scope, reads *acl.History, add func(s *bill.Seri
 
 // records hands on the records that the scope may have, in the order of their ends for each node,
 // beginning with a time.
-func (b *reporting) records(in scope, from int64, add func(*bill.Record)) error {
+func (b *reporting) records(in meter.Scope, from int64, add func(*bill.Record)) error {
 	looked := 0
-	for r := range in.allRecords(b.v, from) {
+	for r := range in.AllRecords(b.v, from) {
 		looked++
 		if looked > schema.MaxRecordsRead {
 			return fault.Exhausted.New("a report by day or period looks at %d records: ask about a project or a resource below", schema.MaxRecordsRead)
@@ -100,7 +98,7 @@ type days struct {
 
 // intervalDays is an interval of which the days before next were added: they came to so much.
 type intervalDays struct {
-	refolded
+	meter.IntervalTotal
 	s     *bill.Series
 	next  int64
 	shown *big.Int
@@ -125,15 +123,15 @@ func (d *days) add(r *bill.Record, s *bill.Series) {
 			if r.Month == 0 && !r.Paid {
 				one, ok := d.intervals[key]
 				if !ok {
-					one = &intervalDays{refolded{Total: bill.Total{Key: key, Quantity: new(big.Int)}}, s, month, new(big.Int)}
+					one = &intervalDays{meter.IntervalTotal{Total: bill.Total{Key: key, Quantity: new(big.Int)}}, s, month, new(big.Int)}
 					d.intervals[key], d.order = one, append(d.order, one)
 				}
 				d.show(one, r.Key.End-r.Key.End%calendar.Day)
-				one.add(r, n, r.Quantities[version.BeforeIndex(i)], month, over)
+				one.Add(r, n, r.Quantities[version.BeforeIndex(i)], month, over)
 			}
 			continue
 		case plan.Maximum:
-			if group := mergedSeries(d.v, s, m, month); len(group) > 1 {
+			if group := meter.MergedSeries(d.v, s, m, month); len(group) > 1 {
 				key.Series = group[0]
 			}
 			was := schema.ValueOrZero(d.greatest, key)
@@ -144,7 +142,7 @@ func (d *days) add(r *bill.Record, s *bill.Series) {
 		}
 		if d.from <= booked && booked < d.until {
 			d.day = schema.DayName(day)
-			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, totalIn(s, m, month, r.Month).Late)
+			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, meter.TotalIn(s, m, month, r.Month).Late)
 		}
 	}
 }
@@ -159,27 +157,5 @@ func (d *days) show(one *intervalDays, until int64) {
 			d.enter(one.s, d.versions(one.s), one.Key.Metric, plan.Window{Month: one.Key.Month, Revision: one.Key.Revision}, n, 0)
 		}
 		one.shown = is
-	}
-}
-
-// allRecords gives the records that the scope may have, in the order of their ends for each node,
-// beginning with a time.
-func (s scope) allRecords(r kv.Reader, from int64) iter.Seq[bill.Record] {
-	return func(yield func(bill.Record) bool) {
-		top, by := s.project, bill.RecordsByProject
-		if top == "" {
-			top, by = s.resource, bill.RecordsByResource
-		}
-		if top == "" {
-			bill.Records.From(r, bill.RecordKey{End: from})(yield)
-			return
-		}
-		for n := range tree.Subtree(r, top, "") {
-			for one := range by.Scan(r, schema.NodeID(n.Born), bill.RecordKey{End: from}, false) {
-				if !yield(one) {
-					return
-				}
-			}
-		}
 	}
 }

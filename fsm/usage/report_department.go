@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -26,7 +27,7 @@ var ByDepartment = command.DefineQuery(&Commands, "usage.by_department", maySeeD
 const maxDepartmentRows = 20_000
 
 func departmentMonths(req *pb.UsageByDepartmentRequest, now int64) (from, until int64, err error) {
-	return monthsOf(&pb.UsageReportRequest{FromUnixNanos: req.FromUnixNanos, UntilUnixNanos: req.UntilUnixNanos}, now)
+	return meter.MonthsOf(&pb.UsageReportRequest{FromUnixNanos: req.FromUnixNanos, UntilUnixNanos: req.UntilUnixNanos}, now)
 }
 
 // maySeeDepartments leaves the permissions to the body, which checks each project.

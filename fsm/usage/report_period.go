@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -65,7 +66,7 @@ func periodsOf(at, slack int64) (all []period) {
 
 // folded is what a metric of a series comes to in a period.
 type folded struct {
-	refolded
+	meter.IntervalTotal
 	s      *bill.Series
 	m      *plan.Metric
 	period period
@@ -83,7 +84,7 @@ const maxQuiet = 20 * 60 * calendar.Second
 // addPeriods works out the periods around a time of the records that had come by then. As Abacus
 // did, it looks at each period alone: a max is the greatest of the period, and an interval knows
 // only the records that end in it.
-func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
+func (b *reporting) addPeriods(in meter.Scope, reads *acl.History, at int64) error {
 	if at > b.v.Time+maxQuiet {
 		at = b.v.Time
 	}
@@ -118,7 +119,7 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 				key := foldedKey{bill.TotalKey{Series: s.ID, Metric: m.Name, Revision: m.Revision}, p.name}
 				f, ok := met[key]
 				if !ok {
-					f = &folded{refolded{Total: bill.Total{Quantity: new(big.Int)}}, s, m, p}
+					f = &folded{meter.IntervalTotal{Total: bill.Total{Quantity: new(big.Int)}}, s, m, p}
 					met[key], order = f, append(order, f)
 				}
 				f.add(r, version, i)
@@ -134,7 +135,7 @@ func (b *reporting) addPeriods(in scope, reads *acl.History, at int64) error {
 func (f *folded) add(r *bill.Record, version *plan.Version, i int) {
 	switch q := r.Quantities[i]; f.m.Function {
 	case plan.Interval:
-		f.refolded.add(r, q, r.Quantities[version.BeforeIndex(i)], f.period.from, f.period.to)
+		f.IntervalTotal.Add(r, q, r.Quantities[version.BeforeIndex(i)], f.period.from, f.period.to)
 	case plan.Maximum:
 		if q.Cmp(f.Quantity) > 0 {
 			f.Quantity = q

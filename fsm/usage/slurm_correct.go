@@ -11,7 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -99,13 +99,13 @@ func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.Correc
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index}
 	charged := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 })
 	if len(charged) > 0 {
-		voiding, err := voidRecords(tx, charged, req.Reason)
+		voiding, err := meter.VoidRecords(tx, charged, req.Reason)
 		if err != nil {
 			return nil, err
 		}
 		res.Changes = voiding.Changes
 	}
-	noteBillChanges(tx, res.Changes)
+	meter.NoteBillChanges(tx, res.Changes)
 	return res, nil
 }
 
@@ -120,74 +120,33 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 		return nil, err
 	}
 	if !slices.ContainsFunc(runs, func(r bill.Record) bool { return r.Void.When == 0 }) {
-		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", slurmJobOf(runs[0].ID))
+		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", meter.SlurmJobOf(runs[0].ID))
 	}
-	res, c := &pb.CorrectSlurmJobsResponse{Index: tx.Index}, newCounting(tx)
-	c.listChanges = true
+	res, batch := &pb.CorrectSlurmJobsResponse{Index: tx.Index}, meter.NewBatch(tx)
+	batch.ListChanges = true
 	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.Born })
 	for i := range moving {
-		if err := c.checkMovable(&moving[i], to); err != nil {
+		if err := batch.CheckMovable(&moving[i], to); err != nil {
 			return nil, err
 		}
-		c.keepConsumer(&moving[i])
+		batch.KeepConsumer(&moving[i])
 	}
-	if err := c.remove(moving); err != nil {
+	if err := batch.Remove(moving); err != nil {
 		return nil, err
 	}
 	for _, r := range moving {
 		// The record keeps its id and the hash of what was sent, so the connector's copy stays a duplicate.
 		s := *bill.AllSeries.Ref(tx, r.Series).MovedTo(to)
-		r.Slurm.Moved, r.Origin, r.Month = true, bill.ImportOrigin{}, c.monthAfterMove(&s, &r)
-		c.countAgain(s, r)
+		r.Slurm.Moved, r.Origin, r.Month = true, bill.ImportOrigin{}, batch.MonthAfterMove(&s, &r)
+		batch.CountAgain(s, r)
 	}
-	if err := c.recount(c.stale); err != nil {
+	if err := batch.Recount(batch.Stale); err != nil {
 		return nil, err
 	}
-	res.Changes = c.bookCorrections()
-	c.settleChanged()
-	noteBillChanges(tx, res.Changes)
+	res.Changes = batch.BookCorrections()
+	batch.SettleChanged()
+	meter.NoteBillChanges(tx, res.Changes)
 	return res, nil
-}
-
-func (c *counting) checkMovable(r *bill.Record, to *tree.Node) error {
-	s := bill.AllSeries.Ref(c.tx, r.Series)
-	versions := c.versions(s.Resource, s.Plan)
-	version := &versions[r.Version-1]
-	there := &sent{project: to.Path, resource: s.ResourcePath, plan: s.Plan, start: r.Start, end: r.Key.End}
-	moved := *r
-	moved.Month = c.monthAfterMove(s, r)
-	switch {
-	case c.tx.Time >= bill.RecordKeptUntil(c.tx, s.Resource, r.Key.End):
-		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.ID, schema.MonthName(r.Key.End))
-	case slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }):
-		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.ID, s.Plan)
-	case version.FailWithoutPrice && !plan.IsUncharged(s.Plan) && c.lacksPrice(to.Born, there, versions, version):
-		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.ID, s.Plan, to.Path)
-	case !plan.IsUncharged(s.Plan) && !c.hasFundsFor(s.MovedTo(to), &moved) && c.isCharged(s, r):
-		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",
-			r.ID, to.Path, s.ResourcePath, calendar.Format(r.Key.End)[:10])
-	}
-	return nil
-}
-
-// monthAfterMove returns the month in which a moved record is billed, or 0 for its own.
-func (c *counting) monthAfterMove(s *bill.Series, r *bill.Record) int64 {
-	if month, _ := calendar.Month(r.Key.End); month < c.open && !plan.IsUncharged(s.Plan) {
-		return c.open
-	}
-	return 0
-}
-
-// hasFundsFor reports whether a record would cost money in a series, even if that stays due.
-func (c *counting) hasFundsFor(s *bill.Series, r *bill.Record) bool {
-	funds, _ := bill.FundsOfRecord(c.timelineOf(s), r)
-	return funds.IsCharged()
-}
-
-// isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
-func (c *counting) isCharged(s *bill.Series, r *bill.Record) bool {
-	stored, _ := bill.Breakdowns.Get(c.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
-	return int(r.Part) < len(stored.Parts) && stored.Parts[r.Part].Funds.IsCharged() || c.hasFundsFor(s, r)
 }
 
 // selectRuns returns the runs that are to change, and names all in the response and the audit log.
@@ -205,13 +164,6 @@ func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []bill.Re
 	return selected
 }
 
-// noteBillChanges adds to the audit line how much each project's charges changed.
-func noteBillChanges(tx *command.Tx, changes []*pb.BillChange) {
-	for _, change := range changes {
-		tx.Note(schema.NoteAbout(change.Project+" "+change.Difference+" "+change.Asset, change.Project))
-	}
-}
-
 // findSlurmRuns returns one record for each run of the jobs: the counted one, or else a voided one.
 func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) (runs []bill.Record, err error) {
 	resourcePath, _ = namedOrOnlySlurmResource(tx, resourcePath)
@@ -221,7 +173,7 @@ func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) 
 	}
 	search := &runSearch{tx: tx, resource: resource}
 	if cluster != "" {
-		search.source = slurmSourcePrefix + strings.ToLower(cluster)
+		search.source = meter.SlurmSourcePrefix + strings.ToLower(cluster)
 	}
 	search.readUnindexed()
 	met := make(map[bill.SeenKey]bool)
@@ -253,15 +205,15 @@ type runSearch struct {
 func (s *runSearch) readUnindexed() {
 	s.unindexed = make(map[string][]bill.Record)
 	border := bill.RecordKey{End: slurmIndexedFrom(s.tx, s.resource.Born)}
-	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
+	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
 		looked := 0
-		for r := range indexes.byResource.Scan(s.tx, schema.NodeID(s.resource.Born), border, true) {
+		for r := range indexes.ByResource.Scan(s.tx, schema.NodeID(s.resource.Born), border, true) {
 			looked++
 			if looked > schema.MaxReadPerPage/2 {
 				s.truncated = true
 				break
 			}
-			if job := slurmJobOf(r.ID); isSlurmSource(r.Source) && !r.Slurm.Indexed {
+			if job := meter.SlurmJobOf(r.ID); meter.IsSlurmSource(r.Source) && !r.Slurm.Indexed {
 				s.unindexed[job] = append(s.unindexed[job], r)
 			}
 		}
@@ -270,16 +222,16 @@ func (s *runSearch) readUnindexed() {
 
 // runsOf returns the runs that a job id or the id of a run names. Counted records come first.
 func (s *runSearch) runsOf(name string) ([]bill.Record, error) {
-	job := slurmJobOf(name)
+	job := meter.SlurmJobOf(name)
 	runs := slices.Clone(s.unindexed[job])
-	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
-		runs = slices.AppendSeq(runs, indexes.bySlurmTerm.Scan(s.tx, slurmTerm{s.resource.Born, false, job}, nil, false))
+	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
+		runs = slices.AppendSeq(runs, indexes.BySlurmTerm.Scan(s.tx, meter.SlurmTerm{Resource: s.resource.Born, IsUser: false, Name: job}, nil, false))
 	}
-	if key := seen(s.resource.Born, s.source, name); s.truncated && name != job {
+	if key := meter.SeenKeyOf(s.resource.Born, s.source, name); s.truncated && name != job {
 		if r, ok := bill.RecordsSeen.Find(s.tx, key); ok {
 			runs = append(runs, r)
 		}
-		runs = slices.AppendSeq(runs, voidedByContent.WithPrefix(s.tx, key))
+		runs = slices.AppendSeq(runs, meter.VoidedByContent.WithPrefix(s.tx, key))
 	}
 	runs = slices.DeleteFunc(runs, func(r bill.Record) bool {
 		return r.Paid || s.source != "" && r.Source != s.source || name != job && r.ID != name
@@ -312,7 +264,7 @@ func checkOneJob(name string, runs []bill.Record) error {
 		earlier, later := &runs[i-1], &runs[i]
 		if earlier.Source != later.Source {
 			return fault.Conflict.New("the clusters %s and %s both have a job %s: name the cluster",
-				strings.TrimPrefix(earlier.Source, slurmSourcePrefix), strings.TrimPrefix(later.Source, slurmSourcePrefix), name).With("id", name)
+				strings.TrimPrefix(earlier.Source, meter.SlurmSourcePrefix), strings.TrimPrefix(later.Source, meter.SlurmSourcePrefix), name).With("id", name)
 		}
 		if earlier.ID != later.ID && cmp.Or(later.Submitted(), later.Start) > earlier.Key.End+requeueGap {
 			return fault.Conflict.New("Slurm has used the id %s for several jobs: name a run instead, such as %s, which ended on %s, or %s, which ended on %s",

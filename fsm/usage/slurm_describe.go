@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -15,7 +16,7 @@ import (
 // describeEnded returns the job of a counted or voided record.
 func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob {
 	shown := &pb.SlurmJob{
-		Id: slurmJobOf(r.ID), Run: r.ID, Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.Source, slurmSourcePrefix),
+		Id: meter.SlurmJobOf(r.ID), Run: r.ID, Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.Source, meter.SlurmSourcePrefix),
 		Project: string(s.ProjectPath), User: s.Consumer, Partition: s.Instance, State: jobFinished,
 		SubmitUnixNanos: r.Submitted(), StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
 	}

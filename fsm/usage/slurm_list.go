@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -54,7 +55,7 @@ func (c *jobCursor) fields(f kv.Fields) kv.Fields {
 func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, error) {
 	_, badLimit := command.Lines(req.Limit)
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*jobCursor).fields)
-	in, badScope := scopeOf(req.Project, req.Resource)
+	in, badScope := meter.ParseScope(req.Project, req.Resource)
 	if err := cmp.Or(badLimit, badCursor, badScope, schema.CheckLabel("user", req.User, 0), schema.CheckLabel("job id", req.Job, 0)); err != nil {
 		return nil, err
 	}
@@ -65,11 +66,11 @@ func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, err
 		return nil, fault.Invalid.New("ask for one user or for all, not for both")
 	}
 	needs, _ := command.Public(nil, req)
-	if in.project != "" {
-		needs = append(needs, command.Need{Operation: command.View, Path: in.project})
+	if in.Project != "" {
+		needs = append(needs, command.Need{Operation: command.View, Path: in.Project})
 	}
-	if in.resource != "" {
-		needs = append(needs, command.Need{Operation: command.View, Path: in.resource})
+	if in.Resource != "" {
+		needs = append(needs, command.Need{Operation: command.View, Path: in.Resource})
 	}
 	return needs, nil
 }
@@ -80,7 +81,7 @@ type jobListing struct {
 	req  *pb.SlurmJobsRequest
 	res  *pb.SlurmJobsResponse
 	most int
-	in   scope
+	in   meter.Scope
 	// resources are those that are listed.
 	resources []*tree.Node
 
@@ -101,12 +102,12 @@ func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing,
 		plans: make(map[schema.ProjectPlanKey]plan.Versions), sheets: make(map[schema.BillKey]*bill.Breakdown),
 	}
 	l.most, _ = command.Lines(req.Limit)
-	l.in, _ = scopeOf(req.Project, req.Resource)
-	if err := l.in.find(v); err != nil {
+	l.in, _ = meter.ParseScope(req.Project, req.Resource)
+	if err := l.in.CheckExists(v); err != nil {
 		return nil, err
 	}
-	if l.in.resource != "" {
-		l.resources = []*tree.Node{tree.Find(v, l.in.resource)}
+	if l.in.Resource != "" {
+		l.resources = []*tree.Node{tree.Find(v, l.in.Resource)}
 	} else {
 		l.resources = resourcesWithSlurm(v)
 	}
@@ -124,7 +125,7 @@ func (l *jobListing) wantsState(state string) bool { return l.req.State == "" ||
 
 // shows reports whether the jobs of a project on a resource are asked for, and the caller may see them.
 func (l *jobListing) shows(project tree.Ref, resource *tree.Node) bool {
-	if l.in.project != "" && (project.Path == "" || !l.in.project.Covers(project.Path)) {
+	if l.in.Project != "" && (project.Path == "" || !l.in.Project.Covers(project.Path)) {
 		return false
 	}
 	return project.Born != 0 && l.mayRead(project) || l.mayRead(tree.Ref{Path: resource.Path, Born: resource.Born})
@@ -184,10 +185,10 @@ func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queue
 func (l *jobListing) addEnded(before bill.RecordKey) {
 	var streams []recordStream
 	if l.wantsState(jobFinished) {
-		streams = l.streams(countedIndexes)
+		streams = l.streams(meter.CountedIndexes)
 	}
 	if l.wantsState(jobRefunded) {
-		streams = append(streams, l.streams(voidedIndexes)...)
+		streams = append(streams, l.streams(meter.VoidedIndexes)...)
 	}
 	looked := 0
 	for r := range mergeStreams(streams, before) {
@@ -203,8 +204,8 @@ func (l *jobListing) addEnded(before bill.RecordKey) {
 }
 
 // streams chooses the index that has the fewest other records.
-func (l *jobListing) streams(indexes recordIndexes) (streams []recordStream) {
-	if l.req.Job == "" && l.res.User == "" && l.in.project != "" {
+func (l *jobListing) streams(indexes meter.RecordIndexes) (streams []recordStream) {
+	if l.req.Job == "" && l.res.User == "" && l.in.Project != "" {
 		streams = l.projectStreams(indexes)
 		if streams != nil {
 			return streams
@@ -213,24 +214,24 @@ func (l *jobListing) streams(indexes recordIndexes) (streams []recordStream) {
 	for _, resource := range l.resources {
 		switch {
 		case l.req.Job != "":
-			streams = append(streams, indexes.termStream(l.v, slurmTerm{resource.Born, false, slurmJobOf(l.req.Job)}))
+			streams = append(streams, termStream(l.v, indexes, meter.SlurmTerm{Resource: resource.Born, IsUser: false, Name: meter.SlurmJobOf(l.req.Job)}))
 		case l.res.User != "":
-			streams = append(streams, indexes.termStream(l.v, userTerm(resource.Born, l.res.User)))
+			streams = append(streams, termStream(l.v, indexes, meter.UserTerm(resource.Born, l.res.User)))
 		default:
-			streams = append(streams, streamOf(l.v, indexes.byResource, resource.Born))
+			streams = append(streams, streamOf(l.v, indexes.ByResource, resource.Born))
 		}
 	}
 	return streams
 }
 
 // projectStreams returns nil if the project has too many subprojects.
-func (l *jobListing) projectStreams(indexes recordIndexes) []recordStream {
-	streams := []recordStream{streamOf(l.v, indexes.byProject, tree.Find(l.v, l.in.project).Born)}
-	for n := range tree.Descendants(l.v, l.in.project, "") {
+func (l *jobListing) projectStreams(indexes meter.RecordIndexes) []recordStream {
+	streams := []recordStream{streamOf(l.v, indexes.ByProject, tree.Find(l.v, l.in.Project).Born)}
+	for n := range tree.Descendants(l.v, l.in.Project, "") {
 		if len(streams) == maxMergedProjects {
 			return nil
 		}
-		streams = append(streams, streamOf(l.v, indexes.byProject, n.Born))
+		streams = append(streams, streamOf(l.v, indexes.ByProject, n.Born))
 	}
 	return streams
 }
@@ -238,7 +239,7 @@ func (l *jobListing) projectStreams(indexes recordIndexes) []recordStream {
 // seriesIfWanted returns the series of a record that belongs in the list, or nil.
 func (l *jobListing) seriesIfWanted(r *bill.Record) *bill.Series {
 	at := slices.IndexFunc(l.resources, func(n *tree.Node) bool { return n.Born == r.Seen.Resource })
-	if job := l.req.Job; at < 0 || !isSlurmSource(r.Source) || job != "" && job != r.ID && job != slurmJobOf(r.ID) {
+	if job := l.req.Job; at < 0 || !meter.IsSlurmSource(r.Source) || job != "" && job != r.ID && job != meter.SlurmJobOf(r.ID) {
 		return nil
 	}
 	s := l.series[r.Series]

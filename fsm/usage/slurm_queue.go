@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -167,7 +168,7 @@ func (l *jobListing) wantsQueued(j *pb.QueuedJob) bool {
 		return false
 	}
 	job := l.req.Job
-	if job == "" || job == j.Id || job == j.Record || job == slurmJobOf(j.Record) {
+	if job == "" || job == j.Id || job == j.Record || job == meter.SlurmJobOf(j.Record) {
 		return true
 	}
 	return strings.HasPrefix(j.Id, job+"_") || strings.HasPrefix(j.Id, job+"+")
@@ -178,8 +179,8 @@ func (l *jobListing) hasEnded(resource *tree.Node, j *pb.QueuedJob) bool {
 	if j.StartUnixNanos == 0 || j.Record == "" {
 		return false
 	}
-	for _, indexes := range []recordIndexes{countedIndexes, voidedIndexes} {
-		for r := range indexes.bySlurmTerm.Scan(l.v, slurmTerm{resource.Born, false, slurmJobOf(j.Record)}, nil, true) {
+	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
+		for r := range indexes.BySlurmTerm.Scan(l.v, meter.SlurmTerm{Resource: resource.Born, IsUser: false, Name: meter.SlurmJobOf(j.Record)}, nil, true) {
 			if r.ID == j.Record {
 				return true
 			}

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -51,8 +52,8 @@ type statement struct {
 }
 
 func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageStatementResponse, error) {
-	in, _ := scopeOf(req.Project, "")
-	top := cmp.Or(in.project, tree.Projects)
+	in, _ := meter.ParseScope(req.Project, "")
+	top := cmp.Or(in.Project, tree.Projects)
 	s := &statement{
 		v: v, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v), assets: make(map[string]*assetStatement),
 		withoutPayments: req.WithoutPayments, known: req.Cursor != "",
@@ -61,7 +62,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 		return nil, err
 	}
 	if tree.Find(v, top) != nil {
-		if err := in.refuse(v); err != nil {
+		if err := in.CheckReadable(v); err != nil {
 			return nil, err
 		}
 		s.known = true
@@ -114,8 +115,8 @@ func (s *statement) setMonths(req *pb.UsageStatementRequest) error {
 	switch {
 	case s.month > s.v.Time:
 		return fault.Invalid.New("the month %s has not begun", schema.MonthName(s.month))
-	case s.end <= s.month || s.end-s.month > maxMonths*31*calendar.Day:
-		return fault.Invalid.New("a statement from %s to %s: it must have 1 to %d months", schema.MonthName(s.month), schema.MonthName(s.end-1), maxMonths)
+	case s.end <= s.month || s.end-s.month > meter.MaxMonths*31*calendar.Day:
+		return fault.Invalid.New("a statement from %s to %s: it must have 1 to %d months", schema.MonthName(s.month), schema.MonthName(s.end-1), meter.MaxMonths)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -44,14 +45,14 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 	if system.CurrentFormat(v) < 4 {
 		return nil, fault.Conflict.New("recharges require format 4: run acquired cluster upgrade")
 	}
-	in, _ := scopeOf(req.Project, "")
-	if err := cmp.Or(in.find(v), in.refuse(v)); err != nil {
+	in, _ := meter.ParseScope(req.Project, "")
+	if err := cmp.Or(in.CheckExists(v), in.CheckReadable(v)); err != nil {
 		return nil, err
 	}
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
-	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(in.project, tree.Projects)
+	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(in.Project, tree.Projects)
 	looked := 0
 	for at, of := range statementProjects(v, top, month, month+1, after) {
 		looked++

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -30,8 +31,8 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 		Key: bill.RecordKey{End: 100, ID: id}, Seen: key, ContentHash: 6, Source: "s", ID: "i", Project: 7, Series: one, Start: 90, Counted: 110, Month: 8, Version: 9,
 		Quantities: []*big.Int{big.NewInt(-300), big.NewInt(5)}, Region: "r", Paid: true,
 	}, "c8010102051001000000000000000000000000000002060173016907100300000000000000000000000000000414dc011009020301012c020005017201")
-	check(t, "failed record", (*failed).fields, failed{
-		id, key, 3, "late", sent{"s", "i", "/project/p", "/resource/r", "a", "b", "c", "d", "e", 1, 2, []sentMeasure{{"m", "1.5"}}}, command.ID{},
+	check(t, "failed record", (*meter.FailedRecord).Fields, meter.FailedRecord{
+		ID: id, Seen: key, When: 3, Reason: "late", Submitted: meter.SubmittedRecord{Source: "s", ID: "i", Project: "/project/p", Resource: "/resource/r", Plan: "a", Instance: "b", Space: "c", Consumer: "d", Region: "e", Start: 1, End: 2, Measures: []meter.SubmittedMeasure{{Name: "m", Quantity: "1.5"}}}, ImportID: command.ID{},
 	}, "010205100100000000000000000000000000000206046c617465017301690a2f70726f6a6563742f700b2f7265736f757263652f7201610162016301640165020401016d03312e35")
 	check(t, "series", (*bill.Series).Fields, bill.Series{ID: one, SeriesNames: bill.SeriesNames{Project: 1, Resource: 2, Plan: "a", Instance: "b", Space: "c", Consumer: "d"}, Paths: at}, "1003000000000000000000000000000004010201610162016301640a2f70726f6a6563742f700b2f7265736f757263652f72")
 	check(t, "total", (*bill.Total).Fields, bill.Total{Key: bill.TotalKey{Series: one, Month: 3, Metric: "m", Revision: 4, Late: 5}, Quantity: big.NewInt(6)}, "100300000000000000000000000000000406016d040a020006")

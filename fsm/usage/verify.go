@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -33,11 +34,11 @@ type verifying struct {
 	points map[bill.PointKey]*big.Int
 	lines  map[bill.LineKey]*big.Int
 	// intervals are totals too, in the order in which they were met.
-	intervals map[bill.TotalKey]*refolded
-	order     []*refolded
+	intervals map[bill.TotalKey]*meter.IntervalTotal
+	order     []*meter.IntervalTotal
 	// newest has the last record of each instance, and starters the series of the last record that
 	// left an instance running at a time.
-	newest   map[instanceKey]lastReport
+	newest   map[meter.InstanceKey]lastReport
 	starters map[instanceAt]bill.SeriesID
 	// since is the start of the first month whose records are kept.
 	since int64
@@ -53,7 +54,7 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	f := &verifying{
 		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[schema.ProjectPlanKey]plan.Versions),
 		totals: make(map[bill.TotalKey]*big.Int), points: make(map[bill.PointKey]*big.Int), lines: make(map[bill.LineKey]*big.Int),
-		intervals: make(map[bill.TotalKey]*refolded), newest: make(map[instanceKey]lastReport), starters: make(map[instanceAt]bill.SeriesID),
+		intervals: make(map[bill.TotalKey]*meter.IntervalTotal), newest: make(map[meter.InstanceKey]lastReport), starters: make(map[instanceAt]bill.SeriesID),
 	}
 	for month, _ := calendar.Month(v.Time); month > 0 && schema.IsKept(v, month, v.Time); month, _ = calendar.Month(month - 1) {
 		f.since = month
@@ -121,11 +122,11 @@ func (f *verifying) add(r *bill.Record) {
 func (f *verifying) addInterval(key bill.TotalKey, r *bill.Record, current, before *big.Int) {
 	t, ok := f.intervals[key]
 	if !ok {
-		t = &refolded{Total: bill.Total{Key: key, Quantity: new(big.Int)}}
+		t = &meter.IntervalTotal{Total: bill.Total{Key: key, Quantity: new(big.Int)}}
 		f.intervals[key], f.order = t, append(f.order, t)
 	}
 	from, to := calendar.Month(key.Month)
-	t.add(r, current, before, from, to)
+	t.Add(r, current, before, from, to)
 }
 
 // endIntervals adds what the intervals come to when their months end.

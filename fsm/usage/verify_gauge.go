@@ -6,13 +6,14 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // instanceAt is an instance at the time of one of its records.
 type instanceAt struct {
-	instanceKey
+	meter.InstanceKey
 	at int64
 }
 
@@ -29,24 +30,24 @@ func (f *verifying) noteReport(s *bill.SeriesNames, version *plan.Version, quant
 	}
 	running := version.IsRunning(quantities)
 	if running {
-		f.starters[instanceAt{instanceOf(s), at}] = s.Hash()
+		f.starters[instanceAt{meter.InstanceOf(s), at}] = s.Hash()
 	}
-	if at >= f.newest[instanceOf(s)].at {
-		f.newest[instanceOf(s)] = lastReport{at, running}
+	if at >= f.newest[meter.InstanceOf(s)].at {
+		f.newest[meter.InstanceOf(s)] = lastReport{at, running}
 	}
 }
 
 // noteLateFailures adds the records that were too late to be counted: a stop among them still means
 // that its instance is not running.
 func (f *verifying) noteLateFailures() {
-	for one := range failures.All(f.v) {
-		s, n := &one.sent, tree.Find(f.v, one.sent.project)
-		version := f.versions(one.seen.Resource, s.plan).At(s.end)
-		if one.reason != late || n == nil || version == nil {
+	for one := range meter.Failures.All(f.v) {
+		s, n := &one.Submitted, tree.Find(f.v, one.Submitted.Project)
+		version := f.versions(one.Seen.Resource, s.Plan).At(s.End)
+		if one.Reason != meter.ReasonLate || n == nil || version == nil {
 			continue
 		}
-		if measures, ok := s.scaled(version.Digits); ok {
-			f.noteReport(&bill.SeriesNames{Project: n.Born, Resource: one.seen.Resource, Plan: s.plan, Instance: s.instance, Space: s.space, Consumer: s.consumer}, version, version.Quantities(measures), s.end)
+		if measures, ok := s.ScaledMeasures(version.Digits); ok {
+			f.noteReport(&bill.SeriesNames{Project: n.Born, Resource: one.Seen.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer}, version, version.Quantities(measures), s.End)
 		}
 	}
 }
@@ -59,12 +60,12 @@ func (f *verifying) comparePoints() {
 		s, _ := bill.AllSeries.Get(f.v, p.Key.Series)
 		want, recorded := f.points[p.Key]
 		delete(f.points, p.Key)
-		starter, started := f.starters[instanceAt{instanceOf(&s.SeriesNames), p.Key.From}]
+		starter, started := f.starters[instanceAt{meter.InstanceOf(&s.SeriesNames), p.Key.From}]
 		month, _ := calendar.Month(p.Key.From)
 		covered := f.covers(s.Resource, month, 0)
 		// Before format 3, a late record set its level at the start of the first open month.
 		carried := !recorded && month == p.Key.From
-		switch report, reported := f.newest[instanceOf(&s.SeriesNames)]; {
+		switch report, reported := f.newest[meter.InstanceOf(&s.SeriesNames)]; {
 		case p.Level.Sign() == 0 && (!recorded || started && starter != s.ID): // another series took over
 		case recorded && want.Cmp(p.Level) != 0:
 			f.find("instance %s of %s in %s has %s at %s from %s, but its record has %s", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From), want)

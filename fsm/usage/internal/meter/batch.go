@@ -1,0 +1,100 @@
+package meter
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Batch counts or corrects the records of one command. It caches what it reads, and remembers which bills
+// have changed.
+type Batch struct {
+	tx     *command.Tx
+	plans  map[schema.ProjectPlanKey]plan.Versions
+	billed map[schema.BillKey]bool
+	// failed says of which resources records failed and are kept.
+	failed map[uint64]bool
+	Bills  []schema.BillKey
+	// open is when the first month began that is not closed.
+	open int64
+	// warning is about the record that was counted last.
+	warning string
+
+	// snapshots are of the bills whose changes BookCorrections handles: those of closed months and,
+	// with ListChanges, of open ones. With rewriteBills there are none, and closed bills change.
+	snapshots                 []billSnapshot
+	watched                   map[schema.BillKey]bool
+	ListChanges, rewriteBills bool
+	// repriced says that the bills change because a price has.
+	repriced bool
+	// paidOnly says that the records were paid without a bill.
+	paidOnly bool
+	// timelines are read once. sealed has the bills whose segments are up to date, and joined the parts
+	// that records were added to.
+	timelines map[schema.ProjectPlanKey]funds.Timeline
+	sealed    map[schema.BillKey]bool
+	joined    map[partKey]bool
+	// segmented has the sealed bills of which a segment has ended.
+	segmented map[schema.BillKey]bool
+	// staleMaxima are the bills with several parts from which records were voided.
+	staleMaxima []schema.BillKey
+	// indexed has the projects whose instances are known to be indexed.
+	indexed map[uint64]bool
+	// newestWindows has, for some gauges, a window after which they have no line. That stays true when
+	// a record is undone.
+	newestWindows map[bill.LineKey]plan.Window
+	// anyVoided says which resources have voided records, and slurmResource is the last one that was
+	// found in SlurmResources.
+	anyVoided     map[uint64]bool
+	slurmResource uint64
+	// persons has the consumers of removed records, in case the command counts them again.
+	persons map[bill.SeenKey]tree.Ref
+	// The rest belongs to an import. kept is the last month whose records were found to be kept.
+	kept       bill.ResourceMonth
+	usedMonths map[uint64]map[int64]bool
+	Stale      []StaleTotal
+}
+
+// NewBatch returns an empty batch.
+func NewBatch(tx *command.Tx) *Batch {
+	return &Batch{
+		tx: tx, plans: make(map[schema.ProjectPlanKey]plan.Versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
+		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
+		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
+		newestWindows: make(map[bill.LineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[bill.SeenKey]tree.Ref),
+		open: schema.FirstOpenMonth(tx, tx.Time),
+	}
+}
+
+// Versions returns the versions of a plan, which it reads only once.
+func (batch *Batch) Versions(resource uint64, planName string) plan.Versions {
+	key := schema.ProjectPlanKey{Resource: resource, Plan: planName}
+	versions, ok := batch.plans[key]
+	if !ok {
+		versions = plan.VersionsOf(batch.tx, resource, planName)
+		batch.plans[key] = versions
+	}
+	return versions
+}
+
+// scheduleBill schedules the bill of a series for settlement within an hour.
+func (batch *Batch) scheduleBill(s *bill.Series, month int64) {
+	if !plan.IsUncharged(s.Plan) {
+		batch.scheduleBillAt(schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, s.Paths)
+	}
+}
+
+func (batch *Batch) scheduleBillAt(key schema.BillKey, paths schema.Paths) {
+	if batch.billed[key] {
+		return
+	}
+	batch.billed[key] = true
+	batch.Bills = append(batch.Bills, key)
+	b := bill.StoredOrEmpty(batch.tx, key, paths)
+	if soon := batch.tx.Time + schema.Hour; b.Next == 0 || b.Next > soon {
+		b.Schedule(batch.tx, soon)
+	}
+}

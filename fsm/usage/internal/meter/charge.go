@@ -1,0 +1,42 @@
+package meter
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Charge counts one-time fees for another domain, and pays their bills from the projects' funds. If
+// it returns an error, the command must be refused. The plans may only have sums, because nothing
+// would stop a gauge.
+func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
+	batch := NewBatch(tx)
+	for _, fee := range fees {
+		fee.EndUnixNanos = tx.Time - tx.Time%schema.Millisecond
+		s, err := ParseRecord(fee, tx.Caller.Principal)
+		if err != nil {
+			return err
+		}
+		version, err := plan.FindVersion(tx, s.Resource, s.Plan, s.End)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.Function != plan.Sum }) {
+			return fault.Conflict.New("plan %s of %s cannot charge a one-time fee: all its metrics must be sums", s.Plan, s.Resource)
+		}
+		key, reason := SeenKeyOf(tree.Find(tx, s.Resource).Born, s.Source, s.ID), outcomeDuplicate
+		if _, taken := bill.RecordsSeen.Find(tx, key); !taken {
+			reason = batch.count(&s, key, CountOptions{})
+		}
+		if reason != "" {
+			return fault.Conflict.New("plan %s of %s cannot charge for the measure %s: %s", s.Plan, s.Resource, s.Measures[0].Name, reason)
+		}
+	}
+	return batch.mustBePaid()
+}

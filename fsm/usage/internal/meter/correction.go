@@ -1,0 +1,154 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/ledger"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// billSnapshot holds the lines of a bill as they were before a command changed them.
+type billSnapshot struct {
+	key schema.BillKey
+	schema.Paths
+	existed bool
+	lines   []bill.LineUsage
+	charges []bill.Charge
+}
+
+// WatchBill must be called before the lines of a month change.
+func (batch *Batch) WatchBill(s *bill.Series, month int64) {
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
+	if !batch.needsSnapshot(key) {
+		return
+	}
+	existed := bill.Table.Ref(batch.tx, key) != nil
+	if batch.tx.Format < 4 {
+		batch.watched[key] = true
+		shares := (&bill.Bill{Key: key}).LineUsages(batch.tx, batch.Versions(s.Resource, s.Plan), batch.tx.Time)
+		batch.snapshots = append(batch.snapshots, billSnapshot{key: key, Paths: s.Paths, existed: existed, lines: shares})
+		return
+	}
+	st := batch.loadBill(key, s.Paths)
+	batch.watchLoaded(st)
+	if existed && bill.Breakdowns.Ref(batch.tx, key) == nil { // what an old bill inherits depends on its schedule, which may change now
+		batch.storeBill(st)
+	}
+}
+
+// watchLoaded is watch for a bill that has just been loaded.
+func (batch *Batch) watchLoaded(st *bill.State) {
+	if key := st.Bill.Key; batch.needsSnapshot(key) {
+		batch.watched[key] = true
+		batch.snapshots = append(batch.snapshots, billSnapshot{key, st.Paths, bill.Table.Ref(batch.tx, key) != nil, st.Lines, st.Charges})
+	}
+}
+
+func (batch *Batch) needsSnapshot(key schema.BillKey) bool {
+	return (key.Month < batch.open || batch.ListChanges) && !batch.rewriteBills && !batch.watched[key] && !plan.IsUncharged(key.Plan)
+}
+
+// BookCorrections moves the changes to closed months onto the bills of the current month. It must
+// be called once, after the last change.
+func (batch *Batch) BookCorrections() (changes []*pb.BillChange) {
+	for i := range batch.snapshots {
+		if batch.tx.Format >= 4 {
+			changes = append(changes, batch.bookBill(&batch.snapshots[i])...)
+		} else if change := batch.bookFormat3(&batch.snapshots[i]); change != nil {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
+// bookBill returns how the bill has changed in each asset.
+func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
+	st := batch.loadBill(was.key, was.Paths)
+	if batch.repriced && was.existed {
+		st.ShortenCoverages(bill.LowerPrice)
+		st.Store(batch.tx)
+	}
+	month, _ := calendar.Month(batch.tx.Time)
+	billedIn := was.key.Month
+	if billedIn < batch.open {
+		billedIn = month
+		if batch.storeCorrections(was, st.Charges, month) {
+			batch.scheduleBillAt(was.key, was.Paths)
+			batch.scheduleBillAt(schema.BillKey{Month: month, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
+		}
+	}
+	var before, after schema.Tally[bill.RowKey]
+	for _, one := range was.charges {
+		before.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, one.Amount)
+		after.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, new(big.Int))
+	}
+	for _, one := range st.Charges {
+		after.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, one.Amount)
+	}
+	for _, as := range after.Keys {
+		difference := schema.Sub(after.Total(as), before.Total(as))
+		if difference.Sign() == 0 {
+			continue
+		}
+		scale := ledger.ScaleOf(batch.tx, as.Asset)
+		change := &pb.BillChange{
+			Project: string(was.ProjectPath), Plan: was.key.Plan, Month: schema.MonthName(was.key.Month), Asset: as.Asset,
+			Before: schema.FormatSigned(before.Total(as), scale), After: schema.FormatSigned(after.Total(as), scale), Difference: schema.FormatSigned(difference, scale),
+		}
+		if !as.Uncharged {
+			change.BilledIn = schema.MonthName(billedIn)
+		}
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+// storeCorrections records how the charges of a closed month have changed, and reports whether any has.
+func (batch *Batch) storeCorrections(was *billSnapshot, charges []bill.Charge, month int64) (stored bool) {
+	find := func(in []bill.Charge, like *bill.Charge) bill.Charge {
+		if i := slices.IndexFunc(in, like.IsSameLine); i >= 0 {
+			return in[i]
+		}
+		return bill.Charge{Item: bill.Item{Price: like.Price}}
+	}
+	all := slices.Clone(charges)
+	for _, old := range was.charges {
+		if !slices.ContainsFunc(all, old.IsSameLine) {
+			all = append(all, old)
+		}
+	}
+	for _, line := range all {
+		old, now := find(was.charges, &line), find(charges, &line)
+		one := bill.Correction{Key: bill.CorrectionKey{Corrected: was.key, LineID: line.LineID, BilledIn: month, Tariff: line.Tariff}, Quantity: schema.Sub(now.Quantity, old.Quantity), Amount: schema.Sub(now.Amount, old.Amount), OldPrice: old.Price, NewPrice: now.Price}
+		if line.Uncharged || one.Quantity.Sign() == 0 && one.OldPrice == one.NewPrice {
+			continue
+		}
+		if earlier, ok := bill.Corrections.Get(batch.tx, one.Key); ok {
+			one.Quantity, one.Amount, one.OldPrice = schema.Add(earlier.Quantity, one.Quantity), schema.Add(earlier.Amount, one.Amount), earlier.OldPrice
+		}
+		bill.Corrections.Put(batch.tx.Tx, one)
+		stored = true
+	}
+	return stored
+}
+
+// SettleChanged settles the changed bills now, unless they are too many for one command. The
+// cluster then does so within an hour.
+func (batch *Batch) SettleChanged() {
+	if len(batch.Bills) <= bill.MaxSettled {
+		bill.SettleEach(batch.tx, batch.Bills)
+	}
+}
+
+// NoteBillChanges adds to the audit line how much each project's charges changed.
+func NoteBillChanges(tx *command.Tx, changes []*pb.BillChange) {
+	for _, change := range changes {
+		tx.Note(schema.NoteAbout(change.Project+" "+change.Difference+" "+change.Asset, change.Project))
+	}
+}

@@ -1,0 +1,107 @@
+package meter
+
+import (
+	"crypto/sha256"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A record without a source gets its caller as the source. Two callers may use the same id for
+// different records, but when they send the same record, it must be counted once.
+
+// fingerprint leads from the hash of a record without its source to the record, counted or voided.
+type fingerprint struct {
+	key    bill.SeenKey
+	record bill.RecordKey
+}
+
+func (p *fingerprint) fields(f kv.Fields) kv.Fields { return f.With(p.key.Fields, p.record.Fields) }
+
+var fingerprints = kv.NewTable(&schema.Tables, "usage/fingerprint", (*fingerprint).fields,
+	func(p fingerprint) bill.SeenKey { return p.key }, 0).Filtered()
+
+// findRenamed returns the result for a record whose id the caller used before it was renamed, or nil.
+func (batch *Batch) findRenamed(s SubmittedRecord, resource uint64) *pb.UsageResult {
+	if s.Source != string(batch.tx.Caller.Principal) {
+		return nil
+	}
+	caller := tree.RefTo(batch.tx, batch.tx.Caller.Principal)
+	for _, former := range caller.Paths(batch.tx)[1:] {
+		s.Source = string(former)
+		was, ok := bill.RecordsSeen.Find(batch.tx, SeenKeyOf(resource, s.Source, s.ID))
+		// Other principals may have had that path before or after the caller.
+		if index := was.Key.ID.Index; ok && index >= tree.IndexOfBirth(caller.Born) && tree.NearestAsOf(batch.tx, former, index).Path != former {
+			return &pb.UsageResult{State: outcomeDuplicate, Differs: was.ContentHash != s.contentHash(), FirstIndex: index}
+		}
+	}
+	return nil
+}
+
+// findCopy returns the result for a record that was voided, or that was sent under another
+// principal's name. It returns nil for a new record.
+func (batch *Batch) findCopy(s *SubmittedRecord, key bill.SeenKey) *pb.UsageResult {
+	if result := batch.findRenamed(*s, key.Resource); result != nil {
+		return result
+	}
+	first, isVoid := VoidedByContent.Find(batch.tx, contentKey{key, s.contentHash()})
+	if !isVoid {
+		p, ok := fingerprints.Get(batch.tx, bill.SeenKey{Resource: key.Resource, Hash: s.fingerprint()})
+		if !ok {
+			return nil
+		}
+		first.Key, isVoid = p.record, bill.Records.Ref(batch.tx, p.record) == nil
+	}
+	result := &pb.UsageResult{State: outcomeDuplicate, FirstIndex: first.Key.ID.Index}
+	if isVoid {
+		result.Reason = "this record was voided: send it with a new id to count it again"
+	}
+	return result
+}
+
+// fingerprint returns zeros for a record whose source is not a principal.
+func (s SubmittedRecord) fingerprint() (hash [16]byte) {
+	if identity.IsPrincipalPath(path.Path(s.Source)) {
+		s.Source = ""
+		sum := sha256.Sum256(s.encode())
+		copy(hash[:], sum[:])
+	}
+	return hash
+}
+
+// A connector and an import work a record out anew each time, so its content changes with a usage
+// factor or with the project of an account. If its id was voided, it is still the job that was refunded.
+
+// findRefunded returns the result for a record of a Slurm job or an import whose id was voided, unless
+// an administrator sends it as a correction. It returns nil for other records.
+func (batch *Batch) findRefunded(s *SubmittedRecord, key bill.SeenKey, options CountOptions) *pb.UsageResult {
+	if batch.tx.Format < 4 || !IsSlurmSource(s.Source) && !options.Derived || !batch.hasVoided(key.Resource) {
+		return nil
+	}
+	for first := range VoidedByContent.WithPrefix(batch.tx, key) {
+		if !options.Derived && acl.MayOne(batch.tx, &batch.tx.Caller, batch.tx.Time, command.Admin)(s.Resource) {
+			return nil
+		}
+		return &pb.UsageResult{State: outcomeDuplicate, FirstIndex: first.Key.ID.Index, Reason: "this job was refunded, and is not charged again"}
+	}
+	return nil
+}
+
+func (batch *Batch) hasVoided(resource uint64) bool {
+	found, known := batch.anyVoided[resource]
+	if !known {
+		for range voidedByResource.Scan(batch.tx, schema.NodeID(resource), nil, false) {
+			found = true
+			break
+		}
+		batch.anyVoided[resource] = found
+	}
+	return found
+}

@@ -1,0 +1,14 @@
+package meter
+
+import (
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// The audit log leaves out these tables.
+var (
+	_ = facts.Ignore(facts.Traffic, Failures, voided, imports)
+	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, FailedCounts, Removals, SlurmResources)
+	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, recordCharges)
+	_ = facts.Ignore(schema.ChargesReason, refundedItems)
+)

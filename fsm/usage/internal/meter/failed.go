@@ -1,0 +1,80 @@
+package meter
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// FailedRecord is usage that could not be counted.
+type FailedRecord struct {
+	ID        command.ID
+	Seen      bill.SeenKey
+	When      int64
+	Reason    string
+	Submitted SubmittedRecord
+	// ImportID is that of the import that sent it, or 0.
+	ImportID command.ID
+}
+
+// Fields is its [kv.Layout].
+func (r *FailedRecord) Fields(f kv.Fields) kv.Fields {
+	f = f.With(r.ID.Fields, r.Seen.Fields).Int(&r.When).Text(&r.Reason).With(r.Submitted.fields)
+	if f.End(r.ImportID == command.ID{}) {
+		return f
+	}
+	return f.With(r.ImportID.Fields)
+}
+
+var (
+	// Failures has the failed records until they are counted or discarded.
+	Failures = kv.NewTable(&schema.Tables, "usage/failed", (*FailedRecord).Fields,
+		func(f FailedRecord) command.ID { return f.ID }, 0)
+
+	failuresSeen = kv.NewUnique(&schema.Tables, Failures, "usage/failed_seen", func(f FailedRecord) bill.SeenKey { return f.Seen })
+
+	// FailuresByResource finds the failed records of a resource.
+	FailuresByResource = kv.NewIndex(&schema.Tables, Failures, "usage/failed_by_resource",
+		func(f FailedRecord, add func(schema.NodeID)) { add(schema.NodeID(f.Seen.Resource)) })
+)
+
+// FailedCount is how many records of a resource failed and are kept; those of all are at 0.
+type FailedCount struct {
+	resource uint64
+	N        int64
+}
+
+func (c *FailedCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.resource).Int(&c.N) }
+
+// FailedCounts has the number of failed records of each resource.
+var FailedCounts = kv.NewTable(&schema.Tables, "usage/failed_count", (*FailedCount).fields,
+	func(c FailedCount) schema.NodeID { return schema.NodeID(c.resource) }, 0)
+
+// countFailed counts more or fewer failed records, and refuses more than are kept.
+func countFailed(tx *command.Tx, resource uint64, more int64) error {
+	for _, one := range [...]struct {
+		of   uint64
+		most int64
+		what string
+	}{{resource, schema.MaxFailed, "the resource"}, {0, schema.MaxAllFailed, "all resources"}} {
+		c, _ := FailedCounts.Get(tx, schema.NodeID(one.of))
+		c.N += more
+		if more > 0 && c.N > one.most {
+			return fault.Exhausted.New("%d records of %s failed, which is the most that is kept: retry or discard them", one.most, one.what)
+		}
+		FailedCounts.Put(tx.Tx, FailedCount{one.of, c.N})
+	}
+	return nil
+}
+
+// Backlog returns how many records failed and are kept, and when the bill was due that was to be
+// settled first; 0 is none.
+func Backlog(r kv.Reader) (failed, due int64) {
+	c, _ := FailedCounts.Get(r, 0)
+	for d := range bill.Schedule.All(r) {
+		return c.N, d.When
+	}
+	return c.N, 0
+}

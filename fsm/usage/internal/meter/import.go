@@ -1,0 +1,136 @@
+package meter
+
+import (
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Import counts records in their own months, even closed ones.
+var Import = command.Since(3, command.Audited(command.Define(&schema.Commands, "usage.import", mayImport, importRecords), noteImport))
+
+// maxImportMonths is the age of the oldest history that can be loaded.
+const maxImportMonths = 360
+
+func mayImport(r kv.Reader, req *pb.ImportUsageRequest) ([]command.Need, error) {
+	needs, err := maySubmit(r, &pb.SubmitUsageRequest{Records: req.Records, Label: req.Label})
+	for i := range needs {
+		if needs[i].Operation == command.Meter {
+			needs[i].Operation = command.Admin
+		}
+	}
+	return needs, err
+}
+
+func noteImport(req *pb.ImportUsageRequest) *command.Note {
+	what := "import " + strconv.Itoa(len(req.Records)) + " usage records"
+	if !req.Charge {
+		what += " without charging them"
+	}
+	var resources []string
+	met := make(map[string]bool)
+	for _, r := range req.Records {
+		if !met[r.GetResource()] && len(resources) < schema.MaxResources {
+			met[r.GetResource()], resources = true, append(resources, r.GetResource())
+		}
+	}
+	return schema.NoteAbout(what, resources...)
+}
+
+func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageResponse, error) {
+	batch := NewBatch(tx)
+	batch.rewriteBills = req.Charge
+	res, err := batch.submitLabelled(req.Label, req.Records, CountOptions{imported: true, uncharged: !req.Charge})
+	if err != nil {
+		return nil, err
+	}
+	if err := batch.Recount(batch.Stale); err != nil {
+		return nil, err
+	}
+	batch.BookCorrections()
+	switch {
+	case !req.Charge:
+	case tx.Format < 4:
+		batch.chargeImportedFormat3()
+	default:
+		batch.chargeImported()
+	}
+	return res, nil
+}
+
+// chargeHistory replaces a record that was loaded without a charge by one that is charged.
+func (batch *Batch) chargeHistory(s *SubmittedRecord, was bill.Record, importID command.ID) (*pb.UsageResult, error) {
+	bill.Records.Delete(batch.tx.Tx, was.Key)
+	if was.Fingerprint != [16]byte{} {
+		fingerprints.Delete(batch.tx.Tx, bill.SeenKey{Resource: was.Seen.Resource, Hash: was.Fingerprint})
+	}
+	if err := batch.uncount([]bill.Record{was}); err != nil {
+		return nil, err
+	}
+	var origin bill.ImportOrigin
+	if importID != (command.ID{}) {
+		origin = bill.ImportOrigin{ID: importID, WasHistory: true, History: was.Origin.ID}
+	}
+	if was.Slurm.Moved { // an administrator's choice of the project stands
+		moved := *s
+		moved.Project = bill.AllSeries.Ref(batch.tx, was.Series).ProjectPath
+		return batch.chargeMovedHistory(&moved, was)
+	}
+	if reason := batch.count(s, was.Seen, CountOptions{imported: true, origin: origin}); reason != "" {
+		return nil, fault.Conflict.New("record %s cannot be charged (%s), so nothing of this call was counted", fault.Quote(s.ID), reason).With("id", s.ID)
+	}
+	return &pb.UsageResult{State: outcomeCounted, Reason: batch.warning}, nil
+}
+
+// chargeMovedHistory charges a record in the project to which it was moved. It stays a duplicate of
+// what was sent.
+func (batch *Batch) chargeMovedHistory(s *SubmittedRecord, was bill.Record) (*pb.UsageResult, error) {
+	if reason := batch.count(s, was.Seen, CountOptions{imported: true}); reason != "" {
+		return nil, fault.Conflict.New("record %s cannot be charged (%s), so nothing of this call was counted", fault.Quote(s.ID), reason).With("id", s.ID)
+	}
+	r, _ := bill.RecordsSeen.Find(batch.tx, was.Seen)
+	r.ContentHash, r.Slurm.Moved = was.ContentHash, true
+	bill.Records.Put(batch.tx.Tx, r)
+	return &pb.UsageResult{State: outcomeCounted, Reason: batch.warning}, nil
+}
+
+// keepImported makes sure that the records of a month are kept, or returns why none can be imported.
+func (batch *Batch) keepImported(resource uint64, month int64) (reason string) {
+	if key := (bill.ResourceMonth{Resource: resource, Month: month}); key == batch.kept || batch.tx.Time < bill.RecordKeptUntil(batch.tx, resource, month) {
+		batch.kept = key
+		return ""
+	}
+	if batch.tx.Time-month > maxImportMonths*31*calendar.Day {
+		return "the record is more than " + strconv.Itoa(maxImportMonths) + " months old"
+	}
+	if batch.usedMonths[resource] == nil {
+		used := make(map[int64]bool)
+		for l := range bill.LinesByResource.Scan(batch.tx, schema.NodeID(resource), nil, false) {
+			used[bill.UsageMonth(l.Key.Month, l.Key.Late)] = true
+		}
+		batch.usedMonths[resource] = used
+	}
+	if batch.usedMonths[resource][month] {
+		return "the resource has usage in " + schema.MonthName(month) + " whose records are no longer kept, so a duplicate could not be detected"
+	}
+	now, _ := calendar.Month(batch.tx.Time)
+	bill.ImportedMonths.Put(batch.tx.Tx, bill.ImportedMonth{Key: bill.ResourceMonth{Resource: resource, Month: month}, KeptUntil: batch.tx.Time + schema.ClosingPolicyOf(batch.tx, now).Keep})
+	return ""
+}
+
+// hasLateTotals reports whether usage of a month was booked in a later one.
+func (batch *Batch) hasLateTotals(s *bill.Series, m *plan.Metric, month int64) bool {
+	for _, booked := calendar.Month(month); booked <= batch.tx.Time; _, booked = calendar.Month(booked) {
+		if bill.Totals.Ref(batch.tx, TotalIn(s, m, month, booked)) != nil {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,215 @@
+package meter
+
+import (
+	"cmp"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Imports lists the imports of a resource.
+var Imports = command.DefineQuery(&schema.Commands, "usage.imports", maySeeImports, listImports)
+
+// importKept is how long an import is listed at least. It stays for as long as it has records.
+const importKept = 100 * calendar.Day
+
+// labelledImport is all calls with the same label. Its records name it, so that it can be undone.
+type labelledImport struct {
+	id      command.ID
+	key     importKey
+	file    string
+	by      tree.Ref
+	started int64
+	// counted is how many records it counted, and undone how many of them were taken back.
+	counted, undone uint64
+	// closed says that undoing it has begun.
+	closed bool
+}
+
+func (x *labelledImport) fields(f kv.Fields) kv.Fields {
+	f = f.With(x.id.Fields).Uint(&x.key.resource).Text(&x.key.name, &x.file).With(x.by.Fields)
+	return f.Int(&x.started).Uint(&x.counted, &x.undone).Bool(&x.closed)
+}
+
+type importKey struct {
+	resource uint64
+	name     string
+}
+
+// AppendKey implements kv.Key.
+func (k importKey) AppendKey(b []byte) []byte {
+	return kv.StringKey(k.name).AppendKey(kv.AppendUint64Key(b, k.resource))
+}
+
+func addImportTerm(id command.ID, add func(command.ID)) {
+	if id != (command.ID{}) {
+		add(id)
+	}
+}
+
+var (
+	imports = kv.NewTable(&schema.Tables, "usage/import", (*labelledImport).fields, func(x labelledImport) command.ID { return x.id }, 0)
+
+	importsByName = kv.NewUnique(&schema.Tables, imports, "usage/import_by_name", func(x labelledImport) importKey { return x.key })
+
+	importsByResource = kv.NewIndex(&schema.Tables, imports, "usage/import_by_resource",
+		func(x labelledImport, add func(schema.NodeID)) { add(schema.NodeID(x.key.resource)) })
+
+	recordsByImport = kv.NewIndex(&schema.Tables, bill.Records, "usage/record_by_import",
+		func(r bill.Record, add func(command.ID)) { addImportTerm(r.Origin.ID, add) })
+
+	failuresByImport = kv.NewIndex(&schema.Tables, Failures, "usage/failed_by_import",
+		func(f FailedRecord, add func(command.ID)) { addImportTerm(f.ImportID, add) })
+)
+
+// checkImportLabel returns what a label requires in addition to its records.
+func checkImportLabel(label *pb.ImportLabel, records []*pb.UsageRecord) ([]command.Need, error) {
+	if label == nil {
+		return nil, nil
+	}
+	needs, err := schema.NeedAdmin(records[0].GetResource())
+	if err = cmp.Or(err, schema.CheckName("import", label.Name), schema.CheckLabel("file", label.File, 0)); err != nil {
+		return nil, err
+	}
+	for _, r := range records {
+		if r.GetResource() != records[0].Resource {
+			return nil, fault.Invalid.New("record %s is of %s: all records of an import must be of %s", fault.Quote(r.GetId()), fault.Quote(r.GetResource()), records[0].Resource)
+		}
+	}
+	if !label.ReplaceVoided {
+		return nil, nil
+	}
+	return needs, nil
+}
+
+// submitLabelled is submitAll for a call that may be part of an import.
+func (batch *Batch) submitLabelled(label *pb.ImportLabel, records []*pb.UsageRecord, h CountOptions) (*pb.SubmitUsageResponse, error) {
+	if label == nil {
+		return batch.submitAll(records, h)
+	}
+	resource, err := schema.FindResource(batch.tx, records[0].Resource)
+	if err != nil {
+		return nil, err
+	}
+	key, caller := importKey{resource.Born, label.Name}, tree.RefTo(batch.tx, batch.tx.Caller.Principal)
+	x, exists := importsByName.Find(batch.tx, key)
+	switch {
+	case !exists:
+		x = labelledImport{id: batch.tx.NewID(), key: key, file: label.File, by: caller, started: batch.tx.Time}
+	case x.closed:
+		return nil, fault.Conflict.New("the import %s was undone: a new import needs another name", label.Name)
+	case x.by.Born != caller.Born:
+		return nil, fault.Conflict.New("somebody else has made an import named %s: choose another name", label.Name)
+	}
+	h.origin, h.Derived = bill.ImportOrigin{ID: x.id}, !label.ReplaceVoided
+	res, err := batch.submitAll(records, h)
+	if err != nil {
+		return nil, err
+	}
+	stored := false
+	for _, result := range res.Results {
+		if result.State == outcomeCounted {
+			x.counted++
+		}
+		stored = stored || result.State == outcomeCounted || result.State == outcomeFailed
+	}
+	if stored {
+		imports.Put(batch.tx.Tx, x)
+	}
+	if stored && !exists {
+		forgetOldImports(batch.tx)
+	}
+	return res, nil
+}
+
+// countRetried adds a failed record that has now been counted to its import, if it has one.
+func countRetried(tx *command.Tx, id command.ID) {
+	if id == (command.ID{}) {
+		return
+	}
+	if x, ok := imports.Get(tx, id); ok {
+		x.counted++
+		imports.Put(tx.Tx, x)
+	}
+}
+
+// forgetOldImports deletes those of the oldest imports that have no records any more. Each new import
+// calls it, so the table does not grow for ever.
+func forgetOldImports(tx *command.Tx) {
+	const most = 100
+	var old []command.ID
+	for x := range imports.All(tx) {
+		if len(old) == most || tx.Time < x.started+importKept {
+			break
+		}
+		old = append(old, x.id)
+	}
+	for _, id := range old {
+		if !importHasRecords(tx, id) {
+			imports.Delete(tx.Tx, id)
+		}
+	}
+}
+
+func importHasRecords(r kv.Reader, id command.ID) bool {
+	for range recordsByImport.Scan(r, id, nil, false) {
+		return true
+	}
+	for range failuresByImport.Scan(r, id, nil, false) {
+		return true
+	}
+	return false
+}
+
+func maySeeImports(_ kv.Reader, req *pb.UsageImportsRequest) ([]command.Need, error) {
+	_, badLimit := command.Lines(req.Limit)
+	_, badCursor := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
+	_, badResource := schema.ParseResource(req.Resource)
+	if err := cmp.Or(badLimit, badCursor, badResource); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImportsResponse, error) {
+	p, _ := schema.ParseResource(req.Resource)
+	err := acl.Any(v, &v.Caller, v.Time,
+		command.Need{Operation: command.Read, Path: p}, command.Need{Operation: command.Meter, Path: p}, command.Need{Operation: command.Admin, Path: p})
+	if err != nil {
+		return nil, err
+	}
+	resource, err := schema.FindResource(v, req.Resource)
+	if err != nil {
+		return nil, err
+	}
+	most, _ := command.Lines(req.Limit)
+	before, _ := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
+	if req.Cursor == "" {
+		before.Index = v.Index + 1
+	}
+	res, told := &pb.UsageImportsResponse{LabelsAccepted: system.CurrentFormat(v) >= 4}, acl.NamesFor(v, &v.Caller, v.Time)
+	for x := range importsByResource.Scan(v, schema.NodeID(resource.Born), before, true) {
+		if len(res.Imports) == most {
+			res.Cursor = schema.EncodeCursor(before.Fields)
+			break
+		}
+		before = x.id
+		shown := &pb.UsageImport{Name: x.key.name, File: x.file, By: told.Of(x.by.Path), StartedUnixNanos: x.started, Counted: x.counted, State: outcomeCounted}
+		if x.closed {
+			shown.State = "undone"
+			if importHasRecords(v, x.id) {
+				shown.State = "partly undone"
+			}
+		}
+		res.Imports = append(res.Imports, shown)
+	}
+	return res, nil
+}

@@ -1,0 +1,175 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// An instance runs under one plan and one set of labels at a time. A record for it therefore ends
+// whatever the instance's other series were running. Records may arrive in any order, so each point
+// of a series lies at the time of some record of the instance: its own, or the one that ends it.
+
+// InstanceKey identifies an instance. Projects choose names independently, so it includes the project.
+type InstanceKey struct {
+	project, resource uint64
+	name              string
+}
+
+// InstanceOf returns the instance to which a series belongs.
+func InstanceOf(s *bill.SeriesNames) InstanceKey {
+	return InstanceKey{s.Project, s.Resource, s.Instance}
+}
+
+// instanceSeries says that a series has gauges of an instance. The row that has only a project marks
+// that the project's series from before format 3 have been entered.
+type instanceSeries struct {
+	instance InstanceKey
+	series   bill.SeriesID
+}
+
+func (k *instanceSeries) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&k.instance.project, &k.instance.resource).Text(&k.instance.name).Array(k.series[:])
+}
+
+// AppendKey implements kv.Key.
+func (k instanceSeries) AppendKey(b []byte) []byte {
+	b = kv.AppendUint64Key(kv.AppendUint64Key(b, k.instance.project), k.instance.resource)
+	return k.series.AppendKey(kv.StringKey(k.instance.name).AppendKey(b))
+}
+
+var instances = kv.NewTable(&schema.Tables, "usage/instance", (*instanceSeries).fields,
+	func(k instanceSeries) instanceSeries { return k }, 0)
+
+// maxSiblings is how many combinations of plan, space and consumer an instance with gauges can have.
+const maxSiblings = 1000
+
+// siblings returns the other series of the instance, and whether s itself is known.
+func (batch *Batch) siblings(s *bill.Series) (others []*bill.Series, known bool) {
+	batch.indexInstances(s.Project)
+	for row := range instances.From(batch.tx, instanceSeries{instance: InstanceOf(&s.SeriesNames)}) {
+		if row.instance != InstanceOf(&s.SeriesNames) {
+			break
+		}
+		if row.series == s.ID {
+			known = true
+		} else {
+			others = append(others, bill.AllSeries.Ref(batch.tx, row.series))
+		}
+	}
+	return others, known
+}
+
+func (batch *Batch) indexInstances(project uint64) {
+	if batch.indexed[project] {
+		return
+	}
+	batch.indexed[project] = true
+	rows := []instanceSeries{{instance: InstanceKey{project: project}}}
+	if instances.Ref(batch.tx, rows[0]) != nil {
+		return
+	}
+	for s := range bill.SeriesByProject.Scan(batch.tx, schema.NodeID(project), nil, false) {
+		if len(batch.Versions(s.Resource, s.Plan).Gauges()) > 0 {
+			rows = append(rows, instanceSeries{InstanceOf(&s.SeriesNames), s.ID})
+		}
+	}
+	for _, row := range rows {
+		instances.Put(batch.tx.Tx, row)
+	}
+}
+
+// setGauges applies the levels of a record to its instance.
+func (batch *Batch) setGauges(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) {
+	others, known := batch.siblings(s)
+	if !known {
+		instances.Put(batch.tx.Tx, instanceSeries{InstanceOf(&s.SeriesNames), s.ID})
+	}
+	versions, next := batch.Versions(s.Resource, s.Plan), batch.nextPoint(others, at)
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Gauge {
+			if quantities[i].Sign() != 0 {
+				batch.endBy(s, m.Name, at, next)
+			}
+			batch.SetGauge(s, versions, m.Name, quantities[i], at)
+		}
+	}
+	// A change of plan is often a stop and a start at the same time. The start wins in either order.
+	starts := version.IsRunning(quantities)
+	for _, other := range others {
+		versions := batch.Versions(other.Resource, other.Plan)
+		for _, name := range versions.Gauges() {
+			if p, ok := bill.LevelAt(batch.tx, bill.PointKey{Series: other.ID, Metric: name, From: at}); ok && p.Level.Sign() != 0 && (starts || p.Key.From < at) {
+				batch.SetGauge(other, versions, name, new(big.Int), at)
+			}
+		}
+	}
+}
+
+// nextPoint returns the time of the first point of the series after a time, or 0.
+func (batch *Batch) nextPoint(group []*bill.Series, after int64) (next int64) {
+	for _, s := range group {
+		for _, name := range batch.Versions(s.Resource, s.Plan).Gauges() {
+			for p := range bill.Points.Between(batch.tx, bill.PointKey{Series: s.ID, Metric: name, From: schema.MaxTime}, bill.PointKey{Series: s.ID, Metric: name, From: after}) {
+				if next == 0 || p.Key.From < next {
+					next = p.Key.From
+				}
+			}
+		}
+	}
+	return next
+}
+
+// endBy sets a gauge to 0 at next, unless it has a point after at and up to then, or next is 0.
+func (batch *Batch) endBy(s *bill.Series, metric string, at, next int64) {
+	if next == 0 {
+		return
+	}
+	if p, ok := bill.LevelAt(batch.tx, bill.PointKey{Series: s.ID, Metric: metric, From: next}); !ok || p.Key.From <= at {
+		batch.SetGauge(s, batch.Versions(s.Resource, s.Plan), metric, new(big.Int), next)
+	}
+}
+
+// wasReported reports whether the instance has a point at or before a time.
+func (batch *Batch) wasReported(s *bill.Series, at int64) bool {
+	others, _ := batch.siblings(s)
+	return slices.ContainsFunc(append(others, s), func(one *bill.Series) bool {
+		return slices.ContainsFunc(batch.Versions(one.Resource, one.Plan).Gauges(), func(name string) bool {
+			_, ok := bill.LevelAt(batch.tx, bill.PointKey{Series: one.ID, Metric: name, From: at})
+			return ok
+		})
+	})
+}
+
+// resetGauges rebuilds the points of an instance at one time from the records that end then.
+func (batch *Batch) resetGauges(s *bill.Series, at int64, ending []bill.Record) {
+	group, _ := batch.siblings(s)
+	group = append(group, s)
+	next := batch.nextPoint(group, at)
+	for _, one := range group {
+		versions := batch.Versions(one.Resource, one.Plan)
+		for _, name := range versions.Gauges() {
+			key := bill.PointKey{Series: one.ID, Metric: name, From: at}
+			if bill.Points.Ref(batch.tx, key) == nil {
+				continue
+			}
+			before, _ := bill.LevelAt(batch.tx, bill.PointKey{Series: one.ID, Metric: name, From: at - 1})
+			if schema.OrZero(before.Level).Sign() != 0 {
+				batch.endBy(one, name, at, next)
+			}
+			batch.SetGauge(one, versions, name, schema.OrZero(before.Level), at)
+			bill.Points.Delete(batch.tx.Tx, key)
+		}
+	}
+	for _, r := range ending {
+		if i := slices.IndexFunc(group, func(one *bill.Series) bool { return one.ID == r.Series }); i >= 0 && r.SetsGauges() {
+			if version := &batch.Versions(group[i].Resource, group[i].Plan)[r.Version-1]; len(version.Gauges()) > 0 {
+				batch.setGauges(group[i], version, r.Quantities, at)
+			}
+		}
+	}
+}

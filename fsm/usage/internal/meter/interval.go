@@ -1,0 +1,98 @@
+package meter
+
+import (
+	"math/big"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// An interval is the time-based metric of Cloud Foundry Abacus. A record says what runs from its
+// start on, and what ran before. In the window in which it ends, it adds their difference times
+// (from - start) + (to - start); the record that started last gives what runs on. Half the sum is
+// the quantity × time of the window. It is right in any order, and only if what each record says
+// of before is what the one before it said: a gauge needs no such care.
+
+// addToInterval counts a record of an interval in the window of the total. The newest is the one that
+// started last, or came last of those that started with it.
+func addToInterval(t *bill.Total, current, before *big.Int, start int64, newest bool, from, to int64) {
+	half := (to - from) / 2
+	t.Quantity = new(big.Int).Add(t.Quantity, LevelTimes(new(big.Int).Sub(current, before), half-(start-from)))
+	if newest {
+		was := t.Level
+		if was == nil {
+			was = new(big.Int)
+		}
+		t.Quantity.Sub(t.Quantity, LevelTimes(new(big.Int).Sub(current, was), half))
+		t.Level, t.Since = current, start
+	}
+}
+
+// LevelTimes returns a level × a time, which may be less than nothing.
+func LevelTimes(level *big.Int, nanos int64) *big.Int {
+	return new(big.Int).Mul(level, big.NewInt(nanos/schema.Millisecond))
+}
+
+// followIntervals counts all intervals of a record.
+func (batch *Batch) followIntervals(s *bill.Series, version *plan.Version, r *bill.Record) {
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Interval {
+			current, before := r.Quantities[i], r.Quantities[version.BeforeIndex(i)]
+			batch.addInterval(s, m, current, before, r.Start, r.BillMonth())
+			batch.spreadInterval(s, m, r.BillMonth(), schema.Sub(current, before), r.Start)
+		}
+	}
+}
+
+// addInterval counts a record of an interval in the month in which it ends.
+func (batch *Batch) addInterval(s *bill.Series, m *plan.Metric, current, before *big.Int, start, month int64) {
+	key := bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
+	was, ok := bill.Totals.Get(batch.tx, key)
+	if !ok {
+		batch.storeSeries(s)
+		was = bill.Total{Key: key, Quantity: new(big.Int), Level: new(big.Int)}
+	}
+	from, to := calendar.Month(month)
+	is := was
+	addToInterval(&is, current, before, start, start >= was.Since, from, to)
+	bill.Totals.Put(batch.tx.Tx, is)
+	batch.floorInterval(s, &is)
+	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: month, Revision: m.Revision, Late: 0, Paid: false})
+	l.Quantity = new(big.Int).Add(l.Quantity, new(big.Int).Sub(is.Quantity, was.Quantity))
+	l.Rate = new(big.Int).Add(l.Rate, new(big.Int).Sub(is.Level, was.Level))
+	l.Until = max(l.Until, start)
+	bill.Lines.Put(batch.tx.Tx, l)
+	batch.scheduleBill(s, month)
+}
+
+// intervalWarning returns a warning if a record ends more than is known to be running.
+func (batch *Batch) intervalWarning(s *bill.Series, version *plan.Version, r *bill.Record) string {
+	month, _ := calendar.Month(r.Key.End)
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Interval {
+			was, _ := bill.Totals.Get(batch.tx, TotalIn(s, m, month, 0))
+			if r.Start >= was.Since && r.Quantities[version.BeforeIndex(i)].Cmp(schema.OrZero(was.Level)) > 0 {
+				return "this record ends more " + m.Name + " than is running, which lowers the charge: send the missing start, or void it if it repeats a stop"
+			}
+		}
+	}
+	return ""
+}
+
+// IntervalTotal is the total of an interval that is recomputed from its records, in any order.
+type IntervalTotal struct {
+	bill.Total
+	by command.ID
+}
+
+// Add counts a record in the window between two times.
+func (f *IntervalTotal) Add(r *bill.Record, current, before *big.Int, from, to int64) {
+	newest := r.Start > f.Since || r.Start == f.Since && (r.Key.ID.Index > f.by.Index || r.Key.ID.Index == f.by.Index && r.Key.ID.Counter > f.by.Counter)
+	addToInterval(&f.Total, current, before, r.Start, newest, from, to)
+	if newest {
+		f.by = r.Key.ID
+	}
+}

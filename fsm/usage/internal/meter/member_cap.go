@@ -1,0 +1,285 @@
+package meter
+
+import (
+	"math/big"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// This file keeps MemberUse.Used up to date. Each charge that it adds is stored, so that a void or a
+// refund takes back the same amount from the same member, whatever names and prices have become.
+
+// maxRecounted is how many records are read when the caps of a project start in the past.
+const maxRecounted = 5000
+
+// capCharge is what something added to a member's use, in parts.
+type capCharge struct {
+	of     funds.MemberKey
+	period command.ID
+	cost   *big.Int
+}
+
+func (c *capCharge) fields(f kv.Fields) kv.Fields {
+	return schema.BigField(&c.cost, f.With(c.of.Fields, c.period.Fields))
+}
+
+// cappedRecord is the charge of a record on a bill. It is kept as long as the record. One that
+// has been moved to where no cap counts it has only its person.
+type cappedRecord struct {
+	record bill.RecordKey
+	// person is the member, for a later period: the record's consumer may name somebody else by then.
+	person tree.Ref
+	capCharge
+}
+
+func (c *cappedRecord) fields(f kv.Fields) kv.Fields {
+	return f.With(c.record.Fields, c.person.Fields, c.capCharge.fields)
+}
+
+// cappedPurchase is the charge of the runs that a purchase pays for, less refunds. Like the payment,
+// it counts rounded down.
+type cappedPurchase struct {
+	name string
+	capCharge
+}
+
+func (c *cappedPurchase) fields(f kv.Fields) kv.Fields {
+	return f.Text(&c.name).With(c.capCharge.fields)
+}
+
+var (
+	cappedRecords = kv.NewTable(&schema.Tables, "usage/capped_record", (*cappedRecord).fields,
+		func(c cappedRecord) bill.RecordKey { return c.record }, 0).Filtered()
+
+	cappedPurchases = kv.NewTable(&schema.Tables, "usage/capped_purchase", (*cappedPurchase).fields,
+		func(c cappedPurchase) kv.StringKey { return kv.StringKey(c.name) }, 0).Filtered()
+)
+
+// capsCounting returns the caps of a project if usage that ends at a time counts against them, or nil.
+func capsCounting(tx *command.Tx, project uint64, end int64) *funds.ProjectCaps {
+	if tx.Format < 4 {
+		return nil
+	}
+	if caps := funds.Caps.Ref(tx, schema.NodeID(project)); caps != nil && end >= caps.Start {
+		return caps
+	}
+	return nil
+}
+
+// isCurrent reports whether the charge still is part of its member's use.
+func (c *capCharge) isCurrent(r kv.Reader) bool {
+	caps := funds.Caps.Ref(r, schema.NodeID(c.of.Project))
+	return caps != nil && caps.Period == c.period && funds.MemberUses.Ref(r, c.of) != nil
+}
+
+func addUse(tx *command.Tx, key funds.MemberKey, parts *big.Int) {
+	u := funds.MemberUseAt(tx, key)
+	u.Used = schema.Add(u.Used, parts)
+	funds.MemberUses.Put(tx.Tx, u)
+}
+
+// consumerOf returns the principal that a record's consumer names by its path or Unix name, or a zero
+// Ref. A principal that was created after the record was counted is a namesake.
+func consumerOf(r kv.Reader, consumer string, counted command.ID) tree.Ref {
+	p := path.Path(consumer)
+	if !strings.HasPrefix(consumer, "/") {
+		p = identity.ByUnixName(r, consumer)
+	}
+	if p == "" || !identity.IsPrincipal(tree.Find(r, p)) {
+		return tree.Ref{}
+	}
+	return tree.RefAsOf(r, p, counted.Index)
+}
+
+// countForCap adds a record on a bill to the use of its consumer.
+func (batch *Batch) countForCap(s *bill.Series, version *plan.Version, r *bill.Record) {
+	if r.Paid || s.Consumer == "" {
+		return
+	}
+	person, known := batch.persons[r.Seen]
+	if known {
+		cappedRecords.Put(batch.tx.Tx, cappedRecord{r.Key, person, capCharge{cost: new(big.Int)}})
+	}
+	if plan.IsUncharged(s.Plan) {
+		return
+	}
+	if caps := capsCounting(batch.tx, r.Project, r.Key.End); caps != nil {
+		if !known {
+			person = consumerOf(batch.tx, s.Consumer, r.Key.ID)
+		}
+		batch.chargeRecord(caps, person, s, version, r)
+	}
+}
+
+// KeepConsumer resolves the consumer of a record that is about to get a new id, under which a namesake
+// would pass for it. If a cap has counted the record, uncountForCap replaces the result.
+func (batch *Batch) KeepConsumer(r *bill.Record) {
+	if person := consumerOf(batch.tx, bill.AllSeries.Ref(batch.tx, r.Series).Consumer, r.Key.ID); person.Path != "" {
+		batch.persons[r.Seen] = person
+	}
+}
+
+func (batch *Batch) chargeRecord(caps *funds.ProjectCaps, member tree.Ref, s *bill.Series, version *plan.Version, r *bill.Record) {
+	if member.Find(batch.tx) == nil {
+		return
+	}
+	charge := capCharge{funds.MemberKey{Project: caps.Project, Member: member.Born}, caps.Period, batch.costIn(caps.Asset, s, version, r)}
+	if charge.cost.Sign() != 0 {
+		cappedRecords.Put(batch.tx.Tx, cappedRecord{r.Key, member, charge})
+		addUse(batch.tx, charge.of, charge.cost)
+	}
+}
+
+// costIn returns the price of a record's sums, in parts. Maxima and gauges have no price of their own.
+// It rounds up, so that thirds add up to a whole unit as they do on the bill.
+func (batch *Batch) costIn(asset string, s *bill.Series, version *plan.Version, r *bill.Record) *big.Int {
+	kv.MeterOf(batch.tx).Charge(version.WorkOfQuantities())
+	versions := batch.Versions(s.Resource, s.Plan)
+	class := funds.ClassAt(batch.tx, s.ProjectPath, r.Start)
+	month, _ := calendar.Month(r.Key.End)
+	total := new(big.Rat)
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
+			revision, priced := bill.PricedMetric(batch.tx, versions, r.Project, m.Name, m.Revision, month)
+			total.Add(total, revision.Price(priced.ForClass(class), asset, r.Quantities[i]))
+		}
+	}
+	total = version.InMinorUnits(asset, total)
+	return plan.Round(total.Mul(total, new(big.Rat).SetInt(schema.Pow10(9))), plan.Up)
+}
+
+// uncountForCap takes back what a record that has been deleted added to its consumer's use.
+func (batch *Batch) uncountForCap(r *bill.Record) {
+	charge, ok := takeCappedRecord(batch.tx, r)
+	if !ok {
+		return
+	}
+	batch.persons[r.Seen] = charge.person
+	if charge.isCurrent(batch.tx) {
+		addUse(batch.tx, charge.of, schema.Sub(nil, charge.cost))
+	}
+}
+
+// takeCappedRecord deletes and returns the charge of a record, if it has one.
+func takeCappedRecord(tx *command.Tx, r *bill.Record) (charge cappedRecord, ok bool) {
+	if tx.Format < 4 || r.Paid {
+		return charge, false
+	}
+	charge, ok = cappedRecords.Get(tx, r.Key)
+	if ok {
+		cappedRecords.Delete(tx.Tx, r.Key)
+	}
+	return charge, ok
+}
+
+// countForCap adds usage that another domain charges for to the use of its person.
+func (p *Paid) countForCap(tx *command.Tx, end int64) {
+	if caps := capsCounting(tx, tree.RefTo(tx, p.Project).Born, end); caps != nil {
+		chargePurchase(tx, caps, p.Person.Find(tx), p.Charge)
+	}
+}
+
+func chargePurchase(tx *command.Tx, caps *funds.ProjectCaps, member *tree.Node, charge *PaidCharge) {
+	name := charge.Item.Purchase
+	if member == nil || name == "" || charge.NamedAccount {
+		return
+	}
+	c, ok := cappedPurchases.Get(tx, kv.StringKey(name))
+	if !ok || c.period != caps.Period {
+		if hold, _ := ledger.FindDomainHold(tx, funds.HoldName(name, 0)); hold.Asset != caps.Asset {
+			return
+		}
+		c = cappedPurchase{name, capCharge{funds.MemberKey{Project: caps.Project, Member: member.Born}, caps.Period, new(big.Int)}}
+	}
+	c.add(tx, charge.Cost.Big())
+}
+
+// add changes the cost, which never falls below 0: the purchase may have runs from before the period.
+func (c cappedPurchase) add(tx *command.Tx, parts *big.Int) {
+	before := funds.InMinorUnits(c.cost, plan.Down)
+	c.cost = schema.AtLeastZero(schema.Add(c.cost, parts))
+	cappedPurchases.Put(tx.Tx, c)
+	change := schema.Sub(funds.InMinorUnits(c.cost, plan.Down), before)
+	addUse(tx, c.of, change.Mul(change, schema.Pow10(9)))
+}
+
+// refundForCap takes a refund of a purchase, in minor units, off its person's use.
+func refundForCap(tx *command.Tx, purchase string, amount money.Amount) {
+	if c, ok := cappedPurchases.Get(tx, kv.StringKey(purchase)); ok && c.isCurrent(tx) {
+		parts := new(big.Int).Mul(amount.Big(), schema.Pow10(9))
+		c.add(tx, parts.Neg(parts))
+	}
+}
+
+// RecountCaps starts a new period, and counts the records that the project has since its start.
+func RecountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
+	if caps.Start < tx.Time && !schema.IsKept(tx, caps.Start, tx.Time) {
+		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", schema.MonthName(caps.Start))
+	}
+	var list []bill.Record
+	for r := range bill.RecordsByProject.Scan(tx, schema.NodeID(caps.Project), bill.RecordKey{End: caps.Start}, false) {
+		if len(list) == maxRecounted {
+			return fault.Exhausted.New("the project has more than %d records since %s, which is the most that can be counted afterwards: choose a later start",
+				maxRecounted, calendar.Format(caps.Start))
+		}
+		list = append(list, r)
+	}
+	caps.Period = tx.NewID()
+	funds.Caps.Put(tx.Tx, *caps)
+	for _, u := range funds.MemberUsesIn(tx, caps.Project) {
+		u.Used = new(big.Int)
+		funds.MemberUses.Put(tx.Tx, u)
+	}
+	batch := NewBatch(tx)
+	var refunded schema.Tally[itemKey]
+	for _, r := range list {
+		s := bill.AllSeries.Ref(tx, r.Series)
+		switch {
+		case s == nil || s.Consumer == "" || plan.IsUncharged(s.Plan):
+		case r.Paid:
+			recountPaid(tx, caps, s, &r, &refunded)
+		default:
+			member := consumerOf(tx, s.Consumer, r.Key.ID)
+			if earlier, ok := cappedRecords.Get(tx, r.Key); ok {
+				member = earlier.person
+			}
+			batch.chargeRecord(caps, member, s, &batch.Versions(s.Resource, s.Plan)[r.Version-1], &r)
+		}
+	}
+	for _, item := range refunded.Keys {
+		row, _ := refundedItems.Get(tx, item)
+		refundForCap(tx, item.purchase, wholeUnits(row.unmatched))
+	}
+	return nil
+}
+
+// recountPaid counts a run of a job, and lists the items whose refunds must be taken off afterwards.
+func recountPaid(tx *command.Tx, caps *funds.ProjectCaps, s *bill.Series, r *bill.Record, refunded *schema.Tally[itemKey]) {
+	charge, ok := recordCharges.Get(tx, r.Seen)
+	if !ok {
+		return
+	}
+	person := consumerOf(tx, s.Consumer, r.Key.ID)
+	if paid := funds.CapturesOf(tx, charge.Item.Purchase); len(paid) > 0 {
+		person = paid[0].Purpose.Person // it follows renames
+	}
+	chargePurchase(tx, caps, person.Find(tx), &charge.PaidCharge)
+	for _, row := range charge.Item.refunds(tx) {
+		if !row.unmatched.IsZero() {
+			refunded.Add(row.key, new(big.Int))
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package meter
+
+import (
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// Remove deletes counted records with their effects, and keeps nothing of them, unlike voiding.
+func (batch *Batch) Remove(list []bill.Record) error {
+	list = batch.sealBillsOf(list)
+	for _, r := range list {
+		bill.Records.Delete(batch.tx.Tx, r.Key)
+		if r.Fingerprint != [16]byte{} {
+			fingerprints.Delete(batch.tx.Tx, bill.SeenKey{Resource: r.Seen.Resource, Hash: r.Fingerprint})
+		}
+	}
+	return batch.uncount(list)
+}
+
+// CountAgain counts a removed record in another series of the same plan.
+func (batch *Batch) CountAgain(s bill.Series, r bill.Record) {
+	s.ID = s.SeriesNames.Hash()
+	r.Key.ID, r.Project, r.Series, r.Part = batch.tx.NewID(), s.Project, s.ID, 0
+	if r.Fingerprint != [16]byte{} {
+		fingerprints.Insert(batch.tx.Tx, fingerprint{bill.SeenKey{Resource: r.Seen.Resource, Hash: r.Fingerprint}, r.Key})
+	}
+	batch.WatchBill(&s, r.BillMonth())
+	batch.apply(&s, &batch.Versions(s.Resource, s.Plan)[r.Version-1], &r)
+}
+
+// CheckMovable returns why a record cannot be moved to a project, or nil.
+func (batch *Batch) CheckMovable(r *bill.Record, to *tree.Node) error {
+	s := bill.AllSeries.Ref(batch.tx, r.Series)
+	versions := batch.Versions(s.Resource, s.Plan)
+	version := &versions[r.Version-1]
+	there := &SubmittedRecord{Project: to.Path, Resource: s.ResourcePath, Plan: s.Plan, Start: r.Start, End: r.Key.End}
+	moved := *r
+	moved.Month = batch.MonthAfterMove(s, r)
+	switch {
+	case batch.tx.Time >= bill.RecordKeptUntil(batch.tx, s.Resource, r.Key.End):
+		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.ID, schema.MonthName(r.Key.End))
+	case slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return m.IsContinuous() }):
+		return fault.Conflict.New("run %s cannot be moved, because the plan %s has a gauge or an interval: void it, and submit a corrected record", r.ID, s.Plan)
+	case version.FailWithoutPrice && !plan.IsUncharged(s.Plan) && batch.lacksPrice(to.Born, there, versions, version):
+		return fault.Conflict.New("run %s cannot be moved: the plan %s has no price in the asset that %s pays in", r.ID, s.Plan, to.Path)
+	case !plan.IsUncharged(s.Plan) && !batch.hasFundsFor(s.MovedTo(to), &moved) && batch.isCharged(s, r):
+		return fault.Conflict.New("run %s cannot be moved: %s had no funds for %s when it ran, so it would be free. Give the project funds that start by %s, or refund the job",
+			r.ID, to.Path, s.ResourcePath, calendar.Format(r.Key.End)[:10])
+	}
+	return nil
+}
+
+// MonthAfterMove returns the month in which a moved record is billed, or 0 for its own.
+func (batch *Batch) MonthAfterMove(s *bill.Series, r *bill.Record) int64 {
+	if month, _ := calendar.Month(r.Key.End); month < batch.open && !plan.IsUncharged(s.Plan) {
+		return batch.open
+	}
+	return 0
+}
+
+// hasFundsFor reports whether a record would cost money in a series, even if that stays due.
+func (batch *Batch) hasFundsFor(s *bill.Series, r *bill.Record) bool {
+	funds, _ := bill.FundsOfRecord(batch.timelineOf(s), r)
+	return funds.IsCharged()
+}
+
+// isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
+func (batch *Batch) isCharged(s *bill.Series, r *bill.Record) bool {
+	stored, _ := bill.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
+	return int(r.Part) < len(stored.Parts) && stored.Parts[r.Part].Funds.IsCharged() || batch.hasFundsFor(s, r)
+}

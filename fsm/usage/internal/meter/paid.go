@@ -1,0 +1,128 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Paid is usage for which another domain charges itself, such as the run of a job.
+type Paid struct {
+	Project, Resource path.Path
+	// Plan has the price.
+	Plan plan.PlanID
+	// Source and ID name the record: of a source, each id is counted once.
+	Source, ID                string
+	Instance, Space, Consumer string
+	// Start and End are log times.
+	Start, End int64
+	Measures   []plan.Measure
+	// Charge lets a void refund the usage. Without it, the record cannot be voided.
+	Charge *PaidCharge
+	// Person is the principal against whose cap the Charge counts.
+	Person tree.Ref
+}
+
+// PaidCharge says how usage is paid.
+type PaidCharge struct {
+	// Item has no Purchase if the usage is free.
+	Item Item
+	// Cost is in parts, as Plan.Cost returns it.
+	Cost money.Amount
+	// NamedAccount says that an account which the person named pays, so that no cap counts the usage.
+	NamedAccount bool
+}
+
+// recordCharge is the PaidCharge of a record, and is kept as long as that.
+type recordCharge struct {
+	record bill.SeenKey
+	PaidCharge
+}
+
+func (c *recordCharge) fields(f kv.Fields) kv.Fields {
+	f = f.With(c.record.Fields, c.Item.fields).Amount(&c.Cost)
+	if f.End(!c.NamedAccount) {
+		return f
+	}
+	return f.Bool(&c.NamedAccount)
+}
+
+var recordCharges = kv.NewTable(&schema.Tables, "usage/record_charge", (*recordCharge).fields, func(c recordCharge) bill.SeenKey { return c.record }, 0)
+
+// Record counts the usage for reports, and for no bill. There is nothing to do for a project that
+// has gone.
+func (p *Paid) Record(tx *command.Tx) {
+	s := p.submitted()
+	key := SeenKeyOf(p.Plan.Resource, s.Source, s.ID)
+	if _, ok := bill.RecordsSeen.Find(tx, key); ok {
+		return
+	}
+	refusal := NewBatch(tx).count(&s, key, CountOptions{paid: true, version: p.Plan.Version})
+	if refusal == "" && p.Charge != nil && tx.Format >= 4 {
+		recordCharges.Put(tx.Tx, recordCharge{key, *p.Charge})
+		p.countForCap(tx, s.End)
+	}
+}
+
+func (p *Paid) submitted() SubmittedRecord {
+	s := SubmittedRecord{
+		Source: p.Source, ID: p.ID, Project: p.Project, Resource: p.Resource, Plan: p.Plan.Name,
+		Instance: p.Instance, Space: p.Space, Consumer: p.Consumer,
+		Start: p.Start - p.Start%schema.Millisecond, End: p.End - p.End%schema.Millisecond,
+	}
+	for _, m := range p.Measures {
+		s.Measures = append(s.Measures, SubmittedMeasure{m.Name, m.Quantity.String()})
+	}
+	return s
+}
+
+// refundPaidRecord gives back what a record cost that another domain charged for, and takes it out of
+// the reports. The record must have been deleted. If it returns an error, the command must be refused.
+func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Credited, error) {
+	charge, ok := recordCharges.Get(tx, r.Seen)
+	if !ok {
+		return nil, r.CannotBeVoided()
+	}
+	reserves := func(h ledger.DomainHold) bool { return !h.Remaining.IsZero() }
+	if slices.ContainsFunc(funds.HoldsOf(tx, charge.Item.Purchase), reserves) {
+		return nil, fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
+			fault.Quote(r.ID)).With("id", r.ID)
+	}
+	recordCharges.Delete(tx.Tx, r.Seen)
+	batch := NewBatch(tx)
+	batch.paidOnly = true
+	if err := batch.uncount([]bill.Record{*r}); err != nil || charge.Item.Purchase == "" {
+		return nil, err
+	}
+	return charge.Item.refundVoided(tx, charge.Cost, reason)
+}
+
+// adjustPaid changes a total of usage that another domain charged for, and its line.
+func (batch *Batch) adjustPaid(s *bill.Series, key bill.TotalKey, by *big.Int) {
+	was, _ := bill.Totals.Get(batch.tx, key)
+	bill.Totals.Put(batch.tx.Tx, bill.Total{Key: key, Quantity: schema.Add(was.Quantity, by)})
+	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.Month, Revision: key.Revision, Late: key.Late, Paid: true})
+	l.Quantity = schema.Add(l.Quantity, by)
+	bill.Lines.Put(batch.tx.Tx, l)
+}
+
+// Bill is Record for usage that the project's bill is to charge for, at the price in force at its
+// end. Usage of a closed month goes on the first open bill. If it cannot be counted, it is kept as a
+// failed record.
+func (p *Paid) Bill(tx *command.Tx) error {
+	s := p.submitted()
+	_, err := NewBatch(tx).Submit(&s, CountOptions{IntoOpen: true})
+	return err
+}

@@ -1,0 +1,153 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// One purchase pays for many things, such as the jobs of a call. What each of them got back is
+// kept here, because both their own domain and a void refund it, and because records outlive jobs.
+
+// Item is one of the things that a purchase paid for.
+type Item struct {
+	// Purchase is the name of the purchase.
+	Purchase string
+	// ID names the item. Group is the ID of the item that it is part of, such as a task's array, or zero.
+	ID, Group command.ID
+}
+
+func (it *Item) fields(f kv.Fields) kv.Fields {
+	return f.Text(&it.Purchase).With(it.ID.Fields, it.Group.Fields)
+}
+
+// itemRefunds has amounts in parts: 10^-9 of a minor unit, as Plan.Cost returns them.
+type itemRefunds struct {
+	key itemKey
+	// total is what was given back for the item, or for its members.
+	total money.Amount
+	// unmatched is what was refunded for the item as a whole, and not yet set off against a void.
+	unmatched money.Amount
+}
+
+func (x *itemRefunds) fields(f kv.Fields) kv.Fields {
+	return f.Text(&x.key.purchase).With(x.key.id.Fields).Amount(&x.total, &x.unmatched)
+}
+
+type itemKey struct {
+	purchase string
+	id       command.ID
+}
+
+// AppendKey implements kv.Key.
+func (k itemKey) AppendKey(b []byte) []byte {
+	return k.id.AppendKey(kv.StringKey(k.purchase).AppendKey(b))
+}
+
+var refundedItems = kv.NewTable(&schema.Tables, "usage/refunded_item", (*itemRefunds).fields, func(x itemRefunds) itemKey { return x.key }, 0).Filtered()
+
+// refunds returns the row of the item, followed by that of its group if it has one.
+func (it Item) refunds(r kv.Reader) (rows []itemRefunds) {
+	for _, id := range [...]command.ID{it.ID, it.Group} {
+		if id != (command.ID{}) {
+			row, _ := refundedItems.Get(r, itemKey{it.Purchase, id})
+			row.key = itemKey{it.Purchase, id}
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+func wholeUnits(parts money.Amount) money.Amount {
+	return money.FromBig(new(big.Int).Div(parts.Big(), schema.Pow10(9)))
+}
+
+// Refunded returns how much of the item's cost was given back, in minor units.
+func (it Item) Refunded(r kv.Reader) money.Amount { return wholeUnits(it.refunds(r)[0].total) }
+
+// Refundable returns how much can still be refunded, in minor units. The costs of the item and of
+// its group are in parts.
+func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amount {
+	left, costs := paidFor(r, it.Purchase), [...]money.Amount{cost, groupCost}
+	for i, row := range it.refunds(r) {
+		left = schema.MinAmount(left, schema.SubOrZero(wholeUnits(costs[i]), wholeUnits(row.total)))
+	}
+	return left
+}
+
+// Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
+// error, the command must be refused.
+func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb.Credited, error) {
+	parts := money.FromBig(new(big.Int).Mul(amount.Big(), schema.Pow10(9)))
+	rows := it.refunds(tx)
+	rows[0].unmatched = schema.AddAmounts(rows[0].unmatched, parts)
+	for _, row := range rows {
+		row.total = schema.AddAmounts(row.total, parts)
+		refundedItems.Put(tx.Tx, row)
+	}
+	return refundPurchase(tx, it.Purchase, amount, reason)
+}
+
+// refundVoided gives back the cost of some of the item's usage, in parts, less what Refund has already
+// given for the item or its group. Fractions of a minor unit add up over the voids of a group.
+func (it Item) refundVoided(tx *command.Tx, cost money.Amount, reason string) ([]*pb.Credited, error) {
+	var before, after money.Amount // of the last row, which is the group's if there is one
+	for _, row := range it.refunds(tx) {
+		matched := schema.MinAmount(cost, row.unmatched)
+		cost = schema.SubOrZero(cost, matched)
+		before, after = row.total, schema.AddAmounts(row.total, cost)
+		row.total, row.unmatched = after, schema.SubOrZero(row.unmatched, matched)
+		refundedItems.Put(tx.Tx, row)
+	}
+	amount := schema.SubOrZero(wholeUnits(after), wholeUnits(before))
+	return refundPurchase(tx, it.Purchase, schema.MinAmount(amount, paidFor(tx, it.Purchase)), reason)
+}
+
+// paidFor returns what a purchase paid, less refunds and credits.
+func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
+	for _, c := range funds.CapturesOf(r, purchase) {
+		sum = schema.AddAmounts(sum, c.Paid())
+	}
+	return sum
+}
+
+// refundPurchase refunds the latest captures first.
+func refundPurchase(tx *command.Tx, name string, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
+	refundForCap(tx, name, amount)
+	for _, c := range slices.Backward(funds.CapturesOf(tx, name)) {
+		part := schema.MinAmount(amount, c.Paid())
+		if part.IsZero() {
+			continue
+		}
+		more, err := c.Refund(tx, part, reason)
+		if err != nil {
+			return nil, err
+		}
+		credits, amount = append(credits, more...), schema.SubOrZero(amount, part)
+	}
+	return credits, nil
+}
+
+// ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.
+func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) {
+	type accountAsset struct{ account, asset string }
+	var sums schema.Tally[accountAsset]
+	for _, c := range credits {
+		sums.Add(accountAsset{c.Account, c.Asset}, schema.ParseMinorUnits(c.Amount))
+	}
+	told := acl.NamesFor(tx, &tx.Caller, tx.Time)
+	for _, key := range sums.Keys {
+		amount := schema.FormatSigned(sums.Sums[key], ledger.ScaleOf(tx, key.asset))
+		shown = append(shown, &pb.Credited{Account: told.Of(path.Path(key.account)), Amount: amount, Asset: key.asset})
+	}
+	return shown
+}

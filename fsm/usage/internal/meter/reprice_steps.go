@@ -1,0 +1,73 @@
+package meter
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// snapshotWork is what a step may spend on snapshots of bills. Adjusting them takes the rest of the step.
+const snapshotWork = budget.Step / 6
+
+// CheckNotRepricing returns a fault while a price of the resource is being corrected.
+func CheckNotRepricing(r kv.Reader, resource *tree.Node) error {
+	if job := bill.Repricings.Ref(r, schema.NodeID(resource.Born)); job != nil {
+		return fault.Conflict.New("the price of %s in plan %s of %s is still being corrected: try again in a minute",
+			job.Metric, job.Plan, resource.Path).With("path", string(resource.Path))
+	}
+	return nil
+}
+
+// startRepricing makes the first step of a correction, which for most is also the last.
+func startRepricing(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPriceResponse, error) {
+	batch := NewBatch(tx)
+	job, prices, err := batch.planRepricing(req)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range prices {
+		bill.PendingPrices.Put(tx.Tx, p)
+	}
+	changes, finished := repriceNextProjects(&job, batch)
+	if finished {
+		batch.SettleChanged()
+	}
+	return &pb.CorrectPriceResponse{Index: tx.Index, Changes: changes, Continues: !finished}, nil
+}
+
+// ContinueRepricing makes one step of one correction.
+func ContinueRepricing(tx *command.Tx) {
+	for job := range bill.Repricings.All(tx) {
+		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.correct_price", ""
+		repriceNextProjects(&job, NewBatch(tx))
+		return
+	}
+}
+
+// repriceNextProjects gives the next projects the new price, and adjusts their bills.
+func repriceNextProjects(j *bill.Repricing, batch *Batch) (changes []*pb.BillChange, finished bool) {
+	meter := kv.MeterOf(batch.tx)
+	enough := meter.Used() + snapshotWork
+	finished = true
+	var project uint64
+	for l := range j.Lines(batch.tx) {
+		if l.Key.Project != project && project != 0 && meter.Used() >= enough {
+			j.Next, finished = l.Key.Project, false
+			break
+		}
+		project = l.Key.Project
+		batch.watchPriced(j, &l)
+	}
+	if finished {
+		j.Finish(batch.tx)
+	} else {
+		bill.Repricings.Put(batch.tx.Tx, *j)
+	}
+	batch.scheduleRepriced(j.Metric)
+	return batch.BookCorrections(), finished
+}

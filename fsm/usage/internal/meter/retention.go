@@ -1,0 +1,36 @@
+package meter
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+)
+
+// maxForgotten is how many counted records an entry deletes, and how many voided ones.
+const maxForgotten = 1000
+
+// RecordTables hold the counted and the voided records.
+var RecordTables = [...]*kv.Table[bill.RecordKey, bill.Record]{bill.Records, voided}
+
+// DeleteExpiredRecords deletes some of the counted and voided records that are past their retention.
+func DeleteExpiredRecords(tx *command.Tx) {
+	for _, table := range RecordTables {
+		var old []bill.Record
+		for r := range table.All(tx) {
+			if tx.Time < bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End) || len(old) == maxForgotten {
+				break
+			}
+			old = append(old, r)
+		}
+		for _, r := range old {
+			table.Delete(tx.Tx, r.Key)
+			takeCappedRecord(tx, &r)
+			if r.Paid && r.Void.When == 0 && tx.Format >= 4 {
+				recordCharges.Delete(tx.Tx, r.Seen)
+			}
+			if r.Fingerprint != [16]byte{} {
+				fingerprints.Delete(tx.Tx, bill.SeenKey{Resource: r.Seen.Resource, Hash: r.Fingerprint})
+			}
+		}
+	}
+}

@@ -1,0 +1,141 @@
+package meter
+
+import (
+	"cmp"
+	"strconv"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// The commands about records that failed.
+var (
+	// Retry tries again to count failed records.
+	Retry = command.Since(2, command.Routine(command.Define(&schema.Commands, "usage.retry", mayRetry, retry)))
+	// Discard deletes failed records.
+	Discard = command.Since(2, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.discard", mayDiscard, discard)), noteDiscard))
+)
+
+func mayRetry(_ kv.Reader, req *pb.RetryUsageRequest) ([]command.Need, error) {
+	if _, err := schema.DecodeCursor(req.After, (*command.ID).Fields); err != nil {
+		return nil, err
+	}
+	if len(req.Ids) > 0 && req.After != "" {
+		return nil, fault.Invalid.New("after is for all records of a resource, not for some ids")
+	}
+	return mayNameFailed(req.Resource, req.Source, req.Ids)
+}
+
+func mayNameFailed(resource, source string, ids []string) ([]command.Need, error) {
+	if len(ids) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d ids: a call names at most %d", len(ids), schema.MaxRecords)
+	}
+	if len(ids) == 0 && source != "" {
+		return nil, fault.Invalid.New("a source needs the ids of its records")
+	}
+	met := make(map[string]bool, len(ids))
+	for _, id := range ids {
+		if err := schema.CheckLabel("id", id, 1); err != nil {
+			return nil, err
+		}
+		if met[id] {
+			return nil, fault.Invalid.New("id %s is there twice", fault.Quote(id))
+		}
+		met[id] = true
+	}
+	return schema.NeedAdmin(resource)
+}
+
+func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, error) {
+	resource, _ := schema.ParseResource(req.Resource)
+	n := tree.Find(tx, resource)
+	if n == nil {
+		return nil, command.NotFound(resource)
+	}
+	res, batch := &pb.RetryUsageResponse{Index: tx.Index}, NewBatch(tx)
+	source := cmp.Or(req.Source, string(tx.Caller.Principal))
+	var all []FailedRecord
+	for _, id := range req.Ids {
+		key := SeenKeyOf(n.Born, source, id)
+		if f, ok := failuresSeen.Find(tx, key); ok {
+			all = append(all, f)
+			continue
+		}
+		if _, ok := bill.RecordsSeen.Find(tx, key); !ok {
+			return nil, noFailed(tx, req.Source, id)
+		}
+		res.Results = append(res.Results, &pb.RetriedUsage{Source: source, Id: id, State: outcomeDuplicate})
+	}
+	if len(req.Ids) == 0 {
+		after, _ := schema.DecodeCursor(req.After, (*command.ID).Fields)
+		for f := range FailuresByResource.Scan(tx, schema.NodeID(n.Born), after, false) {
+			if len(all) == schema.MaxRecords {
+				res.Next = schema.EncodeCursor(after.Fields)
+				break
+			}
+			after, all = f.ID, append(all, f)
+		}
+	}
+	for i := range all {
+		result, err := batch.Submit(&all[i].Submitted, CountOptions{IntoOpen: req.IntoOpen, origin: bill.ImportOrigin{ID: all[i].ImportID}})
+		if err != nil {
+			return nil, err
+		}
+		if result.State == outcomeCounted {
+			countRetried(tx, all[i].ImportID)
+		}
+		res.Results = append(res.Results, &pb.RetriedUsage{
+			Source: all[i].Submitted.Source, Id: all[i].Submitted.ID, State: result.State, Reason: result.Reason,
+		})
+	}
+	batch.BookCorrections()
+	return res, nil
+}
+
+func noFailed(tx *command.Tx, source, id string) error {
+	if tx.Format >= 3 && source == "" {
+		return fault.NotFound.New("no record %s that you sent has failed: for another sender's record, give its source", fault.Quote(id)).With("id", id)
+	}
+	return fault.NotFound.New("no record %s failed", fault.Quote(id)).With("id", id)
+}
+
+func mayDiscard(_ kv.Reader, req *pb.DiscardUsageRequest) ([]command.Need, error) {
+	if err := schema.CheckLabel("reason", req.Reason, 1); err != nil {
+		return nil, err
+	}
+	if len(req.Ids) == 0 {
+		return nil, fault.Invalid.New("no record is named")
+	}
+	return mayNameFailed(req.Resource, req.Source, req.Ids)
+}
+
+func discard(tx *command.Tx, req *pb.DiscardUsageRequest) (*pb.DiscardUsageResponse, error) {
+	resource, _ := schema.ParseResource(req.Resource)
+	n := tree.Find(tx, resource)
+	if n == nil {
+		return nil, command.NotFound(resource)
+	}
+	for _, id := range req.Ids {
+		f, ok := failuresSeen.Find(tx, SeenKeyOf(n.Born, cmp.Or(req.Source, string(tx.Caller.Principal)), id))
+		if !ok {
+			return nil, noFailed(tx, req.Source, id)
+		}
+		Failures.Delete(tx.Tx, f.ID)
+		failedLimit.Release(tx, f.ID)
+	}
+	return &pb.DiscardUsageResponse{Index: tx.Index, Discarded: uint64(len(req.Ids))}, countFailed(tx, n.Born, -int64(len(req.Ids)))
+}
+
+func noteDiscard(req *pb.DiscardUsageRequest) *command.Note {
+	n := &command.Note{What: "discard " + strconv.Itoa(len(req.Ids)) + " records of " + req.Resource + ": " + req.Reason}
+	if p, err := path.Parse(req.Resource); err == nil {
+		n.Accounts = []path.Path{p}
+	}
+	return n
+}

@@ -1,0 +1,172 @@
+package meter
+
+import (
+	"cmp"
+	"iter"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Scope is a project and those in it, a resource and those below it, or both.
+type Scope struct{ Project, Resource path.Path }
+
+// ParseScope reads the project and the resource of a request. Either may be empty.
+func ParseScope(of, resource string) (s Scope, err error) {
+	if of != "" && of != string(tree.Projects) {
+		if s.Project, err = schema.ParseProject(of); err != nil {
+			return s, err
+		}
+	}
+	if resource != "" {
+		s.Resource, err = schema.ParseResource(resource)
+	}
+	return s, err
+}
+
+// CheckExists returns a fault if the project or the resource does not exist.
+func (s Scope) CheckExists(r kv.Reader) error {
+	for _, p := range [...]path.Path{s.Project, s.Resource} {
+		if p != "" && tree.Find(r, p) == nil {
+			return command.NotFound(p)
+		}
+	}
+	return nil
+}
+
+// CheckReadable returns a fault if the caller may Read neither the project nor the resource.
+func (s Scope) CheckReadable(v *command.Reading) error {
+	var needs []command.Need
+	for _, p := range [...]path.Path{s.Project, s.Resource} {
+		if p != "" {
+			needs = append(needs, command.Need{Operation: command.Read, Path: p})
+		}
+	}
+	if needs == nil {
+		return nil // the rule asked
+	}
+	return acl.Any(v, &v.Caller, v.Time, needs...)
+}
+
+// Series returns the series in the scope.
+func (s Scope) Series(r kv.Reader) iter.Seq[bill.Series] {
+	return func(yield func(bill.Series) bool) {
+		top, by := s.Project, bill.SeriesByProject
+		if top == "" {
+			top, by = s.Resource, bill.SeriesByResource
+		}
+		if top == "" {
+			bill.AllSeries.All(r)(yield)
+			return
+		}
+		for n := range tree.Subtree(r, top, "") {
+			for one := range by.Scan(r, schema.NodeID(n.Born), nil, false) {
+				if (s.Resource == "" || s.Resource.Covers(one.ResourcePath)) && !yield(one) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Lines returns the lines in the scope, with those of one metric together.
+func (s Scope) Lines(r kv.Reader) iter.Seq[bill.Line] {
+	return func(yield func(bill.Line) bool) {
+		if s.Project == "" && s.Resource == "" {
+			bill.Lines.All(r)(yield)
+			return
+		}
+		for n := range tree.Subtree(r, cmp.Or(s.Project, s.Resource), "") {
+			if s.Project == "" {
+				for l := range bill.LinesByResource.Scan(r, schema.NodeID(n.Born), nil, false) {
+					if !yield(l) {
+						return
+					}
+				}
+				continue
+			}
+			for l := range bill.Lines.From(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}, Month: schema.MaxTime}) {
+				if l.Key.Project != n.Born {
+					break
+				}
+				if (s.Resource == "" || s.Resource.Covers(l.ResourcePath)) && !yield(l) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Records returns the records of the project or resource itself, newest first, or the one that the request
+// names.
+func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
+	byProject, byResource := bill.RecordsByProject, bill.RecordsByResource
+	if req.Voided {
+		byProject, byResource = voidedByProject, voidedByResource
+	}
+	if req.Id == "" || req.Voided {
+		if s.Project != "" {
+			return byProject.Scan(v, schema.NodeID(tree.Find(v, s.Project).Born), before, true)
+		}
+		return byResource.Scan(v, schema.NodeID(tree.Find(v, s.Resource).Born), before, true)
+	}
+	return func(yield func(bill.Record) bool) {
+		key := SeenKeyOf(tree.Find(v, s.Resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
+		if r, ok := bill.RecordsSeen.Find(v, key); ok {
+			yield(r)
+		}
+	}
+}
+
+// AllRecords returns the records that the scope may have, in the order of their ends for each node,
+// beginning with a time.
+func (s Scope) AllRecords(r kv.Reader, from int64) iter.Seq[bill.Record] {
+	return func(yield func(bill.Record) bool) {
+		top, by := s.Project, bill.RecordsByProject
+		if top == "" {
+			top, by = s.Resource, bill.RecordsByResource
+		}
+		if top == "" {
+			bill.Records.From(r, bill.RecordKey{End: from})(yield)
+			return
+		}
+		for n := range tree.Subtree(r, top, "") {
+			for one := range by.Scan(r, schema.NodeID(n.Born), bill.RecordKey{End: from}, false) {
+				if !yield(one) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// MaxMonths is how many months a report can cover.
+const MaxMonths = 120
+
+// MonthsOf returns the period of a report.
+func MonthsOf(req *pb.UsageReportRequest, now int64) (from, until int64, err error) {
+	from, until = req.FromUnixNanos, req.UntilUnixNanos
+	if from == 0 {
+		from, _ = calendar.Month(now)
+	}
+	if until == 0 {
+		_, until = calendar.Month(from)
+	}
+	for _, t := range [...]int64{from, until} {
+		if month, _ := calendar.Month(t); month != t {
+			return 0, 0, fault.Invalid.New("a report is of whole months (UTC), not from or until %s", calendar.Format(t))
+		}
+	}
+	if until <= from || until-from > MaxMonths*31*calendar.Day {
+		return 0, 0, fault.Invalid.New("a report from %s until %s: it has 1 to %d months", calendar.Format(from), calendar.Format(until), MaxMonths)
+	}
+	return from, until, nil
+}

@@ -1,0 +1,185 @@
+package meter
+
+import (
+	"errors"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/userlimit"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Submit counts records, each exactly once.
+var Submit = command.Since(2, command.Routine(command.Define(&schema.Commands, "usage.submit", maySubmit, submit)))
+
+// What became of a record.
+const (
+	outcomeCounted   = "counted"
+	outcomeDuplicate = "duplicate"
+	outcomeFailed    = "failed"
+	OutcomeRefused   = "refused"
+)
+
+// maySubmit: who provides a resource reports its usage. The project has no say in it.
+func maySubmit(_ kv.Reader, req *pb.SubmitUsageRequest) ([]command.Need, error) {
+	if len(req.Records) < 1 || len(req.Records) > schema.MaxRecords {
+		return nil, fault.Invalid.New("%d records: a call has 1 to %d", len(req.Records), schema.MaxRecords)
+	}
+	needs, _ := command.Public(nil, req)
+	met := make(map[path.Path]bool)
+	for _, r := range req.Records {
+		p, err := schema.ParseResource(r.GetResource())
+		if err != nil || met[p] {
+			continue // the record is refused
+		}
+		met[p] = true
+		needs = append(needs, command.Need{Operation: command.Meter, Path: p})
+	}
+	if len(met) > schema.MaxResources {
+		return nil, fault.Invalid.New("records of %d resources: a call has those of at most %d", len(met), schema.MaxResources)
+	}
+	more, err := checkImportLabel(req.Label, req.Records)
+	return append(needs, more...), err
+}
+
+func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse, error) {
+	batch := NewBatch(tx)
+	res, err := batch.submitLabelled(req.Label, req.Records, CountOptions{})
+	if err != nil {
+		return nil, err
+	}
+	batch.BookCorrections()
+	if req.OnlyIfFunded {
+		return res, batch.mustBePaid()
+	}
+	return res, nil
+}
+
+// submitAll returns a result for each record. An invalid record is refused without failing the others.
+func (batch *Batch) submitAll(records []*pb.UsageRecord, h CountOptions) (*pb.SubmitUsageResponse, error) {
+	res := &pb.SubmitUsageResponse{Index: batch.tx.Index}
+	for _, r := range records {
+		s, err := ParseRecord(r, batch.tx.Caller.Principal)
+		if f, ok := errors.AsType[*fault.Fault](err); ok {
+			res.Results = append(res.Results, &pb.UsageResult{State: OutcomeRefused, Reason: f.Message})
+			continue
+		}
+		result, err := batch.Submit(&s, h)
+		if err != nil {
+			return nil, err
+		}
+		res.Results = append(res.Results, result)
+	}
+	return res, nil
+}
+
+// Submit counts a record, unless it was counted before. One that failed is tried again, and is kept
+// as it is now if it fails again.
+func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageResult, error) {
+	n := tree.Find(batch.tx, s.Resource)
+	if n == nil { // the caller is an operator
+		return nil, command.NotFound(s.Resource)
+	}
+	key := SeenKeyOf(n.Born, s.Source, s.ID)
+	if was, ok := bill.RecordsSeen.Find(batch.tx, key); ok {
+		result := &pb.UsageResult{State: outcomeDuplicate, Differs: was.ContentHash != s.contentHash(), FirstIndex: was.Key.ID.Index}
+		if batch.tx.Format >= 3 && !options.uncharged && !result.Differs && plan.IsUncharged(bill.AllSeries.Ref(batch.tx, was.Series).Plan) {
+			if options.imported {
+				return batch.chargeHistory(s, was, options.origin.ID)
+			}
+			result.Reason = "it was loaded as history and is not charged: send it with --history --charge to bill it"
+		}
+		return result, nil
+	}
+	var result *pb.UsageResult
+	var reason string
+	if batch.tx.Format >= 3 {
+		result = batch.findCopy(s, key)
+	}
+	if result == nil {
+		result = batch.findRefunded(s, key, options)
+	}
+	if result == nil {
+		batch.warning = ""
+		reason = batch.count(s, key, options)
+		result = &pb.UsageResult{State: outcomeCounted, Reason: batch.warning}
+	}
+	if reason != "" && options.imported { // a retry would not know whether to charge it
+		return &pb.UsageResult{State: OutcomeRefused, Reason: reason}, nil
+	}
+	failing, looked := batch.failed[n.Born]
+	if !looked {
+		count, _ := FailedCounts.Get(batch.tx, schema.NodeID(n.Born))
+		failing = count.N > 0
+	}
+	batch.failed[n.Born] = failing || reason != ""
+	if !failing && reason == "" {
+		return result, nil
+	}
+	before, again := failuresSeen.Find(batch.tx, key)
+	switch {
+	case reason == "" && again:
+		Failures.Delete(batch.tx.Tx, before.ID)
+		failedLimit.Release(batch.tx, before.ID)
+		return result, countFailed(batch.tx, n.Born, -1)
+	case reason == "":
+		return result, nil
+	case again: // it now has the contents of this call, so it belongs to its import or to none
+		Failures.Put(batch.tx.Tx, FailedRecord{before.ID, key, before.When, reason, *s, options.origin.ID})
+		return &pb.UsageResult{State: outcomeFailed, Reason: reason}, nil
+	}
+	id := batch.tx.NewID()
+	if err := failedLimit.Charge(batch.tx, userlimit.User(tree.RefTo(batch.tx, batch.tx.Caller.Principal)), id); err != nil {
+		return nil, err
+	}
+	Failures.Insert(batch.tx.Tx, FailedRecord{id, key, batch.tx.Time, reason, *s, options.origin.ID})
+	return &pb.UsageResult{State: outcomeFailed, Reason: reason}, countFailed(batch.tx, n.Born, 1)
+}
+
+// mustBePaid settles the bills that changed, and refuses when the new usage is not paid in full. An older
+// debt of other funds does not matter.
+func (batch *Batch) mustBePaid() error {
+	if batch.tx.Format < 4 {
+		return batch.mustBePaidFormat3()
+	}
+	for _, key := range batch.Bills {
+		b, _ := bill.Table.Get(batch.tx, key)
+		st := b.Evaluate(batch.tx, batch.Versions(key.Resource, key.Plan), batch.tx.Time)
+		var refusals []error
+		changed := batch.changedParts(st)
+		for _, i := range changed {
+			if !st.Parts[i].Funds.IsCharged() {
+				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
+					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
+			}
+			funds := st.Timeline().At(min(st.Parts[i].Used.Last, batch.tx.Time))
+			payee, _ := st.Versions.PaidTo(funds.Asset)
+			funds.Payee = payee.Path
+			refusals = append(refusals, funds.Refusal(batch.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.Dues(i).Sum()), batch.tx.Time))
+		}
+		st.Reconcile(batch.tx)
+		st.Finish(batch.tx)
+		if j := slices.IndexFunc(changed, st.IsDue); j >= 0 {
+			return refusals[j]
+		}
+	}
+	return nil
+}
+
+// changedParts returns the parts of a bill that the counted records added to.
+func (batch *Batch) changedParts(st *bill.State) (changed []int) {
+	for i := range st.Parts {
+		accrues := batch.sealed[st.Bill.Key] && len(st.Segments) > 0 && int(st.Segments[len(st.Segments)-1].Part) == i
+		if accrues || batch.joined[partKey{st.Bill.Key, uint32(i)}] {
+			changed = append(changed, i)
+		}
+	}
+	return changed
+}

@@ -1,0 +1,151 @@
+package meter
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// SubmittedRecord is a record as its provider sent it.
+type SubmittedRecord struct {
+	Source, ID                              string
+	Project, Resource                       path.Path
+	Plan, Instance, Space, Consumer, Region string
+	Start, End                              int64
+	Measures                                []SubmittedMeasure
+}
+
+func (s *SubmittedRecord) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&s.Source, &s.ID).Path(&s.Project, &s.Resource)
+	f = f.Text(&s.Plan, &s.Instance, &s.Space, &s.Consumer, &s.Region).Int(&s.Start, &s.End)
+	return kv.List(f, &s.Measures, schema.MaxMeasures, (*SubmittedMeasure).fields)
+}
+
+func (s *SubmittedRecord) encode() []byte { return kv.Append(make([]byte, 0, 256), s.fields) }
+
+// ScaledMeasures returns the measures in 10^-digits. It is not ok if one has more digits after the point.
+func (s *SubmittedRecord) ScaledMeasures(digits uint8) (all []plan.Measure, ok bool) {
+	all = make([]plan.Measure, 0, len(s.Measures))
+	for _, m := range s.Measures {
+		whole, fraction, _ := strings.Cut(m.Quantity, ".")
+		if len(fraction) > int(digits) {
+			return nil, false
+		}
+		n, text := new(big.Int), whole+fraction+strings.Repeat("0", int(digits)-len(fraction))
+		if small, err := strconv.ParseInt(text, 10, 64); err == nil { // several times faster
+			n.SetInt64(small)
+		} else {
+			n.SetString(text, 10)
+		}
+		all = append(all, plan.Measure{Name: m.Name, Quantity: n})
+	}
+	return all, true
+}
+
+// contentHash returns a short hash of what the record says.
+func (s *SubmittedRecord) contentHash() uint64 {
+	h := sha256.Sum256(s.encode())
+	return binary.BigEndian.Uint64(h[:])
+}
+
+// Describe returns the record as the API has it.
+func (s *SubmittedRecord) Describe() *pb.UsageRecord {
+	r := &pb.UsageRecord{
+		Source: s.Source, Id: s.ID, Project: string(s.Project), Resource: string(s.Resource), Plan: s.Plan, Instance: s.Instance,
+		Space: s.Space, Consumer: s.Consumer, Region: s.Region, StartUnixNanos: s.Start, EndUnixNanos: s.End,
+	}
+	for _, m := range s.Measures {
+		r.Measures = append(r.Measures, &pb.UsageMeasure{Name: m.Name, Quantity: m.Quantity})
+	}
+	return r
+}
+
+// SubmittedMeasure is a measure with its quantity as decimal text.
+type SubmittedMeasure struct{ Name, Quantity string }
+
+func (m *SubmittedMeasure) fields(f kv.Fields) kv.Fields { return f.Text(&m.Name, &m.Quantity) }
+
+// ParseRecord refuses a record that breaks a rule of its fields.
+func ParseRecord(req *pb.UsageRecord, caller path.Path) (s SubmittedRecord, err error) {
+	s = SubmittedRecord{
+		Source: req.Source, ID: req.Id, Plan: req.Plan, Instance: req.Instance, Space: req.Space, Consumer: req.Consumer,
+		Region: req.Region, Start: req.StartUnixNanos, End: req.EndUnixNanos,
+	}
+	if s.Source == "" {
+		s.Source = string(caller)
+	}
+	if s.Start == 0 {
+		s.Start = s.End
+	}
+	if s.Project, err = schema.ParseProject(req.Project); err != nil {
+		return s, err
+	}
+	if s.Resource, err = schema.ParseResource(req.Resource); err != nil {
+		return s, err
+	}
+	for _, one := range [...]struct {
+		name, value string
+		least       int
+	}{
+		{"source", s.Source, 1}, {"id", s.ID, 1}, {"instance", s.Instance, 1},
+		{"space", s.Space, 0}, {"consumer", s.Consumer, 0}, {"region", s.Region, 0},
+	} {
+		if err := schema.CheckLabel(one.name, one.value, one.least); err != nil {
+			return s, err
+		}
+	}
+	if err := schema.CheckName("plan", s.Plan); err != nil {
+		return s, err
+	}
+	switch {
+	case s.End <= 0 || s.Start < 0:
+		return s, fault.Invalid.New("end and start are times after 1970; end is needed")
+	case s.Start > s.End:
+		return s, fault.Invalid.New("the usage ends before it starts")
+	case s.Start%schema.Millisecond != 0 || s.End%schema.Millisecond != 0:
+		return s, fault.Invalid.New("start and end are whole milliseconds")
+	case len(req.Measures) < 1 || len(req.Measures) > schema.MaxMeasures:
+		return s, fault.Invalid.New("%d measures: a record has 1 to %d", len(req.Measures), schema.MaxMeasures)
+	}
+	s.Measures = make([]SubmittedMeasure, 0, len(req.Measures))
+	for _, m := range req.Measures {
+		if err := schema.CheckName("measure", m.GetName()); err != nil {
+			return s, err
+		}
+		if !schema.IsDecimal(m.Quantity) {
+			return s, fault.Invalid.New("measure %s is %s: it is a decimal number of at most %d bytes", m.Name, fault.Quote(m.Quantity), schema.MaxQuantityLength)
+		}
+		s.Measures = append(s.Measures, SubmittedMeasure{m.Name, schema.TrimZeros(m.Quantity)})
+	}
+	slices.SortFunc(s.Measures, func(a, b SubmittedMeasure) int { return strings.Compare(a.Name, b.Name) })
+	for i := range s.Measures[1:] {
+		if s.Measures[i].Name == s.Measures[i+1].Name {
+			return s, fault.Invalid.New("measure %s is there twice", s.Measures[i].Name)
+		}
+	}
+	if size := len(s.encode()); size > maxRecord {
+		return s, fault.Invalid.New("the record has %d bytes, at most %d are allowed", size, maxRecord)
+	}
+	return s, nil
+}
+
+const maxRecord = 4096
+
+// SeenKeyOf returns the key by which a repeated record is recognized.
+func SeenKeyOf(resource uint64, source, id string) (k bill.SeenKey) {
+	k.Resource = resource
+	h := sha256.Sum256(kv.AppendString(kv.AppendString(make([]byte, 0, 128), source), id))
+	copy(k.Hash[:], h[:])
+	return k
+}

@@ -1,0 +1,257 @@
+package meter
+
+import (
+	"cmp"
+	"math/big"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Void takes back records that were counted.
+var Void = command.Since(3, command.Audited(command.Define(&schema.Commands, "usage.void", mayVoid, void), func(req *pb.VoidUsageRequest) *command.Note {
+	n := schema.NoteAbout("void "+strconv.Itoa(len(req.Ids))+" records of "+req.Resource+": "+req.Reason, req.Resource)
+	n.Details = strings.Join(req.Ids, ", ")
+	return n
+}))
+
+// contentKey identifies a record together with what it says.
+type contentKey struct {
+	seen        bill.SeenKey
+	contentHash uint64
+}
+
+// AppendKey implements kv.Key.
+func (k contentKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(k.seen.AppendKey(b), k.contentHash)
+}
+
+// Voided records are kept as long as counted ones. Sending one again changes nothing, but its id is
+// free for a corrected record.
+var (
+	voided = kv.NewTable(&schema.Tables, "usage/voided", (*bill.Record).Fields, func(r bill.Record) bill.RecordKey { return r.Key }, 0)
+
+	VoidedByContent = kv.NewUnique(&schema.Tables, voided, "usage/voided_by_content",
+		func(r bill.Record) contentKey { return contentKey{r.Seen, r.ContentHash} }).Filtered()
+
+	voidedByProject = kv.NewIndex(&schema.Tables, voided, "usage/voided_by_project",
+		func(r bill.Record, add func(schema.NodeID)) { add(schema.NodeID(r.Project)) })
+
+	voidedByResource = kv.NewIndex(&schema.Tables, voided, "usage/voided_by_resource",
+		func(r bill.Record, add func(schema.NodeID)) { add(schema.NodeID(r.Seen.Resource)) })
+)
+
+// maxSearched is how many records of a resource are searched for an id whose source is not given.
+const maxSearched = 100_000
+
+func mayVoid(_ kv.Reader, req *pb.VoidUsageRequest) ([]command.Need, error) {
+	if len(req.Ids) == 0 {
+		return nil, fault.Invalid.New("name the ids of the records to void")
+	}
+	if err := schema.CheckLabel("reason", req.Reason, 1); err != nil {
+		return nil, err
+	}
+	return mayNameFailed(req.Resource, req.Source, req.Ids)
+}
+
+func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, error) {
+	resource, err := schema.FindResource(tx, req.Resource)
+	if err != nil {
+		return nil, err
+	}
+	list, err := findToVoid(tx, resource.Born, req)
+	if err != nil {
+		return nil, err
+	}
+	res, err := VoidRecords(tx, list, req.Reason)
+	if err != nil {
+		return nil, err
+	}
+	res.AlreadyVoided = uint64(len(req.Ids) - len(list))
+	return res, nil
+}
+
+// VoidRecords voids counted records, and refunds what was overpaid.
+func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsageResponse, error) {
+	batch := NewBatch(tx)
+	batch.ListChanges = true
+	list = batch.sealBillsOf(list)
+	for i, r := range list {
+		switch {
+		case r.Paid && tx.Format < 4:
+			return nil, fault.Conflict.New("record %s belongs to a job, which was paid without a bill: refund its payment in the ledger", fault.Quote(r.ID))
+		case tx.Time >= bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End):
+			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.ID), schema.MonthName(r.Key.End))
+		case tx.Format >= 4 && wasVoidedFor(tx, r.Seen, reason):
+			return nil, fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
+				fault.Quote(r.ID)).With("id", r.ID)
+		}
+		bill.Records.Delete(tx.Tx, r.Key)
+		r.Void = bill.Voiding{When: tx.Time, By: tx.Caller.Principal, Reason: reason}
+		voided.Insert(tx.Tx, r)
+		list[i] = r
+	}
+	var billed []bill.Record
+	var credits []*pb.Credited
+	for _, r := range list {
+		if !r.Paid {
+			billed = append(billed, r)
+			continue
+		}
+		refunds, err := refundPaidRecord(tx, &r, reason)
+		if err != nil {
+			return nil, err
+		}
+		credits = append(credits, refunds...)
+	}
+	if err := batch.uncount(billed); err != nil {
+		return nil, err
+	}
+	res := &pb.VoidUsageResponse{Index: tx.Index, Voided: uint64(len(list)), Changes: batch.BookCorrections()}
+	res.Credits = ShowCredits(tx, credits)
+	batch.SettleChanged()
+	return res, nil
+}
+
+// wasVoidedFor reports whether an earlier record with the same source and id was voided for the reason.
+// A corrected record may reuse the id, and a repeated request must not void it.
+func wasVoidedFor(r kv.Reader, key bill.SeenKey, reason string) bool {
+	for earlier := range VoidedByContent.WithPrefix(r, key) {
+		if earlier.Void.Reason == reason {
+			return true
+		}
+	}
+	return false
+}
+
+// findToVoid returns the records that a request names, except for those that are already voided.
+func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list []bill.Record, err error) {
+	missing := make(map[string]bool)
+	for _, id := range req.Ids {
+		if r, ok := bill.RecordsSeen.Find(tx, SeenKeyOf(resource, cmp.Or(req.Source, string(tx.Caller.Principal)), id)); ok {
+			list = append(list, r)
+		} else {
+			missing[id] = true
+		}
+	}
+	if len(missing) == 0 {
+		return list, nil
+	}
+	// Voided records count as matches too: otherwise a repeated request could go on to void the
+	// record that another source sent with the same id.
+	sources := make(map[string]string)
+	for _, index := range [...]*kv.Index[schema.NodeID, bill.Record]{voidedByResource, bill.RecordsByResource} {
+		if index == bill.RecordsByResource && req.Source != "" {
+			break
+		}
+		searched := 0
+		for r := range index.Scan(tx, schema.NodeID(resource), nil, true) {
+			searched++
+			if searched > maxSearched {
+				break
+			}
+			if !missing[r.ID] || req.Source != "" && r.Source != req.Source {
+				continue
+			}
+			if other, ok := sources[r.ID]; ok && other != r.Source {
+				return nil, fault.Conflict.New("several sources have sent a record %s: name the source", fault.Quote(r.ID)).With("id", r.ID)
+			}
+			sources[r.ID] = r.Source
+			if r.Void.When == 0 {
+				list = append(list, r)
+			}
+		}
+	}
+	for _, id := range req.Ids {
+		if missing[id] && sources[id] == "" {
+			return nil, fault.NotFound.New("no counted record %s was found: check its id and source with acquired usage records", fault.Quote(id)).With("id", id)
+		}
+	}
+	return list, nil
+}
+
+// uncount removes the effect of records that have been deleted.
+func (batch *Batch) uncount(list []bill.Record) error {
+	if err := batch.leaveParts(list); err != nil {
+		return err
+	}
+	var stale []StaleTotal
+	ending := make(map[[2]uint64][]bill.Record)
+	for _, r := range list {
+		batch.uncountForCap(&r)
+		s := bill.AllSeries.Ref(batch.tx, r.Series)
+		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
+		month, _ := calendar.Month(r.Key.End)
+		bill.Splits.Delete(batch.tx.Tx, schema.BillKey{Month: cmp.Or(r.Month, month), ProjectPlanKey: s.PlanKey()}) // so that it is rebuilt
+		for i := range version.Metrics {
+			switch m, q := &version.Metrics[i], r.Quantities[i]; {
+			case m.Function == plan.Sum:
+				batch.adjustTotal(s, m, month, r.Month, new(big.Int).Neg(q))
+			case m.Function == plan.Maximum && q.Sign() > 0, m.Function == plan.Interval && r.Month == 0 && !r.Paid:
+				stale = append(stale, StaleTotal{s, m, month})
+			}
+		}
+		if r.SetsGauges() && len(version.Gauges()) > 0 {
+			key := [2]uint64{r.Project, uint64(r.Key.End)}
+			if _, ok := ending[key]; !ok {
+				ending[key] = nil
+				for other := range bill.RecordsByProject.Scan(batch.tx, schema.NodeID(r.Project), bill.RecordKey{End: r.Key.End}, false) {
+					if other.Key.End != r.Key.End {
+						break
+					}
+					ending[key] = append(ending[key], other)
+				}
+			}
+			batch.resetGauges(s, r.Key.End, ending[key])
+		}
+	}
+	err := batch.Recount(stale)
+	batch.markStaleMaxima()
+	return err
+}
+
+// TotalIn returns the key of a total for usage of a month that is booked in a later one, or in its own if
+// booked is 0.
+func TotalIn(s *bill.Series, m *plan.Metric, month, booked int64) bill.TotalKey {
+	if booked == 0 {
+		return bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision, Late: 0}
+	}
+	return bill.TotalKey{Series: s.ID, Month: booked, Metric: m.Name, Revision: m.Revision, Late: month}
+}
+
+// adjustTotal changes the total of a sum or a max, and its line.
+func (batch *Batch) adjustTotal(s *bill.Series, m *plan.Metric, month, booked int64, by *big.Int) {
+	if by.Sign() == 0 {
+		return
+	}
+	key := TotalIn(s, m, month, booked)
+	if batch.paidOnly {
+		batch.adjustPaid(s, key, by)
+		return
+	}
+	batch.saveClosed(s, key.Month)
+	if m.Function == plan.Maximum && key.Late == 0 && batch.tx.Format >= 4 { // the max may pass to another of them
+		for _, id := range MergedSeries(batch.tx, s, m, month) {
+			batch.saveClosed(bill.AllSeries.Ref(batch.tx, id), month)
+		}
+	}
+	was, _ := bill.Totals.Get(batch.tx, key)
+	bill.Totals.Put(batch.tx.Tx, bill.Total{Key: key, Quantity: schema.Add(was.Quantity, by)})
+	batch.adjustLine(s, key, by, nil)
+}
+
+func (batch *Batch) adjustLine(s *bill.Series, key bill.TotalKey, n, rate *big.Int) {
+	batch.WatchBill(s, key.Month)
+	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.Month, Revision: key.Revision, Late: key.Late, Paid: false})
+	l.Quantity, l.Rate = schema.Add(l.Quantity, n), schema.Add(l.Rate, rate)
+	bill.Lines.Put(batch.tx.Tx, l)
+	batch.scheduleBill(s, key.Month)
+}
