@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
@@ -55,4 +56,38 @@ var (
 	Submit = meter.Submit
 	// Void takes back records that were counted.
 	Void = meter.Void
+)
+
+// Plans, allocations, caps and corrections of bills.
+var (
+	// GrantAllocation moves money from a source account into a new allocation.
+	GrantAllocation = admin.GrantAllocation
+	// ChangeAllocation changes the amount, the period or the settings of an allocation.
+	ChangeAllocation = admin.ChangeAllocation
+	// CancelAllocation ends an allocation now.
+	CancelAllocation = admin.CancelAllocation
+	// RenewAllocation grants the next allocation after one.
+	RenewAllocation = admin.RenewAllocation
+	// Credit gives back some or all of what a project was charged for a resource in a month.
+	Credit = admin.Credit
+	// PayDebts pays unpaid bills with funds that were not valid for their usage.
+	PayDebts = admin.PayDebts
+	// Reassign charges counted usage to the funds that are valid for it according to today's dates.
+	Reassign = admin.Reassign
+	// PreviewReassign returns what Reassign would change.
+	PreviewReassign = admin.PreviewReassign
+	// WriteOff cancels what is still due on bills, or makes it due again.
+	WriteOff = admin.WriteOff
+	// SetMemberCap sets the default cap of a project's members, or an exception for one.
+	SetMemberCap = admin.SetMemberCap
+	// RemoveMemberCap removes an exception, or all caps of a project.
+	RemoveMemberCap = admin.RemoveMemberCap
+	// MemberCaps lists the members of a project with their caps, and what they have used.
+	MemberCaps = admin.MemberCaps
+	// WithdrawPlan deletes a version that has not started.
+	WithdrawPlan = admin.WithdrawPlan
+	// PutPlan makes a plan, or its next version.
+	PutPlan = admin.PutPlan
+	// Plans lists the plans of a resource.
+	Plans = admin.Plans
 )

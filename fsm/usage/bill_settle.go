@@ -3,6 +3,7 @@ package usage
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
@@ -36,7 +37,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 // what is more than an entry bears is done with the next.
 func Expire(tx *command.Tx) (all bool) {
 	if tx.Format >= 4 { // a renewal must be there before a bill looks for its funds
-		expireAllocations(tx)
+		admin.ExpireAllocations(tx)
 	}
 	var late []bill.Scheduled
 	for d := range bill.Schedule.All(tx) {
@@ -56,7 +57,7 @@ func Expire(tx *command.Tx) (all bool) {
 		b.Settle(tx)
 	}
 	if tx.Format < 4 {
-		expireAllocations(tx)
+		admin.ExpireAllocations(tx)
 	}
 	meter.ContinueRepricing(tx)
 	meter.DeleteExpiredRecords(tx)

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
@@ -16,7 +17,7 @@ import (
 
 // Hooks keep a project or a resource from being removed while money is due for it or its usage
 // still accrues. Records, totals and bills stay as history.
-var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: grantFirst}
+var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
 	if err := checkNoJobsRun(tx, p); err != nil {
@@ -102,7 +103,7 @@ func retireProject(tx *command.Tx, p path.Path) {
 	funds.Spendings.Delete(tx.Tx, funds.BudgetKey{Month: month, Payer: p})
 	funds.BudgetWarnings.Delete(tx.Tx, p)
 	funds.ProjectClassTable.Delete(tx.Tx, schema.NodeID(tree.Find(tx, p).Born))
-	cancelAllocations(tx, tree.Find(tx, p).Born)
+	admin.CancelAllocations(tx, tree.Find(tx, p).Born)
 	meter.Removals.Put(tx.Tx, meter.Removal{Project: p, When: tx.Time - tx.Time%calendar.Second})
 }
 

@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -24,12 +24,12 @@ import (
 
 var (
 	// SetMemberCap sets the default cap of a project's members, or an exception for one.
-	SetMemberCap = command.Since(4, command.Audited(command.Define(&Commands, "usage.set_member_cap", maySetMemberCap, setMemberCap), noteSetMemberCap))
+	SetMemberCap = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.set_member_cap", maySetMemberCap, setMemberCap), noteSetMemberCap))
 	// RemoveMemberCap removes an exception, or all caps of a project.
 	RemoveMemberCap = command.Since(4, command.Audited(command.Essential(
-		command.Define(&Commands, "usage.remove_member_cap", mayRemoveMemberCap, removeMemberCap)), noteRemoveMemberCap))
+		command.Define(&schema.Commands, "usage.remove_member_cap", mayRemoveMemberCap, removeMemberCap)), noteRemoveMemberCap))
 	// MemberCaps lists the members of a project with their caps, and what they have used.
-	MemberCaps = command.DefineQuery(&Commands, "usage.member_caps", maySeeMemberCaps, listMemberCaps)
+	MemberCaps = command.DefineQuery(&schema.Commands, "usage.member_caps", maySeeMemberCaps, listMemberCaps)
 )
 
 // capNeeds is the rule of the calls about caps. The member may be empty.

@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ import (
 )
 
 // Credit gives back some or all of what a project was charged for a resource in a month.
-var Credit = command.Since(4, command.Audited(command.Define(&Commands, "usage.credit", mayCredit, credit), noteCredit))
+var Credit = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.credit", mayCredit, credit), noteCredit))
 
 func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
 	_, err := schema.ParseProject(req.Project)

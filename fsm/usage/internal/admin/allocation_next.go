@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -19,10 +19,10 @@ import (
 // This file grants a project's first allocation, and the one that follows another.
 
 // RenewAllocation grants the next allocation after one.
-var RenewAllocation = command.Since(4, command.Audited(command.Define(&Commands, "allocation.renew", mayRenew, grantNext), noteRenew))
+var RenewAllocation = command.Since(4, command.Audited(command.Define(&schema.Commands, "allocation.renew", mayRenew, grantNext), noteRenew))
 
-// grantFirst grants the allocation that comes with a new project.
-func grantFirst(tx *command.Tx, req *pb.CreateProjectRequest) error {
+// GrantFirst grants the allocation that comes with a new project.
+func GrantFirst(tx *command.Tx, req *pb.CreateProjectRequest) error {
 	asked := req.Allocation
 	if asked == nil {
 		return nil

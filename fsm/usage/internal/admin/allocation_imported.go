@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"math/big"

@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -21,9 +21,12 @@ import (
 
 // The commands that create and change allocations.
 var (
-	GrantAllocation  = command.Since(3, command.Audited(command.Define(&Commands, "allocation.grant", mayGrant, grant), noteGrant))
-	ChangeAllocation = command.Since(3, command.Audited(command.Define(&Commands, "allocation.change", mayChangeAllocation, changeAllocation), noteChange))
-	CancelAllocation = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "allocation.cancel", mayCancelAllocation, cancelAllocation)), noteCancel))
+	// GrantAllocation moves money from a source account into a new allocation.
+	GrantAllocation = command.Since(3, command.Audited(command.Define(&schema.Commands, "allocation.grant", mayGrant, grant), noteGrant))
+	// ChangeAllocation changes the amount, the period or the settings of an allocation.
+	ChangeAllocation = command.Since(3, command.Audited(command.Define(&schema.Commands, "allocation.change", mayChangeAllocation, changeAllocation), noteChange))
+	// CancelAllocation ends an allocation now.
+	CancelAllocation = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "allocation.cancel", mayCancelAllocation, cancelAllocation)), noteCancel))
 )
 
 func checkAllocationTerms(start, end int64, atEnd string) error {

@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"slices"
@@ -17,7 +17,7 @@ import (
 // can be withdrawn, or moved to make room for one that starts earlier.
 
 // WithdrawPlan deletes a version that has not started.
-var WithdrawPlan = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "usage.withdraw_plan", mayWithdrawPlan, withdrawPlan)),
+var WithdrawPlan = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.withdraw_plan", mayWithdrawPlan, withdrawPlan)),
 	func(req *pb.WithdrawPlanRequest) *command.Note {
 		return schema.NoteAbout("withdraw version "+strconv.Itoa(int(req.Version))+" of plan "+req.Name+" of "+req.Resource, req.Resource)
 	}))

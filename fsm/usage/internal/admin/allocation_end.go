@@ -1,13 +1,49 @@
-package usage
+package admin
 
 import (
 	"slices"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
+
+// maxEnded is of how many projects one log entry ends the allocations. The others follow with the next.
+const maxEnded = 20
+
+// ExpireAllocations updates the allocations that are due.
+func ExpireAllocations(tx *command.Tx) {
+	for ended := range maxEnded {
+		d, ok := funds.FirstAllocationDue(tx)
+		if !ok || d.When > tx.Time || ended > 0 && tx.StepDone() {
+			return
+		}
+		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
+		updateAllocations(tx, funds.AllocationByID(tx, d.ID).Project)
+		if tx.Format >= 4 { // each project has a line of its own
+			audit.EndExpiry(tx)
+		}
+	}
+}
+
+// updateAllocations updates a project's allocations that have something scheduled. It first settles
+// the project's bills, so that debts are paid before any remainder leaves.
+func updateAllocations(tx *command.Tx, of tree.Ref) {
+	if tx.Format >= 4 {
+		funds.RenewAllocations(tx, of)
+	}
+	if n := of.Find(tx); n != nil {
+		_, _, _ = bill.SettleAll(tx, n) // if there are too many, they are settled within an hour
+	}
+	for _, old := range slices.Collect(funds.AllocationsOfProject(tx, of.Born)) {
+		if old.Due != 0 {
+			funds.UpdateAllocationOf(tx, old.Account)
+		}
+	}
+}
 
 // cancelAfterPaying ends the allocation, pays for the usage of its period, and gives what was carried
 // into it back to its predecessors, to wait for the next successor.
@@ -32,8 +68,8 @@ func cancelAfterPaying(tx *command.Tx, a *funds.Allocation) {
 	a.Update(tx)
 }
 
-// cancelAllocations returns the money of a project that is being removed.
-func cancelAllocations(tx *command.Tx, born uint64) {
+// CancelAllocations returns the money of a project that is being removed.
+func CancelAllocations(tx *command.Tx, born uint64) {
 	for _, a := range slices.Collect(funds.AllocationsOfProject(tx, born)) {
 		if a.Due != 0 {
 			a.Cancel(tx)

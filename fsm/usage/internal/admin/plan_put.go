@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -22,10 +22,10 @@ import (
 )
 
 // PutPlan makes a plan, or its next version.
-var PutPlan = command.Since(2, command.Audited(command.Define(&Commands, "usage.put_plan", mayPutPlan, putPlan), notePlan))
+var PutPlan = command.Since(2, command.Audited(command.Define(&schema.Commands, "usage.put_plan", mayPutPlan, putPlan), notePlan))
 
 // Plans lists the plans of a resource.
-var Plans = command.DefineQuery(&Commands, "usage.plans", maySeePlans, listPlans)
+var Plans = command.DefineQuery(&schema.Commands, "usage.plans", maySeePlans, listPlans)
 
 func notePlan(req *pb.PutPlanRequest) *command.Note {
 	n := &command.Note{What: "put plan " + req.GetPlan().GetName() + " of " + req.GetPlan().GetResource()}
@@ -60,13 +60,13 @@ func mayPutPlan(_ kv.Reader, req *pb.PutPlanRequest) ([]command.Need, error) {
 
 // What becomes of usage without a price.
 const (
-	free = "free"
-	fail = "fail"
+	withoutPriceFree = "free"
+	withoutPriceFail = "fail"
 )
 
 // parsePlan reads what is the same in any state.
 func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
-	version = plan.Version{ID: plan.PlanID{Name: req.Name}, From: req.FromUnixNanos, FailWithoutPrice: req.WithoutPrice == fail, Digits: uint8(req.Digits)}
+	version = plan.Version{ID: plan.PlanID{Name: req.Name}, From: req.FromUnixNanos, FailWithoutPrice: req.WithoutPrice == withoutPriceFail, Digits: uint8(req.Digits)}
 	switch {
 	case req.Version != 0:
 		return version, fault.Invalid.New("the version of a plan is not chosen: leave it out")
@@ -74,7 +74,7 @@ func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
 		return version, fault.Invalid.New("the plan begins at %s: it begins at a whole second after 1970", calendar.Format(req.FromUnixNanos))
 	case req.Digits > schema.MaxDigits:
 		return version, fault.Invalid.New("digits %d: a measure has at most %d digits after the point", req.Digits, schema.MaxDigits)
-	case req.WithoutPrice != free && req.WithoutPrice != fail:
+	case req.WithoutPrice != withoutPriceFree && req.WithoutPrice != withoutPriceFail:
 		return version, fault.Invalid.New(`without_price %s: it is "free" or "fail"`, fault.Quote(req.WithoutPrice))
 	case len(req.Metrics) < 1 || len(req.Metrics) > schema.MaxMetrics:
 		return version, fault.Invalid.New("%d metrics: a plan has 1 to %d", len(req.Metrics), schema.MaxMetrics)
@@ -246,13 +246,13 @@ func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, err
 	return res, nil
 }
 
-// describePlan gives the plan as the API has it.
+// describePlan returns the plan as the API has it.
 func describePlan(r kv.Reader, version *plan.Version, resource path.Path, told *acl.Names) *pb.UsagePlan {
 	shown := &pb.UsagePlan{
-		Resource: string(resource), Name: version.ID.Name, Version: version.VersionNumber(), FromUnixNanos: version.From, WithoutPrice: free, Digits: uint32(version.Digits),
+		Resource: string(resource), Name: version.ID.Name, Version: version.VersionNumber(), FromUnixNanos: version.From, WithoutPrice: withoutPriceFree, Digits: uint32(version.Digits),
 	}
 	if version.FailWithoutPrice {
-		shown.WithoutPrice = fail
+		shown.WithoutPrice = withoutPriceFail
 	}
 	for _, one := range version.Revenue {
 		shown.Revenue = append(shown.Revenue, told.Of(one.To.Path))

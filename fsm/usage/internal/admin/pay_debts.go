@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ import (
 )
 
 // PayDebts pays unpaid bills with funds that were not valid for their usage.
-var PayDebts = command.Since(4, command.Audited(command.Define(&Commands, "usage.pay_debts", mayPayDebts, payDebts), notePayDebts))
+var PayDebts = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.pay_debts", mayPayDebts, payDebts), notePayDebts))
 
 // mayPayDebts leaves the permission on an allocation's source to the body.
 func mayPayDebts(_ kv.Reader, req *pb.PayDebtsRequest) ([]command.Need, error) {

@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 )
 
 // WriteOff cancels what is still due on bills, or makes it due again.
-var WriteOff = command.Since(3, command.Audited(command.Define(&Commands, "usage.write_off", mayWriteOff, writeOff), noteWriteOff))
+var WriteOff = command.Since(3, command.Audited(command.Define(&schema.Commands, "usage.write_off", mayWriteOff, writeOff), noteWriteOff))
 
 func mayWriteOff(_ kv.Reader, req *pb.WriteOffRequest) ([]command.Need, error) {
 	if _, err := schema.ParseProject(req.Project); err != nil {

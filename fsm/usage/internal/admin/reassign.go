@@ -1,4 +1,4 @@
-package usage
+package admin
 
 import (
 	"cmp"
@@ -20,9 +20,9 @@ import (
 
 var (
 	// Reassign charges counted usage to the funds that are valid for it according to today's dates.
-	Reassign = command.Since(4, command.Audited(command.Define(&Commands, "usage.reassign", mayReassign, reassign), noteReassign))
+	Reassign = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.reassign", mayReassign, reassign), noteReassign))
 	// PreviewReassign returns what Reassign would change.
-	PreviewReassign = command.DefineQuery(&Commands, "usage.preview_reassign", mayPreviewReassign, previewReassign)
+	PreviewReassign = command.DefineQuery(&schema.Commands, "usage.preview_reassign", mayPreviewReassign, previewReassign)
 )
 
 func mayReassign(r kv.Reader, req *pb.ReassignRequest) ([]command.Need, error) {

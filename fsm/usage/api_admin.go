@@ -1,0 +1,32 @@
+package usage
+
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/admin"
+	pb "acquired/proto/acquired/v1"
+)
+
+// ImportNote is the description of an allocation that was loaded from another portal. Such an
+// allocation is granted only what was left of its award.
+type ImportNote = admin.ImportNote
+
+// ParseImportNote reads the description of any allocation.
+func ParseImportNote(description string) ImportNote {
+	return admin.ParseImportNote(description)
+}
+
+// CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.
+func CheckRenewable(r kv.Reader, name string) error {
+	return admin.CheckRenewable(r, name)
+}
+
+// Renewal returns the grant that renews an allocation at a time, with the defaults filled in.
+func Renewal(a *pb.ProjectAllocation, req *pb.RenewAllocationRequest, now int64) *pb.GrantAllocationRequest {
+	return admin.Renewal(a, req, now)
+}
+
+// PayableDebt adds up what PayDebts could pay of some bills from an allocation with an asset and
+// resources. It returns "" if that is nothing.
+func PayableDebt(unpaid []*pb.UsageBill, asset string, resources []string) string {
+	return admin.PayableDebt(unpaid, asset, resources)
+}
