@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/slurm"
 )
 
 // Closing months.
@@ -90,4 +91,36 @@ var (
 	PutPlan = admin.PutPlan
 	// Plans lists the plans of a resource.
 	Plans = admin.Plans
+)
+
+// Slurm and its connector.
+var (
+	// Allow counts and pays a connector's records, and resizes allowances.
+	Allow = slurm.Allow
+	// DropAllowances releases the allowances of a resource.
+	DropAllowances = slurm.DropAllowances
+	// Roster lists projects with their members and funds, for a connector.
+	Roster = slurm.Roster
+	// Allowances lists allowances in money, for people.
+	Allowances = slurm.Allowances
+	// UnixNames lists principals with their Unix names, for a connector.
+	UnixNames = slurm.UnixNames
+	// PinUnixNames makes the last part of each principal's path its Unix name, unless it has one.
+	PinUnixNames = slurm.PinUnixNames
+	// BindAccount gives a project an account of a Slurm cluster.
+	BindAccount = slurm.BindAccount
+	// EnforceProject says whether the connector changes Slurm for a project.
+	EnforceProject = slurm.EnforceProject
+	// SchedulerAccounts lists the accounts that projects have on a Slurm cluster.
+	SchedulerAccounts = slurm.SchedulerAccounts
+	// SaveAssociations stores and deletes saved settings.
+	SaveAssociations = slurm.SaveAssociations
+	// SavedAssociations lists the saved settings of a resource.
+	SavedAssociations = slurm.SavedAssociations
+	// ConfirmHeld lets the connector make the changes that it has held back.
+	ConfirmHeld = slurm.ConfirmHeld
+	// RefundSlurmJobs voids the records of Slurm jobs.
+	RefundSlurmJobs = slurm.RefundSlurmJobs
+	// MoveSlurmJobs charges Slurm jobs to another project.
+	MoveSlurmJobs = slurm.MoveSlurmJobs
 )

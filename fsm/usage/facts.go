@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/slurm"
 )
 
 // This file says what the audit log records of billing: see package facts. The watchers stay in one
@@ -119,8 +120,8 @@ var _ = facts.Watch(funds.MemberUses, func(r kv.Reader, u *funds.MemberUse, s *f
 	}
 }).Omit(facts.Traffic, "Running", "Used")
 
-var _ = facts.Watch(bindings, func(_ kv.Reader, b *binding, s *facts.Set) {
-	s.Add(facts.Node(b.project), "Slurm account", "on "+b.cluster).Text("account", b.account).Text("mode", b.mode)
+var _ = facts.Watch(slurm.Bindings, func(_ kv.Reader, b *slurm.Binding, s *facts.Set) {
+	s.Add(facts.Node(b.Project), "Slurm account", "on "+b.Cluster).Text("account", b.Account).Text("mode", b.Mode)
 })
 
 var _ = facts.Watch(schema.ClosingPolicies, func(r kv.Reader, policy *schema.ClosingPolicy, s *facts.Set) {
@@ -137,9 +138,3 @@ func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
 var _ = facts.Watch(schema.MonthHolds, func(_ kv.Reader, h *schema.MonthHold, s *facts.Set) {
 	s.Add(facts.At(tree.Resources), "hold", "on "+schema.MonthName(h.Month)).Time("until", h.Until)
 })
-
-// The audit log leaves out these tables.
-var (
-	_ = facts.Ignore(facts.Derived, savedCounts)
-	_ = facts.Ignore(schema.ConnectorReason, allAliases, boundClusters, savedAssociations)
-)

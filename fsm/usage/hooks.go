@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/slurm"
 	"acquired/proto/fault"
 )
 
@@ -20,7 +21,7 @@ import (
 var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
-	if err := checkNoJobsRun(tx, p); err != nil {
+	if err := slurm.CheckNoJobsRun(tx, p); err != nil {
 		return err
 	}
 	switch {
@@ -49,7 +50,7 @@ func checkProjectIdle(tx *command.Tx, n *tree.Node) error {
 
 func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 	if tx.Format >= 4 {
-		if err := checkNothingSaved(tx, n.Path); err != nil {
+		if err := slurm.CheckNothingSaved(tx, n.Path); err != nil {
 			return err
 		}
 	}
@@ -81,14 +82,14 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 // onRemove cancels a project's allocations, and keeps the next project at its path from inheriting
 // this month's spending or late records.
 func onRemove(tx *command.Tx, p path.Path) {
-	removeAllowances(tx, p)
+	slurm.RemoveAllowances(tx, p)
 	funds.RemoveCaps(tx, p)
 	if tx.Format < 4 {
 		onRemoveFormat3(tx, p)
 		return
 	}
 	if tree.IsProject(p) || tree.IsResource(p) {
-		removeBindings(tx, p)
+		slurm.RemoveBindings(tx, p)
 	}
 	if tree.IsProject(p) {
 		of := tree.RefTo(tx, p)

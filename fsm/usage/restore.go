@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/slurm"
 )
 
 // A rebuilt cluster skips version numbers of each plan: spareVersions, and one for each minute since the backup
@@ -16,7 +17,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	if tx.Format < 4 {
 		return
 	}
-	keepSchedulerState(tx, r)
+	slurm.KeepSchedulerState(tx, r)
 	if r.Record.Rebuild {
 		skipped := spareVersions + uint32((r.Record.Time-r.Record.BackupTime)/(60*calendar.Second))
 		sinceOrigin := spareVersions + uint32(r.Age/(60*calendar.Second))

@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"math/big"
@@ -60,11 +60,11 @@ func (l *jobListing) fundsOf(r *bill.Record, s *bill.Series) *funds.Snapshot {
 		return &funds.Snapshot{}
 	}
 	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
-	if l.sheets[key] == nil {
+	if l.breakdowns[key] == nil {
 		b := bill.StoredOrEmpty(l.v, key, s.Paths)
-		l.sheets[key] = &b.Load(l.v, l.versionsOf(s), l.v.Time).Breakdown
+		l.breakdowns[key] = &b.Load(l.v, l.versionsOf(s), l.v.Time).Breakdown
 	}
-	if parts := l.sheets[key].Parts; int(r.Part) < len(parts) {
+	if parts := l.breakdowns[key].Parts; int(r.Part) < len(parts) {
 		return &parts[r.Part].Funds
 	}
 	return &funds.Snapshot{}

@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"cmp"
@@ -21,9 +21,9 @@ import (
 
 var (
 	// Roster lists projects with their members and funds, for a connector.
-	Roster = command.DefineQuery(&Commands, "usage.roster", maySeeRoster, listRoster)
+	Roster = command.DefineQuery(&schema.Commands, "usage.roster", maySeeRoster, listRoster)
 	// Allowances lists allowances in money, for people.
-	Allowances = command.DefineQuery(&Commands, "usage.allowances", maySeeAllowances, listAllowances)
+	Allowances = command.DefineQuery(&schema.Commands, "usage.allowances", maySeeAllowances, listAllowances)
 )
 
 const (
@@ -151,14 +151,6 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 		last, res.Allowances = a.Key, append(res.Allowances, shown)
 	}
 	return res, nil
-}
-
-// currentAlias returns a project's account in the scheduler of a resource, or "".
-func currentAlias(r kv.Reader, key funds.AllowanceKey) string {
-	if known, _ := allAliases.Get(r, key); len(known.names) > 0 {
-		return known.names[0]
-	}
-	return ""
 }
 
 // subprojectsOf returns the accounts of the wanted projects below the allowance's that it pays for.

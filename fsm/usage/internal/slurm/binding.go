@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"cmp"
@@ -20,11 +20,11 @@ import (
 // existing one to a project. Bindings belong to a cluster's name, because they can precede its resource.
 var (
 	// BindAccount gives a project an account of a Slurm cluster.
-	BindAccount = command.Since(4, command.Audited(command.Define(&Commands, "usage.bind_account", mayBindAccount, bindAccount), noteBinding))
+	BindAccount = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.bind_account", mayBindAccount, bindAccount), noteBinding))
 	// EnforceProject says whether the connector changes Slurm for a project.
-	EnforceProject = command.Since(4, command.Audited(command.Define(&Commands, "usage.enforce_project", mayEnforceProject, enforceProject), noteEnforcing))
+	EnforceProject = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.enforce_project", mayEnforceProject, enforceProject), noteEnforcing))
 	// SchedulerAccounts lists the accounts that projects have on a Slurm cluster.
-	SchedulerAccounts = command.DefineQuery(&Commands, "usage.scheduler_accounts", maySeeSchedulerAccounts, listSchedulerAccounts)
+	SchedulerAccounts = command.DefineQuery(&schema.Commands, "usage.scheduler_accounts", maySeeSchedulerAccounts, listSchedulerAccounts)
 )
 
 const (
@@ -44,50 +44,52 @@ func (k bindingKey) AppendKey(b []byte) []byte {
 	return kv.StringKey(k.cluster).AppendKey(kv.AppendUint64Key(b, k.project))
 }
 
-type binding struct {
-	project                tree.Ref
-	cluster, account, mode string
+// Binding is a project's account on a Slurm cluster.
+type Binding struct {
+	Project                tree.Ref
+	Cluster, Account, Mode string
 }
 
-func (b *binding) fields(f kv.Fields) kv.Fields {
-	return f.With(b.project.Fields).Text(&b.cluster, &b.account, &b.mode)
+func (b *Binding) fields(f kv.Fields) kv.Fields {
+	return f.With(b.Project.Fields).Text(&b.Cluster, &b.Account, &b.Mode)
 }
 
-func (b binding) key() bindingKey { return bindingKey{b.project.Born, b.cluster} }
+func (b Binding) key() bindingKey { return bindingKey{b.Project.Born, b.Cluster} }
 
 func accountTerm(cluster, account string) kv.StringKey { return kv.StringKey(account + " " + cluster) }
 
 var (
-	bindings = kv.NewTable(&Schema, "usage/binding", (*binding).fields, binding.key, 0).Filtered()
+	// Bindings has one row for each project and cluster.
+	Bindings = kv.NewTable(&schema.Tables, "usage/binding", (*Binding).fields, Binding.key, 0).Filtered()
 
-	bindingsByAccount = kv.NewIndex(&Schema, bindings, "usage/binding_by_account", func(b binding, add func(kv.StringKey)) {
-		if b.account != "" {
-			add(accountTerm(b.cluster, b.account))
+	bindingsByAccount = kv.NewIndex(&schema.Tables, Bindings, "usage/binding_by_account", func(b Binding, add func(kv.StringKey)) {
+		if b.Account != "" {
+			add(accountTerm(b.Cluster, b.Account))
 		}
 	})
 )
 
-func bindingsOf(r kv.Reader, project uint64) []binding {
-	return slices.Collect(bindings.Between(r, bindingKey{project: project}, bindingKey{project: project + 1}))
+func bindingsOf(r kv.Reader, project uint64) []Binding {
+	return slices.Collect(Bindings.Between(r, bindingKey{project: project}, bindingKey{project: project + 1}))
 }
 
 // findBinding returns the binding that a request changes, which may be new.
-func findBinding(r kv.Reader, project, named string) (binding, error) {
+func findBinding(r kv.Reader, project, named string) (Binding, error) {
 	n, err := schema.FindProject(r, project)
 	if err != nil {
-		return binding{}, err
+		return Binding{}, err
 	}
 	cluster := chooseCluster(r, named)
 	if cluster == "" {
-		return binding{}, errNoCluster()
+		return Binding{}, errNoCluster()
 	}
-	if b, ok := bindings.Get(r, bindingKey{n.Born, cluster}); ok {
+	if b, ok := Bindings.Get(r, bindingKey{n.Born, cluster}); ok {
 		return b, nil
 	}
 	if len(bindingsOf(r, n.Born)) == maxBindings {
-		return binding{}, fault.Exhausted.New("%s has accounts on %d clusters, which is the limit", n.Path, maxBindings)
+		return Binding{}, fault.Exhausted.New("%s has accounts on %d clusters, which is the limit", n.Path, maxBindings)
 	}
-	return binding{project: tree.RefTo(r, n.Path), cluster: cluster}, nil
+	return Binding{Project: tree.RefTo(r, n.Path), Cluster: cluster}, nil
 }
 
 func mayChangeBinding(r kv.Reader, project, cluster string) ([]command.Need, error) {
@@ -126,42 +128,35 @@ func bindAccount(tx *command.Tx, req *pb.BindAccountRequest) (*pb.BindAccountRes
 	}
 	if req.Account == "" {
 		unbind(tx, b)
-		return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.cluster}, nil
+		return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.Cluster}, nil
 	}
-	if holder := holderOf(tx, b.cluster, req.Account); holder != 0 && holder != b.project.Born {
-		return nil, fault.Conflict.New("the account %s of the cluster %s belongs to another project: find it with acquired slurm accounts, and unbind it first", req.Account, b.cluster)
+	if holder := holderOf(tx, b.Cluster, req.Account); holder != 0 && holder != b.Project.Born {
+		return nil, fault.Conflict.New("the account %s of the cluster %s belongs to another project: find it with acquired slurm accounts, and unbind it first", req.Account, b.Cluster)
 	}
-	if b.account != "" && b.account != req.Account {
-		giveBack(tx, b, func(account string) bool { return account == b.account })
+	if b.Account != "" && b.Account != req.Account {
+		giveBack(tx, b, func(account string) bool { return account == b.Account })
 	}
-	b.account = req.Account
-	bindings.Put(tx.Tx, b)
-	return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.cluster}, nil
+	b.Account = req.Account
+	Bindings.Put(tx.Tx, b)
+	return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.Cluster}, nil
 }
 
 // holderOf returns the birth number of the project that has an account, or 0.
 func holderOf(r kv.Reader, cluster, account string) uint64 {
 	for b := range bindingsByAccount.Scan(r, accountTerm(cluster, account), nil, false) {
-		return b.project.Born
+		return b.Project.Born
 	}
 	for _, resource := range resourcesOf(r, cluster) {
 		for a := range allAliases.All(r) {
 			if a.key.Resource != resource.Born || a.current() != account {
 				continue
 			}
-			if b, _ := bindings.Get(r, bindingKey{a.key.Project, cluster}); b.account == "" { // or it has another by now
+			if b, _ := Bindings.Get(r, bindingKey{a.key.Project, cluster}); b.Account == "" { // or it has another by now
 				return a.key.Project
 			}
 		}
 	}
 	return 0
-}
-
-func (a *aliases) current() string {
-	if len(a.names) == 0 {
-		return ""
-	}
-	return a.names[0]
 }
 
 // accountNames returns the names that projects have or had on a resource.
@@ -175,14 +170,14 @@ func accountNames(r kv.Reader, resource uint64) map[string]bool {
 	return named
 }
 
-func unbind(tx *command.Tx, b binding) { giveBack(tx, b, func(string) bool { return true }) }
+func unbind(tx *command.Tx, b Binding) { giveBack(tx, b, func(string) bool { return true }) }
 
 // giveBack deletes a binding, and returns some accounts of its project to the site. The connector then puts
 // their settings back.
-func giveBack(tx *command.Tx, b binding, chosen func(account string) bool) {
-	bindings.Delete(tx.Tx, b.key())
-	for _, resource := range resourcesOf(tx, b.cluster) {
-		key := funds.AllowanceKey{Project: b.project.Born, Resource: resource.Born}
+func giveBack(tx *command.Tx, b Binding, chosen func(account string) bool) {
+	Bindings.Delete(tx.Tx, b.key())
+	for _, resource := range resourcesOf(tx, b.Cluster) {
+		key := funds.AllowanceKey{Project: b.Project.Born, Resource: resource.Born}
 		had, _ := allAliases.Get(tx, key)
 		if left := slices.DeleteFunc(slices.Clone(had.names), chosen); len(left) > 0 {
 			allAliases.Put(tx.Tx, aliases{key, left})
@@ -191,7 +186,7 @@ func giveBack(tx *command.Tx, b binding, chosen func(account string) bool) {
 		}
 		for _, account := range had.names {
 			saved, ok := savedAssociations.Get(tx, associationKey{resource: resource.Born, account: account})
-			if ok && chosen(account) && holderOf(tx, b.cluster, account) == 0 {
+			if ok && chosen(account) && holderOf(tx, b.Cluster, account) == 0 {
 				saved.managed = false
 				saved.store(tx)
 			}
@@ -215,12 +210,12 @@ func enforceProject(tx *command.Tx, req *pb.EnforceProjectRequest) (*pb.EnforceP
 	if err != nil {
 		return nil, err
 	}
-	b.mode = "enforce"
+	b.Mode = "enforce"
 	if req.Off {
-		b.mode = "observe"
+		b.Mode = "observe"
 	}
-	bindings.Put(tx.Tx, b)
-	return &pb.EnforceProjectResponse{Index: tx.Index, Cluster: b.cluster}, nil
+	Bindings.Put(tx.Tx, b)
+	return &pb.EnforceProjectResponse{Index: tx.Index, Cluster: b.Cluster}, nil
 }
 
 func maySeeSchedulerAccounts(_ kv.Reader, req *pb.SchedulerAccountsRequest) ([]command.Need, error) {
@@ -244,9 +239,9 @@ func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest)
 		if n.Kind != tree.Kept || !reads(n.Path) {
 			continue
 		}
-		b, _ := bindings.Get(v, bindingKey{n.Born, cluster})
-		shown := &pb.SchedulerAccount{Project: string(n.Path), Account: b.account, Mode: b.mode}
-		if b.account != "" {
+		b, _ := Bindings.Get(v, bindingKey{n.Born, cluster})
+		shown := &pb.SchedulerAccount{Project: string(n.Path), Account: b.Account, Mode: b.Mode}
+		if b.Account != "" {
 			shown.BoundBy = "administrator"
 		}
 		for _, resource := range resources {
@@ -270,8 +265,8 @@ func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest)
 
 // describeAccess adds to a project of the roster whether, and under which account, it may use the resource.
 func describeAccess(v *command.Reading, p *pb.RosterProject, of, resource *tree.Node, cluster string) {
-	if b, ok := bindings.Get(v, bindingKey{of.Born, strings.ToLower(cluster)}); ok {
-		p.Binding = &pb.AccountBinding{Account: b.account, Mode: b.mode}
+	if b, ok := Bindings.Get(v, bindingKey{of.Born, strings.ToLower(cluster)}); ok {
+		p.Binding = &pb.AccountBinding{Account: b.Account, Mode: b.Mode}
 	}
 	p.Barred = whyBarred(v, of.Path, resource.Path, v.Time)
 	p.FundedElsewhere = len(p.Aliases) == 0 && isFundedElsewhere(v, of.Path, resource.Path)

@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"cmp"
@@ -88,18 +88,18 @@ type jobListing struct {
 	told  *acl.Names
 	reads *acl.History
 	// The maps save repeating work for each job.
-	readable map[tree.Ref]bool
-	prices   map[funds.AllowanceKey]queuePrice
-	series   map[bill.SeriesID]*bill.Series
-	plans    map[schema.ProjectPlanKey]plan.Versions
-	sheets   map[schema.BillKey]*bill.Breakdown
+	readable   map[tree.Ref]bool
+	prices     map[funds.AllowanceKey]queuePrice
+	series     map[bill.SeriesID]*bill.Series
+	plans      map[schema.ProjectPlanKey]plan.Versions
+	breakdowns map[schema.BillKey]*bill.Breakdown
 }
 
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
 		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[bill.SeriesID]*bill.Series),
-		plans: make(map[schema.ProjectPlanKey]plan.Versions), sheets: make(map[schema.BillKey]*bill.Breakdown),
+		plans: make(map[schema.ProjectPlanKey]plan.Versions), breakdowns: make(map[schema.BillKey]*bill.Breakdown),
 	}
 	l.most, _ = command.Lines(req.Limit)
 	l.in, _ = meter.ParseScope(req.Project, req.Resource)

@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ type boundCluster struct {
 
 func (c *boundCluster) fields(f kv.Fields) kv.Fields { return f.With(c.resource.Fields).Text(&c.name) }
 
-var boundClusters = kv.NewTable(&Schema, "usage/bound_cluster", (*boundCluster).fields,
+var boundClusters = kv.NewTable(&schema.Tables, "usage/bound_cluster", (*boundCluster).fields,
 	func(c boundCluster) schema.NodeID { return schema.NodeID(c.resource.Born) }, 0)
 
 // bindCluster binds a resource to the first cluster that connects to it, and refuses any other.

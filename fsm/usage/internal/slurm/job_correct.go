@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"cmp"
@@ -19,12 +19,12 @@ import (
 
 var (
 	// RefundSlurmJobs voids the records of Slurm jobs.
-	RefundSlurmJobs = command.Since(4, command.Audited(command.Define(&Commands, "usage.refund_slurm_jobs", mayRefundSlurmJobs, refundSlurmJobs),
+	RefundSlurmJobs = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.refund_slurm_jobs", mayRefundSlurmJobs, refundSlurmJobs),
 		func(req *pb.RefundSlurmJobsRequest) *command.Note {
 			return schema.NoteAbout("refund "+describeSlurmJobs(req.Jobs)+": "+req.Reason, req.Resource)
 		}))
 	// MoveSlurmJobs charges Slurm jobs to another project.
-	MoveSlurmJobs = command.Since(4, command.Audited(command.Define(&Commands, "usage.move_slurm_jobs", mayMoveSlurmJobs, moveSlurmJobs),
+	MoveSlurmJobs = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.move_slurm_jobs", mayMoveSlurmJobs, moveSlurmJobs),
 		func(req *pb.MoveSlurmJobsRequest) *command.Note {
 			what := "move " + describeSlurmJobs(req.Jobs) + " to " + req.To
 			if req.Reason != "" {

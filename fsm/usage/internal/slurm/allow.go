@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"cmp"
@@ -22,9 +22,9 @@ import (
 
 var (
 	// Allow counts and pays a connector's records, and resizes allowances.
-	Allow = command.Since(3, command.Routine(command.Define(&Commands, "usage.allow", mayAllow, allow)))
+	Allow = command.Since(3, command.Routine(command.Define(&schema.Commands, "usage.allow", mayAllow, allow)))
 	// DropAllowances releases the allowances of a resource.
-	DropAllowances = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
+	DropAllowances = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
 		func(req *pb.DropAllowancesRequest) *command.Note {
 			return schema.NoteAbout("release the allowances of "+cmp.Or(req.Project, "all projects")+" for "+req.Resource, req.Resource)
 		}))

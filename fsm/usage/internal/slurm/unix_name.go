@@ -1,4 +1,4 @@
-package usage
+package slurm
 
 import (
 	"cmp"
@@ -20,9 +20,9 @@ import (
 
 var (
 	// UnixNames lists principals with their Unix names, for a connector.
-	UnixNames = command.DefineQuery(&Commands, "usage.unix_names", mayListUnixNames, listUnixNames)
+	UnixNames = command.DefineQuery(&schema.Commands, "usage.unix_names", mayListUnixNames, listUnixNames)
 	// PinUnixNames makes the last part of each principal's path its Unix name, unless it has one.
-	PinUnixNames = command.Since(4, command.Routine(command.Define(&Commands, "usage.pin_unix_names", mayPinUnixNames, pinUnixNames)))
+	PinUnixNames = command.Since(4, command.Routine(command.Define(&schema.Commands, "usage.pin_unix_names", mayPinUnixNames, pinUnixNames)))
 )
 
 func mayListUnixNames(_ kv.Reader, req *pb.UnixNamesRequest) ([]command.Need, error) {
@@ -115,4 +115,19 @@ func pinUnixNames(tx *command.Tx, req *pb.PinUnixNamesRequest) (*pb.PinUnixNames
 		tx.Note(note)
 	}
 	return res, nil
+}
+
+// ownUnixName returns the name under which the caller's Slurm jobs run, or "" for an operator.
+func ownUnixName(v *command.Reading) (string, error) {
+	if v.Caller.Operator {
+		return "", nil
+	}
+	if name := identity.UnixName(v, v.Caller.Principal); name != "" {
+		return name, nil
+	}
+	name := v.Caller.Principal.Base()
+	if identity.ByUnixName(v, name) != "" {
+		return "", fault.Conflict.New("you have no Unix name, and %s is somebody else's: ask an administrator for one, or list the jobs of a user or of all", fault.Quote(name))
+	}
+	return name, nil
 }

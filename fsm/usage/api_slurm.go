@@ -1,0 +1,27 @@
+package usage
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/slurm"
+	pb "acquired/proto/acquired/v1"
+)
+
+// SlurmJobs returns the query that lists Slurm jobs. queueOf returns the queue of the resource with a
+// birth number, or nil.
+func SlurmJobs(queueOf func(resource uint64) *Queue) command.Query[*pb.SlurmJobsRequest, *pb.SlurmJobsResponse] {
+	return slurm.SlurmJobs(queueOf)
+}
+
+// Queue is the last complete report of a resource's connector.
+type Queue = slurm.Queue
+
+// CompareQueued orders the jobs of a queue, the newest first.
+func CompareQueued(a, b *pb.QueuedJob) int {
+	return slurm.CompareQueued(a, b)
+}
+
+// CheckQueueReport returns a query that refuses a part of a report unless it is valid and comes from
+// the connector with the lease. Otherwise it calls accepted with the resource's birth number.
+func CheckQueueReport(accepted func(resource, index uint64)) command.Query[*pb.ReportQueueRequest, *pb.ReportQueueResponse] {
+	return slurm.CheckQueueReport(accepted)
+}

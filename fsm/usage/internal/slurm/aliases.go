@@ -1,0 +1,37 @@
+package slurm
+
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// maxAliases is how many names a project can have in a scheduler.
+const maxAliases = 8
+
+// aliases are the names of a project in the scheduler of a resource.
+type aliases struct {
+	key   funds.AllowanceKey
+	names []string
+}
+
+func (a *aliases) fields(f kv.Fields) kv.Fields {
+	return f.With(a.key.Fields).Texts(&a.names, maxAliases)
+}
+
+func (a *aliases) current() string {
+	if len(a.names) == 0 {
+		return ""
+	}
+	return a.names[0]
+}
+
+var allAliases = kv.NewTable(&schema.Tables, "usage/aliases", (*aliases).fields, func(a aliases) funds.AllowanceKey { return a.key }, 0)
+
+// currentAlias returns a project's account in the scheduler of a resource, or "".
+func currentAlias(r kv.Reader, key funds.AllowanceKey) string {
+	if known, _ := allAliases.Get(r, key); len(known.names) > 0 {
+		return known.names[0]
+	}
+	return ""
+}

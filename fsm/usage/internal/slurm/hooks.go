@@ -1,0 +1,101 @@
+package slurm
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// CheckNoJobsRun refuses to remove a project or resource while a scheduler runs jobs on its allowance.
+func CheckNoJobsRun(tx *command.Tx, p path.Path) error {
+	for _, a := range funds.AllowancesAt(tx, p) {
+		if a.Running > 0 {
+			return fault.Conflict.New("%s has running jobs on %s: wait for them, or see acquired slurm release", a.ProjectPath, a.ResourcePath).With("path", string(p))
+		}
+	}
+	return nil
+}
+
+// RemoveAllowances releases the allowances of a project or resource that is being removed.
+func RemoveAllowances(tx *command.Tx, p path.Path) {
+	for _, a := range funds.AllowancesAt(tx, p) {
+		a.Drop(tx)
+	}
+	born := tree.RefTo(tx, p).Born
+	var names []aliases
+	if tree.IsProject(p) {
+		names = slices.Collect(allAliases.Between(tx, funds.AllowanceKey{Project: born}, funds.AllowanceKey{Project: born + 1}))
+	} else if funds.Connectors.Ref(tx, schema.NodeID(born)) != nil {
+		funds.Connectors.Delete(tx.Tx, schema.NodeID(born))
+		names = slices.DeleteFunc(slices.Collect(allAliases.All(tx)), func(a aliases) bool { return a.key.Resource != born })
+	}
+	for _, a := range names {
+		allAliases.Delete(tx.Tx, a.key)
+	}
+}
+
+// CheckNothingSaved refuses to remove a resource whose Slurm still has the connector's settings.
+func CheckNothingSaved(r kv.Reader, p path.Path) error {
+	if count := countSaved(r, tree.RefTo(r, p).Born); count > 0 {
+		return errSettingsLeft(p, count)
+	}
+	return nil
+}
+
+// RemoveBindings forgets the Slurm accounts of a project, or the cluster of a resource.
+func RemoveBindings(tx *command.Tx, p path.Path) {
+	born := tree.RefTo(tx, p).Born
+	if tree.IsResource(p) {
+		boundClusters.Delete(tx.Tx, schema.NodeID(born))
+		return
+	}
+	for _, b := range bindingsOf(tx, born) {
+		Bindings.Delete(tx.Tx, b.key())
+	}
+}
+
+// KeepSchedulerState carries over a restore what describes Slurm, which the restore does not take back.
+func KeepSchedulerState(tx *command.Tx, r *command.Restore) {
+	knew := func(born uint64) bool { return r.Knew(tree.IndexOfBirth(born)) }
+	for _, b := range slices.Collect(Bindings.All(tx)) {
+		if knew(b.Project.Born) && b.Project.Find(r.Cluster) != nil {
+			unbind(tx, b)
+		}
+	}
+	for b := range Bindings.All(r.Cluster) {
+		if knew(b.Project.Born) {
+			Bindings.Put(tx.Tx, b)
+		}
+	}
+	for a := range allAliases.All(r.Cluster) {
+		if knew(a.key.Project) && knew(a.key.Resource) {
+			allAliases.Put(tx.Tx, a)
+		}
+	}
+	for _, s := range slices.Collect(savedAssociations.All(tx)) {
+		if knew(s.key.resource) {
+			savedAssociation{key: s.key}.store(tx)
+		}
+	}
+	for s := range savedAssociations.All(r.Cluster) {
+		if knew(s.key.resource) {
+			s.store(tx)
+		}
+	}
+	for _, c := range slices.Collect(boundClusters.All(tx)) {
+		if knew(c.resource.Born) {
+			boundClusters.Delete(tx.Tx, schema.NodeID(c.resource.Born))
+		}
+	}
+	for c := range boundClusters.All(r.Cluster) {
+		if knew(c.resource.Born) {
+			boundClusters.Put(tx.Tx, c)
+		}
+	}
+}
