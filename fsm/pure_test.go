@@ -186,6 +186,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/usage/internal/meter", billing("schema", "plan", "funds", "bill"), billingRule},
 	{"fsm/usage/internal/admin", billing("schema", "plan", "funds", "bill", "meter"), billingRule},
 	{"fsm/usage/internal/slurm", billing("schema", "plan", "funds", "bill", "meter"), billingRule},
+	{"fsm/usage/internal/report", billing("schema", "plan", "funds", "bill", "meter"), billingRule},
 	{"fsm/usage", billingBase + "fsm/usage/internal/...", domainRule},
 	{"fsm/bucket", base + "fsm/tree fsm/identity fsm/acl", domainRule},
 	{"fsm/job", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},

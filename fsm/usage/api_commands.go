@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/report"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/slurm"
 )
@@ -123,4 +124,29 @@ var (
 	RefundSlurmJobs = slurm.RefundSlurmJobs
 	// MoveSlurmJobs charges Slurm jobs to another project.
 	MoveSlurmJobs = slurm.MoveSlurmJobs
+)
+
+// Reports, statements and lists.
+var (
+	// Allocations lists allocations with their balances.
+	Allocations = report.Allocations
+	// Bills lists what is owed for a month, and what was paid.
+	Bills = report.Bills
+	// Receipt issues receipts for all that a project paid for a resource in a month, less refunds.
+	Receipt = report.Receipt
+	// Records lists counted or voided records.
+	Records = report.Records
+	// Failed lists the records that could not be counted.
+	Failed = report.Failed
+	// Running lists the instances whose gauges are accruing usage.
+	Running = report.Running
+	// Report adds up what was used.
+	Report = report.Report
+	// ByDepartment is the report by month, department and resource.
+	ByDepartment = report.ByDepartment
+	// Statement returns what a project was charged and paid in some months. Charges come from its bills and
+	// payments from the ledger's journal.
+	Statement = report.Statement
+	// Recharges lists which accounts paid for the usage of a month, whenever they paid.
+	Recharges = report.Recharges
 )

@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ import (
 )
 
 // Report adds up what was used.
-var Report = command.DefineQuery(&Commands, "usage.report", maySeeReport, report)
+var Report = command.DefineQuery(&schema.Commands, "usage.report", maySeeReport, report)
 
 // Limits of a report.
 const (
@@ -121,7 +121,7 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 	if err != nil {
 		return nil, err
 	}
-	b := newReporting(v, req.By)
+	b := newBuilder(v, req.By)
 	reads, looked := acl.HistoryFor(v), 0
 	if slices.Contains(req.By, byPeriod) {
 		if err := b.addPeriods(in, reads, cmp.Or(req.AtUnixNanos, v.Time)); err != nil {
@@ -156,8 +156,8 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 	return b.page(req.Cursor, most), nil
 }
 
-// reporting is a report that is being made.
-type reporting struct {
+// builder adds up the rows of a report.
+type builder struct {
 	v      *command.Reading
 	by     []string
 	rows   map[row]*sums
@@ -175,14 +175,14 @@ type reporting struct {
 	shortcut   func(s *bill.Series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) (taken bool)
 }
 
-func newReporting(v *command.Reading, by []string) *reporting {
-	return &reporting{
+func newBuilder(v *command.Reading, by []string) *builder {
+	return &builder{
 		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]plan.Versions), assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
 	}
 }
 
 // addLine adds a line, or all those of a gauge, which need not have a row for each month.
-func (b *reporting) addLine(l *bill.Line, from, until int64) {
+func (b *builder) addLine(l *bill.Line, from, until int64) {
 	s := &bill.Series{SeriesNames: bill.SeriesNames{Project: l.Key.Project, Resource: l.Key.Resource, Plan: l.Key.Plan}, Paths: l.Paths}
 	versions := b.versions(s)
 	if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function != plan.Gauge {
@@ -206,7 +206,7 @@ func (b *reporting) addLine(l *bill.Line, from, until int64) {
 	}
 }
 
-func (b *reporting) versions(s *bill.Series) plan.Versions {
+func (b *builder) versions(s *bill.Series) plan.Versions {
 	key := schema.ProjectPlanKey{Resource: s.Resource, Plan: s.Plan}
 	versions, ok := b.plans[key]
 	if !ok {
@@ -217,7 +217,7 @@ func (b *reporting) versions(s *bill.Series) plan.Versions {
 }
 
 // add adds what a series has in some months.
-func (b *reporting) add(s *bill.Series, from, until int64) {
+func (b *builder) add(s *bill.Series, from, until int64) {
 	versions := b.versions(s)
 	for t := range bill.Totals.From(b.v, bill.TotalKey{Series: s.ID, Month: from}) {
 		if t.Key.Series != s.ID || t.Key.Month >= until {
@@ -240,8 +240,8 @@ func (b *reporting) add(s *bill.Series, from, until int64) {
 	}
 }
 
-// page gives the rows after the cursor.
-func (b *reporting) page(cursor string, most int) *pb.UsageReportResponse {
+// page returns the rows after the cursor.
+func (b *builder) page(cursor string, most int) *pb.UsageReportResponse {
 	slices.SortFunc(b.order, row.compare)
 	if cursor != "" {
 		after, _ := rowAfter(cursor)

@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"math/big"
@@ -19,7 +19,7 @@ type pricedShare struct {
 }
 
 // enter adds a quantity to its rows, one for each asset. late is the closed month that it corrects, or 0.
-func (b *reporting) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
+func (b *builder) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
 	version, m := bill.PricedMetric(b.v, versions, s.Project, name, w.Revision, bill.UsageMonth(w.Month, late))
 	if b.shortcut != nil && late == 0 && n.Sign() != 0 && b.shortcut(s, version, m, w.Month, n) {
 		return
@@ -39,7 +39,7 @@ func (b *reporting) enter(s *bill.Series, versions plan.Versions, name string, w
 }
 
 // addShare adds a share of a quantity to the row of its asset.
-func (b *reporting) addShare(r row, version *plan.Version, m *plan.Metric, share pricedShare, n *big.Int) {
+func (b *builder) addShare(r row, version *plan.Version, m *plan.Metric, share pricedShare, n *big.Int) {
 	r.asset = share.Asset
 	sum := b.rows[r]
 	if sum == nil {
@@ -53,7 +53,7 @@ func (b *reporting) addShare(r row, version *plan.Version, m *plan.Metric, share
 
 // tariffs returns how a line is charged in a month, or could be. If the bill has it in several tariffs,
 // each of its series and days is divided in the same proportion.
-func (b *reporting) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill.LineID) []pricedShare {
+func (b *builder) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill.LineID) []pricedShare {
 	whole := big.NewRat(1, 1)
 	if system.CurrentFormat(b.v) < 4 {
 		return []pricedShare{{plan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
@@ -87,7 +87,7 @@ type billedMonth struct {
 	usual   plan.Tariff
 }
 
-func (b *reporting) billed(s *bill.Series, month int64) billedMonth {
+func (b *builder) billed(s *bill.Series, month int64) billedMonth {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	found, ok := b.months[key]
 	if ok {

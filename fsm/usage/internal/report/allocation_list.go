@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"iter"
@@ -18,7 +18,7 @@ import (
 )
 
 // Allocations lists allocations with their balances.
-var Allocations = command.DefineQuery(&Commands, "allocation.list", maySeeAllocations, listAllocations)
+var Allocations = command.DefineQuery(&schema.Commands, "allocation.list", maySeeAllocations, listAllocations)
 
 // maySeeAllocations leaves the permissions to the body, which checks each allocation.
 func maySeeAllocations(_ kv.Reader, req *pb.ListAllocationsRequest) ([]command.Need, error) {

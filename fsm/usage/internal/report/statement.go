@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ import (
 
 // Statement returns what a project was charged and paid in some months. Charges come from its bills and
 // payments from the ledger's journal.
-var Statement = command.DefineQuery(&Commands, "usage.statement", maySeeStatement, statementOf)
+var Statement = command.DefineQuery(&schema.Commands, "usage.statement", maySeeStatement, statementOf)
 
 // maxStatementLines bounds the lines and subtotals of a statement together.
 const maxStatementLines = 15_000
@@ -164,7 +164,7 @@ func (s *statement) addFigures(of tree.Ref) {
 		}
 		s.known = true
 		about := statementLine{project: string(b.ProjectPath), resource: s.told.Of(b.ResourcePath), plan: b.Key.Plan, period: schema.MonthName(b.Key.Month)}
-		s.addReliefs(&b, about)
+		s.addWaivers(&b, about)
 		if !s.withoutPayments {
 			s.addPayments(&b, about)
 		} else if b.Key.Month < s.month {
@@ -222,8 +222,8 @@ func (s *statement) addBill(key schema.BillKey, b billRow) {
 	}
 }
 
-// addReliefs adds what was written off a bill, and what was credited.
-func (s *statement) addReliefs(b *bill.Bill, l statementLine) {
+// addWaivers adds what was written off a bill, and what was credited.
+func (s *statement) addWaivers(b *bill.Bill, l statementLine) {
 	for c := range b.WriteOffsBefore(s.v, s.end) {
 		l.kind, l.reason = kindWriteOff, c.Reason
 		s.addAt(c.Key.Month, b.Payer.Asset, l, schema.Sub(nil, c.Amount))

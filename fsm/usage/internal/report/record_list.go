@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"cmp"
@@ -16,8 +16,10 @@ import (
 
 // The queries about single records.
 var (
-	Records = command.DefineQuery(&Commands, "usage.records", maySeeRecords, listRecords)
-	Failed  = command.DefineQuery(&Commands, "usage.failed", maySeeFailed, listFailed)
+	// Records lists counted or voided records.
+	Records = command.DefineQuery(&schema.Commands, "usage.records", maySeeRecords, listRecords)
+	// Failed lists the records that could not be counted.
+	Failed = command.DefineQuery(&schema.Commands, "usage.failed", maySeeFailed, listFailed)
 )
 
 func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, error) {

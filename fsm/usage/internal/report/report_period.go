@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"fmt"
@@ -38,7 +38,7 @@ type period struct {
 	from, to int64
 }
 
-// periodsOf gives the second, the minute, the hour, the day and the month of a time, and as many
+// periodsOf returns the second, the minute, the hour, the day and the month of a time, and as many
 // days and months before as the slack touches.
 func periodsOf(at, slack int64) (all []period) {
 	for _, of := range [...]struct {
@@ -64,15 +64,15 @@ func periodsOf(at, slack int64) (all []period) {
 	return all
 }
 
-// folded is what a metric of a series comes to in a period.
-type folded struct {
+// periodTotal is what a metric of a series comes to in a period.
+type periodTotal struct {
 	meter.IntervalTotal
 	s      *bill.Series
 	m      *plan.Metric
 	period period
 }
 
-type foldedKey struct {
+type periodTotalKey struct {
 	bill.TotalKey
 	period string
 }
@@ -84,7 +84,7 @@ const maxQuiet = 20 * 60 * calendar.Second
 // addPeriods works out the periods around a time of the records that had come by then. As Abacus
 // did, it looks at each period alone: a max is the greatest of the period, and an interval knows
 // only the records that end in it.
-func (b *reporting) addPeriods(in meter.Scope, reads *acl.History, at int64) error {
+func (b *builder) addPeriods(in meter.Scope, reads *acl.History, at int64) error {
 	if at > b.v.Time+maxQuiet {
 		at = b.v.Time
 	}
@@ -102,8 +102,8 @@ func (b *reporting) addPeriods(in meter.Scope, reads *acl.History, at int64) err
 	if err != nil {
 		return err
 	}
-	var order []*folded
-	met := make(map[foldedKey]*folded)
+	var order []*periodTotal
+	met := make(map[periodTotalKey]*periodTotal)
 	err = b.records(in, periods[len(periods)-1].from, func(r *bill.Record) {
 		s := known[r.Series]
 		if s == nil || r.Counted > at {
@@ -116,10 +116,10 @@ func (b *reporting) addPeriods(in meter.Scope, reads *acl.History, at int64) err
 				if m.Function == plan.Gauge || r.Key.End < p.from || r.Key.End >= p.to {
 					continue
 				}
-				key := foldedKey{bill.TotalKey{Series: s.ID, Metric: m.Name, Revision: m.Revision}, p.name}
+				key := periodTotalKey{bill.TotalKey{Series: s.ID, Metric: m.Name, Revision: m.Revision}, p.name}
 				f, ok := met[key]
 				if !ok {
-					f = &folded{meter.IntervalTotal{Total: bill.Total{Quantity: new(big.Int)}}, s, m, p}
+					f = &periodTotal{meter.IntervalTotal{Total: bill.Total{Quantity: new(big.Int)}}, s, m, p}
 					met[key], order = f, append(order, f)
 				}
 				f.add(r, version, i)
@@ -132,7 +132,7 @@ func (b *reporting) addPeriods(in meter.Scope, reads *acl.History, at int64) err
 	return err
 }
 
-func (f *folded) add(r *bill.Record, version *plan.Version, i int) {
+func (f *periodTotal) add(r *bill.Record, version *plan.Version, i int) {
 	switch q := r.Quantities[i]; f.m.Function {
 	case plan.Interval:
 		f.IntervalTotal.Add(r, q, r.Quantities[version.BeforeIndex(i)], f.period.from, f.period.to)
@@ -146,7 +146,7 @@ func (f *folded) add(r *bill.Record, version *plan.Version, i int) {
 }
 
 // enterPeriod has the next rows be of a period, and gives its month.
-func (b *reporting) enterPeriod(p period) int64 {
+func (b *builder) enterPeriod(p period) int64 {
 	b.period = p.name
 	month, _ := calendar.Month(p.from)
 	return month

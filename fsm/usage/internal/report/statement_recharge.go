@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ import (
 )
 
 // Recharges lists which accounts paid for the usage of a month, whenever they paid.
-var Recharges = command.DefineQuery(&Commands, "usage.recharges", maySeeRecharges, listRecharges)
+var Recharges = command.DefineQuery(&schema.Commands, "usage.recharges", maySeeRecharges, listRecharges)
 
 // costCodeTag is the annotation by which a finance office knows an account.
 const costCodeTag = "cost-code"

@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"encoding/base64"
@@ -15,7 +15,7 @@ import (
 )
 
 // Running lists the instances whose gauges are accruing usage.
-var Running = command.DefineQuery(&Commands, "usage.running", maySeeRunning, listRunning)
+var Running = command.DefineQuery(&schema.Commands, "usage.running", maySeeRunning, listRunning)
 
 func maySeeRunning(_ kv.Reader, req *pb.RunningUsageRequest) ([]command.Need, error) {
 	if _, err := command.Lines(req.Limit); err != nil {
@@ -41,7 +41,7 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	}
 	var found []entry
 	after, _ := rowAfter(req.Cursor)
-	b, told := &reporting{v: v, plans: make(map[schema.ProjectPlanKey]plan.Versions)}, acl.NamesFor(v, &v.Caller, v.Time)
+	b, told := &builder{v: v, plans: make(map[schema.ProjectPlanKey]plan.Versions)}, acl.NamesFor(v, &v.Caller, v.Time)
 	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *bill.Series, versions plan.Versions, name string) {
 		at := row{of: [10]string{told.Of(s.ResourcePath), s.Instance, string(s.ProjectPath), s.Plan, s.Space, s.Consumer, name, base64.RawURLEncoding.EncodeToString(s.ID[:])}}
 		p, ok := meter.RunningPoint(v, bill.PointKey{Series: s.ID, Metric: name, From: v.Time})

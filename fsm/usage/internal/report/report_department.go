@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"math"
@@ -21,7 +21,7 @@ import (
 )
 
 // ByDepartment is the report by month, department and resource.
-var ByDepartment = command.DefineQuery(&Commands, "usage.by_department", maySeeDepartments, reportDepartments)
+var ByDepartment = command.DefineQuery(&schema.Commands, "usage.by_department", maySeeDepartments, reportDepartments)
 
 // maxDepartmentRows keeps the one page of the report within the size of a response.
 const maxDepartmentRows = 20_000
@@ -38,12 +38,12 @@ func maySeeDepartments(_ kv.Reader, req *pb.UsageByDepartmentRequest) ([]command
 	return command.Public(nil, req)
 }
 
-// departmentReport gives the same figures as a report, with the department in place of the project, and
+// departmentReport returns the same figures as a report, with the department in place of the project, and
 // adds what was paid without metering.
 // It has all projects of a centre, so it adds up the quantities that have the same price before it
-// prices them, and reads of most bills only the sheet.
+// prices them, and reads of most bills only the breakdown.
 type departmentReport struct {
-	*reporting
+	*builder
 	from, until int64
 	pooled      schema.Tally[pricePool]
 
@@ -68,7 +68,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	if err != nil {
 		return nil, err
 	}
-	d := &departmentReport{reporting: newReporting(v, []string{"month", "resource"}), from: from, until: until}
+	d := &departmentReport{builder: newBuilder(v, []string{"month", "resource"}), from: from, until: until}
 	reads := acl.HistoryFor(v)
 	for next, more := (bill.LineKey{Month: schema.MaxTime}), true; more; {
 		next, more = d.addFrom(next, reads)
@@ -121,7 +121,7 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 	clear(d.months)
 }
 
-// readTariffs reads the sheets of the current project.
+// readTariffs reads the breakdowns of the current project.
 func (d *departmentReport) readTariffs() {
 	d.tariffs = make(map[schema.BillKey]plan.Tariff)
 	if system.CurrentFormat(d.v) < 4 {

@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 )
 
 // Bills lists what is owed for a month, and what was paid.
-var Bills = command.DefineQuery(&Commands, "usage.bills", maySeeBills, listBills)
+var Bills = command.DefineQuery(&schema.Commands, "usage.bills", maySeeBills, listBills)
 
 func maySeeBills(_ kv.Reader, req *pb.UsageBillsRequest) ([]command.Need, error) {
 	if _, err := command.Lines(req.Limit); err != nil {
@@ -112,7 +112,7 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 		}
 		first := after.bill.Project
 		if after.project != "" || first == 0 {
-			for n := range from(r, top, after.project) {
+			for n := range subtreeFrom(r, top, after.project) {
 				if !each(n.Path, n.Born) {
 					return
 				}
@@ -130,12 +130,23 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 	}
 }
 
-// from gives the nodes at and below a path, beginning with one of them if it is named.
-func from(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
+// subtreeFrom returns the nodes at and below a path, beginning with one of them if it is named.
+func subtreeFrom(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 	return func(yield func(*tree.Node) bool) {
 		if n := tree.Find(r, first); n != nil && !yield(n) {
 			return
 		}
 		tree.Subtree(r, top, first)(yield)
 	}
+}
+
+// scheduledSince returns, for each project with a bill that awaits a settlement, the month of its oldest.
+func scheduledSince(r kv.Reader) map[uint64]int64 {
+	oldest := make(map[uint64]int64)
+	for d := range bill.Schedule.All(r) {
+		if month, ok := oldest[d.Bill.Project]; !ok || d.Bill.Month < month {
+			oldest[d.Bill.Project] = d.Bill.Month
+		}
+	}
+	return oldest
 }

@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ import (
 )
 
 // Receipt issues receipts for all that a project paid for a resource in a month, less refunds.
-var Receipt = command.Since(4, command.Routine(command.Define(&Commands, "usage.receipt", mayHaveReceipt, issueReceipts)))
+var Receipt = command.Since(4, command.Routine(command.Define(&schema.Commands, "usage.receipt", mayHaveReceipt, issueReceipts)))
 
 // mayHaveReceipt leaves the check to the body, because either of two permissions is enough.
 func mayHaveReceipt(_ kv.Reader, req *pb.UsageReceiptRequest) ([]command.Need, error) {

@@ -1,4 +1,4 @@
-package usage
+package report
 
 import (
 	"math/big"
@@ -14,7 +14,7 @@ import (
 
 // addDays adds what was used on each day. Totals are of months, so this is worked out of the
 // records, and the points of gauges.
-func (b *reporting) addDays(in meter.Scope, reads *acl.History, from, until int64) error {
+func (b *builder) addDays(in meter.Scope, reads *acl.History, from, until int64) error {
 	if !schema.IsKept(b.v, from, b.v.Time) {
 		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
 	}
@@ -24,7 +24,7 @@ func (b *reporting) addDays(in meter.Scope, reads *acl.History, from, until int6
 	if err != nil {
 		return err
 	}
-	d := &days{reporting: b, from: from, until: until, greatest: make(map[bill.TotalKey]*big.Int), intervals: make(map[bill.TotalKey]*intervalDays)}
+	d := &dailyBuilder{builder: b, from: from, until: until, greatest: make(map[bill.TotalKey]*big.Int), intervals: make(map[bill.TotalKey]*intervalDays)}
 	if err := b.records(in, 0, func(r *bill.Record) {
 		if s := known[r.Series]; s != nil {
 			d.add(r, s)
@@ -38,8 +38,8 @@ func (b *reporting) addDays(in meter.Scope, reads *acl.History, from, until int6
 	return nil
 }
 
-// seriesOf gives the series of the scope that the caller may see, and hands the gauges of each on.
-func (b *reporting) seriesOf(in meter.Scope, reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
+// seriesOf returns the series of the scope that the caller may see, and hands the gauges of each on.
+func (b *builder) seriesOf(in meter.Scope, reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
 	known := make(map[bill.SeriesID]*bill.Series)
 	for s := range in.Series(b.v) {
 		if !s.IsReadable(reads, s.PlanKey()) {
@@ -61,7 +61,7 @@ func (b *reporting) seriesOf(in meter.Scope, reads *acl.History, add func(s *bil
 
 // records hands on the records that the scope may have, in the order of their ends for each node,
 // beginning with a time.
-func (b *reporting) records(in meter.Scope, from int64, add func(*bill.Record)) error {
+func (b *builder) records(in meter.Scope, from int64, add func(*bill.Record)) error {
 	looked := 0
 	for r := range in.AllRecords(b.v, from) {
 		looked++
@@ -73,7 +73,7 @@ func (b *reporting) records(in meter.Scope, from int64, add func(*bill.Record)) 
 	return nil
 }
 
-func (b *reporting) addGaugeDays(s *bill.Series, versions plan.Versions, name string, from, until int64) {
+func (b *builder) addGaugeDays(s *bill.Series, versions plan.Versions, name string, from, until int64) {
 	for day := from; day < min(until, b.v.Time); day += calendar.Day {
 		b.day = schema.DayName(day)
 		month, _ := calendar.Month(day)
@@ -85,9 +85,9 @@ func (b *reporting) addGaugeDays(s *bill.Series, versions plan.Versions, name st
 	}
 }
 
-// days goes through the records of a report by day.
-type days struct {
-	*reporting
+// dailyBuilder goes through the records of a report by day.
+type dailyBuilder struct {
+	*builder
 	from, until int64
 	// greatest are those of maxima so far.
 	greatest map[bill.TotalKey]*big.Int
@@ -105,7 +105,7 @@ type intervalDays struct {
 }
 
 // add adds a record to its day. One that was late is of the day on which it came.
-func (d *days) add(r *bill.Record, s *bill.Series) {
+func (d *dailyBuilder) add(r *bill.Record, s *bill.Series) {
 	month, over := calendar.Month(r.Key.End)
 	booked, day := month, r.Key.End
 	if r.Month != 0 {
@@ -148,7 +148,7 @@ func (d *days) add(r *bill.Record, s *bill.Series) {
 }
 
 // show adds the days of an interval until a time.
-func (d *days) show(one *intervalDays, until int64) {
+func (d *dailyBuilder) show(one *intervalDays, until int64) {
 	_, over := calendar.Month(one.Key.Month)
 	for ; one.next < min(until, over); one.next += calendar.Day {
 		is := one.AtMonth(min(one.next+calendar.Day, d.v.Time))

@@ -1,0 +1,3 @@
+// Package report shows usage and charges as reports, statements, receipts and lists. It stores nothing of
+// its own.
+package report
