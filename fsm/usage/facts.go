@@ -15,6 +15,10 @@ import (
 	"acquired/fsm/usage/internal/slurm"
 )
 
+func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
+	o.Text("slack_days", strconv.FormatInt(policy.Slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(policy.Keep/calendar.Day, 10))
+}
+
 // This file says what the audit log records of billing: see package facts. The watchers stay in one
 // file, which fixes their order. Each internal package lists the tables that the log leaves out.
 
@@ -130,10 +134,6 @@ var _ = facts.Watch(schema.ClosingPolicies, func(r kv.Reader, policy *schema.Clo
 	earlier := schema.ClosingPolicyOf(r, policy.From-1)
 	addClosingFacts(&earlier, o.Replaces())
 })
-
-func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
-	o.Text("slack_days", strconv.FormatInt(policy.Slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(policy.Keep/calendar.Day, 10))
-}
 
 var _ = facts.Watch(schema.MonthHolds, func(_ kv.Reader, h *schema.MonthHold, s *facts.Set) {
 	s.Add(facts.At(tree.Resources), "hold", "on "+schema.MonthName(h.Month)).Time("until", h.Until)

@@ -25,8 +25,8 @@ func mayVerify(kv.Reader, *pb.VerifyUsageRequest) ([]command.Need, error) {
 // maxFindings is how many findings an answer has.
 const maxFindings = 100
 
-// verifying holds what the records come to. It needs memory for totals, points and lines.
-type verifying struct {
+// verifier holds what the records come to. It needs memory for totals, points and lines.
+type verifier struct {
 	v      *command.Reading
 	res    *pb.VerifyUsageResponse
 	plans  map[schema.ProjectPlanKey]plan.Versions
@@ -44,14 +44,14 @@ type verifying struct {
 	since int64
 }
 
-func (f *verifying) find(format string, args ...any) {
+func (f *verifier) addFinding(format string, args ...any) {
 	if len(f.res.Findings) < maxFindings {
 		f.res.Findings = append(f.res.Findings, fmt.Sprintf(format, args...))
 	}
 }
 
 func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageResponse, error) {
-	f := &verifying{
+	f := &verifier{
 		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[schema.ProjectPlanKey]plan.Versions),
 		totals: make(map[bill.TotalKey]*big.Int), points: make(map[bill.PointKey]*big.Int), lines: make(map[bill.LineKey]*big.Int),
 		intervals: make(map[bill.TotalKey]*meter.IntervalTotal), newest: make(map[meter.InstanceKey]lastReport), starters: make(map[instanceAt]bill.SeriesID),
@@ -74,7 +74,7 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	return f.res, nil
 }
 
-func (f *verifying) versions(resource uint64, planName string) plan.Versions {
+func (f *verifier) versions(resource uint64, planName string) plan.Versions {
 	key := schema.ProjectPlanKey{Resource: resource, Plan: planName}
 	versions, ok := f.plans[key]
 	if !ok {
@@ -85,7 +85,7 @@ func (f *verifying) versions(resource uint64, planName string) plan.Versions {
 }
 
 // add folds a record into what its series must have.
-func (f *verifying) add(r *bill.Record) {
+func (f *verifier) add(r *bill.Record) {
 	s, _ := bill.AllSeries.Get(f.v, r.Series)
 	version := &f.versions(s.Resource, s.Plan)[r.Version-1]
 	month, _ := calendar.Month(r.Key.End)
@@ -119,7 +119,7 @@ func (f *verifying) add(r *bill.Record) {
 	}
 }
 
-func (f *verifying) addInterval(key bill.TotalKey, r *bill.Record, current, before *big.Int) {
+func (f *verifier) addInterval(key bill.TotalKey, r *bill.Record, current, before *big.Int) {
 	t, ok := f.intervals[key]
 	if !ok {
 		t = &meter.IntervalTotal{Total: bill.Total{Key: key, Quantity: new(big.Int)}}
@@ -130,7 +130,7 @@ func (f *verifying) addInterval(key bill.TotalKey, r *bill.Record, current, befo
 }
 
 // endIntervals adds what the intervals come to when their months end.
-func (f *verifying) endIntervals() {
+func (f *verifier) endIntervals() {
 	for _, t := range f.order {
 		s, _ := bill.AllSeries.Get(f.v, t.Key.Series)
 		of := bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: t.Key.Metric, Month: t.Key.Month, Revision: t.Key.Revision, Late: 0, Paid: false}
@@ -139,8 +139,8 @@ func (f *verifying) endIntervals() {
 	}
 }
 
-// covers says whether the records of a month are there, and those that were late for another.
-func (f *verifying) covers(resource uint64, month, late int64) bool {
+// covers reports whether the records of a month are there, and those that were late for another.
+func (f *verifier) covers(resource uint64, month, late int64) bool {
 	kept := func(month int64) bool {
 		imported, _ := bill.ImportedMonths.Get(f.v, bill.ResourceMonth{Resource: resource, Month: month})
 		return month >= f.since || f.v.Time < imported.KeptUntil
@@ -148,7 +148,7 @@ func (f *verifying) covers(resource uint64, month, late int64) bool {
 	return kept(month) && (late == 0 || kept(late))
 }
 
-func (f *verifying) compareTotals() {
+func (f *verifier) compareTotals() {
 	for t := range bill.Totals.All(f.v) {
 		s, _ := bill.AllSeries.Get(f.v, t.Key.Series)
 		_, m := f.versions(s.Resource, s.Plan).Revision(t.Key.Metric, t.Key.Revision)
@@ -156,16 +156,16 @@ func (f *verifying) compareTotals() {
 			continue
 		}
 		if n := schema.ValueOrZero(f.totals, t.Key); n.Cmp(t.AtMonth(schema.MaxTime)) != 0 {
-			f.find("of %s, %s of %s has %s of %s in %s, and its records have %s", s.ResourcePath, s.Instance, s.ProjectPath, t.AtMonth(schema.MaxTime), t.Key.Metric, schema.MonthName(t.Key.Month), n)
+			f.addFinding("of %s, %s of %s has %s of %s in %s, and its records have %s", s.ResourcePath, s.Instance, s.ProjectPath, t.AtMonth(schema.MaxTime), t.Key.Metric, schema.MonthName(t.Key.Month), n)
 		}
 		delete(f.totals, t.Key)
 	}
 	if len(f.totals) > 0 {
-		f.find("%d totals are missing", len(f.totals))
+		f.addFinding("%d totals are missing", len(f.totals))
 	}
 }
 
-func (f *verifying) compareLines() {
+func (f *verifier) compareLines() {
 	for l := range bill.Lines.All(f.v) {
 		f.res.Lines++
 		versions := f.versions(l.Key.Resource, l.Key.Plan)
@@ -178,17 +178,17 @@ func (f *verifying) compareLines() {
 			w := bill.WindowOf(versions, &l.Key)
 			var rate *big.Int
 			is = l.At(w.To, w)
-			want, rate = f.ran(&l.Key, w)
+			want, rate = f.sumGauges(&l.Key, w)
 			if rate.Cmp(l.Rate) != 0 {
-				f.find("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.Key.Plan, l.Key.Metric, schema.MonthName(l.Key.Month), l.Rate, rate)
+				f.addFinding("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.Key.Plan, l.Key.Metric, schema.MonthName(l.Key.Month), l.Rate, rate)
 			}
 		}
 		if is.Cmp(want) != 0 {
-			f.find("the line of plan %s for %s in %s has %s, and its records have %s", l.Key.Plan, l.Key.Metric, schema.MonthName(l.Key.Month), is, want)
+			f.addFinding("the line of plan %s for %s in %s has %s, and its records have %s", l.Key.Plan, l.Key.Metric, schema.MonthName(l.Key.Month), is, want)
 		}
 		delete(f.lines, l.Key)
 	}
 	if len(f.lines) > 0 {
-		f.find("%d lines are missing", len(f.lines))
+		f.addFinding("%d lines are missing", len(f.lines))
 	}
 }

@@ -24,7 +24,7 @@ type lastReport struct {
 }
 
 // noteReport remembers what a record says about its instance. Records come in the order of their ends.
-func (f *verifying) noteReport(s *bill.SeriesNames, version *plan.Version, quantities []*big.Int, at int64) {
+func (f *verifier) noteReport(s *bill.SeriesNames, version *plan.Version, quantities []*big.Int, at int64) {
 	if len(version.Gauges()) == 0 {
 		return
 	}
@@ -39,7 +39,7 @@ func (f *verifying) noteReport(s *bill.SeriesNames, version *plan.Version, quant
 
 // noteLateFailures adds the records that were too late to be counted: a stop among them still means
 // that its instance is not running.
-func (f *verifying) noteLateFailures() {
+func (f *verifier) noteLateFailures() {
 	for one := range meter.Failures.All(f.v) {
 		s, n := &one.Submitted, tree.Find(f.v, one.Submitted.Project)
 		version := f.versions(one.Seen.Resource, s.Plan).At(s.End)
@@ -52,7 +52,7 @@ func (f *verifying) noteLateFailures() {
 	}
 }
 
-func (f *verifying) comparePoints() {
+func (f *verifier) comparePoints() {
 	var last bill.PointKey
 	for p := range bill.Points.All(f.v) {
 		isNewest := p.Key.Series != last.Series || p.Key.Metric != last.Metric
@@ -68,21 +68,21 @@ func (f *verifying) comparePoints() {
 		switch report, reported := f.newest[meter.InstanceOf(&s.SeriesNames)]; {
 		case p.Level.Sign() == 0 && (!recorded || started && starter != s.ID): // another series took over
 		case recorded && want.Cmp(p.Level) != 0:
-			f.find("instance %s of %s in %s has %s at %s from %s, but its record has %s", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From), want)
+			f.addFinding("instance %s of %s in %s has %s at %s from %s, but its record has %s", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From), want)
 		case !recorded && !carried && covered:
-			f.find("instance %s of %s in %s has %s at %s from %s, but no record says so", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From))
+			f.addFinding("instance %s of %s in %s has %s at %s from %s, but no record says so", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From))
 		case isNewest && p.Level.Sign() != 0 && reported && !report.running && (report.at > p.Key.From || carried && covered):
-			f.find("instance %s of %s in %s is still running, but its newest record stopped it at %s: use acquired usage running stop",
+			f.addFinding("instance %s of %s in %s is still running, but its newest record stopped it at %s: use acquired usage running stop",
 				s.Instance, s.ResourcePath, s.ProjectPath, calendar.Format(report.at))
 		}
 	}
 	if len(f.points) > 0 {
-		f.find("%d points of gauges are missing", len(f.points))
+		f.addFinding("%d points of gauges are missing", len(f.points))
 	}
 }
 
-// ran returns what the gauges of a line add up to in its window, and their level at its end.
-func (f *verifying) ran(k *bill.LineKey, w plan.Window) (quantity, rate *big.Int) {
+// sumGauges returns what the gauges of a line add up to in its window, and their level at its end.
+func (f *verifier) sumGauges(k *bill.LineKey, w plan.Window) (quantity, rate *big.Int) {
 	quantity, rate = new(big.Int), new(big.Int)
 	for s := range bill.SeriesByProject.Scan(f.v, schema.NodeID(k.Project), nil, false) {
 		if s.PlanKey() == k.ProjectPlanKey {

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/usage/internal/meter"
 )
 
-// Due gives the log time at which Expire next has work.
+// Due returns the log time at which Expire next has work.
 func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	for range bill.Repricings.All(r) {
 		return now + 1, true

@@ -12,9 +12,9 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// verifyingFunds holds what payments and reservations add up to.
-type verifyingFunds struct {
-	*verifying
+// fundsVerifier holds what payments and reservations add up to.
+type fundsVerifier struct {
+	*verifier
 	budgets  schema.Tally[budgetOfProject]
 	accounts schema.Tally[command.ID]
 }
@@ -26,8 +26,8 @@ type budgetOfProject struct {
 }
 
 // verifyFunds checks holds, budgets and allocations against the records of what was reserved and paid.
-func (f *verifying) verifyFunds() {
-	sums := &verifyingFunds{verifying: f}
+func (f *verifier) verifyFunds() {
+	sums := &fundsVerifier{verifier: f}
 	sums.compareHolds()
 	for p := range bill.AllPayments(f.v) {
 		sums.addPayment(p.Account.ID, p.Of, p.Bill.Month, p.Asset, p.Amount)
@@ -41,12 +41,12 @@ func (f *verifying) verifyFunds() {
 	sums.compareAllocations()
 }
 
-func (f *verifyingFunds) addPayment(account command.ID, of tree.Ref, month int64, asset string, amount *big.Int) {
+func (f *fundsVerifier) addPayment(account command.ID, of tree.Ref, month int64, asset string, amount *big.Int) {
 	f.accounts.Add(account, amount)
 	f.addToBudget(of, month, asset, amount)
 }
 
-func (f *verifyingFunds) addToBudget(of tree.Ref, at int64, asset string, amount *big.Int) {
+func (f *fundsVerifier) addToBudget(of tree.Ref, at int64, asset string, amount *big.Int) {
 	if of.Born != 0 {
 		f.budgets.Add(budgetOfProject{funds.BudgetAt(of.Path, at, asset), of.Born}, amount)
 	}
@@ -61,17 +61,17 @@ func listHolds(r kv.Reader, add func(command.Hold)) {
 	}
 }
 
-func (f *verifyingFunds) compareHolds() {
+func (f *fundsVerifier) compareHolds() {
 	owned := make(map[string]bool)
 	compare := func(claimed command.Hold) {
 		h, ok := ledger.FindDomainHold(f.v, claimed.Name)
 		if !ok {
-			f.find("hold %s is not in the ledger", claimed.Name)
+			f.addFinding("hold %s is not in the ledger", claimed.Name)
 			return
 		}
 		owned[h.Name] = true
 		if scale := ledger.ScaleOf(f.v, h.Asset); h.Remaining.Big().Cmp(claimed.Amount) != 0 {
-			f.find("hold %s reserves %s %s, and its owner counts %s", h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
+			f.addFinding("hold %s reserves %s %s, and its owner counts %s", h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
 		}
 		if claimed.Budget != "" {
 			f.addToBudget(tree.RefTo(f.v, claimed.Budget), claimed.Month, h.Asset, claimed.Amount)
@@ -84,13 +84,13 @@ func (f *verifyingFunds) compareHolds() {
 	}
 	for h := range ledger.OpenDomainHolds(f.v) {
 		if !owned[h.Name] {
-			f.find("hold %s reserves %s %s, and belongs to no job, allowance or drive", h.Name, h.Remaining.Format(ledger.ScaleOf(f.v, h.Asset)), h.Asset)
+			f.addFinding("hold %s reserves %s %s, and belongs to no job, allowance or drive", h.Name, h.Remaining.Format(ledger.ScaleOf(f.v, h.Asset)), h.Asset)
 		}
 	}
 }
 
 // compareBudgets leaves out the months that began before format 4, whose payments are not all on record.
-func (f *verifyingFunds) compareBudgets() {
+func (f *fundsVerifier) compareBudgets() {
 	for row := range funds.Spendings.All(f.v) {
 		if row.Born == 0 {
 			continue
@@ -105,13 +105,13 @@ func (f *verifyingFunds) compareBudgets() {
 		}
 		if counted, want := b.Used(f.v), f.budgets.Sums[b]; counted.Big().Cmp(want) != 0 {
 			scale := ledger.ScaleOf(f.v, b.Asset)
-			f.find("the budget of %s for %s counts %s %s, and its payments and holds have %s",
+			f.addFinding("the budget of %s for %s counts %s %s, and its payments and holds have %s",
 				b.Payer, schema.MonthName(b.Month), counted.Format(scale), b.Asset, schema.FormatSigned(want, scale))
 		}
 	}
 }
 
-func (f *verifyingFunds) compareAllocations() {
+func (f *fundsVerifier) compareAllocations() {
 	for a := range funds.Allocations.All(f.v) {
 		if !a.Audited {
 			continue
@@ -119,7 +119,7 @@ func (f *verifyingFunds) compareAllocations() {
 		in := funds.AmountsOf(f.v, a.Account, f.v.Time)
 		used := schema.Sub(schema.AddAmounts(a.Granted, a.CarriedIn).Big(), schema.AddAmounts(in.Free, in.Reserved, a.Returned, a.CarriedOut).Big())
 		if paid := schema.OrZero(f.accounts.Sums[a.Account.ID]); used.Cmp(paid) != 0 {
-			f.find("allocation %s of %s has used %s %s, and its payments less refunds are %s",
+			f.addFinding("allocation %s of %s has used %s %s, and its payments less refunds are %s",
 				a.Name(), a.Project.Path, schema.FormatSigned(used, a.Scale), a.Asset, schema.FormatSigned(paid, a.Scale))
 		}
 	}
