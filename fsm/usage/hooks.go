@@ -37,7 +37,7 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 }
 
 func checkProjectIdle(tx *command.Tx, n *tree.Node) error {
-	for b := range bill.Table.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
+	for b := range bill.Table.Between(tx, schema.FirstBillKey(n.Born, 0), schema.FirstBillKey(n.Born+1, 0)) {
 		if b.Next == 0 {
 			continue
 		}

@@ -54,7 +54,8 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	f := &verifier{
 		v: v, res: &pb.VerifyUsageResponse{Index: v.Index}, plans: make(map[schema.ProjectPlanKey]plan.Versions),
 		totals: make(map[bill.TotalKey]*big.Int), points: make(map[bill.PointKey]*big.Int), lines: make(map[bill.LineKey]*big.Int),
-		intervals: make(map[bill.TotalKey]*meter.IntervalTotal), newest: make(map[meter.InstanceKey]lastReport), starters: make(map[instanceAt]bill.SeriesID),
+		intervals: make(map[bill.TotalKey]*meter.IntervalTotal),
+		newest:    make(map[meter.InstanceKey]lastReport), starters: make(map[instanceAt]bill.SeriesID),
 	}
 	for month, _ := calendar.Month(v.Time); month > 0 && schema.IsKept(v, month, v.Time); month, _ = calendar.Month(month - 1) {
 		f.since = month
@@ -133,7 +134,7 @@ func (f *verifier) addInterval(key bill.TotalKey, r *bill.Record, current, befor
 func (f *verifier) endIntervals() {
 	for _, t := range f.order {
 		s, _ := bill.AllSeries.Get(f.v, t.Key.Series)
-		of := bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: t.Key.Metric, Month: t.Key.Month, Revision: t.Key.Revision, Late: 0, Paid: false}
+		of := bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: t.Key.Metric, Month: t.Key.Month, Revision: t.Key.Revision, Paid: false}
 		f.totals[t.Key] = t.AtMonth(schema.MaxTime)
 		f.lines[of] = new(big.Int).Add(schema.ValueOrZero(f.lines, of), f.totals[t.Key])
 	}
@@ -156,7 +157,8 @@ func (f *verifier) compareTotals() {
 			continue
 		}
 		if n := schema.ValueOrZero(f.totals, t.Key); n.Cmp(t.AtMonth(schema.MaxTime)) != 0 {
-			f.addFinding("of %s, %s of %s has %s of %s in %s, and its records have %s", s.ResourcePath, s.Instance, s.ProjectPath, t.AtMonth(schema.MaxTime), t.Key.Metric, schema.MonthName(t.Key.Month), n)
+			f.addFinding("of %s, %s of %s has %s of %s in %s, and its records have %s",
+				s.ResourcePath, s.Instance, s.ProjectPath, t.AtMonth(schema.MaxTime), t.Key.Metric, schema.MonthName(t.Key.Month), n)
 		}
 		delete(f.totals, t.Key)
 	}
@@ -180,7 +182,8 @@ func (f *verifier) compareLines() {
 			is = l.At(w.To, w)
 			want, rate = f.sumGauges(&l.Key, w)
 			if rate.Cmp(l.Rate) != 0 {
-				f.addFinding("the line of plan %s for %s in %s runs at %s, but its instances run at %s", l.Key.Plan, l.Key.Metric, schema.MonthName(l.Key.Month), l.Rate, rate)
+				f.addFinding("the line of plan %s for %s in %s runs at %s, but its instances run at %s",
+					l.Key.Plan, l.Key.Metric, schema.MonthName(l.Key.Month), l.Rate, rate)
 			}
 		}
 		if is.Cmp(want) != 0 {

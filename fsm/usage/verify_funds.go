@@ -71,7 +71,8 @@ func (f *fundsVerifier) compareHolds() {
 		}
 		owned[h.Name] = true
 		if scale := ledger.ScaleOf(f.v, h.Asset); h.Remaining.Big().Cmp(claimed.Amount) != 0 {
-			f.addFinding("hold %s reserves %s %s, and its owner counts %s", h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
+			f.addFinding("hold %s reserves %s %s, and its owner counts %s",
+				h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
 		}
 		if claimed.Budget != "" {
 			f.addToBudget(tree.RefTo(f.v, claimed.Budget), claimed.Month, h.Asset, claimed.Amount)

@@ -47,7 +47,8 @@ func (f *verifier) noteLateFailures() {
 			continue
 		}
 		if measures, ok := s.ScaledMeasures(version.Digits); ok {
-			f.noteReport(&bill.SeriesNames{Project: n.Born, Resource: one.Seen.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer}, version, version.Quantities(measures), s.End)
+			names := &bill.SeriesNames{Project: n.Born, Resource: one.Seen.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer}
+			f.noteReport(names, version, version.Quantities(measures), s.End)
 		}
 	}
 }
@@ -68,9 +69,11 @@ func (f *verifier) comparePoints() {
 		switch report, reported := f.newest[meter.InstanceOf(&s.SeriesNames)]; {
 		case p.Level.Sign() == 0 && (!recorded || started && starter != s.ID): // another series took over
 		case recorded && want.Cmp(p.Level) != 0:
-			f.addFinding("instance %s of %s in %s has %s at %s from %s, but its record has %s", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From), want)
+			f.addFinding("instance %s of %s in %s has %s at %s from %s, but its record has %s",
+				s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From), want)
 		case !recorded && !carried && covered:
-			f.addFinding("instance %s of %s in %s has %s at %s from %s, but no record says so", s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From))
+			f.addFinding("instance %s of %s in %s has %s at %s from %s, but no record says so",
+				s.Instance, s.ResourcePath, s.ProjectPath, p.Key.Metric, p.Level, calendar.Format(p.Key.From))
 		case isNewest && p.Level.Sign() != 0 && reported && !report.running && (report.at > p.Key.From || carried && covered):
 			f.addFinding("instance %s of %s in %s is still running, but its newest record stopped it at %s: use acquired usage running stop",
 				s.Instance, s.ResourcePath, s.ProjectPath, calendar.Format(report.at))

@@ -24,9 +24,11 @@ var (
 	// GrantAllocation moves money from a source account into a new allocation.
 	GrantAllocation = command.Since(3, command.Audited(command.Define(&schema.Commands, "allocation.grant", mayGrant, grant), noteGrant))
 	// ChangeAllocation changes the amount, the period or the settings of an allocation.
-	ChangeAllocation = command.Since(3, command.Audited(command.Define(&schema.Commands, "allocation.change", mayChangeAllocation, changeAllocation), noteChange))
+	ChangeAllocation = command.Since(3, command.Audited(
+		command.Define(&schema.Commands, "allocation.change", mayChangeAllocation, changeAllocation), noteChange))
 	// CancelAllocation ends an allocation now.
-	CancelAllocation = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "allocation.cancel", mayCancelAllocation, cancelAllocation)), noteCancel))
+	CancelAllocation = command.Since(3, command.Audited(command.Essential(
+		command.Define(&schema.Commands, "allocation.cancel", mayCancelAllocation, cancelAllocation)), noteCancel))
 )
 
 func checkAllocationTerms(start, end int64, atEnd string) error {
@@ -186,7 +188,8 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	case a.Cancelled:
 		return nil, fault.Conflict.New("allocation %s was cancelled: grant a new one", a.Name())
 	case req.OnlyExtend && req.EndUnixNanos <= a.LastEnd():
-		return nil, fault.Conflict.New("allocation %s already lasts until %s: an extension needs a later day", a.Name(), schema.DayName(a.LastEnd()-1)).With("field", "end")
+		return nil, fault.Conflict.New("allocation %s already lasts until %s: an extension needs a later day",
+			a.Name(), schema.DayName(a.LastEnd()-1)).With("field", "end")
 	case req.StartUnixNanos > a.Start && !schema.AddAmounts(used, in.Reserved).IsZero():
 		return nil, fault.Conflict.New("allocation %s is already in use, so it cannot start later than %s", a.Name(), calendar.Format(a.Start))
 	}

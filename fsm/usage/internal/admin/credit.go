@@ -119,7 +119,8 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]bill.Debt,
 	all := slices.DeleteFunc(c.creditable(), func(d bill.Debt) bool { return req.Asset != "" && d.Asset != req.Asset })
 	switch {
 	case len(all) == 0 && req.Asset != "":
-		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited", req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(month))
+		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited",
+			req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(month))
 	case len(all) == 0:
 		return nil, fault.NotFound.New("%s has no charges for %s in %s that can be credited", req.Project, req.Resource, schema.MonthName(month))
 	case req.Amount == "":

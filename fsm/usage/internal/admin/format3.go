@@ -23,7 +23,10 @@ func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffRespo
 	var found []bill.Bill
 	at, _ := path.Parse(req.Project)
 	if n := tree.Find(tx, at); n != nil {
-		found = slices.Collect(bill.Table.Between(tx, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born, Plan: ""}}, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born + 1, Plan: ""}}))
+		found = slices.Collect(bill.Table.Between(tx, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born}}, schema.BillKey{
+			Month:          month,
+			ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born, Resource: resource.Born + 1},
+		}))
 	}
 	res := &pb.WriteOffResponse{Index: tx.Index}
 	for _, b := range found {

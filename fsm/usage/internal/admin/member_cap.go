@@ -24,7 +24,8 @@ import (
 
 var (
 	// SetMemberCap sets the default cap of a project's members, or an exception for one.
-	SetMemberCap = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.set_member_cap", maySetMemberCap, setMemberCap), noteSetMemberCap))
+	SetMemberCap = command.Since(4, command.Audited(
+		command.Define(&schema.Commands, "usage.set_member_cap", maySetMemberCap, setMemberCap), noteSetMemberCap))
 	// RemoveMemberCap removes an exception, or all caps of a project.
 	RemoveMemberCap = command.Since(4, command.Audited(command.Essential(
 		command.Define(&schema.Commands, "usage.remove_member_cap", mayRemoveMemberCap, removeMemberCap)), noteRemoveMemberCap))
@@ -97,7 +98,8 @@ func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCap
 		}
 	}
 	if req.Asset != "" && req.Asset != caps.Asset {
-		return nil, fault.Conflict.New("the caps of %s are in %s: remove them before you set one in %s", of.Path, caps.Asset, fault.Quote(req.Asset)).With("path", string(of.Path))
+		return nil, fault.Conflict.New("the caps of %s are in %s: remove them before you set one in %s",
+			of.Path, caps.Asset, fault.Quote(req.Asset)).With("path", string(of.Path))
 	}
 	limit := funds.CapLimit{Limited: req.Amount != ledger.Unlimited}
 	if limit.Limited {
@@ -126,14 +128,16 @@ func newCaps(tx *command.Tx, of *tree.Node, asset string) (funds.ProjectCaps, er
 	funded := assetsOfFunds(tx, of.Path, tx.Time)
 	switch {
 	case asset != "" && len(funded) > 0 && !slices.Contains(funded, asset):
-		return funds.ProjectCaps{}, fault.Conflict.New("%s has no funds in %s: set the cap in %s", of.Path, fault.Quote(asset), funded[0]).With("path", string(of.Path))
+		return funds.ProjectCaps{}, fault.Conflict.New("%s has no funds in %s: set the cap in %s",
+			of.Path, fault.Quote(asset), funded[0]).With("path", string(of.Path))
 	case asset != "":
 	case len(funded) == 1:
 		asset = funded[0]
 	case len(funded) == 0:
 		return funds.ProjectCaps{}, fault.Conflict.New("%s has no funds yet: name the asset of the cap", of.Path).With("path", string(of.Path))
 	default:
-		return funds.ProjectCaps{}, fault.Conflict.New("%s has funds in %d assets: name the asset of the cap", of.Path, len(funded)).With("path", string(of.Path))
+		return funds.ProjectCaps{}, fault.Conflict.New("%s has funds in %d assets: name the asset of the cap",
+			of.Path, len(funded)).With("path", string(of.Path))
 	}
 	scale, err := ledger.FindScale(tx, asset)
 	// Records have whole milliseconds.
@@ -192,7 +196,8 @@ func removeMemberCap(tx *command.Tx, req *pb.RemoveMemberCapRequest) (*pb.Remove
 	p, _ := identity.ParsePrincipal(req.Member)
 	u := funds.MemberUseAt(tx, funds.MemberKey{Project: of.Born, Member: tree.RefTo(tx, p).Born})
 	if !u.HasException || !acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) {
-		return nil, fault.NotFound.New("%s has no exception in %s: to exempt a member from the default, set the cap to unlimited", p, of.Path).With("path", string(p))
+		return nil, fault.NotFound.New("%s has no exception in %s: to exempt a member from the default, set the cap to unlimited",
+			p, of.Path).With("path", string(p))
 	}
 	u.HasException, u.Exception = false, funds.CapLimit{}
 	funds.MemberUses.Put(tx.Tx, u)

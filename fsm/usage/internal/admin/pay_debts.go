@@ -127,8 +127,9 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 		}
 	}
 	if total.Sign() == 0 && unpaid.Sign() > 0 {
-		return nil, fault.Insufficient.New("%s can pay nothing of the %s %s that is due: check its balance, and that neither it nor the revenue account is frozen",
-			from.account.Path, schema.FormatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
+		return nil,
+			fault.Insufficient.New("%s can pay nothing of the %s %s that is due: check its balance, and that neither it nor the revenue account is frozen",
+				from.account.Path, schema.FormatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
 	}
 	tx.Note(&command.Note{What: schema.FormatSigned(total, from.scale) + " " + from.asset})
 	return res, nil
@@ -158,7 +159,8 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 				}
 			}
 			if len(keys) > bill.MaxSettled {
-				return nil, fault.Exhausted.New("%s has more than %d unpaid bills, the limit of one call: name a month, a resource or a subproject", top, bill.MaxSettled)
+				return nil, fault.Exhausted.New("%s has more than %d unpaid bills, the limit of one call: name a month, a resource or a subproject",
+					top, bill.MaxSettled)
 			}
 		}
 	}

@@ -66,7 +66,12 @@ const (
 
 // parsePlan reads what is the same in any state.
 func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
-	version = plan.Version{ID: plan.PlanID{Name: req.Name}, From: req.FromUnixNanos, FailWithoutPrice: req.WithoutPrice == withoutPriceFail, Digits: uint8(req.Digits)}
+	version = plan.Version{
+		ID:               plan.PlanID{Name: req.Name},
+		From:             req.FromUnixNanos,
+		FailWithoutPrice: req.WithoutPrice == withoutPriceFail,
+		Digits:           uint8(req.Digits),
+	}
 	switch {
 	case req.Version != 0:
 		return version, fault.Invalid.New("the version of a plan is not chosen: leave it out")
@@ -249,7 +254,8 @@ func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, err
 // describePlan returns the plan as the API has it.
 func describePlan(r kv.Reader, version *plan.Version, resource path.Path, told *acl.Names) *pb.UsagePlan {
 	shown := &pb.UsagePlan{
-		Resource: string(resource), Name: version.ID.Name, Version: version.VersionNumber(), FromUnixNanos: version.From, WithoutPrice: withoutPriceFree, Digits: uint32(version.Digits),
+		Resource: string(resource), Name: version.ID.Name, Version: version.VersionNumber(),
+		FromUnixNanos: version.From, WithoutPrice: withoutPriceFree, Digits: uint32(version.Digits),
 	}
 	if version.FailWithoutPrice {
 		shown.WithoutPrice = withoutPriceFail
@@ -258,7 +264,13 @@ func describePlan(r kv.Reader, version *plan.Version, resource path.Path, told *
 		shown.Revenue = append(shown.Revenue, told.Of(one.To.Path))
 	}
 	for _, m := range version.Metrics {
-		one := &pb.UsageMetric{Name: m.Name, Unit: m.Unit, Function: plan.FunctionNames[m.Function], Per: m.Per / m.FactorScale(), CorrectedPrices: meter.DescribeCorrectedPrices(r, version, &m)}
+		one := &pb.UsageMetric{
+			Name:            m.Name,
+			Unit:            m.Unit,
+			Function:        plan.FunctionNames[m.Function],
+			Per:             m.Per / m.FactorScale(),
+			CorrectedPrices: meter.DescribeCorrectedPrices(r, version, &m),
+		}
 		one.Terms, one.Before = m.DescribeTerms(m.Terms), m.DescribeTerms(m.Before)
 		for _, of := range m.Prices {
 			amount := schema.TrimZeros(of.Amount.Format(plan.PriceScale))

@@ -17,7 +17,8 @@ import (
 // can be withdrawn, or moved to make room for one that starts earlier.
 
 // WithdrawPlan deletes a version that has not started.
-var WithdrawPlan = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.withdraw_plan", mayWithdrawPlan, withdrawPlan)),
+var WithdrawPlan = command.Since(3, command.Audited(command.Essential(
+	command.Define(&schema.Commands, "usage.withdraw_plan", mayWithdrawPlan, withdrawPlan)),
 	func(req *pb.WithdrawPlanRequest) *command.Note {
 		return schema.NoteAbout("withdraw version "+strconv.Itoa(int(req.Version))+" of plan "+req.Name+" of "+req.Resource, req.Resource)
 	}))
@@ -44,7 +45,8 @@ func withdrawPlan(tx *command.Tx, req *pb.WithdrawPlanRequest) (*pb.WithdrawPlan
 	}
 	from := versions[at].From
 	if from < calendar.NextDay(tx.Time) {
-		return nil, fault.Conflict.New("version %d of plan %s has started or starts today, so it cannot be withdrawn: use acquired usage plan correct", req.Version, req.Name)
+		return nil, fault.Conflict.New("version %d of plan %s has started or starts today, so it cannot be withdrawn: use acquired usage plan correct",
+			req.Version, req.Name)
 	}
 	versions.RetireNumbers(tx)
 	plan.Table.Delete(tx.Tx, versions[len(versions)-1].ID)

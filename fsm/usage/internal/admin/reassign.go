@@ -75,7 +75,8 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		}
 		list, ok := st.Records(schema.MaxRecordsRead)
 		if !ok {
-			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d", schema.MonthName(month), schema.MaxRecordsRead)
+			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d",
+				schema.MonthName(month), schema.MaxRecordsRead)
 		}
 		st.ReleasePartialPayments(list)
 		covering := st.CoveringFunds()
@@ -126,7 +127,8 @@ func fundingChanges(tx *command.Tx, before, after *schema.Tally[fundedBy]) (chan
 			continue
 		}
 		change := &pb.FundingChange{
-			Asset: key.asset, Before: schema.FormatSigned(was, scale), After: schema.FormatSigned(is, scale), Difference: schema.FormatSigned(schema.Sub(is, was), scale),
+			Asset: key.asset, Before: schema.FormatSigned(was, scale), After: schema.FormatSigned(is, scale),
+			Difference: schema.FormatSigned(schema.Sub(is, was), scale),
 		}
 		if key.account != "" {
 			change.Account = told.Of(key.account)

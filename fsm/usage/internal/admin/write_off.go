@@ -51,7 +51,12 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 	for _, born := range projects {
 		for _, b := range bill.InMonth(tx, born, resource.Born, req.Plan, month) {
 			for _, d := range b.ChangeWriteOff(tx, req) {
-				res.Bills = append(res.Bills, &pb.WrittenOff{Plan: b.Key.Plan, Month: schema.MonthName(month), Amount: schema.FormatSigned(d.Amount, d.Scale), Asset: d.Asset})
+				res.Bills = append(res.Bills, &pb.WrittenOff{
+					Plan:   b.Key.Plan,
+					Month:  schema.MonthName(month),
+					Amount: schema.FormatSigned(d.Amount, d.Scale),
+					Asset:  d.Asset,
+				})
 				tx.Note(&command.Note{What: d.String() + " of plan " + b.Key.Plan + " in " + schema.MonthName(month)})
 			}
 		}

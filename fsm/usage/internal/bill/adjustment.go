@@ -40,7 +40,8 @@ func (k AdjustmentKey) AppendKey(b []byte) []byte {
 }
 
 // Adjustments has the differences between lines and the totals of their series.
-var Adjustments = kv.NewTable(&schema.Tables, "usage/adjustment", (*Adjustment).fields, func(a Adjustment) AdjustmentKey { return a.Key }, 0).Filtered()
+var Adjustments = kv.NewTable(&schema.Tables, "usage/adjustment", (*Adjustment).fields,
+	func(a Adjustment) AdjustmentKey { return a.Key }, 0).Filtered()
 
 // InstanceHash returns the owner of the adjustments for the series' instance.
 func (s *Series) InstanceHash() [16]byte {
@@ -53,6 +54,7 @@ func AdjustedQuantity(r kv.Reader, l *LineKey, m *plan.Metric, n *big.Int) *big.
 	if m.Function != plan.Maximum && m.Function != plan.Interval || l.Paid {
 		return n
 	}
-	sum, _ := Adjustments.Get(r, AdjustmentKey{Bill: schema.BillKey{Month: l.Month, ProjectPlanKey: l.ProjectPlanKey}, LineID: LineID{l.Metric, l.Revision, l.Late}})
+	billKey := schema.BillKey{Month: l.Month, ProjectPlanKey: l.ProjectPlanKey}
+	sum, _ := Adjustments.Get(r, AdjustmentKey{Bill: billKey, LineID: LineID{l.Metric, l.Revision, l.Late}})
 	return schema.Add(n, sum.Quantity)
 }

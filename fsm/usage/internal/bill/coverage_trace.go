@@ -106,7 +106,10 @@ func (st *State) usageSpans(i int, partial []DatedAccounts, list []Record) (all 
 	st.eachIncrease(list, func(r *Record, line LineID, n *big.Int) {
 		if r.Part == uint32(i) {
 			_, m := st.Versions.Revision(line.Metric, line.Revision)
-			add(usageSpan{used: schema.TimeRange{First: r.Start, Last: max(r.Key.End, st.Bill.Key.Month)}, leaves: r.Void.When != 0 && m.Function == plan.Sum}, line, n)
+			add(usageSpan{
+				used:   schema.TimeRange{First: r.Start, Last: max(r.Key.End, st.Bill.Key.Month)},
+				leaves: r.Void.When != 0 && m.Function == plan.Sum,
+			}, line, n)
 		}
 	})
 	for j, one := range st.Segments {

@@ -12,12 +12,14 @@ import (
 
 // OfProject returns the bills of a project, oldest first.
 func OfProject(r kv.Reader, project uint64) []Bill {
-	return slices.Collect(Table.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: project}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: project + 1}}))
+	return slices.Collect(Table.Between(r, schema.FirstBillKey(project, 0), schema.FirstBillKey(project+1, 0)))
 }
 
 // InMonth returns a project's bills of a month for a resource: that of one plan, or all if plan is empty.
 func InMonth(r kv.Reader, project, resource uint64, plan string, month int64) []Bill {
-	found := slices.Collect(Table.Between(r, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: project, Resource: resource, Plan: ""}}, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: project, Resource: resource + 1, Plan: ""}}))
+	from := schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: project, Resource: resource}}
+	to := schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: project, Resource: resource + 1}}
+	found := slices.Collect(Table.Between(r, from, to))
 	return slices.DeleteFunc(found, func(b Bill) bool { return plan != "" && plan != b.Key.Plan })
 }
 
@@ -63,7 +65,7 @@ func RemovedProjects(r kv.Reader, first uint64) iter.Seq2[uint64, path.Path] {
 	return func(yield func(uint64, path.Path) bool) {
 		for more := true; more; {
 			more = false
-			for b := range Table.From(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: first}}) {
+			for b := range Table.From(r, schema.FirstBillKey(first, 0)) {
 				first = b.Key.Project + 1
 				more = schema.IsSameNode(r, b.ProjectPath, b.Key.Project) || yield(b.Key.Project, b.ProjectPath)
 				break

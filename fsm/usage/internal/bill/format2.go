@@ -20,7 +20,7 @@ import (
 
 func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 	var keys []schema.BillKey
-	for b := range Table.From(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+	for b := range Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
 		if b.Key.Project != of.Born {
 			break
 		}
@@ -29,7 +29,8 @@ func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err e
 		}
 	}
 	if len(keys) > MaxSettled {
-		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour", of.Path, len(keys), MaxSettled)
+		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
+			of.Path, len(keys), MaxSettled)
 	}
 	unpaid := SettleEach(tx, keys)
 	return uint64(len(keys)), uint64(len(unpaid)), nil

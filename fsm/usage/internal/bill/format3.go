@@ -165,7 +165,7 @@ func (b *Bill) Currency(shares []LineUsage) (asset string, scale uint8) {
 func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
-	for b := range Table.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}, schema.BillKey{Month: last, ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}) {
+	for b := range Table.Between(r, schema.FirstBillKey(p.Born, 0), schema.FirstBillKey(p.Born, last)) {
 		if b.Key.Resource != used.Born || b.HasPayer() && b.Next == 0 { // a bill is settled until it is even
 			continue
 		}

@@ -166,7 +166,7 @@ func (b *Bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amou
 func addUpBillsFormat3(r kv.Reader, state *funds.AllowanceState) {
 	month, _ := calendar.Month(state.Now)
 	for n := range tree.Subtree(r, state.ProjectPath, "") {
-		for b := range Table.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born + 1}}) {
+		for b := range Table.Between(r, schema.FirstBillKey(n.Born, 0), schema.FirstBillKey(n.Born+1, 0)) {
 			var due money.Amount
 			if b.Next != 0 {
 				versions := plan.VersionsOf(r, b.Key.Resource, b.Key.Plan)

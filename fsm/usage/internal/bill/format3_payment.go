@@ -147,7 +147,7 @@ func (b *Bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
 // to those that the bill corrects, then to the newest.
 func (b *Bill) passCredit(tx *command.Tx, versions plan.Versions, credit *big.Int) {
 	var months []int64
-	for other := range Table.Between(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: b.Key.Project}}, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: b.Key.Project + 1}}) {
+	for other := range Table.Between(tx, schema.FirstBillKey(b.Key.Project, 0), schema.FirstBillKey(b.Key.Project+1, 0)) {
 		if other.Key.ProjectPlanKey == b.Key.ProjectPlanKey {
 			months = append(months, other.Key.Month)
 		}

@@ -65,7 +65,7 @@ func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month
 	}
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
-	for b := range Table.Between(r, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}, schema.BillKey{Month: last, ProjectPlanKey: schema.ProjectPlanKey{Project: p.Born}}) {
+	for b := range Table.Between(r, schema.FirstBillKey(p.Born, 0), schema.FirstBillKey(p.Born, last)) {
 		if b.Key.Resource != used.Born {
 			continue
 		}

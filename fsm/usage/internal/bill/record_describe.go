@@ -27,14 +27,18 @@ func (r *Record) SentByCaller(v *command.Reading) bool {
 func (r *Record) Describe(v kv.Reader, s *Series, told *acl.Names) *pb.CountedUsage {
 	version := plan.VersionByID(v, plan.PlanID{Resource: s.Resource, Name: strings.TrimSuffix(s.Plan, plan.UnchargedSuffix), Version: r.Version})
 	shown := &pb.CountedUsage{
-		Source: told.In(r.Source), Id: r.ID, Project: string(s.ProjectPath), Resource: told.Of(s.ResourcePath), Plan: s.Plan, Version: version.VersionNumber(),
+		Source: told.In(r.Source), Id: r.ID, Project: string(s.ProjectPath),
+		Resource: told.Of(s.ResourcePath), Plan: s.Plan, Version: version.VersionNumber(),
 		Instance: s.Instance, Space: s.Space, Consumer: s.Consumer, Region: r.Region, StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
 		CountedUnixNanos: r.Counted, Index: r.Key.ID.Index, Paid: r.Paid,
 		VoidedUnixNanos: r.Void.When, VoidedBy: told.Of(r.Void.By), VoidReason: r.Void.Reason,
 	}
 	for i := range version.Metrics {
 		m := &version.Metrics[i]
-		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{Name: m.Name, Quantity: schema.FormatDecimal(m.Units(r.Quantities[i], version.Digits))})
+		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{
+			Name:     m.Name,
+			Quantity: schema.FormatDecimal(m.Units(r.Quantities[i], version.Digits)),
+		})
 	}
 	return shown
 }

@@ -163,7 +163,8 @@ func (st *State) TakeBack(voided []Record) error {
 	if slices.ContainsFunc(voided, func(r Record) bool { return int(r.Part) < len(st.Parts) && st.needsTracing(int(r.Part)) }) {
 		list, ok := st.Records(schema.MaxRecordsRead)
 		if !ok && st.keepsRecords() {
-			return fault.Exhausted.New("finding who paid for a record reads those of its project and month, and one call reads at most %d: give a credit instead", schema.MaxRecordsRead)
+			return fault.Exhausted.New("finding who paid for a record reads those of its project and month, and one call reads at most %d: give a credit instead",
+				schema.MaxRecordsRead)
 		}
 		list = append(list, voided...)
 		slices.SortFunc(list, byArrival)

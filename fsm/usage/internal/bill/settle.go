@@ -46,7 +46,7 @@ func SettleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 		return settleAllFormat2(tx, of)
 	}
 	var keys []schema.BillKey
-	for b := range Table.From(tx, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+	for b := range Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
 		if b.Key.Project != of.Born {
 			break
 		}
@@ -64,7 +64,8 @@ func SettleAll(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 		}
 	}
 	if len(keys) > MaxSettled {
-		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour", of.Path, len(keys), MaxSettled)
+		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
+			of.Path, len(keys), MaxSettled)
 	}
 	unpaid := SettleEach(tx, keys)
 	if len(keys) > 1 { // a refund of a later bill may have freed money

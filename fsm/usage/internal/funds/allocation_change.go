@@ -109,7 +109,8 @@ func (a *Allocation) Reduce(tx *command.Tx, text string) error {
 		return err
 	}
 	if free := AmountsOf(tx, a.Account, tx.Time).Free; amount.Cmp(free) > 0 {
-		return fault.Insufficient.New("allocation %s cannot be reduced by %s: only %s is neither used nor reserved (by jobs, or by a Slurm allowance); you can cancel it and grant a new one", a.Name(), a.Format(amount), a.Format(free))
+		return fault.Insufficient.New("allocation %s cannot be reduced by %s: only %s is neither used nor reserved (by jobs, or by a Slurm allowance); you can cancel it and grant a new one",
+			a.Name(), a.Format(amount), a.Format(free))
 	}
 	// Beyond the grant itself, the money was carried over.
 	a.Granted, a.Returned = schema.SubOrZero(a.Granted, amount), schema.AddAmounts(a.Returned, schema.SubOrZero(amount, a.Granted))

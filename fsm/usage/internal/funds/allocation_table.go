@@ -23,12 +23,14 @@ func (d AllocationDue) AppendKey(b []byte) []byte {
 
 var (
 	// Allocations has the allocations of all projects, newest first.
-	Allocations = kv.NewTable(&schema.Tables, "usage/allocation", (*Allocation).fields, func(a Allocation) kv.Uint64Key { return allocationKey(a.ID) }, 0)
+	Allocations = kv.NewTable(&schema.Tables, "usage/allocation", (*Allocation).fields,
+		func(a Allocation) kv.Uint64Key { return allocationKey(a.ID) }, 0)
 
 	allocationsByProject = kv.NewIndex(&schema.Tables, Allocations, "usage/allocation_by_project",
 		func(a Allocation, add func(schema.NodeID)) { add(schema.NodeID(a.Project.Born)) })
 
-	allocationsByAccount = kv.NewUnique(&schema.Tables, Allocations, "usage/allocation_by_account", func(a Allocation) command.ID { return a.Account.ID })
+	allocationsByAccount = kv.NewUnique(&schema.Tables, Allocations, "usage/allocation_by_account",
+		func(a Allocation) command.ID { return a.Account.ID })
 
 	allocationDues = kv.NewTable(&schema.Tables, "usage/allocation_due", (*AllocationDue).fields, func(d AllocationDue) AllocationDue { return d }, 0)
 )
@@ -75,7 +77,8 @@ type skippedAllocations struct{ last uint64 }
 
 func (s *skippedAllocations) fields(f kv.Fields) kv.Fields { return f.Uint(&s.last) }
 
-var allocationSkips = kv.NewTable(&schema.Tables, "usage/allocation_skipped", (*skippedAllocations).fields, func(skippedAllocations) schema.NodeID { return 0 }, 0)
+var allocationSkips = kv.NewTable(&schema.Tables, "usage/allocation_skipped", (*skippedAllocations).fields,
+	func(skippedAllocations) schema.NodeID { return 0 }, 0)
 
 // lastAllocation returns the highest id that was used or skipped, or 0.
 func lastAllocation(r kv.Reader) uint64 {

@@ -101,7 +101,8 @@ var (
 		func(a Allowance, add func(schema.NodeID)) { add(schema.NodeID(a.Key.Resource)) })
 
 	// Connectors has one row for each resource.
-	Connectors = kv.NewTable(&schema.Tables, "usage/connector", (*Connector).fields, func(c Connector) schema.NodeID { return schema.NodeID(c.Resource) }, 0)
+	Connectors = kv.NewTable(&schema.Tables, "usage/connector", (*Connector).fields,
+		func(c Connector) schema.NodeID { return schema.NodeID(c.Resource) }, 0)
 )
 
 // AllowancesAt returns the allowances of a project or of a resource.
@@ -120,7 +121,9 @@ func AllowancesAt(r kv.Reader, p path.Path) []Allowance {
 func (a *Allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) {
 	for one := range Allowances.Between(r, AllowanceKey{Project: a.Project.Born}, AllowanceKey{Project: a.Project.Born + 1}) {
 		c, _ := Connectors.Get(r, schema.NodeID(one.Key.Resource))
-		state := AllowanceState{Allowance: one, Price: HighestPrice(plan.VersionsOf(r, one.Key.Resource, c.Plan), c.Measure, one.Asset, now, ClassesBelow(r, one.ProjectPath, now))}
+		versions := plan.VersionsOf(r, one.Key.Resource, c.Plan)
+		price := HighestPrice(versions, c.Measure, one.Asset, now, ClassesBelow(r, one.ProjectPath, now))
+		state := AllowanceState{Allowance: one, Price: price}
 		running := state.Cost(one.Running)
 		for _, p := range one.Reservation.holds {
 			needed := schema.MinAmount(running, p.Amount)

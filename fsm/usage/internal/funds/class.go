@@ -45,7 +45,8 @@ func (c *ProjectClasses) fields(f kv.Fields) kv.Fields {
 }
 
 // ProjectClassTable has the projects that have had a class of their own.
-var ProjectClassTable = kv.NewTable(&schema.Tables, "usage/class", (*ProjectClasses).fields, func(c ProjectClasses) schema.NodeID { return schema.NodeID(c.Project) }, 0).Filtered()
+var ProjectClassTable = kv.NewTable(&schema.Tables, "usage/class", (*ProjectClasses).fields,
+	func(c ProjectClasses) schema.NodeID { return schema.NodeID(c.Project) }, 0).Filtered()
 
 func classesOf(r kv.Reader, project uint64) []ClassPeriod {
 	own, _ := ProjectClassTable.Get(r, schema.NodeID(project))

@@ -84,7 +84,8 @@ func (u *MemberUse) fields(f kv.Fields) kv.Fields {
 
 var (
 	// Caps has a row for each project that caps its members.
-	Caps = kv.NewTable(&schema.Tables, "usage/member_caps", (*ProjectCaps).fields, func(c ProjectCaps) schema.NodeID { return schema.NodeID(c.Project) }, kv.Resident)
+	Caps = kv.NewTable(&schema.Tables, "usage/member_caps", (*ProjectCaps).fields,
+		func(c ProjectCaps) schema.NodeID { return schema.NodeID(c.Project) }, kv.Resident)
 
 	// MemberUses has what each principal has used of a project with caps.
 	MemberUses = kv.NewTable(&schema.Tables, "usage/member_use", (*MemberUse).fields, func(u MemberUse) MemberKey { return u.Key }, 0)

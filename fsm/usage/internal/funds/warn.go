@@ -83,7 +83,8 @@ func (w *budgetWarning) fields(f kv.Fields) kv.Fields {
 }
 
 // BudgetWarnings has the last warning of each project.
-var BudgetWarnings = kv.NewTable(&schema.Tables, "usage/budget_warning", (*budgetWarning).fields, func(w budgetWarning) path.Path { return w.project }, 0)
+var BudgetWarnings = kv.NewTable(&schema.Tables, "usage/budget_warning", (*budgetWarning).fields,
+	func(w budgetWarning) path.Path { return w.project }, 0)
 
 // warnOfBudget announces each threshold once for each month and budget. Reservations count.
 func warnOfBudget(tx *command.Tx, of path.Path) {

@@ -13,7 +13,11 @@ import (
 
 // adjustmentOf returns the key for a total of a series.
 func adjustmentOf(s *bill.Series, t bill.TotalKey, owner [16]byte) bill.AdjustmentKey {
-	return bill.AdjustmentKey{Bill: schema.BillKey{Month: t.Month, ProjectPlanKey: s.PlanKey()}, LineID: bill.LineID{Metric: t.Metric, Revision: t.Revision, Late: t.Late}, Owner: owner}
+	return bill.AdjustmentKey{
+		Bill:   schema.BillKey{Month: t.Month, ProjectPlanKey: s.PlanKey()},
+		LineID: bill.LineID{Metric: t.Metric, Revision: t.Revision, Late: t.Late},
+		Owner:  owner,
+	}
 }
 
 // CountedQuantity returns what a total of the series adds to its adjusted line. The max of an instance belongs

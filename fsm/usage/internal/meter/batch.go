@@ -63,7 +63,8 @@ func NewBatch(tx *command.Tx) *Batch {
 	return &Batch{
 		tx: tx, plans: make(map[schema.ProjectPlanKey]plan.Versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
 		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
-		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
+		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), sealed: make(map[schema.BillKey]bool),
+		joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
 		newestWindows: make(map[bill.LineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[bill.SeenKey]tree.Ref),
 		open: schema.FirstOpenMonth(tx, tx.Time),
 	}

@@ -122,7 +122,7 @@ func (batch *Batch) spreadGauge(s *bill.Series, metric string, month int64, by *
 		until = schema.MaxTime
 	}
 	for _, w := range batch.Versions(s.Resource, s.Plan).Windows(metric, month) {
-		stored.Spread(bill.LineID{Metric: metric, Revision: w.Revision, Late: 0}, by, max(from, w.From), min(until, w.To))
+		stored.Spread(bill.LineID{Metric: metric, Revision: w.Revision}, by, max(from, w.From), min(until, w.To))
 	}
 	bill.Breakdowns.Put(batch.tx.Tx, stored)
 }
@@ -130,7 +130,7 @@ func (batch *Batch) spreadGauge(s *bill.Series, metric string, month int64, by *
 // spreadInterval is spreadGauge for an interval, which changes from the start of a record on.
 func (batch *Batch) spreadInterval(s *bill.Series, m *plan.Metric, month int64, by *big.Int, start int64) {
 	if stored, ok := batch.segmentedBreakdown(s, month); ok {
-		stored.Spread(bill.LineID{Metric: m.Name, Revision: m.Revision, Late: 0}, by, start, schema.MaxTime)
+		stored.Spread(bill.LineID{Metric: m.Name, Revision: m.Revision}, by, start, schema.MaxTime)
 		bill.Breakdowns.Put(batch.tx.Tx, stored)
 	}
 }
@@ -253,7 +253,10 @@ func (batch *Batch) lacksPrice(project uint64, s *SubmittedRecord, versions plan
 	if batch.tx.Format < 4 {
 		return batch.lacksPriceFormat3(s, versions, version)
 	}
-	of := &bill.Series{SeriesNames: bill.SeriesNames{Project: project, Resource: version.ID.Resource, Plan: s.Plan}, Paths: schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource}}
+	of := &bill.Series{
+		SeriesNames: bill.SeriesNames{Project: project, Resource: version.ID.Resource, Plan: s.Plan},
+		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
+	}
 	funds := batch.timelineOf(of).During(schema.TimeRange{First: s.Start, Last: s.End})
 	return funds.Asset != "" && !version.HasPrice(funds.Asset)
 }

@@ -52,7 +52,10 @@ func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions plan.Versio
 	for t := range bill.Totals.Between(r, bill.TotalKey{Series: key.series, Month: key.month}, bill.TotalKey{Series: key.series, Month: key.month + 1}) {
 		if t.Key.Late == 0 {
 			_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
-			list = append(list, bill.LineQuantity{LineID: bill.LineID{Metric: t.Key.Metric, Revision: t.Key.Revision, Late: 0}, Quantity: CountedQuantity(r, s, &t, m, now)})
+			list = append(list, bill.LineQuantity{
+				LineID:   bill.LineID{Metric: t.Key.Metric, Revision: t.Key.Revision},
+				Quantity: CountedQuantity(r, s, &t, m, now),
+			})
 		}
 	}
 	for _, m := range versions[len(versions)-1].Metrics {
@@ -60,7 +63,10 @@ func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions plan.Versio
 			continue
 		}
 		for _, w := range versions.Windows(m.Name, key.month) {
-			list = append(list, bill.LineQuantity{LineID: bill.LineID{Metric: m.Name, Revision: w.Revision, Late: 0}, Quantity: bill.GaugeQuantity(r, bill.PointKey{Series: key.series, Metric: m.Name, From: min(w.To, now)}, w.From)})
+			list = append(list, bill.LineQuantity{
+				LineID:   bill.LineID{Metric: m.Name, Revision: w.Revision},
+				Quantity: bill.GaugeQuantity(r, bill.PointKey{Series: key.series, Metric: m.Name, From: min(w.To, now)}, w.From),
+			})
 		}
 	}
 	return list

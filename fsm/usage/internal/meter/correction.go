@@ -99,7 +99,8 @@ func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
 		scale := ledger.ScaleOf(batch.tx, as.Asset)
 		change := &pb.BillChange{
 			Project: string(was.ProjectPath), Plan: was.key.Plan, Month: schema.MonthName(was.key.Month), Asset: as.Asset,
-			Before: schema.FormatSigned(before.Total(as), scale), After: schema.FormatSigned(after.Total(as), scale), Difference: schema.FormatSigned(difference, scale),
+			Before: schema.FormatSigned(before.Total(as), scale), After: schema.FormatSigned(after.Total(as), scale),
+			Difference: schema.FormatSigned(difference, scale),
 		}
 		if !as.Uncharged {
 			change.BilledIn = schema.MonthName(billedIn)
@@ -125,7 +126,13 @@ func (batch *Batch) storeCorrections(was *billSnapshot, charges []bill.Charge, m
 	}
 	for _, line := range all {
 		old, now := find(was.charges, &line), find(charges, &line)
-		one := bill.Correction{Key: bill.CorrectionKey{Corrected: was.key, LineID: line.LineID, BilledIn: month, Tariff: line.Tariff}, Quantity: schema.Sub(now.Quantity, old.Quantity), Amount: schema.Sub(now.Amount, old.Amount), OldPrice: old.Price, NewPrice: now.Price}
+		one := bill.Correction{
+			Key:      bill.CorrectionKey{Corrected: was.key, LineID: line.LineID, BilledIn: month, Tariff: line.Tariff},
+			Quantity: schema.Sub(now.Quantity, old.Quantity),
+			Amount:   schema.Sub(now.Amount, old.Amount),
+			OldPrice: old.Price,
+			NewPrice: now.Price,
+		}
 		if line.Uncharged || one.Quantity.Sign() == 0 && one.OldPrice == one.NewPrice {
 			continue
 		}

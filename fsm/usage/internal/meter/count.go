@@ -84,7 +84,10 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		}
 	}
 	month, _ := calendar.Month(s.End)
-	of := &bill.Series{SeriesNames: bill.SeriesNames{Project: n.Born, Resource: key.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer}, Paths: schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource}}
+	of := &bill.Series{
+		SeriesNames: bill.SeriesNames{Project: n.Born, Resource: key.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer},
+		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
+	}
 	if options.uncharged {
 		of.Plan += plan.UnchargedSuffix
 	}
@@ -96,7 +99,8 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		}
 	}
 	r := bill.Record{
-		Key: bill.RecordKey{End: s.End, ID: batch.tx.NewID()}, Seen: key, ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: n.Born, Series: of.ID,
+		Key: bill.RecordKey{End: s.End, ID: batch.tx.NewID()}, Seen: key,
+		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: n.Born, Series: of.ID,
 		Start: s.Start, Counted: batch.tx.Time, Version: version.ID.Version, Quantities: quantities, Region: s.Region, Paid: options.paid,
 		Origin: options.origin,
 	}

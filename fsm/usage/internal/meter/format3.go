@@ -33,7 +33,13 @@ func (batch *Batch) bookFormat3(was *billSnapshot) *pb.BillChange {
 	asset, scale := b.Currency(shares)
 	before, after, booked := new(big.Int), new(big.Int), false
 	for _, s := range shares {
-		one := bill.Correction{Key: bill.CorrectionKey{Corrected: b.Key, LineID: s.ID(), BilledIn: month, Tariff: plan.Tariff{}}, Quantity: s.Quantity, Amount: s.Amount(asset), OldPrice: s.Metric.UnitPrice(asset), NewPrice: s.Metric.UnitPrice(asset)}
+		one := bill.Correction{
+			Key:      bill.CorrectionKey{Corrected: b.Key, LineID: s.ID(), BilledIn: month, Tariff: plan.Tariff{}},
+			Quantity: s.Quantity,
+			Amount:   s.Amount(asset),
+			OldPrice: s.Metric.UnitPrice(asset),
+			NewPrice: s.Metric.UnitPrice(asset),
+		}
 		after.Add(after, one.Amount)
 		if i := slices.IndexFunc(was.lines, func(old bill.LineUsage) bool { return old.ID() == s.ID() }); i >= 0 {
 			old := &was.lines[i]

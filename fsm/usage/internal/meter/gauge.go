@@ -96,7 +96,8 @@ func (batch *Batch) linesFrom(gauge bill.LineKey, versions plan.Versions, from, 
 	k := gauge
 	k.Month, k.Revision = math.MaxInt64, math.MaxUint32
 	for l := range bill.Lines.From(batch.tx, k) {
-		if l.Key.ProjectPlanKey != k.ProjectPlanKey || l.Key.Metric != k.Metric || l.Key.Month == first.Month && l.Key.Revision <= first.Revision || l.Key.Month < first.Month {
+		isOtherMetric := l.Key.ProjectPlanKey != k.ProjectPlanKey || l.Key.Metric != k.Metric
+		if isOtherMetric || l.Key.Month == first.Month && l.Key.Revision <= first.Revision || l.Key.Month < first.Month {
 			break
 		}
 		if len(found) == 1 || l.Key != found[1].Key {

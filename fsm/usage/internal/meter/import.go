@@ -121,7 +121,10 @@ func (batch *Batch) keepImported(resource uint64, month int64) (reason string) {
 		return "the resource has usage in " + schema.MonthName(month) + " whose records are no longer kept, so a duplicate could not be detected"
 	}
 	now, _ := calendar.Month(batch.tx.Time)
-	bill.ImportedMonths.Put(batch.tx.Tx, bill.ImportedMonth{Key: bill.ResourceMonth{Resource: resource, Month: month}, KeptUntil: batch.tx.Time + schema.ClosingPolicyOf(batch.tx, now).Keep})
+	bill.ImportedMonths.Put(batch.tx.Tx, bill.ImportedMonth{
+		Key:       bill.ResourceMonth{Resource: resource, Month: month},
+		KeptUntil: batch.tx.Time + schema.ClosingPolicyOf(batch.tx, now).Keep,
+	})
 	return ""
 }
 

@@ -81,7 +81,8 @@ func checkImportLabel(label *pb.ImportLabel, records []*pb.UsageRecord) ([]comma
 	}
 	for _, r := range records {
 		if r.GetResource() != records[0].Resource {
-			return nil, fault.Invalid.New("record %s is of %s: all records of an import must be of %s", fault.Quote(r.GetId()), fault.Quote(r.GetResource()), records[0].Resource)
+			return nil, fault.Invalid.New("record %s is of %s: all records of an import must be of %s",
+				fault.Quote(r.GetId()), fault.Quote(r.GetResource()), records[0].Resource)
 		}
 	}
 	if !label.ReplaceVoided {
@@ -202,7 +203,14 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 			break
 		}
 		before = x.id
-		shown := &pb.UsageImport{Name: x.key.name, File: x.file, By: told.Of(x.by.Path), StartedUnixNanos: x.started, Counted: x.counted, State: outcomeCounted}
+		shown := &pb.UsageImport{
+			Name:             x.key.name,
+			File:             x.file,
+			By:               told.Of(x.by.Path),
+			StartedUnixNanos: x.started,
+			Counted:          x.counted,
+			State:            outcomeCounted,
+		}
 		if x.closed {
 			shown.State = "undone"
 			if importHasRecords(v, x.id) {

@@ -114,7 +114,9 @@ func (batch *Batch) setGauges(s *bill.Series, version *plan.Version, quantities 
 func (batch *Batch) nextPoint(group []*bill.Series, after int64) (next int64) {
 	for _, s := range group {
 		for _, name := range batch.Versions(s.Resource, s.Plan).Gauges() {
-			for p := range bill.Points.Between(batch.tx, bill.PointKey{Series: s.ID, Metric: name, From: schema.MaxTime}, bill.PointKey{Series: s.ID, Metric: name, From: after}) {
+			newest := bill.PointKey{Series: s.ID, Metric: name, From: schema.MaxTime}
+			oldest := bill.PointKey{Series: s.ID, Metric: name, From: after}
+			for p := range bill.Points.Between(batch.tx, newest, oldest) {
 				if next == 0 || p.Key.From < next {
 					next = p.Key.From
 				}

@@ -60,7 +60,7 @@ func (batch *Batch) addInterval(s *bill.Series, m *plan.Metric, current, before 
 	addToInterval(&is, current, before, start, start >= was.Since, from, to)
 	bill.Totals.Put(batch.tx.Tx, is)
 	batch.floorInterval(s, &is)
-	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: month, Revision: m.Revision, Late: 0, Paid: false})
+	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: month, Revision: m.Revision, Paid: false})
 	l.Quantity = new(big.Int).Add(l.Quantity, new(big.Int).Sub(is.Quantity, was.Quantity))
 	l.Rate = new(big.Int).Add(l.Rate, new(big.Int).Sub(is.Level, was.Level))
 	l.Until = max(l.Until, start)

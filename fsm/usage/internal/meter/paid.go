@@ -59,7 +59,8 @@ func (c *recordCharge) fields(f kv.Fields) kv.Fields {
 	return f.Bool(&c.NamedAccount)
 }
 
-var recordCharges = kv.NewTable(&schema.Tables, "usage/record_charge", (*recordCharge).fields, func(c recordCharge) bill.SeenKey { return c.record }, 0)
+var recordCharges = kv.NewTable(&schema.Tables, "usage/record_charge", (*recordCharge).fields,
+	func(c recordCharge) bill.SeenKey { return c.record }, 0)
 
 // Record counts the usage for reports, and for no bill. There is nothing to do for a project that
 // has gone.
@@ -97,8 +98,9 @@ func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Cred
 	}
 	reserves := func(h ledger.DomainHold) bool { return !h.Remaining.IsZero() }
 	if slices.ContainsFunc(funds.HoldsOf(tx, charge.Item.Purchase), reserves) {
-		return nil, fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
-			fault.Quote(r.ID)).With("id", r.ID)
+		return nil,
+			fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
+				fault.Quote(r.ID)).With("id", r.ID)
 	}
 	recordCharges.Delete(tx.Tx, r.Seen)
 	batch := NewBatch(tx)
@@ -113,7 +115,14 @@ func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Cred
 func (batch *Batch) adjustPaid(s *bill.Series, key bill.TotalKey, by *big.Int) {
 	was, _ := bill.Totals.Get(batch.tx, key)
 	bill.Totals.Put(batch.tx.Tx, bill.Total{Key: key, Quantity: schema.Add(was.Quantity, by)})
-	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.Month, Revision: key.Revision, Late: key.Late, Paid: true})
+	l := batch.lineAt(s, bill.LineKey{
+		ProjectPlanKey: s.PlanKey(),
+		Metric:         key.Metric,
+		Month:          key.Month,
+		Revision:       key.Revision,
+		Late:           key.Late,
+		Paid:           true,
+	})
 	l.Quantity = schema.Add(l.Quantity, by)
 	bill.Lines.Put(batch.tx.Tx, l)
 }

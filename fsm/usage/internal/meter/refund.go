@@ -53,7 +53,8 @@ func (k itemKey) AppendKey(b []byte) []byte {
 	return k.id.AppendKey(kv.StringKey(k.purchase).AppendKey(b))
 }
 
-var refundedItems = kv.NewTable(&schema.Tables, "usage/refunded_item", (*itemRefunds).fields, func(x itemRefunds) itemKey { return x.key }, 0).Filtered()
+var refundedItems = kv.NewTable(&schema.Tables, "usage/refunded_item", (*itemRefunds).fields,
+	func(x itemRefunds) itemKey { return x.key }, 0).Filtered()
 
 // refunds returns the row of the item, followed by that of its group if it has one.
 func (it Item) refunds(r kv.Reader) (rows []itemRefunds) {

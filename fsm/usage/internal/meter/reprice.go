@@ -17,7 +17,8 @@ import (
 )
 
 // CorrectPrice replaces the price of a metric for whole months, and adjusts the bills.
-var CorrectPrice = command.Since(3, command.Audited(command.Define(&schema.Commands, "usage.correct_price", mayCorrectPrice, correctPrice), notePrice))
+var CorrectPrice = command.Since(3, command.Audited(
+	command.Define(&schema.Commands, "usage.correct_price", mayCorrectPrice, correctPrice), notePrice))
 
 // PreviewPrice returns what CorrectPrice would change.
 var PreviewPrice = command.DefineQuery(&schema.Commands, "usage.preview_price", mayPreviewPrice,
@@ -35,7 +36,9 @@ const maxRepriced = 20_000
 // DescribeCorrectedPrices lists the prices that replace those of a plan's metric.
 func DescribeCorrectedPrices(r kv.Reader, version *plan.Version, m *plan.Metric) (list []*pb.CorrectedPrice) {
 	revision := plan.PlanID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
-	for c := range bill.CorrectedPrices.Between(r, bill.PriceKey{Revision: revision, Metric: m.Name, Month: 0}, bill.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}) {
+	first := bill.PriceKey{Revision: revision, Metric: m.Name}
+	end := bill.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}
+	for c := range bill.CorrectedPrices.Between(r, first, end) {
 		for _, one := range c.Prices {
 			if one.Amount != m.ForClass(one.Class).UnitPrice(one.Asset) {
 				amount := schema.TrimZeros(one.Amount.Format(plan.PriceScale))
@@ -67,7 +70,8 @@ func mayPreviewPrice(_ kv.Reader, req *pb.CorrectPriceRequest) ([]command.Need, 
 }
 
 func correctedMonths(req *pb.CorrectPriceRequest, now int64) (from, until int64, err error) {
-	if from, until, err = MonthsOf(&pb.UsageReportRequest{FromUnixNanos: req.FromUnixNanos, UntilUnixNanos: req.UntilUnixNanos}, now); err != nil || from < 0 || req.FromUnixNanos == 0 && req.UntilUnixNanos != 0 {
+	from, until, err = MonthsOf(&pb.UsageReportRequest{FromUnixNanos: req.FromUnixNanos, UntilUnixNanos: req.UntilUnixNanos}, now)
+	if err != nil || from < 0 || req.FromUnixNanos == 0 && req.UntilUnixNanos != 0 {
 		err = fault.Invalid.New("a price is corrected for 1 to %d whole months (UTC)", MaxMonths)
 	}
 	return from, until, err
@@ -153,7 +157,8 @@ func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Reprici
 		}
 	}
 	if len(changed) == 0 {
-		return job, nil, fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s", req.Metric, req.Name, schema.MonthName(from), schema.MonthName(until-1))
+		return job, nil, fault.NotFound.New("no such price of metric %s of plan %s applied from %s to %s",
+			req.Metric, req.Name, schema.MonthName(from), schema.MonthName(until-1))
 	}
 	return bill.Repricing{Resource: resource.Born, Plan: req.Name, Metric: req.Metric, From: from, Until: until}, changed, nil
 }

@@ -15,7 +15,8 @@ import (
 )
 
 // Stop sets the gauges of an instance to 0, with records that can be voided like any other.
-var Stop = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.stop", mayStop, stop)), func(req *pb.StopUsageRequest) *command.Note {
+var Stop = command.Since(3, command.Audited(command.Essential(
+	command.Define(&schema.Commands, "usage.stop", mayStop, stop)), func(req *pb.StopUsageRequest) *command.Note {
 	return schema.NoteAbout("stop instance "+req.Instance+" of "+req.Resource+": "+req.Reason, req.Resource)
 }))
 
@@ -108,7 +109,8 @@ func (batch *Batch) findRunning(resource *tree.Node, req *pb.StopUsageRequest, a
 			continue
 		}
 		if len(running) > 0 && running[0].ProjectPath != s.ProjectPath {
-			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project", fault.Quote(s.Instance), running[0].ProjectPath, s.ProjectPath)
+			return nil, fault.Conflict.New("instances named %s run in %s and in %s: name the project",
+				fault.Quote(s.Instance), running[0].ProjectPath, s.ProjectPath)
 		}
 		running = append(running, &s)
 	}

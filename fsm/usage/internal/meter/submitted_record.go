@@ -124,7 +124,8 @@ func ParseRecord(req *pb.UsageRecord, caller path.Path) (s SubmittedRecord, err 
 			return s, err
 		}
 		if !schema.IsDecimal(m.Quantity) {
-			return s, fault.Invalid.New("measure %s is %s: it is a decimal number of at most %d bytes", m.Name, fault.Quote(m.Quantity), schema.MaxQuantityLength)
+			return s, fault.Invalid.New("measure %s is %s: it is a decimal number of at most %d bytes",
+				m.Name, fault.Quote(m.Quantity), schema.MaxQuantityLength)
 		}
 		s.Measures = append(s.Measures, SubmittedMeasure{m.Name, schema.TrimZeros(m.Quantity)})
 	}

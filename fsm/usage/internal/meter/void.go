@@ -17,11 +17,12 @@ import (
 )
 
 // Void takes back records that were counted.
-var Void = command.Since(3, command.Audited(command.Define(&schema.Commands, "usage.void", mayVoid, void), func(req *pb.VoidUsageRequest) *command.Note {
-	n := schema.NoteAbout("void "+strconv.Itoa(len(req.Ids))+" records of "+req.Resource+": "+req.Reason, req.Resource)
-	n.Details = strings.Join(req.Ids, ", ")
-	return n
-}))
+var Void = command.Since(3, command.Audited(
+	command.Define(&schema.Commands, "usage.void", mayVoid, void), func(req *pb.VoidUsageRequest) *command.Note {
+		n := schema.NoteAbout("void "+strconv.Itoa(len(req.Ids))+" records of "+req.Resource+": "+req.Reason, req.Resource)
+		n.Details = strings.Join(req.Ids, ", ")
+		return n
+	}))
 
 // contentKey identifies a record together with what it says.
 type contentKey struct {
@@ -89,10 +90,12 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsa
 		case r.Paid && tx.Format < 4:
 			return nil, fault.Conflict.New("record %s belongs to a job, which was paid without a bill: refund its payment in the ledger", fault.Quote(r.ID))
 		case tx.Time >= bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End):
-			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept", fault.Quote(r.ID), schema.MonthName(r.Key.End))
+			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept",
+				fault.Quote(r.ID), schema.MonthName(r.Key.End))
 		case tx.Format >= 4 && wasVoidedFor(tx, r.Seen, reason):
-			return nil, fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
-				fault.Quote(r.ID)).With("id", r.ID)
+			return nil,
+				fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
+					fault.Quote(r.ID)).With("id", r.ID)
 		}
 		bill.Records.Delete(tx.Tx, r.Key)
 		r.Void = bill.Voiding{When: tx.Time, By: tx.Caller.Principal, Reason: reason}
@@ -172,7 +175,8 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 	}
 	for _, id := range req.Ids {
 		if missing[id] && sources[id] == "" {
-			return nil, fault.NotFound.New("no counted record %s was found: check its id and source with acquired usage records", fault.Quote(id)).With("id", id)
+			return nil, fault.NotFound.New("no counted record %s was found: check its id and source with acquired usage records",
+				fault.Quote(id)).With("id", id)
 		}
 	}
 	return list, nil
@@ -222,7 +226,7 @@ func (batch *Batch) uncount(list []bill.Record) error {
 // booked is 0.
 func TotalIn(s *bill.Series, m *plan.Metric, month, booked int64) bill.TotalKey {
 	if booked == 0 {
-		return bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision, Late: 0}
+		return bill.TotalKey{Series: s.ID, Month: month, Metric: m.Name, Revision: m.Revision}
 	}
 	return bill.TotalKey{Series: s.ID, Month: booked, Metric: m.Name, Revision: m.Revision, Late: month}
 }
@@ -250,7 +254,14 @@ func (batch *Batch) adjustTotal(s *bill.Series, m *plan.Metric, month, booked in
 
 func (batch *Batch) adjustLine(s *bill.Series, key bill.TotalKey, n, rate *big.Int) {
 	batch.WatchBill(s, key.Month)
-	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.Month, Revision: key.Revision, Late: key.Late, Paid: false})
+	l := batch.lineAt(s, bill.LineKey{
+		ProjectPlanKey: s.PlanKey(),
+		Metric:         key.Metric,
+		Month:          key.Month,
+		Revision:       key.Revision,
+		Late:           key.Late,
+		Paid:           false,
+	})
 	l.Quantity, l.Rate = schema.Add(l.Quantity, n), schema.Add(l.Rate, rate)
 	bill.Lines.Put(batch.tx.Tx, l)
 	batch.scheduleBill(s, key.Month)

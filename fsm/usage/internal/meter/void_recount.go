@@ -35,7 +35,8 @@ func (batch *Batch) Recount(stale []StaleTotal) error {
 			}
 			read++
 			if read > schema.MaxRecordsRead {
-				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d", schema.MaxRecordsRead)
+				return fault.Exhausted.New("recomputing a max or an interval reads the records of its project and month, and one call reads at most %d",
+					schema.MaxRecordsRead)
 			}
 			if list, wanted := survivors[r.Series]; wanted {
 				survivors[r.Series] = append(list, r)

@@ -170,7 +170,8 @@ func (v *Version) WithPrice(prices []Price, req *pb.CorrectPriceRequest) ([]Pric
 	which := Tariff{asset, req.Class}
 	others := slices.DeleteFunc(slices.Clone(prices), func(one Price) bool { return one.Tariff == which })
 	if which.Class != "" && len(others) == len(prices) {
-		return nil, fault.NotFound.New("version %d of plan %s has no price for class %s in %s", v.VersionNumber(), v.ID.Name, fault.Quote(which.Class), asset)
+		return nil, fault.NotFound.New("version %d of plan %s has no price for class %s in %s",
+			v.VersionNumber(), v.ID.Name, fault.Quote(which.Class), asset)
 	}
 	return append(others, Price{which, amount}), nil
 }

@@ -102,7 +102,7 @@ func billsAfter(r kv.Reader, top path.Path, firstMonth func(born uint64) (int64,
 			if !wanted {
 				return true
 			}
-			for b := range bill.Table.Between(r, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}, schema.BillKey{Month: end, ProjectPlanKey: schema.ProjectPlanKey{Project: born}}) {
+			for b := range bill.Table.Between(r, schema.FirstBillKey(born, month), schema.FirstBillKey(born, end)) {
 				given := p == after.project && string(b.Key.AppendKey(nil)) <= string(after.bill.AppendKey(nil))
 				if !given && !yield(billCursor{p, b.Key}, b) {
 					return false

@@ -60,7 +60,8 @@ func (row billRow) isBlank() bool {
 func billRowIn(st *bill.State, told *acl.Names, asset string, uncharged bool, charges []bill.Charge) billRow {
 	key := st.Bill.Key
 	row := billRow{UsageBill: &pb.UsageBill{
-		Project: string(st.ProjectPath), Resource: told.Of(st.ResourcePath), Plan: key.Plan, Month: schema.MonthName(key.Month), Asset: asset, Uncharged: uncharged,
+		Project: string(st.ProjectPath), Resource: told.Of(st.ResourcePath), Plan: key.Plan,
+		Month: schema.MonthName(key.Month), Asset: asset, Uncharged: uncharged,
 	}}
 	var scale uint8
 	if asset != "" {

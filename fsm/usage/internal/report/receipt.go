@@ -55,7 +55,8 @@ func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceip
 		return nil, err
 	}
 	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", of, resource, schema.MonthName(month))
-	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds", in.Resource, in.Project, schema.MonthName(month)))
+	documents, err := summary.Issue(tx, prefix, fmt.Sprintf("Paid for the use of %s by %s in %s, less refunds",
+		in.Resource, in.Project, schema.MonthName(month)))
 	if err == nil && len(documents) == 0 {
 		err = fault.NotFound.New("%s has paid nothing for %s in %s", in.Project, in.Resource, schema.MonthName(month))
 	}
@@ -68,7 +69,8 @@ func mayLearnAccounts(tx *command.Tx, project path.Path, accounts []path.Path) e
 	if acl.MayOne(tx, &tx.Caller, tx.Time, command.Admin)(project) || !slices.ContainsFunc(accounts, func(p path.Path) bool { return !sees(p) }) {
 		return nil
 	}
-	return fault.Denied.New("the receipt names accounts that %s may not View: it then requires Admin on %s", tx.Caller.Principal, project).With("path", string(project))
+	return fault.Denied.New("the receipt names accounts that %s may not View: it then requires Admin on %s",
+		tx.Caller.Principal, project).With("path", string(project))
 }
 
 func summarizeBills(r kv.Reader, summary *ledger.Summary, of, resource uint64, month int64) {

@@ -177,7 +177,8 @@ type builder struct {
 
 func newBuilder(v *command.Reading, by []string) *builder {
 	return &builder{
-		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]plan.Versions), assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
+		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]plan.Versions),
+		assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
 	}
 }
 
@@ -260,7 +261,8 @@ func (b *builder) page(cursor string, most int) *pb.UsageReportResponse {
 		sum := b.rows[r]
 		one := &pb.UsageRow{
 			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
-			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9], Amount: schema.FormatDecimal(sum.amount), Asset: r.asset, Correction: r.correction,
+			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9],
+			Amount: schema.FormatDecimal(sum.amount), Asset: r.asset, Correction: r.correction,
 		}
 		if !sum.mixed {
 			one.Quantity, one.Unit = schema.FormatDecimal(sum.quantity), sum.unit

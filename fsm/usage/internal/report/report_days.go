@@ -24,7 +24,13 @@ func (b *builder) addDays(in meter.Scope, reads *acl.History, from, until int64)
 	if err != nil {
 		return err
 	}
-	d := &dailyBuilder{builder: b, from: from, until: until, greatest: make(map[bill.TotalKey]*big.Int), intervals: make(map[bill.TotalKey]*intervalDays)}
+	d := &dailyBuilder{
+		builder:   b,
+		from:      from,
+		until:     until,
+		greatest:  make(map[bill.TotalKey]*big.Int),
+		intervals: make(map[bill.TotalKey]*intervalDays),
+	}
 	if err := b.records(in, 0, func(r *bill.Record) {
 		if s := known[r.Series]; s != nil {
 			d.add(r, s)

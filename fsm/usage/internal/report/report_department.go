@@ -127,7 +127,7 @@ func (d *departmentReport) readTariffs() {
 	if system.CurrentFormat(d.v) < 4 {
 		return
 	}
-	for s := range bill.Breakdowns.Between(d.v, schema.BillKey{Month: d.from, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}, schema.BillKey{Month: d.until, ProjectPlanKey: schema.ProjectPlanKey{Project: d.of}}) {
+	for s := range bill.Breakdowns.Between(d.v, schema.FirstBillKey(d.of, d.from), schema.FirstBillKey(d.of, d.until)) {
 		if only, ok := s.OnlyTariff(); ok {
 			d.tariffs[s.Key] = only
 		}

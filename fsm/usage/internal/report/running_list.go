@@ -43,7 +43,9 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	after, _ := rowAfter(req.Cursor)
 	b, told := &builder{v: v, plans: make(map[schema.ProjectPlanKey]plan.Versions)}, acl.NamesFor(v, &v.Caller, v.Time)
 	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *bill.Series, versions plan.Versions, name string) {
-		at := row{of: [10]string{told.Of(s.ResourcePath), s.Instance, string(s.ProjectPath), s.Plan, s.Space, s.Consumer, name, base64.RawURLEncoding.EncodeToString(s.ID[:])}}
+		at := row{
+			of: [10]string{told.Of(s.ResourcePath), s.Instance, string(s.ProjectPath), s.Plan, s.Space, s.Consumer, name, base64.RawURLEncoding.EncodeToString(s.ID[:])},
+		}
 		p, ok := meter.RunningPoint(v, bill.PointKey{Series: s.ID, Metric: name, From: v.Time})
 		if !ok || at.compare(after) <= 0 {
 			return
@@ -52,7 +54,8 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 		m := version.Metric(name)
 		found = append(found, entry{at, &pb.RunningInstance{
 			Resource: at.of[0], Instance: s.Instance, Project: string(s.ProjectPath), Plan: s.Plan, Space: s.Space, Consumer: s.Consumer,
-			Metric: name, PerHour: schema.FormatDecimal(m.Units(meter.LevelTimes(p.Level, schema.Hour), version.Digits)), Unit: m.Unit, SinceUnixNanos: p.Key.From,
+			Metric: name, PerHour: schema.FormatDecimal(m.Units(meter.LevelTimes(p.Level, schema.Hour), version.Digits)),
+			Unit: m.Unit, SinceUnixNanos: p.Key.From,
 		}})
 	})
 	if err != nil {

@@ -89,7 +89,8 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 		}
 		after = at
 		if !req.Paged && s.size() > maxStatementLines {
-			return nil, fault.Exhausted.New("the statement of %s has more than %d lines: ask for it in pages, or for each of its subprojects", top, maxStatementLines)
+			return nil, fault.Exhausted.New("the statement of %s has more than %d lines: ask for it in pages, or for each of its subprojects",
+				top, maxStatementLines)
 		}
 	}
 	if !s.known {
@@ -116,7 +117,8 @@ func (s *statement) setMonths(req *pb.UsageStatementRequest) error {
 	case s.month > s.v.Time:
 		return fault.Invalid.New("the month %s has not begun", schema.MonthName(s.month))
 	case s.end <= s.month || s.end-s.month > meter.MaxMonths*31*calendar.Day:
-		return fault.Invalid.New("a statement from %s to %s: it must have 1 to %d months", schema.MonthName(s.month), schema.MonthName(s.end-1), meter.MaxMonths)
+		return fault.Invalid.New("a statement from %s to %s: it must have 1 to %d months",
+			schema.MonthName(s.month), schema.MonthName(s.end-1), meter.MaxMonths)
 	}
 	return nil
 }
@@ -158,7 +160,7 @@ func (s *statement) hasFigures(of tree.Ref) bool {
 
 func (s *statement) addFigures(of tree.Ref) {
 	charged := make(map[schema.BillKey][]billRow)
-	for b := range bill.Table.Between(s.v, schema.BillKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: s.end, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+	for b := range bill.Table.Between(s.v, schema.FirstBillKey(of.Born, 0), schema.FirstBillKey(of.Born, s.end)) {
 		if b.Key.Month >= s.end {
 			continue
 		}
@@ -272,7 +274,13 @@ func (s *statement) addAt(at int64, asset string, l statementLine, amount *big.I
 func (s *statement) addExpenses(of tree.Ref, month int64) {
 	for e := range ledger.ExpensesOf(s.v, of, month) {
 		s.known = true
-		charge := statementLine{kind: e.Kind, project: string(e.Project.Path), resource: s.told.Of(e.Resource), plan: e.Plan, period: schema.MonthName(month)}
+		charge := statementLine{
+			kind:     e.Kind,
+			project:  string(e.Project.Path),
+			resource: s.told.Of(e.Resource),
+			plan:     e.Plan,
+			period:   schema.MonthName(month),
+		}
 		payment, amount := charge, e.Amount.Big()
 		payment.kind, payment.day, payment.account = kindPayment, schema.DayName(e.Day), s.told.Of(e.Account)
 		if e.Person.Path != "" {

@@ -70,7 +70,8 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 				continue
 			}
 			row := &pb.Recharge{
-				Project: string(of.Path), Resource: told.Of(key.resource), Asset: key.asset, Amount: schema.FormatSigned(sums.Sums[key], ledger.ScaleOf(v, key.asset)),
+				Project: string(of.Path), Resource: told.Of(key.resource), Asset: key.asset,
+				Amount: schema.FormatSigned(sums.Sums[key], ledger.ScaleOf(v, key.asset)),
 			}
 			if key.account.Path != "" {
 				row.Account = told.Of(key.account.Path)
@@ -88,7 +89,7 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 }
 
 func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
-	for b := range bill.Table.Between(v, schema.BillKey{Month: month, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}, schema.BillKey{Month: month + 1, ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}}) {
+	for b := range bill.Table.Between(v, schema.FirstBillKey(of.Born, month), schema.FirstBillKey(of.Born, month+1)) {
 		st := b.Evaluate(v, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
 		for _, p := range st.Breakdown.Payments() {
 			sums.Add(rechargeKey{p.Account, b.ResourcePath, p.Asset}, p.Amount)

@@ -54,6 +54,11 @@ func (k BillKey) AppendKey(b []byte) []byte {
 	return kv.StringKey(k.Plan).AppendKey(kv.AppendUint64Key(b, k.Resource))
 }
 
+// FirstBillKey returns the key at which a project's bills of a month begin, as a bound for scans.
+func FirstBillKey(project uint64, month int64) BillKey {
+	return BillKey{Month: month, ProjectPlanKey: ProjectPlanKey{Project: project}}
+}
+
 // BigField lists a whole number: a byte for its sign, and its bytes. Zero has neither.
 func BigField(n **big.Int, f kv.Fields) kv.Fields {
 	var b []byte

@@ -11,16 +11,18 @@ import (
 
 // SetTerms sets how long a month accepts usage after its end, and how long its records are kept. It
 // applies from the current month on, and reopens nothing.
-var SetTerms = command.Since(2, command.Audited(command.Define(&Commands, "usage.set_terms", maySetTerms, setTerms), func(*pb.SetUsageTermsRequest) *command.Note {
-	return &command.Note{What: "set the terms of usage"}
-}))
+var SetTerms = command.Since(2, command.Audited(
+	command.Define(&Commands, "usage.set_terms", maySetTerms, setTerms), func(*pb.SetUsageTermsRequest) *command.Note {
+		return &command.Note{What: "set the terms of usage"}
+	}))
 
 // Terms returns the closing policy of the current month.
 var Terms = command.DefineQuery(&Commands, "usage.terms", maySeeTerms, func(v *command.Reading, _ *pb.UsageTermsRequest) (*pb.UsageTermsResponse, error) {
 	month, _ := calendar.Month(v.Time)
 	policy, open := ClosingPolicyOf(v, month), FirstOpenMonth(v, v.Time)
 	return &pb.UsageTermsResponse{
-		SlackDays: uint32(policy.Slack / calendar.Day), KeepDays: uint32(policy.Keep / calendar.Day), OpenMonth: MonthName(open), ClosesUnixNanos: ClosesAt(v, open),
+		SlackDays: uint32(policy.Slack / calendar.Day), KeepDays: uint32(policy.Keep / calendar.Day),
+		OpenMonth: MonthName(open), ClosesUnixNanos: ClosesAt(v, open),
 	}, nil
 })
 

@@ -12,16 +12,17 @@ import (
 )
 
 // HoldMonth keeps a month open for late records, or releases it.
-var HoldMonth = command.Since(3, command.Audited(command.Define(&Commands, "usage.hold_month", mayHoldMonth, holdMonth), func(req *pb.HoldMonthRequest) *command.Note {
-	month := "the current month"
-	if req.MonthUnixNanos > 0 {
-		month = MonthName(req.MonthUnixNanos)
-	}
-	if req.UntilUnixNanos == 0 {
-		return NoteAbout("release the hold on "+month, string(tree.Resources))
-	}
-	return NoteAbout("hold "+month+" open until "+calendar.Format(req.UntilUnixNanos), string(tree.Resources))
-}))
+var HoldMonth = command.Since(3, command.Audited(
+	command.Define(&Commands, "usage.hold_month", mayHoldMonth, holdMonth), func(req *pb.HoldMonthRequest) *command.Note {
+		month := "the current month"
+		if req.MonthUnixNanos > 0 {
+			month = MonthName(req.MonthUnixNanos)
+		}
+		if req.UntilUnixNanos == 0 {
+			return NoteAbout("release the hold on "+month, string(tree.Resources))
+		}
+		return NoteAbout("hold "+month+" open until "+calendar.Format(req.UntilUnixNanos), string(tree.Resources))
+	}))
 
 // maxHoldDays is for how long after its end a month can be held open.
 const maxHoldDays = 366
@@ -64,7 +65,8 @@ func holdMonth(tx *command.Tx, req *pb.HoldMonthRequest) (*pb.HoldMonthResponse,
 	case month < FirstOpenMonth(tx, tx.Time):
 		return nil, fault.Conflict.New("%s is closed and cannot be reopened: add its records with acquired usage import", MonthName(month))
 	case until != 0 && (until <= tx.Time || until > over+maxHoldDays*calendar.Day):
-		return nil, fault.Invalid.New("a hold until %s: it must end in the future, at most %d days after the end of %s", calendar.Format(until), maxHoldDays, MonthName(month))
+		return nil, fault.Invalid.New("a hold until %s: it must end in the future, at most %d days after the end of %s",
+			calendar.Format(until), maxHoldDays, MonthName(month))
 	}
 	MonthHolds.Put(tx.Tx, MonthHold{month, cmp.Or(req.UntilUnixNanos, tx.Time)})
 	return &pb.HoldMonthResponse{Index: tx.Index, Month: MonthName(month), ClosesUnixNanos: ClosesAt(tx, month)}, nil

@@ -24,7 +24,8 @@ var (
 	// Allow counts and pays a connector's records, and resizes allowances.
 	Allow = command.Since(3, command.Routine(command.Define(&schema.Commands, "usage.allow", mayAllow, allow)))
 	// DropAllowances releases the allowances of a resource.
-	DropAllowances = command.Since(3, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
+	DropAllowances = command.Since(3, command.Audited(command.Essential(
+		command.Define(&schema.Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
 		func(req *pb.DropAllowancesRequest) *command.Note {
 			return schema.NoteAbout("release the allowances of "+cmp.Or(req.Project, "all projects")+" for "+req.Resource, req.Resource)
 		}))
@@ -45,7 +46,8 @@ func mayAllow(_ kv.Reader, req *pb.AllowRequest) ([]command.Need, error) {
 		return nil, err
 	}
 	if max(len(req.Records), len(req.Sizes), len(req.Aliases)) > schema.MaxRecords {
-		return nil, fault.Invalid.New("%d records, %d sizes and %d aliases: a call has at most %d of each", len(req.Records), len(req.Sizes), len(req.Aliases), schema.MaxRecords)
+		return nil, fault.Invalid.New("%d records, %d sizes and %d aliases: a call has at most %d of each",
+			len(req.Records), len(req.Sizes), len(req.Aliases), schema.MaxRecords)
 	}
 	for _, r := range req.Records {
 		if r.GetResource() != req.Resource {
@@ -144,7 +146,8 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error {
 	c, ok := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
 	if ok && c.Name != req.Connector && c.Name != req.Replaces && tx.Time < c.Seen+connectorLease {
-		return fault.Conflict.New("%s already has the connector %s: another can take over after it has been silent for 2 minutes", resource.Path, fault.Quote(c.Name)).
+		return fault.Conflict.New("%s already has the connector %s: another can take over after it has been silent for 2 minutes",
+			resource.Path, fault.Quote(c.Name)).
 			With("path", string(resource.Path)).With("connector", c.Name)
 	}
 	c.Resource, c.Name, c.Plan, c.Measure, c.Seen = resource.Born, req.Connector, req.Plan, req.Measure, tx.Time

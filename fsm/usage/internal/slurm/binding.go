@@ -22,7 +22,8 @@ var (
 	// BindAccount gives a project an account of a Slurm cluster.
 	BindAccount = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.bind_account", mayBindAccount, bindAccount), noteBinding))
 	// EnforceProject says whether the connector changes Slurm for a project.
-	EnforceProject = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.enforce_project", mayEnforceProject, enforceProject), noteEnforcing))
+	EnforceProject = command.Since(4, command.Audited(
+		command.Define(&schema.Commands, "usage.enforce_project", mayEnforceProject, enforceProject), noteEnforcing))
 	// SchedulerAccounts lists the accounts that projects have on a Slurm cluster.
 	SchedulerAccounts = command.DefineQuery(&schema.Commands, "usage.scheduler_accounts", maySeeSchedulerAccounts, listSchedulerAccounts)
 )
@@ -102,7 +103,8 @@ func mayBindAccount(r kv.Reader, req *pb.BindAccountRequest) ([]command.Need, er
 	const first = "abcdefghijklmnopqrstuvwxyz0123456789_"
 	name := req.Account
 	if name != "" && (len(name) > maxAccountName || !strings.Contains(first, name[:1]) || strings.Trim(name, first+".-") != "" || name == "root") {
-		return nil, fault.Invalid.New("account %s: a name has up to %d characters a-z, 0-9 and _.-, does not start with . or -, and is not root", fault.Quote(name), maxAccountName)
+		return nil, fault.Invalid.New("account %s: a name has up to %d characters a-z, 0-9 and _.-, does not start with . or -, and is not root",
+			fault.Quote(name), maxAccountName)
 	}
 	return mayChangeBinding(r, req.Project, req.Cluster)
 }
@@ -131,7 +133,8 @@ func bindAccount(tx *command.Tx, req *pb.BindAccountRequest) (*pb.BindAccountRes
 		return &pb.BindAccountResponse{Index: tx.Index, Cluster: b.Cluster}, nil
 	}
 	if holder := holderOf(tx, b.Cluster, req.Account); holder != 0 && holder != b.Project.Born {
-		return nil, fault.Conflict.New("the account %s of the cluster %s belongs to another project: find it with acquired slurm accounts, and unbind it first", req.Account, b.Cluster)
+		return nil, fault.Conflict.New("the account %s of the cluster %s belongs to another project: find it with acquired slurm accounts, and unbind it first",
+			req.Account, b.Cluster)
 	}
 	if b.Account != "" && b.Account != req.Account {
 		giveBack(tx, b, func(account string) bool { return account == b.Account })

@@ -16,11 +16,13 @@ import (
 // A connector saves a setting of Slurm here before it changes it: see docs/adr/0037-slurm-settings.md.
 var (
 	// SaveAssociations stores and deletes saved settings.
-	SaveAssociations = command.Since(4, command.Essential(command.Routine(command.Define(&schema.Commands, "usage.save_associations", maySaveAssociations, saveAssociations))))
+	SaveAssociations = command.Since(4, command.Essential(command.Routine(
+		command.Define(&schema.Commands, "usage.save_associations", maySaveAssociations, saveAssociations))))
 	// SavedAssociations lists the saved settings of a resource.
 	SavedAssociations = command.DefineQuery(&schema.Commands, "usage.saved_associations", maySeeSaved, listSaved)
 	// ConfirmHeld lets the connector make the changes that it has held back.
-	ConfirmHeld = command.Since(4, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.confirm_held", mayConfirmHeld, confirmHeld)),
+	ConfirmHeld = command.Since(4, command.Audited(command.Essential(
+		command.Define(&schema.Commands, "usage.confirm_held", mayConfirmHeld, confirmHeld)),
 		func(req *pb.ConfirmHeldRequest) *command.Note {
 			return schema.NoteAbout("confirm the changes that the connector of "+req.Resource+" has held back", req.Resource)
 		}))
@@ -70,7 +72,8 @@ type savedCount struct{ resource, count uint64 }
 func (c *savedCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.resource, &c.count) }
 
 var (
-	savedAssociations = kv.NewTable(&schema.Tables, "usage/saved_association", (*savedAssociation).fields, func(s savedAssociation) associationKey { return s.key }, 0)
+	savedAssociations = kv.NewTable(&schema.Tables, "usage/saved_association", (*savedAssociation).fields,
+		func(s savedAssociation) associationKey { return s.key }, 0)
 
 	heldAssociations = kv.NewIndex(&schema.Tables, savedAssociations, "usage/held_association", func(s savedAssociation, add func(schema.NodeID)) {
 		if s.held != "" {
@@ -78,7 +81,8 @@ var (
 		}
 	})
 
-	savedCounts = kv.NewTable(&schema.Tables, "usage/saved_count", (*savedCount).fields, func(c savedCount) schema.NodeID { return schema.NodeID(c.resource) }, 0)
+	savedCounts = kv.NewTable(&schema.Tables, "usage/saved_count", (*savedCount).fields,
+		func(c savedCount) schema.NodeID { return schema.NodeID(c.resource) }, 0)
 )
 
 func countSaved(r kv.Reader, resource uint64) uint64 {
@@ -166,7 +170,8 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 	}
 	switch count := countSaved(tx, resource.Born); {
 	case count > maxSaved:
-		return nil, fault.Exhausted.New("%s has the limit of %d saved associations: delete the blocked users of past years in Slurm", resource.Path, maxSaved)
+		return nil, fault.Exhausted.New("%s has the limit of %d saved associations: delete the blocked users of past years in Slurm",
+			resource.Path, maxSaved)
 	case req.Disconnect && count > 0:
 		return nil, errSettingsLeft(resource.Path, count)
 	case req.Disconnect:

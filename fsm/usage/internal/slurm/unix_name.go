@@ -127,7 +127,8 @@ func ownUnixName(v *command.Reading) (string, error) {
 	}
 	name := v.Caller.Principal.Base()
 	if identity.ByUnixName(v, name) != "" {
-		return "", fault.Conflict.New("you have no Unix name, and %s is somebody else's: ask an administrator for one, or list the jobs of a user or of all", fault.Quote(name))
+		return "", fault.Conflict.New("you have no Unix name, and %s is somebody else's: ask an administrator for one, or list the jobs of a user or of all",
+			fault.Quote(name))
 	}
 	return name, nil
 }
