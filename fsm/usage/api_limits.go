@@ -2,7 +2,7 @@ package usage
 
 import "acquired/fsm/usage/internal/schema"
 
-// Limits of the package.
+// Limits of billing.
 const (
 	// MaxSlackDays is the longest that a closing policy keeps a month open after its end.
 	MaxSlackDays = schema.MaxSlackDays
@@ -20,7 +20,7 @@ const (
 	MaxPrices = schema.MaxPrices
 	// MaxDigits is how many digits after the point a measure can have.
 	MaxDigits = schema.MaxDigits
-	// MaxRecords is how many records a call Has, and MaxResources of how many resources.
+	// MaxRecords is how many records a call has, and MaxResources of how many resources.
 	MaxRecords   = schema.MaxRecords
 	MaxResources = schema.MaxResources
 	// MaxMeasures is how many measures a record has.

@@ -12,7 +12,7 @@ type PlanID = plan.PlanID
 // Measure is how much there was of something, as a whole number.
 type Measure = plan.Measure
 
-// Rounding is what becomes of a part of the smallest unit.
+// Rounding is the direction in which a cost is rounded.
 type Rounding = plan.Rounding
 
 // Down rounds towards negative infinity.

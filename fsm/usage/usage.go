@@ -1,8 +1,11 @@
-// Package usage counts what projects used of resources, works out what that costs, and charges
-// who pays for it.
+// Package usage is billing: it meters the usage of projects, prices it, and charges their funds.
 //
-// What something costs is in the plans of its resource, and nowhere else. A version that has
-// started never changes, so another domain that promises a price keeps the PlanID:
+// The work is done by the packages below internal/, whose layers docs/architecture.md shows. This
+// package has the names that other domains use (api_*.go), and what concerns all layers: expiry, hooks,
+// audit facts, restores and verification.
+//
+// Prices are in the plans of a resource, and nowhere else. A version that has started never changes,
+// so another domain that promises a price keeps the PlanID:
 //
 //	plan, err := usage.FindPlan(tx, "/resource/cluster", "basic", tx.Time) // at submission
 //	keep(plan.ID)

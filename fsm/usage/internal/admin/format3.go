@@ -14,6 +14,9 @@ import (
 	"acquired/proto/fault"
 )
 
+// This file writes off debts as format 3 did, so that old logs replay to the same state.
+// Do not change what it does.
+
 func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, error) {
 	resource, err := schema.FindResource(tx, req.Resource)
 	if err != nil {

@@ -18,14 +18,14 @@ type Bill struct {
 	schema.Paths
 	// Next is when it is settled next; 0 is when more is counted.
 	Next int64
-	// From format 4, the bill's breakdown takes over from payer, Of, Moved, Payments, Credit and WrittenOff.
-	// Payer is who pays, from when something was paid, and by the project of.
+	// From format 4, the bill's breakdown takes over from Payer, Of, Moved, Payments, Credit and WrittenOff.
+	// Payer is set with the first payment, and Of is the project that it belongs to.
 	Payer project.Payer
 	Of    path.Path
 	// Moved is what each account of the payer paid, less what it got back, and Steps how often.
 	Moved []money.Amount
 	Steps uint64
-	// Payments take over from moved in format 3, where the payer of a bill can change.
+	// Payments take over from Moved in format 3, where the payer of a bill can change.
 	Payments []PaymentFormat3
 	// Credit was received from other bills, or given to them if it is negative. Nil is 0, here and
 	// in WrittenOff.

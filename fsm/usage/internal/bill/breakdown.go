@@ -27,7 +27,7 @@ const (
 type Breakdown struct {
 	Key   schema.BillKey
 	Parts []FundedPart
-	// Segments say which part has the gauges and intervals from a time on. They are decided up to sealed.
+	// Segments say which part has the gauges and intervals from a time on. They are decided up to Sealed.
 	Segments []Segment
 	Sealed   int64
 	// Known is when the first gauge was counted. The segments before it use the funds as they were then.

@@ -172,7 +172,7 @@ func (st *State) CoverWith(i int, by PaidBy, limit *big.Int, take func(amount *b
 	return paid
 }
 
-// coverPart divides a run among the coverages of a part, in proportion to what they have due.
+// coverPart divides an entry among the coverages of a part, in proportion to what they have due.
 func (st *State) coverPart(i int, next CoverageEntry) {
 	for j, share := range st.duesFor(next, i).Apportion(next.Amount) {
 		st.coverCoverage(i, j, next.withAmount(share))

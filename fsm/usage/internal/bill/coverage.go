@@ -32,9 +32,9 @@ const (
 	WrittenOff
 	// Credited is covered by a credit.
 	Credited
-	// storedSharedKind is how a Paid with a SharedBy is stored.
+	// storedSharedKind is how a Paid entry with a SharedBy is stored.
 	storedSharedKind
-	// gapKind is due: see bill_gap.go.
+	// gapKind is due: see coverage_gap.go.
 	gapKind
 )
 

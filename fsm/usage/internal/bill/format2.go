@@ -15,7 +15,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// This file settles bills, counts late gauges and changes plans as formats 1 and 2 did,
+// This file settles bills as formats 1 and 2 did,
 // so that old logs replay to the same state. Do not change what it does.
 
 func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {

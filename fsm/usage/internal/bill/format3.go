@@ -16,7 +16,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// This file has the rest of how format 3 settles, corrects and shows bills, so that old logs replay to
+// This file has the rest of how format 3 settles and prices bills, so that old logs replay to
 // the same state. Do not change what it does.
 
 // hasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.

@@ -13,7 +13,7 @@ import (
 type Line struct {
 	Key LineKey
 	schema.Paths
-	// Quantity is the quantity. That of a gauge is n and, for each millisecond of the window, Rate.
+	// The usage of a gauge is Quantity, plus Rate for each millisecond of the window. Sums and maxima have no Rate.
 	Quantity, Rate *big.Int
 	// Until is the time of the last change of a gauge: no earlier time can be asked for.
 	Until int64

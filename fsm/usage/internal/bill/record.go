@@ -12,29 +12,26 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Nodes are named by their birth number here: see tree.Node. A project that is made anew has
-// nothing of the one that had its name. Numbers in records are never changed, only replaced.
-
 // Record is usage that was counted.
 type Record struct {
 	Key RecordKey
-	// Seen is what a second record is found out by, ContentHash what the first one said.
+	// Seen recognizes a record that is sent again, and ContentHash tells whether its content is the same.
 	Seen        SeenKey
 	ContentHash uint64
-	// Source and ID are of the provider.
+	// Source and ID are chosen by the provider.
 	Source, ID string
 	Project    uint64
 	Series     SeriesID
-	// Start is when the usage began; it ended at key.end.
+	// Start is when the usage began; it ended at Key.End.
 	Start int64
-	// Counted is when the record came, and in month is it counted if not in its own.
+	// Counted is when the record arrived. Month is the month that bills it, or 0 for that of its usage.
 	Counted int64
 	Month   int64
 	// Version is that of the plan, and Quantities are those of its metrics.
 	Version    uint32
 	Quantities []*big.Int
 	Region     string
-	// Paid: somebody else charges for it.
+	// Paid says that another domain charges for it.
 	Paid bool
 	// Backdated says that the record set its gauges at its end, although that month was closed.
 	Backdated bool
@@ -117,7 +114,7 @@ type Voiding struct {
 	Reason string
 }
 
-// ImportOrigin is the part of a record that says which import counted it. An id of 0 is none.
+// ImportOrigin is the part of a record that says which import counted it. An ID of 0 is none.
 type ImportOrigin struct {
 	ID command.ID
 	// WasHistory says that the import only charged the record, which history had counted.

@@ -17,7 +17,7 @@ import (
 // Renewal makes an allocation grant its amount again when it ends. Each period is an allocation of its
 // own, to which the renewal moves on. The zero value does not renew.
 type Renewal struct {
-	// Months is the length of a period, and Elapsed the number of months from first to this period's end.
+	// Months is the length of a period, and Elapsed the number of months from First to this period's end.
 	Months, Elapsed int64
 	// First is the start of the first period, and Until the end of the last.
 	First, Until int64

@@ -44,9 +44,9 @@ type ProjectCaps struct {
 	Project uint64
 	Asset   string
 	Scale   uint8
-	// Usage counts if it ends at start or later.
+	// Usage counts if it ends at Start or later.
 	Start int64
-	// Period changes with start. Charges that were counted in another period no longer count.
+	// Period changes with Start. Charges that were counted in another period no longer count.
 	Period command.ID
 	// Standard applies to all members but the manager, unless they have an exception.
 	Standard CapLimit

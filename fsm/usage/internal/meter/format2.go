@@ -7,6 +7,9 @@ import (
 	"acquired/fsm/usage/internal/plan"
 )
 
+// This file counts late gauges as formats 1 and 2 did, so that old logs replay to the same state.
+// Do not change what it does.
+
 // runOn has a gauge of which the news comes late count from the first open month on, if nothing
 // else was said since.
 func (batch *Batch) runOn(s *bill.Series, versions plan.Versions, version *plan.Version, quantities []*big.Int, end int64) {

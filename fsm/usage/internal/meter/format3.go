@@ -15,6 +15,9 @@ import (
 	"acquired/proto/fault"
 )
 
+// This file counts and corrects usage as format 3 did, so that old logs replay to the same state.
+// Do not change what it does.
+
 func (batch *Batch) bookFormat3(was *billSnapshot) *pb.BillChange {
 	versions := batch.Versions(was.key.Resource, was.key.Plan)
 	b := bill.StoredOrEmpty(batch.tx, was.key, was.Paths)

@@ -141,6 +141,7 @@ func ParseRecord(req *pb.UsageRecord, caller path.Path) (s SubmittedRecord, err 
 	return s, nil
 }
 
+// maxRecord is the size limit of a record, in bytes.
 const maxRecord = 4096
 
 // SeenKeyOf returns the key by which a repeated record is recognized.

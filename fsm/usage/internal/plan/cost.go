@@ -9,10 +9,9 @@ import (
 	"acquired/proto/fault"
 )
 
-// Rounding is what becomes of a part of the smallest unit.
+// Rounding is the direction in which a cost is rounded.
 type Rounding bool
 
-// Down leaves it out, Up makes it a whole one.
 const (
 	// Down rounds towards negative infinity.
 	Down Rounding = false

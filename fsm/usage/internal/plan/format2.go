@@ -2,6 +2,9 @@ package plan
 
 import "acquired/fsm/command"
 
+// This file changes plans as formats 1 and 2 did, so that old logs replay to the same state.
+// Do not change what it does.
+
 // AppendFormat2 stores next as the last version of a plan, unless that already says the same.
 func (versions Versions) AppendFormat2(tx *command.Tx, next Version) (*Version, error) {
 	last := &versions[len(versions)-1]

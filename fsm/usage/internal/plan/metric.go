@@ -19,7 +19,7 @@ type Metric struct {
 	Before []Term
 	Per    uint64
 	Prices []Price
-	// FactorDigits says that per and all factors were multiplied by 10^FactorDigits to make the
+	// FactorDigits says that Per and all factors were multiplied by 10^FactorDigits to make the
 	// factors whole. It matters only for display, and is stored at the end of the plan.
 	FactorDigits uint8
 	// Revision is the version of the plan since which the metric has been as it is, and Since

@@ -29,11 +29,8 @@ func TrimZeros(s string) string {
 	return s[:end]
 }
 
-// MaxQuantityLength and maxRecord are in bytes.
-const (
-	// MaxQuantityLength is how long a quantity can be as decimal text, in bytes.
-	MaxQuantityLength = 50
-)
+// MaxQuantityLength is how long a quantity can be as decimal text, in bytes.
+const MaxQuantityLength = 50
 
 // IsDecimal reports whether a text is a number such as "-12.5".
 func IsDecimal(s string) bool {

@@ -1,6 +1,6 @@
 package schema
 
-// Limits of the package.
+// Limits of billing.
 const (
 	// MaxPlans is how many plans a resource has, MaxVersions how many versions a plan.
 	MaxPlans    = 256
@@ -14,7 +14,7 @@ const (
 	MaxPrices = 16
 	// MaxDigits is how many digits after the point a measure can have.
 	MaxDigits = 9
-	// MaxRecords is how many records a call Has, and MaxResources of how many resources.
+	// MaxRecords is how many records a call has, and MaxResources of how many resources.
 	MaxRecords   = 1000
 	MaxResources = 100
 	// MaxMeasures is how many measures a record has.

@@ -26,7 +26,7 @@ var Terms = command.DefineQuery(&Commands, "usage.terms", maySeeTerms, func(v *c
 	}, nil
 })
 
-// Limits of the terms, in days.
+// Limits of a closing policy, in days.
 const (
 	// MaxSlackDays is the longest that a closing policy keeps a month open after its end.
 	MaxSlackDays = 31
