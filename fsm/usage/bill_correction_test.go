@@ -292,7 +292,7 @@ func TestVerifyFindsAPlantedGauge(t *testing.T) {
 		e := funded(t)
 		e.submit("vm 2026-03-01T08:00:00Z gib=1", "vm 2026-03-01T10:00:00Z gib=0")
 		e.verify()
-		fsmtest.Must(e.Operator, usage.PlantLevel, &pb.StopUsageRequest{Instance: "a", AtUnixNanos: instant(at).UnixNano()})
+		fsmtest.Must(e.Operator, plantLevel, &pb.StopUsageRequest{Instance: "a", AtUnixNanos: instant(at).UnixNano()})
 		if got := e.findings(); !strings.Contains(got, want) {
 			t.Errorf("with a level planted at %s, verify finds %q, want %q", at, got, want)
 		}

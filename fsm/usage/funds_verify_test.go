@@ -25,7 +25,7 @@ func TestVerifyFindsErrorsInFunds(t *testing.T) {
 		e.resize(&pb.AllowanceSize{Want: 60}, "60 60 110")
 		e.ran("2026-03-02T00:00:00Z billing=30")
 		e.verify()
-		fsmtest.Must(e.Operator, usage.PlantFundsError, &pb.StopUsageRequest{Instance: mistake})
+		fsmtest.Must(e.Operator, plantFundsError, &pb.StopUsageRequest{Instance: mistake})
 		if got := e.findings(); !strings.Contains(got, want) {
 			t.Errorf("%s: verify finds %q, want %q", mistake, got, want)
 		}

@@ -1,4 +1,4 @@
-package usage
+package usage_test
 
 import (
 	"math/big"
@@ -8,15 +8,16 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/usage"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	pb "acquired/proto/acquired/v1"
 )
 
-// PlantLevel changes the level of an instance's gauges at a time without a record. Lines follow, so
+// plantLevel changes the level of an instance's gauges at a time without a record. Lines follow, so
 // only the records can reveal the error.
-var PlantLevel = command.Define(&Commands, "usage.plant_level", command.Public[*pb.StopUsageRequest],
+var plantLevel = command.Define(&usage.Commands, "usage.plant_level", command.Public[*pb.StopUsageRequest],
 	func(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, error) {
 		batch := meter.NewBatch(tx)
 		for _, s := range slices.Collect(bill.AllSeries.All(tx)) {
@@ -30,8 +31,8 @@ var PlantLevel = command.Define(&Commands, "usage.plant_level", command.Public[*
 		return &pb.StopUsageResponse{}, nil
 	})
 
-// PlantFundsError makes the mistake that the request's Instance names.
-var PlantFundsError = command.Define(&Commands, "usage.plant_funds_error", command.Public[*pb.StopUsageRequest],
+// plantFundsError makes the mistake that the request's Instance names.
+var plantFundsError = command.Define(&usage.Commands, "usage.plant_funds_error", command.Public[*pb.StopUsageRequest],
 	func(tx *command.Tx, req *pb.StopUsageRequest) (_ *pb.StopUsageResponse, err error) {
 		cent := money.Amount{Lo: 1}
 		a := slices.Collect(funds.Allowances.All(tx))[0]
