@@ -143,7 +143,7 @@ func (b *Bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
 	return b.Outstanding(payable)
 }
 
-// passCredit returns a credit to the other bills of the project and plan, as far as they reach: first
+// passCredit gives a credit to the other bills of the project and plan, as far as they reach: first
 // to those that the bill corrects, then to the newest.
 func (b *Bill) passCredit(tx *command.Tx, versions plan.Versions, credit *big.Int) {
 	var months []int64

@@ -53,7 +53,7 @@ func (st *State) partAt(at, known int64) uint32 {
 	return st.findPart(st.Timeline().ForAccrual(st.Versions, at, known), schema.TimeRange{First: at, Last: at})
 }
 
-// beginSegment returns the time from at on to a part, and stores the quantities of the segment before.
+// beginSegment assigns the time from at on to a part, and stores the quantities of the segment before.
 func (st *State) beginSegment(at int64, part uint32) {
 	if len(st.Segments) == 0 {
 		st.Segments = []Segment{{at, part}}

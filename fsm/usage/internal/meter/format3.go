@@ -92,7 +92,7 @@ func (batch *Batch) lacksPriceFormat3(s *SubmittedRecord, versions plan.Versions
 	return !version.HasPrice(f.Asset)
 }
 
-// chargeImportedFormat3 returns the bills without a payer that of the present month.
+// chargeImportedFormat3 assigns the payer of the present month to the bills that have none.
 func (batch *Batch) chargeImportedFormat3() {
 	tx := batch.tx
 	for _, key := range batch.Bills {
