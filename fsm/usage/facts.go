@@ -15,12 +15,8 @@ import (
 	"acquired/fsm/usage/internal/slurm"
 )
 
-func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
-	o.Text("slack_days", strconv.FormatInt(policy.Slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(policy.Keep/calendar.Day, 10))
-}
-
-// This file says what the audit log records of billing: see package facts. The watchers stay in one
-// file, which fixes their order. Each internal package lists the tables that the log leaves out.
+// This file says what the audit log records of billing: see package facts. Each internal package
+// lists the tables that the log leaves out.
 
 // A version is named after its start, because the others are renumbered when one is inserted.
 var _ = facts.Watch(plan.Table, func(r kv.Reader, version *plan.Version, s *facts.Set) {
@@ -134,6 +130,10 @@ var _ = facts.Watch(schema.ClosingPolicies, func(r kv.Reader, policy *schema.Clo
 	earlier := schema.ClosingPolicyOf(r, policy.From-1)
 	addClosingFacts(&earlier, o.Replaces())
 })
+
+func addClosingFacts(policy *schema.ClosingPolicy, o *facts.Object) {
+	o.Text("slack_days", strconv.FormatInt(policy.Slack/calendar.Day, 10)).Text("keep_days", strconv.FormatInt(policy.Keep/calendar.Day, 10))
+}
 
 var _ = facts.Watch(schema.MonthHolds, func(_ kv.Reader, h *schema.MonthHold, s *facts.Set) {
 	s.Add(facts.At(tree.Resources), "hold", "on "+schema.MonthName(h.Month)).Time("until", h.Until)

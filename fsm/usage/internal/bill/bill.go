@@ -19,7 +19,7 @@ type Bill struct {
 	// Next is when it is settled next; 0 is when more is counted.
 	Next int64
 	// From format 4, the bill's breakdown takes over from Payer, Of, Moved, Payments, Credit and WrittenOff.
-	// Payer is set with the first payment, and Of is the project that it belongs to.
+	// Payer is assigned by a settlement, even if nothing is paid. Of is the project that it belongs to.
 	Payer project.Payer
 	Of    path.Path
 	// Moved is what each account of the payer paid, less what it got back, and Steps how often.

@@ -305,7 +305,7 @@ func (st *State) PayRefunds(tx *command.Tx) (paid bool) {
 	return paid
 }
 
-// passCredits returns what negative parts are worth to other parts in the same asset: first those of this
+// passCredits gives what negative parts are worth to other parts in the same asset: first those of this
 // bill, and then those of the project's other bills of the plan, newest first. So no bill pays out more
 // than it collected.
 func (st *State) passCredits(tx *command.Tx) {

@@ -41,7 +41,7 @@ const (
 // CoverageEntry is a span of a cost that was covered in one way.
 type CoverageEntry struct {
 	Kind CoverageKind
-	// PaidBy is set for payments, and for some credits: see creditFor.
+	// PaidBy is set for payments, and for some credits: see creditFor in package admin.
 	PaidBy
 	// SharedBy identifies the later payer of which this payment is one share, or is 0.
 	SharedBy uint64

@@ -128,7 +128,7 @@ func (st *State) usageSpans(i int, partial []DatedAccounts, list []Record) (all 
 	return all
 }
 
-// divideAmongCoverages sets the coverageCosts of spans. It rounds their entryning total and not each one,
+// divideAmongCoverages sets the coverageCosts of spans. It rounds their running total and not each one,
 // so that they add up to the costs of the coverages.
 func divideAmongCoverages(all []usageSpan, weights schema.Amounts) {
 	total := new(big.Int)

@@ -35,7 +35,7 @@ type Record struct {
 	Paid bool
 	// Backdated says that the record set its gauges at its end, although that month was closed.
 	Backdated bool
-	// Fingerprint is zero unless the record has a row in fingerprints.
+	// Fingerprint is zero unless the record has a row in the fingerprints of package meter.
 	Fingerprint [16]byte
 	Void        Voiding
 	// Part is the position of its sums and maxima in the breakdown of its bill.
@@ -126,7 +126,7 @@ func (o *ImportOrigin) fields(f kv.Fields) kv.Fields {
 	return f.With(o.ID.Fields).Bool(&o.WasHistory).With(o.History.Fields)
 }
 
-// SlurmMark is the part of a record that the indexes need.
+// SlurmMark is the part of a record that package meter needs to index Slurm jobs.
 type SlurmMark struct {
 	Indexed bool
 	User    string

@@ -43,7 +43,7 @@ func (r *Record) Describe(v kv.Reader, s *Series, told *acl.Names) *pb.CountedUs
 	return shown
 }
 
-// Submitted returns the time in the id of a run, or 0 if it has none.
+// Submitted returns the time in the id of a Slurm run (JOBID-SUBMITTIME), or 0 if it has none.
 func (r *Record) Submitted() int64 {
 	_, text, _ := strings.Cut(r.ID, "-")
 	seconds, err := strconv.ParseUint(text, 10, 33)
@@ -70,7 +70,7 @@ func (r *Record) HasNone(version *plan.Version, measure string) bool {
 	return quantity != nil && quantity.Sign() == 0
 }
 
-// Average returns a measure for each second of the run, rounded up, or 0 if it is unknown.
+// Average returns a measure for each second of a Slurm run, rounded up, or 0 if it is unknown.
 func (r *Record) Average(version *plan.Version, measure string) uint64 {
 	quantity, divisor := r.measured(version, measure)
 	seconds := (r.Key.End - r.Start) / calendar.Second

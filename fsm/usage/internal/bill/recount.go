@@ -26,7 +26,7 @@ func (st *State) Records(limit int) (list []Record, ok bool) {
 	return st.recordsFrom(st.firstUsageMonth(), limit)
 }
 
-// recordsFrom is records for those that are still kept, and that end at a time or later.
+// recordsFrom is Records for those that are still kept, and that end at a time or later.
 func (st *State) recordsFrom(from int64, limit int) (list []Record, ok bool) {
 	key := st.Bill.Key
 	_, end := st.month()

@@ -107,7 +107,7 @@ func (st *State) accruedUntil(s *LineUsage, at int64) *big.Int {
 		return sum
 	}
 	list, ok := st.Records(maxTraced)
-	if !ok { // the change at until is the earliest moment at which the line is known
+	if !ok { // the change at Until is the earliest moment at which the line is known
 		return st.accruedUntil(s, s.Until)
 	}
 	sum := new(big.Int)

@@ -120,7 +120,7 @@ const (
 	costOfPricing = 30
 )
 
-// price works out costs and charges. Each line is rounded down once in each tariff: a part gets what
+// price works out Costs and Charges. Each line is rounded down once in each tariff: a part gets what
 // its quantity adds to the rounded total of the parts before it.
 func (st *State) price() {
 	kv.MeterOf(st.R).Charge(costOfBill + costOfPricing*len(st.Lines)*len(st.Parts))

@@ -56,7 +56,7 @@ func (t *Total) At(nanos, from, to int64) *big.Int {
 	return new(big.Int).Add(t.Quantity, LevelOver(t.Level, from, min(max(nanos, t.Since), to)))
 }
 
-// AtMonth is at for a total of a month.
+// AtMonth is At for a total of a month.
 func (t *Total) AtMonth(nanos int64) *big.Int {
 	from, to := calendar.Month(t.Key.Month)
 	return t.At(nanos, from, to)

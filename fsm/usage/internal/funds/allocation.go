@@ -48,7 +48,7 @@ type Allocation struct {
 	Successor uint64
 	// Transfers numbers the ledger steps.
 	Transfers uint64
-	// Due is when update runs next, or 0.
+	// Due is when Update runs next, or 0.
 	Due int64
 	// WarnedPercent and WarnedEnd are the subjects of the last notifications.
 	WarnedPercent uint8

@@ -46,7 +46,7 @@ func (a *Allocation) runsOut(left, used money.Amount, now int64) int64 {
 	return at.Int64() - at.Int64()%calendar.Second
 }
 
-// standing is balance as people see it: what a connector has only reserved ahead is still left.
+// standing is Balance as people see it: what a connector has only reserved ahead is still left.
 func (a *Allocation) standing(r kv.Reader, now int64) (left, reserved, used money.Amount) {
 	in, used := a.Balance(r, now)
 	if in.Reserved.IsZero() || !a.isActive(now) || system.CurrentFormat(r) < 4 {

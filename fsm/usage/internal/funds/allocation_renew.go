@@ -62,7 +62,7 @@ func (r *Renewal) Name(end int64) string {
 // renews reports whether another period follows this one.
 func (a *Allocation) renews() bool { return !a.Cancelled && a.Renewal.Name(a.End) != "" }
 
-// PeriodEnd returns the same day and time as first, elapsed months later, or the last day of a shorter month.
+// PeriodEnd returns the same day and time as First, Elapsed months later, or the last day of a shorter month.
 func (r *Renewal) PeriodEnd() int64 {
 	month, next := calendar.Month(r.First)
 	offset := r.First - month

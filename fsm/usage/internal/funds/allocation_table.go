@@ -61,7 +61,7 @@ func AllocationsAfterID(r kv.Reader, id uint64) iter.Seq[Allocation] {
 // allocationKey returns the complement of an id, so that the first row has the highest id.
 func allocationKey(id uint64) kv.Uint64Key { return kv.Uint64Key(^id) }
 
-// Store writes the allocation in the middle of a change, so that a settlement sees it.
+// Store only writes the allocation, for example so that a settlement sees it. End a change with Update.
 func (a *Allocation) Store(tx *command.Tx) { Allocations.Put(tx.Tx, *a) }
 
 // FirstAllocationDue returns the earliest scheduled update of any allocation.

@@ -140,7 +140,7 @@ func (b MonthlyBudget) set(tx *command.Tx, amount money.Amount) {
 	Spendings.Put(tx.Tx, row)
 }
 
-// countsFirst reports whether an asset is counted in amount, and not in others. Before format 4,
+// countsFirst reports whether an asset is counted in Amount, and not in Others. Before format 4,
 // a month had one payer, and its row does not name the asset.
 func (s *Spending) countsFirst(r kv.Reader, asset string) bool {
 	if asset == "" || system.CurrentFormat(r) < 4 {

@@ -84,10 +84,11 @@ func BillPayer(f *Funds) project.Payer {
 // PayerOf returns the payer of the funds, which has no accounts if there is none.
 func PayerOf(f *Funds) project.Payer { return f.payer }
 
-// AllocationsOf returns the allocations of the funds, in the order in which they pay.
+// AllocationsOf returns the allocations of the funds, in the order of their ends. Those from
+// FundsInMonth may have ended, or hold another asset.
 func AllocationsOf(f *Funds) []Allocation { return f.allocations }
 
-// reasonFormat3 is reason in the words of format 3, which its notifications store. Do not change what it does.
+// reasonFormat3 is Reason in the words of format 3, which its notifications store. Do not change what it does.
 func (state *AllowanceState) reasonFormat3(r kv.Reader) string {
 	accounts := state.Funds.accounts()
 	switch {

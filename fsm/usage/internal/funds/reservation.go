@@ -55,7 +55,7 @@ type Hold struct {
 	Amount  money.Amount
 	// Budget is the one that the amount counts against. It is zero for an allocation.
 	Budget BudgetKey
-	// Share is the account's in a payer with Shares, or 0.
+	// Share is the account's in a payer with shares, or 0.
 	Share uint32
 }
 

@@ -42,7 +42,7 @@ func (batch *Batch) WatchBill(s *bill.Series, month int64) {
 	}
 }
 
-// watchLoaded is watch for a bill that has just been loaded.
+// watchLoaded is WatchBill for a bill that has just been loaded.
 func (batch *Batch) watchLoaded(st *bill.State) {
 	if key := st.Bill.Key; batch.needsSnapshot(key) {
 		batch.watched[key] = true

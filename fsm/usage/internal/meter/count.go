@@ -229,7 +229,7 @@ func (batch *Batch) lineAt(s *bill.Series, key bill.LineKey) bill.Line {
 	return l
 }
 
-// greatestOf returns a series' max of the month key.late, with what was booked of it until key.month.
+// greatestOf returns a series' max of the month key.Late, with what was booked of it until key.Month.
 func greatestOf(r kv.Reader, key bill.TotalKey) *big.Int {
 	sum, until := new(big.Int), key.Month
 	key.Month, key.Late = key.Late, 0

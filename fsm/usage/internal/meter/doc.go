@@ -1,6 +1,6 @@
 // Package meter counts usage records, and corrects what it has counted: it voids, imports, moves
 // and reprices records.
 //
-// Each command uses one [Batch], which updates the totals and lines of package bill, and schedules
+// A command uses a [Batch], which updates the totals and lines of package bill, and schedules
 // the changed bills for settlement.
 package meter

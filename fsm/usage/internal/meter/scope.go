@@ -148,7 +148,7 @@ func (s Scope) AllRecords(r kv.Reader, from int64) iter.Seq[bill.Record] {
 	}
 }
 
-// MaxMonths is how many months a report can cover.
+// MaxMonths is how many months a report, a statement or a price correction can cover.
 const MaxMonths = 120
 
 // MonthsOf returns the period of a report.

@@ -13,7 +13,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// SetTerms reads the terms of a metric. It scales them, and per, so that all factors are whole.
+// SetTerms reads the terms of a metric. It scales them, and Per, so that all factors are whole.
 func (m *Metric) SetTerms(req *pb.UsageMetric) (err error) {
 	for _, t := range slices.Concat(req.Terms, req.Before) {
 		text := t.GetDecimalFactor()

@@ -70,7 +70,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 			if shown.State == "active" && req.ByMonth {
 				shown.UsedByMonth = usedByMonth(v, &a)
 			}
-			if shown.State == "active" && ledger.IsFrozen(v, a.Account.Path) { // not in describe, whose result commands store
+			if shown.State == "active" && ledger.IsFrozen(v, a.Account.Path) { // not in Describe, whose result commands store
 				shown.State = "frozen"
 			}
 			res.Allocations = append(res.Allocations, shown)

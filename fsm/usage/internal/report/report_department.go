@@ -38,7 +38,7 @@ func maySeeDepartments(_ kv.Reader, req *pb.UsageByDepartmentRequest) ([]command
 	return command.Public(nil, req)
 }
 
-// departmentReport returns the same figures as a report, with the department in place of the project, and
+// departmentReport has the same figures as a report, with the department in place of the project, and
 // adds what was paid without metering.
 // It has all projects of a centre, so it adds up the quantities that have the same price before it
 // prices them, and reads of most bills only the breakdown.
