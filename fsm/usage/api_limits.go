@@ -31,3 +31,8 @@ const (
 	// MaxName is how long the name of a plan, a metric or a measure is, in bytes.
 	MaxName = schema.MaxName
 )
+
+// CheckReason refuses a reason for a refund that is empty, too long or has control characters.
+func CheckReason(reason string) error {
+	return schema.CheckReason(reason)
+}

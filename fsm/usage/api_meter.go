@@ -3,23 +3,9 @@ package usage
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/meter"
-	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
-
-// CheckReason refuses a reason for a refund that is empty, too long or has control characters.
-func CheckReason(reason string) error {
-	return schema.CheckReason(reason)
-}
-
-// Overdue returns a month that ended before a time, and whose bill for a project's use of a resource
-// is still unpaid. A priced bill that never had a payer counts until the project has one.
-func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
-	return bill.Overdue(r, of, resource, endedBefore, now)
-}
 
 // Backlog returns how many records failed and are kept, and when the bill was due that was to be
 // settled first; 0 is none.

@@ -14,7 +14,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	for range bill.Repricings.All(r) {
 		return now + 1, true
 	}
-	for d := range bill.Schedule.All(r) {
+	for d := range bill.SettlementQueue.All(r) {
 		nanos, ok = d.When, true
 		break
 	}
@@ -40,7 +40,7 @@ func Expire(tx *command.Tx) (all bool) {
 		admin.ExpireAllocations(tx)
 	}
 	var late []bill.Scheduled
-	for d := range bill.Schedule.All(tx) {
+	for d := range bill.SettlementQueue.All(tx) {
 		if d.When > tx.Time || len(late) == bill.MaxSettledPerEntry {
 			break
 		}

@@ -60,7 +60,7 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 	if count, _ := meter.FailedCounts.Get(tx, schema.NodeID(n.Born)); count.N > 0 {
 		return fault.Conflict.New("%s has %d failed usage records: retry or discard them first", n.Path, count.N).With("path", string(n.Path))
 	}
-	for d := range bill.Schedule.All(tx) {
+	for d := range bill.SettlementQueue.All(tx) {
 		if d.Bill.Resource != n.Born {
 			continue
 		}
@@ -112,4 +112,13 @@ func retireProject(tx *command.Tx, p path.Path) {
 func hasLines(r kv.Reader, of tree.Ref) bool {
 	l, ok := bill.FirstLine(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: of.Born}, Month: schema.MaxTime})
 	return ok && l.Key.Project == of.Born
+}
+
+// listHolds implements the hook Holds.
+func listHolds(r kv.Reader, add func(command.Hold)) {
+	for a := range funds.Allowances.All(r) {
+		for _, h := range a.Reservation.Holds() {
+			add(h)
+		}
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"math/big"
 
 	"acquired/fsm/command"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
@@ -49,15 +48,6 @@ func (f *fundsVerifier) addPayment(account command.ID, of tree.Ref, month int64,
 func (f *fundsVerifier) addToBudget(of tree.Ref, at int64, asset string, amount *big.Int) {
 	if of.Born != 0 {
 		f.budgets.Add(budgetOfProject{funds.BudgetAt(of.Path, at, asset), of.Born}, amount)
-	}
-}
-
-// listHolds implements the hook Holds.
-func listHolds(r kv.Reader, add func(command.Hold)) {
-	for a := range funds.Allowances.All(r) {
-		for _, h := range a.Reservation.Holds() {
-			add(h)
-		}
 	}
 }
 

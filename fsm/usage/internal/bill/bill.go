@@ -8,7 +8,6 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -43,7 +42,7 @@ func (b *Bill) Fields(f kv.Fields) kv.Fields {
 	if f.End(len(b.Payments) == 0 && schema.OrZero(b.Credit).Sign() == 0 && schema.OrZero(b.WrittenOff).Sign() == 0 && !b.Warned) {
 		return f
 	}
-	f = kv.List(f, &b.Payments, funds.MaxPayments, (*PaymentFormat3).fields)
+	f = kv.List(f, &b.Payments, schema.MaxPayments, (*PaymentFormat3).fields)
 	f = schema.BigField(&b.WrittenOff, schema.BigField(&b.Credit, f)).Text(&b.WriteOffReason)
 	if f.End(!b.Warned) {
 		return f
@@ -68,17 +67,17 @@ func (d Scheduled) AppendKey(b []byte) []byte {
 	return d.Bill.AppendKey(kv.AppendUint64Key(b, uint64(d.When)))
 }
 
-// Schedule has the pending settlements, earliest first.
-var Schedule = kv.NewTable(&schema.Tables, "usage/due", (*Scheduled).fields, func(d Scheduled) Scheduled { return d }, 0)
+// SettlementQueue has the pending settlements, earliest first.
+var SettlementQueue = kv.NewTable(&schema.Tables, "usage/due", (*Scheduled).fields, func(d Scheduled) Scheduled { return d }, 0)
 
 // Schedule writes the bill, and when it is settled next.
 func (b *Bill) Schedule(tx *command.Tx, next int64) {
 	if b.Next != next {
 		if b.Next != 0 {
-			Schedule.Delete(tx.Tx, Scheduled{b.Next, b.Key})
+			SettlementQueue.Delete(tx.Tx, Scheduled{b.Next, b.Key})
 		}
 		if next != 0 {
-			Schedule.Put(tx.Tx, Scheduled{next, b.Key})
+			SettlementQueue.Put(tx.Tx, Scheduled{next, b.Key})
 		}
 	}
 	b.Next = next

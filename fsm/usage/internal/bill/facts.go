@@ -8,6 +8,6 @@ import (
 // The audit log leaves out these tables.
 var (
 	_ = facts.Ignore(facts.Traffic, Records)
-	_ = facts.Ignore(facts.Derived, AllSeries, Totals, Points, Lines, ImportedMonths, Schedule, Repricings)
+	_ = facts.Ignore(facts.Derived, AllSeries, Totals, Points, Lines, ImportedMonths, SettlementQueue, Repricings)
 	_ = facts.Ignore(schema.ChargesReason, Table, Breakdowns, Splits, splitParts, Corrections, Adjustments, waivers, writeOffChanges)
 )

@@ -79,7 +79,7 @@ func (b *Bill) collectFromAllocations(tx *command.Tx, versions plan.Versions, am
 	for a, room := range b.allocationRoom(tx, versions) {
 		part := schema.MinAmount(amount, schema.ClampToAmount(room))
 		i, paid := b.paymentOf(a)
-		if part.IsZero() || i < 0 && len(b.Payments)+len(b.Payer.Accounts) >= funds.MaxPayments {
+		if part.IsZero() || i < 0 && len(b.Payments)+len(b.Payer.Accounts) >= schema.MaxPayments {
 			continue
 		}
 		captured := b.captureFromAllocation(tx, a.Account, part)
@@ -149,7 +149,7 @@ func (b *Bill) captureFromAllocation(tx *command.Tx, account project.Paying, amo
 // the rest. These need not be the present payer's: jobs were started on their promise.
 func (b *Bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amount {
 	matches := func(p *funds.Hold) bool {
-		return p.Budget.Payer != "" && len(b.Payments)+len(b.Payer.Accounts) < funds.MaxPayments
+		return p.Budget.Payer != "" && len(b.Payments)+len(b.Payer.Accounts) < schema.MaxPayments
 	}
 	return b.captureAllowance(tx, amount, matches, func(p *funds.Hold, part money.Amount) {
 		funds.Unspend(tx, p.Budget.Payer, p.Budget.Month, part)

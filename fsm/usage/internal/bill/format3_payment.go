@@ -87,7 +87,7 @@ func (b *Bill) AssignPayer(r kv.Reader, versions plan.Versions, now int64) bool 
 	default:
 		return false
 	}
-	return len(b.Payments)+len(b.Payer.Accounts) <= funds.MaxPayments
+	return len(b.Payments)+len(b.Payer.Accounts) <= schema.MaxPayments
 }
 
 // canConvert reports whether the bill can be priced in another asset: no amount has been booked in

@@ -1,16 +1,12 @@
 package bill
 
 import (
-	"math/big"
-	"strconv"
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -41,44 +37,6 @@ func (r *Record) Describe(v kv.Reader, s *Series, told *acl.Names) *pb.CountedUs
 		})
 	}
 	return shown
-}
-
-// Submitted returns the time in the id of a Slurm run (JOBID-SUBMITTIME), or 0 if it has none.
-func (r *Record) Submitted() int64 {
-	_, text, _ := strings.Cut(r.ID, "-")
-	seconds, err := strconv.ParseUint(text, 10, 33)
-	if err != nil {
-		return 0
-	}
-	return int64(seconds) * calendar.Second
-}
-
-// measured returns a measure of the record times a divisor, if a metric of its plan is just that measure.
-func (r *Record) measured(version *plan.Version, measure string) (quantity, divisor *big.Int) {
-	for i := range version.Metrics {
-		m := &version.Metrics[i]
-		if m.Function == plan.Sum && len(m.Terms) == 1 && m.Terms[0].Factor > 0 && len(m.Terms[0].Measures) == 1 && m.Terms[0].Measures[0] == measure {
-			return r.Quantities[i], new(big.Int).Mul(big.NewInt(m.Terms[0].Factor), schema.Pow10(int(version.Digits)))
-		}
-	}
-	return nil, nil
-}
-
-// HasNone reports whether a measure of the record is known to be 0.
-func (r *Record) HasNone(version *plan.Version, measure string) bool {
-	quantity, _ := r.measured(version, measure)
-	return quantity != nil && quantity.Sign() == 0
-}
-
-// Average returns a measure for each second of a Slurm run, rounded up, or 0 if it is unknown.
-func (r *Record) Average(version *plan.Version, measure string) uint64 {
-	quantity, divisor := r.measured(version, measure)
-	seconds := (r.Key.End - r.Start) / calendar.Second
-	if quantity == nil || quantity.Sign() < 0 || seconds == 0 {
-		return 0
-	}
-	average := plan.Round(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), plan.Up)
-	return schema.Min(average, big.NewInt(funds.MaxAllowed)).Uint64()
 }
 
 // CannotBeVoided returns the fault for voiding usage that was paid without a bill.

@@ -14,9 +14,6 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// MaxPayments is how many accounts can pay one bill, over all changes of its payer.
-const MaxPayments = 1024
-
 // Spending is what a payer paid in a month, or promised.
 type Spending struct {
 	Key    BudgetKey
@@ -39,7 +36,7 @@ func (s *Spending) fields(f kv.Fields) kv.Fields {
 	if f.End(s.Asset == "" && len(s.Others) == 0) {
 		return f
 	}
-	return kv.List(f.Uint(&s.Born).Text(&s.Asset), &s.Others, MaxPayments, func(other *AssetAmount, f kv.Fields) kv.Fields {
+	return kv.List(f.Uint(&s.Born).Text(&s.Asset), &s.Others, schema.MaxPayments, func(other *AssetAmount, f kv.Fields) kv.Fields {
 		return f.Text(&other.Asset).Amount(&other.Amount)
 	})
 }

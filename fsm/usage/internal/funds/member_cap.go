@@ -137,8 +137,8 @@ type capStanding struct {
 func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path.Path) capStanding {
 	u := MemberUseAt(r, MemberKey{c.Project, member.Born})
 	s := capStanding{limit: c.Standard, rule: byDefault, running: u.Running}
-	s.used = schema.ClampToAmount(InMinorUnits(u.Used, plan.Down))
-	s.unfinished = schema.ClampToAmount(InMinorUnits(unfinishedCostOf(r, u.Key, c.Asset).cost, plan.Up))
+	s.used = schema.ClampToAmount(PartsToMinorUnits(u.Used, plan.Down))
+	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(unfinishedCostOf(r, u.Key, c.Asset).cost, plan.Up))
 	switch {
 	case u.HasException:
 		s.limit, s.rule = u.Exception, byException
@@ -148,8 +148,8 @@ func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path
 	return s
 }
 
-// InMinorUnits rounds a cost in parts, as Plan.Cost returns it, to minor units.
-func InMinorUnits(parts *big.Int, to plan.Rounding) *big.Int {
+// PartsToMinorUnits rounds a cost in parts, as Plan.Cost returns it, to minor units.
+func PartsToMinorUnits(parts *big.Int, to plan.Rounding) *big.Int {
 	return plan.Round(new(big.Rat).SetFrac(parts, schema.Pow10(9)), to)
 }
 
@@ -190,14 +190,14 @@ func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most mon
 	if counted {
 		others = schema.Sub(others, most.Big())
 	}
-	s.unfinished = schema.ClampToAmount(InMinorUnits(others, plan.Up))
-	needs := schema.SubOrZero(schema.ClampToAmount(InMinorUnits(schema.Add(others, most.Big()), plan.Up)), s.unfinished)
+	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(others, plan.Up))
+	needs := schema.SubOrZero(schema.ClampToAmount(PartsToMinorUnits(schema.Add(others, most.Big()), plan.Up)), s.unfinished)
 	if !s.limit.Limited || schema.AddAmounts(s.used, s.reserved(0), needs).Cmp(s.limit.Amount) <= 0 {
 		return nil
 	}
 	return fault.Insufficient.New("the cap of %s in %s is %s %s, of which %s is used and %s reserved by unfinished jobs: the job needs %s, and %s is left; the project's manager can raise the cap",
 		member.Path, of.Path, s.limit.Format(c.Scale), c.Asset, s.used.Format(c.Scale), s.reserved(0).Format(c.Scale),
-		schema.ClampToAmount(InMinorUnits(most.Big(), plan.Up)).Format(c.Scale), s.left(0).Format(c.Scale)).
+		schema.ClampToAmount(PartsToMinorUnits(most.Big(), plan.Up)).Format(c.Scale), s.left(0).Format(c.Scale)).
 		With("path", string(of.Path)).With("project", string(of.Path)).With("member", string(member.Path)).With("cap", s.limit.Format(c.Scale))
 }
 

@@ -73,7 +73,7 @@ func countFailed(tx *command.Tx, resource uint64, more int64) error {
 // settled first; 0 is none.
 func Backlog(r kv.Reader) (failed, due int64) {
 	c, _ := FailedCounts.Get(r, 0)
-	for d := range bill.Schedule.All(r) {
+	for d := range bill.SettlementQueue.All(r) {
 		return c.N, d.When
 	}
 	return c.N, 0

@@ -209,10 +209,10 @@ func chargePurchase(tx *command.Tx, caps *funds.ProjectCaps, member *tree.Node, 
 
 // add changes the cost, which never falls below 0: the purchase may have runs from before the period.
 func (c cappedPurchase) add(tx *command.Tx, parts *big.Int) {
-	before := funds.InMinorUnits(c.cost, plan.Down)
+	before := funds.PartsToMinorUnits(c.cost, plan.Down)
 	c.cost = schema.AtLeastZero(schema.Add(c.cost, parts))
 	cappedPurchases.Put(tx.Tx, c)
-	change := schema.Sub(funds.InMinorUnits(c.cost, plan.Down), before)
+	change := schema.Sub(funds.PartsToMinorUnits(c.cost, plan.Down), before)
 	addUse(tx, c.of, change.Mul(change, schema.Pow10(9)))
 }
 

@@ -159,10 +159,10 @@ func (batch *Batch) mustBePaid() error {
 				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
 					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
 			}
-			funds := st.Timeline().At(min(st.Parts[i].Used.Last, batch.tx.Time))
-			payee, _ := st.Versions.PaidTo(funds.Asset)
-			funds.Payee = payee.Path
-			refusals = append(refusals, funds.Refusal(batch.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.Dues(i).Sum()), batch.tx.Time))
+			valid := st.Timeline().At(min(st.Parts[i].Used.Last, batch.tx.Time))
+			payee, _ := st.Versions.PaidTo(valid.Asset)
+			valid.Payee = payee.Path
+			refusals = append(refusals, valid.Refusal(batch.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.Dues(i).Sum()), batch.tx.Time))
 		}
 		st.Reconcile(batch.tx)
 		st.Finish(batch.tx)

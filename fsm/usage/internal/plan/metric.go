@@ -144,7 +144,3 @@ func (m *Metric) sumTerms(terms []Term, measures []Measure, digits uint8) *big.I
 	}
 	return total
 }
-
-func (r *Revenue) fields(f kv.Fields) kv.Fields {
-	return f.Text(&r.Asset).Uint8(&r.Scale).With(r.To.Fields)
-}

@@ -52,6 +52,10 @@ type Revenue struct {
 	To    project.Paying
 }
 
+func (r *Revenue) fields(f kv.Fields) kv.Fields {
+	return f.Text(&r.Asset).Uint8(&r.Scale).With(r.To.Fields)
+}
+
 // Table has every version of every plan.
 var Table = kv.NewTable(&schema.Tables, "usage/plan", (*Version).Fields,
 	func(version Version) PlanID { return version.ID }, 0)

@@ -143,7 +143,7 @@ func subtreeFrom(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 // scheduledSince returns, for each project with a bill that awaits a settlement, the month of its oldest.
 func scheduledSince(r kv.Reader) map[uint64]int64 {
 	oldest := make(map[uint64]int64)
-	for d := range bill.Schedule.All(r) {
+	for d := range bill.SettlementQueue.All(r) {
 		if month, ok := oldest[d.Bill.Project]; !ok || d.Bill.Month < month {
 			oldest[d.Bill.Project] = d.Bill.Month
 		}

@@ -35,5 +35,9 @@ const MaxStored = 1 << 20
 // MaxRecordsRead is how many records a command or a report by day reads at most.
 const MaxRecordsRead = 1_000_000
 
-// MaxReadPerPage is how many records are read for one page of a list.
+// MaxReadPerPage is how many records are read for one page of a list. It also limits the search for
+// Slurm jobs to refund or move, so it can only change with a new format.
 const MaxReadPerPage = 10_000
+
+// MaxPayments is how many accounts can pay one bill in format 3, and in how many assets a budget is counted.
+const MaxPayments = 1024

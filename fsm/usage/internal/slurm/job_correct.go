@@ -266,7 +266,7 @@ func checkOneJob(name string, runs []bill.Record) error {
 			return fault.Conflict.New("the clusters %s and %s both have a job %s: name the cluster",
 				strings.TrimPrefix(earlier.Source, meter.SlurmSourcePrefix), strings.TrimPrefix(later.Source, meter.SlurmSourcePrefix), name).With("id", name)
 		}
-		if earlier.ID != later.ID && cmp.Or(later.Submitted(), later.Start) > earlier.Key.End+requeueGap {
+		if earlier.ID != later.ID && cmp.Or(submitTime(later), later.Start) > earlier.Key.End+requeueGap {
 			return fault.Conflict.New("Slurm has used the id %s for several jobs: name a run instead, such as %s, which ended on %s, or %s, which ended on %s",
 				name, earlier.ID, calendar.Format(earlier.Key.End)[:10], later.ID, calendar.Format(later.Key.End)[:10]).With("id", name)
 		}

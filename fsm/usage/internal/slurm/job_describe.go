@@ -2,6 +2,7 @@ package slurm
 
 import (
 	"math/big"
+	"strconv"
 	"strings"
 
 	"acquired/fsm/calendar"
@@ -18,14 +19,16 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 	shown := &pb.SlurmJob{
 		Id: meter.SlurmJobOf(r.ID), Run: r.ID, Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.Source, meter.SlurmSourcePrefix),
 		Project: string(s.ProjectPath), User: s.Consumer, Partition: s.Instance, State: jobFinished,
-		SubmitUnixNanos: r.Submitted(), StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
+		SubmitUnixNanos: submitTime(r), StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
 	}
 	if known, _ := allAliases.Get(l.v, funds.AllowanceKey{Project: s.Project, Resource: s.Resource}); len(known.names) > 0 {
 		shown.Account = known.names[0]
 	}
 	versions := l.versionsOf(s)
 	version := &versions[r.Version-1]
-	shown.Cores, shown.MemoryMib, shown.Gpus = r.Average(version, "core"), r.Average(version, "memory"), r.Average(version, "gpu")
+	shown.Cores = averagePerSecond(r, version, "core")
+	shown.MemoryMib = averagePerSecond(r, version, "memory")
+	shown.Gpus = averagePerSecond(r, version, "gpu")
 	cost := new(big.Int)
 	if snapshot := l.fundsOf(r, s); snapshot.IsCharged() {
 		cost = l.costOf(r, versions, snapshot.Tariff)
@@ -38,7 +41,7 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 		shown.Note = "not charged: imported as history"
 	case shown.Asset == "":
 		shown.Note = "not charged: the project had no funds for this resource"
-	case shown.Cores > 0 && r.HasNone(version, "billing"):
+	case shown.Cores > 0 && hasZeroMeasure(r, version, "billing"):
 		shown.Note = "free: Slurm gave it no billing, its QOS is free, or its node failed"
 	case r.Slurm.Moved:
 		shown.Note = "moved to this project by an administrator"
@@ -81,4 +84,42 @@ func (l *jobListing) costOf(r *bill.Record, versions plan.Versions, in plan.Tari
 		}
 	}
 	return cost
+}
+
+// submitTime returns the time in the id of a Slurm run (JOBID-SUBMITTIME), or 0 if it has none.
+func submitTime(r *bill.Record) int64 {
+	_, text, _ := strings.Cut(r.ID, "-")
+	seconds, err := strconv.ParseUint(text, 10, 33)
+	if err != nil {
+		return 0
+	}
+	return int64(seconds) * calendar.Second
+}
+
+// measureOf returns a measure of the record times a divisor, if a metric of its plan is just that measure.
+func measureOf(r *bill.Record, version *plan.Version, measure string) (quantity, divisor *big.Int) {
+	for i := range version.Metrics {
+		m := &version.Metrics[i]
+		if m.Function == plan.Sum && len(m.Terms) == 1 && m.Terms[0].Factor > 0 && len(m.Terms[0].Measures) == 1 && m.Terms[0].Measures[0] == measure {
+			return r.Quantities[i], new(big.Int).Mul(big.NewInt(m.Terms[0].Factor), schema.Pow10(int(version.Digits)))
+		}
+	}
+	return nil, nil
+}
+
+// hasZeroMeasure reports whether a measure of the record is known to be 0.
+func hasZeroMeasure(r *bill.Record, version *plan.Version, measure string) bool {
+	quantity, _ := measureOf(r, version, measure)
+	return quantity != nil && quantity.Sign() == 0
+}
+
+// averagePerSecond returns a measure for each second of a Slurm run, rounded up, or 0 if it is unknown.
+func averagePerSecond(r *bill.Record, version *plan.Version, measure string) uint64 {
+	quantity, divisor := measureOf(r, version, measure)
+	seconds := (r.Key.End - r.Start) / calendar.Second
+	if quantity == nil || quantity.Sign() < 0 || seconds == 0 {
+		return 0
+	}
+	average := plan.Round(new(big.Rat).SetFrac(quantity, divisor.Mul(divisor, big.NewInt(seconds))), plan.Up)
+	return schema.Min(average, big.NewInt(funds.MaxAllowed)).Uint64()
 }
