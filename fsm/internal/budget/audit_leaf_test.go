@@ -31,13 +31,20 @@ func leavesOf(record reflect.Type) (all []leaf) {
 			}
 			innerNames, innerForeign := names, foreign
 			if !foreign && !field.Anonymous {
-				innerNames, innerForeign = append(slices.Clip(names), field.Name), inner.PkgPath() != record.PkgPath()
+				innerNames, innerForeign = append(slices.Clip(names), field.Name), domainOf(inner) != domainOf(record)
 			}
 			walk(inner, innerNames, append(slices.Clip(route), i), innerForeign)
 		}
 	}
 	walk(record, nil, nil, false)
 	return all
+}
+
+// domainOf returns the package that declares a type. A domain's own internal packages count as the domain.
+func domainOf(t reflect.Type) string {
+	belowFSM := strings.TrimPrefix(t.PkgPath(), "acquired/fsm/")
+	domain, _, _ := strings.Cut(belowFSM, "/internal/")
+	return domain
 }
 
 func isList(kind reflect.Kind) bool { return kind == reflect.Slice || kind == reflect.Array }
