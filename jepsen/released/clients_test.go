@@ -41,8 +41,8 @@ func TestOlderCommandLines(t *testing.T) {
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			old := terminal{cluster: today.cluster, program: programOf(t, release)}
 			testReads(t, old, release)
-			testDumpAndLoad(t, old, today)
-			if formatOf(t, release) >= 3 {
+			testDumpAndLoad(t, old, today, formatOf(t, release))
+			if formatOf(t, release) == 3 {
 				testNewerClausesAreReplaced(t, old, today)
 			}
 		})
@@ -79,7 +79,7 @@ func testReads(t *testing.T, old terminal, release string) {
 }
 
 // testDumpAndLoad checks that an old command line reads the tree, and never removes what it does not know.
-func testDumpAndLoad(t *testing.T, old, today terminal) {
+func testDumpAndLoad(t *testing.T, old, today terminal, format uint32) {
 	before := exportTree(t, today)
 	wantUnchanged := func(after string) {
 		t.Helper()
@@ -96,13 +96,19 @@ func testDumpAndLoad(t *testing.T, old, today terminal) {
 	old.must(t, `{ echo '{"nodes": {"/data/archive/2025": {"kind": "directory"}, "/data/archive/2025/negatives": {}, "/data/archive": {"clauses": [`+
 		`{"allow": "Read", "to": [["/role/member", "/role/auditor"]]}]}}}' >archive.json; }`)
 	old.must(t, "acquired acl load archive.json --replace "+yesFlag(t, old))
-	wantUnchanged("loading a file without the newer clauses")
-
-	// The dump is complete: it brings back a clause that its command line cannot parse.
-	today.must(t, "acquired acl load archive.json --replace --yes")
-	if dump := today.run(t, "acquired acl dump /data/archive"); strings.Contains(dump, "Share") {
-		t.Fatalf("today's command line did not remove the clause for Share:\n%s", dump)
+	if format < 4 {
+		wantUnchanged("loading a file without the newer clauses")
+		today.must(t, "acquired acl load archive.json --replace --yes")
+	} else {
+		// This command line states its format, so it gets the clauses that it knows as they are.
+		old.must(t, "grep Audit tree.yaml")
+		old.must(t, "! grep 'clause-of-format-[34]' tree.yaml")
 	}
+	if dump := today.run(t, "acquired acl dump /data/archive"); strings.Contains(dump, "Share") {
+		t.Fatalf("a command line that knows Share did not remove its clause:\n%s", dump)
+	}
+
+	// The dump is complete: it brings the clause back, even if its command line cannot parse it.
 	old.must(t, "acquired acl load data.json --merge")
 	wantUnchanged("restoring a clause from a dump")
 }

@@ -23,6 +23,28 @@ func programAt(t *testing.T, now time.Time) string {
 		_, err := testbed.Build(dir, "")
 		return err
 	}), "acquired")
+	return withClock(t, clocked, now)
+}
+
+// releaseAt is programAt for the program of a release. It cannot be used in a parallel test.
+func releaseAt(t *testing.T, release string, now time.Time) string {
+	t.Helper()
+	here, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(sourceOf(t, release))
+	defer t.Chdir(here)
+	clocked, err := testbed.Build(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return withClock(t, clocked, now)
+}
+
+// withClock returns a script that runs a program of testbed.Build with its clock set to now.
+func withClock(t *testing.T, clocked string, now time.Time) string {
+	t.Helper()
 	dir := t.TempDir()
 	program, clock := filepath.Join(dir, "acquired"), filepath.Join(dir, "clock")
 	// The program adds the seconds in file descriptor 99 to the time.

@@ -1,8 +1,8 @@
 package released
 
 import (
+	"maps"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,7 +16,6 @@ import (
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
-	"acquired/server/engine"
 )
 
 // These guards fail when the product gains something that the cluster of TestOlderCommandLines
@@ -94,23 +93,7 @@ func wantEveryEnumValue(t *testing.T) {
 // wantEveryDomain checks that every domain has records in the data directory of a stopped node.
 func wantEveryDomain(t *testing.T, dataDir string) {
 	t.Helper()
-	current, err := os.ReadFile(filepath.Join(dataDir, "state", "CURRENT"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	state, err := engine.Open(engine.Config{Dir: filepath.Join(dataDir, "state", strings.TrimSpace(string(current)), "db")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer state.Close()
-	machine := fsm.New(state)
-	defer machine.Close()
-	view := machine.View(command.Caller{})
-	defer view.Close()
-	var keys []string
-	for key := range view.Dump() {
-		keys = append(keys, string(key))
-	}
+	keys := slices.Collect(maps.Keys(rowsOf(openState(t, dataDir))))
 	for _, domain := range fsm.Domains {
 		prefixes := tablePrefixes(domain.Schema)
 		inDomain := func(key string) bool {

@@ -2,10 +2,16 @@ package released
 
 import (
 	"flag"
+	"maps"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
+	"acquired/fsm"
+	"acquired/fsm/kv"
 	"acquired/jepsen/cluster"
 )
 
@@ -19,16 +25,21 @@ func TestRecord(t *testing.T) {
 	}
 	release := filepath.Join("testdata", *record)
 	program := programOf(t, release)
-	c := cluster.Start(t, cluster.Options{Nodes: 1, Program: program, Configure: shareFiles})
+	earlier := releaseAt(t, release, inMonthBefore(time.Now()))
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Program: earlier, Configure: shareFiles})
+	node := c.Node("node1")
 	copyFiles(t, release, c.Dir)
+	terminal{cluster: c, program: earlier}.record(t, filepath.Join(release, earlierFile))
+	node.Stop()
+
 	env, stopServers := startServers(t)
 	x := terminal{cluster: c, program: program, env: env}
+	x.start(node)
 	x.record(t, filepath.Join(release, writeFile))
 	x.record(t, filepath.Join(release, connectFile))
 	x.record(t, filepath.Join(release, readFile))
 	x.record(t, filepath.Join(release, connectedFile))
 	x.record(t, filepath.Join(release, contextFile))
-	node := c.Node("node1")
 	node.Stop()
 	pack(t, c.Dir, filepath.Join(release, dataFile))
 	stopServers()
@@ -38,11 +49,47 @@ func TestRecord(t *testing.T) {
 	x.start(node)
 	x.record(t, filepath.Join(release, goOnFile))
 	x.record(t, filepath.Join(release, restFile))
+	x.record(t, filepath.Join(release, killedFile))
+	x.verify(t)
+	x.must(t, "{ acquired cluster hash -o json >"+hashFile+"; }")
+	node.Kill()
+	pack(t, c.Dir, filepath.Join(release, killedDataFile))
+	logUnused(t, release)
 
 	other := cluster.Start(t, cluster.Options{Nodes: 1, Program: program})
 	x.run(t, "cp journal.jsonl "+other.Dir)
 	x.cluster = other
 	x.record(t, filepath.Join(release, importFile))
+}
+
+// logUnused lists the commands that are not in a release's log, and the tables that are empty in both of its archives.
+func logUnused(t *testing.T, release string) {
+	t.Helper()
+	machine := fsm.New(kv.NewMemory())
+	defer machine.Close()
+	succeeded := make(map[string]bool)
+	var keys []string
+	for _, archive := range []string{dataFile, killedDataFile} { // the second log continues the first
+		dir := unpackFile(t, filepath.Join(release, archive))
+		maps.Copy(succeeded, applyLog(t, machine, filepath.Join(dir, recordedDataDir)))
+		keys = slices.AppendSeq(keys, maps.Keys(rowsOf(machine)))
+	}
+	var commands, tables []string
+	for _, domain := range fsm.Domains {
+		for _, d := range domain.Commands.Commands {
+			if !succeeded[d.Name] {
+				commands = append(commands, d.Name)
+			}
+		}
+		for _, prefix := range tablePrefixes(domain.Schema) {
+			inTable := func(key string) bool { return strings.HasPrefix(key, prefix) }
+			if !slices.ContainsFunc(keys, inTable) {
+				tables = append(tables, prefix)
+			}
+		}
+	}
+	t.Logf("%d commands are used, and %d are not: %s", len(succeeded), len(commands), commands)
+	t.Logf("%d tables and indexes are empty: %q", len(tables), tables)
 }
 
 // record writes what the commands of a session answer into its file.

@@ -39,6 +39,12 @@ const (
 	connectFile   = "connect.session"   // what connected it to other servers, from format 3 on
 	connectedFile = "connected.session" // what was read of it that a cluster without them lacks
 	filesDir      = "files"             // what the sessions read
+
+	// From format 4 on:
+	earlierFile    = "earlier.session" // what was written in the month before writeFile
+	killedFile     = "killed.session"  // what was read after goOnFile and restFile
+	killedDataFile = "killed.tar.gz"   // the folder of the cluster after that, and SIGKILL
+	hashFile       = "hash.json"       // in that folder: the last hash of the state
 )
 
 // releases returns the directories of the releases, oldest first.
@@ -115,11 +121,17 @@ func eachOpened(t *testing.T, test func(t *testing.T, release string, x terminal
 // open starts today's agent on a copy of the data of a release.
 func open(t *testing.T, release string) terminal {
 	t.Helper()
+	dir := unpack(t, release)
+	return openAt(t, dir, recordedAt(t, dir))
+}
+
+// openAt starts today's agent on an unpacked cluster, with its clock set to now.
+func openAt(t *testing.T, dir string, now time.Time) terminal {
+	t.Helper()
 	if err := holdServerPorts(); err != nil {
 		t.Fatal(err)
 	}
-	dir := unpack(t, release)
-	x := terminal{cluster: cluster.Open(t, dir), program: programAt(t, recordedAt(t, dir))}
+	x := terminal{cluster: cluster.Open(t, dir), program: programAt(t, now)}
 	x.start(x.cluster.Node("node1"))
 	return x
 }
@@ -150,9 +162,8 @@ func (x terminal) start(n *cluster.Node) {
 // TestCommandsGoOn runs what was written and read with a release on a new cluster.
 func TestCommandsGoOn(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
-		x := newCluster(t, unpack(t, release))
+		x := newClusterForWrites(t, release)
 		x.withoutDirectory = true
-		copyFiles(t, release, x.cluster.Dir)
 		for _, file := range []string{writeFile, readFile, goOnFile} {
 			x.play(t, filepath.Join(release, file), false)
 		}
@@ -175,17 +186,36 @@ func TestProgramsGoOn(t *testing.T) {
 func TestExportIsImported(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
 		recorded := unpack(t, release)
-		x := newCluster(t, recorded)
+		x := newCluster(t, recordedAt(t, recorded))
 		x.must(t, "cp '"+filepath.Join(recorded, "journal.jsonl")+"' .")
 		x.play(t, filepath.Join(release, importFile), false)
 		x.verify(t)
 	})
 }
 
-// newCluster starts one empty node of today's program, at the time of a recording.
-func newCluster(t *testing.T, recorded string) terminal {
+// newClusterForWrites returns a new cluster of today's program that is ready for a release's write.session.
+func newClusterForWrites(t *testing.T, release string) terminal {
 	t.Helper()
-	program := programAt(t, recordedAt(t, recorded))
+	now := recordedAt(t, unpack(t, release))
+	if formatOf(t, release) < 4 {
+		x := newCluster(t, now)
+		copyFiles(t, release, x.cluster.Dir)
+		return x
+	}
+	x := newCluster(t, inMonthBefore(now))
+	copyFiles(t, release, x.cluster.Dir)
+	x.play(t, filepath.Join(release, earlierFile), false)
+	node := x.cluster.Node("node1")
+	node.Stop()
+	x.program = programAt(t, now)
+	x.start(node)
+	return x
+}
+
+// newCluster starts one empty node of today's program, with its clock set to now.
+func newCluster(t *testing.T, now time.Time) terminal {
+	t.Helper()
+	program := programAt(t, now)
 	return terminal{cluster: cluster.Start(t, cluster.Options{Nodes: 1, Program: program}), program: program}
 }
 
@@ -193,11 +223,23 @@ func newCluster(t *testing.T, recorded string) terminal {
 // because jobs, requests and certificates expire and billing months close.
 func recordedAt(t *testing.T, dir string) time.Time {
 	t.Helper()
-	backup, err := os.Stat(filepath.Join(dir, "backup.tar"))
+	return shortlyAfter(t, filepath.Join(dir, "backup.tar"))
+}
+
+// shortlyAfter returns a time shortly after a file was written.
+func shortlyAfter(t *testing.T, file string) time.Time {
+	t.Helper()
+	info, err := os.Stat(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return backup.ModTime().Add(2 * time.Minute)
+	return info.ModTime().Add(2 * time.Minute)
+}
+
+// inMonthBefore returns the time of earlier.session: noon on the 20th of the month before a recording.
+func inMonthBefore(recorded time.Time) time.Time {
+	year, month, _ := recorded.UTC().Date()
+	return time.Date(year, month-1, 20, 12, 0, 0, 0, time.UTC)
 }
 
 func prepareForPrograms(t *testing.T, release string, c *cluster.Cluster) {
@@ -218,10 +260,15 @@ func runProgram(t *testing.T, program, name string, c *cluster.Cluster) {
 // unpack gives a copy of the cluster of the release.
 func unpack(t *testing.T, release string) string {
 	t.Helper()
+	return unpackFile(t, filepath.Join(release, dataFile))
+}
+
+func unpackFile(t *testing.T, archive string) string {
+	t.Helper()
 	dir := t.TempDir()
-	output, err := exec.Command("tar", "-xzf", filepath.Join(release, dataFile), "-C", dir).CombinedOutput()
+	output, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput()
 	if err != nil {
-		t.Fatalf("unpack %s: %v: %s", release, err, output)
+		t.Fatalf("unpack %s: %v: %s", archive, err, output)
 	}
 	return dir
 }

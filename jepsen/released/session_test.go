@@ -180,7 +180,8 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 			e.answer = directoryRoles.ReplaceAllString(e.answer, "")
 		}
 		if strings.HasPrefix(e.command, "acquired ledger audit") {
-			got = x.withoutLaterLines(t, got)
+			got = withoutLaterLines(t, got, x.restored)
+			e.answer = withoutLaterLines(t, e.answer, false) // a snapshot lacks the line of its own backup
 		}
 		if missing := lost(e.answer, got, sameCluster); missing != "" {
 			t.Errorf("%s: %s\nit answered\n%.2000s\nand now\n%.2000s", e.command, missing, e.answer, got)
@@ -190,7 +191,7 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 
 // withoutLaterLines removes the audit lines that a replay adds: backups and upgrades, which earlier formats did not
 // audit, failed syncs with the directory, which is gone, and the one line of a restore.
-func (x terminal) withoutLaterLines(t *testing.T, answer string) string {
+func withoutLaterLines(t *testing.T, answer string, restored bool) string {
 	t.Helper()
 	var log map[string]json.RawMessage
 	var lines []json.RawMessage
@@ -204,7 +205,7 @@ func (x terminal) withoutLaterLines(t *testing.T, answer string) string {
 		failedSync := bytes.Contains(line, []byte(`"source.record_sync"`)) && bytes.Contains(line, []byte("is not answering"))
 		return failedSync || bytes.Contains(line, []byte(`"system.record_backup"`)) || bytes.Contains(line, []byte(`"system.record_upgrade"`))
 	})
-	if x.restored {
+	if restored {
 		last := len(lines) - 1
 		if !bytes.Contains(lines[last], []byte("restore")) {
 			t.Fatalf("the last audit line: got %s, want the restore", lines[last])

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"acquired/fsm"
+	pb "acquired/proto/acquired/v1"
 )
 
 var updateTable = flag.Bool("update", false, "rewrite fsm/system/released.txt")
@@ -63,7 +64,11 @@ func formatOf(t *testing.T, release string) (format uint32) {
 
 var commandDefinition = regexp.MustCompile(`command\.Define\(&\w+, "([a-z_.]+)"`)
 
-// namesIn returns the commands and writing calls in a source tree, and the fields and enum values
+// forwardedReads are the reads that a follower passes to the leader with AskLeader. Their format is
+// checked like that of a write.
+var forwardedReads = map[string]bool{pb.Usage_SlurmJobs_FullMethodName: true}
+
+// namesIn returns the commands and forwarded calls in a source tree, and the fields and enum values
 // that can occur in their requests or in a log entry.
 func namesIn(t *testing.T, source string) map[string]bool {
 	t.Helper()
@@ -135,8 +140,11 @@ func commandRequests(t *testing.T, commands map[string]bool) map[protoreflect.Fu
 func addCalls(names map[string]bool, service protoreflect.ServiceDescriptor) {
 	for i := range service.Methods().Len() {
 		m := service.Methods().Get(i)
-		if options, _ := m.Options().(*descriptorpb.MethodOptions); options.GetIdempotencyLevel() != descriptorpb.MethodOptions_NO_SIDE_EFFECTS {
-			names[fmt.Sprintf("/%s/%s", service.FullName(), m.Name())] = true
+		name := fmt.Sprintf("/%s/%s", service.FullName(), m.Name())
+		options, _ := m.Options().(*descriptorpb.MethodOptions)
+		isRead := options.GetIdempotencyLevel() == descriptorpb.MethodOptions_NO_SIDE_EFFECTS
+		if !isRead || forwardedReads[name] {
+			names[name] = true
 			addFields(names, m.Input())
 		}
 	}

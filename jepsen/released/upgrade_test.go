@@ -30,6 +30,9 @@ import (
 // client must keep working.
 func TestRollingUpgrade(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
+		if formatOf(t, release) == system.Format {
+			t.Skip("there is no newer format to upgrade to")
+		}
 		source := sourceOf(t, release)
 		newer := newerRequests(t, namesIn(t, source))
 		t.Logf("%d requests are newer than %s", len(newer), release)
