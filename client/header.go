@@ -27,7 +27,7 @@ const (
 
 // knownFormat is the newest cluster format whose terms this client knows. A newer cluster answers
 // in those terms.
-const knownFormat = "4"
+const knownFormat = "5"
 
 // maxRequestID is the length of the longest request id, in bytes.
 const maxRequestID = 64

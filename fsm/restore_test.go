@@ -126,8 +126,12 @@ type centre struct {
 
 func runCentre(t fsmtest.T, seed uint64) *centre {
 	c := &centre{Machine: fsmtest.New(t), random: rand.New(rand.NewPCG(seed, 1)), numbers: map[string]command.ID{}}
-	// Half of the histories begin with a backup of the last released format.
-	c.form(system.Format - uint32(seed%2))
+	// Half of the histories begin with a backup of format 3, which has no origin.
+	format := uint32(system.Format)
+	if seed%2 == 1 {
+		format = 3
+	}
+	c.form(format)
 	c.furnish()
 	c.save()
 	c.Upgrade()

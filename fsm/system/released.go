@@ -29,7 +29,7 @@ var releasedIn = func() map[string]uint32 {
 	return formats
 }()
 
-// FormatOf returns the first format that has a command ("ledger.transfer"), a call that writes
+// FormatOf returns the first format that has a command ("ledger.transfer"), a call that is forwarded
 // ("/acquired.v1.Ledger/Transfer"), or a field or enum value of their requests, by its full
 // name. Anything that no release has belongs to Format, so new fields need no annotation.
 func FormatOf(name string) uint32 {

@@ -19,6 +19,8 @@ func TestFormatOf(t *testing.T) {
 		"acquired.state.v1.Caller.principal": 1,
 		"project.create":                     2,
 		"acquired.v1.Issuer.match":           2,
+		"usage.credit":                       4,
+		"/acquired.v1.Usage/SlurmJobs":       4,
 		"acquired.v1.Issuer.never_released":  system.Format,
 	} {
 		if got := system.FormatOf(name); got != want {

@@ -203,7 +203,8 @@ func withoutLaterLines(t *testing.T, answer string, restored bool) string {
 	}
 	lines = slices.DeleteFunc(lines, func(line json.RawMessage) bool {
 		failedSync := bytes.Contains(line, []byte(`"source.record_sync"`)) && bytes.Contains(line, []byte("is not answering"))
-		return failedSync || bytes.Contains(line, []byte(`"system.record_backup"`)) || bytes.Contains(line, []byte(`"system.record_upgrade"`))
+		upgrade := bytes.Contains(line, []byte(`"system.raise_format"`)) || bytes.Contains(line, []byte(`"system.record_upgrade"`))
+		return failedSync || upgrade || bytes.Contains(line, []byte(`"system.record_backup"`))
 	})
 	if restored {
 		last := len(lines) - 1

@@ -30,9 +30,6 @@ import (
 // client must keep working.
 func TestRollingUpgrade(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
-		if formatOf(t, release) == system.Format {
-			t.Skip("there is no newer format to upgrade to")
-		}
 		source := sourceOf(t, release)
 		newer := newerRequests(t, namesIn(t, source))
 		t.Logf("%d requests are newer than %s", len(newer), release)
@@ -50,6 +47,9 @@ func TestRollingUpgrade(t *testing.T) {
 			for _, program := range programs {
 				runs++
 				runProgram(t, program, fmt.Sprint("run", runs), c)
+			}
+			if formatOf(t, release) >= 4 {
+				wantSlurmQueueEverywhere(t, c)
 			}
 			c.Run("ledger", "verify")
 			c.WantSameHash(c.Others()...)
@@ -88,6 +88,29 @@ func TestRollingUpgrade(t *testing.T) {
 		checkAll()
 		x.verify(t)
 	})
+}
+
+// wantSlurmQueueEverywhere checks that each node still forwards the one read that only the leader can answer.
+func wantSlurmQueueEverywhere(t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	const resource, connector = "/resource/hpc", "login1"
+	c.Run("slurm", "init", resource, "--core-weight", "1")
+	usage := c.Dial().Usage
+	lease := &pb.AllowRequest{Resource: resource, Plan: "basic", Measure: "billing", Connector: connector}
+	if _, err := usage.Allow(t.Context(), lease); err != nil {
+		t.Fatal(err)
+	}
+	report := &pb.ReportQueueRequest{Resource: resource, Connector: connector, ReadUnixNanos: time.Now().UnixNano(), Last: true}
+	if _, err := usage.ReportQueue(t.Context(), report); err != nil {
+		t.Fatal(err)
+	}
+	for _, via := range c.Others() {
+		conn := c.Dial(via).Node(c.Node(via).Address())
+		res, err := pb.NewUsageClient(conn).SlurmJobs(t.Context(), &pb.SlurmJobsRequest{})
+		if err != nil || len(res.Queues) != 1 || res.Queues[0].ReadUnixNanos != report.ReadUnixNanos {
+			t.Errorf("the Slurm queues at %s: got %v and %v, want the one that was just reported", via, res.GetQueues(), err)
+		}
+	}
 }
 
 // lead makes a node the leader. A transfer may lose the election to another node.

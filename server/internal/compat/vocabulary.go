@@ -17,6 +17,7 @@ var (
 		"View": 1, "Read": 1, "Write": 1, "Admin": 1, "UseRole": 1, "ApplyRole": 1, "VouchFor": 1,
 		"Spend": 1, "Submit": 1, "Work": 1, "Meter": 1,
 		"Share": 3, "Publish": 3, "Backup": 3,
+		"Audit": 4,
 	}
 	kindFormats = map[string]uint32{"directory": 1, "leaf": 1, "account": 1, "kept": 2}
 	topFormats  = map[path.Path]uint32{

@@ -12,7 +12,6 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/command"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -46,13 +45,16 @@ func (s *Server) forward(ctx context.Context, name string, req proto.Message) (a
 	return s.forwardWhole(ctx, call.Of(ctx), name, req)
 }
 
+// forwardBatchFormat is the cluster format from which every leader accepts forwarded commands in batches.
+const forwardBatchFormat = 4
+
 // batchable returns the command of a call, or nil if the leader must see the call itself: to run a
 // handler or a guard, to reserve memory, to continue a trace, or to refuse it from its newer state.
-// Until the format is the newest, the leader may also be too old for batches.
+// Below forwardBatchFormat, the leader may also be too old for batches.
 func (s *Server) batchable(ctx context.Context, name string, req proto.Message) *statev1.Command {
 	d := s.commands[name]
 	if d == nil || s.guards[d.Name] != nil || call.Of(ctx).Forwarded || call.IsTraced(ctx) ||
-		s.store.Position().Format < system.Format || proto.Size(req) > SmallRequestBytes {
+		s.store.Position().Format < forwardBatchFormat || proto.Size(req) > SmallRequestBytes {
 		return nil
 	}
 	c, _ := s.encodeCommand(ctx, d, req)
