@@ -7,4 +7,4 @@ trap 'rm -rf "$work"' EXIT
 
 go test -c -coverpkg=../../... -o "$work/replay" .
 "$work/replay" -test.run TestReplay -test.coverprofile "$work/profile" "$@"
-"$work/replay" -reachable "$work/profile" "$@"
+GOCOVERDIR=$work "$work/replay" -reachable "$work/profile" "$@"

@@ -18,7 +18,7 @@ var coverageGroups = []struct {
 }{
 	{"bills", regexp.MustCompile(`/fsm/usage/(bill_|internal/bill/)`)},
 	{"fsm/usage", regexp.MustCompile(`/fsm/usage/`)},
-	{"formatN*.go", regexp.MustCompile(`/format\d[^/]*$`)},
+	{"formatN*.go", regexp.MustCompile(`[/_]format\d[^/]*$`)},
 	{"fsm", regexp.MustCompile(`/fsm/`)},
 }
 

@@ -18,7 +18,7 @@ import (
 // recordedLog is a log that starts from an empty state.
 type recordedLog struct {
 	Name string
-	// Format is the format of the state after the last entry.
+	// Format is the last format that the test reached.
 	Format  uint32
 	Entries []entry
 }

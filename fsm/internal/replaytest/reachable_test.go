@@ -26,7 +26,7 @@ type declaration struct {
 	reachable bool
 }
 
-// references has declarations by their full names. Methods are also listed under their bare name,
+// references has declarations by their full names. Methods are also listed without their receiver,
 // which stands for a call through an interface.
 type references map[string][]*declaration
 
@@ -126,7 +126,7 @@ func declaredNames(node ast.Node, info *types.Info) (names []string) {
 	case *ast.FuncDecl:
 		names = append(names, fullName(info.Defs[node.Name]))
 		if node.Recv != nil {
-			names = append(names, node.Name.Name)
+			names = append(names, interfaceCall(info.Defs[node.Name]))
 		} else if node.Name.Name == "init" {
 			names = append(names, entryPoints)
 		}
@@ -172,7 +172,7 @@ func fullName(object types.Object) string {
 	case *types.Func:
 		receiver := object.Signature().Recv()
 		if receiver != nil && types.IsInterface(receiver.Type()) {
-			return object.Name()
+			return interfaceCall(object)
 		}
 		return object.Origin().FullName()
 	case *types.Var:
@@ -182,3 +182,5 @@ func fullName(object types.Object) string {
 	}
 	return ""
 }
+
+func interfaceCall(method types.Object) string { return "method " + method.Id() }

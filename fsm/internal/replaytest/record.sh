@@ -20,12 +20,6 @@ capture() {
 	go test -overlay "$work/overlay.json" -vet=off -count=1 -timeout=1h "$@"
 }
 
-# keep_useful NAME writes the logs of $work/NAME.all that add coverage to testdata/.
-keep_useful() {
-	"$work/select" -select "$work/$1.all" -out "$work/$1.fewer"
-	"$work/select" -select "$work/$1.fewer" -out "$testdata/$1.jsonl.zst"
-}
-
 record_test() {
 	capture test "$1" -run "^$2\$"
 	go test -c -o "$work/record" ./$here
@@ -46,20 +40,24 @@ record_release() {
 	rm -rf $here
 	mkdir -p $here
 	cp -R "$testdata/../." $here
-	# Releases before format 4 count no work, and lack commands that the random histories use.
-	if ! grep -q 'Work int64' fsm/fsm.go; then
-		sed 's/, Work: r.Work//' "$testdata/../log_test.go" >$here/log_test.go
-		rm -r $here/testdata/random
-	fi
-	go test -c -o "$work/record" ./$here
-	"$work/record" -record "$work/tests" -variants -out "$work/$commit-tests.all"
-	keep_useful "$commit-tests"
-
-	if [ -d $here/testdata/random ]; then
+	if grep -q 'Work int64' fsm/fsm.go; then
 		capture random ./$here/testdata/random
-		"$work/record" -record "$work/random" -out "$work/$commit-random.all"
-		keep_useful "$commit-random"
+		go test -c -o "$work/record" ./$here
+		"$work/record" -record "$work/tests" -variants -out "$work/tests.zst"
+		"$work/record" -record "$work/random" -out "$work/random.zst"
+		cat "$work/tests.zst" "$work/random.zst" >"$work/all.zst"
+	else
+		# Releases before format 4 count no work, and lack commands that the random histories use.
+		# Without variants, their logs stay at formats 1 and 2 where the tests did.
+		sed 's/, Work: r.Work//' "$testdata/../log_test.go" >$here/log_test.go
+		go test -c -o "$work/record" ./$here
+		"$work/record" -record "$work/tests" -out "$work/all.zst"
 	fi
+	[ -z "${ALL_LOGS:-}" ] || cp "$work/all.zst" "$ALL_LOGS"
+
+	export GOCOVERDIR="$work"
+	"$work/select" -select "$work/all.zst" -out "$work/fewer.zst"
+	"$work/select" -select "$work/fewer.zst" -out "$testdata/$commit.jsonl.zst"
 }
 
 if [ $# -eq 3 ] && [ "$1" = test ]; then

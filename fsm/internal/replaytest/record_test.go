@@ -35,8 +35,8 @@ type proposal struct {
 	commands []*statev1.Command
 }
 
-// recordAll applies each captured log to a new machine, and writes the outcomes. Those that the tests
-// saw would not do: tests add commands of their own, and restore backups.
+// recordAll applies each captured log to a new machine, and writes the outcomes. It cannot use the
+// outcomes that the tests saw, because tests define commands of their own and restore backups.
 func recordAll(dir, output string, withVariants bool) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -62,9 +62,9 @@ func recordAll(dir, output string, withVariants bool) error {
 		}
 		logs = append(logs, variant)
 	}
-	// The order of selection: the newest format first, and short logs before long ones.
+	// Selection prefers the logs that come first.
 	slices.SortFunc(logs, func(a, b recordedLog) int {
-		return cmp.Or(cmp.Compare(b.Format, a.Format), cmp.Compare(len(a.Entries), len(b.Entries)), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(len(a.Entries), len(b.Entries)), cmp.Compare(a.Name, b.Name))
 	})
 	return writeLogs(output, logs, zstd.SpeedDefault)
 }
@@ -81,14 +81,15 @@ func readCapture(path string) (name string, proposals []proposal, err error) {
 	}
 	var size int
 	var lastIndex uint64
-	for decoder.More() && len(proposals) < maxEntries {
+	for decoder.More() {
 		var captured entry
 		if err := decoder.Decode(&captured); err != nil {
 			return "", nil, err
 		}
 		size += len(captured.Data)
 		startsAgain := captured.Index <= lastIndex
-		if size > maxBytes || startsAgain {
+		if len(proposals) == maxEntries || size > maxBytes || startsAgain {
+			fmt.Printf("%s: only the first %d entries are recorded\n", name, len(proposals))
 			break
 		}
 		decoded, err := fsm.DecodeEntry(captured.Data)

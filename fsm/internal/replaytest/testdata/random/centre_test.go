@@ -59,9 +59,7 @@ func TestHistories(t *testing.T) {
 }
 
 func runHistory(t *testing.T, firstFormat, lastFormat uint32, seed uint64) {
-	c := &centre{Machine: fsmtest.New(t), Rand: rand.New(rand.NewPCG(seed, uint64(firstFormat<<8|lastFormat)))}
-	c.raiseFormat(firstFormat)
-	c.setUp()
+	c := newCentre(t, firstFormat, rand.NewPCG(seed, uint64(firstFormat<<8|lastFormat)))
 	steps := c.chooseSteps()
 	for {
 		for range stepsPerHistory / (lastFormat - firstFormat + 1) {
@@ -89,6 +87,13 @@ type centre struct {
 	records             []*pb.UsageRecord
 	runningJobs         []*pb.TakenJob
 	endedJobs, drives   []string
+}
+
+func newCentre(t *testing.T, format uint32, source rand.Source) *centre {
+	c := &centre{Machine: fsmtest.New(t), Rand: rand.New(source)}
+	c.raiseFormat(format)
+	c.setUp()
+	return c
 }
 
 func (c *centre) raiseFormat(format uint32) {
@@ -168,7 +173,7 @@ func (c *centre) resource() string {
 // allocation returns one of the three newest allocations.
 func (c *centre) allocation() string { return strconv.Itoa(max(1, c.allocations-c.IntN(3))) }
 
-// inDays returns the time after one of some numbers of days, in whole milliseconds.
+// inDays returns the time after one of some numbers of days.
 func (c *centre) inDays(days ...int64) int64 { return c.Position().Time + pick(c, days...)*day }
 
 func monthOf(nanos int64) int64 {
