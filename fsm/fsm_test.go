@@ -459,3 +459,11 @@ func TestAskAsksTheRule(t *testing.T) {
 		t.Errorf("a balance of no path: %v, want a fault.Invalid", err)
 	}
 }
+
+func create(path string) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: path, Parents: true}}}
+}
+
+func annotate(path string, a *pb.Annotation) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: path, Annotation: a}}}
+}

@@ -19,6 +19,12 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
+// step is a command of a log.
+type step struct {
+	name string
+	req  proto.Message
+}
+
 // logged gives a state in which the commands were applied, one an entry.
 func logged(t *testing.T, log ...step) (*kv.Memory, *fsm.Machine) {
 	t.Helper()

@@ -210,3 +210,14 @@ func TestRefusalOfSeveralClaims(t *testing.T) {
 	l.must(place(claimed("/resource/port", 0, "80"), "a"))
 	l.want(place(claimed("/resource/port", 0, "80"), "b"), fault.Insufficient, "units of /resource/port are not all free")
 }
+
+func used(id, plan string, end int64, measure, quantity string) *pb.UsageRecord {
+	return &pb.UsageRecord{
+		Source: "provider", Id: id, Project: "/project/physics", Resource: "/resource/cores", Plan: plan, Instance: "i", Space: "s", Consumer: "c",
+		Region: "r", StartUnixNanos: 1e6, EndUnixNanos: end, Measures: []*pb.UsageMeasure{{Name: measure, Quantity: quantity}},
+	}
+}
+
+func claimed(resource string, amount uint64, units ...string) *pb.ClaimItem {
+	return &pb.ClaimItem{Resource: resource, Amount: amount, Units: units}
+}
