@@ -73,6 +73,8 @@ def decode(kind: Any, value: Any) -> Any:
         return kind(**{name: decode(field, value[name.rstrip("_")]) for name, field in fields if name.rstrip("_") in value})
     if kind is bytes:
         return base64.b64decode(value)
+    if kind is decimal.Decimal and value == "unlimited":
+        return decimal.Decimal("Infinity")
     return kind(value) if kind in (int, decimal.Decimal) else value
 
 

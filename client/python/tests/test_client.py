@@ -45,6 +45,11 @@ class ClientTest(unittest.TestCase):
         with self.assertRaises(TypeError):
             ledger.transfer(transfers=[types.Transfer(amount=0.1)])  # type: ignore[arg-type]
 
+    def test_an_unlimited_amount_is_infinite(self) -> None:
+        ledger = self.cluster.ledger
+        ledger.open_account(path="/account/mint", asset="USD", overdraft="unlimited")
+        self.assertEqual(ledger.balance(path="/account/mint").available, Decimal("Infinity"))
+
     def test_iterators_cover_all_pages_and_threads_share_a_client(self) -> None:
         paths = ["/account/many/%02d" % i for i in range(12)]
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
