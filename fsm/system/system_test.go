@@ -16,6 +16,7 @@ import (
 func TestTickChangesNothing(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	fsmtest.Must(m.Operator, system.RemoveNode, &pb.RemoveRequest{Id: "n1"})
 	before := m.Position()
 	fsmtest.Must(m.Cluster, system.Tick, &statev1.TickRequest{})
@@ -69,6 +70,7 @@ func TestFormatOnlyRises(t *testing.T) {
 func TestRemovedNodes(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
+	m.Upgrade()
 	removed := func(want string) {
 		t.Helper()
 		m.View(func(v *command.Reading) {
@@ -116,6 +118,7 @@ func TestWhoAdministersAndObserves(t *testing.T) {
 		{"Admin on accounts", command.Admin, "/account", fault.NotFound, fault.NotFound},
 	} {
 		m := fsmtest.New(t)
+		m.Upgrade()
 		m.Clause(test.on, command.View)
 		m.Clause(test.on, test.operation, "/role/doer")
 		wantAdministers(t, test.name, m.Principal("/workload/x", "/role/doer"), test.administer, test.observe)
