@@ -66,10 +66,18 @@ func (o *operation) concernedByDocument(name string) bool {
 	return err == nil
 }
 
+// invoiceRefundRetryFormat is the format from which an op that pays an invoice, and fails to refund that
+// payment, gets the same refusal when it is retried. Before, it is only told that its id was used.
+const invoiceRefundRetryFormat = 5
+
 func (o *operation) concernedByEntries(name string) bool {
 	of := o.movedBy(name)
-	if of == nil {
-		return o.concernedByMaking(name, transferKind, "capture", "cash_cheque")
+	if of != nil {
+		return of.known
 	}
-	return of.known
+	refundable := []string{transferKind, "capture", "cash_cheque"}
+	if o.tx.Format >= invoiceRefundRetryFormat {
+		refundable = append(refundable, "pay_invoice")
+	}
+	return o.concernedByMaking(name, refundable...)
 }

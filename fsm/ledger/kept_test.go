@@ -17,6 +17,7 @@ import (
 func TestKeptOfWhatTheOpMakes(t *testing.T) {
 	t.Parallel()
 	atFormat1AndNewest(t, testKeptOfWhatTheOpMakes)
+	t.Run("format 4", func(t *testing.T) { testKeptOfWhatTheOpMakes(t, 4) })
 }
 
 func testKeptOfWhatTheOpMakes(t *testing.T, format uint32) {
@@ -80,9 +81,8 @@ func testKeptOfWhatTheOpMakes(t *testing.T, format uint32) {
 				continue
 			}
 			kept++
-			if format >= 2 && id == "pay_invoice:refund" {
-				// A known defect: concernedByEntries overlooks that a payment can be refunded, so alice
-				// is not told her own failure again. The refusal is replicated, so a fix needs a new format.
+			if format == 4 && id == "pay_invoice:refund" {
+				// Refusals are replicated, so the released format keeps its less helpful one.
 				wantRefusedAs(t, m, alice, fault.Conflict, "the id was used before", steps...)
 				continue
 			}
