@@ -8,11 +8,22 @@ import (
 
 // ImportNote is the description of an allocation that was loaded from another portal. Such an
 // allocation is granted only what was left of its award.
-type ImportNote = admin.ImportNote
+type ImportNote struct {
+	// Text is the part for people.
+	Text string
+	// Award has the amount and the period in the other portal. A later import recognizes the allocation
+	// by it. It is empty if the allocation was not imported.
+	Award string
+	// Used is the amount that was spent before the import, or empty.
+	Used string
+}
+
+// String returns the description of an imported allocation.
+func (n ImportNote) String() string { return admin.ImportNote(n).String() }
 
 // ParseImportNote reads the description of any allocation.
 func ParseImportNote(description string) ImportNote {
-	return admin.ParseImportNote(description)
+	return ImportNote(admin.ParseImportNote(description))
 }
 
 // CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.

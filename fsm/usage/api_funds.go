@@ -3,7 +3,6 @@ package usage
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
@@ -12,12 +11,37 @@ import (
 
 // Funds are the money with which a project can pay for a plan of a resource: first allocations, in
 // the order of their ends, and then the accounts of a payer within its budget.
-type Funds = funds.Funds
+// Its fields are Of, Asset, Scale, Payee and Class.
+type Funds funds.Funds
+
+func (f *Funds) internal() *funds.Funds { return (*funds.Funds)(f) }
+
+// ValidUntil returns the funds without the allocations, and the payer, that end before a time.
+func (f Funds) ValidUntil(end int64) (valid Funds, lostAny bool) {
+	remaining, lostAny := f.internal().ValidUntil(end)
+	return Funds(remaining), lostAny
+}
+
+// PayerOnly reports whether the funds consist of a payer's accounts, without any active allocation.
+func (f *Funds) PayerOnly() bool { return f.internal().PayerOnly() }
+
+// Accounts returns the open accounts of the funds, in the order in which they pay.
+func (f *Funds) Accounts(r kv.Reader) (paths []path.Path) { return f.internal().Accounts(r) }
+
+// Available returns how much more can be reserved.
+func (f *Funds) Available(r kv.Reader, now int64) money.Amount { return f.internal().Available(r, now) }
+
+// Refusal returns the error for a project that needs more for a resource than its funds have. The
+// detail "due" is the amount that is missing, and "path" the project that has the funds.
+func (f *Funds) Refusal(r kv.Reader, project, resource path.Path, needed money.Amount, now int64) error {
+	return f.internal().Refusal(r, project, resource, needed, now)
+}
 
 // FundsOf returns the funds that a project can use now. They may be empty, as when its allocations
 // have ended. It returns false if nobody pays for the project.
 func FundsOf(r kv.Reader, of, resource path.Path, planName string, now int64) (Funds, bool) {
-	return funds.FundsOf(r, of, resource, planName, now)
+	found, ok := funds.FundsOf(r, of, resource, planName, now)
+	return Funds(found), ok
 }
 
 // ClassOf returns the class of customer whose prices a project pays now: see Plan.ForClass.
@@ -40,18 +64,4 @@ func Spend(tx *command.Tx, of path.Path, at int64, amount money.Amount) {
 // Unspend takes back what Spend counted and was not paid, or paid back.
 func Unspend(tx *command.Tx, of path.Path, at int64, amount money.Amount) {
 	funds.Unspend(tx, of, at, amount)
-}
-
-// Purchase is what another domain pays for from holds instead of a bill: jobs, or a prepaid term.
-// Its payments are kept as captures.
-type Purchase = funds.Purchase
-
-// Reservation is money that is held in a project's Funds, with one ledger hold for each account.
-// Its owner stores it after every change.
-type Reservation = funds.Reservation
-
-// HoldsOf returns all holds that were ever placed for the reservation with a name, or the one hold
-// of an account that a caller named.
-func HoldsOf(r kv.Reader, name string) (all []ledger.DomainHold) {
-	return funds.HoldsOf(r, name)
 }

@@ -3,7 +3,11 @@ package usage
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/plan"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -21,7 +25,27 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 }
 
 // Item is one of the things that a purchase paid for.
-type Item = meter.Item
+type Item struct {
+	// Purchase is the name of the purchase.
+	Purchase string
+	// ID names the item. Group is the ID of the item that it is part of, such as a task's array, or zero.
+	ID, Group command.ID
+}
+
+// Refunded returns how much of the item's cost was given back, in minor units.
+func (it Item) Refunded(r kv.Reader) money.Amount { return meter.Item(it).Refunded(r) }
+
+// Refundable returns how much can still be refunded, in minor units. The costs of the item and of
+// its group are in parts.
+func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amount {
+	return meter.Item(it).Refundable(r, cost, groupCost)
+}
+
+// Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
+// error, the command must be refused.
+func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb.Credited, error) {
+	return meter.Item(it).Refund(tx, amount, reason)
+}
 
 // ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.
 func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) {
@@ -29,7 +53,49 @@ func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) 
 }
 
 // Paid is usage for which another domain charges itself, such as the run of a job.
-type Paid = meter.Paid
+type Paid struct {
+	Project, Resource path.Path
+	// Plan has the price.
+	Plan PlanID
+	// Source and ID name the record: of a source, each id is counted once.
+	Source, ID                string
+	Instance, Space, Consumer string
+	// Start and End are log times.
+	Start, End int64
+	Measures   []Measure
+	// Charge lets a void refund the usage. Without it, the record cannot be voided.
+	Charge *PaidCharge
+	// Person is the principal against whose cap the Charge counts.
+	Person tree.Ref
+}
 
 // PaidCharge says how usage is paid.
-type PaidCharge = meter.PaidCharge
+type PaidCharge struct {
+	// Item has no Purchase if the usage is free.
+	Item Item
+	// Cost is in parts, as Plan.Cost returns it.
+	Cost money.Amount
+	// NamedAccount says that an account which the person named pays, so that no cap counts the usage.
+	NamedAccount bool
+}
+
+// Record counts the usage for reports, and for no bill. There is nothing to do for a project that
+// has gone.
+func (p *Paid) Record(tx *command.Tx) { p.internal().Record(tx) }
+
+// Bill is Record for usage that the project's bill is to charge for, at the price in force at its
+// end. Usage of a closed month goes on the first open bill. If it cannot be counted, it is kept as a
+// failed record.
+func (p *Paid) Bill(tx *command.Tx) error { return p.internal().Bill(tx) }
+
+func (p *Paid) internal() *meter.Paid {
+	paid := &meter.Paid{
+		Project: p.Project, Resource: p.Resource, Plan: plan.ID(p.Plan),
+		Source: p.Source, ID: p.ID, Instance: p.Instance, Space: p.Space, Consumer: p.Consumer,
+		Start: p.Start, End: p.End, Measures: internalMeasures(p.Measures), Person: p.Person,
+	}
+	if p.Charge != nil {
+		paid.Charge = &meter.PaidCharge{Item: meter.Item(p.Charge.Item), Cost: p.Charge.Cost, NamedAccount: p.Charge.NamedAccount}
+	}
+	return paid
+}

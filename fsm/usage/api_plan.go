@@ -1,30 +1,98 @@
 package usage
 
 import (
+	"math/big"
+
 	"acquired/fsm/kv"
+	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/plan"
 )
 
 // PlanID names a version of a plan.
-type PlanID = plan.PlanID
+type PlanID struct {
+	// Resource is the birth number of the node of the resource.
+	Resource uint64
+	Name     string
+	Version  uint32
+}
 
-// Measure is how much there was of something, as a whole number.
-type Measure = plan.Measure
+// Fields is its [kv.Layout].
+func (id *PlanID) Fields(f kv.Fields) kv.Fields { return (*plan.ID)(id).Fields(f) }
 
-// Rounding is the direction in which a cost is rounded.
-type Rounding = plan.Rounding
-
-// Down rounds towards negative infinity.
-const Down = plan.Down
-
-// Up rounds towards positive infinity.
-const Up = plan.Up
+// AppendKey implements kv.Key.
+func (id PlanID) AppendKey(b []byte) []byte { return plan.ID(id).AppendKey(b) }
 
 // Plan is a version of a plan as other domains see it: they can price usage, but not read its metrics.
-type Plan = plan.Plan
+type Plan struct {
+	ID PlanID
+	// From is when it begins.
+	From int64
+	// FailWithoutPrice says that usage is not counted if the payer's asset has no price.
+	FailWithoutPrice bool
+
+	version plan.Version
+}
+
+func newPlan(version *plan.Version) *Plan {
+	return &Plan{ID: PlanID(version.ID), From: version.From, FailWithoutPrice: version.FailWithoutPrice, version: *version}
+}
+
+// Find returns the version, which must exist.
+func (id PlanID) Find(r kv.Reader) *Plan { return newPlan(plan.VersionByID(r, plan.ID(id))) }
 
 // FindPlan returns the version of a plan that applies to usage which ends at a time.
 func FindPlan(r kv.Reader, resource path.Path, name string, at int64) (*Plan, error) {
-	return plan.FindPlan(r, resource, name, at)
+	version, err := plan.FindVersion(r, resource, name, at)
+	if err != nil {
+		return nil, err
+	}
+	return newPlan(version), nil
 }
+
+// PaidTo returns the revenue account for an asset.
+func (p *Plan) PaidTo(asset string) (to project.Paying, ok bool) { return p.version.PaidTo(asset) }
+
+// HasPrice reports whether every priced metric has a price in the asset.
+func (p *Plan) HasPrice(asset string) bool { return p.version.HasPrice(asset) }
+
+// Cost returns what the sums of one record cost, in 10^-9 of the minor unit of the asset. Maxima and
+// gauges are left out, because their cost depends on other records.
+func (p *Plan) Cost(asset string, measures []Measure, to Rounding) (money.Amount, error) {
+	return p.version.Cost(asset, internalMeasures(measures), plan.Rounding(to))
+}
+
+// ForClass returns the plan with the prices that a class of customer pays.
+func (p *Plan) ForClass(class string) *Plan {
+	if class == "" {
+		return p
+	}
+	priced := *p
+	priced.version = *p.version.ForClass(class)
+	return &priced
+}
+
+// Measure is how much there was of something, as a whole number.
+type Measure struct {
+	Name     string
+	Quantity *big.Int
+}
+
+func internalMeasures(measures []Measure) []plan.Measure {
+	converted := make([]plan.Measure, len(measures))
+	for i, measure := range measures {
+		converted[i] = plan.Measure(measure)
+	}
+	return converted
+}
+
+// Rounding is the direction in which a cost is rounded.
+type Rounding bool
+
+const (
+	// Down rounds towards negative infinity.
+	Down = Rounding(plan.Down)
+	// Up rounds towards positive infinity.
+	Up = Rounding(plan.Up)
+)

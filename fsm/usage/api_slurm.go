@@ -9,11 +9,20 @@ import (
 // SlurmJobs returns the query that lists Slurm jobs. queueOf returns the queue of the resource with a
 // birth number, or nil.
 func SlurmJobs(queueOf func(resource uint64) *Queue) command.Query[*pb.SlurmJobsRequest, *pb.SlurmJobsResponse] {
-	return slurm.SlurmJobs(queueOf)
+	return slurm.SlurmJobs(func(resource uint64) *slurm.Queue { return (*slurm.Queue)(queueOf(resource)) })
 }
 
 // Queue is the last complete report of a resource's connector.
-type Queue = slurm.Queue
+type Queue struct {
+	// Index is that of the state when the report began. The paths of projects are as of then.
+	Index uint64
+	// Read is when the connector read the queue.
+	Read    int64
+	Stale   bool
+	Omitted uint64
+	// Jobs are in the order of CompareQueued.
+	Jobs []*pb.QueuedJob
+}
 
 // CompareQueued orders the jobs of a queue, the newest first.
 func CompareQueued(a, b *pb.QueuedJob) int {

@@ -22,7 +22,7 @@ import (
 var _ = facts.Watch(plan.Table, func(r kv.Reader, version *plan.Version, s *facts.Set) {
 	o := s.Add(facts.WithID(version.ID.Resource), "plan", startingAt(version.ID.Name, version.From))
 	addPlanFacts(version, o)
-	if earlier := plan.Table.Ref(r, plan.PlanID{Resource: version.ID.Resource, Name: version.ID.Name, Version: version.ID.Version - 1}); earlier != nil {
+	if earlier := plan.Table.Ref(r, plan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: version.ID.Version - 1}); earlier != nil {
 		addPlanFacts(earlier, o.Replaces())
 	}
 }).Omit(facts.Derived, "ID.Version", "Number", "Metrics.Revision", "Metrics.Since", "Revenue.Scale")

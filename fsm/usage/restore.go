@@ -41,7 +41,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 }
 
 // retireUpTo makes the next version of a plan get a higher number than this one.
-func retireUpTo(tx *command.Tx, planID plan.PlanID, highest uint32) {
+func retireUpTo(tx *command.Tx, planID plan.ID, highest uint32) {
 	if highest > plan.VersionsOf(tx, planID.Resource, planID.Name).HighestNumber(tx, planID) {
 		planID.Version = highest
 		plan.RetiredNumbers.Put(tx.Tx, planID)

@@ -23,7 +23,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	id, of := command.ID{Index: 1, Counter: 2}, schema.ProjectPlanKey{Project: 3, Resource: 4, Plan: "p"}
 	key, one, at := bill.SeenKey{Resource: 5, Hash: [16]byte{1, 15: 2}}, bill.SeriesID{3, 15: 4}, schema.Paths{ProjectPath: "/project/p", ResourcePath: "/resource/r"}
 	checkBytes(t, "plan", (*plan.Version).Fields, plan.Version{
-		ID: plan.PlanID{Resource: 1, Name: "a", Version: 2}, From: 3, FailWithoutPrice: true, Digits: 4,
+		ID: plan.ID{Resource: 1, Name: "a", Version: 2}, From: 3, FailWithoutPrice: true, Digits: 4,
 		Metrics: []plan.Metric{{
 			Name:     "m",
 			Unit:     "u",

@@ -156,7 +156,7 @@ var mutants = []mutant{
 	}}, randomHistories},
 	{"debt-paid-in-new-asset", []edit{{"fsm/usage/internal/bill/state.go",
 		"\tst.chargeOnceFunded()\n",
-		"\tst.chargeOnceFunded()\n\tfor i := range st.Parts {\n\t\tif p, f := &st.Parts[i], st.Timeline().At(st.Now); f.Asset != \"\" && p.Funds.IsCharged() && f.Asset != p.Funds.Asset && p.PaidByShare().Sum().Sign() == 0 {\n\t\t\tp.SetFunds(funds.SnapshotOf(f))\n\t\t}\n\t}\n",
+		"\tst.chargeOnceFunded()\n\tfor i := range st.Parts {\n\t\tif p, f := &st.Parts[i], st.Timeline().At(st.Now); f.Asset != \"\" && p.Funds.IsCharged() && f.Asset != p.Funds.Asset && p.PaidByShare().Sum().Sign() == 0 {\n\t\t\tp.SetFunds(f.Snapshot())\n\t\t}\n\t}\n",
 	}}, randomHistories},
 	{"replaced-budget-forgotten", []edit{{"fsm/project/payer_budget.go",
 		"if removed.From > now {",

@@ -127,9 +127,8 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 		}
 	}
 	if total.Sign() == 0 && unpaid.Sign() > 0 {
-		return nil,
-			fault.Insufficient.New("%s can pay nothing of the %s %s that is due: check its balance, and that neither it nor the revenue account is frozen",
-				from.account.Path, schema.FormatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
+		return nil, fault.Insufficient.New("%s can pay nothing of the %s %s that is due: check its balance, and that neither it nor the revenue account is frozen",
+			from.account.Path, schema.FormatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
 	}
 	tx.Note(&command.Note{What: schema.FormatSigned(total, from.scale) + " " + from.asset})
 	return res, nil

@@ -67,7 +67,7 @@ const (
 // parsePlan reads what is the same in any state.
 func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
 	version = plan.Version{
-		ID:               plan.PlanID{Name: req.Name},
+		ID:               plan.ID{Name: req.Name},
 		From:             req.FromUnixNanos,
 		FailWithoutPrice: req.WithoutPrice == withoutPriceFail,
 		Digits:           uint8(req.Digits),
@@ -180,7 +180,7 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 
 func roomForPlan(r kv.Reader, resource path.Path, born uint64) error {
 	count, before := 0, ""
-	for version := range plan.Table.From(r, plan.PlanID{Resource: born}) {
+	for version := range plan.Table.From(r, plan.ID{Resource: born}) {
 		if version.ID.Resource != born {
 			break
 		}
@@ -206,7 +206,7 @@ func maySeePlans(_ kv.Reader, req *pb.PlansRequest) ([]command.Need, error) {
 }
 
 // planAfter reads the cursor of a list of plans: "VERSION NAME", what was given last.
-func planAfter(req *pb.PlansRequest) (after plan.PlanID, err error) {
+func planAfter(req *pb.PlansRequest) (after plan.ID, err error) {
 	after.Name = req.Name
 	if req.Cursor == "" {
 		return after, nil
@@ -236,7 +236,7 @@ func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, err
 	after, _ := planAfter(req)
 	after.Resource = n.Born
 	res, told := &pb.PlansResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
-	var last plan.PlanID
+	var last plan.ID
 	for version := range plan.Table.From(v, after) {
 		if version.ID.Resource != n.Born || req.Name != "" && version.ID.Name != req.Name {
 			break

@@ -249,7 +249,7 @@ func FundsOfRecord(t funds.Timeline, r *Record) (funds.Snapshot, schema.TimeRang
 		used = schema.TimeRange{First: r.Month, Last: r.Month}
 		valid = t.During(used)
 	}
-	return funds.SnapshotOf(valid), used
+	return valid.Snapshot(), used
 }
 
 // HasLinesOf reports whether the part already has a quantity for each sum and max of a record.

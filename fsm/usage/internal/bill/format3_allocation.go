@@ -45,7 +45,7 @@ func (b *Bill) paymentOf(a *funds.Allocation) (int, money.Amount) {
 func (b *Bill) allocationRoom(tx *command.Tx, versions plan.Versions) iter.Seq2[*funds.Allocation, *big.Int] {
 	return func(yield func(*funds.Allocation, *big.Int) bool) {
 		f, _ := b.ownFunds(tx, versions)
-		list := slices.DeleteFunc(funds.AllocationsIn(&f, b.Payer.Asset), func(a funds.Allocation) bool { return a.End+funds.LateWindow <= b.Key.Month })
+		list := slices.DeleteFunc(f.AllocationsIn(b.Payer.Asset), func(a funds.Allocation) bool { return a.End+funds.LateWindow <= b.Key.Month })
 		if len(list) == 0 {
 			return
 		}

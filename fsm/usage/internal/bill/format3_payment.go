@@ -63,25 +63,25 @@ func (b *Bill) AssignPayer(r kv.Reader, versions plan.Versions, now int64) bool 
 	own, funded := b.ownFunds(r, versions)
 	if !b.HasPayer() {
 		inTime := func(a funds.Allocation) bool { return a.Created <= schema.ClosesAt(r, b.Key.Month) }
-		if !funded || funds.PayerOf(&own).Asset == "" && !slices.ContainsFunc(funds.AllocationsOf(&own), inTime) {
+		if !funded || own.Payer().Asset == "" && !slices.ContainsFunc(own.Allocations(), inTime) {
 			return false
 		}
-		b.SetPayer(own.Of, funds.BillPayer(&own))
+		b.SetPayer(own.Of, own.BillPayer())
 	}
 	if !schema.IsSameNode(r, b.ProjectPath, b.Key.Project) || !schema.IsSameNode(r, b.ResourcePath, b.Key.Resource) {
 		return false
 	}
 	current, _ := funds.FundsInMonth(r, b.ProjectPath, b.ResourcePath, versions, now)
-	asset := cmp.Or(funds.PayerOf(&current).Asset, b.Payer.Asset)
-	if slices.ContainsFunc(funds.AllocationsOf(&own), func(a funds.Allocation) bool { return a.End > b.Key.Month }) {
+	asset := cmp.Or(current.Payer().Asset, b.Payer.Asset)
+	if slices.ContainsFunc(own.Allocations(), func(a funds.Allocation) bool { return a.End > b.Key.Month }) {
 		asset = own.Asset
 	}
 	if asset != b.Payer.Asset && b.canConvert(r, versions, asset) {
 		b.Payer.Asset = asset
 	}
-	switch allocated := funds.AllocationsIn(&own, b.Payer.Asset); {
-	case funds.PayerOf(&current).Asset == b.Payer.Asset:
-		b.SetPayer(current.Of, funds.PayerOf(&current))
+	switch allocated := own.AllocationsIn(b.Payer.Asset); {
+	case current.Payer().Asset == b.Payer.Asset:
+		b.SetPayer(current.Of, current.Payer())
 	case len(allocated) > 0:
 		b.SetPayer(own.Of, project.Payer{Asset: allocated[0].Asset, Scale: allocated[0].Scale})
 	default:

@@ -24,7 +24,7 @@ func (p *CorrectedPrice) fields(f kv.Fields) kv.Fields {
 
 // PriceKey names a revision of a metric, and a month.
 type PriceKey struct {
-	Revision plan.PlanID
+	Revision plan.ID
 	Metric   string
 	Month    int64
 }
@@ -100,7 +100,7 @@ func (j *Repricing) Lines(r kv.Reader) iter.Seq[Line] {
 
 // Finish makes the new prices apply to all projects.
 func (j *Repricing) Finish(tx *command.Tx) {
-	first, end := PriceKey{Revision: plan.PlanID{Resource: j.Resource}}, PriceKey{Revision: plan.PlanID{Resource: j.Resource + 1}}
+	first, end := PriceKey{Revision: plan.ID{Resource: j.Resource}}, PriceKey{Revision: plan.ID{Resource: j.Resource + 1}}
 	for _, p := range slices.Collect(PendingPrices.Between(tx, first, end)) {
 		PendingPrices.Delete(tx.Tx, p.Key)
 		CorrectedPrices.Put(tx.Tx, p)

@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -100,7 +99,7 @@ func (st *State) chargeOnceFunded() {
 	isUncharged := func(p *FundedPart) bool { return !p.Funds.IsCharged() }
 	for i := range st.Parts {
 		if p := &st.Parts[i]; isUncharged(p) && len(t.ChangesIn(p.Used)) == 0 {
-			p.SetFunds(funds.SnapshotOf(t.During(p.Used)))
+			p.SetFunds(t.During(p.Used).Snapshot())
 		}
 	}
 	if !st.HasUncharged() {
@@ -111,7 +110,7 @@ func (st *State) chargeOnceFunded() {
 	}
 	for i := range st.Parts { // they are empty now, unless their records could not be traced
 		if p := &st.Parts[i]; isUncharged(p) {
-			p.SetFunds(funds.SnapshotOf(t.During(schema.TimeRange{First: p.Used.First, Last: max(p.Used.Last, start)})))
+			p.SetFunds(t.During(schema.TimeRange{First: p.Used.First, Last: max(p.Used.Last, start)}).Snapshot())
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (r *Record) SentByCaller(v *command.Reading) bool {
 
 // Describe returns the record as the API shows it.
 func (r *Record) Describe(v kv.Reader, s *Series, told *acl.Names) *pb.CountedUsage {
-	version := plan.VersionByID(v, plan.PlanID{Resource: s.Resource, Name: strings.TrimSuffix(s.Plan, plan.UnchargedSuffix), Version: r.Version})
+	version := plan.VersionByID(v, plan.ID{Resource: s.Resource, Name: strings.TrimSuffix(s.Plan, plan.UnchargedSuffix), Version: r.Version})
 	shown := &pb.CountedUsage{
 		Source: told.In(r.Source), Id: r.ID, Project: string(s.ProjectPath),
 		Resource: told.Of(s.ResourcePath), Plan: s.Plan, Version: version.VersionNumber(),

@@ -149,9 +149,8 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, reason string) (cr
 		c.Refunds++
 		step := c.Key.name + "/refund/" + schema.MonthName(c.Key.month) + "/" + strconv.FormatUint(c.Refunds, 10)
 		if moved := TransferUpTo(tx, step, c.describeRefund(), c.Payee, to, part); moved != part {
-			return nil,
-				fault.Insufficient.New("%s %s must move from %s to %s, but only %s can: check the balance, and that neither account is frozen or closed",
-					part.Format(c.Scale), c.Asset, c.Payee.Path, to.Path, moved.Format(c.Scale)).With("path", string(c.Payee.Path))
+			return nil, fault.Insufficient.New("%s %s must move from %s to %s, but only %s can: check the balance, and that neither account is frozen or closed",
+				part.Format(c.Scale), c.Asset, c.Payee.Path, to.Path, moved.Format(c.Scale)).With("path", string(c.Payee.Path))
 		}
 		p.Amount = schema.SubOrZero(p.Amount, part)
 		if p.Of.Find(tx) != nil {

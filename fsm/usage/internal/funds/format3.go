@@ -22,7 +22,7 @@ func fundsOfFormat3(r kv.Reader, of, resource path.Path, versions plan.Versions,
 	f, ok := FundsInMonth(r, of, resource, versions, now)
 	f.allocations = slices.DeleteFunc(f.allocations, func(a Allocation) bool { return !a.isActive(now) })
 	f.chooseAsset(now)
-	f.allocations = AllocationsIn(&f, f.Asset)
+	f.allocations = f.AllocationsIn(f.Asset)
 	if f.payer.Asset != f.Asset {
 		f.payer = project.Payer{}
 	}
@@ -74,19 +74,19 @@ func (f *Funds) chooseAsset(after int64) bool {
 }
 
 // BillPayer returns the payer to store in a bill. It has no accounts if only allocations can pay.
-func BillPayer(f *Funds) project.Payer {
+func (f *Funds) BillPayer() project.Payer {
 	if f.payer.Asset == f.Asset {
 		return f.payer
 	}
 	return project.Payer{Asset: f.Asset, Scale: f.Scale}
 }
 
-// PayerOf returns the payer of the funds, which has no accounts if there is none.
-func PayerOf(f *Funds) project.Payer { return f.payer }
+// Payer returns the payer of the funds, which has no accounts if there is none.
+func (f *Funds) Payer() project.Payer { return f.payer }
 
-// AllocationsOf returns the allocations of the funds, in the order of their ends. Those from
+// Allocations returns the allocations of the funds, in the order of their ends. Those from
 // FundsInMonth may have ended, or hold another asset.
-func AllocationsOf(f *Funds) []Allocation { return f.allocations }
+func (f *Funds) Allocations() []Allocation { return f.allocations }
 
 // reasonFormat3 is Reason in the words of format 3, which its notifications store. Do not change what it does.
 func (state *AllowanceState) reasonFormat3(r kv.Reader) string {

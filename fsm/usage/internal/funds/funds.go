@@ -22,7 +22,7 @@ type Funds struct {
 	Scale uint8
 	// Payee is the plan's revenue account. It is empty if the plan has none in the asset.
 	Payee path.Path
-	// Class selects the prices: see Plan.ForClass.
+	// Class selects the prices: see Version.ForClass.
 	Class string
 
 	// ofBorn is the Born of the project Of. It is 0 before format 4.
@@ -46,7 +46,7 @@ func FundsOf(r kv.Reader, of, resource path.Path, planName string, now int64) (F
 }
 
 // AllocationsIn returns a copy of the allocations that hold an asset.
-func AllocationsIn(f *Funds, asset string) []Allocation {
+func (f *Funds) AllocationsIn(asset string) []Allocation {
 	return slices.DeleteFunc(slices.Clone(f.allocations), func(a Allocation) bool { return a.Asset != asset })
 }
 
@@ -113,7 +113,7 @@ func (f *Funds) inPayerAccounts(r kv.Reader, now int64) (sum money.Amount, scarc
 	return sum, scarcest
 }
 
-// ClassOf returns the class of customer whose prices a project pays now: see Plan.ForClass.
+// ClassOf returns the class of customer whose prices a project pays now: see Version.ForClass.
 func ClassOf(r kv.Reader, of path.Path, now int64) string {
 	if of == "" || system.CurrentFormat(r) < 4 {
 		return ""

@@ -43,8 +43,8 @@ func (s *Snapshot) HasPayer(of tree.Ref, payer *project.Payer) bool {
 	return of == s.Of && slices.Equal(payer.Accounts, s.Accounts) && slices.Equal(payer.Shares, s.Shares)
 }
 
-// SnapshotOf returns what a bill stores of funds.
-func SnapshotOf(f Funds) Snapshot {
+// Snapshot returns what a bill stores of funds.
+func (f Funds) Snapshot() Snapshot {
 	funds := Snapshot{
 		Of: tree.Ref{Path: f.Of, Born: f.ofBorn}, Tariff: plan.Tariff{Asset: f.Asset, Class: f.Class}, Scale: f.Scale,
 		Accounts: f.payer.Accounts, Shares: f.payer.Shares, Budget: f.payer.Most,
@@ -58,5 +58,5 @@ func SnapshotOf(f Funds) Snapshot {
 // ForAccrual returns the funds for usage that accrues at a time, among those that existed at the time
 // known.
 func (t Timeline) ForAccrual(versions plan.Versions, at, known int64) Snapshot {
-	return SnapshotOf(t.knownAt(known).withPriceIn(versions.At(at)).At(at))
+	return t.knownAt(known).withPriceIn(versions.At(at)).At(at).Snapshot()
 }

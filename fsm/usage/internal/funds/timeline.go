@@ -95,7 +95,7 @@ func (t Timeline) validDuring(p schema.TimeRange) (f Funds, ok bool) {
 		switch {
 		case len(allocations) > 0:
 			f.Asset, f.Scale = allocations[0].Asset, allocations[0].Scale
-			f.allocations = AllocationsIn(&f, f.Asset)
+			f.allocations = f.AllocationsIn(f.Asset)
 		case len(payers) > 0:
 			f.Asset, f.Scale = payers[0].Asset, payers[0].Scale
 		default:

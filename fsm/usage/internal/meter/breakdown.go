@@ -227,7 +227,7 @@ func (batch *Batch) chargeImported() {
 		}
 		b, _ := bill.Table.Get(batch.tx, key)
 		st := batch.loadBill(key, b.Paths)
-		present := funds.SnapshotOf(st.Timeline().At(batch.tx.Time))
+		present := st.Timeline().At(batch.tx.Time).Snapshot()
 		present.Allocations = nil
 		for i := range st.Parts {
 			if p := &st.Parts[i]; !p.Funds.IsCharged() {

@@ -22,7 +22,7 @@ import (
 type Paid struct {
 	Project, Resource path.Path
 	// Plan has the price.
-	Plan plan.PlanID
+	Plan plan.ID
 	// Source and ID name the record: of a source, each id is counted once.
 	Source, ID                string
 	Instance, Space, Consumer string
@@ -39,7 +39,7 @@ type Paid struct {
 type PaidCharge struct {
 	// Item has no Purchase if the usage is free.
 	Item Item
-	// Cost is in parts, as Plan.Cost returns it.
+	// Cost is in parts, as Version.Cost returns it.
 	Cost money.Amount
 	// NamedAccount says that an account which the person named pays, so that no cap counts the usage.
 	NamedAccount bool
@@ -98,9 +98,8 @@ func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Cred
 	}
 	reserves := func(h ledger.DomainHold) bool { return !h.Remaining.IsZero() }
 	if slices.ContainsFunc(funds.HoldsOf(tx, charge.Item.Purchase), reserves) {
-		return nil,
-			fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
-				fault.Quote(r.ID)).With("id", r.ID)
+		return nil, fault.Conflict.New("record %s belongs to a job that is not paid yet: void it when all jobs that were submitted with it have ended and are paid",
+			fault.Quote(r.ID)).With("id", r.ID)
 	}
 	recordCharges.Delete(tx.Tx, r.Seen)
 	batch := NewBatch(tx)

@@ -35,7 +35,7 @@ const maxRepriced = 20_000
 
 // DescribeCorrectedPrices lists the prices that replace those of a plan's metric.
 func DescribeCorrectedPrices(r kv.Reader, version *plan.Version, m *plan.Metric) (list []*pb.CorrectedPrice) {
-	revision := plan.PlanID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
+	revision := plan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
 	first := bill.PriceKey{Revision: revision, Metric: m.Name}
 	end := bill.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}
 	for c := range bill.CorrectedPrices.Between(r, first, end) {

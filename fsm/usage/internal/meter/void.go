@@ -93,9 +93,8 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsa
 			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept",
 				fault.Quote(r.ID), schema.MonthName(r.Key.End))
 		case tx.Format >= 4 && wasVoidedFor(tx, r.Seen, reason):
-			return nil,
-				fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
-					fault.Quote(r.ID)).With("id", r.ID)
+			return nil, fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
+				fault.Quote(r.ID)).With("id", r.ID)
 		}
 		bill.Records.Delete(tx.Tx, r.Key)
 		r.Void = bill.Voiding{When: tx.Time, By: tx.Caller.Principal, Reason: reason}

@@ -9,13 +9,13 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Records and jobs refer to a version of a plan by its position, PlanID.Version, which changes while
+// Records and jobs refer to a version of a plan by its position, ID.Version, which changes while
 // the version has not started. Users name it by its number. From format 4 that never changes and is
 // never reused, so a repeated "withdraw version 2" cannot delete another version.
 
 // RetiredNumbers has the highest number that a plan had when one of its versions was last withdrawn.
-var RetiredNumbers = kv.NewTable(&schema.Tables, "usage/plan_retired_number", (*PlanID).Fields,
-	func(highest PlanID) PlanID { return PlanID{Resource: highest.Resource, Name: highest.Name} }, 0)
+var RetiredNumbers = kv.NewTable(&schema.Tables, "usage/plan_retired_number", (*ID).Fields,
+	func(highest ID) ID { return ID{Resource: highest.Resource, Name: highest.Name} }, 0)
 
 // VersionNumber returns the number that users see.
 func (v *Version) VersionNumber() uint32 { return cmp.Or(v.Number, v.ID.Version) }
@@ -26,8 +26,8 @@ func (versions Versions) IndexOf(number uint32) int {
 }
 
 // HighestNumber returns the highest number that the plan has ever had.
-func (versions Versions) HighestNumber(r kv.Reader, plan PlanID) uint32 {
-	retired, _ := RetiredNumbers.Get(r, PlanID{Resource: plan.Resource, Name: plan.Name})
+func (versions Versions) HighestNumber(r kv.Reader, plan ID) uint32 {
+	retired, _ := RetiredNumbers.Get(r, ID{Resource: plan.Resource, Name: plan.Name})
 	highest := retired.Version
 	for i := range versions {
 		highest = max(highest, versions[i].VersionNumber())
@@ -36,7 +36,7 @@ func (versions Versions) HighestNumber(r kv.Reader, plan PlanID) uint32 {
 }
 
 // NextNumber returns the number for a new version, or 0 below format 4.
-func (versions Versions) NextNumber(tx *command.Tx, plan PlanID) uint32 {
+func (versions Versions) NextNumber(tx *command.Tx, plan ID) uint32 {
 	if tx.Format < 4 {
 		return 0
 	}

@@ -16,7 +16,7 @@ import (
 
 // Version is a version of a plan: what is counted of the usage of a resource, and what that costs.
 type Version struct {
-	ID PlanID
+	ID ID
 	// From is when it begins.
 	From int64
 	// FailWithoutPrice: usage is not counted if who pays has an asset without a price.
@@ -58,10 +58,10 @@ func (r *Revenue) fields(f kv.Fields) kv.Fields {
 
 // Table has every version of every plan.
 var Table = kv.NewTable(&schema.Tables, "usage/plan", (*Version).Fields,
-	func(version Version) PlanID { return version.ID }, 0)
+	func(version Version) ID { return version.ID }, 0)
 
 // VersionByID returns a version that must exist.
-func VersionByID(r kv.Reader, id PlanID) *Version {
+func VersionByID(r kv.Reader, id ID) *Version {
 	version := Table.Ref(r, id)
 	if version == nil {
 		panic("usage: there is no plan " + id.Name)

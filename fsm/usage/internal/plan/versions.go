@@ -22,7 +22,7 @@ func IsUncharged(plan string) bool { return strings.HasSuffix(plan, UnchargedSuf
 // VersionsOf returns the versions of a resource's plan, or none if there is no such plan.
 func VersionsOf(r kv.Reader, resource uint64, name string) (versions Versions) {
 	name = strings.TrimSuffix(name, UnchargedSuffix)
-	for version := range Table.From(r, PlanID{resource, name, 0}) {
+	for version := range Table.From(r, ID{resource, name, 0}) {
 		if version.ID.Resource != resource || version.ID.Name != name {
 			break
 		}

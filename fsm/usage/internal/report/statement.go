@@ -214,7 +214,7 @@ func (s *statement) addBill(key schema.BillKey, b billRow) {
 		l.metric, l.quantity, l.unit, l.price, l.position = of.Metric, of.Quantity, of.Unit, of.Price, i
 		l.class, l.billed = of.Class, key.Month
 		if s.withoutPayments {
-			l.priceVersion = plan.VersionByID(s.v, plan.PlanID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].Revision}).VersionNumber()
+			l.priceVersion = plan.VersionByID(s.v, plan.ID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].Revision}).VersionNumber()
 		}
 		a.add(l, schema.ParseMinorUnits(of.Amount))
 		rest.Sub(rest, schema.ParseMinorUnits(of.Amount))

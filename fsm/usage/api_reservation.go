@@ -1,0 +1,117 @@
+package usage
+
+import (
+	"math/big"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
+)
+
+// Purchase is what another domain pays for from holds instead of a bill: jobs, or a prepaid term.
+// Its payments are kept as captures.
+type Purchase struct {
+	// Name is that of its Reservation, or of the hold of an account that a caller named.
+	Name    string
+	Purpose ledger.Purpose
+	// Resource is the Born of the purpose's resource.
+	Resource uint64
+	// UsedAt is a time in the month that the next payment is for, if that is not the current one. It is not stored.
+	UsedAt int64
+}
+
+func (p *Purchase) internal() *funds.Purchase { return (*funds.Purchase)(p) }
+
+// CheckMemberCap refuses jobs of the purchase that can cost more than its person's cap has left. most is
+// their maximum cost, in parts of the asset. counted says that AddUnfinished has been told of it already.
+func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most money.Amount, counted bool) error {
+	return p.internal().CheckMemberCap(r, now, asset, most, counted)
+}
+
+// AddUnfinished changes the most that the unfinished jobs of the purchase can cost, in parts of the
+// asset. The changes of a purchase must add up to 0 when its last job has ended.
+func (p *Purchase) AddUnfinished(tx *kv.Tx, asset string, change *big.Int) {
+	p.internal().AddUnfinished(tx, asset, change)
+}
+
+// Fields is its [kv.Layout], without Name.
+func (p *Purchase) Fields(f kv.Fields) kv.Fields { return p.internal().Fields(f) }
+
+// RecordPayment records what was captured of the hold with the purchase's name, when it is not part of a
+// Reservation. budget is empty, unless format 3 counted the hold against that project's budget at a time.
+func (p *Purchase) RecordPayment(tx *command.Tx, amount money.Amount, budget path.Path, at int64) {
+	p.internal().RecordPayment(tx, amount, budget, at)
+}
+
+// Adopt creates the captures of what a purchase paid before format 4, from the ledger. It does nothing
+// if the purchase has captures. budget is the project whose funds paid, or zero.
+func (p *Purchase) Adopt(tx *command.Tx, budget tree.Ref) { p.internal().Adopt(tx, budget) }
+
+// Reservation is money that is held in a project's Funds, with one ledger hold for each account.
+// Its owner stores it after every change.
+// Its field Name must contain "#", and must never be used for another reservation.
+type Reservation funds.Reservation
+
+func (res *Reservation) internal() *funds.Reservation { return (*funds.Reservation)(res) }
+
+// Fields is its [kv.Layout], without what ShareFields lists.
+func (res *Reservation) Fields(f kv.Fields) kv.Fields { return res.internal().Fields(f) }
+
+// ShareFields lists what format 4 added. It must come after Fields, and may be left out unless HasShares.
+func (res *Reservation) ShareFields(f kv.Fields) kv.Fields { return res.internal().ShareFields(f) }
+
+// HasShares reports whether accounts share the reserved cost.
+func (res *Reservation) HasShares() bool { return res.internal().HasShares() }
+
+// Held returns the reserved amount.
+func (res *Reservation) Held() (sum money.Amount) { return res.internal().Held() }
+
+// FirstAccount returns the account that pays first. Something must be reserved.
+func (res *Reservation) FirstAccount() path.Path { return res.internal().FirstAccount() }
+
+// Holds returns what is reserved, for the hook of that name.
+func (res *Reservation) Holds() (all []command.Hold) { return res.internal().Holds() }
+
+// Reserve reserves exactly an amount more for a project's use of a resource, or nothing.
+func (res *Reservation) Reserve(tx *command.Tx, f *Funds, project, resource path.Path, amount money.Amount, description string) error {
+	return res.internal().Reserve(tx, f.internal(), project, resource, amount, description)
+}
+
+// Grow reserves up to an amount more, and returns how much that was.
+func (res *Reservation) Grow(tx *command.Tx, f *Funds, amount money.Amount, description string) money.Amount {
+	return res.internal().Grow(tx, f.internal(), amount, description)
+}
+
+// Shrink releases up to an amount, starting with the money that would pay last.
+func (res *Reservation) Shrink(tx *command.Tx, amount money.Amount) {
+	res.internal().Shrink(tx, amount)
+}
+
+// Release releases everything.
+func (res *Reservation) Release(tx *command.Tx) { res.internal().Release(tx) }
+
+// Capture is Pay for the logs of format 3, which has no record of purchases. It calls paid for each account.
+func (res *Reservation) Capture(tx *command.Tx, amount money.Amount, paid func(account path.Path, amount money.Amount)) error {
+	return res.internal().Capture(tx, amount, paid)
+}
+
+// Pay pays an amount for a purchase, releases the rest, and returns what it paid. If a payment is
+// refused, the remaining holds stay, and the caller can pay the rest of the amount later.
+func (res *Reservation) Pay(tx *command.Tx, purchase *Purchase, amount money.Amount) (paid money.Amount, err error) {
+	return res.internal().Pay(tx, purchase.internal(), amount)
+}
+
+// PayPart is Pay that keeps the rest reserved.
+func (res *Reservation) PayPart(tx *command.Tx, purchase *Purchase, amount money.Amount, description string) (paid money.Amount, err error) {
+	return res.internal().PayPart(tx, purchase.internal(), amount, description)
+}
+
+// HoldsOf returns all holds that were ever placed for the reservation with a name, or the one hold
+// of an account that a caller named.
+func HoldsOf(r kv.Reader, name string) (all []ledger.DomainHold) {
+	return funds.HoldsOf(r, name)
+}

@@ -1,0 +1,21 @@
+package plan
+
+import "acquired/fsm/kv"
+
+// ID names a version of a plan.
+type ID struct {
+	// Resource is the birth number of the node of the resource.
+	Resource uint64
+	Name     string
+	Version  uint32
+}
+
+// Fields is its [kv.Layout].
+func (id *ID) Fields(f kv.Fields) kv.Fields {
+	return f.Uint(&id.Resource).Text(&id.Name).Uint32(&id.Version)
+}
+
+// AppendKey implements kv.Key.
+func (id ID) AppendKey(b []byte) []byte {
+	return kv.AppendUint32Key(kv.StringKey(id.Name).AppendKey(kv.AppendUint64Key(b, id.Resource)), id.Version)
+}
