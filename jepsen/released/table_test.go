@@ -53,6 +53,19 @@ func TestReleasedTable(t *testing.T) {
 	}
 }
 
+// The table of the next release is generated from today's source.
+func TestEveryCommandIsFoundInTheSource(t *testing.T) {
+	t.Parallel()
+	found := namesIn(t, "../..")
+	for _, domain := range fsm.Domains {
+		for _, definition := range domain.Commands.Commands {
+			if !found[definition.Name] {
+				t.Errorf("the definition of %s does not match %s", definition.Name, commandDefinition)
+			}
+		}
+	}
+}
+
 // formatOf returns the format of a release, from the name of its directory.
 func formatOf(t *testing.T, release string) (format uint32) {
 	t.Helper()
@@ -62,7 +75,7 @@ func formatOf(t *testing.T, release string) (format uint32) {
 	return format
 }
 
-var commandDefinition = regexp.MustCompile(`command\.Define\(&\w+, "([a-z_.]+)"`)
+var commandDefinition = regexp.MustCompile(`command\.Define\(&[\w.]+, "([a-z_.]+)"`)
 
 // forwardedReads are the reads that a follower passes to the leader with AskLeader. Their format is
 // checked like that of a write.
@@ -75,10 +88,12 @@ func namesIn(t *testing.T, source string) map[string]bool {
 	names := make(map[string]bool)
 	var protos []string
 	tree := os.DirFS(source)
-	err := fs.WalkDir(tree, ".", func(path string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(tree, ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
+		case entry.IsDir() && !strings.Contains(path, "/") && !slices.Contains([]string{".", "fsm", "proto"}, path):
+			return fs.SkipDir
 		case strings.HasPrefix(path, "proto/acquired/") && strings.HasSuffix(path, ".proto"):
 			protos = append(protos, strings.TrimPrefix(path, "proto/"))
 		case strings.HasPrefix(path, "fsm/") && strings.HasSuffix(path, ".go") && !strings.Contains(path, "test/") && !strings.HasSuffix(path, "_test.go"):
