@@ -180,42 +180,12 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 			e.answer = directoryRoles.ReplaceAllString(e.answer, "")
 		}
 		if strings.HasPrefix(e.command, "acquired ledger audit") {
-			got = withoutLaterLines(t, got, x.restored)
-			e.answer = withoutLaterLines(t, e.answer, false) // a snapshot lacks the line of its own backup
+			e.answer, got = comparableAuditLogs(t, e.answer, got, x.restored)
 		}
 		if missing := lost(e.answer, got, sameCluster); missing != "" {
 			t.Errorf("%s: %s\nit answered\n%.2000s\nand now\n%.2000s", e.command, missing, e.answer, got)
 		}
 	}
-}
-
-// withoutLaterLines removes the audit lines that a replay adds: backups and upgrades, which earlier formats did not
-// audit, failed syncs with the directory, which is gone, and the one line of a restore.
-func withoutLaterLines(t *testing.T, answer string, restored bool) string {
-	t.Helper()
-	var log map[string]json.RawMessage
-	var lines []json.RawMessage
-	if err := json.Unmarshal([]byte(answer), &log); err != nil {
-		t.Fatalf("the audit log: %v: %.2000s", err, answer)
-	}
-	if err := json.Unmarshal(log["lines"], &lines); err != nil || len(lines) == 0 {
-		t.Fatalf("the audit log has no lines: %.2000s", answer)
-	}
-	lines = slices.DeleteFunc(lines, func(line json.RawMessage) bool {
-		failedSync := bytes.Contains(line, []byte(`"source.record_sync"`)) && bytes.Contains(line, []byte("is not answering"))
-		upgrade := bytes.Contains(line, []byte(`"system.raise_format"`)) || bytes.Contains(line, []byte(`"system.record_upgrade"`))
-		return failedSync || upgrade || bytes.Contains(line, []byte(`"system.record_backup"`))
-	})
-	if restored {
-		last := len(lines) - 1
-		if !bytes.Contains(lines[last], []byte("restore")) {
-			t.Fatalf("the last audit line: got %s, want the restore", lines[last])
-		}
-		lines = lines[:last]
-	}
-	log["lines"], _ = json.Marshal(lines)
-	shortened, _ := json.Marshal(log)
-	return string(shortened)
 }
 
 // lost says what a program that reads the answer that was would miss in the one
