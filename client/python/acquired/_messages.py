@@ -18,13 +18,16 @@ T = TypeVar("T")
 # An idle stream sends an empty line every 15 seconds.
 _STREAM_SILENCE = 45
 
+# The amount that the API writes as "unlimited".
+_UNLIMITED = decimal.Decimal("Infinity")
+
 
 def encode(value: object) -> Any:
     """Returns a message or value as the API's JSON has it."""
     if isinstance(value, float):
         raise TypeError("%r is a float, which is not exact: use an int, a str or a decimal.Decimal" % value)
     if isinstance(value, decimal.Decimal):
-        return format(value, "f")
+        return "unlimited" if value == _UNLIMITED else format(value, "f")
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     if isinstance(value, int) and not isinstance(value, bool):
@@ -74,7 +77,7 @@ def decode(kind: Any, value: Any) -> Any:
     if kind is bytes:
         return base64.b64decode(value)
     if kind is decimal.Decimal and value == "unlimited":
-        return decimal.Decimal("Infinity")
+        return _UNLIMITED
     return kind(value) if kind in (int, decimal.Decimal) else value
 
 

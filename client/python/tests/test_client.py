@@ -49,6 +49,7 @@ class ClientTest(unittest.TestCase):
         ledger = self.cluster.ledger
         ledger.open_account(path="/account/mint", asset="USD", overdraft="unlimited")
         self.assertEqual(ledger.balance(path="/account/mint").available, Decimal("Infinity"))
+        self.assertEqual(_messages.encode(Decimal("Infinity")), "unlimited")
 
     def test_iterators_cover_all_pages_and_threads_share_a_client(self) -> None:
         paths = ["/account/many/%02d" % i for i in range(12)]
