@@ -37,7 +37,7 @@ func TestOpenSteps(t *testing.T) {
 			steps, failure = shorten(steps, failure, func(fewer []step) ([]step, string) {
 				return playOpenHistory(fewer, make(map[string]int))
 			})
-			return describe(steps) + failure
+			return describe(steps) + failure + "\nCheck whether TestKnownDefects has this defect."
 		}
 		return ""
 	})
