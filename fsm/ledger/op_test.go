@@ -121,7 +121,7 @@ func testOpAgain(t *testing.T, format uint32) {
 	// Equal amounts are equal however they are written.
 	mustOp(m, transferring(of("1", "/account/a", "/account/b", "60.00")))
 	if format > 1 {
-		return
+		return // the rest is about the upgrade from format 1
 	}
 	// Nodes of an older release may be in a cluster of format 1, and keep the same words.
 	m.Upgrade()

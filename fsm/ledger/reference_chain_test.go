@@ -3,6 +3,7 @@ package ledger_test
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
@@ -52,7 +53,12 @@ func readsAsEntry(altered, record []byte) bool {
 	view := kv.Open(engine, &ledger.Schema).View()
 	defer view.Close()
 	// Dump decodes the record and encodes it again. It panics if the record is damaged.
-	defer func() { _ = recover() }()
+	defer func() {
+		reason := recover()
+		if reason != nil && !strings.Contains(fmt.Sprint(reason), "record is damaged") {
+			panic(reason)
+		}
+	}()
 	for _, encoded := range view.Dump() {
 		return bytes.Equal(encoded, record)
 	}
