@@ -16,7 +16,7 @@ var coverageGroups = []struct {
 	name  string
 	files *regexp.Regexp
 }{
-	{"bills", regexp.MustCompile(`/fsm/usage/(bill_|internal/bill/)`)},
+	{"bills", regexp.MustCompile(`/fsm/usage/internal/bill/`)},
 	{"fsm/usage", regexp.MustCompile(`/fsm/usage/`)},
 	{"formatN*.go", regexp.MustCompile(`[/_]format\d[^/]*$`)},
 	{"fsm", regexp.MustCompile(`/fsm/`)},
