@@ -103,7 +103,11 @@ func (n *naiveBooks) plan(name string) *pb.UsagePlan {
 // month ends, price changes, price corrections and changes of payer.
 func TestTotalPaidMatchesSurvivingRecords(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(40) {
+	seeds := uint64(40)
+	if testing.Short() {
+		seeds = 8
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			runRandomBilling(t, rand.New(rand.NewPCG(seed, 27)))
