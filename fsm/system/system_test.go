@@ -69,8 +69,19 @@ func TestFormatOnlyRises(t *testing.T) {
 
 func TestRemovedNodes(t *testing.T) {
 	t.Parallel()
-	m := fsmtest.New(t)
-	m.Upgrade()
+	newest := fsmtest.New(t)
+	newest.Upgrade()
+	removeAndAdmitNodes(t, newest)
+
+	// Format 1 audits neither command, so nothing may remain of them.
+	oldest := fsmtest.New(t)
+	removeAndAdmitNodes(t, oldest)
+	if hash := oldest.Hash().String(); strings.Trim(hash, "0") != "" {
+		t.Errorf("with no node removed the hash is %s, want zeros", hash)
+	}
+}
+
+func removeAndAdmitNodes(t *testing.T, m *fsmtest.Machine) {
 	removed := func(want string) {
 		t.Helper()
 		m.View(func(v *command.Reading) {
@@ -98,9 +109,6 @@ func TestRemovedNodes(t *testing.T) {
 	fsmtest.Must(m.Operator, system.AdmitNode, &pb.AdmitRequest{Id: "n2"})
 	fsmtest.Must(m.Operator, system.AdmitNode, &pb.AdmitRequest{Id: "n1"})
 	removed("")
-	if hash := m.Hash().String(); strings.Trim(hash, "0") != "" {
-		t.Errorf("with no node removed the hash is %s, want zeros", hash)
-	}
 }
 
 func TestWhoAdministersAndObserves(t *testing.T) {
