@@ -18,10 +18,10 @@ RACE = -race '-gcflags=all=-dwarf=false -d=checkptr=0' $(PURE:%=-gcflags=%=-race
 TOOL = GOGC=400 GOMEMLIMIT=1500MiB
 # The last release, whose exported names must keep working.
 RELEASED = $(shell cat $(lastword $(sort $(wildcard jepsen/released/testdata/*/commit))))
-# The tests of these packages run whole clusters or other programs, and most take seconds just to
-# link. make test leaves them to make check.
-END_TO_END = acquired/client/examples acquired/server/servertest/schedules \
-	$(addprefix acquired/jepsen/,accounting compute estate/% installed released run scenarios) \
+# The tests of these packages run whole clusters or other programs, or test the tools for that. Most
+# take seconds just to link. make test leaves them to make check.
+END_TO_END = acquired/client/examples acquired/client/work acquired/server/servertest acquired/server/servertest/schedules \
+	$(addprefix acquired/jepsen/,accounting check cluster compute estate/% installed internal/% marks released rights run scenarios) \
 	$(addprefix acquired/cmd/acquired/,bench books cluster cluster/backup conformance internal/sample internal/treesync \
 		job/forward job/scaler job/supervisor packaging)
 # This leaves out the slow tests of the other packages.
@@ -58,7 +58,7 @@ cluster: build ## three agents on loopback, to play with; ends with ctrl-C
 	sh cmd/acquired/cluster.sh bin/acquired
 
 # With -short, rapid runs a fifth of these.
-test: export RAPID_CHECKS = 50
+test: export RAPID_CHECKS = 25
 # The slowest packages start first.
 test: PACKAGES = ./server ./fsm/ledger $(filter-out $(END_TO_END),$(shell go list -e -find ./...))
 test: ## run the quick tests, without other programs or root; PACKAGES=./fsm/acl selects some

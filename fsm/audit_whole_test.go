@@ -135,6 +135,9 @@ func TestLinesOfRefusalsAreNotCut(t *testing.T) {
 }
 
 func TestLongRefusalsOfAnHourAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	c := newAuditedCentre(t)
 	list, details := describedTransfers("t", 4000)
@@ -185,6 +188,9 @@ func newestDetails(t *testing.T, by *fsmtest.Client) string {
 }
 
 func TestLinesOfLongTextsContinueInParts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	c := newAuditedCentre(t)
 	c.Clause("/account", command.Read, "/role/clerk")

@@ -104,6 +104,9 @@ func (h *held) finish(t *testing.T, operator *client.Client) {
 }
 
 func TestQueueIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	for name, test := range map[string]struct {
 		limits server.Limits
@@ -141,6 +144,9 @@ func TestQueueIsBounded(t *testing.T) {
 }
 
 func TestCallsAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const calls = 5

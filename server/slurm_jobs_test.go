@@ -17,6 +17,9 @@ import (
 // TestQueueIsInTheLeadersMemory: every node lists the queue that the leader has, no report enters the
 // log, and a queue that is old or lost is named as such.
 func TestQueueIsInTheLeadersMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const hpc, physics = "/resource/hpc", "/project/physics"

@@ -70,6 +70,9 @@ func TestLocksAgainstAList(t *testing.T) {
 }
 
 func TestLocksAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	w := newWorld(t)
 	for batch := range 100 {
 		var steps []*pb.FileStep

@@ -12,6 +12,9 @@ import (
 )
 
 func TestPendingDeviceLoginsAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	m := fsmtest.New(t)
 	m.Upgrade()

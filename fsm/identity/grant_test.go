@@ -48,6 +48,9 @@ func (s grantSite) stores(number int) (ok bool) {
 }
 
 func TestGrantsAreBoundedAndPruned(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	s := newGrantSite(t)
 	s.start(0, identity.OfflineNanos)

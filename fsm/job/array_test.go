@@ -43,6 +43,9 @@ func (c *centre) list(req *pb.JobsRequest) (ids []string) {
 }
 
 func TestArrayOfAMillion(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	c := newCentre(t)
 	c.fund(physics, "3990.00")

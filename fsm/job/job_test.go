@@ -875,6 +875,9 @@ func TestManyJobsHaveOneHold(t *testing.T) {
 // TestOneHoldTooMany: jobs that are submitted one by one have a hold each, and an account has
 // only so many.
 func TestOneHoldTooMany(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	c := newCentre(t)
 	c.fund(physics, "1000.00")

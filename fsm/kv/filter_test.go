@@ -95,6 +95,9 @@ func TestFilter(t *testing.T) {
 
 // TestFilterOfNewest: such a filter always has the newest keys, and does not grow for ever.
 func TestFilterOfNewest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	gets := 0
 	store := open(counting{kv.NewMemory(), &gets})

@@ -66,6 +66,9 @@ func TestAuditOfNarrowerAccounts(t *testing.T) {
 // TestAuditLineOfManyAccounts: a line of as many accounts as an op can name is one that
 // can be read again.
 func TestAuditLineOfManyAccounts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	m := newBooks(t)
 	var steps []*pb.Step
@@ -214,6 +217,9 @@ func TestAuditOfGuardsInFront(t *testing.T) {
 // TestAuditPagesOfALongEntry: who is no operator needs hardly more pages, though the
 // entries of each line are looked at.
 func TestAuditPagesOfALongEntry(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	m := newBooks(t)
 	m.Clause("/", command.View)

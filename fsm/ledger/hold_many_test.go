@@ -60,6 +60,9 @@ func TestPrecedenceOfOpenHolds(t *testing.T) {
 // TestMoreHoldsExpireThanAnEntryBears: with an entry expire as many as one bears, and no
 // caller is served before all have. The books are sound in between.
 func TestMoreHoldsExpireThanAnEntryBears(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	m := newBooks(unchecked{t}) // what is applied is much
 	const more = 30

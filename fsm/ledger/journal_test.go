@@ -168,6 +168,9 @@ func TestJournalGoesOn(t *testing.T) {
 // TestJournalPagesAreBounded: by entries, and by those looked at. It keeps no log:
 // there is much in it.
 func TestJournalPagesAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	machine, index := fsm.New(kv.NewMemory()), uint64(0)
 	apply := func(name string, req proto.Message) {

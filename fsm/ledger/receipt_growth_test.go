@@ -18,6 +18,9 @@ import (
 // accounts with long names, and an entry of the log has many commands. Those that come too
 // late are made when they are sent again.
 func TestReceiptsOfAnEntryAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	m := newBooks(t)
 	long := "/account/" + strings.Repeat(strings.Repeat("x", 64)+"/", 7)

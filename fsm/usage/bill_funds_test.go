@@ -237,6 +237,9 @@ func TestAStrayStopLeavesOtherInstancesAlone(t *testing.T) {
 }
 
 func TestPagesOfAStatementAddUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	e := funded(t)
 	const projects = 520

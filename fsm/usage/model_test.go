@@ -192,6 +192,9 @@ func rat(s string) *big.Rat {
 
 // TestEveryGroupingSumsToTheSame: case 41. It also sums to the bills.
 func TestEveryGroupingSumsToTheSame(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	e := newEstate(t)
 	e.project("/project/physics/lab")

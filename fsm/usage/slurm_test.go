@@ -107,6 +107,9 @@ func TestSlurmJobsListsOnlyWhatTheCallerMayRead(t *testing.T) {
 }
 
 func TestSlurmJobsFindsAMemberAmongMoreRecordsThanAPageReads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	e := withSlurm(estateAt(t, 3))
 	e.connect(e.run(1, "bo", physics, 1))

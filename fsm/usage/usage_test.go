@@ -525,6 +525,9 @@ func TestAGaugeIsPaidAsItRuns(t *testing.T) {
 // TestAMonthEndsWhileCallersGoOn: case 48, with more bills than an entry settles. How long that
 // takes with a million machines, BenchmarkAMonthEnds says.
 func TestAMonthEndsWhileCallersGoOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
 	t.Parallel()
 	e := funded(t)
 	var running []string

@@ -106,6 +106,9 @@ func workOf(records []record) (lines []string) {
 // TestARestartedMachineCountsTheSame: a count that depended on a cache would make nodes disagree on
 // whether a command is refused.
 func TestARestartedMachineCountsTheSame(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	t.Parallel()
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
