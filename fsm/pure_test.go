@@ -313,11 +313,10 @@ func TestEveryPackageHasOneComment(t *testing.T) {
 // whose order is another on every node.
 func TestTheMachineIsOneGoroutineWithoutFloats(t *testing.T) {
 	t.Parallel()
-	exports := exports(t)
+	config := types.Config{Importer: importer.ForCompiler(token.NewFileSet(), "gc", exports(t))}
 	for _, p := range machinePackages(t) {
 		set, files := parse(t, p, 0)
 		info := &types.Info{Types: make(map[ast.Expr]types.TypeAndValue)}
-		config := types.Config{Importer: importer.ForCompiler(set, "gc", exports)}
 		if _, err := config.Check(p.ImportPath, set, files, info); err != nil {
 			t.Fatalf("%s: %v", p.path(), err)
 		}
