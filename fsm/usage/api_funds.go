@@ -11,7 +11,12 @@ import (
 
 // Funds are the money with which a project can pay for a plan of a resource: first allocations, in
 // the order of their ends, and then the accounts of a payer within its budget.
-// Its fields are Of, Asset, Scale, Payee and Class.
+//
+// Its fields are:
+//   - Of, the project that has the allocations and the payer. It may be above the one that asks.
+//   - Asset and Scale, which apply to all amounts.
+//   - Payee, the plan's revenue account. It is empty if the plan has none in the asset.
+//   - Class, which selects the prices: see [Plan.ForClass].
 type Funds funds.Funds
 
 func (f *Funds) internal() *funds.Funds { return (*funds.Funds)(f) }

@@ -100,7 +100,7 @@ func firstCurrency(shares []LineUsage) (asset string, scale uint8) {
 func (u *LineUsage) ID() LineID { return LineID{u.Key.Metric, u.Key.Revision, u.Key.Late} }
 
 // CostOf returns what a quantity of the line costs, rounded down to the minor unit of the asset. It
-// is Version.Price without the fractions, which take several times as long.
+// is plan.Version.Price without the fractions, which take several times as long.
 func (u *LineUsage) CostOf(quantity *big.Int, in plan.Tariff) *big.Int {
 	cost := new(big.Int).Mul(quantity, u.Metric.ForClass(in.Class).UnitPrice(in.Asset).Big())
 	if i := u.Plan.RevenueIn(in.Asset); i >= 0 {

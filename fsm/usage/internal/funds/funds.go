@@ -22,7 +22,7 @@ type Funds struct {
 	Scale uint8
 	// Payee is the plan's revenue account. It is empty if the plan has none in the asset.
 	Payee path.Path
-	// Class selects the prices: see Version.ForClass.
+	// Class selects the prices: see plan.Version.ForClass.
 	Class string
 
 	// ofBorn is the Born of the project Of. It is 0 before format 4.
@@ -113,7 +113,7 @@ func (f *Funds) inPayerAccounts(r kv.Reader, now int64) (sum money.Amount, scarc
 	return sum, scarcest
 }
 
-// ClassOf returns the class of customer whose prices a project pays now: see Version.ForClass.
+// ClassOf returns the class of customer whose prices a project pays now: see plan.Version.ForClass.
 func ClassOf(r kv.Reader, of path.Path, now int64) string {
 	if of == "" || system.CurrentFormat(r) < 4 {
 		return ""

@@ -72,7 +72,7 @@ type MemberUse struct {
 	Key          MemberKey
 	HasException bool
 	Exception    CapLimit
-	// Used is in parts, as Version.Cost returns them. Corrections can make it negative.
+	// Used is in parts, as plan.Version.Cost returns them. Corrections can make it negative.
 	Used    *big.Int
 	Running RunningJobs
 }
@@ -148,7 +148,7 @@ func (c *ProjectCaps) standingOf(r kv.Reader, member *tree.Node, managers []path
 	return s
 }
 
-// PartsToMinorUnits rounds a cost in parts, as Version.Cost returns it, to minor units.
+// PartsToMinorUnits rounds a cost in parts, as plan.Version.Cost returns it, to minor units.
 func PartsToMinorUnits(parts *big.Int, to plan.Rounding) *big.Int {
 	return plan.Round(new(big.Rat).SetFrac(parts, schema.Pow10(9)), to)
 }

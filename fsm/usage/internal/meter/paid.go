@@ -39,7 +39,7 @@ type Paid struct {
 type PaidCharge struct {
 	// Item has no Purchase if the usage is free.
 	Item Item
-	// Cost is in parts, as Version.Cost returns it.
+	// Cost is in parts, as plan.Version.Cost returns it.
 	Cost money.Amount
 	// NamedAccount says that an account which the person named pays, so that no cap counts the usage.
 	NamedAccount bool
