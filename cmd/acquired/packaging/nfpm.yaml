@@ -31,4 +31,5 @@ contents:
   - {src: proto, dst: /usr/share/doc/acquired/proto, type: tree}
   - {src: client, dst: /usr/share/doc/acquired/client, type: tree}
   - {src: jepsen, dst: /usr/share/doc/acquired/jepsen, type: tree}
+  - {src: fsm, dst: /usr/share/doc/acquired/fsm, type: tree}
   - {dst: /var/lib/acquired, type: dir}
