@@ -396,6 +396,7 @@ class AllocationService(Service):
         at_end: str = "",
         description: str = "",
         renew: str = "",
+        renews: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AllocationResponse:
@@ -421,6 +422,8 @@ class AllocationService(Service):
 
         renew: "month" or "year" grants the amount again for each such period from the start, until the end.
         Each period is an allocation of its own, which is created when the one before it ends.
+
+        renews: The id of the allocation that this one renews, or "none" for a separate award.
         """
         return self._call(m.AllocationResponse, "allocation/grant", {
             "project": project,
@@ -432,6 +435,7 @@ class AllocationService(Service):
             "at_end": at_end,
             "description": description,
             "renew": renew,
+            "renews": renews,
         }, timeout, idempotency_key)
 
     def change(
@@ -446,6 +450,7 @@ class AllocationService(Service):
         at_end: str = "",
         renew: str = "",
         only_extend: bool = False,
+        renews: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AllocationResponse:
@@ -466,6 +471,8 @@ class AllocationService(Service):
         renew: "none" stops the renewals after this period.
 
         only_extend: Refuses an end that is not later than the present one.
+
+        renews: Sets the allocation that this one renews. "none" makes it a separate award.
         """
         return self._call(m.AllocationResponse, "allocation/change", {
             "allocation": allocation,
@@ -477,6 +484,7 @@ class AllocationService(Service):
             "at_end": at_end,
             "renew": renew,
             "only_extend": only_extend,
+            "renews": renews,
         }, timeout, idempotency_key)
 
     def renew(
@@ -3361,6 +3369,7 @@ class JobService(Service):
         id: str = "",
         amount: t.Union[Decimal, int, str, None] = None,
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreditResponse:
@@ -3370,11 +3379,15 @@ class JobService(Service):
         amount: Empty is all that has not been refunded yet.
 
         reason: For the statement and the audit log, 1 to 255 bytes.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.CreditResponse, "job/refund", {
             "id": id,
             "amount": amount,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def follow(
@@ -5506,6 +5519,7 @@ class ProjectService(Service):
         start_unix_nanos: int = 0,
         end_unix_nanos: int = 0,
         shares: t.Sequence[str] = (),
+        keep_others: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SetPayerResponse:
@@ -5528,6 +5542,9 @@ class ProjectService(Service):
 
         shares: Makes the accounts share each cost instead of paying in turn: a percentage for each, with at
         most two digits after the point. They add up to 100.
+
+        keep_others: Changes who pays only for the resources of this request. Other resources keep their
+        payers.
         """
         return self._call(m.SetPayerResponse, "project/set-payer", {
             "project": project,
@@ -5537,6 +5554,7 @@ class ProjectService(Service):
             "start_unix_nanos": start_unix_nanos,
             "end_unix_nanos": end_unix_nanos,
             "shares": shares,
+            "keep_others": keep_others,
         }, timeout, idempotency_key)
 
     def payers(
@@ -6295,12 +6313,18 @@ class UsageService(Service):
         self,
         *,
         project: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SettleUsageResponse:
-        """Settle pays a project's bills now. Requires Admin on the project."""
+        """Settle pays a project's bills now. Requires Admin on the project.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
+        """
         return self._call(m.SettleUsageResponse, "usage/settle", {
             "project": project,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def set_terms(
@@ -6330,6 +6354,7 @@ class UsageService(Service):
         source: str = "",
         ids: t.Sequence[str] = (),
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.VoidUsageResponse:
@@ -6341,12 +6366,16 @@ class UsageService(Service):
 
         reason: For the audit log, 1 to 255 bytes. From format 4, voiding a corrected record requires another
         reason than the one for which its predecessor was voided, so that a repeated request cannot void it.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.VoidUsageResponse, "usage/void", {
             "resource": resource,
             "source": source,
             "ids": ids,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def stop(
@@ -6357,6 +6386,7 @@ class UsageService(Service):
         project: str = "",
         at_unix_nanos: int = 0,
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.StopUsageResponse:
@@ -6367,6 +6397,9 @@ class UsageService(Service):
         at_unix_nanos: When the instance stopped; 0 is now.
 
         reason: For the audit log, 1 to 255 bytes.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.StopUsageResponse, "usage/stop", {
             "resource": resource,
@@ -6374,6 +6407,7 @@ class UsageService(Service):
             "project": project,
             "at_unix_nanos": at_unix_nanos,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def import_(
@@ -6406,6 +6440,7 @@ class UsageService(Service):
         name: str = "",
         reason: str = "",
         limit: int = 0,
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.UndoImportResponse:
@@ -6415,12 +6450,16 @@ class UsageService(Service):
         reason: For the audit log, 1 to 255 bytes.
 
         limit: How many records the call takes back: at most 1000; 0 means 100.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.UndoImportResponse, "usage/undo-import", {
             "resource": resource,
             "name": name,
             "reason": reason,
             "limit": limit,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def imports(
@@ -6579,6 +6618,7 @@ class UsageService(Service):
         cluster: str = "",
         jobs: t.Sequence[str] = (),
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -6593,12 +6633,16 @@ class UsageService(Service):
         run.
 
         reason: For the job list and the audit log, 1 to 255 bytes.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/refund-slurm-jobs", {
             "resource": resource,
             "cluster": cluster,
             "jobs": jobs,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def move_slurm_jobs(
@@ -6609,6 +6653,7 @@ class UsageService(Service):
         jobs: t.Sequence[str] = (),
         to: str = "",
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -6620,6 +6665,9 @@ class UsageService(Service):
         to: The project that is charged instead.
 
         reason: For the audit log, at most 255 bytes.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/move-slurm-jobs", {
             "resource": resource,
@@ -6627,6 +6675,7 @@ class UsageService(Service):
             "jobs": jobs,
             "to": to,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def withdraw_plan(
@@ -6754,6 +6803,7 @@ class UsageService(Service):
         amount: t.Union[Decimal, int, str, None] = None,
         asset: str = "",
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreditResponse:
@@ -6769,6 +6819,9 @@ class UsageService(Service):
         asset: May be empty unless an amount is given and the charges are in several assets.
 
         reason: For the statement and the audit log, 1 to 255 bytes.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.CreditResponse, "usage/credit", {
             "project": project,
@@ -6778,6 +6831,7 @@ class UsageService(Service):
             "amount": amount,
             "asset": asset,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def pay_debts(
@@ -6815,6 +6869,7 @@ class UsageService(Service):
         resource: str = "",
         month_unix_nanos: int = 0,
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ReassignResponse:
@@ -6824,12 +6879,16 @@ class UsageService(Service):
         month_unix_nanos: A time in the month; 0 is now.
 
         reason: For the audit log, 1 to 255 bytes. A preview needs none.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.ReassignResponse, "usage/reassign", {
             "project": project,
             "resource": resource,
             "month_unix_nanos": month_unix_nanos,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout, idempotency_key)
 
     def set_class(
@@ -6837,6 +6896,7 @@ class UsageService(Service):
         *,
         project: str = "",
         class_: str = "",
+        start_unix_nanos: int = 0,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SetClassResponse:
@@ -6844,10 +6904,15 @@ class UsageService(Service):
 
         class_: 1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-, such as "external". "standard" selects the
         ordinary prices, and empty the class of the project above.
+
+        start_unix_nanos: When the class starts, which may be in the past. 0 is now or, for a project's first
+        class, the start of the current month. Usage that was already counted keeps its class until it is
+        reassigned.
         """
         return self._call(m.SetClassResponse, "usage/set-class", {
             "project": project,
             "class": class_,
+            "start_unix_nanos": start_unix_nanos,
         }, timeout, idempotency_key)
 
     def receipt(
@@ -6877,6 +6942,7 @@ class UsageService(Service):
         resource: str = "",
         month_unix_nanos: int = 0,
         reason: str = "",
+        refund_to: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.ReassignResponse:
         """PreviewReassign returns what Reassign would change, and requires the same permissions.
@@ -6884,12 +6950,16 @@ class UsageService(Service):
         month_unix_nanos: A time in the month; 0 is now.
 
         reason: For the audit log, 1 to 255 bytes. A preview needs none.
+
+        refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
+        on the revenue account.
         """
         return self._call(m.ReassignResponse, "usage/preview-reassign", {
             "project": project,
             "resource": resource,
             "month_unix_nanos": month_unix_nanos,
             "reason": reason,
+            "refund_to": refund_to,
         }, timeout)
 
     def classes(
@@ -6909,6 +6979,10 @@ class UsageService(Service):
         project: str = "",
         month_unix_nanos: int = 0,
         cursor: str = "",
+        final: bool = False,
+        by: str = "",
+        account: str = "",
+        allocation: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.RechargesResponse:
         """Recharges returns which accounts paid for the usage of a month. Requires Read on the project.
@@ -6918,11 +6992,23 @@ class UsageService(Service):
         month_unix_nanos: A time in the month of the usage; 0 is now.
 
         cursor: The cursor of the previous page.
+
+        final: Returns the month's postings, which never change once the month is closed. Otherwise the rows
+        show who has paid for the month's usage as of today, and change with every later correction.
+
+        by: "day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as
+        these are kept. It cannot be combined with final.
+
+        account: Only the rows of this account, or of the allocation with this id.
         """
         return self._call(m.RechargesResponse, "usage/recharges", {
             "project": project,
             "month_unix_nanos": month_unix_nanos,
             "cursor": cursor,
+            "final": final,
+            "by": by,
+            "account": account,
+            "allocation": allocation,
         }, timeout)
 
     def iter_recharges(
@@ -6930,6 +7016,10 @@ class UsageService(Service):
         *,
         project: str = "",
         month_unix_nanos: int = 0,
+        final: bool = False,
+        by: str = "",
+        account: str = "",
+        allocation: str = "",
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.Recharge]:
         """Yields the rows of all pages of recharges().
@@ -6937,10 +7027,22 @@ class UsageService(Service):
         project: The project, with its subprojects. Empty is all projects.
 
         month_unix_nanos: A time in the month of the usage; 0 is now.
+
+        final: Returns the month's postings, which never change once the month is closed. Otherwise the rows
+        show who has paid for the month's usage as of today, and change with every later correction.
+
+        by: "day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as
+        these are kept. It cannot be combined with final.
+
+        account: Only the rows of this account, or of the allocation with this id.
         """
         return self._pages(m.Recharge, "rows", "usage/recharges", {
             "project": project,
             "month_unix_nanos": month_unix_nanos,
+            "final": final,
+            "by": by,
+            "account": account,
+            "allocation": allocation,
         }, timeout)
 
     def preview_price(

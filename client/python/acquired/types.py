@@ -419,6 +419,8 @@ class GrantAllocationRequest:
     """"month" or "year" grants the amount again for each such period from the start, until the end. Each
     period is an allocation of its own, which is created when the one before it ends.
     """
+    renews: str = ""
+    """The id of the allocation that this one renews, or "none" for a separate award."""
 
 
 @dc.dataclass
@@ -442,6 +444,8 @@ class ChangeAllocationRequest:
     """"none" stops the renewals after this period."""
     only_extend: bool = False
     """Refuses an end that is not later than the present one."""
+    renews: str = ""
+    """Sets the allocation that this one renews. "none" makes it a separate award."""
 
 
 @dc.dataclass
@@ -538,6 +542,9 @@ class ProjectAllocation:
     """With by_month, for an active allocation: what it has paid for the usage of each of its months so far,
     such as "2027-01". Empty if its months times its project's subprojects exceed 5000.
     """
+    renews: str = ""
+    """The allocation that this one renews, and the one that renews it."""
+    renewed_by: str = ""
 
 
 @dc.dataclass
@@ -3337,6 +3344,10 @@ class RefundJobRequest:
     """Empty is all that has not been refunded yet."""
     reason: str = ""
     """For the statement and the audit log, 1 to 255 bytes."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -5745,6 +5756,8 @@ class SetPayerRequest:
     """Makes the accounts share each cost instead of paying in turn: a percentage for each, with at most two
     digits after the point. They add up to 100.
     """
+    keep_others: bool = False
+    """Changes who pays only for the resources of this request. Other resources keep their payers."""
 
 
 @dc.dataclass
@@ -5752,6 +5765,8 @@ class SetPayerResponse:
     index: int = 0
     from_unix_nanos: int = 0
     """From when on it counts."""
+    replaced: t.List[Payer] = dc.field(default_factory=builtins.list)
+    """The periods and resources for which other payers no longer pay."""
 
 
 @dc.dataclass
@@ -6708,6 +6723,10 @@ class DiscardUsageResponse:
 @dc.dataclass
 class SettleUsageRequest:
     project: str = ""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -6716,6 +6735,8 @@ class SettleUsageResponse:
     settled: int = 0
     """How many bills there were, and of how many something is still due."""
     due: int = 0
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7205,6 +7226,10 @@ class VoidUsageRequest:
     """For the audit log, 1 to 255 bytes. From format 4, voiding a corrected record requires another reason
     than the one for which its predecessor was voided, so that a repeated request cannot void it.
     """
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -7216,6 +7241,8 @@ class VoidUsageResponse:
     changes: t.List[BillChange] = dc.field(default_factory=builtins.list)
     credits: t.List[Credited] = dc.field(default_factory=builtins.list)
     """What was refunded for records of jobs, which are paid without a bill."""
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7281,6 +7308,10 @@ class StopUsageRequest:
     """When the instance stopped; 0 is now."""
     reason: str = ""
     """For the audit log, 1 to 255 bytes."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -7290,6 +7321,8 @@ class StopUsageResponse:
     ids: t.List[str] = dc.field(default_factory=builtins.list)
     """The records that stop the instance, with the caller as their source. Void them to undo the stop."""
     changes: t.List[BillChange] = dc.field(default_factory=builtins.list)
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7338,6 +7371,8 @@ class CorrectPriceResponse:
     """The correction is large: changes lists only its first step, and the cluster corrects the bills of the
     other projects in the background.
     """
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7358,6 +7393,8 @@ class WriteOffRequest:
 class WriteOffResponse:
     index: int = 0
     bills: t.List[WrittenOff] = dc.field(default_factory=builtins.list)
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7401,12 +7438,18 @@ class CreditRequest:
     """May be empty unless an amount is given and the charges are in several assets."""
     reason: str = ""
     """For the statement and the audit log, 1 to 255 bytes."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
 class CreditResponse:
     index: int = 0
     credits: t.List[Credited] = dc.field(default_factory=builtins.list)
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7438,6 +7481,8 @@ class PayDebtsResponse:
     index: int = 0
     debts: t.List[PaidDebt] = dc.field(default_factory=builtins.list)
     """The debts that the funds could have paid."""
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7463,12 +7508,18 @@ class ReassignRequest:
     """A time in the month; 0 is now."""
     reason: str = ""
     """For the audit log, 1 to 255 bytes. A preview needs none."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
 class ReassignResponse:
     index: int = 0
     changes: t.List[FundingChange] = dc.field(default_factory=builtins.list)
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -7491,6 +7542,10 @@ class SetClassRequest:
     class_: str = ""
     """1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-, such as "external". "standard" selects the ordinary
     prices, and empty the class of the project above.
+    """
+    start_unix_nanos: int = 0
+    """When the class starts, which may be in the past. 0 is now or, for a project's first class, the start
+    of the current month. Usage that was already counted keeps its class until it is reassigned.
     """
 
 
@@ -7531,6 +7586,17 @@ class RechargesRequest:
     """A time in the month of the usage; 0 is now."""
     cursor: str = ""
     """The cursor of the previous page."""
+    final: bool = False
+    """Returns the month's postings, which never change once the month is closed. Otherwise the rows show
+    who has paid for the month's usage as of today, and change with every later correction.
+    """
+    by: str = ""
+    """"day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as these
+    are kept. It cannot be combined with final.
+    """
+    account: str = ""
+    """Only the rows of this account, or of the allocation with this id."""
+    allocation: str = ""
 
 
 @dc.dataclass
@@ -7557,6 +7623,25 @@ class Recharge:
     asset: str = ""
     allocation: str = ""
     """Set if the account is that of an allocation."""
+    kind: str = ""
+    """Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
+    "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet, and is in no file.
+    """
+    usage_month: str = ""
+    """The month of the usage, such as "2027-01". For a correction it can be earlier than that of the file."""
+    reason: str = ""
+    """The reason for a correction."""
+    jobs: t.List[str] = dc.field(default_factory=builtins.list)
+    """The ids of the jobs or records that were corrected."""
+    in_place_of: str = ""
+    """The account that had paid, if the refund went to another."""
+    file_month: str = ""
+    """The month whose file has the posting."""
+    first_day: str = ""
+    """With by: the days (UTC) on which the usage began and ended."""
+    last_day: str = ""
+    person: str = ""
+    """With by "job": who ran the job."""
 
 
 @dc.dataclass
@@ -7628,6 +7713,10 @@ class UndoImportRequest:
     """For the audit log, 1 to 255 bytes."""
     limit: int = 0
     """How many records the call takes back: at most 1000; 0 means 100."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -7643,6 +7732,8 @@ class UndoImportResponse:
     """In the last response: how many of the import's records were not taken back, because they had been
     voided, moved or charged by another import, or are no longer kept.
     """
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass
@@ -8040,6 +8131,10 @@ class RefundSlurmJobsRequest:
     """1 to 1000. A JobIDRaw names all runs of a job that have been charged, and JOBID-SUBMITTIME one run."""
     reason: str = ""
     """For the job list and the audit log, 1 to 255 bytes."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -8052,6 +8147,10 @@ class MoveSlurmJobsRequest:
     """The project that is charged instead."""
     reason: str = ""
     """For the audit log, at most 255 bytes."""
+    refund_to: str = ""
+    """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+    revenue account.
+    """
 
 
 @dc.dataclass
@@ -8062,6 +8161,8 @@ class CorrectSlurmJobsResponse:
     unchanged: t.List[str] = dc.field(default_factory=builtins.list)
     """The runs that had been refunded before, or that are already in the project."""
     changes: t.List[BillChange] = dc.field(default_factory=builtins.list)
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    """The postings that the call made, and the refunds that it left owed."""
 
 
 @dc.dataclass

@@ -42,7 +42,9 @@ type GrantAllocationRequest struct {
 	Description string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
 	// "month" or "year" grants the amount again for each such period from the start, until the end.
 	// Each period is an allocation of its own, which is created when the one before it ends.
-	Renew         string `protobuf:"bytes,9,opt,name=renew,proto3" json:"renew,omitempty"`
+	Renew string `protobuf:"bytes,9,opt,name=renew,proto3" json:"renew,omitempty"`
+	// The id of the allocation that this one renews, or "none" for a separate award.
+	Renews        string `protobuf:"bytes,10,opt,name=renews,proto3" json:"renews,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -140,6 +142,13 @@ func (x *GrantAllocationRequest) GetRenew() string {
 	return ""
 }
 
+func (x *GrantAllocationRequest) GetRenews() string {
+	if x != nil {
+		return x.Renews
+	}
+	return ""
+}
+
 // ChangeAllocationRequest leaves unchanged what is empty or 0.
 type ChangeAllocationRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -159,7 +168,9 @@ type ChangeAllocationRequest struct {
 	// "none" stops the renewals after this period.
 	Renew string `protobuf:"bytes,8,opt,name=renew,proto3" json:"renew,omitempty"`
 	// Refuses an end that is not later than the present one.
-	OnlyExtend    bool `protobuf:"varint,15,opt,name=only_extend,json=onlyExtend,proto3" json:"only_extend,omitempty"`
+	OnlyExtend bool `protobuf:"varint,15,opt,name=only_extend,json=onlyExtend,proto3" json:"only_extend,omitempty"`
+	// Sets the allocation that this one renews. "none" makes it a separate award.
+	Renews        string `protobuf:"bytes,16,opt,name=renews,proto3" json:"renews,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -255,6 +266,13 @@ func (x *ChangeAllocationRequest) GetOnlyExtend() bool {
 		return x.OnlyExtend
 	}
 	return false
+}
+
+func (x *ChangeAllocationRequest) GetRenews() string {
+	if x != nil {
+		return x.Renews
+	}
+	return ""
 }
 
 type RenewAllocationRequest struct {
@@ -623,7 +641,10 @@ type ProjectAllocation struct {
 	RenewsUntilUnixNanos int64  `protobuf:"varint,21,opt,name=renews_until_unix_nanos,json=renewsUntilUnixNanos,proto3" json:"renews_until_unix_nanos,omitempty"`
 	// With by_month, for an active allocation: what it has paid for the usage of each of its months so
 	// far, such as "2027-01". Empty if its months times its project's subprojects exceed 5000.
-	UsedByMonth   []*UsageSubtotal `protobuf:"bytes,30,rep,name=used_by_month,json=usedByMonth,proto3" json:"used_by_month,omitempty"`
+	UsedByMonth []*UsageSubtotal `protobuf:"bytes,30,rep,name=used_by_month,json=usedByMonth,proto3" json:"used_by_month,omitempty"`
+	// The allocation that this one renews, and the one that renews it.
+	Renews        string `protobuf:"bytes,31,opt,name=renews,proto3" json:"renews,omitempty"`
+	RenewedBy     string `protobuf:"bytes,32,opt,name=renewed_by,json=renewedBy,proto3" json:"renewed_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -812,11 +833,25 @@ func (x *ProjectAllocation) GetUsedByMonth() []*UsageSubtotal {
 	return nil
 }
 
+func (x *ProjectAllocation) GetRenews() string {
+	if x != nil {
+		return x.Renews
+	}
+	return ""
+}
+
+func (x *ProjectAllocation) GetRenewedBy() string {
+	if x != nil {
+		return x.RenewedBy
+	}
+	return ""
+}
+
 var File_acquired_v1_allocation_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\n" +
-	"\x1cacquired/v1/allocation.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_statement.proto\"\x9f\x02\n" +
+	"\x1cacquired/v1/allocation.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_statement.proto\"\xb7\x02\n" +
 	"\x16GrantAllocationRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\tR\x06amount\x12\x16\n" +
@@ -826,7 +861,9 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\tresources\x18\x06 \x03(\tR\tresources\x12\x15\n" +
 	"\x06at_end\x18\a \x01(\tR\x05atEnd\x12 \n" +
 	"\vdescription\x18\b \x01(\tR\vdescription\x12\x14\n" +
-	"\x05renew\x18\t \x01(\tR\x05renew\"\x9b\x02\n" +
+	"\x05renew\x18\t \x01(\tR\x05renew\x12\x16\n" +
+	"\x06renews\x18\n" +
+	" \x01(\tR\x06renews\"\xb3\x02\n" +
 	"\x17ChangeAllocationRequest\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x01 \x01(\tR\n" +
@@ -839,7 +876,8 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\x06at_end\x18\a \x01(\tR\x05atEnd\x12\x14\n" +
 	"\x05renew\x18\b \x01(\tR\x05renew\x12\x1f\n" +
 	"\vonly_extend\x18\x0f \x01(\bR\n" +
-	"onlyExtend\"\xba\x01\n" +
+	"onlyExtend\x12\x16\n" +
+	"\x06renews\x18\x10 \x01(\tR\x06renews\"\xba\x01\n" +
 	"\x16RenewAllocationRequest\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x01 \x01(\tR\n" +
@@ -869,7 +907,7 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\bby_month\x18\x06 \x01(\bR\abyMonth\"s\n" +
 	"\x17ListAllocationsResponse\x12@\n" +
 	"\vallocations\x18\x01 \x03(\v2\x1e.acquired.v1.ProjectAllocationR\vallocations\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xd0\x05\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x93\x06\n" +
 	"\x11ProjectAllocation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x14\n" +
@@ -895,7 +933,10 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\vdescription\x18\x13 \x01(\tB\x04\x80\xa6&\x01R\vdescription\x12\x1a\n" +
 	"\x05renew\x18\x14 \x01(\tB\x04\x80\xa6&\x01R\x05renew\x12;\n" +
 	"\x17renews_until_unix_nanos\x18\x15 \x01(\x03B\x04\x80\xa6&\x01R\x14renewsUntilUnixNanos\x12D\n" +
-	"\rused_by_month\x18\x1e \x03(\v2\x1a.acquired.v1.UsageSubtotalB\x04\x80\xa6&\x01R\vusedByMonth2\xa4\x03\n" +
+	"\rused_by_month\x18\x1e \x03(\v2\x1a.acquired.v1.UsageSubtotalB\x04\x80\xa6&\x01R\vusedByMonth\x12\x1c\n" +
+	"\x06renews\x18\x1f \x01(\tB\x04\x80\xa6&\x01R\x06renews\x12#\n" +
+	"\n" +
+	"renewed_by\x18  \x01(\tB\x04\x80\xa6&\x01R\trenewedBy2\xa4\x03\n" +
 	"\n" +
 	"Allocation\x12M\n" +
 	"\x05Grant\x12#.acquired.v1.GrantAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +

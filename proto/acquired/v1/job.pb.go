@@ -1512,7 +1512,10 @@ type RefundJobRequest struct {
 	// Empty is all that has not been refunded yet.
 	Amount string `protobuf:"bytes,2,opt,name=amount,proto3" json:"amount,omitempty"`
 	// For the statement and the audit log, 1 to 255 bytes.
-	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,4,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1564,6 +1567,13 @@ func (x *RefundJobRequest) GetAmount() string {
 func (x *RefundJobRequest) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+func (x *RefundJobRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
 	}
 	return ""
 }
@@ -3149,11 +3159,12 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x12RequeueJobsRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"+\n" +
 	"\x13RequeueJobsResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"R\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"o\n" +
 	"\x10RefundJobRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\tR\x06amount\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"#\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\x04 \x01(\tR\brefundTo\"#\n" +
 	"\x11JobReceiptRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"F\n" +
 	"\x12JobReceiptResponse\x12\x1a\n" +

@@ -1986,7 +1986,9 @@ type SetPayerRequest struct {
 	EndUnixNanos int64 `protobuf:"varint,6,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// Makes the accounts share each cost instead of paying in turn: a percentage for each, with at most
 	// two digits after the point. They add up to 100.
-	Shares        []string `protobuf:"bytes,7,rep,name=shares,proto3" json:"shares,omitempty"`
+	Shares []string `protobuf:"bytes,7,rep,name=shares,proto3" json:"shares,omitempty"`
+	// Changes who pays only for the resources of this request. Other resources keep their payers.
+	KeepOthers    bool `protobuf:"varint,8,opt,name=keep_others,json=keepOthers,proto3" json:"keep_others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2070,11 +2072,20 @@ func (x *SetPayerRequest) GetShares() []string {
 	return nil
 }
 
+func (x *SetPayerRequest) GetKeepOthers() bool {
+	if x != nil {
+		return x.KeepOthers
+	}
+	return false
+}
+
 type SetPayerResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// From when on it counts.
 	FromUnixNanos int64 `protobuf:"varint,2,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	// The periods and resources for which other payers no longer pay.
+	Replaced      []*Payer `protobuf:"bytes,3,rep,name=replaced,proto3" json:"replaced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2121,6 +2132,13 @@ func (x *SetPayerResponse) GetFromUnixNanos() int64 {
 		return x.FromUnixNanos
 	}
 	return 0
+}
+
+func (x *SetPayerResponse) GetReplaced() []*Payer {
+	if x != nil {
+		return x.Replaced
+	}
+	return nil
 }
 
 type PayersRequest struct {
@@ -2465,7 +2483,7 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x06enters\x18\x02 \x01(\bR\x06enters\"@\n" +
 	"\fActionAnswer\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x18\n" +
-	"\aallowed\x18\x02 \x01(\bR\aallowed\"\xe1\x01\n" +
+	"\aallowed\x18\x02 \x01(\bR\aallowed\"\x82\x02\n" +
 	"\x0fSetPayerRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\baccounts\x18\x02 \x03(\tR\baccounts\x12\x1c\n" +
@@ -2473,10 +2491,13 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x04most\x18\x04 \x01(\tR\x04most\x12(\n" +
 	"\x10start_unix_nanos\x18\x05 \x01(\x03R\x0estartUnixNanos\x12$\n" +
 	"\x0eend_unix_nanos\x18\x06 \x01(\x03R\fendUnixNanos\x12\x16\n" +
-	"\x06shares\x18\a \x03(\tR\x06shares\"P\n" +
+	"\x06shares\x18\a \x03(\tR\x06shares\x12\x1f\n" +
+	"\vkeep_others\x18\b \x01(\bR\n" +
+	"keepOthers\"\x86\x01\n" +
 	"\x10SetPayerResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12&\n" +
-	"\x0ffrom_unix_nanos\x18\x02 \x01(\x03R\rfromUnixNanos\"_\n" +
+	"\x0ffrom_unix_nanos\x18\x02 \x01(\x03R\rfromUnixNanos\x124\n" +
+	"\breplaced\x18\x03 \x03(\v2\x12.acquired.v1.PayerB\x04\x80\xa6&\x01R\breplaced\"_\n" +
 	"\rPayersRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x18\n" +
@@ -2623,72 +2644,73 @@ var file_acquired_v1_project_proto_depIdxs = []int32{
 	27, // 9: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
 	26, // 10: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
 	32, // 11: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
-	37, // 12: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
-	0,  // 13: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
-	2,  // 14: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
-	41, // 15: acquired.v1.Project.AddMembers:input_type -> acquired.v1.AddMembersRequest
-	42, // 16: acquired.v1.Project.ChangeMember:input_type -> acquired.v1.ChangeMemberRequest
-	43, // 17: acquired.v1.Project.Invitations:input_type -> acquired.v1.InvitationsRequest
-	44, // 18: acquired.v1.Project.RevokeInvitation:input_type -> acquired.v1.RevokeInvitationRequest
-	45, // 19: acquired.v1.Project.InvitationLink:input_type -> acquired.v1.InvitationLinkRequest
-	46, // 20: acquired.v1.Project.ShowInvitation:input_type -> acquired.v1.ShowInvitationRequest
-	47, // 21: acquired.v1.Project.AcceptInvitation:input_type -> acquired.v1.AcceptInvitationRequest
-	4,  // 22: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
-	13, // 23: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
-	15, // 24: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
-	17, // 25: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
-	19, // 26: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
-	21, // 27: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
-	24, // 28: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
-	28, // 29: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
-	30, // 30: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
-	33, // 31: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
-	35, // 32: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
-	6,  // 33: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
-	8,  // 34: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
-	10, // 35: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
-	48, // 36: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
-	49, // 37: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
-	50, // 38: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
-	51, // 39: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
-	52, // 40: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
-	53, // 41: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
-	54, // 42: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
-	1,  // 43: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
-	3,  // 44: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
-	55, // 45: acquired.v1.Project.AddMembers:output_type -> acquired.v1.AddMembersResponse
-	56, // 46: acquired.v1.Project.ChangeMember:output_type -> acquired.v1.ChangeMemberResponse
-	57, // 47: acquired.v1.Project.Invitations:output_type -> acquired.v1.InvitationsResponse
-	58, // 48: acquired.v1.Project.RevokeInvitation:output_type -> acquired.v1.RevokeInvitationResponse
-	59, // 49: acquired.v1.Project.InvitationLink:output_type -> acquired.v1.InvitationLinkResponse
-	60, // 50: acquired.v1.Project.ShowInvitation:output_type -> acquired.v1.Invitation
-	61, // 51: acquired.v1.Project.AcceptInvitation:output_type -> acquired.v1.AcceptInvitationResponse
-	5,  // 52: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
-	14, // 53: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
-	16, // 54: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
-	18, // 55: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
-	20, // 56: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
-	22, // 57: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
-	25, // 58: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
-	29, // 59: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
-	31, // 60: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
-	34, // 61: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
-	36, // 62: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
-	7,  // 63: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
-	9,  // 64: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
-	11, // 65: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
-	62, // 66: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
-	63, // 67: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
-	64, // 68: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
-	65, // 69: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
-	66, // 70: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
-	67, // 71: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
-	68, // 72: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
-	43, // [43:73] is the sub-list for method output_type
-	13, // [13:43] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	37, // 12: acquired.v1.SetPayerResponse.replaced:type_name -> acquired.v1.Payer
+	37, // 13: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
+	0,  // 14: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
+	2,  // 15: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
+	41, // 16: acquired.v1.Project.AddMembers:input_type -> acquired.v1.AddMembersRequest
+	42, // 17: acquired.v1.Project.ChangeMember:input_type -> acquired.v1.ChangeMemberRequest
+	43, // 18: acquired.v1.Project.Invitations:input_type -> acquired.v1.InvitationsRequest
+	44, // 19: acquired.v1.Project.RevokeInvitation:input_type -> acquired.v1.RevokeInvitationRequest
+	45, // 20: acquired.v1.Project.InvitationLink:input_type -> acquired.v1.InvitationLinkRequest
+	46, // 21: acquired.v1.Project.ShowInvitation:input_type -> acquired.v1.ShowInvitationRequest
+	47, // 22: acquired.v1.Project.AcceptInvitation:input_type -> acquired.v1.AcceptInvitationRequest
+	4,  // 23: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
+	13, // 24: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
+	15, // 25: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
+	17, // 26: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
+	19, // 27: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
+	21, // 28: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
+	24, // 29: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
+	28, // 30: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
+	30, // 31: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
+	33, // 32: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
+	35, // 33: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
+	6,  // 34: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
+	8,  // 35: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
+	10, // 36: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
+	48, // 37: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
+	49, // 38: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
+	50, // 39: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
+	51, // 40: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
+	52, // 41: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
+	53, // 42: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
+	54, // 43: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
+	1,  // 44: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
+	3,  // 45: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
+	55, // 46: acquired.v1.Project.AddMembers:output_type -> acquired.v1.AddMembersResponse
+	56, // 47: acquired.v1.Project.ChangeMember:output_type -> acquired.v1.ChangeMemberResponse
+	57, // 48: acquired.v1.Project.Invitations:output_type -> acquired.v1.InvitationsResponse
+	58, // 49: acquired.v1.Project.RevokeInvitation:output_type -> acquired.v1.RevokeInvitationResponse
+	59, // 50: acquired.v1.Project.InvitationLink:output_type -> acquired.v1.InvitationLinkResponse
+	60, // 51: acquired.v1.Project.ShowInvitation:output_type -> acquired.v1.Invitation
+	61, // 52: acquired.v1.Project.AcceptInvitation:output_type -> acquired.v1.AcceptInvitationResponse
+	5,  // 53: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
+	14, // 54: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
+	16, // 55: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
+	18, // 56: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
+	20, // 57: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
+	22, // 58: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
+	25, // 59: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
+	29, // 60: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
+	31, // 61: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
+	34, // 62: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
+	36, // 63: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
+	7,  // 64: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
+	9,  // 65: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
+	11, // 66: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
+	62, // 67: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
+	63, // 68: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
+	64, // 69: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
+	65, // 70: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
+	66, // 71: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
+	67, // 72: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
+	68, // 73: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
+	44, // [44:74] is the sub-list for method output_type
+	14, // [14:44] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_project_proto_init() }

@@ -1001,8 +1001,11 @@ func (x *DiscardUsageResponse) GetDiscarded() uint64 {
 }
 
 type SettleUsageRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,2,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1044,12 +1047,21 @@ func (x *SettleUsageRequest) GetProject() string {
 	return ""
 }
 
+func (x *SettleUsageRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type SettleUsageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// How many bills there were, and of how many something is still due.
-	Settled       uint64 `protobuf:"varint,2,opt,name=settled,proto3" json:"settled,omitempty"`
-	Due           uint64 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
+	Settled uint64 `protobuf:"varint,2,opt,name=settled,proto3" json:"settled,omitempty"`
+	Due     uint64 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1103,6 +1115,13 @@ func (x *SettleUsageResponse) GetDue() uint64 {
 		return x.Due
 	}
 	return 0
+}
+
+func (x *SettleUsageResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
+	}
+	return nil
 }
 
 // SetUsageTermsRequest applies from the current month on.
@@ -2831,13 +2850,15 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"J\n" +
 	"\x14DiscardUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1c\n" +
-	"\tdiscarded\x18\x02 \x01(\x04R\tdiscarded\".\n" +
+	"\tdiscarded\x18\x02 \x01(\x04R\tdiscarded\"K\n" +
 	"\x12SettleUsageRequest\x12\x18\n" +
-	"\aproject\x18\x01 \x01(\tR\aproject\"W\n" +
+	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1b\n" +
+	"\trefund_to\x18\x02 \x01(\tR\brefundTo\"\x90\x01\n" +
 	"\x13SettleUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\asettled\x18\x02 \x01(\x04R\asettled\x12\x10\n" +
-	"\x03due\x18\x03 \x01(\x04R\x03due\"R\n" +
+	"\x03due\x18\x03 \x01(\x04R\x03due\x127\n" +
+	"\bpostings\x18\x04 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"R\n" +
 	"\x14SetUsageTermsRequest\x12\x1d\n" +
 	"\n" +
 	"slack_days\x18\x01 \x01(\rR\tslackDays\x12\x1b\n" +
@@ -3097,79 +3118,80 @@ var file_acquired_v1_usage_proto_goTypes = []any{
 	(*ConnectorPosition)(nil),         // 38: acquired.v1.ConnectorPosition
 	(*MemberRunning)(nil),             // 39: acquired.v1.MemberRunning
 	(*AllowanceState)(nil),            // 40: acquired.v1.AllowanceState
-	(*PutPlanRequest)(nil),            // 41: acquired.v1.PutPlanRequest
-	(*VoidUsageRequest)(nil),          // 42: acquired.v1.VoidUsageRequest
-	(*StopUsageRequest)(nil),          // 43: acquired.v1.StopUsageRequest
-	(*UndoImportRequest)(nil),         // 44: acquired.v1.UndoImportRequest
-	(*UsageImportsRequest)(nil),       // 45: acquired.v1.UsageImportsRequest
-	(*ReportQueueRequest)(nil),        // 46: acquired.v1.ReportQueueRequest
-	(*SlurmJobsRequest)(nil),          // 47: acquired.v1.SlurmJobsRequest
-	(*RefundSlurmJobsRequest)(nil),    // 48: acquired.v1.RefundSlurmJobsRequest
-	(*MoveSlurmJobsRequest)(nil),      // 49: acquired.v1.MoveSlurmJobsRequest
-	(*WithdrawPlanRequest)(nil),       // 50: acquired.v1.WithdrawPlanRequest
-	(*CorrectPriceRequest)(nil),       // 51: acquired.v1.CorrectPriceRequest
-	(*WriteOffRequest)(nil),           // 52: acquired.v1.WriteOffRequest
-	(*HoldMonthRequest)(nil),          // 53: acquired.v1.HoldMonthRequest
-	(*CreditRequest)(nil),             // 54: acquired.v1.CreditRequest
-	(*PayDebtsRequest)(nil),           // 55: acquired.v1.PayDebtsRequest
-	(*ReassignRequest)(nil),           // 56: acquired.v1.ReassignRequest
-	(*SetClassRequest)(nil),           // 57: acquired.v1.SetClassRequest
-	(*UsageReceiptRequest)(nil),       // 58: acquired.v1.UsageReceiptRequest
-	(*ClassesRequest)(nil),            // 59: acquired.v1.ClassesRequest
-	(*RechargesRequest)(nil),          // 60: acquired.v1.RechargesRequest
-	(*RunningUsageRequest)(nil),       // 61: acquired.v1.RunningUsageRequest
-	(*PlansRequest)(nil),              // 62: acquired.v1.PlansRequest
-	(*UsageStatementRequest)(nil),     // 63: acquired.v1.UsageStatementRequest
-	(*UnixNamesRequest)(nil),          // 64: acquired.v1.UnixNamesRequest
-	(*PinUnixNamesRequest)(nil),       // 65: acquired.v1.PinUnixNamesRequest
-	(*SetMemberCapRequest)(nil),       // 66: acquired.v1.SetMemberCapRequest
-	(*RemoveMemberCapRequest)(nil),    // 67: acquired.v1.RemoveMemberCapRequest
-	(*MemberCapsRequest)(nil),         // 68: acquired.v1.MemberCapsRequest
-	(*DropAllowancesRequest)(nil),     // 69: acquired.v1.DropAllowancesRequest
-	(*BindAccountRequest)(nil),        // 70: acquired.v1.BindAccountRequest
-	(*EnforceProjectRequest)(nil),     // 71: acquired.v1.EnforceProjectRequest
-	(*SchedulerAccountsRequest)(nil),  // 72: acquired.v1.SchedulerAccountsRequest
-	(*SaveAssociationsRequest)(nil),   // 73: acquired.v1.SaveAssociationsRequest
-	(*SavedAssociationsRequest)(nil),  // 74: acquired.v1.SavedAssociationsRequest
-	(*ConfirmHeldRequest)(nil),        // 75: acquired.v1.ConfirmHeldRequest
-	(*RosterRequest)(nil),             // 76: acquired.v1.RosterRequest
-	(*AllowancesRequest)(nil),         // 77: acquired.v1.AllowancesRequest
-	(*PutPlanResponse)(nil),           // 78: acquired.v1.PutPlanResponse
-	(*VoidUsageResponse)(nil),         // 79: acquired.v1.VoidUsageResponse
-	(*StopUsageResponse)(nil),         // 80: acquired.v1.StopUsageResponse
-	(*UndoImportResponse)(nil),        // 81: acquired.v1.UndoImportResponse
-	(*UsageImportsResponse)(nil),      // 82: acquired.v1.UsageImportsResponse
-	(*ReportQueueResponse)(nil),       // 83: acquired.v1.ReportQueueResponse
-	(*SlurmJobsResponse)(nil),         // 84: acquired.v1.SlurmJobsResponse
-	(*CorrectSlurmJobsResponse)(nil),  // 85: acquired.v1.CorrectSlurmJobsResponse
-	(*WithdrawPlanResponse)(nil),      // 86: acquired.v1.WithdrawPlanResponse
-	(*CorrectPriceResponse)(nil),      // 87: acquired.v1.CorrectPriceResponse
-	(*WriteOffResponse)(nil),          // 88: acquired.v1.WriteOffResponse
-	(*HoldMonthResponse)(nil),         // 89: acquired.v1.HoldMonthResponse
-	(*CreditResponse)(nil),            // 90: acquired.v1.CreditResponse
-	(*PayDebtsResponse)(nil),          // 91: acquired.v1.PayDebtsResponse
-	(*ReassignResponse)(nil),          // 92: acquired.v1.ReassignResponse
-	(*SetClassResponse)(nil),          // 93: acquired.v1.SetClassResponse
-	(*UsageReceiptResponse)(nil),      // 94: acquired.v1.UsageReceiptResponse
-	(*ClassesResponse)(nil),           // 95: acquired.v1.ClassesResponse
-	(*RechargesResponse)(nil),         // 96: acquired.v1.RechargesResponse
-	(*RunningUsageResponse)(nil),      // 97: acquired.v1.RunningUsageResponse
-	(*PlansResponse)(nil),             // 98: acquired.v1.PlansResponse
-	(*UsageStatementResponse)(nil),    // 99: acquired.v1.UsageStatementResponse
-	(*UnixNamesResponse)(nil),         // 100: acquired.v1.UnixNamesResponse
-	(*PinUnixNamesResponse)(nil),      // 101: acquired.v1.PinUnixNamesResponse
-	(*SetMemberCapResponse)(nil),      // 102: acquired.v1.SetMemberCapResponse
-	(*RemoveMemberCapResponse)(nil),   // 103: acquired.v1.RemoveMemberCapResponse
-	(*MemberCapsResponse)(nil),        // 104: acquired.v1.MemberCapsResponse
-	(*DropAllowancesResponse)(nil),    // 105: acquired.v1.DropAllowancesResponse
-	(*BindAccountResponse)(nil),       // 106: acquired.v1.BindAccountResponse
-	(*EnforceProjectResponse)(nil),    // 107: acquired.v1.EnforceProjectResponse
-	(*SchedulerAccountsResponse)(nil), // 108: acquired.v1.SchedulerAccountsResponse
-	(*SaveAssociationsResponse)(nil),  // 109: acquired.v1.SaveAssociationsResponse
-	(*SavedAssociationsResponse)(nil), // 110: acquired.v1.SavedAssociationsResponse
-	(*ConfirmHeldResponse)(nil),       // 111: acquired.v1.ConfirmHeldResponse
-	(*RosterResponse)(nil),            // 112: acquired.v1.RosterResponse
-	(*AllowancesResponse)(nil),        // 113: acquired.v1.AllowancesResponse
+	(*Recharge)(nil),                  // 41: acquired.v1.Recharge
+	(*PutPlanRequest)(nil),            // 42: acquired.v1.PutPlanRequest
+	(*VoidUsageRequest)(nil),          // 43: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),          // 44: acquired.v1.StopUsageRequest
+	(*UndoImportRequest)(nil),         // 45: acquired.v1.UndoImportRequest
+	(*UsageImportsRequest)(nil),       // 46: acquired.v1.UsageImportsRequest
+	(*ReportQueueRequest)(nil),        // 47: acquired.v1.ReportQueueRequest
+	(*SlurmJobsRequest)(nil),          // 48: acquired.v1.SlurmJobsRequest
+	(*RefundSlurmJobsRequest)(nil),    // 49: acquired.v1.RefundSlurmJobsRequest
+	(*MoveSlurmJobsRequest)(nil),      // 50: acquired.v1.MoveSlurmJobsRequest
+	(*WithdrawPlanRequest)(nil),       // 51: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),       // 52: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),           // 53: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),          // 54: acquired.v1.HoldMonthRequest
+	(*CreditRequest)(nil),             // 55: acquired.v1.CreditRequest
+	(*PayDebtsRequest)(nil),           // 56: acquired.v1.PayDebtsRequest
+	(*ReassignRequest)(nil),           // 57: acquired.v1.ReassignRequest
+	(*SetClassRequest)(nil),           // 58: acquired.v1.SetClassRequest
+	(*UsageReceiptRequest)(nil),       // 59: acquired.v1.UsageReceiptRequest
+	(*ClassesRequest)(nil),            // 60: acquired.v1.ClassesRequest
+	(*RechargesRequest)(nil),          // 61: acquired.v1.RechargesRequest
+	(*RunningUsageRequest)(nil),       // 62: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),              // 63: acquired.v1.PlansRequest
+	(*UsageStatementRequest)(nil),     // 64: acquired.v1.UsageStatementRequest
+	(*UnixNamesRequest)(nil),          // 65: acquired.v1.UnixNamesRequest
+	(*PinUnixNamesRequest)(nil),       // 66: acquired.v1.PinUnixNamesRequest
+	(*SetMemberCapRequest)(nil),       // 67: acquired.v1.SetMemberCapRequest
+	(*RemoveMemberCapRequest)(nil),    // 68: acquired.v1.RemoveMemberCapRequest
+	(*MemberCapsRequest)(nil),         // 69: acquired.v1.MemberCapsRequest
+	(*DropAllowancesRequest)(nil),     // 70: acquired.v1.DropAllowancesRequest
+	(*BindAccountRequest)(nil),        // 71: acquired.v1.BindAccountRequest
+	(*EnforceProjectRequest)(nil),     // 72: acquired.v1.EnforceProjectRequest
+	(*SchedulerAccountsRequest)(nil),  // 73: acquired.v1.SchedulerAccountsRequest
+	(*SaveAssociationsRequest)(nil),   // 74: acquired.v1.SaveAssociationsRequest
+	(*SavedAssociationsRequest)(nil),  // 75: acquired.v1.SavedAssociationsRequest
+	(*ConfirmHeldRequest)(nil),        // 76: acquired.v1.ConfirmHeldRequest
+	(*RosterRequest)(nil),             // 77: acquired.v1.RosterRequest
+	(*AllowancesRequest)(nil),         // 78: acquired.v1.AllowancesRequest
+	(*PutPlanResponse)(nil),           // 79: acquired.v1.PutPlanResponse
+	(*VoidUsageResponse)(nil),         // 80: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),         // 81: acquired.v1.StopUsageResponse
+	(*UndoImportResponse)(nil),        // 82: acquired.v1.UndoImportResponse
+	(*UsageImportsResponse)(nil),      // 83: acquired.v1.UsageImportsResponse
+	(*ReportQueueResponse)(nil),       // 84: acquired.v1.ReportQueueResponse
+	(*SlurmJobsResponse)(nil),         // 85: acquired.v1.SlurmJobsResponse
+	(*CorrectSlurmJobsResponse)(nil),  // 86: acquired.v1.CorrectSlurmJobsResponse
+	(*WithdrawPlanResponse)(nil),      // 87: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),      // 88: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),          // 89: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),         // 90: acquired.v1.HoldMonthResponse
+	(*CreditResponse)(nil),            // 91: acquired.v1.CreditResponse
+	(*PayDebtsResponse)(nil),          // 92: acquired.v1.PayDebtsResponse
+	(*ReassignResponse)(nil),          // 93: acquired.v1.ReassignResponse
+	(*SetClassResponse)(nil),          // 94: acquired.v1.SetClassResponse
+	(*UsageReceiptResponse)(nil),      // 95: acquired.v1.UsageReceiptResponse
+	(*ClassesResponse)(nil),           // 96: acquired.v1.ClassesResponse
+	(*RechargesResponse)(nil),         // 97: acquired.v1.RechargesResponse
+	(*RunningUsageResponse)(nil),      // 98: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),             // 99: acquired.v1.PlansResponse
+	(*UsageStatementResponse)(nil),    // 100: acquired.v1.UsageStatementResponse
+	(*UnixNamesResponse)(nil),         // 101: acquired.v1.UnixNamesResponse
+	(*PinUnixNamesResponse)(nil),      // 102: acquired.v1.PinUnixNamesResponse
+	(*SetMemberCapResponse)(nil),      // 103: acquired.v1.SetMemberCapResponse
+	(*RemoveMemberCapResponse)(nil),   // 104: acquired.v1.RemoveMemberCapResponse
+	(*MemberCapsResponse)(nil),        // 105: acquired.v1.MemberCapsResponse
+	(*DropAllowancesResponse)(nil),    // 106: acquired.v1.DropAllowancesResponse
+	(*BindAccountResponse)(nil),       // 107: acquired.v1.BindAccountResponse
+	(*EnforceProjectResponse)(nil),    // 108: acquired.v1.EnforceProjectResponse
+	(*SchedulerAccountsResponse)(nil), // 109: acquired.v1.SchedulerAccountsResponse
+	(*SaveAssociationsResponse)(nil),  // 110: acquired.v1.SaveAssociationsResponse
+	(*SavedAssociationsResponse)(nil), // 111: acquired.v1.SavedAssociationsResponse
+	(*ConfirmHeldResponse)(nil),       // 112: acquired.v1.ConfirmHeldResponse
+	(*RosterResponse)(nil),            // 113: acquired.v1.RosterResponse
+	(*AllowancesResponse)(nil),        // 114: acquired.v1.AllowancesResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,   // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
@@ -3186,124 +3208,125 @@ var file_acquired_v1_usage_proto_depIdxs = []int32{
 	5,   // 11: acquired.v1.AllowResponse.results:type_name -> acquired.v1.UsageResult
 	40,  // 12: acquired.v1.AllowResponse.allowances:type_name -> acquired.v1.AllowanceState
 	10,  // 13: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
-	21,  // 14: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
-	25,  // 15: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
-	26,  // 16: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
-	29,  // 17: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
-	1,   // 18: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
-	32,  // 19: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
-	0,   // 20: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
-	41,  // 21: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
-	2,   // 22: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
-	8,   // 23: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
-	11,  // 24: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
-	13,  // 25: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
-	15,  // 26: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	42,  // 27: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
-	43,  // 28: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
-	3,   // 29: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
-	44,  // 30: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
-	45,  // 31: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
-	46,  // 32: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
-	47,  // 33: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
-	48,  // 34: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
-	49,  // 35: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
-	50,  // 36: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
-	51,  // 37: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
-	52,  // 38: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
-	53,  // 39: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
-	54,  // 40: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
-	55,  // 41: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
-	56,  // 42: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
-	57,  // 43: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
-	58,  // 44: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
-	56,  // 45: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
-	59,  // 46: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
-	60,  // 47: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
-	51,  // 48: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
-	61,  // 49: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
-	62,  // 50: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
-	19,  // 51: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	22,  // 52: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
-	23,  // 53: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	63,  // 54: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
-	27,  // 55: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	30,  // 56: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	17,  // 57: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	33,  // 58: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	64,  // 59: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
-	65,  // 60: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
-	66,  // 61: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
-	67,  // 62: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
-	68,  // 63: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
-	6,   // 64: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
-	69,  // 65: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
-	70,  // 66: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
-	71,  // 67: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
-	72,  // 68: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
-	73,  // 69: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
-	74,  // 70: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
-	75,  // 71: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
-	76,  // 72: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
-	77,  // 73: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
-	78,  // 74: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,   // 75: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	9,   // 76: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	12,  // 77: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	14,  // 78: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	16,  // 79: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	79,  // 80: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
-	80,  // 81: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
-	4,   // 82: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
-	81,  // 83: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
-	82,  // 84: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
-	83,  // 85: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
-	84,  // 86: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
-	85,  // 87: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	85,  // 88: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	86,  // 89: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
-	87,  // 90: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
-	88,  // 91: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
-	89,  // 92: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
-	90,  // 93: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
-	91,  // 94: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
-	92,  // 95: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
-	93,  // 96: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
-	94,  // 97: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
-	92,  // 98: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
-	95,  // 99: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
-	96,  // 100: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
-	87,  // 101: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
-	97,  // 102: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
-	98,  // 103: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	20,  // 104: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	20,  // 105: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
-	24,  // 106: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	99,  // 107: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
-	28,  // 108: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	31,  // 109: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	18,  // 110: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	34,  // 111: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	100, // 112: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
-	101, // 113: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
-	102, // 114: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
-	103, // 115: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
-	104, // 116: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
-	7,   // 117: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
-	105, // 118: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
-	106, // 119: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
-	107, // 120: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
-	108, // 121: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
-	109, // 122: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
-	110, // 123: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
-	111, // 124: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
-	112, // 125: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
-	113, // 126: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
-	74,  // [74:127] is the sub-list for method output_type
-	21,  // [21:74] is the sub-list for method input_type
-	21,  // [21:21] is the sub-list for extension type_name
-	21,  // [21:21] is the sub-list for extension extendee
-	0,   // [0:21] is the sub-list for field type_name
+	41,  // 14: acquired.v1.SettleUsageResponse.postings:type_name -> acquired.v1.Recharge
+	21,  // 15: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
+	25,  // 16: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
+	26,  // 17: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
+	29,  // 18: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
+	1,   // 19: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
+	32,  // 20: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
+	0,   // 21: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
+	42,  // 22: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
+	2,   // 23: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
+	8,   // 24: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
+	11,  // 25: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
+	13,  // 26: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
+	15,  // 27: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
+	43,  // 28: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
+	44,  // 29: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
+	3,   // 30: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
+	45,  // 31: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
+	46,  // 32: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
+	47,  // 33: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
+	48,  // 34: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
+	49,  // 35: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
+	50,  // 36: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
+	51,  // 37: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
+	52,  // 38: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
+	53,  // 39: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
+	54,  // 40: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
+	55,  // 41: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
+	56,  // 42: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
+	57,  // 43: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
+	58,  // 44: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
+	59,  // 45: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
+	57,  // 46: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
+	60,  // 47: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
+	61,  // 48: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
+	52,  // 49: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
+	62,  // 50: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
+	63,  // 51: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	19,  // 52: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
+	22,  // 53: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
+	23,  // 54: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	64,  // 55: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
+	27,  // 56: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	30,  // 57: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	17,  // 58: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	33,  // 59: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	65,  // 60: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
+	66,  // 61: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
+	67,  // 62: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
+	68,  // 63: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
+	69,  // 64: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
+	6,   // 65: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
+	70,  // 66: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
+	71,  // 67: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
+	72,  // 68: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
+	73,  // 69: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
+	74,  // 70: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
+	75,  // 71: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
+	76,  // 72: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
+	77,  // 73: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
+	78,  // 74: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
+	79,  // 75: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,   // 76: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	9,   // 77: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	12,  // 78: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	14,  // 79: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	16,  // 80: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	80,  // 81: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	81,  // 82: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,   // 83: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	82,  // 84: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
+	83,  // 85: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
+	84,  // 86: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
+	85,  // 87: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
+	86,  // 88: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	86,  // 89: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	87,  // 90: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	88,  // 91: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	89,  // 92: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	90,  // 93: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	91,  // 94: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
+	92,  // 95: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
+	93,  // 96: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
+	94,  // 97: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
+	95,  // 98: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
+	93,  // 99: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
+	96,  // 100: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
+	97,  // 101: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
+	88,  // 102: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	98,  // 103: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	99,  // 104: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	20,  // 105: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	20,  // 106: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
+	24,  // 107: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	100, // 108: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
+	28,  // 109: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	31,  // 110: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	18,  // 111: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	34,  // 112: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	101, // 113: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
+	102, // 114: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
+	103, // 115: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
+	104, // 116: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
+	105, // 117: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
+	7,   // 118: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
+	106, // 119: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
+	107, // 120: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
+	108, // 121: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
+	109, // 122: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
+	110, // 123: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
+	111, // 124: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
+	112, // 125: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
+	113, // 126: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
+	114, // 127: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
+	75,  // [75:128] is the sub-list for method output_type
+	22,  // [22:75] is the sub-list for method input_type
+	22,  // [22:22] is the sub-list for extension type_name
+	22,  // [22:22] is the sub-list for extension extendee
+	0,   // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_proto_init() }

@@ -30,7 +30,10 @@ type VoidUsageRequest struct {
 	Ids []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
 	// For the audit log, 1 to 255 bytes. From format 4, voiding a corrected record requires another reason
 	// than the one for which its predecessor was voided, so that a repeated request cannot void it.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -93,6 +96,13 @@ func (x *VoidUsageRequest) GetReason() string {
 	return ""
 }
 
+func (x *VoidUsageRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type VoidUsageResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Index  uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -101,7 +111,9 @@ type VoidUsageResponse struct {
 	AlreadyVoided uint64        `protobuf:"varint,3,opt,name=already_voided,json=alreadyVoided,proto3" json:"already_voided,omitempty"`
 	Changes       []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
 	// What was refunded for records of jobs, which are paid without a bill.
-	Credits       []*Credited `protobuf:"bytes,5,rep,name=credits,proto3" json:"credits,omitempty"`
+	Credits []*Credited `protobuf:"bytes,5,rep,name=credits,proto3" json:"credits,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,6,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -167,6 +179,13 @@ func (x *VoidUsageResponse) GetChanges() []*BillChange {
 func (x *VoidUsageResponse) GetCredits() []*Credited {
 	if x != nil {
 		return x.Credits
+	}
+	return nil
+}
+
+func (x *VoidUsageResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
 	}
 	return nil
 }
@@ -528,7 +547,10 @@ type StopUsageRequest struct {
 	// When the instance stopped; 0 is now.
 	AtUnixNanos int64 `protobuf:"varint,4,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
 	// For the audit log, 1 to 255 bytes.
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,6,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -598,13 +620,22 @@ func (x *StopUsageRequest) GetReason() string {
 	return ""
 }
 
+func (x *StopUsageRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type StopUsageResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Index       uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	AtUnixNanos int64                  `protobuf:"varint,2,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
 	// The records that stop the instance, with the caller as their source. Void them to undo the stop.
-	Ids           []string      `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
-	Changes       []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Ids     []string      `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
+	Changes []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -663,6 +694,13 @@ func (x *StopUsageResponse) GetIds() []string {
 func (x *StopUsageResponse) GetChanges() []*BillChange {
 	if x != nil {
 		return x.Changes
+	}
+	return nil
+}
+
+func (x *StopUsageResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
 	}
 	return nil
 }
@@ -911,7 +949,9 @@ type CorrectPriceResponse struct {
 	Changes []*BillChange          `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
 	// The correction is large: changes lists only its first step, and the cluster corrects the bills of
 	// the other projects in the background.
-	Continues     bool `protobuf:"varint,3,opt,name=continues,proto3" json:"continues,omitempty"`
+	Continues bool `protobuf:"varint,3,opt,name=continues,proto3" json:"continues,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -965,6 +1005,13 @@ func (x *CorrectPriceResponse) GetContinues() bool {
 		return x.Continues
 	}
 	return false
+}
+
+func (x *CorrectPriceResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
+	}
+	return nil
 }
 
 type WriteOffRequest struct {
@@ -1056,9 +1103,11 @@ func (x *WriteOffRequest) GetUndo() bool {
 }
 
 type WriteOffResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Bills         []*WrittenOff          `protobuf:"bytes,2,rep,name=bills,proto3" json:"bills,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Bills []*WrittenOff          `protobuf:"bytes,2,rep,name=bills,proto3" json:"bills,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1103,6 +1152,13 @@ func (x *WriteOffResponse) GetIndex() uint64 {
 func (x *WriteOffResponse) GetBills() []*WrittenOff {
 	if x != nil {
 		return x.Bills
+	}
+	return nil
+}
+
+func (x *WriteOffResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
 	}
 	return nil
 }
@@ -1294,18 +1350,20 @@ var File_acquired_v1_usage_correction_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_correction_proto_rawDesc = "" +
 	"\n" +
-	"\"acquired/v1/usage_correction.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x1dacquired/v1/usage_funds.proto\"p\n" +
+	"\"acquired/v1/usage_correction.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x1dacquired/v1/usage_funds.proto\"\x8d\x01\n" +
 	"\x10VoidUsageRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x10\n" +
 	"\x03ids\x18\x03 \x03(\tR\x03ids\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xd2\x01\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\x8b\x02\n" +
 	"\x11VoidUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06voided\x18\x02 \x01(\x04R\x06voided\x12%\n" +
 	"\x0ealready_voided\x18\x03 \x01(\x04R\ralreadyVoided\x121\n" +
 	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x125\n" +
-	"\acredits\x18\x05 \x03(\v2\x15.acquired.v1.CreditedB\x04\x80\xa6&\x01R\acredits\"\xd1\x01\n" +
+	"\acredits\x18\x05 \x03(\v2\x15.acquired.v1.CreditedB\x04\x80\xa6&\x01R\acredits\x127\n" +
+	"\bpostings\x18\x06 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\xd1\x01\n" +
 	"\n" +
 	"BillChange\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x12\n" +
@@ -1337,18 +1395,20 @@ const file_acquired_v1_usage_correction_proto_rawDesc = "" +
 	"\bper_hour\x18\b \x01(\tR\aperHour\x12\x12\n" +
 	"\x04unit\x18\t \x01(\tR\x04unit\x12(\n" +
 	"\x10since_unix_nanos\x18\n" +
-	" \x01(\x03R\x0esinceUnixNanos\"\xa0\x01\n" +
+	" \x01(\x03R\x0esinceUnixNanos\"\xbd\x01\n" +
 	"\x10StopUsageRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x1a\n" +
 	"\binstance\x18\x02 \x01(\tR\binstance\x12\x18\n" +
 	"\aproject\x18\x03 \x01(\tR\aproject\x12\"\n" +
 	"\rat_unix_nanos\x18\x04 \x01(\x03R\vatUnixNanos\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x92\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\x06 \x01(\tR\brefundTo\"\xcb\x01\n" +
 	"\x11StopUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\rat_unix_nanos\x18\x02 \x01(\x03R\vatUnixNanos\x12\x10\n" +
 	"\x03ids\x18\x03 \x03(\tR\x03ids\x121\n" +
-	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\"_\n" +
+	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x127\n" +
+	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"_\n" +
 	"\x13WithdrawPlanRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1367,21 +1427,23 @@ const file_acquired_v1_usage_correction_proto_rawDesc = "" +
 	"\aversion\x18\b \x01(\rR\aversion\x12\x16\n" +
 	"\x06reason\x18\t \x01(\tR\x06reason\x12\x14\n" +
 	"\x05class\x18\n" +
-	" \x01(\tR\x05class\"\x83\x01\n" +
+	" \x01(\tR\x05class\"\xbc\x01\n" +
 	"\x14CorrectPriceResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x12\"\n" +
-	"\tcontinues\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\tcontinues\"\xb1\x01\n" +
+	"\tcontinues\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\tcontinues\x127\n" +
+	"\bpostings\x18\x04 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\xb1\x01\n" +
 	"\x0fWriteOffRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
 	"\x04plan\x18\x03 \x01(\tR\x04plan\x12(\n" +
 	"\x10month_unix_nanos\x18\x04 \x01(\x03R\x0emonthUnixNanos\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04undo\x18\x06 \x01(\bR\x04undo\"W\n" +
+	"\x04undo\x18\x06 \x01(\bR\x04undo\"\x90\x01\n" +
 	"\x10WriteOffResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\x05bills\x18\x02 \x03(\v2\x17.acquired.v1.WrittenOffR\x05bills\"d\n" +
+	"\x05bills\x18\x02 \x03(\v2\x17.acquired.v1.WrittenOffR\x05bills\x127\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"d\n" +
 	"\n" +
 	"WrittenOff\x12\x12\n" +
 	"\x04plan\x18\x01 \x01(\tR\x04plan\x12\x14\n" +
@@ -1428,19 +1490,24 @@ var file_acquired_v1_usage_correction_proto_goTypes = []any{
 	(*HoldMonthRequest)(nil),     // 15: acquired.v1.HoldMonthRequest
 	(*HoldMonthResponse)(nil),    // 16: acquired.v1.HoldMonthResponse
 	(*Credited)(nil),             // 17: acquired.v1.Credited
+	(*Recharge)(nil),             // 18: acquired.v1.Recharge
 }
 var file_acquired_v1_usage_correction_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.VoidUsageResponse.changes:type_name -> acquired.v1.BillChange
 	17, // 1: acquired.v1.VoidUsageResponse.credits:type_name -> acquired.v1.Credited
-	5,  // 2: acquired.v1.RunningUsageResponse.instances:type_name -> acquired.v1.RunningInstance
-	2,  // 3: acquired.v1.StopUsageResponse.changes:type_name -> acquired.v1.BillChange
-	2,  // 4: acquired.v1.CorrectPriceResponse.changes:type_name -> acquired.v1.BillChange
-	14, // 5: acquired.v1.WriteOffResponse.bills:type_name -> acquired.v1.WrittenOff
-	6,  // [6:6] is the sub-list for method output_type
-	6,  // [6:6] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	18, // 2: acquired.v1.VoidUsageResponse.postings:type_name -> acquired.v1.Recharge
+	5,  // 3: acquired.v1.RunningUsageResponse.instances:type_name -> acquired.v1.RunningInstance
+	2,  // 4: acquired.v1.StopUsageResponse.changes:type_name -> acquired.v1.BillChange
+	18, // 5: acquired.v1.StopUsageResponse.postings:type_name -> acquired.v1.Recharge
+	2,  // 6: acquired.v1.CorrectPriceResponse.changes:type_name -> acquired.v1.BillChange
+	18, // 7: acquired.v1.CorrectPriceResponse.postings:type_name -> acquired.v1.Recharge
+	14, // 8: acquired.v1.WriteOffResponse.bills:type_name -> acquired.v1.WrittenOff
+	18, // 9: acquired.v1.WriteOffResponse.postings:type_name -> acquired.v1.Recharge
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_correction_proto_init() }

@@ -36,7 +36,10 @@ type CreditRequest struct {
 	// May be empty unless an amount is given and the charges are in several assets.
 	Asset string `protobuf:"bytes,6,opt,name=asset,proto3" json:"asset,omitempty"`
 	// For the statement and the audit log, 1 to 255 bytes.
-	Reason        string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,8,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -120,10 +123,19 @@ func (x *CreditRequest) GetReason() string {
 	return ""
 }
 
+func (x *CreditRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type CreditResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Credits       []*Credited            `protobuf:"bytes,2,rep,name=credits,proto3" json:"credits,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Credits []*Credited            `protobuf:"bytes,2,rep,name=credits,proto3" json:"credits,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -168,6 +180,13 @@ func (x *CreditResponse) GetIndex() uint64 {
 func (x *CreditResponse) GetCredits() []*Credited {
 	if x != nil {
 		return x.Credits
+	}
+	return nil
+}
+
+func (x *CreditResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
 	}
 	return nil
 }
@@ -319,7 +338,9 @@ type PayDebtsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The debts that the funds could have paid.
-	Debts         []*PaidDebt `protobuf:"bytes,2,rep,name=debts,proto3" json:"debts,omitempty"`
+	Debts []*PaidDebt `protobuf:"bytes,2,rep,name=debts,proto3" json:"debts,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -364,6 +385,13 @@ func (x *PayDebtsResponse) GetIndex() uint64 {
 func (x *PayDebtsResponse) GetDebts() []*PaidDebt {
 	if x != nil {
 		return x.Debts
+	}
+	return nil
+}
+
+func (x *PayDebtsResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
 	}
 	return nil
 }
@@ -470,7 +498,10 @@ type ReassignRequest struct {
 	// A time in the month; 0 is now.
 	MonthUnixNanos int64 `protobuf:"varint,3,opt,name=month_unix_nanos,json=monthUnixNanos,proto3" json:"month_unix_nanos,omitempty"`
 	// For the audit log, 1 to 255 bytes. A preview needs none.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -533,10 +564,19 @@ func (x *ReassignRequest) GetReason() string {
 	return ""
 }
 
+func (x *ReassignRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type ReassignResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Changes       []*FundingChange       `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Changes []*FundingChange       `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -581,6 +621,13 @@ func (x *ReassignResponse) GetIndex() uint64 {
 func (x *ReassignResponse) GetChanges() []*FundingChange {
 	if x != nil {
 		return x.Changes
+	}
+	return nil
+}
+
+func (x *ReassignResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
 	}
 	return nil
 }
@@ -669,9 +716,12 @@ type SetClassRequest struct {
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	// 1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-, such as "external". "standard" selects the ordinary
 	// prices, and empty the class of the project above.
-	Class         string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Class string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	// When the class starts, which may be in the past. 0 is now or, for a project's first class, the start
+	// of the current month. Usage that was already counted keeps its class until it is reassigned.
+	StartUnixNanos int64 `protobuf:"varint,3,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SetClassRequest) Reset() {
@@ -716,6 +766,13 @@ func (x *SetClassRequest) GetClass() string {
 		return x.Class
 	}
 	return ""
+}
+
+func (x *SetClassRequest) GetStartUnixNanos() int64 {
+	if x != nil {
+		return x.StartUnixNanos
+	}
+	return 0
 }
 
 type SetClassResponse struct {
@@ -945,7 +1002,16 @@ type RechargesRequest struct {
 	// A time in the month of the usage; 0 is now.
 	MonthUnixNanos int64 `protobuf:"varint,2,opt,name=month_unix_nanos,json=monthUnixNanos,proto3" json:"month_unix_nanos,omitempty"`
 	// The cursor of the previous page.
-	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Returns the month's postings, which never change once the month is closed. Otherwise the rows show
+	// who has paid for the month's usage as of today, and change with every later correction.
+	Final bool `protobuf:"varint,4,opt,name=final,proto3" json:"final,omitempty"`
+	// "day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as these
+	// are kept. It cannot be combined with final.
+	By string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	// Only the rows of this account, or of the allocation with this id.
+	Account       string `protobuf:"bytes,6,opt,name=account,proto3" json:"account,omitempty"`
+	Allocation    string `protobuf:"bytes,7,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -997,6 +1063,34 @@ func (x *RechargesRequest) GetMonthUnixNanos() int64 {
 func (x *RechargesRequest) GetCursor() string {
 	if x != nil {
 		return x.Cursor
+	}
+	return ""
+}
+
+func (x *RechargesRequest) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
+func (x *RechargesRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RechargesRequest) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *RechargesRequest) GetAllocation() string {
+	if x != nil {
+		return x.Allocation
 	}
 	return ""
 }
@@ -1084,7 +1178,25 @@ type Recharge struct {
 	Amount   string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	Asset    string `protobuf:"bytes,6,opt,name=asset,proto3" json:"asset,omitempty"`
 	// Set if the account is that of an allocation.
-	Allocation    string `protobuf:"bytes,7,opt,name=allocation,proto3" json:"allocation,omitempty"`
+	Allocation string `protobuf:"bytes,7,opt,name=allocation,proto3" json:"allocation,omitempty"`
+	// Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
+	// "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet, and is in no file.
+	Kind string `protobuf:"bytes,8,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The month of the usage, such as "2027-01". For a correction it can be earlier than that of the file.
+	UsageMonth string `protobuf:"bytes,9,opt,name=usage_month,json=usageMonth,proto3" json:"usage_month,omitempty"`
+	// The reason for a correction.
+	Reason string `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The ids of the jobs or records that were corrected.
+	Jobs []string `protobuf:"bytes,11,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// The account that had paid, if the refund went to another.
+	InPlaceOf string `protobuf:"bytes,12,opt,name=in_place_of,json=inPlaceOf,proto3" json:"in_place_of,omitempty"`
+	// The month whose file has the posting.
+	FileMonth string `protobuf:"bytes,13,opt,name=file_month,json=fileMonth,proto3" json:"file_month,omitempty"`
+	// With by: the days (UTC) on which the usage began and ended.
+	FirstDay string `protobuf:"bytes,14,opt,name=first_day,json=firstDay,proto3" json:"first_day,omitempty"`
+	LastDay  string `protobuf:"bytes,15,opt,name=last_day,json=lastDay,proto3" json:"last_day,omitempty"`
+	// With by "job": who ran the job.
+	Person        string `protobuf:"bytes,16,opt,name=person,proto3" json:"person,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1164,6 +1276,69 @@ func (x *Recharge) GetAsset() string {
 func (x *Recharge) GetAllocation() string {
 	if x != nil {
 		return x.Allocation
+	}
+	return ""
+}
+
+func (x *Recharge) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Recharge) GetUsageMonth() string {
+	if x != nil {
+		return x.UsageMonth
+	}
+	return ""
+}
+
+func (x *Recharge) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Recharge) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *Recharge) GetInPlaceOf() string {
+	if x != nil {
+		return x.InPlaceOf
+	}
+	return ""
+}
+
+func (x *Recharge) GetFileMonth() string {
+	if x != nil {
+		return x.FileMonth
+	}
+	return ""
+}
+
+func (x *Recharge) GetFirstDay() string {
+	if x != nil {
+		return x.FirstDay
+	}
+	return ""
+}
+
+func (x *Recharge) GetLastDay() string {
+	if x != nil {
+		return x.LastDay
+	}
+	return ""
+}
+
+func (x *Recharge) GetPerson() string {
+	if x != nil {
+		return x.Person
 	}
 	return ""
 }
@@ -1288,7 +1463,7 @@ var File_acquired_v1_usage_funds_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\n" +
-	"\x1dacquired/v1/usage_funds.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xc9\x01\n" +
+	"\x1dacquired/v1/usage_funds.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xe6\x01\n" +
 	"\rCreditRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -1296,10 +1471,12 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x10month_unix_nanos\x18\x04 \x01(\x03R\x0emonthUnixNanos\x12\x16\n" +
 	"\x06amount\x18\x05 \x01(\tR\x06amount\x12\x14\n" +
 	"\x05asset\x18\x06 \x01(\tR\x05asset\x12\x16\n" +
-	"\x06reason\x18\a \x01(\tR\x06reason\"W\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\b \x01(\tR\brefundTo\"\x90\x01\n" +
 	"\x0eCreditResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12/\n" +
-	"\acredits\x18\x02 \x03(\v2\x15.acquired.v1.CreditedR\acredits\"R\n" +
+	"\acredits\x18\x02 \x03(\v2\x15.acquired.v1.CreditedR\acredits\x127\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"R\n" +
 	"\bCredited\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\tR\x06amount\x12\x14\n" +
@@ -1311,10 +1488,11 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"allocation\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\tR\aaccount\x12\x1a\n" +
 	"\bresource\x18\x04 \x01(\tR\bresource\x12(\n" +
-	"\x10month_unix_nanos\x18\x05 \x01(\x03R\x0emonthUnixNanos\"U\n" +
+	"\x10month_unix_nanos\x18\x05 \x01(\x03R\x0emonthUnixNanos\"\x8e\x01\n" +
 	"\x10PayDebtsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12+\n" +
-	"\x05debts\x18\x02 \x03(\v2\x15.acquired.v1.PaidDebtR\x05debts\"\xa6\x01\n" +
+	"\x05debts\x18\x02 \x03(\v2\x15.acquired.v1.PaidDebtR\x05debts\x127\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\xa6\x01\n" +
 	"\bPaidDebt\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -1322,15 +1500,17 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x05month\x18\x04 \x01(\tR\x05month\x12\x12\n" +
 	"\x04paid\x18\x05 \x01(\tR\x04paid\x12\x10\n" +
 	"\x03due\x18\x06 \x01(\tR\x03due\x12\x14\n" +
-	"\x05asset\x18\a \x01(\tR\x05asset\"\x89\x01\n" +
+	"\x05asset\x18\a \x01(\tR\x05asset\"\xa6\x01\n" +
 	"\x0fReassignRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12(\n" +
 	"\x10month_unix_nanos\x18\x03 \x01(\x03R\x0emonthUnixNanos\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"^\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\x97\x01\n" +
 	"\x10ReassignResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x124\n" +
-	"\achanges\x18\x02 \x03(\v2\x1a.acquired.v1.FundingChangeR\achanges\"\x8d\x01\n" +
+	"\achanges\x18\x02 \x03(\v2\x1a.acquired.v1.FundingChangeR\achanges\x127\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\x8d\x01\n" +
 	"\rFundingChange\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
@@ -1338,10 +1518,11 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\n" +
 	"difference\x18\x04 \x01(\tR\n" +
 	"difference\x12\x14\n" +
-	"\x05asset\x18\x05 \x01(\tR\x05asset\"A\n" +
+	"\x05asset\x18\x05 \x01(\tR\x05asset\"k\n" +
 	"\x0fSetClassRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
-	"\x05class\x18\x02 \x01(\tR\x05class\"P\n" +
+	"\x05class\x18\x02 \x01(\tR\x05class\x12(\n" +
+	"\x10start_unix_nanos\x18\x03 \x01(\x03R\x0estartUnixNanos\"P\n" +
 	"\x10SetClassResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x02 \x01(\x03R\rfromUnixNanos\"*\n" +
@@ -1354,16 +1535,22 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x03 \x01(\x03R\rfromUnixNanos\x12(\n" +
-	"\x10until_unix_nanos\x18\x04 \x01(\x03R\x0euntilUnixNanos\"n\n" +
+	"\x10until_unix_nanos\x18\x04 \x01(\x03R\x0euntilUnixNanos\"\xce\x01\n" +
 	"\x10RechargesRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12(\n" +
 	"\x10month_unix_nanos\x18\x02 \x01(\x03R\x0emonthUnixNanos\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"\x8e\x01\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x14\n" +
+	"\x05final\x18\x04 \x01(\bR\x05final\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12\x18\n" +
+	"\aaccount\x18\x06 \x01(\tR\aaccount\x12\x1e\n" +
+	"\n" +
+	"allocation\x18\a \x01(\tR\n" +
+	"allocation\"\x8e\x01\n" +
 	"\x11RechargesResponse\x12\x14\n" +
 	"\x05month\x18\x01 \x01(\tR\x05month\x12 \n" +
 	"\vprovisional\x18\x02 \x01(\bR\vprovisional\x12)\n" +
 	"\x04rows\x18\x03 \x03(\v2\x15.acquired.v1.RechargeR\x04rows\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xcb\x01\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xf1\x03\n" +
 	"\bRecharge\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1b\n" +
 	"\tcost_code\x18\x02 \x01(\tR\bcostCode\x12\x18\n" +
@@ -1373,7 +1560,19 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x05asset\x18\x06 \x01(\tR\x05asset\x12$\n" +
 	"\n" +
 	"allocation\x18\a \x01(\tB\x04\x80\xa6&\x01R\n" +
-	"allocation\"u\n" +
+	"allocation\x12\x18\n" +
+	"\x04kind\x18\b \x01(\tB\x04\x80\xa6&\x01R\x04kind\x12%\n" +
+	"\vusage_month\x18\t \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"usageMonth\x12\x1c\n" +
+	"\x06reason\x18\n" +
+	" \x01(\tB\x04\x80\xa6&\x01R\x06reason\x12\x18\n" +
+	"\x04jobs\x18\v \x03(\tB\x04\x80\xa6&\x01R\x04jobs\x12$\n" +
+	"\vin_place_of\x18\f \x01(\tB\x04\x80\xa6&\x01R\tinPlaceOf\x12#\n" +
+	"\n" +
+	"file_month\x18\r \x01(\tB\x04\x80\xa6&\x01R\tfileMonth\x12!\n" +
+	"\tfirst_day\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\bfirstDay\x12\x1f\n" +
+	"\blast_day\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\alastDay\x12\x1c\n" +
+	"\x06person\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x06person\"u\n" +
 	"\x13UsageReceiptRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12(\n" +
@@ -1418,15 +1617,18 @@ var file_acquired_v1_usage_funds_proto_goTypes = []any{
 }
 var file_acquired_v1_usage_funds_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.CreditResponse.credits:type_name -> acquired.v1.Credited
-	5,  // 1: acquired.v1.PayDebtsResponse.debts:type_name -> acquired.v1.PaidDebt
-	8,  // 2: acquired.v1.ReassignResponse.changes:type_name -> acquired.v1.FundingChange
-	13, // 3: acquired.v1.ClassesResponse.periods:type_name -> acquired.v1.ClassPeriod
-	16, // 4: acquired.v1.RechargesResponse.rows:type_name -> acquired.v1.Recharge
-	5,  // [5:5] is the sub-list for method output_type
-	5,  // [5:5] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	16, // 1: acquired.v1.CreditResponse.postings:type_name -> acquired.v1.Recharge
+	5,  // 2: acquired.v1.PayDebtsResponse.debts:type_name -> acquired.v1.PaidDebt
+	16, // 3: acquired.v1.PayDebtsResponse.postings:type_name -> acquired.v1.Recharge
+	8,  // 4: acquired.v1.ReassignResponse.changes:type_name -> acquired.v1.FundingChange
+	16, // 5: acquired.v1.ReassignResponse.postings:type_name -> acquired.v1.Recharge
+	13, // 6: acquired.v1.ClassesResponse.periods:type_name -> acquired.v1.ClassPeriod
+	16, // 7: acquired.v1.RechargesResponse.rows:type_name -> acquired.v1.Recharge
+	8,  // [8:8] is the sub-list for method output_type
+	8,  // [8:8] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_funds_proto_init() }

@@ -303,7 +303,10 @@ type UndoImportRequest struct {
 	// For the audit log, 1 to 255 bytes.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// How many records the call takes back: at most 1000; 0 means 100.
-	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -366,6 +369,13 @@ func (x *UndoImportRequest) GetLimit() uint32 {
 	return 0
 }
 
+func (x *UndoImportRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type UndoImportResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -377,7 +387,9 @@ type UndoImportResponse struct {
 	More bool `protobuf:"varint,5,opt,name=more,proto3" json:"more,omitempty"`
 	// In the last response: how many of the import's records were not taken back, because they had been
 	// voided, moved or charged by another import, or are no longer kept.
-	LeftAlone     uint64 `protobuf:"varint,6,opt,name=left_alone,json=leftAlone,proto3" json:"left_alone,omitempty"`
+	LeftAlone uint64 `protobuf:"varint,6,opt,name=left_alone,json=leftAlone,proto3" json:"left_alone,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,7,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -454,11 +466,18 @@ func (x *UndoImportResponse) GetLeftAlone() uint64 {
 	return 0
 }
 
+func (x *UndoImportResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
+	}
+	return nil
+}
+
 var File_acquired_v1_usage_import_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/v1/usage_import.proto\x12\vacquired.v1\x1a\"acquired/v1/usage_correction.proto\"\\\n" +
+	"\x1eacquired/v1/usage_import.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\"\\\n" +
 	"\vImportLabel\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12%\n" +
@@ -477,12 +496,13 @@ const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12,\n" +
 	"\x12started_unix_nanos\x18\x04 \x01(\x03R\x10startedUnixNanos\x12\x18\n" +
 	"\acounted\x18\x05 \x01(\x04R\acounted\x12\x14\n" +
-	"\x05state\x18\x06 \x01(\tR\x05state\"q\n" +
+	"\x05state\x18\x06 \x01(\tR\x05state\"\x8e\x01\n" +
 	"\x11UndoImportRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"\xc6\x01\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1b\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xff\x01\n" +
 	"\x12UndoImportResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06undone\x18\x02 \x01(\x04R\x06undone\x12\x1c\n" +
@@ -490,7 +510,8 @@ const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x12\x12\n" +
 	"\x04more\x18\x05 \x01(\bR\x04more\x12\x1d\n" +
 	"\n" +
-	"left_alone\x18\x06 \x01(\x04R\tleftAloneB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"left_alone\x18\x06 \x01(\x04R\tleftAlone\x127\n" +
+	"\bpostings\x18\a \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostingsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_import_proto_rawDescOnce sync.Once
@@ -513,15 +534,17 @@ var file_acquired_v1_usage_import_proto_goTypes = []any{
 	(*UndoImportRequest)(nil),    // 4: acquired.v1.UndoImportRequest
 	(*UndoImportResponse)(nil),   // 5: acquired.v1.UndoImportResponse
 	(*BillChange)(nil),           // 6: acquired.v1.BillChange
+	(*Recharge)(nil),             // 7: acquired.v1.Recharge
 }
 var file_acquired_v1_usage_import_proto_depIdxs = []int32{
 	3, // 0: acquired.v1.UsageImportsResponse.imports:type_name -> acquired.v1.UsageImport
 	6, // 1: acquired.v1.UndoImportResponse.changes:type_name -> acquired.v1.BillChange
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	7, // 2: acquired.v1.UndoImportResponse.postings:type_name -> acquired.v1.Recharge
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_import_proto_init() }
@@ -529,7 +552,9 @@ func file_acquired_v1_usage_import_proto_init() {
 	if File_acquired_v1_usage_import_proto != nil {
 		return
 	}
+	file_acquired_v1_options_proto_init()
 	file_acquired_v1_usage_correction_proto_init()
+	file_acquired_v1_usage_funds_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

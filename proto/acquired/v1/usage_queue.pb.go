@@ -816,7 +816,10 @@ type RefundSlurmJobsRequest struct {
 	// 1 to 1000. A JobIDRaw names all runs of a job that have been charged, and JOBID-SUBMITTIME one run.
 	Jobs []string `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// For the job list and the audit log, 1 to 255 bytes.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -879,6 +882,13 @@ func (x *RefundSlurmJobsRequest) GetReason() string {
 	return ""
 }
 
+func (x *RefundSlurmJobsRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type MoveSlurmJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RefundSlurmJobsRequest.
@@ -888,7 +898,10 @@ type MoveSlurmJobsRequest struct {
 	// The project that is charged instead.
 	To string `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
 	// For the audit log, at most 255 bytes.
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
+	// revenue account.
+	RefundTo      string `protobuf:"bytes,6,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -958,14 +971,23 @@ func (x *MoveSlurmJobsRequest) GetReason() string {
 	return ""
 }
 
+func (x *MoveSlurmJobsRequest) GetRefundTo() string {
+	if x != nil {
+		return x.RefundTo
+	}
+	return ""
+}
+
 type CorrectSlurmJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The runs that were refunded or moved, as JOBID-SUBMITTIME.
 	Runs []string `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`
 	// The runs that had been refunded before, or that are already in the project.
-	Unchanged     []string      `protobuf:"bytes,3,rep,name=unchanged,proto3" json:"unchanged,omitempty"`
-	Changes       []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Unchanged []string      `protobuf:"bytes,3,rep,name=unchanged,proto3" json:"unchanged,omitempty"`
+	Changes   []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The postings that the call made, and the refunds that it left owed.
+	Postings      []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1028,11 +1050,18 @@ func (x *CorrectSlurmJobsResponse) GetChanges() []*BillChange {
 	return nil
 }
 
+func (x *CorrectSlurmJobsResponse) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
+	}
+	return nil
+}
+
 var File_acquired_v1_usage_queue_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x1dacquired/v1/usage_queue.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\"\xe4\x01\n" +
+	"\x1dacquired/v1/usage_queue.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\"\xe4\x01\n" +
 	"\x12ReportQueueRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x1c\n" +
 	"\tconnector\x18\x02 \x01(\tR\tconnector\x12&\n" +
@@ -1106,23 +1135,26 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x10start_unix_nanos\x18\x13 \x01(\x03R\x0estartUnixNanos\x12$\n" +
 	"\x0eend_unix_nanos\x18\x14 \x01(\x03R\fendUnixNanos\x12\x12\n" +
 	"\x04cost\x18\x15 \x01(\tR\x04cost\x12\x14\n" +
-	"\x05asset\x18\x16 \x01(\tR\x05asset\"z\n" +
+	"\x05asset\x18\x16 \x01(\tR\x05asset\"\x97\x01\n" +
 	"\x16RefundSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
 	"\x04jobs\x18\x03 \x03(\tR\x04jobs\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x88\x01\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xa5\x01\n" +
 	"\x14MoveSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
 	"\x04jobs\x18\x03 \x03(\tR\x04jobs\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x95\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1b\n" +
+	"\trefund_to\x18\x06 \x01(\tR\brefundTo\"\xce\x01\n" +
 	"\x18CorrectSlurmJobsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04runs\x18\x02 \x03(\tR\x04runs\x12\x1c\n" +
 	"\tunchanged\x18\x03 \x03(\tR\tunchanged\x121\n" +
-	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achangesB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x127\n" +
+	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostingsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_queue_proto_rawDescOnce sync.Once
@@ -1149,17 +1181,19 @@ var file_acquired_v1_usage_queue_proto_goTypes = []any{
 	(*MoveSlurmJobsRequest)(nil),     // 8: acquired.v1.MoveSlurmJobsRequest
 	(*CorrectSlurmJobsResponse)(nil), // 9: acquired.v1.CorrectSlurmJobsResponse
 	(*BillChange)(nil),               // 10: acquired.v1.BillChange
+	(*Recharge)(nil),                 // 11: acquired.v1.Recharge
 }
 var file_acquired_v1_usage_queue_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.ReportQueueRequest.jobs:type_name -> acquired.v1.QueuedJob
 	6,  // 1: acquired.v1.SlurmJobsResponse.jobs:type_name -> acquired.v1.SlurmJob
 	5,  // 2: acquired.v1.SlurmJobsResponse.queues:type_name -> acquired.v1.SlurmQueue
 	10, // 3: acquired.v1.CorrectSlurmJobsResponse.changes:type_name -> acquired.v1.BillChange
-	4,  // [4:4] is the sub-list for method output_type
-	4,  // [4:4] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	11, // 4: acquired.v1.CorrectSlurmJobsResponse.postings:type_name -> acquired.v1.Recharge
+	5,  // [5:5] is the sub-list for method output_type
+	5,  // [5:5] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_queue_proto_init() }
@@ -1169,6 +1203,7 @@ func file_acquired_v1_usage_queue_proto_init() {
 	}
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_usage_correction_proto_init()
+	file_acquired_v1_usage_funds_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
