@@ -43,6 +43,10 @@ type Record struct {
 	// Origin and Slurm are empty before format 4.
 	Origin ImportOrigin
 	Slurm  SlurmMark
+	// Item tells apart the items of its bill that have the same days. It is 0 before format 5.
+	Item uint32
+	// Person is the Born of the principal that the consumer named when the record was counted, or 0.
+	Person uint64
 }
 
 // Fields is its [kv.Layout].
@@ -55,7 +59,8 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	}
 	f = f.Int(&r.Counted, &r.Month).Uint32(&r.Version)
 	f = kv.List(f, &r.Quantities, 2*schema.MaxMetrics, schema.BigField).Text(&r.Region).Bool(&r.Paid)
-	unmarked := r.Origin == ImportOrigin{} && r.Slurm == SlurmMark{}
+	unlinked := r.Item == 0 && r.Person == 0
+	unmarked := r.Origin == ImportOrigin{} && r.Slurm == SlurmMark{} && unlinked
 	if f.End(!r.Backdated && r.Fingerprint == [16]byte{} && r.Void.When == 0 && r.Part == 0 && unmarked) {
 		return f
 	}
@@ -71,7 +76,11 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	if f.End(unmarked) {
 		return f
 	}
-	return f.With(r.Origin.fields, r.Slurm.fields)
+	f = f.With(r.Origin.fields, r.Slurm.fields)
+	if f.End(unlinked) {
+		return f
+	}
+	return f.Uint32(&r.Item).Uint(&r.Person)
 }
 
 // RecordKey orders records by when the usage ended, and then as they came.
