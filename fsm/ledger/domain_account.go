@@ -23,6 +23,8 @@ type Amounts struct {
 	Free, Reserved money.Amount
 	// Reservable is how much a new hold could take. It is 0 for a frozen account.
 	Reservable money.Amount
+	// Frozen reports that the account can neither pay nor receive until it is unfrozen.
+	Frozen bool
 }
 
 // AmountsOf returns the amounts of the account with a path and an id, or zeros if there is none.
@@ -31,6 +33,7 @@ func AmountsOf(r kv.Reader, p path.Path, id command.ID, now int64) (of Amounts) 
 	if !ok || a.id != id {
 		return of
 	}
+	of.Frozen = a.state == frozen
 	of.Free, _ = a.availableForHold(false)
 	if of.Reserved = a.debitsPending; a.state != open {
 		return of

@@ -94,6 +94,17 @@ func PayFor(tx *command.Tx, name, description string, debits []path.Path, credit
 	return money.Parse(made.amount, scale)
 }
 
+// PayInFull moves a whole amount, or returns the reason why it cannot.
+func PayInFull(tx *command.Tx, name, description string, debit, credit path.Path, amount money.Amount) error {
+	_, _, scale, err := AccountAt(tx, debit)
+	if err != nil {
+		return err
+	}
+	return escrow(tx, &pb.Transfer{
+		Id: name, Debit: string(debit), Credit: string(credit), Amount: amount.Format(scale), Description: fitDescription(description),
+	})
+}
+
 // fitDescription shortens an ASCII text to the limit of a description, and marks the cut.
 func fitDescription(text string) string {
 	if len(text) <= MaxDescription {

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -44,7 +45,7 @@ func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amoun
 // Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
 // error, the command must be refused.
 func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb.Credited, error) {
-	return meter.Item(it).Refund(tx, amount, reason)
+	return meter.Item(it).Refund(tx, amount, &posting.Cause{Reason: reason})
 }
 
 // ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.

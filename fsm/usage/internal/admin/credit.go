@@ -15,6 +15,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -157,7 +158,7 @@ func (c *crediting) give(d bill.Debt) error {
 		if one.Asset != d.Asset || amount.Sign() == 0 {
 			continue
 		}
-		credits, err := one.Refund(c.tx, money.FromBig(amount), c.reason)
+		credits, err := one.Refund(c.tx, money.FromBig(amount), &posting.Cause{Reason: c.reason})
 		if err != nil {
 			return err
 		}

@@ -12,9 +12,9 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // Capture is what a reservation, of jobs or of prepaid storage, paid for one month. It outlives its
@@ -130,7 +130,7 @@ func (c *Capture) Paid() (sum money.Amount) {
 
 // Refund returns an amount, which is at most what was paid, to the accounts in proportion to their
 // payments. If it returns an error, the command must be refused.
-func (c *Capture) Refund(tx *command.Tx, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
+func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cause) (credits []*pb.Credited, err error) {
 	c.Payments = slices.Clone(c.Payments)
 	var weights schema.Amounts
 	for _, p := range c.Payments {
@@ -141,16 +141,9 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, reason string) (cr
 		if part.IsZero() {
 			continue
 		}
-		to, ok := RefundTarget(tx, p.Account, p.Of.Path, c.Asset)
-		if !ok {
-			return nil, fault.Conflict.New("%s, which paid, is closed, and no payer can take the refund in its place",
-				p.Account.Path).With("path", string(p.Account.Path))
-		}
-		c.Refunds++
-		step := c.Key.name + "/refund/" + schema.MonthName(c.Key.month) + "/" + strconv.FormatUint(c.Refunds, 10)
-		if moved := TransferUpTo(tx, step, c.describeRefund(), c.Payee, to, part); moved != part {
-			return nil, fault.Insufficient.New("%s %s must move from %s to %s, but only %s can: check the balance, and that neither account is frozen or closed",
-				part.Format(c.Scale), c.Asset, c.Payee.Path, to.Path, moved.Format(c.Scale)).With("path", string(c.Payee.Path))
+		to, err := c.payBack(tx, cause, p, part)
+		if err != nil {
+			return nil, err
 		}
 		p.Amount = schema.SubOrZero(p.Amount, part)
 		if p.Of.Find(tx) != nil {
@@ -158,12 +151,22 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, reason string) (cr
 		}
 		UpdateAllocationOf(tx, p.Account)
 		if c.Purpose.Project.Born != 0 {
-			ledger.Expense{Purpose: c.Purpose, Account: to.Path, Asset: c.Asset, Refund: true, Amount: part, Reason: reason}.Record(tx)
+			ledger.Expense{Purpose: c.Purpose, Account: to.Path, Asset: c.Asset, Refund: true, Amount: part, Reason: cause.Reason}.Record(tx)
 		}
 		credits = append(credits, &pb.Credited{Account: string(to.Path), Amount: part.Format(c.Scale), Asset: c.Asset})
 	}
 	Captures.Put(tx.Tx, *c)
 	return credits, nil
+}
+
+// payBack moves a part of a payment back, and returns the account that got it.
+func (c *Capture) payBack(tx *command.Tx, cause *posting.Cause, p *CapturedPayment, part money.Amount) (project.Paying, error) {
+	c.Refunds++
+	step := c.Key.name + "/refund/" + schema.MonthName(c.Key.month) + "/" + strconv.FormatUint(c.Refunds, 10)
+	if tx.Format < posting.Format {
+		return c.payBackFormat4(tx, step, p, part)
+	}
+	return Refund(tx, cause, step, c.describeRefund(), c.Payee, p.Account, part)
 }
 
 func (c *Capture) describeRefund() string {

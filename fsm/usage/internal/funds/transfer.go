@@ -7,7 +7,6 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/tree"
 )
 
 // TransferUpTo moves as much of an amount as the accounts allow, and returns how much that was.
@@ -20,26 +19,6 @@ func TransferUpTo(tx *command.Tx, step, description string, from, to project.Pay
 		return money.Amount{}
 	}
 	return moved
-}
-
-// RefundTarget returns the account that takes a refund: the one that paid or, if that is closed, its
-// allocation's source or an account of the present payer of the project.
-func RefundTarget(tx *command.Tx, paid project.Paying, of path.Path, asset string) (to project.Paying, ok bool) {
-	if IsOpen(tx, paid) {
-		return paid, true
-	}
-	if a, ok := AllocationOfAccount(tx, paid.ID); ok {
-		return a.Source, IsOpen(tx, a.Source)
-	}
-	for ; of != "" && tree.IsProject(of); of = of.Parent() {
-		payer, _ := project.OwnPayer(tx, of, tx.Time)
-		for _, account := range payer.Accounts {
-			if payer.Asset == asset && IsOpen(tx, account) {
-				return account, true
-			}
-		}
-	}
-	return to, false
 }
 
 // IsOpen reports whether an account still exists, and has not been replaced by a namesake.

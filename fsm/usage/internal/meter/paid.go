@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -91,7 +92,7 @@ func (p *Paid) submitted() SubmittedRecord {
 
 // refundPaidRecord gives back what a record cost that another domain charged for, and takes it out of
 // the reports. The record must have been deleted. If it returns an error, the command must be refused.
-func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Credited, error) {
+func refundPaidRecord(tx *command.Tx, r *bill.Record, cause *posting.Cause) ([]*pb.Credited, error) {
 	charge, ok := recordCharges.Get(tx, r.Seen)
 	if !ok {
 		return nil, r.CannotBeVoided()
@@ -107,7 +108,7 @@ func refundPaidRecord(tx *command.Tx, r *bill.Record, reason string) ([]*pb.Cred
 	if err := batch.uncount([]bill.Record{*r}); err != nil || charge.Item.Purchase == "" {
 		return nil, err
 	}
-	return charge.Item.refundVoided(tx, charge.Cost, reason)
+	return charge.Item.refundVoided(tx, charge.Cost, cause)
 }
 
 // adjustPaid changes a total of usage that another domain charged for, and its line.

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 )
@@ -87,7 +88,7 @@ func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amoun
 
 // Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
 // error, the command must be refused.
-func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb.Credited, error) {
+func (it Item) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cause) ([]*pb.Credited, error) {
 	parts := money.FromBig(new(big.Int).Mul(amount.Big(), schema.Pow10(9)))
 	rows := it.refunds(tx)
 	rows[0].unmatched = schema.AddAmounts(rows[0].unmatched, parts)
@@ -95,12 +96,12 @@ func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb
 		row.total = schema.AddAmounts(row.total, parts)
 		refundedItems.Put(tx.Tx, row)
 	}
-	return refundPurchase(tx, it.Purchase, amount, reason)
+	return refundPurchase(tx, it.Purchase, amount, cause)
 }
 
 // refundVoided gives back the cost of some of the item's usage, in parts, less what Refund has already
 // given for the item or its group. Fractions of a minor unit add up over the voids of a group.
-func (it Item) refundVoided(tx *command.Tx, cost money.Amount, reason string) ([]*pb.Credited, error) {
+func (it Item) refundVoided(tx *command.Tx, cost money.Amount, cause *posting.Cause) ([]*pb.Credited, error) {
 	var before, after money.Amount // of the last row, which is the group's if there is one
 	for _, row := range it.refunds(tx) {
 		matched := schema.MinAmount(cost, row.unmatched)
@@ -110,7 +111,7 @@ func (it Item) refundVoided(tx *command.Tx, cost money.Amount, reason string) ([
 		refundedItems.Put(tx.Tx, row)
 	}
 	amount := schema.SubOrZero(wholeUnits(after), wholeUnits(before))
-	return refundPurchase(tx, it.Purchase, schema.MinAmount(amount, paidFor(tx, it.Purchase)), reason)
+	return refundPurchase(tx, it.Purchase, schema.MinAmount(amount, paidFor(tx, it.Purchase)), cause)
 }
 
 // paidFor returns what a purchase paid, less refunds and credits.
@@ -122,14 +123,14 @@ func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
 }
 
 // refundPurchase refunds the latest captures first.
-func refundPurchase(tx *command.Tx, name string, amount money.Amount, reason string) (credits []*pb.Credited, err error) {
+func refundPurchase(tx *command.Tx, name string, amount money.Amount, cause *posting.Cause) (credits []*pb.Credited, err error) {
 	refundForCap(tx, name, amount)
 	for _, c := range slices.Backward(funds.CapturesOf(tx, name)) {
 		part := schema.MinAmount(amount, c.Paid())
 		if part.IsZero() {
 			continue
 		}
-		more, err := c.Refund(tx, part, reason)
+		more, err := c.Refund(tx, part, cause)
 		if err != nil {
 			return nil, err
 		}

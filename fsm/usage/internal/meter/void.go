@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -108,7 +109,7 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsa
 			billed = append(billed, r)
 			continue
 		}
-		refunds, err := refundPaidRecord(tx, &r, reason)
+		refunds, err := refundPaidRecord(tx, &r, &posting.Cause{Reason: reason})
 		if err != nil {
 			return nil, err
 		}

@@ -17,6 +17,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -24,9 +25,6 @@ import (
 
 // Recharges lists which accounts paid for the usage of a month, whenever they paid.
 var Recharges = command.DefineQuery(&schema.Commands, "usage.recharges", maySeeRecharges, listRecharges)
-
-// costCodeTag is the annotation by which a finance office knows an account.
-const costCodeTag = "cost-code"
 
 func maySeeRecharges(_ kv.Reader, req *pb.RechargesRequest) ([]command.Need, error) {
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
@@ -77,7 +75,7 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 				row.Account = told.Of(key.account.Path)
 			}
 			if row.Account != "" && row.Account == string(key.account.Path) {
-				row.CostCode = costCodeOf(v, key.account)
+				row.CostCode = posting.CostCodeOf(v, key.account, v.Time)
 			}
 			if a, ok := funds.AllocationOfAccount(v, key.account.ID); ok {
 				row.Allocation = a.Name()
@@ -124,20 +122,4 @@ func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tall
 		sums.Add(rechargeKey{account, e.Resource, e.Asset}, amount)
 	}
 	return sums
-}
-
-// costCodeOf returns the cost code of an account, or of the nearest node above it that has one.
-func costCodeOf(v *command.Reading, account project.Paying) string {
-	p := account.Path
-	if !funds.IsOpen(v, account) { // an account that has taken its path has a code of its own
-		p = p.Parent()
-	}
-	for ; p != path.Root; p = p.Parent() {
-		for _, text := range tree.Texts(v, p) {
-			if text.Tag == costCodeTag && text.InForce(v.Time) {
-				return text.Text
-			}
-		}
-	}
-	return ""
 }

@@ -1,0 +1,87 @@
+package posting
+
+import (
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Cause is a command that moves money, with the postings that it has made. Background work uses nil.
+type Cause struct {
+	Reason string
+	// Jobs has the ids of the jobs or records that are being corrected.
+	Jobs []string
+	// RefundTo takes the refunds of frozen and closed accounts. It may be zero.
+	RefundTo project.Paying
+
+	made      []Posting
+	positions map[Key]int
+}
+
+// NewCause returns the cause of a command. refundTo is empty, or the path of an account that the caller
+// may View.
+func NewCause(tx *command.Tx, reason, refundTo string) (*Cause, error) {
+	if refundTo == "" {
+		return &Cause{Reason: reason}, nil
+	}
+	p, err := path.ParseBelow(tree.Accounts, "account", refundTo)
+	if err != nil {
+		return nil, err
+	}
+	if err := acl.Allow(tx, &tx.Caller, tx.Time, []command.Need{{Operation: command.View, Path: p}}); err != nil {
+		return nil, err
+	}
+	id, _, _, err := ledger.AccountAt(tx, p)
+	if err != nil {
+		return nil, err
+	}
+	return &Cause{Reason: reason, RefundTo: project.Paying{ID: id, Path: p}}, nil
+}
+
+// Post adds a posting to the file of its usage month or, if that is closed, to the first open file.
+func (c *Cause) Post(tx *command.Tx, p Posting) {
+	if !p.prepare(tx) {
+		return
+	}
+	if p.Kind != RefundOwed {
+		p.FileMonth = max(p.UsageMonth, schema.FirstOpenMonth(tx, tx.Time))
+		p.store(tx)
+	}
+	if c != nil {
+		c.remember(p)
+	}
+}
+
+func (c *Cause) remember(p Posting) {
+	if c.positions == nil {
+		c.positions = make(map[Key]int)
+	}
+	key, amount := p.Key(), p.Amount
+	i, ok := c.positions[key]
+	if !ok {
+		i = len(c.made)
+		c.positions[key] = i
+		p.Amount = nil
+		c.made = append(c.made, p)
+	}
+	c.made[i].Amount = schema.Add(c.made[i].Amount, amount)
+}
+
+// Describe returns the postings for the command's response.
+func (c *Cause) Describe(tx *command.Tx) (rows []*pb.Recharge) {
+	if c == nil || len(c.made) == 0 {
+		return nil
+	}
+	told := acl.NamesFor(tx, &tx.Caller, tx.Time)
+	for _, p := range c.made {
+		if p.Amount.Sign() != 0 {
+			rows = append(rows, p.Describe(tx, told))
+		}
+	}
+	return rows
+}

@@ -1,0 +1,156 @@
+package posting
+
+import (
+	"crypto/sha256"
+	"math/big"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Format is the first format that has postings.
+const Format = 5
+
+// Kind says what a posting did. The numbers are stored.
+type Kind uint8
+
+const (
+	// Payment moved money from an account to a revenue account.
+	Payment Kind = iota
+	// Refund moved money back.
+	Refund
+	// WriteOff gave up a debt.
+	WriteOff
+	// Credit cancelled a debt without moving money.
+	Credit
+	// RefundOwed is a refund that could not move yet. Responses list it, but no file does.
+	RefundOwed
+)
+
+var kindNames = [...]string{Payment: "payment", Refund: "refund", WriteOff: "write-off", Credit: "credit", RefundOwed: "refund-owed"}
+
+// Posting is a row of a monthly file. Postings that differ only in Amount and Step are added up.
+type Posting struct {
+	// UsageMonth is the start of the month of the usage.
+	UsageMonth int64
+	// Project is zero for a job outside projects.
+	Project  tree.Ref
+	Resource path.Path
+	// Account paid or was refunded. It is zero for a write-off or a credit. InPlaceOf is the account that
+	// had paid, if the refund went to another.
+	Account, InPlaceOf project.Paying
+	Asset              string
+	// Amount is negative for a refund, and for a write-off or credit that is undone.
+	Amount *big.Int
+	Kind   Kind
+	Reason string
+	// Jobs has the ids of the jobs or records that were corrected.
+	Jobs []string
+	// Step is the latest ledger step that moved the money, if that is known.
+	Step string
+
+	// FileMonth and CostCode are set when the posting is made.
+	FileMonth int64
+	CostCode  string
+}
+
+func (p *Posting) identity(f kv.Fields) kv.Fields {
+	f = f.Int(&p.FileMonth, &p.UsageMonth).With(p.Project.Fields).Path(&p.Resource).With(p.Account.Fields, p.InPlaceOf.Fields)
+	return f.Uint8((*uint8)(&p.Kind)).Text(&p.Asset, &p.CostCode, &p.Reason).Texts(&p.Jobs, schema.MaxStored)
+}
+
+func (p *Posting) fields(f kv.Fields) kv.Fields {
+	return schema.BigField(&p.Amount, f.With(p.identity)).Text(&p.Step)
+}
+
+// Key orders the postings as the files list them.
+type Key struct {
+	fileMonth         int64
+	project, resource path.Path
+	usageMonth        int64
+	kind              Kind
+	account           path.Path
+	hash              [16]byte
+}
+
+// Key returns the posting's position.
+func (p Posting) Key() Key {
+	hash := sha256.Sum256(kv.Append(nil, p.identity))
+	return Key{p.FileMonth, p.Project.Path, p.Resource, p.UsageMonth, p.Kind, p.Account.Path, [16]byte(hash[:])}
+}
+
+// AppendKey implements kv.Key.
+func (k Key) AppendKey(b []byte) []byte {
+	b = kv.AppendUint64Key(b, uint64(k.fileMonth))
+	b = kv.StringKey(k.project).AppendKey(b)
+	b = kv.StringKey(k.resource).AppendKey(b)
+	b = kv.AppendUint64Key(b, uint64(k.usageMonth))
+	b = append(b, byte(k.kind))
+	b = kv.StringKey(k.account).AppendKey(b)
+	return append(b, k.hash[:]...)
+}
+
+// Table has the postings of all files.
+var Table = kv.NewTable(&schema.Tables, "usage/posting", (*Posting).fields, Posting.Key, 0)
+
+var _ = facts.Ignore(schema.ChargesReason, Table)
+
+// PostOpening records what was paid or cancelled before there were postings. It goes into the file of
+// its usage month, even if that month is closed.
+func PostOpening(tx *command.Tx, p Posting) {
+	if p.prepare(tx) {
+		p.FileMonth = p.UsageMonth
+		p.store(tx)
+	}
+}
+
+// prepare completes a new posting, and reports whether there is anything to post.
+func (p *Posting) prepare(tx *command.Tx) bool {
+	if tx.Format < Format || schema.OrZero(p.Amount).Sign() == 0 {
+		return false
+	}
+	if p.InPlaceOf == p.Account {
+		p.InPlaceOf = project.Paying{}
+	}
+	if p.Account.Path != "" {
+		p.CostCode = CostCodeOf(tx, p.Account, tx.Time)
+	}
+	return true
+}
+
+// store adds the posting to its file.
+func (p Posting) store(tx *command.Tx) {
+	key := p.Key()
+	before, _ := Table.Get(tx, key)
+	p.Amount = schema.Add(before.Amount, p.Amount)
+	if p.Amount.Sign() == 0 {
+		Table.Delete(tx.Tx, key)
+		return
+	}
+	Table.Put(tx.Tx, p)
+}
+
+// Describe returns the posting without the names that the caller may not View.
+func (p *Posting) Describe(r kv.Reader, told *acl.Names) *pb.Recharge {
+	row := &pb.Recharge{
+		Project: told.Of(p.Project.Path), Resource: told.Of(p.Resource),
+		Account: told.Of(p.Account.Path), InPlaceOf: told.Of(p.InPlaceOf.Path),
+		Amount: schema.FormatSigned(p.Amount, ledger.ScaleOf(r, p.Asset)), Asset: p.Asset,
+		Kind: kindNames[p.Kind], UsageMonth: schema.MonthName(p.UsageMonth), Reason: p.Reason, Jobs: p.Jobs,
+	}
+	if p.Kind != RefundOwed {
+		row.FileMonth = schema.MonthName(p.FileMonth)
+	}
+	if row.Account == string(p.Account.Path) {
+		row.CostCode = p.CostCode
+	}
+	return row
+}
