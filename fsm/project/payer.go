@@ -50,7 +50,8 @@ type Paying struct {
 // Fields is its [kv.Layout].
 func (p *Paying) Fields(f kv.Fields) kv.Fields { return f.With(p.ID.Fields).Path(&p.Path) }
 
-// payersOf is the payers of a project, by when they begin. Their periods do not overlap.
+// payersOf is the payers of a project, by when they begin. Those whose periods overlap name
+// different resources.
 type payersOf struct {
 	project path.Path
 	all     []Payer
@@ -83,14 +84,18 @@ var payers = kv.NewHashed(&Schema, "project/payer", (*payersOf).fields,
 	func(p payersOf) path.Path { return p.project }, 0).Weighed(func(p *payersOf) int { return (len(p.all) + len(p.replaced)) / 4 })
 
 // PayerOf gives who pays for what a project uses of a resource at a time: the nearest payer at or
-// above the project that pays for the resource.
+// above the project that pays for the resource. Of a project's payers, it is the one that names the
+// resource most closely.
 func PayerOf(r kv.Reader, project, resource path.Path, at int64) (of path.Path, payer Payer, ok bool) {
 	for ; project != tree.Projects && project != path.Root; project = project.Parent() {
 		all, _ := payers.Get(r, project)
 		for _, one := range all.all {
-			if one.at(at) && one.PaysFor(resource) {
-				return project, one, true
+			if one.at(at) && one.closeness(resource) > payer.closeness(resource) {
+				payer, ok = one, true
 			}
+		}
+		if ok {
+			return project, payer, true
 		}
 	}
 	return "", Payer{}, false
@@ -109,8 +114,14 @@ func maySetPayer(r kv.Reader, req *pb.SetPayerRequest) ([]command.Need, error) {
 		return nil, err
 	}
 	if len(req.Accounts) == 0 {
-		if len(req.Resources) > 0 || req.Most != "" || len(req.Shares) > 0 || req.StartUnixNanos != 0 {
+		if len(req.Resources) > 0 && !req.KeepOthers || req.Most != "" || len(req.Shares) > 0 || req.StartUnixNanos != 0 {
 			return nil, fault.Invalid.New("a payer of %s needs an account", p)
+		}
+		if req.KeepOthers && (len(req.Resources) < 1 || len(req.Resources) > MaxPaidFor) {
+			return nil, fault.Invalid.New("%d resources: to end only some payers, name 1 to %d", len(req.Resources), MaxPaidFor)
+		}
+		if _, err := distinct(req.Resources, tree.Resources, "resource"); err != nil {
+			return nil, err
 		}
 		return command.Public(nil, req) // the body asks who pays
 	}
@@ -176,20 +187,34 @@ func setPayer(tx *command.Tx, req *pb.SetPayerRequest) (*pb.SetPayerResponse, er
 	if tx.Format >= 4 {
 		of.rememberPayerAtUpgrade(tx.Time)
 	}
+	mayEnd := func(one *Payer) bool { return mayEndPayer(tx, p, []Payer{*one}) == nil }
+	ends := len(next.Accounts) == 0
 	var from int64
+	var lost []Payer
 	switch {
 	case tx.Format < 4:
 		from, err = of.replaceFormat3(tx, next)
-	case len(next.Accounts) == 0:
-		from, err = of.end(req.EndUnixNanos, tx.Time, func(one *Payer) bool { return mayEndPayer(tx, p, []Payer{*one}) == nil })
+	case tx.Format < separatePayersFormat && ends:
+		from, err = of.endFormat4(req.EndUnixNanos, tx.Time, mayEnd)
+	case tx.Format < separatePayersFormat:
+		from, err = of.beginFormat4(next, tx.Time)
+	case ends:
+		from, lost, err = of.end(next.Resources, req.EndUnixNanos, tx.Time, mayEnd)
 	default:
-		from, err = of.begin(next, tx.Time)
+		from, lost, err = of.begin(next, req.KeepOthers, tx.Time)
 	}
 	if err != nil {
 		return nil, err
 	}
 	payers.Put(tx.Tx, of)
-	return &pb.SetPayerResponse{Index: tx.Index, FromUnixNanos: from}, nil
+	res := &pb.SetPayerResponse{Index: tx.Index, FromUnixNanos: from}
+	if len(lost) > 0 {
+		told := acl.NamesFor(tx, &tx.Caller, tx.Time)
+		for _, one := range lost {
+			res.Replaced = append(res.Replaced, one.shown(told, p))
+		}
+	}
+	return res, nil
 }
 
 // mayEndPayer: who has Admin on the project, or on an account that pays.
@@ -242,7 +267,8 @@ func newPayer(r kv.Reader, req *pb.SetPayerRequest) (next Payer, err error) {
 	return next, err
 }
 
-// OwnPayer returns the payer that the project itself has at a time.
+// OwnPayer returns the payer that the project itself has at a time. Of several, it returns the one that
+// began first: use [PayerOf] to find that of a resource.
 func OwnPayer(r kv.Reader, project path.Path, at int64) (payer Payer, ok bool) {
 	of, _ := payers.Get(r, project)
 	for _, one := range of.all {

@@ -66,9 +66,9 @@ func (p *payersOf) forgetBudget(accounts []Paying) {
 	p.replaced = slices.DeleteFunc(p.replaced, func(b replacedBudget) bool { return slices.Equal(b.accounts, accounts) })
 }
 
-// rememberBudgetsReplacedBy must be called before next cuts the periods.
-func (p *payersOf) rememberBudgetsReplacedBy(next *Payer, now int64) error {
-	for _, one := range p.all {
+// rememberBudgetsReplacedBy must be called before next cuts the affected periods.
+func (p *payersOf) rememberBudgetsReplacedBy(next *Payer, affected []Payer, now int64) error {
+	for _, one := range affected {
 		if one.From >= next.From {
 			p.rememberBudget(&one, now)
 		}

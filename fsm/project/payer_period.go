@@ -2,6 +2,7 @@ package project
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,57 +36,101 @@ func OwnPayers(r kv.Reader, project path.Path) []Payer {
 	return of.all
 }
 
-// begin adds a payer, which replaces all others from its start on, and returns that start.
-func (p *payersOf) begin(next Payer, now int64) (from int64, err error) {
-	if last := len(p.all) - 1; last >= 0 && next.From == 0 && p.all[last].at(now) && p.all[last].differsOnlyInBudget(&next) {
-		p.all[last].Most = next.Most // a budget is for a whole month, and a script may set it every hour
-		return p.all[last].From, nil
+// OwnPayersFor returns the periods in which the project's own payers pay for a resource, oldest first.
+// They do not overlap: a payer gives way to one that names the resource more closely.
+func OwnPayersFor(r kv.Reader, project, resource path.Path) []Payer {
+	var periods []Payer
+	var latestEnd int64
+	overlap := false
+	for _, one := range OwnPayers(r, project) {
+		if !one.PaysFor(resource) {
+			continue
+		}
+		periods = append(periods, one)
+		if !one.isEmpty() {
+			overlap = overlap || one.From < latestEnd
+			latestEnd = max(latestEnd, one.end())
+		}
 	}
-	next.From, next.Created = cmp.Or(next.From, p.defaultStart(now)), now
+	if !overlap {
+		return periods
+	}
+	slices.SortStableFunc(periods, func(a, b Payer) int { return cmp.Compare(a.closeness(resource), b.closeness(resource)) })
+	var paying, spare []Payer
+	for _, closer := range periods {
+		rest := spare[:0]
+		for _, one := range paying {
+			rest = one.appendOutside(rest, closer.From, closer.end())
+		}
+		paying, spare = append(rest, closer), paying
+	}
+	sortByStart(paying)
+	return paying
+}
+
+// closeness returns the length of the longest of the payer's resources that covers a resource, or 0.
+func (p *Payer) closeness(resource path.Path) (length int) {
+	for _, named := range p.Resources {
+		if named.Covers(resource) {
+			length = max(length, len(named))
+		}
+	}
+	return length
+}
+
+func sortByStart(all []Payer) {
+	slices.SortStableFunc(all, func(a, b Payer) int { return cmp.Compare(a.From, b.From) })
+}
+
+// never is the end of an open period, for comparisons.
+const never = math.MaxInt64
+
+func (p *Payer) end() int64 { return cmp.Or(p.Until, never) }
+
+// isEmpty reports whether the period only shows that the payer's resources have had funds.
+func (p *Payer) isEmpty() bool { return p.From == p.end() }
+
+// during returns the part of the payer's period between two times, and whether there is one.
+func (p Payer) during(from, until int64) (part Payer, ok bool) {
+	p.From = max(p.From, from)
+	if until < p.end() {
+		p.Until = until
+	}
+	return p, p.From < min(p.end(), until)
+}
+
+// appendOutside appends the parts of the payer's period that are not between two times.
+func (p *Payer) appendOutside(parts []Payer, from, until int64) []Payer {
+	if _, overlaps := p.during(from, until); !overlaps {
+		return append(parts, *p)
+	}
+	if before, ok := p.during(0, from); ok {
+		parts = append(parts, before)
+	}
+	if after, ok := p.during(until, never); ok {
+		parts = append(parts, after)
+	}
+	return parts
+}
+
+func (p *Payer) checkPeriod() error {
 	switch {
-	case next.From < 0 || next.Until < 0 || max(next.From, next.Until) > latestPayerEnd:
-		return 0, fault.Invalid.New("the period of a payer must be between 1970 and %s", calendar.Format(latestPayerEnd))
-	case next.Until != 0 && next.Until <= next.From:
-		return 0, fault.Invalid.New("the end of the payer, %s, must be after its start, %s", calendar.Format(next.Until), calendar.Format(next.From))
+	case p.From < 0 || p.Until < 0 || max(p.From, p.Until) > latestPayerEnd:
+		return fault.Invalid.New("the period of a payer must be between 1970 and %s", calendar.Format(latestPayerEnd))
+	case p.Until != 0 && p.Until <= p.From:
+		return fault.Invalid.New("the end of the payer, %s, must be after its start, %s", calendar.Format(p.Until), calendar.Format(p.From))
 	}
-	if err := p.rememberBudgetsReplacedBy(&next, now); err != nil {
-		return 0, err
-	}
-	replaced := p.replacedBy(&next, now)
-	p.cut(next.From)
-	p.all = append(p.all, replaced...)
-	if len(p.all) >= maxPayers {
-		p.all = slices.DeleteFunc(p.all, func(one Payer) bool { return one.Until < now-payerMemory })
-	}
-	if len(p.all) >= maxPayers {
-		return 0, fault.Exhausted.New("%s has had %d payers in the last %d days, which is the limit", p.project, maxPayers, payerMemory/calendar.Day)
-	}
-	p.all = append(p.all, next)
-	return next.From, nil
+	return nil
 }
 
 func (p *Payer) differsOnlyInBudget(other *Payer) bool {
 	return p.Until == other.Until && slices.Equal(p.Accounts, other.Accounts) && slices.Equal(p.Shares, other.Shares) && slices.Equal(p.Resources, other.Resources)
 }
 
-// replacedBy returns the payers that have begun, that next replaces entirely, and that paid for other
-// resources, each with an empty period. They show that those resources have had funds, and are not free.
-func (p *payersOf) replacedBy(next *Payer, now int64) (replaced []Payer) {
-	for _, one := range p.all {
-		dropped := slices.ContainsFunc(one.Resources, func(resource path.Path) bool { return !next.PaysFor(resource) })
-		namesTheBudget := one.Created == 0 && one.Asset != next.Asset // a budget of format 3 does not know its asset
-		if (dropped || namesTheBudget) && next.From <= one.From && one.From <= now {
-			one.From, one.Until = next.From, next.From
-			replaced = append(replaced, one)
-		}
-	}
-	return replaced
-}
-
 // defaultStart is now or, if no payer is valid now, as far back in this month as none was.
-func (p *payersOf) defaultStart(now int64) int64 {
+func defaultStart(all []Payer, now int64) int64 {
 	start, _ := calendar.Month(now)
-	for _, one := range p.all {
+	for _, one := range all {
 		if one.at(now) {
 			return now
 		}
@@ -96,44 +141,7 @@ func (p *payersOf) defaultStart(now int64) int64 {
 	return start
 }
 
-// end leaves the project without a payer from a time on, which is now if it is 0, and returns that time.
-// It ends only the payers that mayEnd accepts.
-func (p *payersOf) end(at, now int64, mayEnd func(*Payer) bool) (from int64, err error) {
-	at = cmp.Or(at, now)
-	if at < now || at > latestPayerEnd {
-		return 0, fault.Invalid.New("a payer cannot end at %s: the end must be between now and %s", calendar.Format(at), calendar.Format(latestPayerEnd))
-	}
-	ends := func(one Payer) bool { return (one.Until == 0 || one.Until > at) && mayEnd(&one) }
-	if !slices.ContainsFunc(p.all, ends) {
-		if at > now {
-			return 0, fault.NotFound.New("%s has no payer after %s", p.project, calendar.Format(at))
-		}
-		return 0, p.noPayer()
-	}
-	isRemoved := func(one Payer) bool { return ends(one) && one.From >= at }
-	for _, one := range p.all {
-		if isRemoved(one) {
-			p.rememberBudget(&one, now)
-		}
-	}
-	p.all = slices.DeleteFunc(p.all, isRemoved)
-	for i := range p.all {
-		if ends(p.all[i]) {
-			p.all[i].Until = at
-		}
-	}
-	return at, nil
-}
-
 func (p *payersOf) noPayer() error { return fault.NotFound.New("%s has no payer", p.project) }
-
-// cut removes what the periods have from a time on.
-func (p *payersOf) cut(at int64) {
-	p.all = slices.DeleteFunc(p.all, func(one Payer) bool { return one.From >= at })
-	if last := len(p.all) - 1; last >= 0 && p.all[last].at(at) {
-		p.all[last].Until = at
-	}
-}
 
 // parseShares reads a percentage for each account.
 func parseShares(percentages []string, accounts int) (shares []uint32, err error) {
@@ -179,6 +187,9 @@ func describePeriod(req *pb.SetPayerRequest) (text string) {
 	}
 	if req.EndUnixNanos != 0 {
 		text += ", end " + calendar.Format(req.EndUnixNanos)
+	}
+	if req.KeepOthers {
+		text += ", only for " + strings.Join(req.Resources, ", ")
 	}
 	return text
 }
