@@ -82,10 +82,11 @@ func addCorrectedPriceFacts(p *bill.CorrectedPrice, s *facts.Set, earlier []plan
 }
 
 var _ = facts.Watch(funds.ProjectClassTable, func(_ kv.Reader, c *funds.ProjectClasses, s *facts.Set) {
-	for i, period := range c.Periods {
+	periods := c.Effective()
+	for i, period := range periods {
 		o := s.Add(facts.WithID(c.Project), "price class", startingAt("", period.From)).Text("class", period.Class)
 		if i > 0 {
-			o.Replaces().Text("class", c.Periods[i-1].Class)
+			o.Replaces().Text("class", periods[i-1].Class)
 		}
 	}
 }).Omit(facts.InLine, "Periods.created")

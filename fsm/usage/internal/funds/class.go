@@ -32,7 +32,8 @@ type ClassPeriod struct {
 	From, created int64
 }
 
-// ProjectClasses are the price classes that a project has had, oldest first.
+// ProjectClasses are the price classes that a project has had, in the order in which they were set.
+// Each overrides the earlier ones from its start on. Those stay, for usage that accrued before it was set.
 type ProjectClasses struct {
 	Project uint64
 	Periods []ClassPeriod
@@ -42,6 +43,16 @@ func (c *ProjectClasses) fields(f kv.Fields) kv.Fields {
 	return kv.List(f.Uint(&c.Project), &c.Periods, maxClassPeriods, func(p *ClassPeriod, f kv.Fields) kv.Fields {
 		return f.Text(&p.Class).Int(&p.From, &p.created)
 	})
+}
+
+// Effective returns the periods that no later one overrides entirely, oldest first.
+func (c ProjectClasses) Effective() (periods []ClassPeriod) {
+	for _, next := range c.Periods {
+		hasOwnStart := next.From != next.created
+		periods = slices.DeleteFunc(periods, func(one ClassPeriod) bool { return one.From > next.From || hasOwnStart && one.From == next.From })
+		periods = append(periods, next)
+	}
+	return periods
 }
 
 // ProjectClassTable has the projects that have had a class of their own.
@@ -80,14 +91,21 @@ func maySetClass(_ kv.Reader, req *pb.SetClassRequest) ([]command.Need, error) {
 	if err == nil && req.Class != "" {
 		err = schema.CheckName("class", req.Class)
 	}
+	if err == nil && (req.StartUnixNanos < 0 || req.StartUnixNanos > LatestEnd) {
+		err = fault.Invalid.New("the start of a class must be between 1970 and %s", schema.DayName(LatestEnd))
+	}
 	return []command.Need{{Operation: command.View, Path: p}, {Operation: command.Admin, Path: tree.Resources}}, err
 }
 
 func noteClass(req *pb.SetClassRequest) *command.Note {
-	if req.Class == "" {
-		return schema.NoteAbout("make "+req.Project+" inherit its class of customer", req.Project)
+	var start string
+	if req.StartUnixNanos != 0 {
+		start = ", start " + calendar.Format(req.StartUnixNanos)
 	}
-	return schema.NoteAbout("set the class of customer of "+req.Project+" to "+req.Class, req.Project)
+	if req.Class == "" {
+		return schema.NoteAbout("make "+req.Project+" inherit its class of customer"+start, req.Project)
+	}
+	return schema.NoteAbout("set the class of customer of "+req.Project+" to "+req.Class+start, req.Project)
 }
 
 func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, error) {
@@ -96,11 +114,11 @@ func setClass(tx *command.Tx, req *pb.SetClassRequest) (*pb.SetClassResponse, er
 		return nil, err
 	}
 	periods := classesOf(tx, n.Born)
-	next := ClassPeriod{Class: req.Class, From: tx.Time, created: tx.Time}
+	next := ClassPeriod{Class: req.Class, From: cmp.Or(req.StartUnixNanos, tx.Time), created: tx.Time}
 	switch last := len(periods) - 1; {
-	case last < 0:
+	case last < 0 && req.StartUnixNanos == 0:
 		next.From, _ = calendar.Month(tx.Time)
-	case periods[last].Class == req.Class:
+	case last >= 0 && periods[last].Class == req.Class && periods[last].From <= next.From:
 		return &pb.SetClassResponse{Index: tx.Index, FromUnixNanos: periods[last].From}, nil
 	case len(periods) == maxClassPeriods:
 		return nil, fault.Exhausted.New("the class of %s has been set %d times, which is the limit", n.Path, maxClassPeriods)
@@ -121,7 +139,7 @@ func listClasses(v *command.Reading, req *pb.ClassesRequest) (*pb.ClassesRespons
 	}
 	res := &pb.ClassesResponse{Class: cmp.Or(ClassAt(v, n.Path, v.Time), plan.StandardClass)}
 	for p := n.Path; tree.IsProject(p); p = p.Parent() {
-		periods := classesOf(v, tree.RefTo(v, p).Born)
+		periods := ProjectClasses{Periods: classesOf(v, tree.RefTo(v, p).Born)}.Effective()
 		for i, one := range periods {
 			shown := &pb.ClassPeriod{Project: string(p), Class: one.Class, FromUnixNanos: one.From}
 			if i+1 < len(periods) {
