@@ -83,7 +83,7 @@ func (state *AllowanceState) isCurrent(r kv.Reader, p *Hold) bool {
 func (state *AllowanceState) usable(r kv.Reader) money.Amount {
 	var allocated, budgeted money.Amount
 	month, _ := calendar.Month(state.Now)
-	used := BudgetAt(state.ProjectPath, month, state.Asset).Used(r)
+	used := BudgetAt(state.ProjectPath, month, state.Asset).UsedBy(r, state.Funds.payer.Accounts)
 	for _, p := range state.Reservation.holds {
 		switch {
 		case !state.isCurrent(r, &p):

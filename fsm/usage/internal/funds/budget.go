@@ -23,6 +23,8 @@ type Spending struct {
 	Asset string
 	// Others count the other assets, if the payer changed.
 	Others []AssetAmount
+	// Accounts says which accounts paid the amounts. It lacks what was counted before format 5.
+	Accounts []AccountSpending
 }
 
 // AssetAmount is an amount with its asset.
@@ -33,12 +35,16 @@ type AssetAmount struct {
 
 func (s *Spending) fields(f kv.Fields) kv.Fields {
 	f = f.Int(&s.Key.Month).Path(&s.Key.Payer).Amount(&s.Amount)
-	if f.End(s.Asset == "" && len(s.Others) == 0) {
+	if f.End(s.Asset == "" && len(s.Others) == 0 && len(s.Accounts) == 0) {
 		return f
 	}
-	return kv.List(f.Uint(&s.Born).Text(&s.Asset), &s.Others, schema.MaxPayments, func(other *AssetAmount, f kv.Fields) kv.Fields {
+	f = kv.List(f.Uint(&s.Born).Text(&s.Asset), &s.Others, schema.MaxPayments, func(other *AssetAmount, f kv.Fields) kv.Fields {
 		return f.Text(&other.Asset).Amount(&other.Amount)
 	})
+	if f.End(len(s.Accounts) == 0) {
+		return f
+	}
+	return kv.List(f, &s.Accounts, maxSpendingAccounts, (*AccountSpending).fields)
 }
 
 // BudgetKey names a month, and the project that has the payer.
@@ -71,7 +77,7 @@ func BudgetAt(of path.Path, at int64, asset string) MonthlyBudget {
 // Left returns what a payer may still pay, or promise, in the month of a time. The payer is that of
 // a project: see project.PayerOf.
 func Left(r kv.Reader, of path.Path, payer *project.Payer, at int64) money.Amount {
-	return schema.SubOrZero(payer.Most, BudgetAt(of, at, payer.Asset).Used(r))
+	return schema.SubOrZero(payer.Most, BudgetAt(of, at, payer.Asset).UsedBy(r, payer.Accounts))
 }
 
 // Spend counts what a payer pays or promises towards its budget for the month of a time. It is for
@@ -107,11 +113,15 @@ func (b MonthlyBudget) Unspend(tx *command.Tx, amount money.Amount) {
 // Used returns what has been paid or reserved.
 func (b MonthlyBudget) Used(r kv.Reader) money.Amount {
 	row, _ := Spendings.Get(r, b.BudgetKey)
-	if row.countsFirst(r, b.Asset) {
-		return row.Amount
+	return row.total(r, b.Asset)
+}
+
+func (s *Spending) total(r kv.Reader, asset string) money.Amount {
+	if s.countsFirst(r, asset) {
+		return s.Amount
 	}
-	if i := row.otherIn(b.Asset); i >= 0 {
-		return row.Others[i].Amount
+	if i := s.otherIn(asset); i >= 0 {
+		return s.Others[i].Amount
 	}
 	return money.Amount{}
 }
@@ -120,6 +130,11 @@ func (b MonthlyBudget) set(tx *command.Tx, amount money.Amount) {
 	if b.Used(tx) == amount {
 		return
 	}
+	Spendings.Put(tx.Tx, b.rowWith(tx, amount))
+}
+
+// rowWith returns the budget's row with another total.
+func (b MonthlyBudget) rowWith(tx *command.Tx, amount money.Amount) Spending {
 	row, exists := Spendings.Get(tx, b.BudgetKey)
 	row.Key = b.BudgetKey
 	if !exists && tx.Format >= 4 && b.Asset != "" {
@@ -134,7 +149,7 @@ func (b MonthlyBudget) set(tx *command.Tx, amount money.Amount) {
 	default:
 		row.Others = append(slices.Clone(row.Others), AssetAmount{b.Asset, amount})
 	}
-	Spendings.Put(tx.Tx, row)
+	return row
 }
 
 // countsFirst reports whether an asset is counted in Amount, and not in Others. Before format 4,

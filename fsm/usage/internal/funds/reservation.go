@@ -212,7 +212,7 @@ func (res *Reservation) growHold(tx *command.Tx, f *Funds, account project.Payin
 	}
 	res.holds[i].Amount, res.holds[i].Share = schema.AddAmounts(part.Amount, amount), share
 	if part.Budget.Payer != "" {
-		MonthlyBudget{part.Budget, f.Asset}.Spend(tx, amount)
+		MonthlyBudget{part.Budget, f.Asset}.SpendFrom(tx, account, amount)
 	}
 	return nil
 }
@@ -271,16 +271,16 @@ func (p *Hold) release(tx *command.Tx, amount money.Amount) {
 // freed must be called when a hold has changed, with the amount that it gave back.
 func (p *Hold) freed(tx *command.Tx, amount money.Amount) {
 	if p.Budget.Payer != "" {
-		p.countedIn(tx).Unspend(tx, amount)
+		p.countedIn(tx).UnspendFrom(tx, p.Account, amount)
 	}
 	UpdateAllocationOf(tx, p.Account)
 }
 
 // moveTo counts a hold against the budget of another month.
 func (p *Hold) moveTo(tx *command.Tx, budget BudgetKey) {
-	p.countedIn(tx).Unspend(tx, p.Amount)
+	p.countedIn(tx).UnspendFrom(tx, p.Account, p.Amount)
 	p.Budget = budget
-	p.countedIn(tx).Spend(tx, p.Amount)
+	p.countedIn(tx).SpendFrom(tx, p.Account, p.Amount)
 }
 
 // split returns how much of an amount each hold pays: in turn, and those with shares last and together.

@@ -43,11 +43,7 @@ func TimelineOf(r kv.Reader, of, resource path.Path, versions plan.Versions) Tim
 			}
 		}
 		slices.SortStableFunc(owner.allocations, func(a, b Allocation) int { return cmp.Compare(a.End, b.End) })
-		for _, payer := range project.OwnPayers(r, of) {
-			if payer.PaysFor(resource) {
-				owner.payers = append(owner.payers, payer)
-			}
-		}
+		owner.payers = project.OwnPayersFor(r, of, resource)
 		owner.classes = classesOf(r, owner.Project.Born)
 		t.Owners = append(t.Owners, owner)
 	}

@@ -2,6 +2,7 @@ package funds
 
 import (
 	"math/big"
+	"slices"
 	"strconv"
 
 	"acquired/fsm/calendar"
@@ -74,36 +75,93 @@ func (a *Allocation) warn(tx *command.Tx, in ledger.Amounts, used money.Amount) 
 type budgetWarning struct {
 	project path.Path
 	month   int64
-	budget  money.Amount
-	percent uint8
+	// only is for a project with one payer, and separate for one with several at once.
+	only     budgetThreshold
+	separate []budgetThreshold
+}
+
+// maxSeparateWarnings is as many payers as a project can have.
+const maxSeparateWarnings = 400
+
+type budgetThreshold struct {
+	// resource is the payer's first, if the project has several payers.
+	resource path.Path
+	budget   money.Amount
+	percent  uint8
+}
+
+func (t budgetThreshold) includes(other budgetThreshold) bool {
+	return t.resource == other.resource && t.budget == other.budget && t.percent >= other.percent
 }
 
 func (w *budgetWarning) fields(f kv.Fields) kv.Fields {
-	return f.Path(&w.project).Int(&w.month).Amount(&w.budget).Uint8(&w.percent)
+	f = f.Path(&w.project).Int(&w.month).Amount(&w.only.budget).Uint8(&w.only.percent)
+	if f.End(len(w.separate) == 0) {
+		return f
+	}
+	return kv.List(f, &w.separate, maxSeparateWarnings, func(t *budgetThreshold, f kv.Fields) kv.Fields {
+		return f.Path(&t.resource).Amount(&t.budget).Uint8(&t.percent)
+	})
 }
 
 // BudgetWarnings has the last warning of each project.
 var BudgetWarnings = kv.NewTable(&schema.Tables, "usage/budget_warning", (*budgetWarning).fields,
 	func(w budgetWarning) path.Path { return w.project }, 0)
 
-// warnOfBudget announces each threshold once for each month and budget. Reservations count.
+// warnOfBudget announces each threshold once for each month, payer and budget. Reservations count.
 func warnOfBudget(tx *command.Tx, of path.Path) {
-	payer, ok := project.OwnPayer(tx, of, tx.Time)
-	if !ok || payer.Most == money.Max || !notify.Enabled(tx) {
-		return
+	now := schema.TimeRange{First: tx.Time, Last: tx.Time}
+	var present []project.Payer
+	for _, payer := range project.OwnPayers(tx, of) {
+		if now.Overlaps(payer.From, payer.Until) {
+			present = append(present, payer)
+		}
 	}
 	month, _ := calendar.Month(tx.Time)
-	used := BudgetAt(of, month, payer.Asset).Used(tx)
-	w := budgetWarning{of, month, payer.Most, threshold(used, payer.Most)}
-	if was, _ := BudgetWarnings.Get(tx, of); w.percent == 0 || was.month == month && was.budget == w.budget && was.percent >= w.percent {
+	for _, payer := range present {
+		if payer.Most == money.Max || !notify.Enabled(tx) {
+			continue
+		}
+		used := BudgetAt(of, month, payer.Asset).UsedBy(tx, payer.Accounts)
+		reached := budgetThreshold{budget: payer.Most, percent: threshold(used, payer.Most)}
+		if len(present) > 1 {
+			reached.resource = payer.Resources[0]
+		}
+		w, _ := BudgetWarnings.Get(tx, of)
+		if w.month != month {
+			w = budgetWarning{project: of, month: month}
+		}
+		if reached.percent == 0 || w.only.includes(reached) || slices.ContainsFunc(w.separate, func(t budgetThreshold) bool { return t.includes(reached) }) {
+			continue
+		}
+		w.remember(reached)
+		BudgetWarnings.Put(tx.Tx, w)
+		w.announce(tx, reached, &payer, used)
+	}
+}
+
+func (w *budgetWarning) remember(reached budgetThreshold) {
+	if reached.resource == "" {
+		w.only = reached
 		return
 	}
-	BudgetWarnings.Put(tx.Tx, w)
+	others := slices.DeleteFunc(slices.Clone(w.separate), func(t budgetThreshold) bool { return t.resource == reached.resource })
+	if len(others) == maxSeparateWarnings {
+		others = others[1:]
+	}
+	w.separate = append(others, reached)
+}
+
+func (w *budgetWarning) announce(tx *command.Tx, reached budgetThreshold, payer *project.Payer, used money.Amount) {
+	name, hint := "The budget", "To raise it, use: acquired project payer set"
+	if reached.resource != "" { // the manager may not be allowed to View the resource, so the amount identifies the budget
+		name, hint = "A budget", "Find it with: acquired budget list. To raise it, use: acquired budget set --resource RESOURCE"
+	}
 	kind, what := notify.BudgetExhausted, "used up"
-	if w.percent == lowPercent {
+	if reached.percent == lowPercent {
 		kind, what = notify.BudgetLow, strconv.Itoa(lowPercent)+"% used"
 	}
-	NotifyManager(tx, of, kind, "The budget of "+string(of)+" for "+schema.MonthName(month)+" is "+what, "To raise it, use: acquired project payer set",
+	NotifyManager(tx, w.project, kind, name+" of "+string(w.project)+" for "+schema.MonthName(w.month)+" is "+what, hint,
 		notify.Detail{Key: "budget", Value: payer.Most.Format(payer.Scale) + " " + payer.Asset},
 		notify.Detail{Key: "used", Value: used.Format(payer.Scale) + " " + payer.Asset})
 }

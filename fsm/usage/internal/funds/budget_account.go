@@ -1,0 +1,116 @@
+package funds
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Payers that follow one another share a month's count. In a month in which a project has several payers
+// at once, each budget leaves out what other accounts have paid.
+
+const (
+	// separateBudgetsFormat counts what each account pays.
+	separateBudgetsFormat = 5
+	// maxSpendingAccounts is how many accounts a month tells apart. Further ones count against every budget.
+	maxSpendingAccounts = 1000
+)
+
+// AccountSpending is what one account paid or reserved of a Spending.
+type AccountSpending struct {
+	Account command.ID
+	AssetAmount
+}
+
+func (s *AccountSpending) fields(f kv.Fields) kv.Fields {
+	return f.With(s.Account.Fields).Text(&s.Asset).Amount(&s.Amount)
+}
+
+// SpendFrom counts what an account pays or reserves, and warns the manager when the budget runs low.
+func (b MonthlyBudget) SpendFrom(tx *command.Tx, account project.Paying, amount money.Amount) {
+	if tx.Format < separateBudgetsFormat || amount.IsZero() {
+		b.Spend(tx, amount)
+		return
+	}
+	b.change(tx, account, func(used money.Amount) money.Amount { return schema.AddAmounts(used, amount) })
+	warnOfBudget(tx, b.Payer)
+}
+
+// UnspendFrom takes back what an account had paid or reserved.
+func (b MonthlyBudget) UnspendFrom(tx *command.Tx, account project.Paying, amount money.Amount) {
+	if tx.Format < separateBudgetsFormat {
+		b.Unspend(tx, amount)
+		return
+	}
+	// The account's count is too small for an amount that it paid before the upgrade.
+	b.change(tx, account, func(used money.Amount) money.Amount { return schema.SubOrZero(used, amount) })
+}
+
+// change applies a function to the total, and to the count of an account.
+func (b MonthlyBudget) change(tx *command.Tx, account project.Paying, apply func(money.Amount) money.Amount) {
+	before := b.Used(tx)
+	after := apply(before)
+	if after == before {
+		return
+	}
+	row := b.rowWith(tx, after)
+	row.Accounts = slices.Clone(row.Accounts)
+	i := slices.IndexFunc(row.Accounts, func(s AccountSpending) bool { return s.Account == account.ID })
+	switch {
+	case i >= 0:
+		row.Accounts[i].Amount = apply(row.Accounts[i].Amount)
+	case len(row.Accounts) < maxSpendingAccounts:
+		row.Accounts = append(row.Accounts, AccountSpending{account.ID, AssetAmount{b.Asset, apply(money.Amount{})}})
+	}
+	Spendings.Put(tx.Tx, row)
+}
+
+// UsedBy returns what counts against the budget of the payer with some accounts.
+func (b MonthlyBudget) UsedBy(r kv.Reader, accounts []project.Paying) money.Amount {
+	row, _ := Spendings.Get(r, b.BudgetKey)
+	total := row.total(r, b.Asset)
+	var byOthers money.Amount
+	for _, spent := range row.Accounts {
+		isOwn := slices.ContainsFunc(accounts, func(a project.Paying) bool { return a.ID == spent.Account })
+		if spent.Asset == b.Asset && !isOwn {
+			byOthers = schema.AddAmounts(byOthers, spent.Amount)
+		}
+	}
+	if byOthers.IsZero() || !b.HasSeparatePayers(r) {
+		return total
+	}
+	return schema.SubOrZero(total, byOthers)
+}
+
+// HasSeparatePayers reports whether the project has several payers at some moment of the month.
+func (k BudgetKey) HasSeparatePayers(r kv.Reader) bool {
+	start, end := calendar.Month(k.Month)
+	var latestEnd int64
+	for _, payer := range project.OwnPayers(r, k.Payer) {
+		from, until := max(payer.From, start), min(cmp.Or(payer.Until, end), end)
+		if from >= until {
+			continue
+		}
+		if from < latestEnd {
+			return true
+		}
+		latestEnd = until
+	}
+	return false
+}
+
+// LatestBudget is project.LatestBudget for accounts that may have another budget for other resources.
+func LatestBudget(r kv.Reader, of, resource path.Path, accounts []project.Paying, now int64) (budget money.Amount, ok bool) {
+	owner, payer, _ := project.PayerOf(r, of, resource, now)
+	if owner == of && slices.Equal(payer.Accounts, accounts) {
+		return payer.Most, true
+	}
+	return project.LatestBudget(r, of, accounts, now)
+}
