@@ -2,11 +2,11 @@ package usage
 
 import (
 	"acquired/fsm/usage/internal/admin"
-	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/report"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	"acquired/fsm/usage/internal/slurm"
 )
 
@@ -32,7 +32,7 @@ var (
 // Settlement.
 var (
 	// Settle pays what is due of the bills of a project now. The cluster does so every hour.
-	Settle = bill.Settle
+	Settle = settle.Now
 )
 
 // Counting and correcting usage.

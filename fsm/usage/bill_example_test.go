@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -41,7 +42,7 @@ func (e *estate) wantParts(want string) {
 	var parts []string
 	e.View(func(v *command.Reading) {
 		for b := range bill.Table.All(v) {
-			state := b.Load(v, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
+			state := format4.Load(v, &b, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
 			for i, part := range state.Parts {
 				cost := schema.FormatSigned(state.Costs[i], 2)
 				parts = append(parts, fmt.Sprintf("%s [%s]", cost, describeCoverage(part.Coverages[0])))
@@ -51,7 +52,7 @@ func (e *estate) wantParts(want string) {
 	wantText(e.t, "the parts", strings.Join(parts, "; "), want)
 }
 
-func describeCoverage(coverage bill.Coverage) string {
+func describeCoverage(coverage format4.Coverage) string {
 	var entries []string
 	for _, entry := range coverage {
 		paidBy := "payer"

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/settle"
 )
 
 // Due returns the log time at which Expire next has work.
@@ -54,7 +55,7 @@ func Expire(tx *command.Tx) (all bool) {
 			break
 		}
 		b, _ := bill.Table.Get(tx, d.Bill)
-		b.Settle(tx)
+		settle.One(tx, &b)
 	}
 	if tx.Format < 4 {
 		admin.ExpireAllocations(tx)

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	"acquired/fsm/usage/internal/slurm"
 	"acquired/proto/fault"
 )
@@ -26,7 +27,7 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 	}
 	switch {
 	case tree.IsProject(p):
-		if err := bill.SettleBeforeRemoval(tx, p); err != nil || tx.Format < 3 {
+		if err := settle.BeforeRemoval(tx, p); err != nil || tx.Format < 3 {
 			return err
 		}
 		return checkProjectIdle(tx, tree.Find(tx, p))
@@ -71,7 +72,7 @@ func checkResourceIdle(tx *command.Tx, n *tree.Node) error {
 		if err := b.CheckStopped(tx, n.Path); err != nil {
 			return err
 		}
-		if b.HasMoneyToMove(tx) {
+		if settle.HasMoneyToMove(tx, &b) {
 			return fault.Conflict.New("%s has bills that are not settled, such as that of %s for %s: see acquired usage bills and acquired usage settle",
 				n.Path, b.ProjectPath, schema.MonthName(b.Key.Month)).With("path", string(n.Path))
 		}

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -28,7 +28,7 @@ type budgetOfProject struct {
 func (f *verifier) verifyFunds() {
 	sums := &fundsVerifier{verifier: f}
 	sums.compareHolds()
-	for p := range bill.AllPayments(f.v) {
+	for p := range format4.AllPayments(f.v) {
 		sums.addPayment(p.Account.ID, p.Of, p.Bill.Month, p.Asset, p.Amount)
 	}
 	for c := range funds.Captures.All(f.v) {

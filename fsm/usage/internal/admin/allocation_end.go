@@ -6,9 +6,9 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 )
 
 // maxEnded is of how many projects one log entry ends the allocations. The others follow with the next.
@@ -36,7 +36,7 @@ func updateAllocations(tx *command.Tx, of tree.Ref) {
 		funds.RenewAllocations(tx, of)
 	}
 	if n := of.Find(tx); n != nil {
-		_, _, _ = bill.SettleAll(tx, n) // if there are too many, they are settled within an hour
+		_, _, _ = settle.All(tx, n) // if there are too many, they are settled within an hour
 	}
 	for _, old := range slices.Collect(funds.AllocationsOfProject(tx, of.Born)) {
 		if old.Due != 0 {
@@ -51,7 +51,7 @@ func cancelAfterPaying(tx *command.Tx, a *funds.Allocation) {
 	a.Cancelled, a.End = true, min(a.End, tx.Time)
 	a.KeepsRemainder = true
 	a.Store(tx)
-	_, _, _ = bill.SettleAll(tx, a.Project.Find(tx)) // if there are too many, they reclaim what they need within an hour
+	_, _, _ = settle.All(tx, a.Project.Find(tx)) // if there are too many, they reclaim what they need within an hour
 	*a, _ = funds.FindAllocation(tx, a.ID)
 	a.KeepsRemainder = false
 	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.Born)) {

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
@@ -46,7 +47,7 @@ func noteCredit(req *pb.CreditRequest) *command.Note {
 type crediting struct {
 	tx       *command.Tx
 	reason   string
-	bills    []*bill.State
+	bills    []*format4.State
 	captures []funds.Capture
 	given    schema.Tally[fundedBy]
 }
@@ -89,7 +90,7 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 	}
 	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
 		for _, b := range bill.InMonth(c.tx, born, resource.Born, req.Plan, month) {
-			c.bills = append(c.bills, b.Evaluate(c.tx, plan.VersionsOf(c.tx, resource.Born, b.Key.Plan), c.tx.Time))
+			c.bills = append(c.bills, format4.Evaluate(c.tx, &b, plan.VersionsOf(c.tx, resource.Born, b.Key.Plan), c.tx.Time))
 		}
 		for one := range funds.CapturesIn(c.tx, born, month) {
 			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
@@ -146,12 +147,12 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]bill.Debt,
 // give cancels debts, then refunds the latest payments of bills, and then those of jobs and storage.
 func (c *crediting) give(d bill.Debt) error {
 	rest := d.Amount
-	c.eachPart(d.Asset, func(st *bill.State, i int) {
+	c.eachPart(d.Asset, func(st *format4.State, i int) {
 		cancelled := st.CancelDue(i, bill.Credited, rest, c.reason)
 		c.note("", d.Asset, cancelled)
 		rest = schema.Sub(rest, cancelled)
 	})
-	c.eachPart(d.Asset, func(st *bill.State, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
+	c.eachPart(d.Asset, func(st *format4.State, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
 	for i := range slices.Backward(c.captures) {
 		one := &c.captures[i]
 		amount := schema.Min(rest, one.Paid().Big())
@@ -171,7 +172,7 @@ func (c *crediting) give(d bill.Debt) error {
 }
 
 // eachPart calls do for the parts in an asset, newest first.
-func (c *crediting) eachPart(asset string, do func(st *bill.State, i int)) {
+func (c *crediting) eachPart(asset string, do func(st *format4.State, i int)) {
 	for _, st := range c.bills {
 		for _, i := range slices.Backward(st.OldestFirst()) {
 			if st.Parts[i].Funds.Asset == asset {
@@ -182,7 +183,7 @@ func (c *crediting) eachPart(asset string, do func(st *bill.State, i int)) {
 }
 
 // refundPart replaces up to a limit of a part's payments by a credit, and returns how much.
-func (c *crediting) refundPart(st *bill.State, i int, limit *big.Int) *big.Int {
+func (c *crediting) refundPart(st *format4.State, i int, limit *big.Int) *big.Int {
 	p := &st.Parts[i]
 	paid := p.PaidByShare()
 	amount := schema.Min(limit, paid.Sum())
@@ -202,9 +203,9 @@ func (c *crediting) refundPart(st *bill.State, i int, limit *big.Int) *big.Int {
 
 // creditFor returns the credit that replaces a payment. If partial funds made the payment, the credit
 // names them, so that it is traced to the usage of their period and they do not pay for that again.
-func creditFor(payment bill.CoverageEntry, partial []bill.DatedAccounts) bill.CoverageEntry {
-	credit := bill.CoverageEntry{Kind: bill.Credited, Amount: payment.Amount}
-	if slices.ContainsFunc(partial, func(funds bill.DatedAccounts) bool { return funds.HasPaid(payment) }) {
+func creditFor(payment format4.CoverageEntry, partial []format4.DatedAccounts) format4.CoverageEntry {
+	credit := format4.CoverageEntry{Kind: bill.Credited, Amount: payment.Amount}
+	if slices.ContainsFunc(partial, func(funds format4.DatedAccounts) bool { return funds.HasPaid(payment) }) {
 		credit.PaidBy = payment.PaidBy
 	}
 	return credit

@@ -45,7 +45,7 @@ func writeOffFormat3(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffRespo
 			b.AddWriteOff(tx, amount)
 		}
 		if amount.Sign() > 0 {
-			b.Settle(tx)
+			b.SettleFormat3(tx)
 			one := &pb.WrittenOff{Plan: b.Key.Plan, Month: schema.MonthName(month), Amount: schema.FormatSigned(amount, b.Payer.Scale), Asset: b.Payer.Asset}
 			res.Bills = append(res.Bills, one)
 			tx.Note(&command.Note{What: one.Amount + " " + one.Asset + " of plan " + one.Plan + " in " + one.Month})

@@ -14,10 +14,12 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -112,9 +114,9 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 	}
 	res, told := &pb.PayDebtsResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
 	total, unpaid := new(big.Int), new(big.Int)
-	for _, key := range bill.SettleEach(tx, keys) { // their own funds pay first
+	for _, key := range settle.Each(tx, keys) { // their own funds pay first
 		b, _ := bill.Table.Get(tx, key)
-		st := b.Evaluate(tx, plan.VersionsOf(tx, key.Resource, key.Plan), tx.Time)
+		st := format4.Evaluate(tx, &b, plan.VersionsOf(tx, key.Resource, key.Plan), tx.Time)
 		before := st.DueIn(from.asset)
 		from.pay(tx, st)
 		st.Finish(tx)
@@ -150,7 +152,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 			case from.allocation != nil && !from.allocation.Covers(tx, b.ResourcePath):
 				continue
 			}
-			for _, d := range b.Evaluate(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Debts() {
+			for _, d := range format4.Evaluate(tx, &b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Debts() {
 				if d.Asset == from.asset {
 					keys = append(keys, b.Key)
 				} else {
@@ -173,7 +175,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 	return keys, nil
 }
 
-func (from *debtPayer) pay(tx *command.Tx, st *bill.State) {
+func (from *debtPayer) pay(tx *command.Tx, st *format4.State) {
 	for _, i := range st.OldestFirst() {
 		switch {
 		case st.Parts[i].Funds.Asset != from.asset:

@@ -12,8 +12,10 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -61,14 +63,14 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	if len(keys) == 0 {
 		return nil, fault.NotFound.New("%s has no bill for %s in %s", req.Project, req.Resource, schema.MonthName(month))
 	}
-	bill.SettleEach(tx, keys) // so that the difference has only what the reassignment changes
+	settle.Each(tx, keys) // so that the difference has only what the reassignment changes
 	var before, after schema.Tally[fundedBy]
 	dueBefore := make(map[schema.BillKey]schema.Amounts)
 	batch := meter.NewBatch(tx)
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
 		batch.WatchBill(&bill.Series{SeriesNames: bill.SeriesNames{Project: key.Project, Resource: key.Resource, Plan: key.Plan}, Paths: b.Paths}, month)
-		st := b.Evaluate(tx, batch.Versions(key.Resource, key.Plan), tx.Time)
+		st := format4.Evaluate(tx, &b, batch.Versions(key.Resource, key.Plan), tx.Time)
 		addFunding(st, &before)
 		for i := range st.Parts {
 			dueBefore[key] = append(dueBefore[key], st.Dues(i).Sum())
@@ -80,7 +82,7 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		}
 		st.ReleasePartialPayments(list)
 		covering := st.CoveringFunds()
-		st.Reassign(list, func(*bill.FundedPart) bool { return true })
+		st.Reassign(list, func(*format4.FundedPart) bool { return true })
 		st.MoveWaivers()
 		st.ReleaseOutgrownPayments(covering)
 		st.Store(tx)
@@ -88,14 +90,14 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	batch.BookCorrections()
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
-		st := b.Evaluate(tx, batch.Versions(key.Resource, key.Plan), tx.Time)
+		st := format4.Evaluate(tx, &b, batch.Versions(key.Resource, key.Plan), tx.Time)
 		st.DueBefore = dueBefore[key]
 		st.Reconcile(tx)
 		st.Finish(tx)
 	}
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
-		addFunding(b.Evaluate(tx, batch.Versions(key.Resource, key.Plan), tx.Time), &after)
+		addFunding(format4.Evaluate(tx, &b, batch.Versions(key.Resource, key.Plan), tx.Time), &after)
 	}
 	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after)}, nil
 }
@@ -106,7 +108,7 @@ type fundedBy struct {
 	asset   string
 }
 
-func addFunding(st *bill.State, to *schema.Tally[fundedBy]) {
+func addFunding(st *format4.State, to *schema.Tally[fundedBy]) {
 	for _, p := range st.Breakdown.Payments() {
 		to.Add(fundedBy{p.Account.Path, p.Asset}, p.Amount)
 	}

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -50,7 +51,7 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 	res := &pb.WriteOffResponse{Index: tx.Index}
 	for _, born := range projects {
 		for _, b := range bill.InMonth(tx, born, resource.Born, req.Plan, month) {
-			for _, d := range b.ChangeWriteOff(tx, req) {
+			for _, d := range format4.ChangeWriteOff(tx, &b, req) {
 				res.Bills = append(res.Bills, &pb.WrittenOff{
 					Plan:   b.Key.Plan,
 					Month:  schema.MonthName(month),

@@ -97,8 +97,3 @@ func StoredOrEmpty(r kv.Reader, key schema.BillKey, paths schema.Paths) Bill {
 func (b *Bill) Exists(r kv.Reader) bool {
 	return schema.IsSameNode(r, b.ProjectPath, b.Key.Project) && schema.IsSameNode(r, b.ResourcePath, b.Key.Resource)
 }
-
-func (b *Bill) wasCharged(r kv.Reader) bool {
-	s, _ := Breakdowns.Get(r, b.Key)
-	return b.HasPayer() || len(s.OldestFirst()) > 0
-}

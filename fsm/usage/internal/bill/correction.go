@@ -67,8 +67,8 @@ var (
 		})
 )
 
-// correctionsOf returns the corrections to the lines of a bill, the oldest of each line first.
-func correctionsOf(r kv.Reader, key schema.BillKey) iter.Seq[Correction] {
+// CorrectionsOf returns the corrections to the lines of a bill, the oldest of each line first.
+func CorrectionsOf(r kv.Reader, key schema.BillKey) iter.Seq[Correction] {
 	return func(yield func(Correction) bool) {
 		for c := range Corrections.From(r, CorrectionKey{Corrected: key}) {
 			if c.Key.Corrected != key || !yield(c) {
@@ -119,11 +119,11 @@ func (it *Item) Describe(versions plan.Versions, scale uint8) *pb.UsageLine {
 
 // ChargesAsBilled returns the bill's own lines as they were when its month closed, and then the
 // corrections of earlier months.
-func (st *State) ChargesAsBilled() []Charge {
-	list := slices.Clone(st.Charges)
+func (b *Bill) ChargesAsBilled(r kv.Reader, charges []Charge) []Charge {
+	list := slices.Clone(charges)
 	corrected := make(map[int]bool)
-	for c := range correctionsOf(st.R, st.Bill.Key) {
-		in := st.tariffOf(&c)
+	for c := range CorrectionsOf(r, b.Key) {
+		in := b.tariffOf(&c)
 		i := slices.IndexFunc(list, func(one Charge) bool { return one.LineID == c.Key.LineID && one.Tariff == in && !one.Uncharged })
 		if i < 0 {
 			i, list = len(list), append(list, Charge{Item: Item{LineID: c.Key.LineID, Corrects: c.Key.Late}, Tariff: in})
@@ -133,14 +133,19 @@ func (st *State) ChargesAsBilled() []Charge {
 			list[i].Price, corrected[i] = c.OldPrice, true
 		}
 	}
-	for c := range correctionsByBill.Scan(st.R, st.Bill.Key, nil, false) {
+	for c := range correctionsByBill.Scan(r, b.Key, nil, false) {
 		it := Item{c.Key.LineID, c.Quantity, c.Amount, c.NewPrice, UsageMonth(c.Key.Corrected.Month, c.Key.Late)}
-		list = append(list, Charge{Item: it, Tariff: st.tariffOf(&c)})
+		list = append(list, Charge{Item: it, Tariff: b.tariffOf(&c)})
 	}
 	return list
 }
 
 // tariffOf returns that of a correction. Before format 4, it was in the only asset of both its bills.
-func (st *State) tariffOf(c *Correction) plan.Tariff {
-	return plan.Tariff{Asset: cmp.Or(c.Key.Asset, st.Payer.Asset), Class: c.Key.Class}
+func (b *Bill) tariffOf(c *Correction) plan.Tariff {
+	return plan.Tariff{Asset: cmp.Or(c.Key.Asset, b.Payer.Asset), Class: c.Key.Class}
+}
+
+// CorrectionsBilledOn returns the corrections of earlier months that a bill lists.
+func CorrectionsBilledOn(r kv.Reader, key schema.BillKey) iter.Seq[Correction] {
+	return correctionsByBill.Scan(r, key, nil, false)
 }

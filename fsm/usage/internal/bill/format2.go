@@ -8,33 +8,13 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
-	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
-	"acquired/proto/fault"
 )
 
 // This file settles bills as formats 1 and 2 did,
 // so that old logs replay to the same state. Do not change what it does.
-
-func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
-	var keys []schema.BillKey
-	for b := range Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
-		if b.Key.Project != of.Born {
-			break
-		}
-		if b.Next != 0 {
-			keys = append(keys, b.Key)
-		}
-	}
-	if len(keys) > MaxSettled {
-		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
-			of.Path, len(keys), MaxSettled)
-	}
-	unpaid := SettleEach(tx, keys)
-	return uint64(len(keys)), uint64(len(unpaid)), nil
-}
 
 func (b *Bill) settleFormat2(tx *command.Tx) (left money.Amount) {
 	if !schema.IsSameNode(tx, b.ProjectPath, b.Key.Project) || !schema.IsSameNode(tx, b.ResourcePath, b.Key.Resource) {

@@ -19,8 +19,8 @@ import (
 // This file has the rest of how format 3 settles and prices bills, so that old logs replay to
 // the same state. Do not change what it does.
 
-// hasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.
-func (b *Bill) hasOldCredit(tx *command.Tx) bool {
+// HasOldCredit reports whether the bill is negative. Before format 3, such a bill counted as settled.
+func (b *Bill) HasOldCredit(tx *command.Tx) bool {
 	return b.HasPayer() && b.Paid().IsZero() && b.Payable(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Sign() < 0
 }
 
@@ -67,7 +67,7 @@ func (b *Bill) pay(tx *command.Tx, from, to project.Paying, amount money.Amount)
 	var description string
 	if tx.Format >= 3 {
 		revenue, _ := plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan).PaidTo(b.Payer.Asset)
-		description = b.purpose(from == revenue)
+		description = b.Purpose(from == revenue)
 	}
 	moved, err := ledger.PayFor(tx, b.StepName(b.Steps), description, []path.Path{from.Path}, to.Path, amount)
 	if err != nil { // such as a ceiling of who is paid
@@ -121,7 +121,7 @@ func (b *Bill) scheduleNext(tx *command.Tx, versions plan.Versions, even bool) {
 		next = min(tx.Time+calendar.Day, over)
 	}
 	b.Schedule(tx, next)
-	b.openNext(tx, versions)
+	b.OpenNext(tx, versions)
 }
 
 // Items returns the contents of the bill at a time: its own lines as they were when its month
@@ -131,7 +131,7 @@ func (b *Bill) Items(r kv.Reader, versions plan.Versions, at int64, asset string
 		list = append(list, Item{s.ID(), s.Quantity, s.Amount(asset), s.Metric.UnitPrice(asset), s.Key.Late})
 	}
 	var last LineID
-	for c := range correctionsOf(r, b.Key) {
+	for c := range CorrectionsOf(r, b.Key) {
 		it := &list[slices.IndexFunc(list, func(it Item) bool { return it.LineID == c.Key.LineID })]
 		it.Quantity, it.Amount = schema.Sub(it.Quantity, c.Quantity), schema.Sub(it.Amount, c.Amount)
 		if c.Key.LineID != last {
@@ -145,7 +145,7 @@ func (b *Bill) Items(r kv.Reader, versions plan.Versions, at int64, asset string
 }
 
 func hasCorrections(r kv.Reader, key schema.BillKey) bool {
-	for range correctionsOf(r, key) {
+	for range CorrectionsOf(r, key) {
 		return true
 	}
 	for range correctionsByBill.Scan(r, key, nil, false) {
@@ -159,10 +159,11 @@ func (b *Bill) Currency(shares []LineUsage) (asset string, scale uint8) {
 	if b.HasPayer() {
 		return b.Payer.Asset, b.Payer.Scale
 	}
-	return firstCurrency(shares)
+	return FirstCurrency(shares)
 }
 
-func overdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
+// OverdueFormat3 returns a month that ended before a time, and whose bill is still unpaid.
+func OverdueFormat3(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
 	last, _ := calendar.Month(endedBefore)
 	for b := range Table.Between(r, schema.FirstBillKey(p.Born, 0), schema.FirstBillKey(p.Born, last)) {

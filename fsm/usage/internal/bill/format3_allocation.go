@@ -127,7 +127,7 @@ func (b *Bill) captureAllowance(tx *command.Tx, amount money.Amount, matches fun
 	for i := range holds {
 		p := &holds[i]
 		part := schema.MinAmount(amount, p.Amount)
-		if part.IsZero() || !matches(p) || ledger.CaptureDelivered(tx, b.StepName(b.Steps+1), p.Name, b.purpose(false), part) != nil {
+		if part.IsZero() || !matches(p) || ledger.CaptureDelivered(tx, b.StepName(b.Steps+1), p.Name, b.Purpose(false), part) != nil {
 			continue
 		}
 		b.Steps++
@@ -163,7 +163,7 @@ func (b *Bill) captureFromPayers(tx *command.Tx, amount money.Amount) money.Amou
 	})
 }
 
-func addUpBillsFormat3(r kv.Reader, state *funds.AllowanceState) {
+func AddUpBillsFormat3(r kv.Reader, state *funds.AllowanceState) {
 	month, _ := calendar.Month(state.Now)
 	for n := range tree.Subtree(r, state.ProjectPath, "") {
 		for b := range Table.Between(r, schema.FirstBillKey(n.Born, 0), schema.FirstBillKey(n.Born+1, 0)) {

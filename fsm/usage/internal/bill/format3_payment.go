@@ -35,8 +35,8 @@ func (p *PaymentFormat3) fields(f kv.Fields) kv.Fields {
 // HasPayer reports whether the bill is charged. If only allocations pay it, its payer has no accounts.
 func (b *Bill) HasPayer() bool { return b.Payer.Asset != "" }
 
-// notePayments moves what the present payer has paid into the list of payments, newest last.
-func (b *Bill) notePayments() {
+// NotePayments moves what the present payer has paid into the list of payments, newest last.
+func (b *Bill) NotePayments() {
 	b.Moved, b.Payments = slices.Clone(b.Moved), slices.Clone(b.Payments) // the stored bill shares them
 	for i, amount := range b.Moved {
 		if amount.IsZero() {
@@ -53,7 +53,7 @@ func (b *Bill) notePayments() {
 
 // SetPayer hands the bill to a payer, and keeps the payments of the previous one.
 func (b *Bill) SetPayer(of path.Path, payer project.Payer) {
-	b.notePayments()
+	b.NotePayments()
 	b.Of, b.Payer, b.Moved = of, payer, make([]money.Amount, len(payer.Accounts))
 }
 
@@ -126,7 +126,7 @@ func (b *Bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
 		b.passCredit(tx, versions, new(big.Int).Neg(payable))
 		payable = b.Payable(tx, versions, tx.Time)
 	}
-	b.notePayments()
+	b.NotePayments()
 	b.refundAllocations(tx, versions)
 	switch left := b.Outstanding(payable); {
 	case left.Sign() > 0 && active:
@@ -139,7 +139,7 @@ func (b *Bill) reconcile(tx *command.Tx, versions plan.Versions) *big.Int {
 		b.AddWriteOff(tx, schema.Sub(nil, cancelled))
 		b.refund(tx, versions, schema.ClampToAmount(schema.Sub(excess, cancelled)), active)
 	}
-	b.notePayments()
+	b.NotePayments()
 	return b.Outstanding(payable)
 }
 
@@ -168,7 +168,7 @@ func (b *Bill) passCredit(tx *command.Tx, versions plan.Versions, credit *big.In
 		if part := schema.Min(credit, other.Payable(tx, versions, tx.Time)); part.Sign() > 0 {
 			b.CreditTo(&other, part)
 			credit = schema.Sub(credit, part)
-			other.Settle(tx)
+			other.SettleFormat3(tx)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func (b *Bill) refund(tx *command.Tx, versions plan.Versions, amount money.Amoun
 	if !ok {
 		return
 	}
-	b.notePayments()
+	b.NotePayments()
 	heir := slices.IndexFunc(b.Payer.Accounts, func(a project.Paying) bool { return active && funds.IsOpen(tx, a) })
 	for i := range slices.Backward(b.Payments) {
 		p := &b.Payments[i]
@@ -205,4 +205,9 @@ func (b *Bill) refund(tx *command.Tx, versions plan.Versions, amount money.Amoun
 		}
 	}
 	b.Payments = slices.DeleteFunc(b.Payments, func(p PaymentFormat3) bool { return p.amount.IsZero() })
+}
+
+// Parts returns the account, the project whose budget counted the payment, and the amount.
+func (p *PaymentFormat3) Parts() (account project.Paying, of path.Path, amount money.Amount) {
+	return p.account, p.of, p.amount
 }

@@ -4,11 +4,18 @@ import (
 	"math"
 	"math/big"
 
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
 )
+
+// costOfPricing is the work of pricing a line, in the units of package budget.
+const costOfPricing = 30
 
 // LineUsage is a line of a bill, with the plan and the metric that price it.
 type LineUsage struct {
@@ -85,8 +92,8 @@ func (b *Bill) runs(r kv.Reader, versions plan.Versions, inMonth bool) bool {
 	}
 }
 
-// firstCurrency returns the asset of the first price, in which usage is shown that is not charged.
-func firstCurrency(shares []LineUsage) (asset string, scale uint8) {
+// FirstCurrency returns the asset of the first price, in which usage is shown that is not charged.
+func FirstCurrency(shares []LineUsage) (asset string, scale uint8) {
 	for _, s := range shares {
 		if len(s.Metric.Prices) > 0 {
 			asset = s.Metric.Prices[0].Asset
@@ -108,4 +115,15 @@ func (u *LineUsage) CostOf(quantity *big.Int, in plan.Tariff) *big.Int {
 	}
 	divisor := u.Metric.Divisor(u.Plan.Digits)
 	return cost.Div(cost, divisor.Mul(divisor, schema.Pow10(plan.PriceScale)))
+}
+
+// CheckStopped refuses to remove p while the usage of the bill still accrues: nobody could report
+// its end afterwards.
+func (b *Bill) CheckStopped(tx *command.Tx, p path.Path) error {
+	_, monthEnd := calendar.Month(b.Key.Month)
+	if !b.runs(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time < monthEnd) {
+		return nil
+	}
+	return fault.Conflict.New("%s is still using %s under plan %s: stop its instances first; acquired usage running lists them",
+		b.ProjectPath, b.ResourcePath, b.Key.Plan).With("path", string(p))
 }

@@ -17,8 +17,8 @@ func (b *Bill) StepName(step uint64) string {
 	return fmt.Sprintf("usage#%d.%d.%s/%s/%d", b.Key.Project, b.Key.Resource, b.Key.Plan, schema.MonthName(b.Key.Month), step)
 }
 
-// purpose returns the description of a payment or refund of the bill.
-func (b *Bill) purpose(refund bool) string {
+// Purpose returns the description of a payment or refund of the bill.
+func (b *Bill) Purpose(refund bool) string {
 	what := "Usage"
 	if refund {
 		what = refundPrefix

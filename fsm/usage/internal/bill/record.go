@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -172,8 +173,8 @@ func (r *Record) BillMonth() int64 {
 
 func (r *Record) used() schema.TimeRange { return schema.TimeRange{First: r.Start, Last: r.Key.End} }
 
-// lineOf returns the line on which a record's quantity of a metric is billed.
-func (r *Record) lineOf(m *plan.Metric) LineID {
+// LineOf returns the line on which a record's quantity of a metric is billed.
+func (r *Record) LineOf(m *plan.Metric) LineID {
 	line := LineID{Metric: m.Name, Revision: m.Revision}
 	if r.Month != 0 {
 		line.Late, _ = calendar.Month(r.Key.End)
@@ -193,3 +194,15 @@ func (r *Record) JoinsPart(version *plan.Version) bool {
 
 // SetsGauges reports whether the record set its gauges at the time of its end.
 func (r *Record) SetsGauges() bool { return !r.Paid && (r.Month == 0 || r.Backdated) }
+
+// FundsOfRecord returns the funds for a record on the bill of a month, and the time for which they
+// were chosen. Late usage from before the first funds is paid by those of its bill.
+func FundsOfRecord(t funds.Timeline, r *Record) (funds.Snapshot, schema.TimeRange) {
+	used := r.used()
+	valid := t.During(used)
+	if valid.Asset == "" && r.Month != 0 {
+		used = schema.TimeRange{First: r.Month, Last: r.Month}
+		valid = t.During(used)
+	}
+	return valid.Snapshot(), used
+}

@@ -8,8 +8,10 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -37,13 +39,13 @@ func (batch *Batch) WatchBill(s *bill.Series, month int64) {
 	}
 	st := batch.loadBill(key, s.Paths)
 	batch.watchLoaded(st)
-	if existed && bill.Breakdowns.Ref(batch.tx, key) == nil { // what an old bill inherits depends on its schedule, which may change now
+	if existed && format4.Breakdowns.Ref(batch.tx, key) == nil { // what an old bill inherits depends on its schedule, which may change now
 		batch.storeBill(st)
 	}
 }
 
 // watchLoaded is WatchBill for a bill that has just been loaded.
-func (batch *Batch) watchLoaded(st *bill.State) {
+func (batch *Batch) watchLoaded(st *format4.State) {
 	if key := st.Bill.Key; batch.needsSnapshot(key) {
 		batch.watched[key] = true
 		batch.snapshots = append(batch.snapshots, billSnapshot{key, st.Paths, bill.Table.Ref(batch.tx, key) != nil, st.Lines, st.Charges})
@@ -71,7 +73,7 @@ func (batch *Batch) BookCorrections() (changes []*pb.BillChange) {
 func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
 	st := batch.loadBill(was.key, was.Paths)
 	if batch.repriced && was.existed {
-		st.ShortenCoverages(bill.LowerPrice)
+		st.ShortenCoverages(format4.LowerPrice)
 		st.Store(batch.tx)
 	}
 	month, _ := calendar.Month(batch.tx.Time)
@@ -149,7 +151,7 @@ func (batch *Batch) storeCorrections(was *billSnapshot, charges []bill.Charge, m
 // cluster then does so within an hour.
 func (batch *Batch) SettleChanged() {
 	if len(batch.Bills) <= bill.MaxSettled {
-		bill.SettleEach(batch.tx, batch.Bills)
+		settle.Each(batch.tx, batch.Bills)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -145,7 +146,7 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 		// Sealing reads the records of intervals, and must not see this one.
 		batch.sealBefore(s, r.BillMonth())
 	}
-	var parts *bill.Breakdown
+	var parts *format4.Breakdown
 	if batch.hasBreakdown(s) && !r.Paid && r.JoinsPart(version) {
 		parts = batch.joinPart(s, version, r)
 	}
@@ -169,7 +170,7 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 		}
 	}
 	if parts != nil {
-		bill.Breakdowns.Put(batch.tx.Tx, *parts)
+		format4.Breakdowns.Put(batch.tx.Tx, *parts)
 	}
 
 	if r.Month == 0 && !r.Paid {

@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -72,6 +73,6 @@ func (batch *Batch) hasFundsFor(s *bill.Series, r *bill.Record) bool {
 
 // isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
 func (batch *Batch) isCharged(s *bill.Series, r *bill.Record) bool {
-	stored, _ := bill.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
+	stored, _ := format4.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
 	return int(r.Part) < len(stored.Parts) && stored.Parts[r.Part].Funds.IsCharged() || batch.hasFundsFor(s, r)
 }

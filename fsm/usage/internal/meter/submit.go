@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -151,7 +152,7 @@ func (batch *Batch) mustBePaid() error {
 	}
 	for _, key := range batch.Bills {
 		b, _ := bill.Table.Get(batch.tx, key)
-		st := b.Evaluate(batch.tx, batch.Versions(key.Resource, key.Plan), batch.tx.Time)
+		st := format4.Evaluate(batch.tx, &b, batch.Versions(key.Resource, key.Plan), batch.tx.Time)
 		var refusals []error
 		changed := batch.changedParts(st)
 		for _, i := range changed {
@@ -174,7 +175,7 @@ func (batch *Batch) mustBePaid() error {
 }
 
 // changedParts returns the parts of a bill that the counted records added to.
-func (batch *Batch) changedParts(st *bill.State) (changed []int) {
+func (batch *Batch) changedParts(st *format4.State) (changed []int) {
 	for i := range st.Parts {
 		accrues := batch.sealed[st.Bill.Key] && len(st.Segments) > 0 && int(st.Segments[len(st.Segments)-1].Part) == i
 		if accrues || batch.joined[partKey{st.Bill.Key, uint32(i)}] {

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -70,7 +71,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		if unpaid && b.Next == 0 && at.project != "" || !b.IsReadable(reads, b.Key.ProjectPlanKey) { // a debt keeps its bill scheduled
 			continue
 		}
-		if req.Overdue && !b.IsOverdue(v) {
+		if req.Overdue && !format4.IsOverdue(v, &b) {
 			continue
 		}
 		rows := billRows(v, &b, told)

@@ -6,11 +6,13 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -27,8 +29,8 @@ func billRows(v *command.Reading, b *bill.Bill, told *acl.Names) (rows []billRow
 	if system.CurrentFormat(v) < 4 {
 		return []billRow{billRowFormat3(v, b, told)}
 	}
-	st := b.Evaluate(v, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
-	charges := st.ChargesAsBilled()
+	summary := settle.Summarize(v, b)
+	charges := summary.AsBilled
 	var keys []bill.RowKey
 	add := func(key bill.RowKey) {
 		if !slices.Contains(keys, key) {
@@ -38,12 +40,12 @@ func billRows(v *command.Reading, b *bill.Bill, told *acl.Names) (rows []billRow
 	for _, c := range charges {
 		add(bill.RowKey{Asset: c.Asset, Uncharged: c.Uncharged})
 	}
-	for _, i := range st.OldestFirst() {
-		add(bill.RowKey{Asset: st.Parts[i].Funds.Asset})
+	for _, balance := range summary.Balances {
+		add(bill.RowKey{Asset: balance.Asset})
 	}
 	for _, key := range keys {
 		own := slices.DeleteFunc(slices.Clone(charges), func(c bill.Charge) bool { return c.Asset != key.Asset || c.Uncharged != key.Uncharged })
-		rows = append(rows, billRowIn(st, told, key.Asset, key.Uncharged, own))
+		rows = append(rows, billRowIn(v, b, summary, told, key, own))
 	}
 	if used := slices.DeleteFunc(slices.Clone(rows), billRow.isBlank); len(used) > 0 {
 		return used
@@ -57,18 +59,19 @@ func (row billRow) isBlank() bool {
 	return !hasUsage && schema.ParseMinorUnits(row.Paid).Sign() == 0 && schema.ParseMinorUnits(row.Due).Sign() == 0 && row.RefundDue == ""
 }
 
-func billRowIn(st *bill.State, told *acl.Names, asset string, uncharged bool, charges []bill.Charge) billRow {
-	key := st.Bill.Key
+func billRowIn(r kv.Reader, b *bill.Bill, summary *bill.Summary, told *acl.Names, in bill.RowKey, charges []bill.Charge) billRow {
+	key, asset, uncharged := b.Key, in.Asset, in.Uncharged
+	versions := plan.VersionsOf(r, key.Resource, key.Plan)
 	row := billRow{UsageBill: &pb.UsageBill{
-		Project: string(st.ProjectPath), Resource: told.Of(st.ResourcePath), Plan: key.Plan,
+		Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: key.Plan,
 		Month: schema.MonthName(key.Month), Asset: asset, Uncharged: uncharged,
 	}}
 	var scale uint8
 	if asset != "" {
-		scale = ledger.ScaleOf(st.R, asset)
+		scale = ledger.ScaleOf(r, asset)
 	}
 	for _, c := range charges {
-		line := c.Describe(st.Versions, scale)
+		line := c.Describe(versions, scale)
 		line.Class = c.Class
 		row.Lines, row.items = append(row.Lines, line), append(row.items, c.Item)
 	}
@@ -84,45 +87,16 @@ func billRowIn(st *bill.State, told *acl.Names, asset string, uncharged bool, ch
 		}
 		return schema.FormatSigned(n, scale)
 	}
-	sums := sumsIn(st, asset)
-	credit := schema.Add(schema.Sub(amount, sums.cost), sums.credited)
-	row.Paid, row.Due = schema.FormatSigned(schema.Add(sums.paid, credit), scale), schema.FormatSigned(sums.due, scale)
-	row.Credit, row.Credited, row.RefundDue = unlessZero(credit), unlessZero(sums.credited), unlessZero(sums.refundDue)
-	row.WrittenOff = unlessZero(sums.writtenOff)
+	sums := summary.BalanceIn(asset)
+	credit := schema.Add(schema.Sub(amount, sums.Cost), sums.Credited)
+	row.Paid, row.Due = schema.FormatSigned(schema.Add(sums.Paid, credit), scale), schema.FormatSigned(sums.Due, scale)
+	row.Credit, row.Credited, row.RefundDue = unlessZero(credit), unlessZero(sums.Credited), unlessZero(sums.RefundDue)
+	row.WrittenOff = unlessZero(sums.WrittenOff)
 	if row.WrittenOff != "" {
-		row.WriteOffReason = st.WhyWrittenOff
+		row.WriteOffReason = summary.WhyWrittenOff
 	}
-	for _, i := range st.OldestFirst() {
-		if funds := &st.Parts[i].Funds; funds.Asset == asset && (!funds.IsEmpty() || st.Parts[i].Inherited || sums.due.Sign() == 0) {
-			row.Payer = told.Of(funds.Of.Path)
-		}
+	if sums.Payer != "" {
+		row.Payer = told.Of(sums.Payer)
 	}
 	return row
-}
-
-// assetSums add up the parts of a bill in one asset: cost = paid + writtenOff + credited + due - refundDue.
-type assetSums struct{ cost, paid, writtenOff, credited, due, refundDue *big.Int }
-
-func sumsIn(st *bill.State, asset string) assetSums {
-	s := assetSums{new(big.Int), new(big.Int), new(big.Int), new(big.Int), new(big.Int), new(big.Int)}
-	for i := range st.Parts {
-		if st.Parts[i].Funds.Asset != asset {
-			continue
-		}
-		s.cost.Add(s.cost, st.Costs[i])
-		s.due.Add(s.due, st.Dues(i).Sum())
-		s.refundDue.Add(s.refundDue, schema.AtLeastZero(schema.Sub(nil, st.Costs[i])))
-		for _, c := range st.Parts[i].Coverages {
-			s.paid.Add(s.paid, c.Total(bill.Paid))
-			s.writtenOff.Add(s.writtenOff, c.Total(bill.WrittenOff))
-			s.credited.Add(s.credited, c.Total(bill.Credited))
-		}
-	}
-	for _, r := range st.Refunds {
-		if r.Asset == asset {
-			s.paid.Add(s.paid, r.Amount)
-			s.refundDue.Add(s.refundDue, r.Amount)
-		}
-	}
-	return s
 }

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -127,7 +128,7 @@ func (d *departmentReport) readTariffs() {
 	if system.CurrentFormat(d.v) < 4 {
 		return
 	}
-	for s := range bill.Breakdowns.Between(d.v, schema.FirstBillKey(d.of, d.from), schema.FirstBillKey(d.of, d.until)) {
+	for s := range format4.Breakdowns.Between(d.v, schema.FirstBillKey(d.of, d.from), schema.FirstBillKey(d.of, d.until)) {
 		if only, ok := s.OnlyTariff(); ok {
 			d.tariffs[s.Key] = only
 		}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -94,7 +95,7 @@ func (b *builder) billed(s *bill.Series, month int64) billedMonth {
 		return found
 	}
 	if of, ok := bill.Table.Get(b.v, key); ok {
-		found.charges = of.Load(b.v, b.versions(s), b.v.Time).Charges
+		found.charges = format4.Load(b.v, &of, b.versions(s), b.v.Time).Charges
 	}
 	if schema.IsSameNode(b.v, s.ProjectPath, s.Project) {
 		_, end := calendar.Month(month)

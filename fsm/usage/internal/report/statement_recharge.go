@@ -16,9 +16,9 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
-	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -88,12 +88,12 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 
 func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
 	for b := range bill.Table.Between(v, schema.FirstBillKey(of.Born, month), schema.FirstBillKey(of.Born, month+1)) {
-		st := b.Evaluate(v, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
-		for _, p := range st.Breakdown.Payments() {
+		summary := settle.Summarize(v, &b)
+		for _, p := range summary.Payments {
 			sums.Add(rechargeKey{p.Account, b.ResourcePath, p.Asset}, p.Amount)
 		}
-		for _, d := range st.Debts() {
-			sums.Add(rechargeKey{resource: b.ResourcePath, asset: d.Asset}, d.Amount)
+		for _, balance := range summary.Balances {
+			sums.Add(rechargeKey{resource: b.ResourcePath, asset: balance.Asset}, balance.Due)
 		}
 	}
 	for c := range funds.CapturesIn(v, of.Born, month) {

@@ -11,11 +11,11 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -177,15 +177,15 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 		results = append(results, result)
 	}
 	batch.BookCorrections()
-	bill.SettleEach(tx, batch.Bills)
+	settle.Each(tx, batch.Bills)
 	return results
 }
 
 func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, size *pb.AllowanceSize) *pb.AllowanceState {
-	state := bill.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
+	state := settle.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
 	if len(state.Unpaid) > 0 { // later, they would be paid from money that is meant for jobs
-		bill.SettleEach(tx, state.Unpaid)
-		state = bill.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
+		settle.Each(tx, state.Unpaid)
+		state = settle.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
 	}
 	if !state.Stored {
 		state.Reservation.Name = "allowance#" + tx.NewID().String()

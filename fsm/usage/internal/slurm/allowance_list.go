@@ -12,10 +12,10 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -96,7 +96,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 			p.Payer = string(valid.Of)
 		}
 		if p.Payer == p.Path || funds.Allowances.Ref(v, key) != nil {
-			p.Allowance = bill.LoadAllowance(v, n, resource, req.Plan, req.Measure, v.Time).Describe(v)
+			p.Allowance = settle.LoadAllowance(v, n, resource, req.Plan, req.Measure, v.Time).Describe(v)
 		}
 		if res.Restored != nil {
 			describeAccess(v, p, n, resource, req.Cluster)
@@ -177,7 +177,7 @@ func subprojectsOf(v *command.Reading, a *funds.Allowance, wanted func(path.Path
 
 func describeAllowance(v *command.Reading, a *funds.Allowance, told *acl.Names, withAmounts bool) *pb.Allowance {
 	c, _ := funds.Connectors.Get(v, schema.NodeID(a.Key.Resource))
-	state := bill.LoadAllowance(v, tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.Plan, c.Measure, v.Time)
+	state := settle.LoadAllowance(v, tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.Plan, c.Measure, v.Time)
 	shown := &pb.Allowance{
 		Project: told.Of(a.ProjectPath), Resource: told.Of(a.ResourcePath), Asset: state.Asset, WaitingJobs: uint64(len(a.Jobs)), UpdatedUnixNanos: c.Seen,
 	}

@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
@@ -65,7 +66,7 @@ func (l *jobListing) fundsOf(r *bill.Record, s *bill.Series) *funds.Snapshot {
 	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
 	if l.breakdowns[key] == nil {
 		b := bill.StoredOrEmpty(l.v, key, s.Paths)
-		l.breakdowns[key] = &b.Load(l.v, l.versionsOf(s), l.v.Time).Breakdown
+		l.breakdowns[key] = &format4.Load(l.v, &b, l.versionsOf(s), l.v.Time).Breakdown
 	}
 	if parts := l.breakdowns[key].Parts; int(r.Part) < len(parts) {
 		return &parts[r.Part].Funds

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
@@ -92,14 +93,14 @@ type jobListing struct {
 	prices     map[funds.AllowanceKey]queuePrice
 	series     map[bill.SeriesID]*bill.Series
 	plans      map[schema.ProjectPlanKey]plan.Versions
-	breakdowns map[schema.BillKey]*bill.Breakdown
+	breakdowns map[schema.BillKey]*format4.Breakdown
 }
 
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
 		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[bill.SeriesID]*bill.Series),
-		plans: make(map[schema.ProjectPlanKey]plan.Versions), breakdowns: make(map[schema.BillKey]*bill.Breakdown),
+		plans: make(map[schema.ProjectPlanKey]plan.Versions), breakdowns: make(map[schema.BillKey]*format4.Breakdown),
 	}
 	l.most, _ = command.Lines(req.Limit)
 	l.in, _ = meter.ParseScope(req.Project, req.Resource)

@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -85,7 +86,7 @@ func (s *usageSpan) isWithin(funds DatedAccounts) bool {
 }
 
 // usageSpans divides the usage of a part: its records in the order of the list, and then its segments.
-func (st *State) usageSpans(i int, partial []DatedAccounts, list []Record) (all []usageSpan) {
+func (st *State) usageSpans(i int, partial []DatedAccounts, list []bill.Record) (all []usageSpan) {
 	var counted FundedPart
 	before := new(big.Int)
 	closeLast := func() {
@@ -94,7 +95,7 @@ func (st *State) usageSpans(i int, partial []DatedAccounts, list []Record) (all 
 			all[len(all)-1].cost, before = schema.AtLeastZero(schema.Sub(cost, before)), cost
 		}
 	}
-	add := func(next usageSpan, line LineID, n *big.Int) {
+	add := func(next usageSpan, line bill.LineID, n *big.Int) {
 		last := len(all) - 1
 		differs := func(funds DatedAccounts) bool { return all[last].isWithin(funds) != next.isWithin(funds) }
 		if last < 0 || all[last].leaves != next.leaves || slices.ContainsFunc(partial, differs) {
@@ -103,7 +104,7 @@ func (st *State) usageSpans(i int, partial []DatedAccounts, list []Record) (all 
 		}
 		counted.add(line, n)
 	}
-	st.eachIncrease(list, func(r *Record, line LineID, n *big.Int) {
+	st.eachIncrease(list, func(r *bill.Record, line bill.LineID, n *big.Int) {
 		if r.Part == uint32(i) {
 			_, m := st.Versions.Revision(line.Metric, line.Revision)
 			add(usageSpan{
@@ -173,9 +174,9 @@ func (p *FundedPart) trace(j int, spans []usageSpan, partial []DatedAccounts) (l
 	var refunded, others, credits []int
 	for i, e := range p.Coverages[j] {
 		switch {
-		case e.Kind != Credited:
+		case e.Kind != bill.Credited:
 			others = append(others, i)
-		case e.PaidBy != PaidBy{}:
+		case e.PaidBy != bill.PaidBy{}:
 			refunded = append(refunded, i)
 		default:
 			credits = append(credits, i)
@@ -244,7 +245,7 @@ func (t *TracedPart) read() {
 	if t.isRead {
 		return
 	}
-	var list []Record
+	var list []bill.Record
 	list, t.hasRecords = t.st.Records(maxTraced)
 	t.partial = t.st.PartialFunds(t.i)
 	t.spans = t.st.usageSpans(t.i, t.partial, list)
@@ -368,7 +369,7 @@ func fundsWhere(all []DatedAccounts, keep func(DatedAccounts) bool) (kept []Date
 }
 
 // removeTracedPayments is removePaymentsFor if partial funds have paid. It returns false if none have.
-func (st *State) removeTracedPayments(i int, list []Record) bool {
+func (st *State) removeTracedPayments(i int, list []bill.Record) bool {
 	p, partial := &st.Parts[i], st.PartialFunds(i)
 	runs := slices.Concat(p.Coverages...)
 	if !slices.ContainsFunc(partial, func(funds DatedAccounts) bool { return slices.ContainsFunc(runs, funds.HasPaid) }) {
@@ -384,7 +385,7 @@ func (st *State) removeTracedPayments(i int, list []Record) bool {
 
 // ReleasePartialPayments gives back what partial funds have paid for usage of their periods. A
 // reassignment moves that usage to another part, and the payments must not stay behind for other usage.
-func (st *State) ReleasePartialPayments(list []Record) {
+func (st *State) ReleasePartialPayments(list []bill.Record) {
 	for i := range st.Parts {
 		p, partial := &st.Parts[i], st.PartialFunds(i)
 		if len(partial) == 0 {
@@ -397,7 +398,7 @@ func (st *State) ReleasePartialPayments(list []Record) {
 		for j := range p.Coverages {
 			leaving, _ := p.trace(j, spans, partial)
 			for k, e := range p.Coverages[j] {
-				if e.Kind == WrittenOff || e.Kind == Credited { // see MoveWaivers
+				if e.Kind == bill.WrittenOff || e.Kind == bill.Credited { // see MoveWaivers
 					leaving[k] = new(big.Int)
 				}
 			}

@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"math/big"

@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -19,7 +20,7 @@ const maxTraced = 10_000
 
 // Records returns the counted records of the bill, in the order in which they were counted. It
 // returns false if they are no longer kept, or if it would have to read more than a limit.
-func (st *State) Records(limit int) (list []Record, ok bool) {
+func (st *State) Records(limit int) (list []bill.Record, ok bool) {
 	if !st.keepsRecords() {
 		return nil, false
 	}
@@ -27,11 +28,11 @@ func (st *State) Records(limit int) (list []Record, ok bool) {
 }
 
 // recordsFrom is Records for those that are still kept, and that end at a time or later.
-func (st *State) recordsFrom(from int64, limit int) (list []Record, ok bool) {
+func (st *State) recordsFrom(from int64, limit int) (list []bill.Record, ok bool) {
 	key := st.Bill.Key
 	_, end := st.month()
-	plans := make(map[SeriesID]string)
-	for r := range RecordsByProject.Scan(st.R, schema.NodeID(key.Project), RecordKey{End: from}, false) {
+	plans := make(map[bill.SeriesID]string)
+	for r := range bill.RecordsByProject.Scan(st.R, schema.NodeID(key.Project), bill.RecordKey{End: from}, false) {
 		if r.Key.End >= end {
 			break
 		}
@@ -43,7 +44,7 @@ func (st *State) recordsFrom(from int64, limit int) (list []Record, ok bool) {
 			continue
 		}
 		if _, known := plans[r.Series]; !known {
-			plans[r.Series] = AllSeries.Ref(st.R, r.Series).Plan
+			plans[r.Series] = bill.AllSeries.Ref(st.R, r.Series).Plan
 		}
 		if plans[r.Series] == key.Plan {
 			list = append(list, r)
@@ -57,26 +58,26 @@ func (st *State) recordsFrom(from int64, limit int) (list []Record, ok bool) {
 func (st *State) firstUsageMonth() int64 {
 	first := st.Bill.Key.Month
 	for _, s := range st.Lines {
-		first = min(first, UsageMonth(s.Key.Month, s.Key.Late))
+		first = min(first, bill.UsageMonth(s.Key.Month, s.Key.Late))
 	}
 	return first
 }
 
 func (st *State) keepsRecords() bool {
-	return st.Now < RecordKeptUntil(st.R, st.Bill.Key.Resource, st.firstUsageMonth())
+	return st.Now < bill.RecordKeptUntil(st.R, st.Bill.Key.Resource, st.firstUsageMonth())
 }
 
-func byArrival(a, b Record) int {
+func byArrival(a, b bill.Record) int {
 	return cmp.Or(cmp.Compare(a.Key.ID.Index, b.Key.ID.Index), cmp.Compare(a.Key.ID.Counter, b.Key.ID.Counter))
 }
 
 // metricIndex returns that of a line's metric in the plan, or -1.
-func metricIndex(version *plan.Version, line LineID) int {
+func metricIndex(version *plan.Version, line bill.LineID) int {
 	return slices.IndexFunc(version.Metrics, func(m plan.Metric) bool { return m.Name == line.Metric && m.Revision == line.Revision })
 }
 
 // eachIncrease calls add with what each record adds to each sum and max, in the order of the list.
-func (st *State) eachIncrease(list []Record, add func(r *Record, line LineID, n *big.Int)) {
+func (st *State) eachIncrease(list []bill.Record, add func(r *bill.Record, line bill.LineID, n *big.Int)) {
 	raises := st.raises(list)
 	for i := range list {
 		r := &list[i]
@@ -86,9 +87,9 @@ func (st *State) eachIncrease(list []Record, add func(r *Record, line LineID, n 
 			switch m, n := &version.Metrics[j], r.Quantities[j]; {
 			case m.IsContinuous() || r.Backdated && n.Sign() == 0:
 			case m.Function == plan.Maximum:
-				add(r, r.lineOf(m), schema.OrZero(raises[recordMetric{r.Key, j}]))
+				add(r, r.LineOf(m), schema.OrZero(raises[recordMetric{r.Key, j}]))
 			default:
-				add(r, r.lineOf(m), n)
+				add(r, r.LineOf(m), n)
 			}
 		}
 	}
@@ -96,28 +97,28 @@ func (st *State) eachIncrease(list []Record, add func(r *Record, line LineID, n 
 
 // recordMetric is the position of a metric in the plan of a record.
 type recordMetric struct {
-	record RecordKey
+	record bill.RecordKey
 	metric int
 }
 
 // raises returns by how much the records raise the max of their instances, in the order of the usage.
 // Late records have none, because theirs depends on the closed month: see restGoesTo.
-func (st *State) raises(list []Record) map[recordMetric]*big.Int {
+func (st *State) raises(list []bill.Record) map[recordMetric]*big.Int {
 	if !st.Versions.HasMax() {
 		return nil
 	}
 	type instanceLine struct {
 		instance string
-		series   SeriesID
-		LineID
+		series   bill.SeriesID
+		bill.LineID
 	}
 	list = slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b Record) int { return cmp.Compare(a.Key.End, b.Key.End) })
+	slices.SortStableFunc(list, func(a, b bill.Record) int { return cmp.Compare(a.Key.End, b.Key.End) })
 	raises, greatest := make(map[recordMetric]*big.Int), make(map[instanceLine]*big.Int)
-	names := make(map[SeriesID]string)
+	names := make(map[bill.SeriesID]string)
 	for _, r := range list {
 		if _, known := names[r.Series]; !known {
-			names[r.Series] = AllSeries.Ref(st.R, r.Series).Instance
+			names[r.Series] = bill.AllSeries.Ref(st.R, r.Series).Instance
 		}
 		version := &st.Versions[r.Version-1]
 		for j := range version.Metrics {
@@ -125,7 +126,7 @@ func (st *State) raises(list []Record) map[recordMetric]*big.Int {
 			if m.Function != plan.Maximum || r.Month != 0 {
 				continue
 			}
-			key := instanceLine{instance: names[r.Series], LineID: r.lineOf(m)}
+			key := instanceLine{instance: names[r.Series], LineID: r.LineOf(m)}
 			if key.instance == "" {
 				key.series = r.Series
 			}
@@ -137,13 +138,13 @@ func (st *State) raises(list []Record) map[recordMetric]*big.Int {
 }
 
 // recount sets the sums and maxima of all parts from the bill's records.
-func (st *State) recount(list []Record) {
+func (st *State) recount(list []bill.Record) {
 	for _, s := range st.Lines {
 		if !s.Metric.IsContinuous() {
 			st.forget(s.ID())
 		}
 	}
-	st.eachIncrease(list, func(r *Record, line LineID, n *big.Int) { st.Parts[r.Part].add(line, n) })
+	st.eachIncrease(list, func(r *bill.Record, line bill.LineID, n *big.Int) { st.Parts[r.Part].add(line, n) })
 }
 
 // costOf returns what some quantities cost in a tariff.
@@ -159,8 +160,8 @@ func (st *State) costOf(usage *FundedPart, in plan.Tariff) *big.Int {
 
 // TakeBack removes the sums of voided records from their parts, with the payments that paid for them.
 // The lines must still have the records.
-func (st *State) TakeBack(voided []Record) error {
-	if slices.ContainsFunc(voided, func(r Record) bool { return int(r.Part) < len(st.Parts) && st.needsTracing(int(r.Part)) }) {
+func (st *State) TakeBack(voided []bill.Record) error {
+	if slices.ContainsFunc(voided, func(r bill.Record) bool { return int(r.Part) < len(st.Parts) && st.needsTracing(int(r.Part)) }) {
 		list, ok := st.Records(schema.MaxRecordsRead)
 		if !ok && st.keepsRecords() {
 			return fault.Exhausted.New("finding who paid for a record reads those of its project and month, and one call reads at most %d: give a credit instead",
@@ -176,7 +177,7 @@ func (st *State) TakeBack(voided []Record) error {
 		version := &st.Versions[r.Version-1]
 		for i := range version.Metrics {
 			if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
-				st.Parts[r.Part].add(r.lineOf(m), schema.Sub(nil, r.Quantities[i]))
+				st.Parts[r.Part].add(r.LineOf(m), schema.Sub(nil, r.Quantities[i]))
 			}
 		}
 	}
@@ -188,8 +189,8 @@ func (st *State) TakeBack(voided []Record) error {
 func (st *State) needsTracing(i int) bool {
 	p, mixed := &st.Parts[i], false
 	for _, c := range p.Coverages {
-		if c.Total(WrittenOff).Sign() != 0 {
-			return st.IsDue(i) || len(c) > 2 || c[len(c)-1].Kind != WrittenOff
+		if c.Total(bill.WrittenOff).Sign() != 0 {
+			return st.IsDue(i) || len(c) > 2 || c[len(c)-1].Kind != bill.WrittenOff
 		}
 		onlyThePayer := len(c) == 1 && len(p.Funds.Allocations) == 0 && len(p.Funds.Accounts) > 0 && c[0].Account == p.Funds.Accounts[0]
 		mixed = mixed || len(c) > 0 && !onlyThePayer
@@ -208,7 +209,7 @@ func (st *State) exceedsBudget(snapshot *funds.Snapshot) bool {
 
 // removePaymentsFor removes the spans of a part's coverages that cover its voided records. The list
 // has all records of the bill.
-func (st *State) removePaymentsFor(i int, list []Record) {
+func (st *State) removePaymentsFor(i int, list []bill.Record) {
 	p := &st.Parts[i]
 	if !st.needsTracing(i) || st.removeTracedPayments(i, list) {
 		return
@@ -216,7 +217,7 @@ func (st *State) removePaymentsFor(i int, list []Record) {
 	var counted FundedPart
 	var bounds []*big.Int // the start and the end of each stretch
 	inStretch := false
-	st.eachIncrease(list, func(r *Record, line LineID, n *big.Int) {
+	st.eachIncrease(list, func(r *bill.Record, line bill.LineID, n *big.Int) {
 		if r.Part != uint32(i) {
 			return
 		}

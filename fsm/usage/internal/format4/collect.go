@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -74,11 +75,11 @@ func (st *State) collectFromOwnFunds(tx *command.Tx, i int) {
 		keepable = dues.Apportion(st.dueByReassignment(i))
 	}
 	for j, account := range snapshot.Accounts {
-		by := PaidBy{account, snapshot.Of}
+		by := bill.PaidBy{Account: account, Of: snapshot.Of}
 		paid := st.keepRefund(by, keepable[j])
 		paid = schema.Add(paid, st.takeReserved(tx, i, snapshot.Of, by, schema.Sub(dues[j], paid)))
 		paid = schema.Add(paid, st.TakeFree(tx, i, by, schema.Min(schema.Sub(dues[j], paid), within[j])))
-		st.coverCoverage(i, j, CoverageEntry{Kind: Paid, PaidBy: by, Amount: paid})
+		st.coverCoverage(i, j, CoverageEntry{Kind: bill.Paid, PaidBy: by, Amount: paid})
 	}
 }
 
@@ -116,7 +117,7 @@ func (st *State) collectFromLaterAllocations(tx *command.Tx, i int) {
 		if slices.Contains(st.Parts[i].Funds.Allocations, a.ID) {
 			continue
 		}
-		awaitsRefund := st.refundTo(PaidBy{Account: a.Account}) >= 0
+		awaitsRefund := st.refundTo(bill.PaidBy{Account: a.Account}) >= 0
 		if !awaitsRefund && !funds.AllocationByID(tx, a.ID).HasMoney(tx) {
 			continue
 		}
@@ -162,13 +163,13 @@ func (st *State) collectFromLaterPayers(tx *command.Tx, i int) {
 }
 
 // CoverWith asks take for up to a limit of what is due, and divides what it pays among the coverages.
-func (st *State) CoverWith(i int, by PaidBy, limit *big.Int, take func(amount *big.Int) *big.Int) (paid *big.Int) {
+func (st *State) CoverWith(i int, by bill.PaidBy, limit *big.Int, take func(amount *big.Int) *big.Int) (paid *big.Int) {
 	wanted := schema.Min(limit, st.Dues(i).Sum())
 	if wanted.Sign() <= 0 {
 		return new(big.Int)
 	}
 	paid = take(wanted)
-	st.coverPart(i, CoverageEntry{Kind: Paid, PaidBy: by, Amount: paid})
+	st.coverPart(i, CoverageEntry{Kind: bill.Paid, PaidBy: by, Amount: paid})
 	return paid
 }
 
@@ -182,7 +183,7 @@ func (st *State) coverPart(i int, next CoverageEntry) {
 // CollectFromAllocation pays up to a limit of what a part has due from an allocation.
 func (st *State) CollectFromAllocation(tx *command.Tx, i int, id uint64, limit *big.Int) {
 	a, _ := funds.FindAllocation(tx, id)
-	by := PaidBy{Account: a.Account}
+	by := bill.PaidBy{Account: a.Account}
 	st.CoverWith(i, by, limit, func(wanted *big.Int) *big.Int {
 		kept := st.keepRefund(by, wanted)
 		paid := schema.Add(kept, st.takeReserved(tx, i, a.Project, by, schema.Sub(wanted, kept)))
@@ -198,12 +199,12 @@ func (st *State) CollectFromAllocation(tx *command.Tx, i int, id uint64, limit *
 
 func (st *State) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *project.Payer, limit *big.Int) {
 	for _, account := range payer.Accounts {
-		by := PaidBy{account, of}
+		by := bill.PaidBy{Account: account, Of: of}
 		fromAllowance := func(wanted *big.Int) *big.Int { return st.takeReserved(tx, i, of, by, wanted) }
 		limit = schema.Sub(limit, st.CoverWith(i, by, limit, fromAllowance))
 	}
 	for _, account := range payer.Accounts {
-		by := PaidBy{account, of}
+		by := bill.PaidBy{Account: account, Of: of}
 		keepable := st.keepableRefunds(i, of, payer, limit)
 		limit = schema.Sub(limit, st.CoverWith(i, by, keepable, func(wanted *big.Int) *big.Int { return st.keepRefund(by, wanted) }))
 		within := schema.Min(limit, funds.Left(tx, of.Path, payer, st.Bill.Key.Month).Big())
@@ -216,7 +217,7 @@ func (st *State) collectInTurn(tx *command.Tx, i int, of tree.Ref, payer *projec
 
 // takeReserved takes up to an amount from what a project's allowance holds of an account. That money
 // is already committed, so the budget does not limit it.
-func (st *State) takeReserved(tx *command.Tx, i int, of tree.Ref, by PaidBy, amount *big.Int) *big.Int {
+func (st *State) takeReserved(tx *command.Tx, i int, of tree.Ref, by bill.PaidBy, amount *big.Int) *big.Int {
 	return st.takeFromAllowance(tx, of, by, st.Parts[i].Funds.Asset, schema.ClampToAmount(amount)).Big()
 }
 
@@ -237,7 +238,7 @@ func (st *State) keepableRefunds(i int, of tree.Ref, payer *project.Payer, amoun
 }
 
 // keepRefund cancels up to an amount of a pending refund, and returns how much.
-func (b *Breakdown) keepRefund(by PaidBy, amount *big.Int) *big.Int {
+func (b *Breakdown) keepRefund(by bill.PaidBy, amount *big.Int) *big.Int {
 	i := b.refundTo(by)
 	if i < 0 {
 		return new(big.Int)
@@ -252,13 +253,13 @@ func (b *Breakdown) keepRefund(by PaidBy, amount *big.Int) *big.Int {
 }
 
 // TakeFree moves up to an amount from an account to the plan's revenue account.
-func (st *State) TakeFree(tx *command.Tx, i int, by PaidBy, amount *big.Int) *big.Int {
+func (st *State) TakeFree(tx *command.Tx, i int, by bill.PaidBy, amount *big.Int) *big.Int {
 	asset := st.Parts[i].Funds.Asset
 	payee, ok := st.Versions.PaidTo(asset)
 	if !ok || amount.Sign() == 0 {
 		return new(big.Int)
 	}
-	moved := st.transfer(tx, st.purpose(false), by.Account, payee, amount)
+	moved := st.transfer(tx, st.Purpose(false), by.Account, payee, amount)
 	if by.Of.Born != 0 {
 		funds.BudgetAt(by.Of.Path, st.Bill.Key.Month, asset).Spend(tx, moved)
 	}
@@ -291,7 +292,7 @@ func (st *State) PayRefunds(tx *command.Tx) (paid bool) {
 		if !ok || !hasRevenue {
 			continue
 		}
-		moved := st.transfer(tx, st.purpose(true), from, to, r.Amount)
+		moved := st.transfer(tx, st.Purpose(true), from, to, r.Amount)
 		r.Amount, paid = schema.Sub(r.Amount, moved.Big()), paid || !moved.IsZero()
 		if r.Of.Find(tx) != nil {
 			funds.BudgetAt(r.Of.Path, start, r.Asset).Unspend(tx, moved)
@@ -314,11 +315,11 @@ func (st *State) passCredits(tx *command.Tx) {
 			continue
 		}
 		st.passCredit(i, st)
-		for _, b := range slices.Backward(OfProject(tx, st.Bill.Key.Project)) {
+		for _, b := range slices.Backward(bill.OfProject(tx, st.Bill.Key.Project)) {
 			if b.Key.ProjectPlanKey != st.Bill.Key.ProjectPlanKey || b.Key == st.Bill.Key || st.Costs[i].Sign() == 0 {
 				continue
 			}
-			if other := b.Evaluate(tx, st.Versions, tx.Time); st.passCredit(i, other) {
+			if other := Evaluate(tx, &b, st.Versions, tx.Time); st.passCredit(i, other) {
 				other.PayRefunds(tx)
 				other.Finish(tx)
 			}

@@ -1,9 +1,10 @@
-package bill
+package format4
 
 import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -16,7 +17,7 @@ type Segment struct {
 	Part uint32
 }
 
-func (st *State) continuousLines() (list []*LineUsage) {
+func (st *State) continuousLines() (list []*bill.LineUsage) {
 	for i := range st.Lines {
 		if st.Lines[i].Metric.IsContinuous() {
 			list = append(list, &st.Lines[i])
@@ -26,7 +27,7 @@ func (st *State) continuousLines() (list []*LineUsage) {
 }
 
 func (st *State) hasAccrued() bool {
-	return slices.ContainsFunc(st.continuousLines(), func(s *LineUsage) bool {
+	return slices.ContainsFunc(st.continuousLines(), func(s *bill.LineUsage) bool {
 		return s.Metric.Function == plan.Interval || s.Quantity.Sign() != 0 || s.Rate.Sign() != 0
 	})
 }
@@ -86,22 +87,22 @@ func (b *Breakdown) widenLastPart(last int64) {
 }
 
 // accruedUntil returns the quantity of a gauge or an interval from the start of its line until a time.
-func (st *State) accruedUntil(s *LineUsage, at int64) *big.Int {
+func (st *State) accruedUntil(s *bill.LineUsage, at int64) *big.Int {
 	w := s.Key.MonthWindow()
 	if s.Metric.Function == plan.Gauge {
-		w = WindowOf(st.Versions, &s.Key)
+		w = bill.WindowOf(st.Versions, &s.Key)
 	}
 	switch {
 	case at <= w.From:
 		return new(big.Int)
 	case at >= s.Until: // the rate has been the same since
 		grownUntil := min(max(st.Now, s.Until), w.To)
-		return schema.Sub(s.Quantity, LevelOver(s.Rate, at, grownUntil))
+		return schema.Sub(s.Quantity, bill.LevelOver(s.Rate, at, grownUntil))
 	case s.Metric.Function == plan.Gauge:
 		sum := new(big.Int)
-		for one := range SeriesByProject.Scan(st.R, schema.NodeID(s.Key.Project), nil, false) {
+		for one := range bill.SeriesByProject.Scan(st.R, schema.NodeID(s.Key.Project), nil, false) {
 			if one.PlanKey() == s.Key.ProjectPlanKey {
-				sum.Add(sum, GaugeQuantity(st.R, PointKey{one.ID, s.Key.Metric, min(at, w.To)}, w.From))
+				sum.Add(sum, bill.GaugeQuantity(st.R, bill.PointKey{Series: one.ID, Metric: s.Key.Metric, From: min(at, w.To)}, w.From))
 			}
 		}
 		return sum
@@ -114,20 +115,20 @@ func (st *State) accruedUntil(s *LineUsage, at int64) *big.Int {
 	for _, r := range list {
 		version := &st.Versions[r.Version-1]
 		if i := metricIndex(version, s.ID()); i >= 0 && r.Month == 0 {
-			sum.Add(sum, LevelOver(schema.Sub(r.Quantities[i], r.Quantities[version.BeforeIndex(i)]), r.Start, at))
+			sum.Add(sum, bill.LevelOver(schema.Sub(r.Quantities[i], r.Quantities[version.BeforeIndex(i)]), r.Start, at))
 		}
 	}
 	return sum
 }
 
 // Spread adds a change of a level, from one time until another, to the segments that have ended.
-func (b *Breakdown) Spread(line LineID, level *big.Int, from, until int64) {
+func (b *Breakdown) Spread(line bill.LineID, level *big.Int, from, until int64) {
 	for i, next := range b.Segments[1:] {
 		start := from
 		if i > 0 {
 			start = max(from, b.Segments[i].from)
 		}
-		if n := LevelOver(level, start, min(until, next.from)); n.Sign() != 0 {
+		if n := bill.LevelOver(level, start, min(until, next.from)); n.Sign() != 0 {
 			b.addUsage(b.Segments[i].Part, schema.TimeRange{First: b.Segments[i].from, Last: next.from - 1})
 			b.Parts[b.Segments[i].Part].add(line, n)
 		}
@@ -169,9 +170,9 @@ func (st *State) resegment(selected []bool) {
 }
 
 // forget removes a line from the quantities of all parts.
-func (b *Breakdown) forget(line LineID) {
+func (b *Breakdown) forget(line bill.LineID) {
 	for i := range b.Parts {
 		p := &b.Parts[i]
-		p.quantities = slices.DeleteFunc(p.quantities, func(q LineQuantity) bool { return q.LineID == line })
+		p.quantities = slices.DeleteFunc(p.quantities, func(q bill.LineQuantity) bool { return q.LineID == line })
 	}
 }

@@ -1,12 +1,11 @@
-package bill
+package format4
 
 import (
 	"math/big"
 	"slices"
 
 	"acquired/fsm/kv"
-	"acquired/fsm/project"
-	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -22,27 +21,19 @@ func (c *Coverage) fields(f kv.Fields) kv.Fields {
 // maxCoverageEntries is the length after which a coverage adds a payment to an earlier one of the same account.
 const maxCoverageEntries = 64
 
-// CoverageKind is stored.
-type CoverageKind uint8
-
+// These kinds follow those of package bill.
 const (
-	// Paid is covered by money from an account.
-	Paid CoverageKind = iota
-	// WrittenOff is a debt that an administrator has cancelled, and can make due again.
-	WrittenOff
-	// Credited is covered by a credit.
-	Credited
 	// storedSharedKind is how a Paid entry with a SharedBy is stored.
-	storedSharedKind
+	storedSharedKind = bill.Credited + 1 + iota
 	// gapKind is due: see coverage_gap.go.
 	gapKind
 )
 
 // CoverageEntry is a span of a cost that was covered in one way.
 type CoverageEntry struct {
-	Kind CoverageKind
+	Kind bill.CoverageKind
 	// PaidBy is set for payments, and for some credits: see creditFor in package admin.
-	PaidBy
+	bill.PaidBy
 	// SharedBy identifies the later payer of which this payment is one share, or is 0.
 	SharedBy uint64
 	Amount   *big.Int
@@ -55,12 +46,12 @@ func (e *CoverageEntry) fields(f kv.Fields) kv.Fields {
 	}
 	f = f.Uint8((*uint8)(&kind))
 	if kind == storedSharedKind {
-		f, kind = f.Uint(&e.SharedBy), Paid
+		f, kind = f.Uint(&e.SharedBy), bill.Paid
 	}
 	if f.Reading() {
 		e.Kind = kind
 	}
-	return schema.BigField(&e.Amount, f.With(e.PaidBy.fields))
+	return schema.BigField(&e.Amount, f.With(e.PaidBy.Fields))
 }
 
 func (e CoverageEntry) withAmount(amount *big.Int) CoverageEntry {
@@ -73,24 +64,15 @@ func (e CoverageEntry) isLike(other CoverageEntry) bool {
 	return e.withAmount(nil) == other.withAmount(nil)
 }
 
-// PaidBy is the origin of a payment.
-type PaidBy struct {
-	Account project.Paying
-	// Of is the project whose budget the payment counts against, if any.
-	Of tree.Ref
-}
-
-func (p *PaidBy) fields(f kv.Fields) kv.Fields { return f.With(p.Account.Fields, p.Of.Fields) }
-
 // Refund is a payment that has yet to be returned to its account.
 type Refund struct {
-	PaidBy
+	bill.PaidBy
 	Asset  string
 	Amount *big.Int
 }
 
 func (r *Refund) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&r.Amount, f.With(r.PaidBy.fields).Text(&r.Asset))
+	return schema.BigField(&r.Amount, f.With(r.PaidBy.Fields).Text(&r.Asset))
 }
 
 func (c Coverage) amounts() (all schema.Amounts) {
@@ -104,7 +86,7 @@ func (c Coverage) amounts() (all schema.Amounts) {
 func (c Coverage) covered() *big.Int { return schema.Sub(c.amounts().Sum(), c.Total(gapKind)) }
 
 // Total adds up the entries of a kind.
-func (c Coverage) Total(kind CoverageKind) *big.Int {
+func (c Coverage) Total(kind bill.CoverageKind) *big.Int {
 	sum := new(big.Int)
 	for _, e := range c {
 		if e.Kind == kind {
@@ -160,7 +142,7 @@ func (c Coverage) overlap(from, to *big.Int) (each schema.Amounts) {
 func (c Coverage) withoutCredits(each schema.Amounts) schema.Amounts {
 	each = slices.Clone(each)
 	for i, e := range c {
-		if e.Kind == Credited {
+		if e.Kind == bill.Credited {
 			each[i] = new(big.Int)
 		}
 	}
@@ -168,7 +150,7 @@ func (c Coverage) withoutCredits(each schema.Amounts) schema.Amounts {
 }
 
 // RemoveLatest removes up to an amount from the entries of a kind, starting with the last.
-func (c *Coverage) RemoveLatest(kind CoverageKind, amount *big.Int) (removed Coverage) {
+func (c *Coverage) RemoveLatest(kind bill.CoverageKind, amount *big.Int) (removed Coverage) {
 	each := make(schema.Amounts, len(*c))
 	for i, e := range slices.Backward(*c) {
 		each[i] = new(big.Int)
@@ -200,15 +182,15 @@ func (c *Coverage) shorten(cost *big.Int, why Reduction) (removed Coverage) {
 	if excess().Sign() <= 0 {
 		return nil
 	}
-	removed = c.RemoveLatest(WrittenOff, excess())
+	removed = c.RemoveLatest(bill.WrittenOff, excess())
 	switch why {
 	case LessUsage:
-		removed = append(removed, c.RemoveLatest(Paid, excess())...)
+		removed = append(removed, c.RemoveLatest(bill.Paid, excess())...)
 	case LowerPrice:
 		payments := c.withoutCredits(c.amounts())
 		removed = append(removed, c.remove(payments.Apportion(schema.Min(excess(), payments.Sum())))...)
 	case movedUsage:
 		removed = append(removed, c.remove(c.overlap(cost, c.covered()))...)
 	}
-	return append(removed, c.RemoveLatest(Credited, excess())...)
+	return append(removed, c.RemoveLatest(bill.Credited, excess())...)
 }

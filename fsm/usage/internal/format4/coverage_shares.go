@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"crypto/sha256"
@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -28,9 +29,9 @@ func (st *State) collectInShares(tx *command.Tx, i int, of tree.Ref, payer *proj
 	}
 	sharedBy := sharesID(of, payer)
 	for j, account := range payer.Accounts {
-		by := PaidBy{account, of}
+		by := bill.PaidBy{Account: account, Of: of}
 		paid := st.TakeFree(tx, i, by, shares[j])
-		st.coverPart(i, CoverageEntry{Kind: Paid, PaidBy: by, SharedBy: sharedBy, Amount: paid})
+		st.coverPart(i, CoverageEntry{Kind: bill.Paid, PaidBy: by, SharedBy: sharedBy, Amount: paid})
 	}
 }
 

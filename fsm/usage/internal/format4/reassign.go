@@ -1,9 +1,10 @@
-package bill
+package format4
 
 import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -20,7 +21,7 @@ func (st *State) dueByReassignment(i int) *big.Int {
 
 // Reassign moves the usage of some parts to the funds that are now valid for it. The list has all
 // records of the bill.
-func (st *State) Reassign(list []Record, selects func(*FundedPart) bool) {
+func (st *State) Reassign(list []bill.Record, selects func(*FundedPart) bool) {
 	selected := make([]bool, len(st.Parts))
 	for i := range st.Parts {
 		selected[i] = selects(&st.Parts[i])
@@ -30,7 +31,7 @@ func (st *State) Reassign(list []Record, selects func(*FundedPart) bool) {
 		if !r.JoinsPart(&st.Versions[r.Version-1]) || !selected[r.Part] {
 			continue
 		}
-		funds, used := FundsOfRecord(st.Timeline(), r)
+		funds, used := bill.FundsOfRecord(st.Timeline(), r)
 		to := st.findPart(funds, used)
 		if st.Parts[to].widen(used); to != r.Part {
 			r.Part = to
@@ -60,7 +61,7 @@ func (st *State) ReleaseOutgrownPayments(coveredBefore [][]DatedAccounts) {
 			leaving := c.amounts()
 			for k, e := range *c {
 				hasPaid := func(funds DatedAccounts) bool { return funds.HasPaid(e) }
-				if e.Kind != Paid || !slices.ContainsFunc(outgrown, hasPaid) {
+				if e.Kind != bill.Paid || !slices.ContainsFunc(outgrown, hasPaid) {
 					leaving[k] = new(big.Int)
 				}
 			}

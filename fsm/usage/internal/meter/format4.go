@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -27,26 +28,26 @@ func (batch *Batch) timelineOf(s *bill.Series) funds.Timeline {
 	return t
 }
 
-func (batch *Batch) loadBill(key schema.BillKey, paths schema.Paths) *bill.State {
+func (batch *Batch) loadBill(key schema.BillKey, paths schema.Paths) *format4.State {
 	b := bill.StoredOrEmpty(batch.tx, key, paths)
-	st := &bill.State{Bill: &b, R: batch.tx, Versions: batch.Versions(key.Resource, key.Plan), Now: batch.tx.Time}
+	st := &format4.State{Bill: &b, R: batch.tx, Versions: batch.Versions(key.Resource, key.Plan), Now: batch.tx.Time}
 	if t, ok := batch.timelines[key.ProjectPlanKey]; ok {
 		st.CachedTimeline = &t
 	}
 	return st.Read()
 }
 
-func (batch *Batch) storeBill(st *bill.State) {
+func (batch *Batch) storeBill(st *format4.State) {
 	st.Store(batch.tx)
 	batch.segmented[st.Bill.Key] = len(st.Segments) > 1
 }
 
 // joinPart chooses the part of a record. It must be called before the lines change, and the caller
 // stores the breakdown.
-func (batch *Batch) joinPart(s *bill.Series, version *plan.Version, r *bill.Record) *bill.Breakdown {
+func (batch *Batch) joinPart(s *bill.Series, version *plan.Version, r *bill.Record) *format4.Breakdown {
 	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
 	funds, used := bill.FundsOfRecord(batch.timelineOf(s), r)
-	stored, ok := bill.Breakdowns.Get(batch.tx, key)
+	stored, ok := format4.Breakdowns.Get(batch.tx, key)
 	stored = stored.Clone()
 	stored.Key = key
 	r.Part = stored.PartFor(funds, used)
@@ -66,9 +67,9 @@ func (batch *Batch) joinPart(s *bill.Series, version *plan.Version, r *bill.Reco
 // markStaleMaxima must be called after leaveParts, when the lines have changed.
 func (batch *Batch) markStaleMaxima() {
 	for _, key := range batch.staleMaxima {
-		stored, _ := bill.Breakdowns.Get(batch.tx, key)
+		stored, _ := format4.Breakdowns.Get(batch.tx, key)
 		stored.StaleMaxima = true
-		bill.Breakdowns.Put(batch.tx.Tx, stored)
+		format4.Breakdowns.Put(batch.tx.Tx, stored)
 	}
 	batch.staleMaxima = nil
 }
@@ -85,7 +86,7 @@ func (batch *Batch) sealBefore(s *bill.Series, month int64) {
 		return
 	}
 	batch.sealed[key] = true
-	if stored, ok := bill.Breakdowns.Get(batch.tx, key); ok && batch.continuesLastSegment(s, &stored) {
+	if stored, ok := format4.Breakdowns.Get(batch.tx, key); ok && batch.continuesLastSegment(s, &stored) {
 		batch.segmented[key] = len(stored.Segments) > 1
 		return
 	}
@@ -97,7 +98,7 @@ func (batch *Batch) sealBefore(s *bill.Series, month int64) {
 }
 
 // continuesLastSegment reports whether sealing would change nothing but the time, as it mostly does.
-func (batch *Batch) continuesLastSegment(s *bill.Series, stored *bill.Breakdown) bool {
+func (batch *Batch) continuesLastSegment(s *bill.Series, stored *format4.Breakdown) bool {
 	_, end := calendar.Month(stored.Key.Month)
 	switch {
 	case len(stored.Segments) == 0 || stored.HasUncharged() || stored.StaleMaxima:
@@ -124,24 +125,24 @@ func (batch *Batch) spreadGauge(s *bill.Series, metric string, month int64, by *
 	for _, w := range batch.Versions(s.Resource, s.Plan).Windows(metric, month) {
 		stored.Spread(bill.LineID{Metric: metric, Revision: w.Revision}, by, max(from, w.From), min(until, w.To))
 	}
-	bill.Breakdowns.Put(batch.tx.Tx, stored)
+	format4.Breakdowns.Put(batch.tx.Tx, stored)
 }
 
 // spreadInterval is spreadGauge for an interval, which changes from the start of a record on.
 func (batch *Batch) spreadInterval(s *bill.Series, m *plan.Metric, month int64, by *big.Int, start int64) {
 	if stored, ok := batch.segmentedBreakdown(s, month); ok {
 		stored.Spread(bill.LineID{Metric: m.Name, Revision: m.Revision}, by, start, schema.MaxTime)
-		bill.Breakdowns.Put(batch.tx.Tx, stored)
+		format4.Breakdowns.Put(batch.tx.Tx, stored)
 	}
 }
 
 // segmentedBreakdown returns the breakdown of a month if one of its segments has ended.
-func (batch *Batch) segmentedBreakdown(s *bill.Series, month int64) (bill.Breakdown, bool) {
+func (batch *Batch) segmentedBreakdown(s *bill.Series, month int64) (format4.Breakdown, bool) {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	if !batch.segmented[key] {
-		return bill.Breakdown{}, false
+		return format4.Breakdown{}, false
 	}
-	stored, _ := bill.Breakdowns.Get(batch.tx, key)
+	stored, _ := format4.Breakdowns.Get(batch.tx, key)
 	return stored.Clone(), true
 }
 
@@ -153,7 +154,7 @@ func (batch *Batch) sealBillsOf(list []bill.Record) []bill.Record {
 			continue
 		}
 		s := bill.AllSeries.Ref(batch.tx, r.Series)
-		stored, ok := bill.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
+		stored, ok := format4.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
 		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
 		hasIntervals := len(r.Quantities) > len(version.Metrics)
 		readsRecords := !ok || stored.HasUncharged() || stored.StaleMaxima || hasIntervals
@@ -190,7 +191,7 @@ func (batch *Batch) leaveParts(list []bill.Record) error {
 	for _, v := range changed {
 		st := batch.loadBill(v.key, v.series.Paths)
 		batch.watchLoaded(st)
-		st.ShortenCoverages(bill.LessUsage)
+		st.ShortenCoverages(format4.LessUsage)
 		if err := st.TakeBack(v.records); err != nil {
 			return err
 		}
@@ -198,7 +199,7 @@ func (batch *Batch) leaveParts(list []bill.Record) error {
 		batch.stopIntervals(v.records)
 	}
 	for _, v := range changed {
-		if stored, _ := bill.Breakdowns.Get(batch.tx, v.key); len(stored.Parts) > 1 && batch.Versions(v.key.Resource, v.key.Plan).HasMax() {
+		if stored, _ := format4.Breakdowns.Get(batch.tx, v.key); len(stored.Parts) > 1 && batch.Versions(v.key.Resource, v.key.Plan).HasMax() {
 			batch.staleMaxima = append(batch.staleMaxima, v.key)
 		}
 	}
@@ -221,7 +222,7 @@ func (batch *Batch) stopIntervals(voided []bill.Record) {
 // An allocation pays only for its own period, so without a payer such usage stays due.
 func (batch *Batch) chargeImported() {
 	for _, key := range batch.Bills {
-		stored, _ := bill.Breakdowns.Get(batch.tx, key)
+		stored, _ := format4.Breakdowns.Get(batch.tx, key)
 		if !stored.HasUncharged() && (len(stored.Segments) > 0 || !batch.sealed[key]) {
 			continue
 		}

@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"cmp"
@@ -7,8 +7,10 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -57,7 +59,7 @@ type FundedPart struct {
 	// Used spans the times of its usage.
 	Used schema.TimeRange
 	// quantities lack the time of the last segment, which is still growing.
-	quantities []LineQuantity
+	quantities []bill.LineQuantity
 	// carried is the credit that it received from negative parts, or gave to others if it is negative.
 	carried *big.Int
 	// Coverages has one coverage for each account of a payer with shares, and else a single one.
@@ -68,7 +70,7 @@ type FundedPart struct {
 
 func (p *FundedPart) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.Funds.Fields).Bool(&p.Inherited).Int(&p.Used.First, &p.Used.Last)
-	f = kv.List(f, &p.quantities, schema.MaxStored, func(q *LineQuantity, f kv.Fields) kv.Fields {
+	f = kv.List(f, &p.quantities, schema.MaxStored, func(q *bill.LineQuantity, f kv.Fields) kv.Fields {
 		return schema.BigField(&q.Quantity, f.Text(&q.Metric).Uint32(&q.Revision).Int(&q.Late))
 	})
 	f = kv.List(schema.BigField(&p.carried, f), &p.Coverages, project.MaxPaying, (*Coverage).fields)
@@ -123,27 +125,27 @@ func (p *FundedPart) widen(used schema.TimeRange) {
 	p.Used = schema.TimeRange{First: min(p.Used.First, used.First), Last: max(p.Used.Last, used.Last)}
 }
 
-func (p *FundedPart) position(line LineID) int {
-	return slices.IndexFunc(p.quantities, func(q LineQuantity) bool { return q.LineID == line })
+func (p *FundedPart) position(line bill.LineID) int {
+	return slices.IndexFunc(p.quantities, func(q bill.LineQuantity) bool { return q.LineID == line })
 }
 
-func (p *FundedPart) quantity(line LineID) *big.Int {
+func (p *FundedPart) quantity(line bill.LineID) *big.Int {
 	if i := p.position(line); i >= 0 {
 		return p.quantities[i].Quantity
 	}
 	return new(big.Int)
 }
 
-func (p *FundedPart) add(line LineID, n *big.Int) {
+func (p *FundedPart) add(line bill.LineID, n *big.Int) {
 	if i := p.position(line); i >= 0 {
 		p.quantities[i].Quantity = schema.Add(p.quantities[i].Quantity, n)
 	} else {
-		p.quantities = append(p.quantities, LineQuantity{line, n})
+		p.quantities = append(p.quantities, bill.LineQuantity{LineID: line, Quantity: n})
 	}
 }
 
 // stored returns how much of a line the parts have on record.
-func (b *Breakdown) stored(line LineID) *big.Int {
+func (b *Breakdown) stored(line bill.LineID) *big.Int {
 	sum := new(big.Int)
 	for i := range b.Parts {
 		sum.Add(sum, b.Parts[i].quantity(line))
@@ -175,34 +177,26 @@ func (b Breakdown) Clone() Breakdown {
 	return b
 }
 
-// Payment is money that has left an account for a bill, and has not returned.
-type Payment struct {
-	Bill schema.BillKey
-	PaidBy
-	Asset  string
-	Amount *big.Int
-}
-
 // Payments returns the payments of the breakdown, including those that wait for their refund.
-func (b *Breakdown) Payments() (all []Payment) {
+func (b *Breakdown) Payments() (all []bill.Payment) {
 	for _, p := range b.Parts {
 		for _, c := range p.Coverages {
 			for _, e := range c {
-				if e.Kind == Paid {
-					all = append(all, Payment{b.Key, e.PaidBy, p.Funds.Asset, e.Amount})
+				if e.Kind == bill.Paid {
+					all = append(all, bill.Payment{Bill: b.Key, PaidBy: e.PaidBy, Asset: p.Funds.Asset, Amount: e.Amount})
 				}
 			}
 		}
 	}
 	for _, r := range b.Refunds {
-		all = append(all, Payment{b.Key, r.PaidBy, r.Asset, r.Amount})
+		all = append(all, bill.Payment{Bill: b.Key, PaidBy: r.PaidBy, Asset: r.Asset, Amount: r.Amount})
 	}
 	return all
 }
 
 // AllPayments returns the payments of all bills that have a breakdown.
-func AllPayments(r kv.Reader) iter.Seq[Payment] {
-	return func(yield func(Payment) bool) {
+func AllPayments(r kv.Reader) iter.Seq[bill.Payment] {
+	return func(yield func(bill.Payment) bool) {
 		for s := range Breakdowns.All(r) {
 			for _, p := range s.Payments() {
 				if !yield(p) {
@@ -216,7 +210,7 @@ func AllPayments(r kv.Reader) iter.Seq[Payment] {
 // PaidByShare returns what was paid of each share of the part.
 func (p *FundedPart) PaidByShare() (paid schema.Amounts) {
 	for _, c := range p.Coverages {
-		paid = append(paid, c.Total(Paid))
+		paid = append(paid, c.Total(bill.Paid))
 	}
 	return paid
 }
@@ -240,30 +234,20 @@ func (b *Breakdown) HasUncharged() bool {
 	return slices.ContainsFunc(b.Parts, func(p FundedPart) bool { return !p.Funds.IsCharged() })
 }
 
-// FundsOfRecord returns the funds for a record on the bill of a month, and the time for which they
-// were chosen. Late usage from before the first funds is paid by those of its bill.
-func FundsOfRecord(t funds.Timeline, r *Record) (funds.Snapshot, schema.TimeRange) {
-	used := r.used()
-	valid := t.During(used)
-	if valid.Asset == "" && r.Month != 0 {
-		used = schema.TimeRange{First: r.Month, Last: r.Month}
-		valid = t.During(used)
-	}
-	return valid.Snapshot(), used
-}
-
 // HasLinesOf reports whether the part already has a quantity for each sum and max of a record.
-func (p *FundedPart) HasLinesOf(r *Record, version *plan.Version) bool {
-	return !slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return !m.IsContinuous() && p.position(r.lineOf(&m)) < 0 })
+func (p *FundedPart) HasLinesOf(r *bill.Record, version *plan.Version) bool {
+	return !slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool { return !m.IsContinuous() && p.position(r.LineOf(&m)) < 0 })
 }
 
 // AddRecord adds to a record's part by how much it raised a sum or a max. A max belongs to the first
 // usage that reached it, so a record that is earlier than that of another part makes the maxima stale.
-func (b *Breakdown) AddRecord(r *Record, m *plan.Metric, raised *big.Int, merged bool) {
-	b.Parts[r.Part].add(r.lineOf(m), raised)
+func (b *Breakdown) AddRecord(r *bill.Record, m *plan.Metric, raised *big.Int, merged bool) {
+	b.Parts[r.Part].add(r.LineOf(m), raised)
 	for i := range b.Parts {
 		if m.Function == plan.Maximum && i != int(r.Part) && (merged || b.Parts[i].Used.Last > r.Key.End) {
 			b.StaleMaxima = true
 		}
 	}
 }
+
+var _ = facts.Ignore(schema.ChargesReason, Breakdowns)

@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -21,7 +22,7 @@ func (st *State) inherit() {
 	if !old.HasPayer() && old.Next != 0 && st.Now > schema.ClosesAt(st.R, start) && old.Next > schema.ClosesAt(st.R, start) && st.hasRecordedLines() {
 		old.AssignPayer(st.R, st.Versions, st.Now) // it was waiting for its first settlement
 	}
-	wasFree := !old.HasPayer() && old.Next == 0 && st.Now >= end && Table.Ref(st.R, old.Key) != nil
+	wasFree := !old.HasPayer() && old.Next == 0 && st.Now >= end && bill.Table.Ref(st.R, old.Key) != nil
 	if !old.HasPayer() && !wasFree && !st.hasRecordedLines() {
 		return
 	}
@@ -29,7 +30,7 @@ func (st *State) inherit() {
 	for _, s := range st.Lines {
 		if !s.Metric.IsContinuous() {
 			first.add(s.ID(), s.Quantity)
-			first.Used.First = min(first.Used.First, UsageMonth(s.Key.Month, s.Key.Late))
+			first.Used.First = min(first.Used.First, bill.UsageMonth(s.Key.Month, s.Key.Late))
 		}
 	}
 	if old.HasPayer() {
@@ -42,7 +43,7 @@ func (st *State) inherit() {
 }
 
 func (st *State) hasRecordedLines() bool {
-	return slices.ContainsFunc(st.Lines, func(s LineUsage) bool { return !s.Metric.IsContinuous() })
+	return slices.ContainsFunc(st.Lines, func(s bill.LineUsage) bool { return !s.Metric.IsContinuous() })
 }
 
 // inheritedUntil returns the end of the first segment: now, unless the funds have changed since the
@@ -59,29 +60,30 @@ func (st *State) inheritedUntil() int64 {
 	return until
 }
 
-func (p *FundedPart) inheritPayments(st *State, old *Bill) {
+func (p *FundedPart) inheritPayments(st *State, old *bill.Bill) {
 	p.Inherited = true
 	p.Funds = funds.Snapshot{Of: st.ancestor(old.Of), Tariff: plan.Tariff{Asset: old.Payer.Asset}, Scale: old.Payer.Scale, Budget: old.Payer.Most}
 	if st.keepsPayer(old) {
 		p.Funds.Accounts = old.Payer.Accounts
 	}
-	old.notePayments()
+	old.NotePayments()
 	for _, paid := range old.Payments {
-		by := PaidBy{Account: paid.account}
-		if paid.of != "" {
-			by.Of = st.ancestor(paid.of)
+		account, of, amount := paid.Parts()
+		by := bill.PaidBy{Account: account}
+		if of != "" {
+			by.Of = st.ancestor(of)
 		}
-		p.Coverages[0].Cover(CoverageEntry{Kind: Paid, PaidBy: by, Amount: paid.amount.Big()})
+		p.Coverages[0].Cover(CoverageEntry{Kind: bill.Paid, PaidBy: by, Amount: amount.Big()})
 	}
-	p.Coverages[0].Cover(CoverageEntry{Kind: WrittenOff, Amount: schema.OrZero(old.WrittenOff)})
+	p.Coverages[0].Cover(CoverageEntry{Kind: bill.WrittenOff, Amount: schema.OrZero(old.WrittenOff)})
 	// The corrections of format 3 were paid on the bill that lists them.
 	p.carried = schema.OrZero(old.Credit)
-	for c := range correctionsOf(st.R, old.Key) {
+	for c := range bill.CorrectionsOf(st.R, old.Key) {
 		if c.Key.Asset == "" {
 			p.carried = schema.Add(p.carried, c.Amount)
 		}
 	}
-	for c := range correctionsByBill.Scan(st.R, old.Key, nil, false) {
+	for c := range bill.CorrectionsBilledOn(st.R, old.Key) {
 		if c.Key.Asset == "" {
 			p.carried = schema.Sub(p.carried, c.Amount)
 		}
@@ -89,7 +91,7 @@ func (p *FundedPart) inheritPayments(st *State, old *Bill) {
 }
 
 // keepsPayer reports whether the payer that an old bill names is responsible for all of its usage.
-func (st *State) keepsPayer(old *Bill) bool {
+func (st *State) keepsPayer(old *bill.Bill) bool {
 	isNamed := func(payer project.Payer) bool {
 		// A removed resource is no longer in the list of any payer.
 		return slices.Equal(payer.Accounts, old.Payer.Accounts) && (payer.PaysFor(st.ResourcePath) || !st.Exists(st.R))

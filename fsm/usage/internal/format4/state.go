@@ -1,4 +1,4 @@
-package bill
+package format4
 
 import (
 	"math/big"
@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -15,20 +16,20 @@ import (
 // State is a bill with its breakdown, brought up to date and priced. Queries only read it. A command
 // changes it, and then calls Store.
 type State struct {
-	*Bill
+	*bill.Bill
 	Breakdown
 	R        kv.Reader
 	Versions plan.Versions
 	Now      int64
 
-	Lines []LineUsage
+	Lines []bill.LineUsage
 	// Costs has what each part costs, and Charges what each line costs in each tariff.
 	Costs   []*big.Int
-	Charges []Charge
+	Charges []bill.Charge
 
 	// Moved are records that have joined another part, and Waivers changes of what is written off or credited.
-	Moved   []Record
-	Waivers []Waiver
+	Moved   []bill.Record
+	Waivers []bill.Waiver
 	// DueBefore is set during a reassignment, and has what each part had due before it.
 	DueBefore schema.Amounts
 	// LastTraced is the cache of tracePeriodOf.
@@ -37,34 +38,15 @@ type State struct {
 	CachedTimeline *funds.Timeline
 }
 
-// Charge is a line as it appears on a bill, in one asset and class.
-type Charge struct {
-	Item
-	// The asset is that of the price, also if the usage is not charged.
-	plan.Tariff
-	Uncharged bool
-}
-
-// IsSameLine reports whether two charges are for the same line in the same tariff.
-func (c *Charge) IsSameLine(other Charge) bool {
-	return c.LineID == other.LineID && c.Tariff == other.Tariff && c.Uncharged == other.Uncharged
-}
-
-// RowKey identifies one of the rows in which a bill is shown.
-type RowKey struct {
-	Asset     string
-	Uncharged bool
-}
-
 // Evaluate returns the state of the bill, in which no part is covered by more than it costs.
-func (b *Bill) Evaluate(r kv.Reader, versions plan.Versions, now int64) *State {
-	st := b.Load(r, versions, now)
+func Evaluate(r kv.Reader, b *bill.Bill, versions plan.Versions, now int64) *State {
+	st := Load(r, b, versions, now)
 	st.ShortenCoverages(LessUsage)
 	return st
 }
 
 // Load returns the state of the bill, with its coverages as they are stored.
-func (b *Bill) Load(r kv.Reader, versions plan.Versions, now int64) *State {
+func Load(r kv.Reader, b *bill.Bill, versions plan.Versions, now int64) *State {
 	st := &State{Bill: b, R: r, Versions: versions, Now: now}
 	return st.Read()
 }
@@ -93,10 +75,10 @@ func (st *State) Read() *State {
 func (st *State) Store(tx *command.Tx) {
 	Breakdowns.Put(tx.Tx, st.Breakdown.Clone())
 	for _, r := range st.Moved {
-		Records.Put(tx.Tx, r)
+		bill.Records.Put(tx.Tx, r)
 	}
 	for _, change := range st.Waivers {
-		change.record(tx)
+		change.Record(tx)
 	}
 	st.Moved, st.Waivers = nil, nil
 }
@@ -152,7 +134,7 @@ func (st *State) price() {
 }
 
 // restGoesTo returns the part that has what the parts have not stored of a line, or -1.
-func (st *State) restGoesTo(s *LineUsage) int {
+func (st *State) restGoesTo(s *bill.LineUsage) int {
 	if s.Metric.IsContinuous() && len(st.Segments) > 0 {
 		return int(st.Segments[len(st.Segments)-1].Part)
 	}
@@ -176,17 +158,17 @@ func (st *State) StoreRests() {
 }
 
 // chargeFor returns the charge of a line for some funds. Those of the line begin at first.
-func (st *State) chargeFor(first int, s *LineUsage, snapshot *funds.Snapshot) *Charge {
-	want := Charge{Tariff: snapshot.Tariff, Uncharged: !snapshot.IsCharged()}
+func (st *State) chargeFor(first int, s *bill.LineUsage, snapshot *funds.Snapshot) *bill.Charge {
+	want := bill.Charge{Tariff: snapshot.Tariff, Uncharged: !snapshot.IsCharged()}
 	if want.Uncharged {
-		want.Asset, _ = firstCurrency(st.Lines)
+		want.Asset, _ = bill.FirstCurrency(st.Lines)
 	}
 	for i := first; i < len(st.Charges); i++ {
 		if c := &st.Charges[i]; c.Tariff == want.Tariff && c.Uncharged == want.Uncharged {
 			return c
 		}
 	}
-	want.Item = Item{LineID: s.ID(), Price: s.Metric.ForClass(want.Class).UnitPrice(want.Asset), Corrects: s.Key.Late}
+	want.Item = bill.Item{LineID: s.ID(), Price: s.Metric.ForClass(want.Class).UnitPrice(want.Asset), Corrects: s.Key.Late}
 	st.Charges = append(st.Charges, want)
 	return &st.Charges[len(st.Charges)-1]
 }
@@ -205,39 +187,13 @@ func (st *State) Dues(i int) schema.Amounts {
 	return dues
 }
 
-// Debt is an amount that is due.
-type Debt struct {
-	Asset  string
-	Scale  uint8
-	Amount *big.Int
-}
-
-// String returns the amount with its asset.
-func (d *Debt) String() string { return schema.FormatSigned(d.Amount, d.Scale) + " " + d.Asset }
-
 // Debts returns what is due in each asset.
-func (st *State) Debts() (all []Debt) {
+func (st *State) Debts() (all []bill.Debt) {
 	for _, i := range st.OldestFirst() {
 		funds := &st.Parts[i].Funds
-		all = AddDebt(all, Debt{funds.Asset, funds.Scale, st.Dues(i).Sum()})
+		all = bill.AddDebt(all, bill.Debt{Asset: funds.Asset, Scale: funds.Scale, Amount: st.Dues(i).Sum()})
 	}
 	return all
-}
-
-// AddDebt adds to a list that has one positive amount for each asset.
-func AddDebt(all []Debt, more Debt) []Debt {
-	if i := slices.IndexFunc(all, func(d Debt) bool { return d.Asset == more.Asset }); i >= 0 {
-		all[i].Amount = schema.Add(all[i].Amount, more.Amount)
-	} else if more.Amount.Sign() > 0 {
-		all = append(all, more)
-	}
-	return all
-}
-
-// isEven reports whether nothing is owed either way.
-func (st *State) isEven() bool {
-	isNegative := func(cost *big.Int) bool { return cost.Sign() < 0 }
-	return len(st.Debts()) == 0 && len(st.Refunds) == 0 && !slices.ContainsFunc(st.Costs, isNegative)
 }
 
 // ShortenCoverages gives back what covers more than the parts cost.
@@ -255,7 +211,7 @@ func (st *State) GiveBack(i int, removed Coverage) Coverage {
 	asset := st.Parts[i].Funds.Asset
 	removed = st.Parts[i].keepShares(removed)
 	for _, e := range removed {
-		if e.Kind != Paid {
+		if e.Kind != bill.Paid {
 			st.NoteWaiver(e.Kind, asset, "the charge was reduced", schema.Sub(nil, e.Amount))
 		} else if j := st.refundTo(e.PaidBy); j >= 0 {
 			st.Refunds[j].Amount = schema.Add(st.Refunds[j].Amount, e.Amount)
@@ -266,7 +222,7 @@ func (st *State) GiveBack(i int, removed Coverage) Coverage {
 	return removed
 }
 
-func (b *Breakdown) refundTo(by PaidBy) int {
+func (b *Breakdown) refundTo(by bill.PaidBy) int {
 	return slices.IndexFunc(b.Refunds, func(r Refund) bool { return r.PaidBy == by })
 }
 
@@ -278,4 +234,12 @@ func (st *State) DueIn(asset string) *big.Int {
 		}
 	}
 	return new(big.Int)
+}
+
+// Finish stores the breakdown, and the bill with the time of its next settlement.
+func (st *State) Finish(tx *command.Tx) {
+	st.Store(tx)
+	isNegative := slices.ContainsFunc(st.Costs, func(cost *big.Int) bool { return cost.Sign() < 0 })
+	left := bill.Outcome{Debts: st.Debts(), OwesRefund: len(st.Refunds) > 0, IsNegative: isNegative, HasUncharged: st.HasUncharged()}
+	st.ScheduleAfter(tx, st.Versions, left)
 }

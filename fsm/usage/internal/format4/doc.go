@@ -1,0 +1,6 @@
+// Package format4 settles bills as format 4 did, so that old logs replay to the same state, and a cluster
+// works until it is upgraded. Do not change what it does.
+//
+// A bill's [Breakdown] divides its usage into one [FundedPart] for each set of funds. A part's [Coverage]
+// lists the payments, credits and write-offs that cover its cost, in the order of the usage.
+package format4

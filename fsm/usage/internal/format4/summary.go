@@ -1,0 +1,35 @@
+package format4
+
+import (
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Summary returns the bill as its readers need it.
+func (st *State) Summary() *bill.Summary {
+	s := &bill.Summary{
+		Charges: st.Charges, AsBilled: st.ChargesAsBilled(st.R, st.Charges),
+		Payments: st.Breakdown.Payments(), WhyWrittenOff: st.WhyWrittenOff,
+	}
+	for _, i := range st.OldestFirst() {
+		p := &st.Parts[i]
+		sums := s.BalanceIn(p.Funds.Asset)
+		sums.Cost.Add(sums.Cost, st.Costs[i])
+		sums.Due.Add(sums.Due, st.Dues(i).Sum())
+		sums.RefundDue.Add(sums.RefundDue, schema.AtLeastZero(schema.Sub(nil, st.Costs[i])))
+		for _, c := range p.Coverages {
+			sums.Paid.Add(sums.Paid, c.Total(bill.Paid))
+			sums.WrittenOff.Add(sums.WrittenOff, c.Total(bill.WrittenOff))
+			sums.Credited.Add(sums.Credited, c.Total(bill.Credited))
+		}
+		if !p.Funds.IsEmpty() || p.Inherited || st.DueIn(p.Funds.Asset).Sign() == 0 {
+			sums.Payer = p.Funds.Of.Path
+		}
+	}
+	for _, r := range st.Refunds {
+		sums := s.BalanceIn(r.Asset)
+		sums.Paid.Add(sums.Paid, r.Amount)
+		sums.RefundDue.Add(sums.RefundDue, r.Amount)
+	}
+	return s
+}

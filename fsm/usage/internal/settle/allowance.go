@@ -1,0 +1,58 @@
+package settle
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// LoadAllowance returns a project's allowance for a resource, with its funds, price and debts. The
+// allowance need not exist yet.
+func LoadAllowance(r kv.Reader, of, resource *tree.Node, planName, measure string, now int64) *funds.AllowanceState {
+	state := &funds.AllowanceState{Now: now}
+	key := funds.AllowanceKey{Project: of.Born, Resource: resource.Born}
+	state.Allowance, state.Stored = funds.Allowances.Get(r, key)
+	if !state.Stored {
+		state.Allowance = funds.Allowance{Key: key, Paths: schema.Paths{ProjectPath: of.Path, ResourcePath: resource.Path}}
+	}
+	if valid, ok := funds.FundsOf(r, of.Path, resource.Path, planName, now); ok && valid.Of == of.Path {
+		state.Funds, state.Pays = valid, true
+		if state.Reservation.Held().IsZero() {
+			state.Asset, state.Scale = valid.Asset, valid.Scale
+		}
+	}
+	state.Price = funds.HighestPrice(plan.VersionsOf(r, resource.Born, planName), measure, state.Asset, now, funds.ClassesBelow(r, of.Path, now))
+	addUpBills(r, state)
+	return state
+}
+
+// addUpBills finds the debts that the allowance's funds will pay, and what they paid in this month.
+func addUpBills(r kv.Reader, state *funds.AllowanceState) {
+	if system.CurrentFormat(r) < 4 {
+		bill.AddUpBillsFormat3(r, state)
+		return
+	}
+	month, _ := calendar.Month(state.Now)
+	for n := range tree.Subtree(r, state.ProjectPath, "") {
+		for _, b := range bill.OfProject(r, n.Born) {
+			ofResource := b.Key.Resource == state.Key.Resource
+			if b.Next == 0 && !(ofResource && b.Key.Month == month) {
+				continue
+			}
+			due, paid := format4.Evaluate(r, &b, plan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
+			state.Due = schema.ClampToAmount(schema.Add(state.Due.Big(), due))
+			if ofResource && due.Sign() > 0 {
+				state.Unpaid = append(state.Unpaid, b.Key)
+			}
+			if ofResource && b.Key.Month == month {
+				state.Paid = schema.ClampToAmount(schema.Add(state.Paid.Big(), paid))
+			}
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package settle
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Overdue returns a month that ended before a time, and whose bill for a project's use of a resource
+// is still unpaid. A priced bill that never had a payer counts until the project has one.
+func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
+	if system.CurrentFormat(r) < 4 {
+		return bill.OverdueFormat3(r, of, resource, endedBefore, now)
+	}
+	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
+	last, _ := calendar.Month(endedBefore)
+	for b := range bill.Table.Between(r, schema.FirstBillKey(p.Born, 0), schema.FirstBillKey(p.Born, last)) {
+		if b.Key.Resource != used.Born {
+			continue
+		}
+		versions := plan.VersionsOf(r, used.Born, b.Key.Plan)
+		if b.Next != 0 && len(format4.Evaluate(r, &b, versions, now).Debts()) > 0 { // a bill is settled until it is even
+			return b.Key.Month, true
+		}
+		_, over := calendar.Month(b.Key.Month)
+		if version := versions.At(over - 1); !format4.WasCharged(r, &b) && version != nil && len(version.Revenue) > 0 {
+			if _, funded := funds.FundsOf(r, of, resource, b.Key.Plan, now); !funded {
+				return b.Key.Month, true
+			}
+		}
+	}
+	return 0, false
+}

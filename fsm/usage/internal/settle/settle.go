@@ -1,0 +1,103 @@
+package settle
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Now pays what is due of the bills of a project now. The cluster does so every hour.
+var Now = command.Since(2, command.Routine(command.Define(&schema.Commands, "usage.settle", maySettle, settleNow)))
+
+func maySettle(_ kv.Reader, req *pb.SettleUsageRequest) ([]command.Need, error) {
+	p, err := schema.ParseProject(req.Project)
+	return []command.Need{{Operation: command.Admin, Path: p}}, err
+}
+
+func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageResponse, error) {
+	p, _ := schema.ParseProject(req.Project)
+	n := tree.Find(tx, p)
+	if n == nil {
+		return nil, command.NotFound(p)
+	}
+	settled, due, err := All(tx, n)
+	return &pb.SettleUsageResponse{Index: tx.Index, Settled: settled, Due: due}, err
+}
+
+// All settles the bills of a project, and says of how many something is still due.
+func All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
+	if tx.Format < 3 {
+		return settleAllFormat2(tx, of)
+	}
+	var keys []schema.BillKey
+	for b := range bill.Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
+		if b.Key.Project != of.Born {
+			break
+		}
+		if b.Next != 0 || wasOverlooked(tx, &b) {
+			keys = append(keys, b.Key)
+		}
+	}
+	for i := 0; i < len(keys) && len(keys) <= bill.MaxSettled; i++ {
+		b, _ := bill.Table.Get(tx, keys[i])
+		if !schema.IsSameNode(tx, b.ResourcePath, b.Key.Resource) {
+			continue
+		}
+		if next, opened := b.OpenNext(tx, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)); opened {
+			keys = append(keys, next)
+		}
+	}
+	if len(keys) > bill.MaxSettled {
+		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
+			of.Path, len(keys), bill.MaxSettled)
+	}
+	unpaid := Each(tx, keys)
+	if len(keys) > 1 { // a refund of a later bill may have freed money
+		unpaid = Each(tx, unpaid)
+	}
+	return uint64(len(keys)), uint64(len(unpaid)), nil
+}
+
+// Each settles bills, and returns those that are not paid in full.
+func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
+	for _, key := range keys {
+		b, _ := bill.Table.Get(tx, key)
+		if One(tx, &b) {
+			unpaid = append(unpaid, key)
+		}
+	}
+	return unpaid
+}
+
+// wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.
+func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
+	if tx.Format >= 4 && format4.Breakdowns.Ref(tx, b.Key) != nil {
+		return false
+	}
+	return b.HasOldCredit(tx) || !b.HasPayer() && tx.Time <= schema.ClosesAt(tx, b.Key.Month)
+}
+
+// One pays what is due, as far as the funds have it, and gives back what was paid too much. It
+// reports whether something is still due.
+func One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
+	if tx.Format < 4 {
+		return !b.SettleFormat3(tx).IsZero()
+	}
+	if !schema.IsSameNode(tx, b.ResourcePath, b.Key.Resource) {
+		b.Schedule(tx, 0) // nobody is left to be told that something stopped
+		return false
+	}
+	if b.Next == 0 && tx.Time <= schema.ClosesAt(tx, b.Key.Month) {
+		b.Schedule(tx, tx.Time) // only a scheduled bill begins to be charged: see chargeOnceFunded
+	}
+	st := format4.Evaluate(tx, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
+	st.Reconcile(tx)
+	st.Finish(tx)
+	return len(st.Debts()) > 0
+}
