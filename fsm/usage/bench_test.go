@@ -35,9 +35,13 @@ type bench struct {
 	index      uint64
 	made, sent int
 	now        int64
+	// work is that of all commands so far.
+	work int64
 }
 
-func newBench(b *testing.B) *bench {
+func newBench(b *testing.B) *bench { return benchAt(b, system.Format) }
+
+func benchAt(b *testing.B, format uint32) *bench {
 	m := &bench{b: b, folder: b.TempDir(), now: instant("2026-03-10T12:00:00Z").UnixNano()}
 	over, err := engine.Open(engine.Config{Dir: m.folder})
 	if err != nil {
@@ -50,7 +54,7 @@ func newBench(b *testing.B) *bench {
 			b.Error(err)
 		}
 	})
-	m.do(system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: system.Format})
+	m.do(system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: format})
 	change := &pb.ChangeRequest{}
 	for _, top := range []string{"/project", "/role", "/user"} {
 		change.Changes = append(change.Changes, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: top, Directory: true}}})
@@ -93,6 +97,7 @@ func (m *bench) do(name string, requests ...proto.Message) {
 		if result.Err != nil {
 			m.b.Fatal(result.Err)
 		}
+		m.work += result.Work
 	}
 }
 

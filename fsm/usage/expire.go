@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/settle"
@@ -13,6 +14,9 @@ import (
 // Due returns the log time at which Expire next has work.
 func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	for range bill.Repricings.All(r) {
+		return now + 1, true
+	}
+	if daily.IsBackfilling(r) {
 		return now + 1, true
 	}
 	for d := range bill.SettlementQueue.All(r) {
@@ -61,6 +65,8 @@ func Expire(tx *command.Tx) (all bool) {
 		admin.ExpireAllocations(tx)
 	}
 	meter.ContinueRepricing(tx)
-	meter.DeleteExpiredRecords(tx)
+	if meter.BackfillDailySums(tx) { // no record is deleted before it is in the sums
+		meter.DeleteExpiredRecords(tx)
+	}
 	return true
 }

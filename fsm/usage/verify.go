@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"math/big"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -42,6 +44,7 @@ type verifier struct {
 	starters map[instanceAt]bill.SeriesID
 	// since is the start of the first month whose records are kept.
 	since int64
+	daily daily.Verifier
 }
 
 func (f *verifier) addFinding(format string, args ...any) {
@@ -71,6 +74,7 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	f.compareTotals()
 	f.comparePoints()
 	f.compareLines()
+	f.daily.Compare(v, f.covers, acl.NamesFor(v, &v.Caller, v.Time).In, f.addFinding)
 	f.verifyFunds()
 	return f.res, nil
 }
@@ -90,6 +94,7 @@ func (f *verifier) add(r *bill.Record) {
 	s, _ := bill.AllSeries.Get(f.v, r.Series)
 	version := &f.versions(s.Resource, s.Plan)[r.Version-1]
 	month, _ := calendar.Month(r.Key.End)
+	f.daily.Add(f.v, &s, version, r)
 	if !r.Paid {
 		f.noteReport(&s.SeriesNames, version, r.Quantities, r.Key.End)
 	}

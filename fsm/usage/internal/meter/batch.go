@@ -52,6 +52,8 @@ type Batch struct {
 	slurmResource uint64
 	// persons has the consumers of removed records, in case the command counts them again.
 	persons map[bill.SeenKey]tree.Ref
+	// attribution finds the persons for the daily sums.
+	attribution attribution
 	// The rest belongs to an import. kept is the last month whose records were found to be kept.
 	kept       bill.ResourceMonth
 	usedMonths map[uint64]map[int64]bool

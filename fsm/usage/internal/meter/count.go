@@ -151,6 +151,7 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 		parts = batch.joinPart(s, version, r)
 	}
 	batch.markSlurmRun(s, r)
+	batch.addToDailySums(s, version, r)
 	bill.Records.Insert(batch.tx.Tx, *r)
 	batch.countForCap(s, version, r)
 

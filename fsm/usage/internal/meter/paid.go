@@ -71,7 +71,11 @@ func (p *Paid) Record(tx *command.Tx) {
 	if _, ok := bill.RecordsSeen.Find(tx, key); ok {
 		return
 	}
-	refusal := NewBatch(tx).count(&s, key, CountOptions{paid: true, version: p.Plan.Version})
+	batch := NewBatch(tx)
+	if p.Person.Born != 0 {
+		batch.attribution.assign(key, p.Person)
+	}
+	refusal := batch.count(&s, key, CountOptions{paid: true, version: p.Plan.Version})
 	if refusal == "" && p.Charge != nil && tx.Format >= 4 {
 		recordCharges.Put(tx.Tx, recordCharge{key, *p.Charge})
 		p.countForCap(tx, s.End)

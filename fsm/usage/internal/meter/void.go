@@ -190,6 +190,7 @@ func (batch *Batch) uncount(list []bill.Record) error {
 	var stale []StaleTotal
 	ending := make(map[[2]uint64][]bill.Record)
 	for _, r := range list {
+		batch.subtractFromDailySums(&r)
 		batch.uncountForCap(&r)
 		s := bill.AllSeries.Ref(batch.tx, r.Series)
 		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]

@@ -12,9 +12,12 @@ import (
 	"acquired/proto/fault"
 )
 
-// addDays adds what was used on each day. Totals are of months, so this is worked out of the
+// addDays adds what was used on each day. If the daily sums cannot answer, this is worked out of the
 // records, and the points of gauges.
 func (b *builder) addDays(in meter.Scope, reads *acl.History, from, until int64) error {
+	if summed := b.readDailySums(in, reads, from, until); summed != nil {
+		return b.addSummedDays(summed, in, reads, from, until)
+	}
 	if !schema.IsKept(b.v, from, b.v.Time) {
 		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
 	}

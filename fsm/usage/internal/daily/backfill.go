@@ -1,0 +1,92 @@
+package daily
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// maxBackfilled is how many records a step of the backfill reads.
+const maxBackfilled = 1000
+
+// backfill is the progress of adding the records that were counted before Format.
+type backfill struct {
+	// since is the id from which on records were added as they were counted.
+	since command.ID
+	// next is the key from which on the older records are not added yet.
+	next bill.RecordKey
+	done bool
+}
+
+func (b *backfill) fields(f kv.Fields) kv.Fields {
+	return f.With(b.since.Fields, b.next.Fields).Bool(&b.done)
+}
+
+// isOld reports whether a record was counted before Format.
+func (b *backfill) isOld(id command.ID) bool {
+	return id.Index < b.since.Index || id.Index == b.since.Index && id.Counter < b.since.Counter
+}
+
+const theBackfill = kv.Uint64Key(0)
+
+var backfills = kv.NewTable(&schema.Tables, "usage/daily_backfill", (*backfill).fields,
+	func(backfill) kv.Uint64Key { return theBackfill }, kv.Resident)
+
+// Start notes that records are added as they are counted from an id on, unless that has begun earlier. It
+// must be called before a new record is stored.
+func Start(tx *command.Tx, since command.ID) {
+	if backfills.Ref(tx, theBackfill) == nil {
+		backfills.Insert(tx.Tx, backfill{since: since, done: !hasRecords(tx)})
+	}
+}
+
+func hasRecords(r kv.Reader) bool {
+	for range bill.Records.All(r) {
+		return true
+	}
+	return false
+}
+
+// Has reports whether a counted record has been added.
+func Has(r kv.Reader, key bill.RecordKey) bool {
+	b := backfills.Ref(r, theBackfill)
+	return b != nil && (b.done || !b.isOld(key.ID) || key.Compare(b.next) < 0)
+}
+
+// IsBackfilling reports whether Backfill has work to do.
+func IsBackfilling(r kv.Reader) bool {
+	b := backfills.Ref(r, theBackfill)
+	if b != nil {
+		return !b.done
+	}
+	return system.CurrentFormat(r) >= Format && hasRecords(r)
+}
+
+// Backfill calls add for some of the records that have not been added, and reports whether none is left.
+// It must run before the commands of its log entry.
+func Backfill(tx *command.Tx, add func(*bill.Record)) (done bool) {
+	Start(tx, command.ID{Index: tx.Index})
+	b, _ := backfills.Get(tx, theBackfill)
+	var records []bill.Record
+	for r := range bill.Records.From(tx, b.next) {
+		records = append(records, r)
+		if len(records) > maxBackfilled {
+			break
+		}
+	}
+	b.done = true
+	for i := range records {
+		r := &records[i]
+		if i == maxBackfilled || tx.StepDone() {
+			b.next, b.done = r.Key, false
+			break
+		}
+		if b.isOld(r.Key.ID) {
+			add(r)
+		}
+	}
+	backfills.Put(tx.Tx, b)
+	return b.done
+}

@@ -1,0 +1,15 @@
+// Package daily keeps sums of usage by day and by person. They stay after the records have expired.
+//
+// A Row has what one consumer used of one plan in one project and month: a sum for the month, and one
+// for each day. So counting a record writes one row, and a year by person takes twelve rows for each
+// member of a project, however many jobs there were.
+//
+// The sums count records and add up the metrics whose function is sum. They have no amounts, because
+// prices can be corrected. Maxima, gauges and intervals belong to an instance, and cannot be added up
+// record by record.
+//
+// Rows name a consumer only by a number. The names are stored once, in the tables of consumer.go.
+package daily
+
+// Format is the first format that keeps the sums.
+const Format = 5

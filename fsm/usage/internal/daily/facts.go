@@ -1,0 +1,6 @@
+package daily
+
+import "acquired/fsm/internal/facts"
+
+// The audit log leaves out these tables.
+var _ = facts.Ignore(facts.Derived, Rows, persons, labels, backfills)
