@@ -42,6 +42,23 @@ type Hooks struct {
 	SeesRequest func(v *Reading, id string) bool
 	// Holds lists the money that the domain's records say is reserved in the ledger, for verification.
 	Holds func(r kv.Reader, add func(Hold))
+	// PayClaim is called when a ledger step has paid or refunded a claim.
+	PayClaim func(tx *Tx, p ClaimPayment)
+	// HasChargesDue reports whether the domain's expiry may still have to charge for the time up to a
+	// month's end. The month's file for the finance office stays open until it has.
+	HasChargesDue func(r kv.Reader, end int64) bool
+}
+
+// ClaimPayment is what an account paid for a project's claims in one ledger step.
+type ClaimPayment struct {
+	Step                       string
+	Project, Resource, Account path.Path
+	ProjectBorn                uint64
+	AccountID                  ID
+	Asset                      string
+	// Amount is in minor units. It is negative for a refund, whose PaidAt is the time of the payment.
+	Amount *big.Int
+	PaidAt int64
 }
 
 // Hold is a ledger hold as the domain that placed it knows it.

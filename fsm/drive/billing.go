@@ -130,6 +130,9 @@ func (d *drive) report(tx *command.Tx) {
 // closeDay runs after each midnight. A payment that is refused is tried again the next day.
 func (d *drive) closeDay(tx *command.Tx) {
 	d.accrue(tx)
+	if tx.Format >= payByMonthFormat {
+		d.payEndedMonths(tx)
+	}
 	if t := d.billing.term; t.until > tx.Time {
 		month, _ := calendar.Month(tx.Time)
 		_ = d.payTerm(tx, max(month, t.from))
@@ -137,6 +140,26 @@ func (d *drive) closeDay(tx *command.Tx) {
 		_ = d.endTerm(tx)
 	}
 	d.billing.due = reschedule(tx, billingDue, d.root, 0, calendar.NextDay(tx.Time))
+}
+
+// payByMonthFormat is the format from which each month of a term has its own payment, even if the cluster
+// was down when it ended.
+const payByMonthFormat = 5
+
+// payEndedMonths pays the term for each month that has ended since closeDay last ran.
+func (d *drive) payEndedMonths(tx *command.Tx) {
+	t := &d.billing.term
+	_, end := calendar.Month(max(d.billing.due-1, t.from))
+	for end <= tx.Time && end < t.until {
+		_ = d.payTerm(tx, end)
+		_, end = calendar.Month(end)
+	}
+}
+
+// hasChargesDue implements the hook of that name.
+func hasChargesDue(r kv.Reader, end int64) bool {
+	next := globalsOf(r).nextDue
+	return next != 0 && next <= end
 }
 
 func (d *drive) endBilling(tx *command.Tx) error {

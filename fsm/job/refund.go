@@ -64,19 +64,18 @@ func refund(tx *command.Tx, req *pb.RefundJobRequest) (*pb.CreditResponse, error
 	}
 	// The reason comes before the transfers, of which a long audit line leaves out the last.
 	tx.Note(j.noteRefund(tx, rest.Format(scale)+" "+asset, costs[0].price.resource, req.Reason))
-	var credits []*pb.Credited
+	var items []usage.Item
+	var amounts []money.Amount
 	for i, c := range costs {
 		part := slices.MinFunc([]money.Amount{rest, refundable[i]}, money.Amount.Cmp)
 		if part.IsZero() {
 			continue
 		}
-		more, err := j.itemOn(c.tab).Refund(tx, part, req.Reason)
-		if err != nil {
-			return nil, err
-		}
-		credits, rest = append(credits, more...), less(rest, part)
+		items = append(items, j.itemOn(c.tab))
+		amounts = append(amounts, part)
+		rest = less(rest, part)
 	}
-	return &pb.CreditResponse{Index: tx.Index, Credits: usage.ShowCredits(tx, credits)}, nil
+	return usage.RefundJob(tx, req, items, amounts)
 }
 
 // noteRefund returns the audit line of a refund, which the readers of the job's resource and project see.

@@ -81,7 +81,7 @@ func (o *operation) captureHold(s *pb.CaptureHold) (result, error) {
 	if err := o.capture(debit, credit, paid, amount); err != nil {
 		return result{}, err
 	}
-	o.inheritPurpose(h.name, debit, amount, false)
+	o.inheritPurpose(h.name, debit, amount, false, o.tx.Time)
 	h.take(amount, &h.captured, holdCaptured)
 	if s.Final {
 		if err := o.releaseRest(&h, debit, credit); err != nil {

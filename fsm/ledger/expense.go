@@ -170,7 +170,7 @@ func DoStepsFor(tx *command.Tx, all []*pb.Step, p Purpose, description string) e
 		for _, e := range entriesOf(tx, id) {
 			if e.kind.posts() {
 				payer := accountOf(tx, e.debit)
-				Expense{Purpose: p, Account: payer.path, Asset: payer.asset, Amount: e.amount}.Record(tx)
+				Expense{Purpose: p, Account: payer.path, Asset: payer.asset, Amount: e.amount}.recordForClaim(tx, id, payer.id, tx.Time)
 			}
 		}
 	}
@@ -194,9 +194,10 @@ func payingStep(step *pb.Step) (id string, description *string) {
 
 // inheritPurpose records the current step as an expense if the step that it captures or refunds has
 // a purpose.
-func (o *operation) inheritPurpose(from string, payer *page, amount money.Amount, refund bool) {
+func (o *operation) inheritPurpose(from string, payer *page, amount money.Amount, refund bool, paidAt int64) {
 	if s, ok := stepPurposes.Get(o.tx, kv.StringKey(from)); ok {
 		stepPurposes.Put(o.tx.Tx, stepPurpose{o.now.name, s.Purpose})
-		Expense{Purpose: s.Purpose, Account: payer.path, Asset: payer.asset, Refund: refund, Amount: amount}.Record(o.tx)
+		e := Expense{Purpose: s.Purpose, Account: payer.path, Asset: payer.asset, Refund: refund, Amount: amount}
+		e.recordForClaim(o.tx, o.now.name, payer.id, paidAt)
 	}
 }

@@ -69,7 +69,7 @@ func (o *operation) refund(s *pb.Refund) (result, error) {
 	back.amount, _ = back.amount.Add(amount)
 	refunds.Put(o.tx.Tx, back)
 	o.refundPayment(&e, amount)
-	o.inheritPurpose(s.Of, credit, amount, true)
+	o.inheritPurpose(s.Of, credit, amount, true, e.time)
 	text := amount.Format(debit.section.scale)
 	return result{amount: text, hash: o.file(o.refundTerms(s, debit, credit, text))}, nil
 }

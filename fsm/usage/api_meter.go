@@ -48,6 +48,25 @@ func (it Item) Refund(tx *command.Tx, amount money.Amount, reason string) ([]*pb
 	return meter.Item(it).Refund(tx, amount, &posting.Cause{Reason: reason})
 }
 
+// RefundJob refunds each of a job's items its amount, which must be Refundable. If it returns an error,
+// the command must be refused.
+func RefundJob(tx *command.Tx, req *pb.RefundJobRequest, items []Item, amounts []money.Amount) (*pb.CreditResponse, error) {
+	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	cause.Jobs = []string{req.Id}
+	var credits []*pb.Credited
+	for i, it := range items {
+		more, err := meter.Item(it).Refund(tx, amounts[i], cause)
+		if err != nil {
+			return nil, err
+		}
+		credits = append(credits, more...)
+	}
+	return &pb.CreditResponse{Index: tx.Index, Credits: ShowCredits(tx, credits), Postings: cause.Describe(tx)}, nil
+}
+
 // ShowCredits adds up the refunds of each account, and hides the accounts that the caller may not View.
 func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) {
 	return meter.ShowCredits(tx, credits)

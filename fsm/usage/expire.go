@@ -26,6 +26,9 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	if d, found := funds.FirstAllocationDue(r); found && (!ok || d.When < nanos) {
 		nanos, ok = d.When, true
 	}
+	if at, found := filesDue(r, now); found && (!ok || at < nanos) {
+		nanos, ok = at, true
+	}
 	for _, table := range meter.RecordTables {
 		for old := range table.All(r) {
 			if until := bill.RecordKeptUntil(r, old.Seen.Resource, old.Key.End); !ok || until < nanos {
@@ -64,6 +67,8 @@ func Expire(tx *command.Tx) (all bool) {
 	if tx.Format < 4 {
 		admin.ExpireAllocations(tx)
 	}
+	closeFiles(tx)
+	openFiles(tx)
 	meter.ContinueRepricing(tx)
 	if meter.BackfillDailySums(tx) { // no record is deleted before it is in the sums
 		meter.DeleteExpiredRecords(tx)

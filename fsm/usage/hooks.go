@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 	"acquired/fsm/usage/internal/slurm"
@@ -19,7 +20,7 @@ import (
 
 // Hooks keep a project or a resource from being removed while money is due for it or its usage
 // still accrues. Records, totals and bills stay as history.
-var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst}
+var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, PayClaim: postClaim}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
 	if err := slurm.CheckNoJobsRun(tx, p); err != nil {
@@ -122,4 +123,18 @@ func listHolds(r kv.Reader, add func(command.Hold)) {
 			add(h)
 		}
 	}
+}
+
+// postClaim implements the hook PayClaim.
+func postClaim(tx *command.Tx, paid command.ClaimPayment) {
+	p := posting.Posting{
+		Kind: posting.Payment, Project: tree.Ref{Path: paid.Project, Born: paid.ProjectBorn}, Resource: paid.Resource,
+		Account: project.Paying{ID: paid.AccountID, Path: paid.Account}, Asset: paid.Asset, Amount: paid.Amount, Step: paid.Step,
+	}
+	p.UsageMonth, _ = calendar.Month(paid.PaidAt)
+	if paid.Amount.Sign() < 0 {
+		p.Kind = posting.Refund
+	}
+	var routine *posting.Cause
+	routine.PostUnbilled(tx, p)
 }

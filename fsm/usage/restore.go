@@ -5,6 +5,8 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/report"
 	"acquired/fsm/usage/internal/slurm"
 )
 
@@ -12,12 +14,14 @@ import (
 // or since the origin of the cluster, whichever leads higher.
 const spareVersions = 10
 
-// OnRestore keeps the version numbers of plans from being used again, and what is known of Slurm clusters.
+// OnRestore keeps the version numbers of plans from being used again, what is known of Slurm clusters,
+// and the monthly files that are final.
 func OnRestore(tx *command.Tx, r *command.Restore) {
 	if tx.Format < 4 {
 		return
 	}
 	slurm.KeepSchedulerState(tx, r)
+	keepFinalFiles(tx, r)
 	if r.Record.Rebuild {
 		skipped := spareVersions + uint32((r.Record.Time-r.Record.BackupTime)/(60*calendar.Second))
 		sinceOrigin := spareVersions + uint32(r.Age/(60*calendar.Second))
@@ -46,4 +50,14 @@ func retireUpTo(tx *command.Tx, planID plan.ID, highest uint32) {
 		planID.Version = highest
 		plan.RetiredNumbers.Put(tx.Tx, planID)
 	}
+}
+
+// keepFinalFiles does nothing for a rebuilt cluster, which does not know the files of the lost one.
+func keepFinalFiles(tx *command.Tx, r *command.Restore) {
+	if tx.Format < posting.Format || r.Record.Rebuild {
+		return
+	}
+	files := loadOrStartFiles(tx)
+	allocationOf := func(p *posting.Posting) string { return report.AllocationOf(r.Cluster, p) }
+	files.KeepFiles(tx, r, report.FirstProvisionalFile(r.Cluster), allocationOf)
 }

@@ -97,6 +97,12 @@ func (c Capture) record(tx *command.Tx, usedAt int64, p CapturedPayment) {
 		return
 	}
 	c.add(tx, usedAt, p)
+	month, _ := calendar.Month(usedAt)
+	var routine *posting.Cause
+	routine.PostUnbilled(tx, posting.Posting{
+		Kind: posting.Payment, UsageMonth: month, Project: c.Purpose.Project, Resource: c.Purpose.Resource,
+		Account: p.Account, Asset: c.Asset, Amount: p.Amount.Big(),
+	})
 	if c.Purpose.Project.Born != 0 {
 		ledger.Expense{Purpose: c.Purpose, Account: p.Account.Path, Asset: c.Asset, Amount: p.Amount}.Record(tx)
 	}
@@ -119,6 +125,9 @@ func (c Capture) add(tx *command.Tx, at int64, p CapturedPayment) {
 	}
 	Captures.Put(tx.Tx, c)
 }
+
+// Month returns the start of the month that was paid for.
+func (c *Capture) Month() int64 { return c.Key.month }
 
 // Paid returns what was paid, less refunds.
 func (c *Capture) Paid() (sum money.Amount) {
@@ -166,7 +175,16 @@ func (c *Capture) payBack(tx *command.Tx, cause *posting.Cause, p *CapturedPayme
 	if tx.Format < posting.Format {
 		return c.payBackFormat4(tx, step, p, part)
 	}
-	return Refund(tx, cause, step, c.describeRefund(), c.Payee, p.Account, part)
+	to, err := Refund(tx, cause, step, c.describeRefund(), c.Payee, p.Account, part)
+	if err != nil {
+		return to, err
+	}
+	cause.PostUnbilled(tx, posting.Posting{
+		Kind: posting.Refund, UsageMonth: c.Key.month, Project: c.Purpose.Project, Resource: c.Purpose.Resource,
+		Account: to, InPlaceOf: p.Account, Asset: c.Asset, Amount: schema.Sub(nil, part.Big()),
+		Reason: cause.Reason, Jobs: cause.Jobs, Step: step,
+	})
+	return to, nil
 }
 
 func (c *Capture) describeRefund() string {

@@ -112,7 +112,11 @@ func refundPaidRecord(tx *command.Tx, r *bill.Record, cause *posting.Cause) ([]*
 	if err := batch.uncount([]bill.Record{*r}); err != nil || charge.Item.Purchase == "" {
 		return nil, err
 	}
-	return charge.Item.refundVoided(tx, charge.Cost, cause)
+	all := cause.Jobs
+	cause.Jobs = []string{r.ID} // the refund is for this record alone
+	credits, err := charge.Item.refundVoided(tx, charge.Cost, cause)
+	cause.Jobs = all
+	return credits, err
 }
 
 // adjustPaid changes a total of usage that another domain charged for, and its line.

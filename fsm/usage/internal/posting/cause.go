@@ -49,11 +49,22 @@ func (c *Cause) Post(tx *command.Tx, p Posting) {
 		return
 	}
 	if p.Kind != RefundOwed {
-		p.FileMonth = max(p.UsageMonth, schema.FirstOpenMonth(tx, tx.Time))
+		p.FileMonth = max(p.UsageMonth, firstOpenFile(tx))
 		p.store(tx)
 	}
 	if c != nil {
 		c.remember(p)
+	}
+}
+
+// PostUnbilled is Post for jobs, claims and prepaid storage. Until Files are stored it does nothing,
+// because their opening postings cover the journal up to that moment.
+func (c *Cause) PostUnbilled(tx *command.Tx, p Posting) {
+	if tx.Format < Format {
+		return
+	}
+	if _, started := LoadFiles(tx); started {
+		c.Post(tx, p)
 	}
 }
 
@@ -80,7 +91,7 @@ func (c *Cause) Describe(tx *command.Tx) (rows []*pb.Recharge) {
 	told := acl.NamesFor(tx, &tx.Caller, tx.Time)
 	for _, p := range c.made {
 		if p.Amount.Sign() != 0 {
-			rows = append(rows, p.Describe(tx, told))
+			rows = append(rows, p.Describe(told))
 		}
 	}
 	return rows

@@ -57,59 +57,64 @@ type Posting struct {
 	// Step is the latest ledger step that moved the money, if that is known.
 	Step string
 
-	// FileMonth and CostCode are set when the posting is made.
+	// FileMonth, CostCode and the asset's Scale are set when the posting is made.
 	FileMonth int64
 	CostCode  string
+	Scale     uint8
+	// Allocation is set only by a restore, after which the account's allocation may no longer exist.
+	Allocation string
 }
 
 func (p *Posting) identity(f kv.Fields) kv.Fields {
 	f = f.Int(&p.FileMonth, &p.UsageMonth).With(p.Project.Fields).Path(&p.Resource).With(p.Account.Fields, p.InPlaceOf.Fields)
-	return f.Uint8((*uint8)(&p.Kind)).Text(&p.Asset, &p.CostCode, &p.Reason).Texts(&p.Jobs, schema.MaxStored)
+	return f.Uint8((*uint8)(&p.Kind), &p.Scale).Text(&p.Asset, &p.CostCode, &p.Reason).Texts(&p.Jobs, schema.MaxStored)
 }
 
 func (p *Posting) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&p.Amount, f.With(p.identity)).Text(&p.Step)
+	return schema.BigField(&p.Amount, f.With(p.identity)).Text(&p.Step, &p.Allocation)
 }
 
-// Key orders the postings as the files list them.
+// Key is the position of a posting. It has no names, because cursors contain it.
 type Key struct {
-	fileMonth         int64
-	project, resource path.Path
-	usageMonth        int64
-	kind              Kind
-	account           path.Path
-	hash              [16]byte
+	fileMonth int64
+	project   uint64
+	hash      [16]byte
 }
 
 // Key returns the posting's position.
 func (p Posting) Key() Key {
 	hash := sha256.Sum256(kv.Append(nil, p.identity))
-	return Key{p.FileMonth, p.Project.Path, p.Resource, p.UsageMonth, p.Kind, p.Account.Path, [16]byte(hash[:])}
+	return Key{p.FileMonth, p.Project.Born, [16]byte(hash[:])}
 }
+
+// Fields is the [kv.Layout] of its position within the file.
+func (k *Key) Fields(f kv.Fields) kv.Fields { return f.Uint(&k.project).Array(k.hash[:]) }
 
 // AppendKey implements kv.Key.
 func (k Key) AppendKey(b []byte) []byte {
 	b = kv.AppendUint64Key(b, uint64(k.fileMonth))
-	b = kv.StringKey(k.project).AppendKey(b)
-	b = kv.StringKey(k.resource).AppendKey(b)
-	b = kv.AppendUint64Key(b, uint64(k.usageMonth))
-	b = append(b, byte(k.kind))
-	b = kv.StringKey(k.account).AppendKey(b)
+	b = kv.AppendUint64Key(b, k.project)
 	return append(b, k.hash[:]...)
 }
 
 // Table has the postings of all files.
 var Table = kv.NewTable(&schema.Tables, "usage/posting", (*Posting).fields, Posting.Key, 0)
 
-var _ = facts.Ignore(schema.ChargesReason, Table)
+var _ = facts.Ignore(schema.ChargesReason, Table, filesTable)
 
 // PostOpening records what was paid or cancelled before there were postings. It goes into the file of
-// its usage month, even if that month is closed.
+// its usage month, or its FileMonth if that is later, even if the month is closed.
 func PostOpening(tx *command.Tx, p Posting) {
-	if p.prepare(tx) {
-		p.FileMonth = p.UsageMonth
-		p.store(tx)
+	if !p.prepare(tx) {
+		return
 	}
+	p.FileMonth = max(p.FileMonth, p.UsageMonth)
+	files, _ := LoadFiles(tx)
+	if p.FileMonth < files.KeptBefore {
+		files.postDifference(tx, p)
+		return
+	}
+	p.store(tx)
 }
 
 // prepare completes a new posting, and reports whether there is anything to post.
@@ -117,6 +122,7 @@ func (p *Posting) prepare(tx *command.Tx) bool {
 	if tx.Format < Format || schema.OrZero(p.Amount).Sign() == 0 {
 		return false
 	}
+	p.Scale = ledger.ScaleOf(tx, p.Asset)
 	if p.InPlaceOf == p.Account {
 		p.InPlaceOf = project.Paying{}
 	}
@@ -139,11 +145,11 @@ func (p Posting) store(tx *command.Tx) {
 }
 
 // Describe returns the posting without the names that the caller may not View.
-func (p *Posting) Describe(r kv.Reader, told *acl.Names) *pb.Recharge {
+func (p *Posting) Describe(told *acl.Names) *pb.Recharge {
 	row := &pb.Recharge{
 		Project: told.Of(p.Project.Path), Resource: told.Of(p.Resource),
 		Account: told.Of(p.Account.Path), InPlaceOf: told.Of(p.InPlaceOf.Path),
-		Amount: schema.FormatSigned(p.Amount, ledger.ScaleOf(r, p.Asset)), Asset: p.Asset,
+		Amount: schema.FormatSigned(p.Amount, p.Scale), Asset: p.Asset,
 		Kind: kindNames[p.Kind], UsageMonth: schema.MonthName(p.UsageMonth), Reason: p.Reason, Jobs: p.Jobs,
 	}
 	if p.Kind != RefundOwed {

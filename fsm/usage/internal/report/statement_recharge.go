@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
@@ -23,13 +24,36 @@ import (
 	"acquired/proto/fault"
 )
 
-// Recharges lists which accounts paid for the usage of a month, whenever they paid.
+// Recharges lists which accounts paid for the usage of a month, whenever they paid, or the postings
+// of the month's file.
 var Recharges = command.DefineQuery(&schema.Commands, "usage.recharges", maySeeRecharges, listRecharges)
 
 func maySeeRecharges(_ kv.Reader, req *pb.RechargesRequest) ([]command.Need, error) {
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
+	if req.Final {
+		_, badCursor = schema.DecodeCursor(req.Cursor, (*posting.Key).Fields)
+	}
 	needs, err := mayReadSome(req.Project, "")
-	return needs, cmp.Or(err, schema.CheckMonth(req.MonthUnixNanos), badCursor)
+	return needs, cmp.Or(err, schema.CheckMonth(req.MonthUnixNanos), checkFilter(req), badCursor)
+}
+
+func checkFilter(req *pb.RechargesRequest) error {
+	if req.Final && req.By != "" {
+		return fault.Invalid.New("the final file cannot be divided by %s: ask for one or the other", fault.Quote(req.By))
+	}
+	var badAccount, badAllocation error
+	if req.Account != "" {
+		_, badAccount = path.ParseBelow(tree.Accounts, "account", req.Account)
+	}
+	if req.Allocation != "" {
+		_, badAllocation = funds.ParseAllocationID(req.Allocation)
+	}
+	return cmp.Or(badAccount, badAllocation)
+}
+
+// matchesFilter compares a row as the caller sees it, so that a filter cannot confirm a hidden name.
+func matchesFilter(req *pb.RechargesRequest, row *pb.Recharge) bool {
+	return (req.Account == "" || req.Account == row.Account) && (req.Allocation == "" || strings.TrimLeft(req.Allocation, "0") == row.Allocation)
 }
 
 // rechargeKey is a row of one project. Its account is zero for what is due.
@@ -48,6 +72,9 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 		return nil, err
 	}
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
+	if req.Final {
+		return listFile(v, req, in.Project, month)
+	}
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
 	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(in.Project, tree.Projects)
@@ -80,7 +107,9 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 			if a, ok := funds.AllocationOfAccount(v, key.account.ID); ok {
 				row.Allocation = a.Name()
 			}
-			res.Rows = append(res.Rows, row)
+			if matchesFilter(req, row) {
+				res.Rows = append(res.Rows, row)
+			}
 		}
 	}
 	return res, nil

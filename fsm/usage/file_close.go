@@ -1,0 +1,84 @@
+package usage
+
+import (
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
+)
+
+// filesDue returns when openFiles or closeFiles next has work.
+func filesDue(r kv.Reader, now int64) (nanos int64, ok bool) {
+	if system.CurrentFormat(r) < posting.Format {
+		return 0, false
+	}
+	files, started := posting.LoadFiles(r)
+	if !started {
+		_, hasJournal := endOfJournal(r)
+		return now + 1, hasJournal
+	}
+	if files.IsOpening() {
+		return now + 1, true
+	}
+	return max(now, schema.ClosesAt(r, files.FirstOpen)) + 1, true
+}
+
+// closeFiles closes the files of the months that have closed, each after its bills have been settled.
+// It goes month by month, because settling a gauge's bill creates that of the next month.
+func closeFiles(tx *command.Tx) {
+	if tx.Format < posting.Format {
+		return
+	}
+	files := loadOrStartFiles(tx)
+	for !tx.StepDone() && mayCloseFile(tx, files.FirstOpen) {
+		if files.Closing.Began == 0 {
+			files.Closing.Began = tx.Time
+		}
+		if settleForClosing(tx, files.FirstOpen, &files.Closing) {
+			_, files.FirstOpen = calendar.Month(files.FirstOpen)
+			files.Closing = posting.Closing{}
+		}
+		files.Store(tx)
+	}
+}
+
+func mayCloseFile(tx *command.Tx, month int64) bool {
+	_, end := calendar.Month(month)
+	if tx.Time <= end || tx.Time <= schema.ClosesAt(tx, month) {
+		return false
+	}
+	return !slices.ContainsFunc(tx.Hooks, func(h command.Hooks) bool { return h.HasChargesDue != nil && h.HasChargesDue(tx, end) })
+}
+
+// settleForClosing settles more of a month's pending bills, and reports whether none is left. No bill
+// waits for more than a day, so one that is scheduled for later was settled after the closing began.
+func settleForClosing(tx *command.Tx, month int64, closing *posting.Closing) (done bool) {
+	last := bill.Scheduled{When: closing.When, Bill: closing.Bill}
+	var next []bill.Scheduled
+	for d := range bill.SettlementQueue.Between(tx, last, bill.Scheduled{When: closing.Began + calendar.Day}) {
+		if d != last {
+			next = append(next, d)
+		}
+		if len(next) == bill.MaxSettledPerEntry {
+			break
+		}
+	}
+	for _, d := range next {
+		if d.Bill.Month == month {
+			tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
+			b, _ := bill.Table.Get(tx, d.Bill)
+			settle.One(tx, &b)
+		}
+		closing.When, closing.Bill = d.When, d.Bill
+		if tx.StepDone() {
+			break
+		}
+	}
+	return len(next) == 0
+}

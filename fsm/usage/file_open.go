@@ -1,0 +1,154 @@
+package usage
+
+import (
+	"math"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// What was paid without a bill before the upgrade gets its opening postings from the ledger's journal.
+// Its entries never change, so each is posted once, whatever is refunded in the meantime.
+
+// maxOpenedPerEntry is how many entries of the journal one log entry reads for opening postings.
+const maxOpenedPerEntry = 1000
+
+// afterJournal is higher than the id of any entry.
+var afterJournal = command.ID{Index: math.MaxUint64}
+
+// endOfJournal returns the id that follows the journal's last entry, or false if it has none.
+func endOfJournal(r kv.Reader) (command.ID, bool) {
+	for last := range ledger.ChargesBefore(r, afterJournal) {
+		last.Counter++
+		return last, true
+	}
+	return command.ID{}, false
+}
+
+// loadOrStartFiles returns the state of the monthly files, which it creates after the upgrade.
+func loadOrStartFiles(tx *command.Tx) posting.Files {
+	files, ok := posting.LoadFiles(tx)
+	if !ok {
+		files.FirstOpen = schema.FirstOpenMonth(tx, tx.Time)
+		files.UnpostedBefore, _ = endOfJournal(tx)
+		files.Store(tx)
+	}
+	return files
+}
+
+// openFiles makes the next opening postings, if any are left.
+func openFiles(tx *command.Tx) {
+	if tx.Format < posting.Format {
+		return
+	}
+	files := loadOrStartFiles(tx)
+	if !files.IsOpening() {
+		return
+	}
+	var postings []posting.Posting
+	var next command.ID
+	read := 0
+	for id, charge := range ledger.ChargesBefore(tx, files.UnpostedBefore) {
+		if charge != nil && isUnbilled(charge) {
+			postings = append(postings, openingPostingOf(tx, id, charge))
+		}
+		read++
+		if read == maxOpenedPerEntry || tx.StepDone() {
+			next = id
+			break
+		}
+	}
+	for _, p := range postings {
+		posting.PostOpening(tx, p)
+	}
+	files.UnpostedBefore = next
+	files.Store(tx)
+}
+
+// isUnbilled reports whether a charge is for claims, jobs or prepaid storage.
+func isUnbilled(c *ledger.Charge) bool { return c.Purpose.Kind != "" || purchaseOf(c.Step) != "" }
+
+// purchaseOf returns the name of the purchase that a ledger step pays or refunds, or "". The step begins
+// with the name of one of its holds.
+func purchaseOf(step string) string {
+	var hold string
+	switch parts := strings.Split(step, "/"); {
+	case strings.HasPrefix(step, "tab#"):
+		hold = parts[0]
+	case strings.HasPrefix(step, "drive#") && len(parts) > 1:
+		hold = parts[0] + "/" + parts[1]
+	}
+	name, _, _ := strings.Cut(hold, "+")
+	return name
+}
+
+func isUnbilledRefund(c *ledger.Charge) bool {
+	return c.RefundOf != 0 || c.Purpose.Kind == "" && strings.Contains(c.Step, "/refund/")
+}
+
+// movementOf returns a posting with only what the ledger knows of a charge.
+func movementOf(c *ledger.Charge, isRefund bool) posting.Posting {
+	p := posting.Posting{Account: project.Paying{ID: c.DebitID, Path: c.Debit}, Asset: c.Asset, Amount: c.Amount.Big(), Step: c.Step}
+	if isRefund {
+		p.Kind, p.Account = posting.Refund, project.Paying{ID: c.CreditID, Path: c.Credit}
+		p.Amount.Neg(p.Amount)
+	}
+	return p
+}
+
+// openingPostingOf chooses the file of the month in which the recharges of format 4 list the charge.
+func openingPostingOf(r kv.Reader, id command.ID, c *ledger.Charge) posting.Posting {
+	p := movementOf(c, isUnbilledRefund(c))
+	p.FileMonth, _ = calendar.Month(c.Time)
+	p.UsageMonth = p.FileMonth
+	if c.Purpose.Kind != "" {
+		p.Project, p.Resource = c.Purpose.Project, c.Purpose.Resource
+		if c.RefundOf != 0 {
+			p.UsageMonth, _ = calendar.Month(c.RefundOf)
+		}
+		return p
+	}
+	captures := funds.CapturesOf(r, purchaseOf(c.Step))
+	if len(captures) == 0 {
+		p.Project, p.Resource = describedPurpose(r, id, c.Description)
+		return p
+	}
+	purpose := captures[0].Purpose
+	p.Project, p.Resource = purpose.Project, purpose.Resource
+	isStorage := purpose.Kind == "storage" // which is paid after its month
+	for _, capture := range captures {
+		refundsIt := strings.Contains(c.Step, "/refund/"+schema.MonthName(capture.Month()))
+		if refundsIt || isStorage && p.Kind == posting.Payment && capture.LastPaid <= c.Time {
+			p.UsageMonth = capture.Month()
+		}
+	}
+	if isStorage {
+		p.FileMonth = p.UsageMonth
+	}
+	return p
+}
+
+// describedPurpose returns the project and the resource in the description of a journal entry. Nothing
+// else links the jobs of format 3 to their entries, and older entries have no description.
+func describedPurpose(r kv.Reader, entry command.ID, description string) (of tree.Ref, resource path.Path) {
+	for word := range strings.FieldsSeq(description) {
+		p, err := path.Parse(word)
+		switch {
+		case err != nil:
+		case tree.IsProject(p):
+			of = tree.RefAsOf(r, p, entry.Index)
+		case tree.IsResource(p):
+			resource = p
+		}
+	}
+	return of, resource
+}

@@ -1,0 +1,59 @@
+package posting
+
+import (
+	"iter"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Files says which monthly files are closed. It is stored from the first log entry after the upgrade.
+type Files struct {
+	// FirstOpen is the month of the first file that takes postings.
+	FirstOpen int64
+	// Closing is zero until that month has closed.
+	Closing Closing
+	// UnpostedBefore is an id in the ledger's journal. The jobs, claims and prepaid storage that were paid
+	// before it still need their opening postings. It is zero when none do.
+	UnpostedBefore command.ID
+	// KeptBefore ends the months whose files a restore has kept. Not even opening postings go into those.
+	KeptBefore int64
+}
+
+// Closing is the progress of the settlements that precede the closing of a file.
+type Closing struct {
+	Began int64
+	// When and Bill are the last entry of the settlement queue that was looked at.
+	When int64
+	Bill schema.BillKey
+}
+
+func (s *Files) fields(f kv.Fields) kv.Fields {
+	return f.Int(&s.FirstOpen, &s.KeptBefore, &s.Closing.Began, &s.Closing.When).With(s.Closing.Bill.Fields, s.UnpostedBefore.Fields)
+}
+
+var filesTable = kv.NewTable(&schema.Tables, "usage/posting_files", (*Files).fields, func(Files) schema.NodeID { return 0 }, kv.Resident)
+
+// LoadFiles returns the stored Files, and whether there are any yet.
+func LoadFiles(r kv.Reader) (Files, bool) { return filesTable.Get(r, 0) }
+
+// Store writes the Files.
+func (s *Files) Store(tx *command.Tx) { filesTable.Put(tx.Tx, *s) }
+
+// IsOpening reports whether payments without a bill still need opening postings.
+func (s *Files) IsOpening() bool { return s.UnpostedBefore != command.ID{} }
+
+func firstOpenFile(tx *command.Tx) int64 {
+	files, ok := LoadFiles(tx)
+	if !ok {
+		return schema.FirstOpenMonth(tx, tx.Time)
+	}
+	return files.FirstOpen
+}
+
+// InFile returns the postings of a month's file, from a position on. The zero Key is its start.
+func InFile(r kv.Reader, month int64, from Key) iter.Seq[Posting] {
+	from.fileMonth = month
+	return Table.Between(r, from, Key{fileMonth: month + 1})
+}

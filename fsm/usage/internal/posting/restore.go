@@ -1,0 +1,41 @@
+package posting
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/schema"
+)
+
+const restoreReason = "a backup was restored"
+
+// KeepFiles gives a restored state the cluster's files before a month, which the office may have booked.
+// The ledger is that of the backup, so the differences go into the first open file. allocationOf returns
+// the allocation that the cluster shows for a posting.
+func (s *Files) KeepFiles(tx *command.Tx, r *command.Restore, before int64, allocationOf func(*Posting) string) {
+	s.FirstOpen = max(s.FirstOpen, before)
+	s.KeptBefore = max(s.KeptBefore, before)
+	s.Closing = Closing{}
+	s.Store(tx)
+	end := Key{fileMonth: before}
+	for saved := range Table.Between(r.Backup, Key{}, end) {
+		if Table.Ref(r.Cluster, saved.Key()) == nil {
+			Table.Delete(tx.Tx, saved.Key())
+			s.postDifference(tx, saved)
+		}
+	}
+	for sent := range Table.Between(r.Cluster, Key{}, end) {
+		saved, _ := Table.Get(r.Backup, sent.Key())
+		difference := schema.Sub(saved.Amount, sent.Amount)
+		if difference.Sign() == 0 {
+			continue
+		}
+		sent.Allocation = allocationOf(&sent)
+		Table.Put(tx.Tx, sent)
+		sent.Amount = difference
+		s.postDifference(tx, sent)
+	}
+}
+
+func (s *Files) postDifference(tx *command.Tx, p Posting) {
+	p.FileMonth, p.Reason, p.Step = s.FirstOpen, restoreReason, ""
+	p.store(tx)
+}

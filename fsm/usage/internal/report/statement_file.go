@@ -1,0 +1,77 @@
+package report
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// pageBytes ends a page of postings, whose lists of jobs can be long.
+const pageBytes = 1 << 20
+
+// HasAllPostings reports whether all that was paid before the upgrade has its opening postings.
+func HasAllPostings(r kv.Reader) bool {
+	files, started := posting.LoadFiles(r)
+	return started && !files.IsOpening()
+}
+
+// FirstProvisionalFile returns the month before which no file changes any more.
+func FirstProvisionalFile(r kv.Reader) int64 {
+	files, _ := posting.LoadFiles(r)
+	if !HasAllPostings(r) {
+		return files.KeptBefore
+	}
+	return files.FirstOpen
+}
+
+// AllocationOf returns the id of the allocation that owns a posting's account, or "".
+func AllocationOf(r kv.Reader, p *posting.Posting) string {
+	if a, ok := funds.AllocationOfAccount(r, p.Account.ID); ok {
+		return a.Name()
+	}
+	return p.Allocation
+}
+
+// listFile returns a page of a month's postings for a project and its subprojects, or for all if it is empty.
+func listFile(v *command.Reading, req *pb.RechargesRequest, project path.Path, month int64) (*pb.RechargesResponse, error) {
+	if system.CurrentFormat(v) < posting.Format {
+		return nil, fault.Conflict.New("the final file requires format %d: run acquired cluster upgrade", posting.Format)
+	}
+	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= FirstProvisionalFile(v)}
+	from, _ := schema.DecodeCursor(req.Cursor, (*posting.Key).Fields)
+	told, reads := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
+	top := tree.RefTo(v, cmp.Or(project, tree.Projects))
+	looked, size := 0, 0
+	for p := range posting.InFile(v, month, from) {
+		if looked == pageLines || size >= pageBytes {
+			next := p.Key()
+			res.Cursor = schema.EncodeCursor(next.Fields)
+			break
+		}
+		looked++
+		inScope := project == "" || p.Project == top || p.Project.Path != "" && belongsBelow(v, project, p.Project.Path, p.Project.Born)
+		if !inScope || p.Project.Path != "" && !reads.Reads(p.Project) {
+			continue
+		}
+		row := p.Describe(told)
+		row.Allocation = AllocationOf(v, &p)
+		row.Project = string(p.Project.Path) // a namesake that is hidden does not hide a removed project
+		if matchesFilter(req, row) {
+			res.Rows = append(res.Rows, row)
+			size += proto.Size(row)
+		}
+	}
+	return res, nil
+}
