@@ -46,6 +46,31 @@ func (v *vacancy) divide(affected []Payer) (kept, lost []Payer) {
 	return kept, lost
 }
 
+// rejoin sorts periods, and joins the adjacent parts of a payer that no longer differ.
+func rejoin(all []Payer) (joined []Payer) {
+	sortByStart(all)
+	endingAt := make(map[[2]int64]int) // positions by Created and Until
+	for _, one := range all {
+		i, ok := endingAt[[2]int64{one.Created, one.From}]
+		if ok && one.continues(joined[i]) {
+			joined[i].Until = one.Until
+		} else {
+			i = len(joined)
+			joined = append(joined, one)
+		}
+		if !one.isEmpty() {
+			endingAt[[2]int64{one.Created, one.Until}] = i
+		}
+	}
+	return joined
+}
+
+func (p *Payer) continues(earlier Payer) bool {
+	adjacent := earlier.end() == p.From
+	earlier.Until = p.Until
+	return adjacent && p.Most == earlier.Most && p.differsOnlyInBudget(&earlier)
+}
+
 func partition[T any](all []T, matches func(T) bool) (matching, others []T) {
 	for _, one := range all {
 		if matches(one) {
@@ -88,7 +113,7 @@ func (p *payersOf) begin(next Payer, keepOthers bool, now int64) (from int64, lo
 		v.until = never
 	}
 	kept, lost := v.divide(affected)
-	p.all = slices.Concat(others, next.tracesOf(affected, keepOthers, now), kept)
+	p.all = rejoin(slices.Concat(others, next.tracesOf(affected, keepOthers, now), kept))
 	if err := p.makeRoom(1, now); err != nil {
 		return 0, nil, err
 	}
@@ -165,7 +190,6 @@ func (p *payersOf) end(resources []path.Path, at, now int64, mayEnd func(*Payer)
 		}
 	}
 	kept, lost := v.divide(affected)
-	p.all = append(others, kept...)
-	sortByStart(p.all)
+	p.all = rejoin(append(others, kept...))
 	return at, lost, p.makeRoom(0, now)
 }
