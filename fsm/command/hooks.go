@@ -42,6 +42,9 @@ type Hooks struct {
 	SeesRequest func(v *Reading, id string) bool
 	// Holds lists the money that the domain's records say is reserved in the ledger, for verification.
 	Holds func(r kv.Reader, add func(Hold))
+	// SetDefaults stores the settings in which a new cluster differs from an upgraded one. It is called
+	// when a cluster goes from format 1, in which every log begins, straight to format 5 or later.
+	SetDefaults func(tx *Tx)
 	// PayClaim is called when a ledger step has paid or refunded a claim.
 	PayClaim func(tx *Tx, p ClaimPayment)
 	// HasChargesDue reports whether the domain's expiry may still have to charge for the time up to a

@@ -80,6 +80,9 @@ func tick(*command.Tx, *statev1.TickRequest) (*statev1.TickResponse, error) {
 	return &statev1.TickResponse{}, nil
 }
 
+// defaultsFormat is the first in which a new cluster stores defaults of its own.
+const defaultsFormat = 5
+
 func raiseFormat(tx *command.Tx, req *statev1.RaiseFormatRequest) (*statev1.RaiseFormatResponse, error) {
 	if req.Format > Format {
 		panic("system.raise_format: this release is too old for the cluster")
@@ -94,6 +97,13 @@ func raiseFormat(tx *command.Tx, req *statev1.RaiseFormatRequest) (*statev1.Rais
 	}
 	if req.Format >= userlimit.Format {
 		userlimit.Backfill(tx) // a new or small cluster needs no further step
+	}
+	if now == 1 && req.Format >= defaultsFormat {
+		for _, hooks := range tx.Hooks {
+			if hooks.SetDefaults != nil {
+				hooks.SetDefaults(tx)
+			}
+		}
 	}
 	return &statev1.RaiseFormatResponse{}, nil
 }

@@ -108,6 +108,7 @@ func TestRepeatedVoidSparesTheCorrectedRecord(t *testing.T) {
 func TestVoidInAClosedMonth(t *testing.T) {
 	t.Parallel()
 	e := funded(t)
+	e.keepRecords(100)
 	wrong := "store 2026-03-01T10:00:00Z gib=100 id=wrong"
 	e.wantSubmit("counted, counted", wrong, "store 2026-03-01T11:00:00Z gib=2")
 	e.settle()
@@ -431,14 +432,15 @@ func TestHoldAMonth(t *testing.T) {
 func TestImportHistory(t *testing.T) {
 	t.Parallel()
 	e := funded(t)
-	free := []string{"vm 2025-01-31T00:00:00Z gib=1 id=a", "vm 2025-02-02T00:00:00Z gib=0 id=b", "store 2025-01-05T00:00:00Z gib=5 id=c"}
-	charged := "store 2025-02-05T00:00:00Z calls=20000 id=d"
+	e.keepRecords(100)
+	free := []string{"vm 2023-01-31T00:00:00Z gib=1 id=a", "vm 2023-02-02T00:00:00Z gib=0 id=b", "store 2023-01-05T00:00:00Z gib=5 id=c"}
+	charged := "store 2023-02-05T00:00:00Z calls=20000 id=d"
 	wantText(t, "without charging", e.load(false, free...), "counted, counted, counted")
-	wantText(t, "with charging", e.load(true, charged, "store 2025-02-05T00:00:00Z calls=1 plan=none"), "counted, refused no-plan")
+	wantText(t, "with charging", e.load(true, charged, "store 2023-02-05T00:00:00Z calls=1 plan=none"), "counted, refused no-plan")
 	e.wait(2)
 	wantText(t, "again", e.load(false, free[0], charged), "duplicate, duplicate")
-	e.wantUsed("2025-01", "calls=0 0, gib=5 6, gib-hours=24 0.24")
-	e.wantBill("2025-02", "1.00", "1.00")
+	e.wantUsed("2023-01", "calls=0 0, gib=5 6, gib-hours=24 0.24")
+	e.wantBill("2023-02", "1.00", "1.00")
 	e.void(store, "c")
 	e.wantBalance("/account/cloud", "1.00")
 	e.verify()

@@ -20,7 +20,10 @@ import (
 
 // Hooks keep a project or a resource from being removed while money is due for it or its usage
 // still accrues. Records, totals and bills stay as history.
-var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, PayClaim: postClaim}
+var Hooks = command.Hooks{
+	CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, PayClaim: postClaim,
+	SetDefaults: schema.SetFirstPolicy,
+}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
 	if err := slurm.CheckNoJobsRun(tx, p); err != nil {

@@ -428,6 +428,7 @@ func TestRecordsThatAreNot(t *testing.T) {
 func TestAMonthCloses(t *testing.T) {
 	t.Parallel()
 	e := funded(t)
+	e.keepRecords(100)
 	e.at("2026-04-03T00:00:00Z")
 	e.wantSubmit("counted", "store 2026-03-31T10:00:00Z calls=1000 gib=1 id=a")
 	late := "store 2026-03-31T10:00:00Z calls=2000 gib=3 id=b"
@@ -850,6 +851,7 @@ func TestAProjectPaysBeforeItEnds(t *testing.T) {
 func TestDays(t *testing.T) {
 	t.Parallel()
 	e := funded(t)
+	e.keepRecords(100)
 	e.wantSubmit("counted", "vm 2026-03-01T00:00:00Z gib=1")
 	e.at("2026-03-31T23:00:00Z")
 	e.wantSubmit("counted, counted, counted, counted", "store 2026-03-20T10:00:00Z gib=2 calls=1000", "store 2026-03-20T11:00:00Z gib=1 calls=1000",

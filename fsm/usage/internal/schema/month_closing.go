@@ -6,15 +6,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
-
-// SetTerms sets how long a month accepts usage after its end, and how long its records are kept. It
-// applies from the current month on, and reopens nothing.
-var SetTerms = command.Since(2, command.Audited(
-	command.Define(&Commands, "usage.set_terms", maySetTerms, setTerms), func(*pb.SetUsageTermsRequest) *command.Note {
-		return &command.Note{What: "set the terms of usage"}
-	}))
 
 // Terms returns the closing policy of the current month.
 var Terms = command.DefineQuery(&Commands, "usage.terms", maySeeTerms, func(v *command.Reading, _ *pb.UsageTermsRequest) (*pb.UsageTermsResponse, error) {
@@ -56,8 +48,8 @@ func (k monthKey) AppendKey(b []byte) []byte { return kv.AppendUint64Key(b, ^uin
 var ClosingPolicies = kv.NewTable(&Tables, "usage/terms", (*ClosingPolicy).fields,
 	func(policy ClosingPolicy) monthKey { return monthKey(policy.From) }, kv.Resident)
 
-// ClosingPolicyOf returns the policy of a month. By default, a month closes two days after its end, and
-// its records are kept for another hundred.
+// ClosingPolicyOf returns the policy of a month. A cluster that began before format 5 may have stored none:
+// a month then closes two days after its end, and its records are kept for another hundred.
 func ClosingPolicyOf(r kv.Reader, month int64) ClosingPolicy {
 	for policy := range ClosingPolicies.From(r, monthKey(month)) {
 		return policy
@@ -65,20 +57,36 @@ func ClosingPolicyOf(r kv.Reader, month int64) ClosingPolicy {
 	return ClosingPolicy{Slack: 2 * calendar.Day, Keep: 100 * calendar.Day}
 }
 
-func maySetTerms(_ kv.Reader, req *pb.SetUsageTermsRequest) ([]command.Need, error) {
-	switch {
-	case req.SlackDays > MaxSlackDays:
-		return nil, fault.Invalid.New("slack of %d days: a month closes 0 to %d days after its end", req.SlackDays, MaxSlackDays)
-	case req.KeepDays < 1 || req.KeepDays > MaxKeepDays:
-		return nil, fault.Invalid.New("records are kept for %d days: it is 1 to %d after their month closed", req.KeepDays, MaxKeepDays)
-	}
-	return []command.Need{{Operation: command.Admin, Path: tree.Resources}}, nil
+// newClusterKeepDays is two years.
+const newClusterKeepDays = 730
+
+// SetFirstPolicy stores the policy of a new cluster, for all months.
+func SetFirstPolicy(tx *command.Tx) {
+	policy := ClosingPolicyOf(tx, 0)
+	policy.Keep = newClusterKeepDays * calendar.Day
+	ClosingPolicies.Put(tx.Tx, policy)
 }
 
-func setTerms(tx *command.Tx, req *pb.SetUsageTermsRequest) (*pb.SetUsageTermsResponse, error) {
-	month, _ := calendar.Month(tx.Time)
-	ClosingPolicies.Put(tx.Tx, ClosingPolicy{month, int64(req.SlackDays) * calendar.Day, int64(req.KeepDays) * calendar.Day})
-	return &pb.SetUsageTermsResponse{Index: tx.Index}, nil
+// KeepEarlierMonths raises the retention of the earlier months whose records are still kept. A month that
+// is past its retention stays so, because some of its records may be gone. The current month must have a
+// policy of its own.
+func KeepEarlierMonths(tx *command.Tx, keep int64) {
+	current, _ := calendar.Month(tx.Time)
+	oldest, _ := calendar.Month(max(0, current-(MaxKeepDays+maxHoldDays+1)*calendar.Day))
+	var wanted []ClosingPolicy
+	for month := oldest; month < current; _, month = calendar.Month(month) {
+		policy := ClosingPolicyOf(tx, month)
+		policy.From = month
+		if policy.Keep < keep && IsKept(tx, month, tx.Time) {
+			policy.Keep = keep
+		}
+		wanted = append(wanted, policy)
+	}
+	for _, policy := range wanted { // each row also applies to the months after it
+		if ClosingPolicyOf(tx, policy.From).Keep != policy.Keep {
+			ClosingPolicies.Put(tx.Tx, policy)
+		}
+	}
 }
 
 func maySeeTerms(kv.Reader, *pb.UsageTermsRequest) ([]command.Need, error) {

@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// keepEarlierFormat applies a longer retention to the records of earlier months.
+const keepEarlierFormat = 5
+
+// SetTerms sets how long a month accepts usage after its end, and how long its records are kept. It
+// applies from the current month on, and reopens nothing. A longer retention also applies to all records
+// that are still kept.
+var SetTerms = command.Since(2, command.Audited(
+	command.Define(&schema.Commands, "usage.set_terms", maySetTerms, setTerms), func(*pb.SetUsageTermsRequest) *command.Note {
+		return &command.Note{What: "set the terms of usage"}
+	}))
+
+func maySetTerms(_ kv.Reader, req *pb.SetUsageTermsRequest) ([]command.Need, error) {
+	switch {
+	case req.SlackDays > schema.MaxSlackDays:
+		return nil, fault.Invalid.New("slack of %d days: a month closes 0 to %d days after its end", req.SlackDays, schema.MaxSlackDays)
+	case req.KeepDays < 1 || req.KeepDays > schema.MaxKeepDays:
+		return nil, fault.Invalid.New("records are kept for %d days: it is 1 to %d after their month closed", req.KeepDays, schema.MaxKeepDays)
+	}
+	return []command.Need{{Operation: command.Admin, Path: tree.Resources}}, nil
+}
+
+func setTerms(tx *command.Tx, req *pb.SetUsageTermsRequest) (*pb.SetUsageTermsResponse, error) {
+	month, _ := calendar.Month(tx.Time)
+	policy := schema.ClosingPolicy{From: month, Slack: int64(req.SlackDays) * calendar.Day, Keep: int64(req.KeepDays) * calendar.Day}
+	if tx.Format >= keepEarlierFormat {
+		keepImportedMonths(tx, policy.Keep)
+	}
+	schema.ClosingPolicies.Put(tx.Tx, policy)
+	if tx.Format >= keepEarlierFormat {
+		schema.KeepEarlierMonths(tx, policy.Keep)
+	}
+	return &pb.SetUsageTermsResponse{Index: tx.Index}, nil
+}
+
+// keepImportedMonths restarts the retention of imported records that are still kept, if the new one is
+// longer. Their retention counts from their import, whose time is not stored.
+func keepImportedMonths(tx *command.Tx, keep int64) {
+	month, _ := calendar.Month(tx.Time)
+	if keep <= schema.ClosingPolicyOf(tx, month).Keep {
+		return
+	}
+	for _, imported := range slices.Collect(bill.ImportedMonths.All(tx)) {
+		if tx.Time < imported.KeptUntil && imported.KeptUntil < tx.Time+keep {
+			imported.KeptUntil = tx.Time + keep
+			bill.ImportedMonths.Put(tx.Tx, imported)
+		}
+	}
+}
