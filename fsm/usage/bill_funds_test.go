@@ -311,10 +311,10 @@ func TestACancelledAllocationPaysLateUsageFromWhatWasCarriedIn(t *testing.T) {
 	first := grantOf("90", "03-01", "03-03")
 	first.AtEnd = "carry-over"
 	e.grant(first)
-	e.grant(grantOf("10", "03-03", "12-01"))
+	e.grant(renewing("1", grantOf("10", "03-03", "12-01")))
 	e.at("2026-03-20T00:00:00Z")
 	fsmtest.Must(e.Operator, usage.CancelAllocation, &pb.CancelAllocationRequest{Allocation: "2"})
-	e.grant(grantOf("5", "03-20", "12-01"))
+	e.grant(renewing("1", grantOf("5", "03-20", "12-01")))
 	e.spend(50, "03-10")
 	e.wantAllocations("ended 0.00 0.00, cancelled 50.00 0.00, active 0.00 55.00")
 	e.verify()

@@ -99,12 +99,15 @@ var _ = facts.Watch(funds.Allocations, func(_ kv.Reader, a *funds.Allocation, s 
 		resources = append(resources, string(resource.Path))
 	}
 	o.List("resources", resources).Text("description", a.Description).Flag("carry_over", a.CarryOver).Flag("cancelled", a.Cancelled)
+	if a.Predecessor != 0 {
+		o.Text("renews", strconv.FormatUint(a.Predecessor, 10))
+	}
 	if period := a.Renewal.Name(a.End); period != "" {
 		o.Text("renew", period).Text("renew_amount", a.Format(a.Renewal.Amount)).Time("renew_until", a.Renewal.Until)
 	}
 }).Omit("money, which is in the journal", "CarriedIn", "CarriedOut", "Returned", "Missing", "GaveBack", "KeepsRemainder", "Successor").
 	Omit(facts.Derived, "Account", "Audited", "Due", "Older", "Newer", "Transfers", "WaitsUntil", "WarnedEnd", "WarnedPercent", "Renewal.First", "Renewal.Elapsed").
-	Omit(facts.InLine, "Created")
+	Omit(facts.InLine, "Created", "Link")
 
 var _ = facts.Watch(funds.Caps, func(_ kv.Reader, c *funds.ProjectCaps, s *facts.Set) {
 	s.Add(facts.WithID(c.Project), "member cap", "for each member").Text("cap", c.Standard.Format(c.Scale)).Text("asset", c.Asset).Time("from", c.Start)
@@ -128,6 +131,9 @@ var _ = facts.Watch(slurm.Bindings, func(_ kv.Reader, b *slurm.Binding, s *facts
 var _ = facts.Watch(schema.ClosingPolicies, func(r kv.Reader, policy *schema.ClosingPolicy, s *facts.Set) {
 	o := s.Add(facts.At(tree.Resources), "billing terms", startingAt("", policy.From))
 	addClosingFacts(policy, o)
+	if policy.From == 0 { // that of a new cluster
+		return
+	}
 	earlier := schema.ClosingPolicyOf(r, policy.From-1)
 	addClosingFacts(&earlier, o.Replaces())
 })

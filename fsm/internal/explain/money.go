@@ -122,10 +122,20 @@ func (e *Explainer) warnOfDebt(g *pb.GrantAllocationRequest) {
 }
 
 func (e *Explainer) grant(c *pb.GrantAllocationRequest) string {
-	e.warnOfOverlap(c, "")
+	e.warnOfOverlap(c, c.Renews)
 	wish := "for " + e.newAllocation(c) + " for " + e.title(c.Project)
 	e.warnOfDebt(c)
+	if c.Renews != "" {
+		wish += ", as " + kindOfAward(c.Renews)
+	}
 	return wish
+}
+
+func kindOfAward(renews string) string {
+	if renews == "none" {
+		return "a separate award"
+	}
+	return "the renewal of allocation " + renews
 }
 
 func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
@@ -180,6 +190,10 @@ func (e *Explainer) changeAllocation(c *pb.ChangeAllocationRequest) string {
 		e.change("Renews each", a.Renew, c.Renew)
 		wishes = append(wishes, "no more renewals")
 	}
+	if c.Renews != "" {
+		e.change("Renews allocation", cmp.Or(a.Renews, "none"), c.Renews)
+		wishes = append(wishes, "allocation "+a.Id+" to count as "+kindOfAward(c.Renews))
+	}
 	if a.State == "ended" && c.EndUnixNanos == 0 {
 		e.warn("the allocation ended on " + lastDay(a.EndUnixNanos) + ", so an increase only pays for usage until then")
 	}
@@ -228,12 +242,21 @@ func (e *Explainer) setPayer(c *pb.SetPayerRequest) {
 	if len(c.Accounts) > 0 {
 		e.res.Asset = e.assetOf(c.Accounts[0])
 	}
+	var affected []*pb.Payer
 	for _, payer := range query(e.v, project.Payers, &pb.PayersRequest{Project: c.Project}).GetPayers() {
-		if payer.Project == c.Project {
-			e.change("Paid by", strings.Join(payer.Accounts, ", "), cmp.Or(strings.Join(c.Accounts, ", "), "nobody"))
-			e.change("Monthly budget", unit.Amount(cmp.Or(payer.Most, "unlimited"), payer.Asset), e.amount(cmp.Or(c.Most, "unlimited")))
-			return
+		isNamed := slices.ContainsFunc(payer.Resources, func(resource string) bool { return slices.Contains(c.Resources, resource) })
+		startsAfter := len(c.Accounts) > 0 && c.EndUnixNanos != 0 && payer.FromUnixNanos >= c.EndUnixNanos
+		if payer.Project == c.Project && (isNamed || !c.KeepOthers) && !startsAfter {
+			affected = append(affected, payer)
 		}
+	}
+	for _, payer := range affected {
+		var which string
+		if len(affected) > 1 {
+			which = " (" + strings.Join(payer.Resources, ", ") + ", from " + day(payer.FromUnixNanos) + ")"
+		}
+		e.change("Paid by"+which, strings.Join(payer.Accounts, ", "), cmp.Or(strings.Join(c.Accounts, ", "), "nobody"))
+		e.change("Monthly budget"+which, unit.Amount(cmp.Or(payer.Most, "unlimited"), payer.Asset), e.amount(cmp.Or(c.Most, "unlimited")))
 	}
 }
 

@@ -58,6 +58,9 @@ func mayGrant(_ kv.Reader, req *pb.GrantAllocationRequest) ([]command.Need, erro
 	if _, err := funds.MonthsOfRenewal(req.Renew); err != nil {
 		return nil, err
 	}
+	if err := checkRenews(req.Renews); err != nil {
+		return nil, err
+	}
 	needs := []command.Need{{Operation: command.Admin, Path: to}, {Operation: command.Spend, Path: source}}
 	for _, name := range req.Resources {
 		p, err := path.Parse(name)
@@ -74,7 +77,8 @@ func noteGrant(req *pb.GrantAllocationRequest) *command.Note {
 	if req.Renew != "" {
 		amount += " each " + req.Renew
 	}
-	return schema.NoteAbout("allocate "+amount+" from "+req.Source+" to "+req.Project+" until "+calendar.Format(req.EndUnixNanos), req.Project, req.Source)
+	what := "allocate " + amount + " from " + req.Source + " to " + req.Project + " until " + calendar.Format(req.EndUnixNanos)
+	return schema.NoteAbout(what+describeRenews(req.Renews), req.Project, req.Source)
 }
 
 func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {
@@ -98,6 +102,11 @@ func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationRespon
 	if req.Renew != "" {
 		a.Renewal.Amount = a.Granted
 	}
+	if tx.Format >= funds.LinkFormat {
+		if err := link(tx, a, req.Renews); err != nil {
+			return nil, err
+		}
+	}
 	return commitAllocation(tx, a), nil
 }
 
@@ -106,10 +115,13 @@ func commitAllocation(tx *command.Tx, a *funds.Allocation) *pb.AllocationRespons
 	a.Update(tx)
 	updateAllocations(tx, a.Project)
 	shown := funds.AllocationByID(tx, a.ID).Describe(tx, acl.NamesFor(tx, &tx.Caller, tx.Time), tx.Time)
+	if tx.Format >= funds.LinkFormat {
+		funds.RenewalsOf(tx, a.Project.Born).Describe(a.ID, shown)
+	}
 	return &pb.AllocationResponse{Allocation: shown, Index: tx.Index}
 }
 
-// findToChange returns an allocation whose source the caller may Spend from.
+// findToChange returns an allocation whose source the caller may Spend from, with its link recorded.
 func findToChange(tx *command.Tx, name, of string) (*funds.Allocation, error) {
 	id, _ := funds.ParseAllocationID(name)
 	a, ok := funds.FindAllocation(tx, id)
@@ -129,6 +141,10 @@ func findToChange(tx *command.Tx, name, of string) (*funds.Allocation, error) {
 	case of != "" && of != string(a.Project.Path):
 		return nil, fault.Conflict.New("allocation %s belongs to %s, not to %s", name, a.Project.Path, fault.Quote(of))
 	}
+	if tx.Format >= funds.LinkFormat {
+		funds.RecordRenewals(tx, a.Project.Born)
+		a, _ = funds.FindAllocation(tx, id)
+	}
 	return &a, nil
 }
 
@@ -144,10 +160,10 @@ func mayChangeAllocation(_ kv.Reader, req *pb.ChangeAllocationRequest) ([]comman
 		return nil, fault.Invalid.New("renew %s: a change can only stop the renewals, with %q", fault.Quote(req.Renew), funds.RenewNone)
 	case amount != "":
 		err = money.Check(amount)
-	case req.StartUnixNanos == 0 && req.EndUnixNanos == 0 && req.AtEnd == "" && req.Renew == "":
+	case req.StartUnixNanos == 0 && req.EndUnixNanos == 0 && req.AtEnd == "" && req.Renew == "" && req.Renews == "":
 		return nil, fault.Invalid.New("nothing to change: name an amount, a start, an end, or what happens at the end")
 	}
-	if err := cmp.Or(err, checkAllocationTerms(req.StartUnixNanos, req.EndUnixNanos, req.AtEnd)); err != nil {
+	if err := cmp.Or(err, checkRenews(req.Renews), checkAllocationTerms(req.StartUnixNanos, req.EndUnixNanos, req.AtEnd)); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
@@ -167,7 +183,7 @@ func noteChange(req *pb.ChangeAllocationRequest) *command.Note {
 	if req.Renew != "" {
 		what += ", renew " + req.Renew
 	}
-	return &command.Note{What: what}
+	return &command.Note{What: what + describeRenews(req.Renews)}
 }
 
 func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.AllocationResponse, error) {
@@ -212,6 +228,11 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	if req.AtEnd != "" {
 		a.CarryOver = req.AtEnd == funds.AtEndCarryOver
 	}
+	if req.Renews != "" {
+		if err := relink(tx, a, req.Renews); err != nil {
+			return nil, err
+		}
+	}
 	if tx.Time >= a.End { // an increase pays the debts of the period before the rest returns
 		a.Store(tx)
 		updateAllocations(tx, a.Project)
@@ -237,10 +258,14 @@ func cancelAllocation(tx *command.Tx, req *pb.CancelAllocationRequest) (*pb.Allo
 		return nil, err
 	}
 	a.NoteOwners(tx)
+	wasRenewal := a.Predecessor != 0 && !a.Cancelled
 	if tx.Format < 4 {
 		a.Cancel(tx)
 	} else {
 		cancelAfterPaying(tx, a)
+	}
+	if wasRenewal {
+		remindOfEnd(tx, a.Predecessor)
 	}
 	return commitAllocation(tx, a), nil
 }

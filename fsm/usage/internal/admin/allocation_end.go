@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/money"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
@@ -58,14 +59,21 @@ func cancelAfterPaying(tx *command.Tx, a *funds.Allocation) {
 		if earlier.Successor != a.ID || earlier.Cancelled {
 			continue
 		}
-		back := schema.MinAmount(earlier.CarriedOut, a.CarriedIn, funds.AmountsOf(tx, a.Account, tx.Time).Free)
-		moved := a.Transfer(tx, "Cancellation of", a.Account, earlier.Account, back)
-		earlier.CarriedOut, a.CarriedIn = schema.SubOrZero(earlier.CarriedOut, moved), schema.SubOrZero(a.CarriedIn, moved)
-		earlier.Successor, earlier.WaitsUntil = 0, tx.Time+funds.LateWindow
+		moved, _ := giveBack(tx, "Cancellation of", a, &earlier)
 		a.GaveBack = append(slices.Clone(a.GaveBack), funds.CarriedBack{To: earlier.ID, Amount: moved})
 		earlier.Update(tx)
 	}
 	a.Update(tx)
+}
+
+// giveBack returns what an allocation has left of an earlier one's remainder, which then waits for another
+// successor. The caller stores both.
+func giveBack(tx *command.Tx, what string, a, earlier *funds.Allocation) (moved money.Amount, complete bool) {
+	back := schema.MinAmount(earlier.CarriedOut, a.CarriedIn, funds.AmountsOf(tx, a.Account, tx.Time).Free)
+	moved = a.Transfer(tx, what, a.Account, earlier.Account, back)
+	earlier.CarriedOut, a.CarriedIn = schema.SubOrZero(earlier.CarriedOut, moved), schema.SubOrZero(a.CarriedIn, moved)
+	earlier.Successor, earlier.WaitsUntil = 0, tx.Time+funds.LateWindow
+	return moved, moved == back
 }
 
 // CancelAllocations returns the money of a project that is being removed.

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
+	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -70,7 +71,7 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	if err != nil {
 		return nil, err
 	}
-	if err := a.CheckRenewable(tx); err != nil {
+	if err := a.CheckRenewable(tx, tx.Format); err != nil {
 		return nil, err
 	}
 	shown := a.Describe(tx, acl.NamesFor(tx, &command.Caller{Operator: true}, tx.Time), tx.Time)
@@ -78,6 +79,9 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	if next.EndUnixNanos <= a.End {
 		return nil, fault.Invalid.New("a renewal must last longer than allocation %s, whose last day is %s: to get more for the same period, increase it",
 			a.Name(), schema.DayName(a.End-1)).With("field", "end")
+	}
+	if tx.Format >= funds.LinkFormat {
+		next.Renews = a.Name()
 	}
 	return performGrant(tx, next)
 }
@@ -89,7 +93,7 @@ func CheckRenewable(r kv.Reader, name string) error {
 	if !ok {
 		return funds.AllocationNotFound(name)
 	}
-	return a.CheckRenewable(r)
+	return a.CheckRenewable(r, system.CurrentFormat(r))
 }
 
 // Renewal returns the grant that renews an allocation at a time, with the defaults filled in.

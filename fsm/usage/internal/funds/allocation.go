@@ -66,6 +66,10 @@ type Allocation struct {
 	KeepsRemainder bool
 	// GaveBack is what its cancellation returned to each predecessor.
 	GaveBack []CarriedBack
+
+	// Predecessor is the allocation that this one renews, or 0. Link says how that was decided.
+	Predecessor uint64
+	Link        Link
 }
 
 // CarriedBack is an amount that a cancellation returned to an earlier allocation.
@@ -80,11 +84,15 @@ func (a *Allocation) fields(f kv.Fields) kv.Fields {
 	f = f.Int(&a.Created, &a.Start, &a.End).Bool(&a.CarryOver).Bool(&a.Cancelled)
 	f = f.Amount(&a.Granted, &a.CarriedIn, &a.CarriedOut, &a.Returned).Uint(&a.Successor, &a.Transfers)
 	f = f.Int(&a.Due).Uint8(&a.WarnedPercent).Int(&a.WarnedEnd).With(a.Older.fields, a.Newer.fields)
-	if f.End(!a.Audited && a.WaitsUntil == 0 && !a.KeepsRemainder && len(a.GaveBack) == 0) {
+	if f.End(!a.Audited && a.WaitsUntil == 0 && !a.KeepsRemainder && len(a.GaveBack) == 0 && a.Link == linkUnknown) {
 		return f
 	}
 	f = f.Bool(&a.Audited).Int(&a.WaitsUntil).With(a.Renewal.fields).Amount(&a.Missing).Bool(&a.KeepsRemainder)
-	return kv.List(f, &a.GaveBack, MaxAllocations, func(c *CarriedBack, f kv.Fields) kv.Fields { return f.Uint(&c.To).Amount(&c.Amount) })
+	f = kv.List(f, &a.GaveBack, MaxAllocations, func(c *CarriedBack, f kv.Fields) kv.Fields { return f.Uint(&c.To).Amount(&c.Amount) })
+	if f.End(a.Link == linkUnknown) {
+		return f
+	}
+	return f.Uint(&a.Predecessor).Uint8((*uint8)(&a.Link))
 }
 
 // Name returns the id as users see it.
@@ -192,17 +200,19 @@ func (a *Allocation) passRemainder(tx *command.Tx) (retry int64) {
 	return 0
 }
 
-// findSuccessor returns the successor, or the allocation with the same source and resources that ends next.
+// findSuccessor returns the successor, or the renewal that is to become it.
 func (a *Allocation) findSuccessor(tx *command.Tx) (next Allocation, ok bool) {
 	if a.Successor != 0 {
 		return FindAllocation(tx, a.Successor)
 	}
-	for other := range AllocationsOfProject(tx, a.Project.Born) {
-		if other.ID != a.ID && other.End > tx.Time && other.Source == a.Source && slices.Equal(other.Resources, a.Resources) && (!ok || other.End < next.End) {
-			next, ok = other, true
-		}
+	if tx.Format < LinkFormat {
+		return a.findSuccessorFormat4(tx)
 	}
-	return next, ok
+	heir := RenewalsOf(tx, a.Project.Born).lastingBeyond(a.ID, tx.Time)
+	if heir == nil || !heir.hasSameFunds(a) {
+		return next, false
+	}
+	return *heir, true
 }
 
 // HasMoney reports whether the allocation has something to pay with, or could reclaim it.

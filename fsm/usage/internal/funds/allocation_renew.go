@@ -95,6 +95,9 @@ func (a *Allocation) renew(tx *command.Tx) {
 		Created: a.End, Start: a.End, Renewal: a.Renewal, Missing: a.Renewal.Amount,
 		Older: UsageSample{At: a.End}, Newer: UsageSample{At: a.End},
 	}
+	if tx.Format >= LinkFormat {
+		next.Predecessor, next.Link = a.ID, linkNamed
+	}
 	next.Renewal.Elapsed += next.Renewal.Months
 	next.End = next.Renewal.PeriodEnd()
 	a.Renewal = Renewal{}
@@ -144,7 +147,7 @@ func RenewAllocations(tx *command.Tx, of tree.Ref) {
 }
 
 // CheckRenewable refuses a second renewal, such as when a manager and a deputy have both asked.
-func (a *Allocation) CheckRenewable(r kv.Reader) error {
+func (a *Allocation) CheckRenewable(r kv.Reader, format uint32) error {
 	switch {
 	case a.renews():
 		return fault.Conflict.New("allocation %s renews by itself", a.Name())
@@ -156,11 +159,8 @@ func (a *Allocation) CheckRenewable(r kv.Reader) error {
 			return fault.Conflict.New("allocation %s pays for %s, which was removed: grant a new one", a.Name(), resource.Path)
 		}
 	}
-	for other := range AllocationsOfProject(r, a.Project.Born) {
-		follows := other.ID > a.ID && other.End > a.End && !other.Cancelled
-		if follows && other.Source == a.Source && slices.Equal(other.Resources, a.Resources) {
-			return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one", a.Name(), other.Name())
-		}
+	if format < LinkFormat {
+		return a.checkNotFollowedFormat4(r)
 	}
-	return nil
+	return RenewalsOf(r, a.Project.Born).checkNotRenewed(a)
 }

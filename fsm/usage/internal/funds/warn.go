@@ -65,7 +65,7 @@ func (a *Allocation) warn(tx *command.Tx, in ledger.Amounts, used money.Amount) 
 	a.WarnedPercent = reached
 	if a.WarnedEnd != a.End && tx.Time >= a.warnEndAt() {
 		a.WarnedEnd = a.End
-		if !a.renews() {
+		if !a.renews() && !a.isRenewed(tx) {
 			tell(notify.AllocationEnding, "ends on "+schema.DayName(a.End-1), "--end DATE")
 		}
 	}

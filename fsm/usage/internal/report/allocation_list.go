@@ -53,6 +53,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	}
 	res, told, reads := &pb.ListAllocationsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	readsSource, looked := acl.MayOne(v, &v.Caller, v.Time, command.Read), 0
+	renewals := make(map[uint64]*funds.Renewals)
 	for a := range allocationsAfter(v, in.Project, after) {
 		if only != 0 && a.ID != only {
 			break
@@ -67,6 +68,10 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 		}
 		if reads.Reads(a.Project) || funds.IsOpen(v, a.Source) && readsSource(a.Source.Path) {
 			shown := a.Describe(v, told, v.Time)
+			if renewals[a.Project.Born] == nil {
+				renewals[a.Project.Born] = funds.RenewalsOf(v, a.Project.Born)
+			}
+			renewals[a.Project.Born].Describe(a.ID, shown)
 			if shown.State == "active" && req.ByMonth {
 				shown.UsedByMonth = usedByMonth(v, &a)
 			}

@@ -1,0 +1,252 @@
+package funds
+
+import (
+	"math/big"
+	"slices"
+	"strconv"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// An allocation records which one it renews. If its grant does not say, looksLikeRenewal decides that
+// once. Everything else follows the links, which never form a cycle.
+
+const (
+	// LinkFormat records the links.
+	LinkFormat = 5
+	// earlyRenewal covers the default start of a grant, which is that of its month.
+	earlyRenewal = 31 * calendar.Day
+)
+
+// Link says how an allocation's predecessor, or the lack of one, was decided.
+type Link uint8
+
+const (
+	// linkUnknown is that of an allocation from before LinkFormat.
+	linkUnknown Link = iota
+	linkInferred
+	linkNamed
+)
+
+// Renewals are copies of a project's allocations, with the links between them.
+type Renewals struct {
+	all  []*Allocation
+	byID map[uint64]*Allocation
+	// next has the allocations that renew each, including cancelled ones.
+	next map[uint64][]*Allocation
+	// unrecorded are those whose links are not stored yet.
+	unrecorded []*Allocation
+}
+
+// RenewalsOf reads the allocations of the project with a Born. It infers the links that are not stored yet.
+func RenewalsOf(r kv.Reader, project uint64) *Renewals {
+	links := &Renewals{byID: make(map[uint64]*Allocation), next: make(map[uint64][]*Allocation)}
+	for a := range AllocationsOfProject(r, project) {
+		links.add(&a)
+	}
+	for _, a := range links.all { // money that was carried over is the best evidence
+		heir := links.byID[a.Successor]
+		if heir != nil && heir.Link == linkUnknown && heir.Predecessor == 0 && !links.descendsFrom(a, heir.ID) {
+			links.link(heir, a)
+		}
+	}
+	for _, a := range links.unrecorded {
+		links.infer(a)
+	}
+	return links
+}
+
+// RecordRenewals stores the links of a project's allocations from before LinkFormat. Call it before
+// changing the dates or amounts from which they are inferred.
+func RecordRenewals(tx *command.Tx, project uint64) *Renewals {
+	links := RenewalsOf(tx, project)
+	for _, a := range links.unrecorded {
+		a.Store(tx)
+	}
+	return links
+}
+
+func (links *Renewals) add(a *Allocation) {
+	links.all = append(links.all, a)
+	links.byID[a.ID] = a
+	if a.Predecessor != 0 {
+		links.next[a.Predecessor] = append(links.next[a.Predecessor], a)
+	}
+	if a.Link == linkUnknown {
+		links.unrecorded = append(links.unrecorded, a)
+	}
+}
+
+func (links *Renewals) link(a, predecessor *Allocation) {
+	a.Predecessor = predecessor.ID
+	links.next[predecessor.ID] = append(links.next[predecessor.ID], a)
+}
+
+// renewalOf returns the allocation that renews one and is not cancelled, or nil.
+func (links *Renewals) renewalOf(id uint64) *Allocation {
+	for _, next := range slices.Backward(links.next[id]) {
+		if !next.Cancelled {
+			return next
+		}
+	}
+	return nil
+}
+
+// lastingBeyond follows the renewals of an allocation to the first that ends after a time, or returns nil.
+// It continues through a cancelled renewal that nothing has replaced.
+func (links *Renewals) lastingBeyond(id uint64, when int64) *Allocation {
+	candidates := links.next[id]
+	if next := links.renewalOf(id); next != nil {
+		if next.End > when {
+			return next
+		}
+		candidates = []*Allocation{next}
+	}
+	for _, passed := range candidates {
+		if later := links.lastingBeyond(passed.ID, when); later != nil {
+			return later
+		}
+	}
+	return nil
+}
+
+// descendsFrom reports whether an allocation has an id, or renews that one directly or through others.
+func (links *Renewals) descendsFrom(a *Allocation, id uint64) bool {
+	for a != nil && a.ID != id {
+		a = links.byID[a.Predecessor]
+	}
+	return a != nil
+}
+
+// isRenewed reports whether the project has a renewal to go on with when the allocation ends.
+func (a *Allocation) isRenewed(tx *command.Tx) bool {
+	if tx.Format < LinkFormat {
+		return false
+	}
+	links := RenewalsOf(tx, a.Project.Born)
+	return links.renewalOf(a.ID) != nil && links.lastingBeyond(a.ID, a.End) != nil
+}
+
+func (a *Allocation) hasSameFunds(other *Allocation) bool {
+	return a.Source == other.Source && slices.Equal(a.Resources, other.Resources)
+}
+
+// looksLikeRenewal reports whether an allocation continues an earlier one. It must take over at about that
+// one's end with a quarter of its amount. If a remainder is to be carried over, a later grant of half the
+// amount may start at any time.
+func (a *Allocation) looksLikeRenewal(earlier *Allocation) bool {
+	if a.LastEnd() <= earlier.End || a.Cancelled || earlier.Cancelled || earlier.renews() || !a.hasSameFunds(earlier) {
+		return false
+	}
+	deadline := max(earlier.End+LateWindow, earlier.WaitsUntil)
+	takesOver := a.Start > earlier.Start && a.Start >= earlier.End-earlyRenewal && a.Start < deadline
+	isAwaited := earlier.CarryOver && a.ID > earlier.ID && a.Created < deadline
+	return takesOver && a.hasPartOf(earlier, 4) || isAwaited && a.hasPartOf(earlier, 2)
+}
+
+// hasPartOf reports whether the allocation's amount is at least another's divided by a number.
+func (a *Allocation) hasPartOf(other *Allocation, divisor int64) bool {
+	amount := schema.AddAmounts(a.Granted, a.Missing).Big()
+	return new(big.Int).Mul(amount, big.NewInt(divisor)).Cmp(other.Granted.Big()) >= 0
+}
+
+// fitsBetter reports whether the allocation is nearer to one than to another: in amount, and then in time.
+func (a *Allocation) fitsBetter(one, other *Allocation) bool {
+	fromOne := schema.Sub(a.Granted.Big(), one.Granted.Big())
+	fromOther := schema.Sub(a.Granted.Big(), other.Granted.Big())
+	if order := fromOne.CmpAbs(fromOther); order != 0 {
+		return order < 0
+	}
+	return max(a.End-one.End, one.End-a.End) < max(a.End-other.End, other.End-a.End)
+}
+
+// infer gives an allocation without a predecessor the one that fits best, if any does.
+func (links *Renewals) infer(a *Allocation) {
+	a.Link = linkInferred
+	if a.Predecessor != 0 {
+		return
+	}
+	var best *Allocation
+	for _, earlier := range links.all {
+		if links.renewalOf(earlier.ID) != nil || !a.looksLikeRenewal(earlier) {
+			continue
+		}
+		if best == nil || a.fitsBetter(earlier, best) {
+			best = earlier
+		}
+	}
+	if best != nil && !links.descendsFrom(best, a.ID) {
+		links.link(a, best)
+	}
+}
+
+// InferLinks links a new allocation whose grant names no predecessor. The caller stores it.
+func (a *Allocation) InferLinks(tx *command.Tx) {
+	links := RecordRenewals(tx, a.Project.Born)
+	links.infer(a)
+
+	// An importer may grant the later period first.
+	var best *Allocation
+	for _, later := range links.all {
+		isFree := later.Link == linkInferred && later.Predecessor == 0
+		if isFree && later.looksLikeRenewal(a) && (best == nil || a.fitsBetter(later, best)) {
+			best = later
+		}
+	}
+	if best != nil && !links.descendsFrom(a, best.ID) {
+		best.Predecessor = a.ID
+		best.Store(tx)
+	}
+}
+
+// SetPredecessor makes the allocation the renewal of another of its project or, for nil, a separate award.
+// The caller stores it.
+func (a *Allocation) SetPredecessor(r kv.Reader, earlier *Allocation) error {
+	a.Link = linkNamed
+	if earlier == nil {
+		a.Predecessor = 0
+		return nil
+	}
+	links := RenewalsOf(r, a.Project.Born)
+	switch {
+	case a.Predecessor == earlier.ID:
+		return nil
+	case a.ID == earlier.ID:
+		return fault.Invalid.New("allocation %s cannot renew itself", a.Name())
+	case links.descendsFrom(earlier, a.ID):
+		return fault.Conflict.New("allocation %s cannot renew allocation %s, which is one of its own renewals", a.Name(), earlier.Name())
+	case earlier.renews():
+		return fault.Conflict.New("allocation %s renews by itself", earlier.Name())
+	case a.LastEnd() <= earlier.End:
+		return fault.Invalid.New("a renewal must last longer than allocation %s, whose last day is %s", earlier.Name(), schema.DayName(earlier.End-1))
+	case earlier.CarryOver && !a.hasSameFunds(earlier):
+		return fault.Conflict.New("allocation %s carries its remainder over, so its renewal must have the same source and resources: "+
+			"to return the remainder instead, run acquired allocation change %s --at-end return", earlier.Name(), earlier.Name())
+	}
+	a.Predecessor = earlier.ID
+	return links.checkNotRenewed(earlier)
+}
+
+func (links *Renewals) checkNotRenewed(a *Allocation) error {
+	next := links.renewalOf(a.ID)
+	if next == nil {
+		return nil
+	}
+	return fault.Conflict.New("allocation %s is already followed by allocation %s: change or renew that one, "+
+		"or make it a separate award with acquired allocation change %s --renews none", a.Name(), next.Name(), next.Name())
+}
+
+// Describe adds the links of the allocation with an id to its description.
+func (links *Renewals) Describe(id uint64, shown *pb.ProjectAllocation) {
+	if predecessor := links.byID[id].Predecessor; predecessor != 0 {
+		shown.Renews = strconv.FormatUint(predecessor, 10)
+	}
+	if next := links.renewalOf(id); next != nil {
+		shown.RenewedBy = next.Name()
+	}
+}
