@@ -68,6 +68,7 @@ var allocationActions = map[string]action{
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is the start of this month.", optional: true},
 			lastDayInput,
 			{field: "description", label: "Description", help: "Such as the number of the award.", optional: true},
+			{field: "renews", label: "Renews allocation", help: "Its number, or none for a separate award. By default, the dates and amounts decide.", optional: true},
 		},
 		done: "Allocated {amount} to {project}.", next: toProject,
 	},
@@ -89,6 +90,11 @@ var allocationActions = map[string]action{
 		},
 		initial: renewalDefaults, button: "Renew", done: "Allocated {amount} to {project}, until {end}.", next: toProject,
 		answer: warnOfDebt,
+	},
+	"link-allocation": {
+		title: "Change what allocation {allocation} renews", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
+		inputs: []input{ofAllocation, inProject, {field: "renews", label: "Renews allocation", help: "Its number, or none for a separate award. Money that was carried over goes back."}},
+		done:   "Changed allocation {allocation}.", next: toProject,
 	},
 	"pay-debts": {
 		title: "Pay the debt of {project}", call: pb.Usage_PayDebts_FullMethodName, allowed: mayChangeAllocation, facts: debtFacts,

@@ -154,6 +154,8 @@ func TestRenewedIsNotEnding(t *testing.T) {
 			"alone":       {func(string) {}, true},
 			"renewed":     {func(p string) { c.grant(p, "5", 5, 370) }, false},
 			"overlapping": {func(p string) { c.grant(p, "5", -1, 370) }, false},
+			"workshop":    {func(p string) { c.grant(p, "1", 5, 370) }, true},
+			"beside":      {func(p string) { c.grant(p, "5", -60, 370) }, true},
 			"brief":       {func(p string) { c.grant(p, "5", 5, 10) }, true},
 			"chained":     {func(p string) { c.grant(p, "5", 5, 10); c.grant(p, "5", 10, 370) }, false},
 			"late":        {func(p string) { c.grant(p, "5", 200, 370) }, true},
@@ -172,6 +174,26 @@ func TestRenewedIsNotEnding(t *testing.T) {
 			test.next(project)
 			if listed := strings.Contains(director.get("/allocations/?show=soon").html, "/projects/"+name); listed != test.chase {
 				t.Errorf("%s: listed as ending soon: %v, want %v", name, listed, test.chase)
+			}
+		}
+	})
+}
+
+func TestTheRenewButtonFollowsTheLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, must := startMeteredCentre(t), check(t)
+		api, manager := c.Operator(), logIn(t, c.Cluster, "/user/manager")
+		must(api.Project.Create(t.Context(), &pb.CreateProjectRequest{Path: "/project/q", Manager: "/user/manager"}))
+		award, workshop := c.grant("/project/q", "50", -100, 20), c.grant("/project/q", "1", -60, 120)
+		for renews, buttons := range map[string]int{"none": 2, award: 1} {
+			must(api.Allocation.Change(t.Context(), &pb.ChangeAllocationRequest{Allocation: workshop, Renews: renews}))
+			page := manager.get("/projects/q")
+			if got := strings.Count(page.html, ">Renew</a>"); got != buttons {
+				t.Errorf("the workshop renews %s: %d Renew buttons, want %d", renews, got, buttons)
+			}
+			if renews == award {
+				page.says(t, "active renewed", "renews allocation "+award)
 			}
 		}
 	})

@@ -149,23 +149,23 @@ func replaces(a, other *pb.ProjectAllocation) bool {
 	return len(a.Resources) == 0 || len(other.Resources) > 0 && !slices.ContainsFunc(other.Resources, uncovered)
 }
 
-// isRenewed reports whether the project has funds after an allocation: it renews by itself, or another
-// with something left follows it within 30 days, and that one does not just end soon too.
+// isRenewed reports whether the project has funds after an allocation: its renewals follow one another
+// within 30 days, up to one that has something left and does not just end soon too.
 func isRenewed(a *pb.ProjectAllocation, all []*pb.ProjectAllocation, now time.Time) bool {
-	if a.Renew != "" && !endsSoon(a.RenewsUntilUnixNanos, now) {
-		return true
-	}
-	end := a.EndUnixNanos
-	for later := true; later; {
-		later = false
-		for _, next := range all {
-			follows := next.EndUnixNanos > end && next.StartUnixNanos <= end+int64(endingSoon)
-			if follows && (next.State == "pending" || next.State == "active" && !isUsedUp(next)) && replaces(next, a) {
-				end, later = max(next.EndUnixNanos, next.RenewsUntilUnixNanos), true
-			}
+	for range all { // pages that were read at different times could form a cycle
+		if a.Renew != "" && !endsSoon(a.RenewsUntilUnixNanos, now) {
+			return true
+		}
+		i := slices.IndexFunc(all, func(next *pb.ProjectAllocation) bool { return next.Id == a.RenewedBy })
+		if i < 0 || all[i].StartUnixNanos > a.EndUnixNanos+int64(endingSoon) {
+			return false
+		}
+		a = all[i]
+		if a.State != "frozen" && !isUsedUp(a) && !endsSoon(a.EndUnixNanos, now) {
+			return true
 		}
 	}
-	return end > a.EndUnixNanos && !endsSoon(end, now)
+	return false
 }
 
 // runsOut returns when an allocation will be used up, or 0 if it ends before that.

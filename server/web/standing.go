@@ -123,7 +123,7 @@ func dueByAsset(bills []*pb.UsageBill) map[string]*total {
 // assess sorts the allocations, and words the alerts and notes.
 func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBill, now time.Time) {
 	for _, a := range granted {
-		view := viewAllocation(a, granted, now)
+		view := viewAllocation(a, now)
 		view.PaysDebts = !isZero(a.Left) && fsmusage.PayableDebt(overdue, a.Asset, a.Resources) != ""
 		if a.State == "ended" || a.State == "cancelled" {
 			s.Past = slices.Insert(s.Past, 0, view)
@@ -180,8 +180,9 @@ func (s *standing) alert(format string, args ...any) {
 	s.Alerts = append(s.Alerts, fmt.Sprintf(format, args...))
 }
 
-func viewAllocation(a *pb.ProjectAllocation, all []*pb.ProjectAllocation, now time.Time) allocationView {
-	view := allocationView{ProjectAllocation: a, Total: new(total).add(a.Granted, a.CarriedIn).String(), Status: a.State, Renewed: isRenewed(a, all, now)}
+func viewAllocation(a *pb.ProjectAllocation, now time.Time) allocationView {
+	view := allocationView{ProjectAllocation: a, Total: new(total).add(a.Granted, a.CarriedIn).String(), Status: a.State}
+	view.Renewed = a.RenewedBy != "" || a.Renew != ""
 	if a.State != "active" {
 		return view
 	}
