@@ -48,13 +48,14 @@ var plantDailyError = command.Define(&usage.Commands, "usage.plant_daily_error",
 		r := slices.Collect(bill.Records.All(tx))[0]
 		s := bill.AllSeries.Ref(tx, r.Series)
 		version := &plan.VersionsOf(tx, s.Resource, s.Plan)[0]
-		daily.Subtract(tx, s, version, &r)
+		var sums daily.Writer
+		sums.Subtract(tx, s, version, &r)
 		switch req.Instance {
 		case "another day":
 			r.Key.End += 24 * hour
-			daily.Add(tx, s, version, &r, tree.Ref{})
+			sums.Add(tx, s, version, &r, tree.Ref{})
 		case "another person":
-			daily.Add(tx, s, version, &r, tree.RefTo(tx, "/user/ada"))
+			sums.Add(tx, s, version, &r, tree.RefTo(tx, "/user/ada"))
 		}
 		return &pb.StopUsageResponse{}, nil
 	})

@@ -47,6 +47,7 @@ type Record struct {
 	// Item tells apart the items of its bill that have the same days. It is 0 before format 5.
 	Item uint32
 	// Person is the Born of the principal that the consumer named when the record was counted, or 0.
+	// It is only set if the plan has a sum.
 	Person uint64
 }
 

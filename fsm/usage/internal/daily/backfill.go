@@ -36,7 +36,13 @@ var backfills = kv.NewTable(&schema.Tables, "usage/daily_backfill", (*backfill).
 
 // Start notes that records are added as they are counted from an id on, unless that has begun earlier. It
 // must be called before a new record is stored.
-func Start(tx *command.Tx, since command.ID) {
+func (w *Writer) Start(tx *command.Tx, since command.ID) {
+	if len(w.order) == 0 { // otherwise a record is in the sums already
+		start(tx, since)
+	}
+}
+
+func start(tx *command.Tx, since command.ID) {
 	if backfills.Ref(tx, theBackfill) == nil {
 		backfills.Insert(tx.Tx, backfill{since: since, done: !hasRecords(tx)})
 	}
@@ -67,7 +73,7 @@ func IsBackfilling(r kv.Reader) bool {
 // Backfill calls add for some of the records that have not been added, and reports whether none is left.
 // It must run before the commands of its log entry.
 func Backfill(tx *command.Tx, add func(*bill.Record)) (done bool) {
-	Start(tx, command.ID{Index: tx.Index})
+	start(tx, command.ID{Index: tx.Index})
 	b, _ := backfills.Get(tx, theBackfill)
 	var records []bill.Record
 	for r := range bill.Records.From(tx, b.next) {

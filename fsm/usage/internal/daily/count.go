@@ -11,50 +11,87 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Add sets the person of a record, and adds the record to the sums. The caller stores it.
-func Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record, person tree.Ref) {
-	r.Person = person.Born
-	if !hasSums(version) {
-		storePerson(tx, person)
-		return
+// Writer changes the sums. Its zero value stores each change at once.
+type Writer struct {
+	// buffered has the rows that were changed since Buffer, and order the same rows as they were met.
+	buffered map[Key]*changedRow
+	order    []*changedRow
+}
+
+type changedRow struct {
+	Row
+	isStored bool
+}
+
+// Buffer delays the writes until Flush, so that each row is read and written once. No change of the
+// transaction may be undone in between, unless the Writer is dropped.
+func (w *Writer) Buffer() { w.buffered = make(map[Key]*changedRow) }
+
+// Flush stores the changed rows, and ends buffering.
+func (w *Writer) Flush(tx *command.Tx) {
+	for _, row := range w.order {
+		row.store(tx)
 	}
+	*w = Writer{}
+}
+
+// Add sets the person of a record, and adds the record to the sums. The caller stores it.
+func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record, person tree.Ref) {
+	r.Person = person.Born
 	consumer, known := findConsumer(tx, s, r)
 	if !known {
 		consumer.Label = r.Key.ID
 		labels.Insert(tx.Tx, label{s.Consumer, consumer.Label})
 	}
-	key := keyOf(s, r, consumer)
-	row, exists := Rows.Get(tx, key)
-	row.Key = key
-	row.apply(version, r, false)
-	if exists {
-		Rows.Put(tx.Tx, row)
-		return
+	row := w.read(tx, keyOf(s, r, consumer))
+	if len(row.days) == 0 {
+		storePerson(tx, person)
 	}
-	storePerson(tx, person)
-	Rows.Insert(tx.Tx, row)
+	row.apply(version, r, false)
+	if w.buffered == nil {
+		row.store(tx)
+	}
 }
 
 // Subtract takes a record that was added out of the sums.
-func Subtract(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record) {
-	if !hasSums(version) {
-		return
-	}
+func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record) {
 	consumer, _ := findConsumer(tx, s, r)
-	key := keyOf(s, r, consumer)
-	row, _ := Rows.Get(tx, key)
-	row.Key = key
+	row := w.read(tx, keyOf(s, r, consumer))
 	row.apply(version, r, true)
-	if len(row.days) == 0 {
-		Rows.Delete(tx.Tx, key)
-		return
+	if w.buffered == nil {
+		row.store(tx)
 	}
-	Rows.Put(tx.Tx, row)
 }
 
-// hasSums reports whether the plan has a metric that is added up. Records of other plans only report
-// levels, so their number means nothing.
-func hasSums(version *plan.Version) bool {
+func (w *Writer) read(tx *command.Tx, key Key) *changedRow {
+	row := w.buffered[key]
+	if row != nil {
+		return row
+	}
+	row = new(changedRow)
+	row.Row, row.isStored = Rows.Get(tx, key)
+	row.Key = key
+	if w.buffered != nil {
+		w.buffered[key] = row
+		w.order = append(w.order, row)
+	}
+	return row
+}
+
+func (row *changedRow) store(tx *command.Tx) {
+	switch {
+	case len(row.days) == 0:
+		Rows.Delete(tx.Tx, row.Key)
+	case row.isStored:
+		Rows.Put(tx.Tx, row.Row)
+	default:
+		Rows.Insert(tx.Tx, row.Row)
+	}
+}
+
+// HasSums reports whether the plan has a metric that is added up. Records of other plans only report
+// levels, and are not added.
+func HasSums(version *plan.Version) bool {
 	for i := range version.Metrics {
 		if version.Metrics[i].Function == plan.Sum {
 			return true

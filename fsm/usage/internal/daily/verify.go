@@ -15,7 +15,7 @@ type Verifier struct{ rows map[Key]Row }
 
 // Add adds a counted record, unless it still waits for the backfill.
 func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *plan.Version, record *bill.Record) {
-	if !hasSums(version) || !Has(r, record.Key) {
+	if !HasSums(version) || !Has(r, record.Key) {
 		return
 	}
 	if v.rows == nil {

@@ -4,6 +4,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -54,6 +55,7 @@ type Batch struct {
 	persons map[bill.SeenKey]tree.Ref
 	// attribution finds the persons for the daily sums.
 	attribution attribution
+	sums        daily.Writer
 	// The rest belongs to an import. kept is the last month whose records were found to be kept.
 	kept       bill.ResourceMonth
 	usedMonths map[uint64]map[int64]bool

@@ -53,8 +53,10 @@ func (batch *Batch) addToDailySums(s *bill.Series, version *plan.Version, r *bil
 	if batch.tx.Format < daily.Format {
 		return
 	}
-	daily.Start(batch.tx, r.Key.ID)
-	daily.Add(batch.tx, s, version, r, batch.attribution.personOf(batch.tx, s, r))
+	batch.sums.Start(batch.tx, r.Key.ID)
+	if daily.HasSums(version) {
+		batch.sums.Add(batch.tx, s, version, r, batch.attribution.personOf(batch.tx, s, r))
+	}
 }
 
 // subtractFromDailySums must be called before uncountForCap, which deletes what a cap knows of the person.
@@ -63,12 +65,16 @@ func (batch *Batch) subtractFromDailySums(r *bill.Record) {
 		return
 	}
 	s := bill.AllSeries.Ref(batch.tx, r.Series)
+	version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
+	if !daily.HasSums(version) {
+		return
+	}
 	if !daily.Has(batch.tx, r.Key) {
 		batch.attribution.assign(r.Seen, personOfOldRecord(batch.tx, s, r))
 		return
 	}
 	batch.attribution.assign(r.Seen, tree.Ref{Born: r.Person}) // her path is already stored
-	daily.Subtract(batch.tx, s, &batch.Versions(s.Resource, s.Plan)[r.Version-1], r)
+	batch.sums.Subtract(batch.tx, s, version, r)
 }
 
 // BackfillDailySums adds some records of earlier formats to the sums, and reports whether none is left.
@@ -83,7 +89,9 @@ func BackfillDailySums(tx *command.Tx) (done bool) {
 			return
 		}
 		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
-		daily.Add(tx, s, version, r, personOfOldRecord(tx, s, r))
+		if daily.HasSums(version) {
+			batch.sums.Add(tx, s, version, r, personOfOldRecord(tx, s, r))
+		}
 		if r.Person != 0 {
 			bill.Records.Put(tx.Tx, *r)
 		}
