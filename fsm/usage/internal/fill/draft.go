@@ -1,0 +1,74 @@
+package fill
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/usage/internal/schema"
+)
+
+// draft is a copy of a bill that is being changed. Its payments change only through setPayment, which
+// keeps the sums.
+type draft struct {
+	Bill
+	// assigned has what each account of each source with shares has paid or owes.
+	assigned []schema.Amounts
+	// spent has what the items count against each budget.
+	spent schema.Tally[int]
+}
+
+func newDraft(b Bill) *draft {
+	b.Items = slices.Clone(b.Items)
+	b.Released = slices.Clone(b.Released)
+	d := &draft{Bill: b}
+	for _, source := range b.Sources {
+		d.assigned = append(d.assigned, Zeros(len(source.Shares)))
+	}
+	for i := range b.Items {
+		for _, p := range b.Items[i].Payments {
+			d.count(p, schema.Add)
+		}
+	}
+	return d
+}
+
+// count adds a payment to the sums, or subtracts it.
+func (d *draft) count(p Payment, operation func(a, b *big.Int) *big.Int) {
+	source := &d.Sources[p.Source]
+	if source.Kind == Payer {
+		d.spent.Add(source.Budget, operation(nil, p.Paid.Sum()))
+	}
+	assigned := d.assigned[p.Source]
+	for j := range assigned {
+		assigned[j] = operation(assigned[j], schema.Add(p.Paid[j], p.Owed[j]))
+	}
+}
+
+func (d *draft) paymentBy(it *Item, source int) Payment {
+	return it.PaymentBy(source, len(d.Sources[source].Accounts))
+}
+
+func (d *draft) setPayment(it *Item, p Payment) {
+	d.count(d.paymentBy(it, p.Source), schema.Sub)
+	d.count(p, schema.Add)
+	it.SetPayment(p)
+}
+
+// payingOrder returns an item's funds followed by those that have paid and no longer may, and then the
+// sources that paid by hand.
+func (d *draft) payingOrder(it *Item) (funds, byHand []int) {
+	all := slices.Clone(it.Funds)
+	for _, p := range it.Payments {
+		if !slices.Contains(all, p.Source) {
+			all = append(all, p.Source)
+		}
+	}
+	for _, source := range all {
+		if d.Sources[source].Kind == ByHand {
+			byHand = append(byHand, source)
+		} else {
+			funds = append(funds, source)
+		}
+	}
+	return funds, byHand
+}
