@@ -17,7 +17,7 @@ import (
 // belongs. The bill of a closed month must not change, though. When one of its lines does, the
 // difference is stored as a correction: it is subtracted from that bill and added to the bill of
 // the current month. The bills therefore always add up to the lines. That is only how they are shown:
-// the money moves on the closed bill, whose parts know the funds and the payments.
+// the money moves on the closed bill, whose items know the funds and the payments.
 
 // Correction is the change that was made to one line of a closed month during one later month.
 type Correction struct {
@@ -117,9 +117,8 @@ func (it *Item) Describe(versions plan.Versions, scale uint8) *pb.UsageLine {
 	return l
 }
 
-// ChargesAsBilled returns the bill's own lines as they were when its month closed, and then the
-// corrections of earlier months.
-func (b *Bill) ChargesAsBilled(r kv.Reader, charges []Charge) []Charge {
+// WithoutCorrections returns the bill's charges as they were when its month closed.
+func (b *Bill) WithoutCorrections(r kv.Reader, charges []Charge) []Charge {
 	list := slices.Clone(charges)
 	corrected := make(map[int]bool)
 	for c := range CorrectionsOf(r, b.Key) {
@@ -133,6 +132,11 @@ func (b *Bill) ChargesAsBilled(r kv.Reader, charges []Charge) []Charge {
 			list[i].Price, corrected[i] = c.OldPrice, true
 		}
 	}
+	return list
+}
+
+// CorrectionsOfEarlierMonths returns the corrections that the bill lists after its own lines.
+func (b *Bill) CorrectionsOfEarlierMonths(r kv.Reader) (list []Charge) {
 	for c := range correctionsByBill.Scan(r, b.Key, nil, false) {
 		it := Item{c.Key.LineID, c.Quantity, c.Amount, c.NewPrice, UsageMonth(c.Key.Corrected.Month, c.Key.Late)}
 		list = append(list, Charge{Item: it, Tariff: b.tariffOf(&c)})

@@ -109,12 +109,18 @@ func (u *LineUsage) ID() LineID { return LineID{u.Key.Metric, u.Key.Revision, u.
 // CostOf returns what a quantity of the line costs, rounded down to the minor unit of the asset. It
 // is plan.Version.Price without the fractions, which take several times as long.
 func (u *LineUsage) CostOf(quantity *big.Int, in plan.Tariff) *big.Int {
-	cost := new(big.Int).Mul(quantity, u.Metric.ForClass(in.Class).UnitPrice(in.Asset).Big())
+	price, divisor := u.UnitCost(in)
+	return schema.MulDiv(quantity, price, divisor)
+}
+
+// UnitCost returns the cost of a quantity of 1, in minor units, as a fraction.
+func (u *LineUsage) UnitCost(in plan.Tariff) (price, divisor *big.Int) {
+	price = u.Metric.ForClass(in.Class).UnitPrice(in.Asset).Big()
 	if i := u.Plan.RevenueIn(in.Asset); i >= 0 {
-		cost.Mul(cost, schema.Pow10(int(u.Plan.Revenue[i].Scale)))
+		price.Mul(price, schema.Pow10(int(u.Plan.Revenue[i].Scale)))
 	}
-	divisor := u.Metric.Divisor(u.Plan.Digits)
-	return cost.Div(cost, divisor.Mul(divisor, schema.Pow10(plan.PriceScale)))
+	divisor = u.Metric.Divisor(u.Plan.Digits)
+	return price, divisor.Mul(divisor, schema.Pow10(plan.PriceScale))
 }
 
 // CheckStopped refuses to remove p while the usage of the bill still accrues: nobody could report

@@ -67,10 +67,16 @@ type Repricing struct {
 	From, Until  int64
 	// Next is the Born of the first project that still has the old price.
 	Next uint64
+	// Reason is empty before format 5.
+	Reason string
 }
 
 func (j *Repricing) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&j.Resource).Text(&j.Plan, &j.Metric).Int(&j.From, &j.Until).Uint(&j.Next)
+	f = f.Uint(&j.Resource).Text(&j.Plan, &j.Metric).Int(&j.From, &j.Until).Uint(&j.Next)
+	if f.End(j.Reason == "") {
+		return f
+	}
+	return f.Text(&j.Reason)
 }
 
 var (

@@ -172,7 +172,8 @@ func (r *Record) BillMonth() int64 {
 	return cmp.Or(r.Month, month)
 }
 
-func (r *Record) used() schema.TimeRange { return schema.TimeRange{First: r.Start, Last: r.Key.End} }
+// Used returns the period of the usage.
+func (r *Record) Used() schema.TimeRange { return schema.TimeRange{First: r.Start, Last: r.Key.End} }
 
 // LineOf returns the line on which a record's quantity of a metric is billed.
 func (r *Record) LineOf(m *plan.Metric) LineID {
@@ -186,11 +187,16 @@ func (r *Record) LineOf(m *plan.Metric) LineID {
 // JoinsPart reports whether the record has a sum or a max that is counted.
 func (r *Record) JoinsPart(version *plan.Version) bool {
 	for i := range version.Metrics {
-		if !version.Metrics[i].IsContinuous() && (!r.Backdated || r.Quantities[i].Sign() != 0) {
+		if r.Counts(&version.Metrics[i], i) {
 			return true
 		}
 	}
 	return false
+}
+
+// Counts reports whether the record's ith metric is a sum or a max that is counted.
+func (r *Record) Counts(m *plan.Metric, i int) bool {
+	return !m.IsContinuous() && (!r.Backdated || r.Quantities[i].Sign() != 0)
 }
 
 // SetsGauges reports whether the record set its gauges at the time of its end.
@@ -199,7 +205,7 @@ func (r *Record) SetsGauges() bool { return !r.Paid && (r.Month == 0 || r.Backda
 // FundsOfRecord returns the funds for a record on the bill of a month, and the time for which they
 // were chosen. Late usage from before the first funds is paid by those of its bill.
 func FundsOfRecord(t funds.Timeline, r *Record) (funds.Snapshot, schema.TimeRange) {
-	used := r.used()
+	used := r.Used()
 	valid := t.During(used)
 	if valid.Asset == "" && r.Month != 0 {
 		used = schema.TimeRange{First: r.Month, Last: r.Month}

@@ -103,3 +103,13 @@ type PaidBy struct {
 
 // Fields is its [kv.Layout].
 func (p *PaidBy) Fields(f kv.Fields) kv.Fields { return f.With(p.Account.Fields, p.Of.Fields) }
+
+// DebtIn returns the amount that a list has in an asset.
+func DebtIn(all []Debt, asset string) *big.Int {
+	for _, d := range all {
+		if d.Asset == asset {
+			return d.Amount
+		}
+	}
+	return new(big.Int)
+}

@@ -2,13 +2,14 @@ package format4
 
 import (
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // Summary returns the bill as its readers need it.
 func (st *State) Summary() *bill.Summary {
 	s := &bill.Summary{
-		Charges: st.Charges, AsBilled: st.ChargesAsBilled(st.R, st.Charges),
+		Charges: st.Charges, AsBilled: append(st.WithoutCorrections(st.R, st.Charges), st.CorrectionsOfEarlierMonths(st.R)...),
 		Payments: st.Breakdown.Payments(), WhyWrittenOff: st.WhyWrittenOff,
 	}
 	for _, i := range st.OldestFirst() {
@@ -32,4 +33,15 @@ func (st *State) Summary() *bill.Summary {
 		sums.RefundDue.Add(sums.RefundDue, r.Amount)
 	}
 	return s
+}
+
+// OwesRefund reports whether some money has yet to be returned.
+func (st *State) OwesRefund() bool { return len(st.Refunds) > 0 }
+
+// FundsOfRecord returns the funds that a record is charged to.
+func (st *State) FundsOfRecord(r *bill.Record) *funds.Snapshot {
+	if int(r.Part) < len(st.Parts) {
+		return &st.Parts[r.Part].Funds
+	}
+	return &funds.Snapshot{}
 }

@@ -1,0 +1,173 @@
+package item
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Bill is a bill with its items, brought up to date and priced. Queries only read it. A command ends with
+// Settle if it has changed what covers the items, and otherwise with Store.
+type Bill struct {
+	Header
+	Row      *bill.Bill
+	Versions plan.Versions
+	// Items are in the order in which they are paid.
+	Items []*Item
+	Lines []bill.LineUsage
+	// Charges has what each line costs in each tariff.
+	Charges []bill.Charge
+	// Refunded has the refunds that Settle has paid, with the accounts that received them.
+	Refunded []bill.Payment
+
+	r   kv.Reader
+	now int64
+	// stored has the items as they were last read or written, and byKey as they are now.
+	stored map[Key]*Item
+	byKey  map[Key]*Item
+	// released has the money of each account that covers nothing.
+	released map[project.Paying]*big.Int
+	// waivers are the changes of credits and write-offs that Settle has yet to record.
+	waivers schema.Tally[waiver]
+	// cachedTimeline is read when it is first needed.
+	cachedTimeline *funds.Timeline
+}
+
+// New returns a bill with a header and no items.
+func New(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64, h Header) *Bill {
+	b := &Bill{
+		Header: h, Row: row, Versions: versions, Lines: row.LineUsages(r, versions, now), r: r, now: now,
+		stored: make(map[Key]*Item), byKey: make(map[Key]*Item), released: make(map[project.Paying]*big.Int),
+	}
+	for _, refund := range h.Refunds {
+		b.released[refund.Account] = refund.Amount
+	}
+	return b
+}
+
+// Load reads a bill that has no state from before format 5, or has been converted.
+func Load(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) *Bill {
+	b := New(r, row, versions, now, HeaderOf(r, row.Key))
+	for it := range itemsOf(r, row.Key) {
+		b.stored[it.Key] = &it
+		b.Add(it)
+	}
+	b.loadStretches()
+	if len(b.Stretches) > 0 || b.hasAccrued() {
+		b.seal()
+	}
+	b.assignRests()
+	b.chargeOnceFunded()
+	b.Price()
+	if !b.IsClosed {
+		b.recordClosedCharges()
+	}
+	return b
+}
+
+// Add adds a new item. Call Price afterwards.
+func (b *Bill) Add(it Item) *Item {
+	b.Items = append(b.Items, &it)
+	b.byKey[it.Key] = &it
+	return &it
+}
+
+// Find returns the item with a key, or nil.
+func (b *Bill) Find(key Key) *Item { return b.byKey[key] }
+
+// FundsOf returns the own funds of an item.
+func (b *Bill) FundsOf(it *Item) *Funds { return &b.Funds[it.Funds] }
+
+// Store writes the header and the items that have changed.
+func (b *Bill) Store(tx *command.Tx) {
+	for _, it := range b.Items {
+		row, exists := b.stored[it.Key]
+		isEmptyStretch := it.Key.Kind == Accrued && len(it.Quantities) == 0 && it.Covered().Sign() == 0
+		if exists && it.isStoredAs(row) || !exists && isEmptyStretch {
+			continue
+		}
+		row = new(*it)
+		row.Cost, row.rests = nil, nil
+		items.Put(tx.Tx, *row)
+		b.stored[it.Key] = row
+	}
+	h := b.Header
+	h.Stretches = slices.Clone(h.Stretches)
+	headers.Put(tx.Tx, h)
+}
+
+// timeline has no funds if the bill's project or resource was removed: a namesake owes nothing.
+func (b *Bill) timeline() funds.Timeline {
+	if b.cachedTimeline == nil {
+		b.cachedTimeline = &funds.Timeline{IgnoreAfter: schema.MaxTime}
+		if b.Row.Exists(b.r) {
+			*b.cachedTimeline = funds.TimelineOf(b.r, b.Row.ProjectPath, b.Row.ResourcePath, b.Versions)
+		}
+	}
+	return *b.cachedTimeline
+}
+
+// recordClosedCharges keeps the lines of a closed month, which its statement shows from then on.
+func (b *Bill) recordClosedCharges() {
+	b.IsClosed = b.now > schema.ClosesAt(b.r, b.Key.Month)
+	if b.IsClosed {
+		b.ClosedCharges = b.Row.WithoutCorrections(b.r, b.Charges)
+	}
+}
+
+// assignRests makes the items add up to each line. A gauge or an interval grows in the last stretch. Other
+// lines differ only if a maximum from before format 5 has changed, or in the middle of a command, so
+// their rests are not stored.
+func (b *Bill) assignRests() {
+	for _, line := range b.Lines {
+		rest := schema.Sub(line.Quantity, b.quantityOf(line.ID()))
+		switch {
+		case line.Metric.IsContinuous() && len(b.Stretches) > 0:
+			b.StretchItem(len(b.Stretches)-1).Quantities.Add(line.ID(), rest)
+		case rest.Sign() != 0 && len(b.Items) > 0:
+			b.itemForRest(line.ID()).rests.Add(line.ID(), rest)
+		}
+	}
+}
+
+// itemForRest returns the item that has the most of a line, and prefers an Undivided one.
+func (b *Bill) itemForRest(line bill.LineID) *Item {
+	isPreferred := func(it *Item) bool { return it.Key.Kind == Undivided && it.Quantities.Of(line) != nil }
+	return slices.MaxFunc(b.Items, func(x, y *Item) int {
+		byQuantity := schema.Sub(x.Quantities.Of(line), y.Quantities.Of(line)).Sign()
+		return cmp.Or(schema.CompareBool(isPreferred(x), isPreferred(y)), byQuantity)
+	})
+}
+
+func (b *Bill) quantityOf(line bill.LineID) *big.Int {
+	sum := new(big.Int)
+	for _, it := range b.Items {
+		if n := it.Quantities.Of(line); n != nil {
+			sum.Add(sum, n)
+		}
+	}
+	return sum
+}
+
+// itemsIn returns the items that are charged in an asset.
+func (b *Bill) itemsIn(asset string) []*Item {
+	return slices.DeleteFunc(slices.Clone(b.Items), func(it *Item) bool { return b.FundsOf(it).Asset != asset })
+}
+
+// Assets returns those in which the items are charged.
+func (b *Bill) Assets() (assets []string) {
+	for _, it := range b.Items {
+		if own := b.FundsOf(it); own.IsCharged() && !slices.Contains(assets, own.Asset) {
+			assets = append(assets, own.Asset)
+		}
+	}
+	return assets
+}

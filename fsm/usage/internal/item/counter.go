@@ -1,0 +1,146 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Counter adds the usage of one command to the items of one bill. It reads and writes only the items that
+// change. It must not be used once the bill has been settled or reassigned.
+type Counter struct {
+	tx *command.Tx
+	// header may be out of date, except for the funds that it has and, once sealed, its stretches.
+	header   Header
+	isSealed bool
+	// changed are the items to which the command has added.
+	changed map[Key]bool
+}
+
+// NewCounter returns a counter for a bill that has no state from before format 5, or has been converted.
+func NewCounter(tx *command.Tx, key schema.BillKey) *Counter {
+	return &Counter{tx: tx, header: HeaderOf(tx, key), changed: make(map[Key]bool)}
+}
+
+// Add adds the sums of a new record to its item, and names that in the record. Its maxima need AddMaximum.
+func (c *Counter) Add(r *bill.Record, version *plan.Version, t funds.Timeline) {
+	it := c.itemFor(r, t)
+	it.AddTime(r)
+	if r.Month != 0 {
+		it.lateIDs = addIDs(it.lateIDs, []string{r.ID}, maxLateIDs)
+	}
+	it.Quantities = slices.Clone(it.Quantities)
+	for i := range version.Metrics {
+		switch m, quantity := &version.Metrics[i], r.Quantities[i]; {
+		case !r.Counts(m, i):
+		case m.Function == plan.Sum:
+			it.Quantities.addInPlace(r.LineOf(m), quantity)
+		default:
+			it.Quantities.addInPlace(r.LineOf(m), new(big.Int))
+		}
+	}
+	c.changed[it.Key] = true
+	items.Put(c.tx.Tx, it)
+}
+
+func (c *Counter) itemFor(r *bill.Record, t funds.Timeline) Item {
+	valid, _ := bill.FundsOfRecord(t, r)
+	own := c.positionOf(valid)
+	for r.Item = 1; ; r.Item++ {
+		key := DailyKey(c.header.Key, r)
+		it, exists := items.Get(c.tx, key)
+		if !exists {
+			return Item{Key: key, Funds: own, Time: r.Used()}
+		}
+		if it.Funds == own {
+			return it
+		}
+	}
+}
+
+func (c *Counter) positionOf(valid funds.Snapshot) uint32 {
+	if i := c.header.findFunds(&valid); i >= 0 {
+		return uint32(i)
+	}
+	c.header = HeaderOf(c.tx, c.header.Key)
+	position := c.header.addFunds(valid)
+	headers.Put(c.tx.Tx, c.header)
+	return position
+}
+
+// Remove takes the sums and intervals of a record out of the items. For an interval, the bill must be sealed.
+func (c *Counter) Remove(r *bill.Record, version *plan.Version) {
+	it, exists := items.Get(c.tx, c.header.KeyOf(r))
+	for i := range version.Metrics {
+		switch m := &version.Metrics[i]; {
+		case m.Function == plan.Sum && r.Quantities[i].Sign() != 0:
+			it.Quantities.Add(r.LineOf(m), schema.Sub(nil, r.Quantities[i]))
+		case m.Function == plan.Interval && r.Month == 0:
+			c.ChangeLevel(r.LineOf(m), schema.Sub(r.Quantities[version.BeforeIndex(i)], r.Quantities[i]), r.Start)
+		}
+	}
+	if exists {
+		items.Put(c.tx.Tx, it)
+	}
+}
+
+// IsCharged reports whether a counted record costs money.
+func (c *Counter) IsCharged(r *bill.Record) bool {
+	h := HeaderOf(c.tx, c.header.Key)
+	it, exists := items.Get(c.tx, h.KeyOf(r))
+	return exists && h.Funds[it.Funds].IsCharged()
+}
+
+// Seal must be called before the points or lines of a gauge or an interval change.
+func (c *Counter) Seal(paths schema.Paths, versions plan.Versions, t funds.Timeline) {
+	if c.isSealed {
+		return
+	}
+	c.isSealed = true
+	c.header = HeaderOf(c.tx, c.header.Key)
+	h := &c.header
+	beginsStretch := func(at int64) bool {
+		valid := t.ForAccrual(versions, at, max(at, h.Known))
+		return !h.continuesAt(at, &valid)
+	}
+	if slices.ContainsFunc(h.undecidedTimes(t, c.tx.Time), beginsStretch) {
+		row := bill.StoredOrEmpty(c.tx, h.Key, paths)
+		b := Load(c.tx, &row, versions, c.tx.Time)
+		if len(b.Stretches) == 0 {
+			b.Known = c.tx.Time
+			b.seal()
+		}
+		b.Store(c.tx)
+		c.header = b.Header
+	}
+	c.changed[h.emptyItemOf(len(h.Stretches)-1).Key] = true
+}
+
+// IsInLastStretch reports whether ChangeLevel has nothing to do from a time on.
+func (c *Counter) IsInLastStretch(at int64) bool {
+	return at >= c.header.Stretches[len(c.header.Stretches)-1].From
+}
+
+// ChangeLevel changes the level of a gauge or an interval from a time on. The bill must be sealed.
+func (c *Counter) ChangeLevel(line bill.LineID, by *big.Int, from int64) {
+	later := c.header.Stretches[1:]
+	i := slices.IndexFunc(later, func(s Stretch) bool { return s.From > from })
+	if i < 0 || by.Sign() == 0 { // the last stretch has whatever the others do not
+		return
+	}
+	it := c.header.emptyItemOf(i)
+	if row, exists := items.Get(c.tx, it.Key); exists {
+		it = row
+	}
+	it.Quantities.Add(line, Accrual(by, from, later[i].From))
+	it.levels.Add(line, by)
+	items.Put(c.tx.Tx, it)
+}
+
+// HasChanged reports whether the command has added a record to an item, or a level that accrues in it now.
+func (c *Counter) HasChanged(it *Item) bool { return c.changed[it.Key] }

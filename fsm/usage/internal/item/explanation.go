@@ -1,0 +1,73 @@
+package item
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Explanation says why a bill was corrected. It waits in the bill until the money moves.
+type Explanation struct {
+	Reason string
+	// IDs are those of the corrected jobs or records.
+	IDs []string
+	// Charges says that the correction can make accounts pay. Otherwise only refunds get its reason,
+	// because payments are then for other usage.
+	Charges bool
+}
+
+const (
+	// maxLateIDs is how many late records an item names, and maxReasons how long the reasons of the
+	// corrections between two settlements are together, in bytes.
+	maxLateIDs = 100
+	maxReasons = 1024
+	// andOthers ends a list that has reached its limit.
+	andOthers = "and others"
+
+	// ReasonLate explains a record that arrived after its month had closed.
+	ReasonLate    = "usage was reported late"
+	reasonReduced = "the charge was reduced"
+	reasonRemoved = "the project was removed"
+)
+
+func (e *Explanation) fields(f kv.Fields) kv.Fields {
+	return idFields(&e.IDs, f.Text(&e.Reason).Bool(&e.Charges))
+}
+
+func idFields(ids *[]string, f kv.Fields) kv.Fields { return f.Texts(ids, schema.MaxStored) }
+
+// Explain adds to the explanation of the next settlement.
+func (b *Bill) Explain(more Explanation) { b.explanation = b.explanation.and(more) }
+
+func (e Explanation) and(more Explanation) Explanation {
+	switch {
+	case e.Reason == "":
+		e.Reason = more.Reason
+	case strings.Contains(e.Reason, more.Reason) || strings.HasSuffix(e.Reason, "; "+andOthers):
+	case len(e.Reason)+len(more.Reason) > maxReasons:
+		e.Reason += "; " + andOthers
+	default:
+		e.Reason += "; " + more.Reason
+	}
+	e.IDs = addIDs(e.IDs, more.IDs, schema.MaxRecords)
+	e.Charges = e.Charges || more.Charges
+	return e
+}
+
+// addIDs returns a list with the ids that are new, up to a limit.
+func addIDs(ids, more []string, limit int) []string {
+	known := ids
+	ids = slices.Clip(ids)
+	for _, id := range more {
+		switch {
+		case len(ids) > limit || slices.Contains(known, id):
+		case len(ids) == limit:
+			ids = append(ids, andOthers)
+		default:
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,156 @@
+package item
+
+import (
+	"iter"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// maxFunds is how many different sets of funds a bill has. Further usage has no own funds.
+const maxFunds = 256
+
+// Header is what the items of a bill have in common.
+type Header struct {
+	Key schema.BillKey
+	// Funds and Sources only grow, because items name them by position.
+	Funds   []Funds
+	Sources []Source
+	// Refunds are payments that cover nothing, and could not be returned yet.
+	Refunds []Refund
+
+	// Stretches divide the time in which gauges and intervals accrue. They are decided up to Sealed.
+	Stretches []Stretch
+	Sealed    int64
+	// Known is when the first gauge was counted. The stretches before it use the funds as they were then.
+	Known int64
+
+	// IsClosed says that ClosedCharges has the bill's own lines as they were when its month closed.
+	IsClosed      bool
+	ClosedCharges []bill.Charge
+	// WhyWrittenOff is the reason for the latest write-off.
+	WhyWrittenOff string
+	// explanation is for the postings of the next settlement.
+	explanation Explanation
+
+	// IsDividing says that the records from before format 5 are still being moved from Undivided items to
+	// daily ones. Those up to DividedUntil have been.
+	IsDividing   bool
+	DividedUntil bill.RecordKey
+}
+
+func (h *Header) fields(f kv.Fields) kv.Fields {
+	f = kv.List(f.With(h.Key.Fields), &h.Funds, schema.MaxStored, (*Funds).fields)
+	f = kv.List(f, &h.Sources, schema.MaxStored, (*Source).fields)
+	f = kv.List(f, &h.Refunds, schema.MaxStored, (*Refund).fields)
+	f = kv.List(f, &h.Stretches, schema.MaxStored, (*Stretch).fields).Int(&h.Sealed, &h.Known)
+	f = kv.List(f.Bool(&h.IsClosed), &h.ClosedCharges, schema.MaxStored, chargeFields)
+	return f.Text(&h.WhyWrittenOff).With(h.explanation.fields).Bool(&h.IsDividing).With(h.DividedUntil.Fields)
+}
+
+func chargeFields(c *bill.Charge, f kv.Fields) kv.Fields {
+	f = schema.BigField(&c.Amount, schema.BigField(&c.Quantity, lineFields(&c.LineID, f)))
+	return f.Amount(&c.Price).Int(&c.Corrects).Text(&c.Asset, &c.Class).Bool(&c.Uncharged)
+}
+
+var headers = kv.NewTable(&schema.Tables, "usage/item_header", (*Header).fields, func(h Header) schema.BillKey { return h.Key }, 0).Filtered()
+
+// HasHeader reports whether a bill is divided into items.
+func HasHeader(r kv.Reader, key schema.BillKey) bool { return headers.Ref(r, key) != nil }
+
+// HeaderOf returns a copy of a bill's header, or an empty one.
+func HeaderOf(r kv.Reader, key schema.BillKey) Header {
+	h, _ := headers.Get(r, key)
+	h.Key = key
+	h.Funds, h.Sources = slices.Clip(h.Funds), slices.Clip(h.Sources)
+	h.Stretches = slices.Clone(h.Stretches)
+	return h
+}
+
+// KeyOf returns the key of the item that has a counted record.
+func (h *Header) KeyOf(r *bill.Record) Key {
+	if r.Item == 0 && r.Key.Compare(h.DividedUntil) > 0 {
+		return Key{Bill: h.Key, Part: r.Part, Kind: Undivided}
+	}
+	return DailyKey(h.Key, r)
+}
+
+// Funds are the own funds of some items.
+type Funds struct {
+	funds.Snapshot
+	// Inherited marks the funds of usage from before format 4, which list no allocations.
+	Inherited bool
+}
+
+func (own *Funds) fields(f kv.Fields) kv.Fields { return f.With(own.Fields).Bool(&own.Inherited) }
+
+// matches ignores the budget, which can change at any time.
+func (own *Funds) matches(s *funds.Snapshot) bool {
+	return !own.Inherited && own.Of == s.Of && own.Tariff == s.Tariff && slices.Equal(own.Allocations, s.Allocations) &&
+		slices.Equal(own.Accounts, s.Accounts) && slices.Equal(own.Shares, s.Shares)
+}
+
+func (h *Header) findFunds(s *funds.Snapshot) int {
+	for i := range h.Funds {
+		if h.Funds[i].matches(s) {
+			return i
+		}
+	}
+	return -1
+}
+
+// addFunds returns the position of some funds, and adds them if they are new.
+func (h *Header) addFunds(s funds.Snapshot) uint32 {
+	if i := h.findFunds(&s); i >= 0 {
+		return uint32(i)
+	}
+	if len(h.Funds) >= maxFunds && !s.IsEmpty() {
+		return h.addFunds(funds.Snapshot{Of: s.Of, Tariff: s.Tariff, Scale: s.Scale})
+	}
+	h.Funds = append(h.Funds, Funds{Snapshot: s})
+	return uint32(len(h.Funds) - 1)
+}
+
+// Refund is money that has yet to be returned to an account.
+type Refund struct {
+	Account project.Paying
+	Amount  *big.Int
+	why     Explanation
+}
+
+func (r *Refund) fields(f kv.Fields) kv.Fields {
+	return schema.BigField(&r.Amount, f.With(r.Account.Fields, r.why.fields))
+}
+
+// HasFreeFunds reports whether some usage of the bill is free, or has been.
+func (h *Header) HasFreeFunds() bool {
+	return slices.ContainsFunc(h.Funds, func(own Funds) bool { return !own.IsCharged() })
+}
+
+// WasCharged reports whether some usage of the bill costs money, or has.
+func (h Header) WasCharged() bool {
+	return slices.ContainsFunc(h.Funds, func(own Funds) bool { return own.IsCharged() })
+}
+
+// OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
+func (h *Header) OnlyTariff() (only plan.Tariff, ok bool) {
+	_, end := calendar.Month(h.Key.Month)
+	if len(h.Funds) == 0 || len(h.Stretches) > 0 && h.Sealed < end {
+		return only, false
+	}
+	only = h.Funds[0].Tariff
+	differs := func(own Funds) bool { return !own.IsCharged() || own.Tariff != only }
+	return only, !slices.ContainsFunc(h.Funds, differs)
+}
+
+// HeadersBetween returns the headers of the bills from one key until before another.
+func HeadersBetween(r kv.Reader, from, until schema.BillKey) iter.Seq[Header] {
+	return headers.Between(r, from, until)
+}

@@ -1,0 +1,207 @@
+package item
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Format is the first format in which bills have items.
+const Format = 5
+
+// Item is the usage of a bill that has the same days and the same funds.
+type Item struct {
+	Key Key
+	// Funds is a position in Header.Funds.
+	Funds uint32
+	// Time decides which funds are valid for it. It is the period of its earliest record, or the start of
+	// its stretch.
+	Time       schema.TimeRange
+	Quantities Quantities
+	// levels are changes of gauges and intervals that Load has yet to add to the later stretches.
+	levels Quantities
+	// Carried is the credit that it received from negative bills, or gave to others if it is negative.
+	Carried *big.Int
+	// lateIDs are its records of a closed month that have not been settled, for the posting.
+	lateIDs []string
+	fill.Covers
+
+	// Cost is set by Load. It is negative only if the whole bill is, in the item's asset.
+	Cost *big.Int
+	// rests are set by Load, and priced with the Quantities: see assignRests.
+	rests Quantities
+}
+
+func (it *Item) fields(f kv.Fields) kv.Fields {
+	f = f.With(it.Key.Bill.Fields, it.Key.fieldsInBill).Uint32(&it.Funds).Int(&it.Time.First, &it.Time.Last)
+	f = f.With(it.Quantities.fields, it.levels.fields)
+	for _, n := range [...]**big.Int{&it.Carried, &it.SettledCost, &it.Credited, &it.WrittenOff} {
+		f = schema.BigField(n, f)
+	}
+	return kv.List(idFields(&it.lateIDs, f), &it.Payments, schema.MaxStored, paymentFields)
+}
+
+func paymentFields(p *fill.Payment, f kv.Fields) kv.Fields {
+	source := uint32(p.Source)
+	f = f.Uint32(&source)
+	if f.Reading() {
+		p.Source = int(source)
+	}
+	f = kv.List(f, (*[]*big.Int)(&p.Paid), project.MaxPaying, schema.BigField)
+	return kv.List(f, (*[]*big.Int)(&p.Owed), project.MaxPaying, schema.BigField)
+}
+
+// Key names an item.
+type Key struct {
+	Bill schema.BillKey
+	// Part is the part of a format 4 bill from which the item was converted, or NoPart. Converted items
+	// come first and keep the order of their parts, so that they are rounded as before.
+	Part uint32
+	Kind Kind
+	// LastDay and FirstDay count from 1970.
+	LastDay, FirstDay uint32
+	// Serial tells apart the items with the same days. That of a stretch is its position in the Header.
+	Serial uint32
+}
+
+// NoPart is the Part of the usage that was counted since format 5.
+const NoPart = math.MaxUint32
+
+// Kind is a kind of item. It is stored.
+type Kind uint8
+
+const (
+	// Accrued has the gauges and intervals of a Stretch.
+	Accrued Kind = iota
+	// Recorded has the sums and maxima of records.
+	Recorded
+	// Undivided has what belongs to no single day, such as converted usage whose records have expired.
+	// Its Time is the whole period of that usage.
+	Undivided
+)
+
+func (k *Key) fieldsInBill(f kv.Fields) kv.Fields {
+	return f.Uint32(&k.Part).Uint8((*uint8)(&k.Kind)).Uint32(&k.LastDay).Uint32(&k.FirstDay).Uint32(&k.Serial)
+}
+
+// AppendKey implements kv.Key.
+func (k Key) AppendKey(b []byte) []byte {
+	b = append(kv.AppendUint32Key(k.Bill.AppendKey(b), k.Part), byte(k.Kind))
+	return kv.AppendUint32Key(kv.AppendUint32Key(kv.AppendUint32Key(b, k.LastDay), k.FirstDay), k.Serial)
+}
+
+var items = kv.NewTable(&schema.Tables, "usage/item", (*Item).fields, func(it Item) Key { return it.Key }, 0).Filtered()
+
+var _ = facts.Ignore(schema.ChargesReason, items, headers, raises)
+
+func itemsOf(r kv.Reader, key schema.BillKey) iter.Seq[Item] {
+	return items.Between(r, Key{Bill: key}, Key{Bill: key, Part: NoPart, Kind: math.MaxUint8})
+}
+
+// maxDays bounds the number of items: records that are longer than this share theirs.
+const maxDays = 62
+
+// DailyKey returns the key of the item for a record's days.
+func DailyKey(key schema.BillKey, r *bill.Record) Key {
+	start := max(r.Start, r.Key.End-maxDays*calendar.Day)
+	k := Key{Bill: key, Part: NoPart, Kind: Recorded, LastDay: dayOf(r.Key.End), FirstDay: dayOf(start), Serial: r.Item}
+	if r.Item == 0 {
+		k.Part = r.Part
+	}
+	return k
+}
+
+func dayOf(nanos int64) uint32 { return uint32(nanos / calendar.Day) }
+
+func compareTimes(a, b schema.TimeRange) int {
+	return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Last, b.Last))
+}
+
+// compareItems is the order in which items are rounded and paid.
+func compareItems(a, b *Item) int {
+	return cmp.Or(cmp.Compare(a.Key.Part, b.Key.Part), cmp.Compare(a.Key.LastDay, b.Key.LastDay), compareTimes(a.Time, b.Time),
+		cmp.Compare(a.Key.Kind, b.Key.Kind), cmp.Compare(a.Key.Serial, b.Key.Serial))
+}
+
+// AddTime makes the period of a record the item's time, if it is the earliest.
+func (it *Item) AddTime(r *bill.Record) {
+	if compareTimes(r.Used(), it.Time) < 0 {
+		it.Time = r.Used()
+	}
+}
+
+// UsageMonth is before the month of the bill for records that arrived after their month had closed.
+func (it *Item) UsageMonth() int64 {
+	if it.Key.Kind == Undivided {
+		return it.Key.Bill.Month
+	}
+	month, _ := calendar.Month(int64(it.Key.LastDay) * calendar.Day)
+	return month
+}
+
+// Due returns what is not covered. It can be negative until the bill is trimmed.
+func (it *Item) Due() *big.Int { return schema.Sub(schema.AtLeastZero(it.Cost), it.Covered()) }
+
+func isEqual(a, b *big.Int) bool { return a == b || schema.OrZero(a).Cmp(schema.OrZero(b)) == 0 }
+
+func (it *Item) hasPaymentsOf(other *Item) bool {
+	return slices.EqualFunc(it.Payments, other.Payments, func(a, b fill.Payment) bool {
+		return a.Source == b.Source && slices.EqualFunc(a.Paid, b.Paid, isEqual) && slices.EqualFunc(a.Owed, b.Owed, isEqual)
+	})
+}
+
+// isStoredAs reports whether writing the item would leave its row as it is.
+func (it *Item) isStoredAs(row *Item) bool {
+	return it.Funds == row.Funds && it.Time == row.Time && slices.Equal(it.lateIDs, row.lateIDs) &&
+		slices.Equal(it.Quantities, row.Quantities) && slices.Equal(it.levels, row.levels) &&
+		isEqual(it.Carried, row.Carried) && isEqual(it.SettledCost, row.SettledCost) &&
+		isEqual(it.Credited, row.Credited) && isEqual(it.WrittenOff, row.WrittenOff) && it.hasPaymentsOf(row)
+}
+
+// Quantities has at most one element for each line. It is replaced on every change, because rows share it.
+type Quantities []bill.LineQuantity
+
+func (all *Quantities) fields(f kv.Fields) kv.Fields {
+	return kv.List(f, (*[]bill.LineQuantity)(all), schema.MaxStored, func(q *bill.LineQuantity, f kv.Fields) kv.Fields {
+		return schema.BigField(&q.Quantity, lineFields(&q.LineID, f))
+	})
+}
+
+func lineFields(line *bill.LineID, f kv.Fields) kv.Fields {
+	return f.Text(&line.Metric).Uint32(&line.Revision).Int(&line.Late)
+}
+
+// Of returns the quantity of a line, or nil.
+func (all Quantities) Of(line bill.LineID) *big.Int {
+	for i := range all {
+		if all[i].LineID == line {
+			return all[i].Quantity
+		}
+	}
+	return nil
+}
+
+// Add changes the quantity of a line. It lists the line even if n is 0.
+func (all *Quantities) Add(line bill.LineID, n *big.Int) {
+	*all = slices.Clone(*all)
+	all.addInPlace(line, n)
+}
+
+func (all *Quantities) addInPlace(line bill.LineID, n *big.Int) {
+	i := slices.IndexFunc(*all, func(q bill.LineQuantity) bool { return q.LineID == line })
+	if i < 0 {
+		*all = append(*all, bill.LineQuantity{LineID: line, Quantity: n})
+	} else if n.Sign() != 0 {
+		(*all)[i].Quantity = schema.Add((*all)[i].Quantity, n)
+	}
+}

@@ -1,0 +1,125 @@
+package item
+
+import (
+	"iter"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// A maximum belongs to the records that raised it, in the order of their ends. Those raises are stored, so
+// that a record which arrives out of order can take its part from the later ones.
+
+// Maximum names that of one instance on a line.
+type Maximum struct {
+	Line     bill.LineID
+	Instance [16]byte
+}
+
+// raise says that a record took a maximum from one quantity to another.
+type raise struct {
+	key      raiseKey
+	item     Key
+	from, to *big.Int
+}
+
+type raiseKey struct {
+	bill schema.BillKey
+	Maximum
+	record bill.RecordKey
+}
+
+func (x *raise) fields(f kv.Fields) kv.Fields {
+	f = lineFields(&x.key.Line, f.With(x.key.bill.Fields)).Array(x.key.Instance[:]).With(x.key.record.Fields, x.item.fieldsInBill)
+	if f.Reading() {
+		x.item.Bill = x.key.bill
+	}
+	return schema.BigField(&x.to, schema.BigField(&x.from, f))
+}
+
+// AppendKey implements kv.Key.
+func (k raiseKey) AppendKey(b []byte) []byte {
+	b = kv.AppendUint32Key(kv.StringKey(k.Line.Metric).AppendKey(k.bill.AppendKey(b)), k.Line.Revision)
+	b = append(kv.AppendUint64Key(b, uint64(k.Line.Late)), k.Instance[:]...)
+	return k.record.AppendKey(b)
+}
+
+var raises = kv.NewTable(&schema.Tables, "usage/raise", (*raise).fields, func(x raise) raiseKey { return x.key }, 0)
+
+func (c *Counter) raisesFrom(of Maximum, record bill.RecordKey) iter.Seq[raise] {
+	key := c.header.Key
+	return raises.Between(c.tx, raiseKey{key, of, record}, raiseKey{key, of, bill.RecordKey{End: schema.MaxTime}})
+}
+
+// AddMaximum counts the quantity of a record that has joined its item, and has raised the line by an amount.
+// It reports whether the record has taken from others.
+func (c *Counter) AddMaximum(of Maximum, r *bill.Record, quantity, raised *big.Int) bool {
+	var overtaken []raise
+	for later := range c.raisesFrom(of, r.Key) {
+		if later.from.Cmp(quantity) >= 0 {
+			break
+		}
+		overtaken = append(overtaken, later)
+	}
+	for _, later := range overtaken {
+		taken := schema.Sub(schema.Min(later.to, quantity), later.from)
+		c.reduce(later, taken)
+		raised = schema.Add(raised, taken)
+	}
+	c.AddRaise(of, r, schema.Sub(quantity, raised), quantity)
+	return len(overtaken) > 0
+}
+
+// AddRaise gives the item of a record the part of a maximum between two quantities.
+func (c *Counter) AddRaise(of Maximum, r *bill.Record, from, to *big.Int) {
+	key := c.header.KeyOf(r)
+	if from.Cmp(to) < 0 && key.Kind == Recorded {
+		PutRaise(c.tx, key, of, r, from, to)
+		c.addQuantity(key, of.Line, schema.Sub(to, from))
+	}
+}
+
+// PutRaise is AddRaise for a caller that changes the item itself.
+func PutRaise(tx *command.Tx, key Key, of Maximum, r *bill.Record, from, to *big.Int) {
+	raises.Put(tx.Tx, raise{raiseKey{key.Bill, of, r.Key}, key, from, to})
+}
+
+// MaximumBefore returns the quantity that the raises before a record have reached.
+func MaximumBefore(r kv.Reader, key schema.BillKey, of Maximum, record bill.RecordKey) *big.Int {
+	for earlier := range raises.Before(r, raiseKey{key, of, record}) {
+		if earlier.key.bill == key && earlier.key.Maximum == of {
+			return earlier.to
+		}
+		break
+	}
+	return new(big.Int)
+}
+
+// RemoveRaises takes a maximum out of the items, so that it can be counted again.
+func (c *Counter) RemoveRaises(of Maximum) {
+	for _, x := range slices.Collect(c.raisesFrom(of, bill.RecordKey{})) {
+		c.reduce(x, schema.Sub(x.to, x.from))
+	}
+}
+
+// reduce takes the lowest part of a raise away from its item.
+func (c *Counter) reduce(x raise, by *big.Int) {
+	c.addQuantity(x.item, x.key.Line, schema.Sub(nil, by))
+	x.from = schema.Add(x.from, by)
+	if x.from.Cmp(x.to) == 0 {
+		raises.Delete(c.tx.Tx, x.key)
+	} else {
+		raises.Put(c.tx.Tx, x)
+	}
+}
+
+func (c *Counter) addQuantity(key Key, line bill.LineID, n *big.Int) {
+	if it, exists := items.Get(c.tx, key); exists {
+		it.Quantities.Add(line, n)
+		items.Put(c.tx.Tx, it)
+	}
+}

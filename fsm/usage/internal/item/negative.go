@@ -1,0 +1,43 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/usage/internal/schema"
+)
+
+// No bill pays out more than it has collected. A negative one passes its credit to other bills instead.
+
+// IsNegative reports whether the bill has a credit that it has not passed on.
+func (b *Bill) IsNegative() bool {
+	return slices.ContainsFunc(b.Items, func(it *Item) bool { return it.Cost.Sign() < 0 })
+}
+
+// PassCredit lowers the costs of another bill, newest item first, and reports whether any has changed.
+// Both bills must be settled afterwards.
+func (b *Bill) PassCredit(other *Bill) (passed bool) {
+	for _, from := range b.Items {
+		if from.Cost.Sign() >= 0 {
+			continue
+		}
+		for _, to := range slices.Backward(other.itemsIn(b.FundsOf(from).Asset)) {
+			amount := schema.Min(schema.Sub(nil, from.Cost), to.Cost)
+			if amount.Sign() > 0 {
+				from.carry(schema.Sub(nil, amount))
+				to.carry(amount)
+				passed = true
+			}
+		}
+	}
+	if passed {
+		other.Explain(Explanation{Reason: "negative usage in " + schema.MonthName(b.Key.Month)})
+		other.Price()
+	}
+	return passed
+}
+
+func (it *Item) carry(credit *big.Int) {
+	it.Carried = schema.Add(it.Carried, credit)
+	it.Cost = schema.Sub(it.Cost, credit)
+}

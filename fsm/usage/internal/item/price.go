@@ -1,0 +1,167 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// The work of the arithmetic, in the units of package budget.
+const (
+	workOfBill     = 100
+	workOfItem     = 8
+	workOfQuantity = 2
+)
+
+// Price sorts the items, and works out their costs and the bill's charges.
+func (b *Bill) Price() {
+	kv.MeterOf(b.r).Charge(workOfBill + len(b.Items)*(workOfItem+workOfQuantity*len(b.Lines)))
+	slices.SortFunc(b.Items, compareItems)
+	for _, it := range b.Items {
+		it.Cost = schema.Sub(nil, it.Carried)
+	}
+	b.Charges = nil
+	for i := range b.Lines {
+		b.priceLine(&b.Lines[i])
+	}
+	for _, asset := range b.Assets() {
+		inAsset := b.itemsIn(asset)
+		offsetNegativeCosts(inAsset)
+		b.keepClosedItems(inAsset)
+	}
+}
+
+// runningCharge is a charge that is being added up. One unit of its quantity costs price/divisor.
+type runningCharge struct {
+	bill.Charge
+	price, divisor *big.Int
+}
+
+// priceLine rounds a line down once in each tariff: an item costs what it adds to the rounded total.
+func (b *Bill) priceLine(line *bill.LineUsage) {
+	var charges []runningCharge
+	for _, it := range b.Items {
+		quantity := it.Quantities.Of(line.ID())
+		if rest := it.rests.Of(line.ID()); rest != nil {
+			quantity = schema.Add(quantity, rest)
+		}
+		if quantity == nil {
+			continue
+		}
+		own := b.FundsOf(it)
+		tariff, isFree := own.Tariff, !own.IsCharged()
+		if isFree {
+			tariff.Asset, _ = bill.FirstCurrency(b.Lines)
+		}
+		i := slices.IndexFunc(charges, func(c runningCharge) bool { return c.Tariff == tariff && c.Uncharged == isFree })
+		if i < 0 {
+			i = len(charges)
+			charges = append(charges, newCharge(line, tariff, isFree))
+		}
+		charges[i].add(it, quantity)
+	}
+	for _, c := range charges {
+		b.Charges = append(b.Charges, c.Charge)
+	}
+}
+
+func newCharge(line *bill.LineUsage, tariff plan.Tariff, isFree bool) runningCharge {
+	c := runningCharge{Charge: bill.Charge{Tariff: tariff, Uncharged: isFree}}
+	c.LineID, c.Corrects = line.ID(), line.Key.Late
+	c.Quantity, c.Amount = new(big.Int), new(big.Int)
+	c.Price = line.Metric.ForClass(tariff.Class).UnitPrice(tariff.Asset)
+	c.price, c.divisor = line.UnitCost(tariff)
+	return c
+}
+
+func (c *runningCharge) add(it *Item, quantity *big.Int) {
+	c.Quantity.Add(c.Quantity, quantity)
+	total := schema.MulDiv(c.Quantity, c.price, c.divisor)
+	if !c.Uncharged {
+		it.Cost.Add(it.Cost, total)
+		it.Cost.Sub(it.Cost, c.Amount)
+	}
+	c.Amount = total
+}
+
+// neighbours returns the items before the ith, latest first, and then those after it. Those of its own
+// part come first, because format 4 added each part up by itself.
+func neighbours(all []*Item, i int) []*Item {
+	order := slices.Clone(all[:i])
+	slices.Reverse(order)
+	order = append(order, all[i+1:]...)
+	part := all[i].Key.Part
+	slices.SortStableFunc(order, func(a, b *Item) int { return schema.CompareBool(a.Key.Part != part, b.Key.Part != part) })
+	return order
+}
+
+// shiftCost adds an amount to the first of some items. A negative amount lowers each in turn, at most to 0.
+// It returns what is left of the amount.
+func shiftCost(to []*Item, amount *big.Int) *big.Int {
+	for _, it := range to {
+		if amount.Sign() == 0 {
+			break
+		}
+		if it.Cost.Sign() >= 0 {
+			change := schema.Max(amount, schema.Sub(nil, it.Cost))
+			it.Cost = schema.Add(it.Cost, change)
+			amount = schema.Sub(amount, change)
+		}
+	}
+	return amount
+}
+
+func offsetNegativeCosts(all []*Item) {
+	for i, it := range all {
+		if it.Cost.Sign() >= 0 {
+			continue
+		}
+		it.Cost = shiftCost(neighbours(all, i), it.Cost)
+		if it.Cost.Sign() < 0 { // no cost is left to offset
+			return
+		}
+	}
+}
+
+// keepClosedItems undoes what rounding has done to the items that an administrator has closed. Otherwise
+// a change to an earlier item would shave a cent off a credit, or revive a cent of a written-off debt.
+func (b *Bill) keepClosedItems(all []*Item) {
+	isKept := make(map[*Item]bool)
+	first, difference := -1, new(big.Int)
+	for i, it := range all {
+		if !b.isClosedByHand(it) || it.Cost.Sign() < 0 {
+			continue
+		}
+		due := it.Due()
+		if due.CmpAbs(big.NewInt(int64(len(it.Quantities)))) > 0 {
+			continue
+		}
+		isKept[it] = true
+		it.Cost = it.Covered()
+		difference.Add(difference, due)
+		if first < 0 && due.Sign() != 0 {
+			first = i
+		}
+	}
+	if difference.Sign() == 0 {
+		return
+	}
+	order := append([]*Item{all[first]}, neighbours(all, first)...)
+	order = slices.DeleteFunc(order, func(it *Item) bool { return it.Cost.Sign() == 0 && it.Covered().Sign() == 0 })
+	slices.SortStableFunc(order, func(x, y *Item) int { return schema.CompareBool(isKept[x], isKept[y]) })
+	shiftCost(order, difference)
+}
+
+// isClosedByHand reports whether the item has a credit, a write-off or a payment by hand, and had nothing
+// due when it was last settled.
+func (b *Bill) isClosedByHand(it *Item) bool {
+	isWaived := !isEqual(it.Credited, nil) || !isEqual(it.WrittenOff, nil)
+	return (isWaived || slices.ContainsFunc(it.Payments, b.isByHand)) && isEqual(it.Covered(), it.SettledCost)
+}
+
+func (b *Bill) isByHand(p fill.Payment) bool { return b.Sources[p.Source].Kind == fill.ByHand }

@@ -1,0 +1,202 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/ledger"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// This file has the only ways in which an item gets other funds.
+
+// todaysFunds returns the funds that are valid for an item according to today's dates.
+func (b *Bill) todaysFunds(it *Item) funds.Snapshot {
+	if it.Key.Kind == Accrued {
+		return b.timeline().ForAccrual(b.Versions, it.Time.First, schema.MaxTime)
+	}
+	valid := b.timeline().During(it.Time)
+	if valid.Asset == "" && it.Time.Last < b.Key.Month { // late usage from before the first funds
+		valid = b.timeline().At(b.Key.Month)
+	}
+	return valid.Snapshot()
+}
+
+func (b *Bill) setFunds(it *Item, valid funds.Snapshot) {
+	it.Funds = b.addFunds(valid)
+	if it.Key.Kind == Accrued {
+		b.Stretches[it.Key.Serial].Funds = it.Funds
+	}
+}
+
+func (b *Bill) hasUncharged() bool {
+	return slices.ContainsFunc(b.Items, func(it *Item) bool { return !b.FundsOf(it).IsCharged() })
+}
+
+// chargeOnceFunded charges the usage that was counted before the project had any funds, if it has
+// received some for that month while the month was open.
+func (b *Bill) chargeOnceFunded() {
+	if !b.hasUncharged() || b.IsClosed || b.IsDividing || b.Row.Next == 0 {
+		return
+	}
+	start, end := calendar.Month(b.Key.Month)
+	isInTime := min(b.now, b.Row.Next) <= schema.ClosesAt(b.r, start)
+	if !isInTime || b.timeline().During(schema.TimeRange{First: start, Last: end - 1}).Asset == "" {
+		return
+	}
+	for _, it := range b.itemsIn("") {
+		b.setFunds(it, b.todaysFunds(it))
+	}
+}
+
+// ChargeImported makes the project's present payer pay for usage from before its first funds, and puts
+// imported usage on the bill even if that is closed. An allocation pays only for its own period.
+func (b *Bill) ChargeImported() {
+	present := b.timeline().At(b.now).Snapshot()
+	present.Allocations = nil
+	for _, it := range b.itemsIn("") {
+		b.setFunds(it, present)
+	}
+	b.Price()
+	b.recordClosedCharges()
+}
+
+// Reassign gives each item of a settled bill the funds that are now valid for it, and settles it again. If it
+// returns an error, the command must be refused.
+func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause) error {
+	debtsBefore := b.Debts()
+	dueBefore := make(map[*Item]*big.Int)
+	hasNewFunds := make(map[*Item]bool)
+	for _, it := range b.Items {
+		if err := b.checkDivided(it); err != nil {
+			return err
+		}
+		old, valid := *b.FundsOf(it), b.todaysFunds(it)
+		if valid.Asset == old.Asset {
+			dueBefore[it] = it.Due()
+		} else if !b.leaveAsset(it) {
+			continue
+		}
+		hasNewFunds[it] = !valid.IsEmpty() && !old.matches(&valid)
+		b.setFunds(it, valid)
+	}
+	b.Price()
+	b.Trim()
+	for _, it := range b.Items {
+		b.releasePayments(it, hasNewFunds[it])
+	}
+	b.Explain(Explanation{Reason: cause.Reason, Charges: true})
+	s := b.beginSettlement(tx, cause)
+	s.money.ReleasedNeedsNoBudget = true
+	if err := s.run(); err != nil {
+		return err
+	}
+	return s.checkNoNewDebt(debtsBefore, dueBefore)
+}
+
+// checkDivided refuses usage whose days are unknown, if the funds change during its period.
+func (b *Bill) checkDivided(it *Item) error {
+	hasOwnUsage := slices.ContainsFunc(it.Quantities, func(q bill.LineQuantity) bool { return q.Late == 0 && q.Quantity.Sign() != 0 })
+	if it.Key.Kind != Undivided || !hasOwnUsage || b.now < bill.RecordKeptUntil(b.r, b.Key.Resource, b.Key.Month) {
+		return nil
+	}
+	atStart := Funds{Snapshot: b.timeline().At(it.Time.First).Snapshot()}
+	for _, at := range b.timeline().ChangesIn(it.Time) {
+		if later := b.timeline().At(at).Snapshot(); !atStart.matches(&later) {
+			return fault.Conflict.New("the usage of %s cannot be divided at %s: it was counted before format 5, and its records are no longer kept",
+				schema.MonthName(b.Key.Month), calendar.Format(at))
+		}
+	}
+	return nil
+}
+
+// leaveAsset removes all amounts from an item that is about to be priced in another asset. What it has
+// exchanged with other bills stays behind in an item of its own, for which leaveAsset returns false.
+func (b *Bill) leaveAsset(it *Item) bool {
+	if !isEqual(it.Carried, nil) {
+		if len(it.Quantities) == 0 {
+			return false
+		}
+		key := Key{Bill: b.Key, Part: NoPart, Kind: Undivided, Serial: uint32(len(b.Items))}
+		b.Add(Item{Key: key, Funds: it.Funds, Time: it.Time, Carried: it.Carried})
+	}
+	b.setWaiver(it, bill.Credited, nil, reasonReduced)
+	b.setWaiver(it, bill.WrittenOff, nil, reasonReduced)
+	b.releasePayments(it, true)
+	it.Carried, it.SettledCost = nil, nil
+	return true
+}
+
+func (b *Bill) releasePayments(it *Item, alsoByHand bool) {
+	var kept []fill.Payment
+	for _, p := range it.Payments {
+		if b.isByHand(p) && !alsoByHand {
+			kept = append(kept, p)
+			continue
+		}
+		for j, from := range b.Sources[p.Source].Accounts {
+			b.released[from] = schema.Add(b.released[from], p.Paid[j])
+		}
+	}
+	it.Payments = kept
+}
+
+// checkNoNewDebt refuses a reassignment to an account that could not pay.
+func (s *settlement) checkNoNewDebt(debtsBefore []bill.Debt, dueBefore map[*Item]*big.Int) error {
+	debts := s.Debts()
+	for _, it := range s.Items {
+		own := s.FundsOf(it)
+		more := schema.Sub(bill.DebtIn(debts, own.Asset), bill.DebtIn(debtsBefore, own.Asset))
+		if more.Sign() <= 0 || it.Due().Cmp(schema.OrZero(dueBefore[it])) <= 0 {
+			continue
+		}
+		if short, ok := s.shortAccount(it); ok {
+			return s.refuseReassignment(short, bill.Debt{Asset: own.Asset, Scale: own.Scale, Amount: more})
+		}
+	}
+	return nil
+}
+
+// shortAccount returns the account of an item's own funds that should have paid what is due, if that lacks
+// the money and not just the budget.
+func (s *settlement) shortAccount(it *Item) (short project.Paying, ok bool) {
+	own := s.FundsOf(it)
+	if len(own.Accounts) == 0 && len(own.Allocations) > 0 {
+		return funds.AllocationByID(s.tx, own.Allocations[len(own.Allocations)-1]).Account, true
+	}
+	for j, paying := range own.Accounts {
+		shouldPay := j == len(own.Accounts)-1
+		if len(own.Shares) > 0 {
+			shouldPay = it.PaymentBy(s.AddSource(own.Payer()), len(own.Accounts)).Owed[j].Sign() > 0
+		}
+		i := slices.IndexFunc(s.in.accounts, func(a account) bool { return a.Paying == paying })
+		if shouldPay && s.moves[i].fellShort {
+			return paying, true
+		}
+	}
+	return short, false
+}
+
+func (s *settlement) refuseReassignment(short project.Paying, due bill.Debt) error {
+	revenue, hasRevenue := s.Versions.PaidTo(due.Asset)
+	if hasRevenue && (!funds.IsOpen(s.tx, revenue) || ledger.IsFrozen(s.tx, revenue.Path)) {
+		short = revenue
+	}
+	problem := "has too little money"
+	if !funds.IsOpen(s.tx, short) {
+		problem = "is closed"
+	} else if ledger.IsFrozen(s.tx, short.Path) {
+		problem = "is frozen"
+	}
+	name := acl.NamesFor(s.tx, &s.tx.Caller, s.tx.Time).Of(short.Path)
+	return fault.Insufficient.New("the usage cannot be reassigned, because %s %s: %s more would be due", name, problem, due.String()).With("path", name)
+}

@@ -1,0 +1,175 @@
+package item
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Source is an allocation, a payer or a named account that pays for items.
+type Source struct {
+	Kind fill.Kind
+	// Of is the project that has the allocation or the payer.
+	Of       tree.Ref
+	Asset    string
+	Accounts []project.Paying
+	Shares   []uint32
+	// Allocation is the id of the allocation that owns the account, or 0.
+	Allocation uint64
+	// Budget applies if the project no longer remembers the payer.
+	Budget money.Amount
+}
+
+func (s *Source) fields(f kv.Fields) kv.Fields {
+	f = f.Uint8((*uint8)(&s.Kind)).With(s.Of.Fields).Text(&s.Asset)
+	f = kv.List(f, &s.Accounts, project.MaxPaying, (*project.Paying).Fields)
+	f = kv.List(f, &s.Shares, project.MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
+	return f.Uint(&s.Allocation, &s.Budget.Hi, &s.Budget.Lo)
+}
+
+// AllocationSource returns an allocation as a source.
+func AllocationSource(a *funds.Allocation) Source {
+	return Source{Kind: fill.Allocation, Of: a.Project, Asset: a.Asset, Accounts: []project.Paying{a.Account}, Allocation: a.ID}
+}
+
+// PayerSource returns the payer of a project as a source.
+func PayerSource(of tree.Ref, payer *project.Payer) Source {
+	return Source{Kind: fill.Payer, Of: of, Asset: payer.Asset, Accounts: payer.Accounts, Shares: payer.Shares, Budget: payer.Most}
+}
+
+// Payer returns the payer of the funds, which has no accounts if there is none.
+func (own *Funds) Payer() Source {
+	return Source{Kind: fill.Payer, Of: own.Of, Asset: own.Asset, Accounts: own.Accounts, Shares: own.Shares, Budget: own.Budget}
+}
+
+// AddSource returns the position of a source, and adds it if it is new.
+func (h *Header) AddSource(s Source) int {
+	for i := range h.Sources {
+		known := &h.Sources[i]
+		if known.Allocation == s.Allocation && known.Kind == s.Kind && known.Of == s.Of &&
+			slices.Equal(known.Accounts, s.Accounts) && slices.Equal(known.Shares, s.Shares) {
+			return i
+		}
+	}
+	h.Sources = append(h.Sources, s)
+	return len(h.Sources) - 1
+}
+
+// datedSource is a source with the period in which it is valid. An end of 0 is open.
+type datedSource struct {
+	source     int
+	start, end int64
+}
+
+// SourcesByItem returns, for each item, the sources that may pay it, in order.
+func (b *Bill) SourcesByItem() [][]int {
+	today := b.todaysSources()
+	own := make(map[uint32][]datedSource)
+	all := make([][]int, len(b.Items))
+	for i, it := range b.Items {
+		if _, known := own[it.Funds]; !known {
+			own[it.Funds] = b.ownSources(b.FundsOf(it))
+		}
+		isListed := make([]bool, len(b.Sources))
+		for _, s := range slices.Concat(overlapping(own[it.Funds], b.periodOf(it)), b.backdatedSources(it, today)) {
+			if !isListed[s.source] {
+				isListed[s.source] = true
+				all[i] = append(all[i], s.source)
+			}
+		}
+		if b.FundsOf(it).Inherited { // all allocations paid before the payer
+			slices.SortStableFunc(all[i], func(x, y int) int { return cmp.Compare(b.Sources[x].Kind, b.Sources[y].Kind) })
+		}
+		kv.MeterOf(b.r).Charge(len(all[i]))
+	}
+	return all
+}
+
+// periodOf returns an item's time. That of late usage extends to the month in which it is billed.
+func (b *Bill) periodOf(it *Item) schema.TimeRange {
+	return schema.TimeRange{First: it.Time.First, Last: max(it.Time.Last, b.Key.Month)}
+}
+
+func overlapping(all []datedSource, period schema.TimeRange) (found []datedSource) {
+	for _, s := range all {
+		if period.Overlaps(s.start, s.end) {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+func (b *Bill) ownSources(own *Funds) (sources []datedSource) {
+	var allocations []*funds.Allocation
+	for _, id := range own.Allocations {
+		allocations = append(allocations, funds.AllocationByID(b.r, id))
+	}
+	// A cancelled allocation was often a mistake, so it pays only what the others cannot.
+	slices.SortStableFunc(allocations, func(x, y *funds.Allocation) int {
+		return cmp.Or(schema.CompareBool(x.Cancelled, y.Cancelled), cmp.Compare(x.End, y.End))
+	})
+	for _, a := range allocations {
+		sources = append(sources, datedSource{b.AddSource(AllocationSource(a)), a.Start, a.End})
+	}
+	if len(own.Accounts) > 0 {
+		sources = append(sources, datedSource{source: b.AddSource(own.Payer())})
+	}
+	if own.Inherited && b.Row.Exists(b.r) { // a payer that was set before format 4 took over the debts
+		of, payer, ok := project.PayerOf(b.r, b.Row.ProjectPath, b.Row.ResourcePath, b.now)
+		if ok && payer.Created == 0 && payer.Asset == own.Asset {
+			sources = append(sources, datedSource{source: b.AddSource(PayerSource(tree.RefTo(b.r, of), &payer))})
+		}
+	}
+	return sources
+}
+
+// todaysSources returns the funds that are now valid at some time of the bill's usage, for the project and
+// each one above it.
+func (b *Bill) todaysSources() (byProject [][]datedSource) {
+	period := schema.TimeRange{First: schema.MaxTime, Last: b.Key.Month}
+	for _, it := range b.Items {
+		period = schema.TimeRange{First: min(period.First, it.Time.First), Last: max(period.Last, it.Time.Last)}
+	}
+	for _, owner := range b.timeline().Owners {
+		var sources []datedSource
+		allocations, payers := b.timeline().Overlapping(&owner, period)
+		for _, a := range allocations {
+			sources = append(sources, datedSource{b.AddSource(AllocationSource(&a)), a.Start, a.End})
+		}
+		for _, payer := range payers {
+			sources = append(sources, datedSource{b.AddSource(PayerSource(owner.Project, &payer)), payer.From, payer.Until})
+		}
+		byProject = append(byProject, sources)
+	}
+	return byProject
+}
+
+// backdatedSources returns those of the nearest project that are valid for an item according to today's dates.
+func (b *Bill) backdatedSources(it *Item, today [][]datedSource) []datedSource {
+	for _, sources := range today {
+		valid := overlapping(sources, b.periodOf(it))
+		if len(valid) > 0 {
+			return slices.DeleteFunc(valid, func(s datedSource) bool {
+				return b.Sources[s.source].Asset != b.FundsOf(it).Asset || it.Key.Kind == Undivided && !b.mayPayUndivided(s, it)
+			})
+		}
+	}
+	return nil
+}
+
+// mayPayUndivided requires a source to be valid for the item's whole period, because its days are unknown.
+// Before format 4 it was enough to overlap the period, except for a payer that had ended.
+func (b *Bill) mayPayUndivided(s datedSource, it *Item) bool {
+	lastsUntilEnd := s.end == 0 || it.Time.Last < s.end
+	if b.FundsOf(it).Inherited && !b.IsDividing {
+		return lastsUntilEnd || b.Sources[s.source].Kind == fill.Allocation
+	}
+	return lastsUntilEnd && s.start <= max(it.Time.First, b.Key.Month)
+}

@@ -1,0 +1,158 @@
+package item
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// The methods here read a trimmed bill.
+
+// SumByAsset adds up an amount of each item, which must not be negative.
+func (b *Bill) SumByAsset(amountOf func(*Item) *big.Int) (all []bill.Debt) {
+	for _, it := range b.Items {
+		if amount := amountOf(it); amount.Sign() > 0 {
+			own := b.FundsOf(it)
+			all = bill.AddDebt(all, bill.Debt{Asset: own.Asset, Scale: own.Scale, Amount: amount})
+		}
+	}
+	return all
+}
+
+// Debts returns what is due in each asset.
+func (b *Bill) Debts() []bill.Debt { return b.SumByAsset((*Item).Due) }
+
+// DueFrom returns what is due of the items with the funds at a position.
+func (b *Bill) DueFrom(own uint32) *big.Int {
+	sum := new(big.Int)
+	for _, it := range b.Items {
+		if it.Funds == own {
+			sum.Add(sum, it.Due())
+		}
+	}
+	return sum
+}
+
+// OwesRefund reports whether some money has yet to be returned.
+func (b *Bill) OwesRefund() bool { return len(b.releasedPayments()) > 0 }
+
+// Payments returns what each account has paid and not got back. Before the bill is trimmed, they are as
+// the budgets have counted them.
+func (b *Bill) Payments() (all []bill.Payment) {
+	var sums schema.Tally[bill.Payment]
+	for _, it := range b.Items {
+		for _, p := range it.Payments {
+			source := &b.Sources[p.Source]
+			key := bill.Payment{Bill: b.Key, Asset: source.Asset}
+			if source.Kind == fill.Payer {
+				key.Of = source.Of
+			}
+			for j, paid := range p.Paid {
+				key.Account = source.Accounts[j]
+				if paid.Sign() != 0 {
+					sums.Add(key, paid)
+				}
+			}
+		}
+	}
+	for _, p := range sums.Keys {
+		p.Amount = sums.Sums[p]
+		all = append(all, p)
+	}
+	return append(all, b.releasedPayments()...)
+}
+
+func (b *Bill) releasedPayments() (all []bill.Payment) {
+	for _, source := range b.Sources {
+		for _, from := range source.Accounts {
+			isListed := slices.ContainsFunc(all, func(p bill.Payment) bool { return p.Account == from })
+			if amount := b.released[from]; !isEqual(amount, nil) && !isListed {
+				all = append(all, bill.Payment{Bill: b.Key, PaidBy: bill.PaidBy{Account: from}, Asset: source.Asset, Amount: amount})
+			}
+		}
+	}
+	return all
+}
+
+// Summary returns the bill as its readers need it.
+func (b *Bill) Summary() *bill.Summary {
+	s := &bill.Summary{Charges: b.Charges, AsBilled: b.Charges, Payments: b.Payments(), WhyWrittenOff: b.WhyWrittenOff}
+	if b.IsClosed {
+		s.AsBilled = b.ClosedCharges
+	}
+	s.AsBilled = slices.Concat(s.AsBilled, b.Row.CorrectionsOfEarlierMonths(b.r))
+	debts := b.Debts()
+	for _, it := range b.Items {
+		own := b.FundsOf(it)
+		if !own.IsCharged() {
+			continue
+		}
+		sums := s.BalanceIn(own.Asset)
+		sums.Due = bill.DebtIn(debts, own.Asset)
+		sums.Cost.Add(sums.Cost, it.Cost)
+		sums.WrittenOff.Add(sums.WrittenOff, schema.OrZero(it.WrittenOff))
+		sums.Credited.Add(sums.Credited, schema.OrZero(it.Credited))
+		if it.Cost.Sign() < 0 {
+			sums.RefundDue.Sub(sums.RefundDue, it.Cost)
+		}
+		if !own.IsEmpty() || own.Inherited || sums.Due.Sign() == 0 {
+			sums.Payer = own.Of.Path
+		}
+	}
+	for _, p := range s.Payments {
+		sums := s.BalanceIn(p.Asset)
+		sums.Paid.Add(sums.Paid, p.Amount)
+	}
+	for _, p := range b.releasedPayments() {
+		sums := s.BalanceIn(p.Asset)
+		sums.RefundDue.Add(sums.RefundDue, p.Amount)
+	}
+	return s
+}
+
+// AllowanceShare returns what the bill has due that an allowance's funds may pay, and what the allowance's
+// project has paid of it. A debt from before these funds does not keep jobs from starting.
+func (b *Bill) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int) {
+	due, paid = new(big.Int), new(big.Int)
+	for _, it := range b.itemsIn(state.Asset) {
+		own := b.FundsOf(it)
+		if own.Of.Born != state.Key.Project {
+			continue
+		}
+		paid.Add(paid, it.Paid())
+		if it.Due().Sign() > 0 && state.MayPay(own.Accounts, it.Time) {
+			due.Add(due, it.Due())
+		}
+	}
+	return due, paid
+}
+
+// FallsShort reports whether the next settlement is expected to leave a debt.
+func (b *Bill) FallsShort() bool {
+	in := b.fillInput()
+	available := fill.Money{SpentElsewhere: b.setBudgets(in.Sources)}
+	for _, a := range in.accounts {
+		free := funds.AmountsOf(b.r, a.Paying, b.now).Reservable.Big()
+		if a.allocation != 0 {
+			free = b.mostFromAllocation(a.allocation)
+		}
+		available.Accounts = append(available.Accounts, fill.Account{Held: new(big.Int), Free: free})
+	}
+	b.addHolds(in.accounts, available.Accounts)
+	result, _ := fill.Fill(in.Bill, available)
+	return slices.ContainsFunc(result.Items, func(it fill.Item) bool { return it.Due().Sign() > 0 })
+}
+
+// FundsOfRecord returns the funds that a counted or voided record is charged to.
+func (b *Bill) FundsOfRecord(r *bill.Record) *funds.Snapshot {
+	it := cmp.Or(b.Find(b.KeyOf(r)), b.Find(Key{Bill: b.Key, Part: r.Part, Kind: Undivided}))
+	if it == nil {
+		return &funds.Snapshot{}
+	}
+	return &b.FundsOf(it).Snapshot
+}

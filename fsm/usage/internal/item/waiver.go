@@ -1,0 +1,58 @@
+package item
+
+import (
+	"math/big"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Credits and write-offs belong to their items, and never move to other usage. The methods here require a
+// trimmed bill, and must be followed by Settle.
+
+// waiver is a kind of change to credits or write-offs.
+type waiver struct {
+	kind          bill.CoverageKind
+	asset, reason string
+	usageMonth    int64
+}
+
+// setWaiver sets how much of an item is credited or written off.
+func (b *Bill) setWaiver(it *Item, kind bill.CoverageKind, amount *big.Int, reason string) {
+	waived := &it.Credited
+	if kind == bill.WrittenOff {
+		waived = &it.WrittenOff
+	}
+	if !isEqual(*waived, amount) {
+		b.waivers.Add(waiver{kind, b.FundsOf(it).Asset, reason, it.UsageMonth()}, schema.Sub(amount, *waived))
+		*waived = amount
+	}
+}
+
+// WriteOff covers all that is due, and returns what that was.
+func (b *Bill) WriteOff(reason string) []bill.Debt {
+	debts := b.Debts()
+	for _, it := range b.Items {
+		b.setWaiver(it, bill.WrittenOff, schema.Add(it.WrittenOff, it.Due()), reason)
+	}
+	if len(debts) > 0 {
+		b.WhyWrittenOff = reason
+	}
+	return debts
+}
+
+// UndoWriteOff makes what was written off due again, and returns what that was.
+func (b *Bill) UndoWriteOff(reason string) []bill.Debt {
+	restored := b.SumByAsset(func(it *Item) *big.Int { return schema.OrZero(it.WrittenOff) })
+	for _, it := range b.Items {
+		b.setWaiver(it, bill.WrittenOff, nil, reason)
+	}
+	b.WhyWrittenOff = ""
+	b.Price()
+	return restored
+}
+
+// Credit covers an amount more of an item. Beyond what is due, it replaces payments.
+func (b *Bill) Credit(it *Item, amount *big.Int, reason string) {
+	b.setWaiver(it, bill.Credited, schema.Add(it.Credited, amount), reason)
+}
