@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/convert"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
@@ -13,6 +14,9 @@ import (
 
 // Due returns the log time at which Expire next has work.
 func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
+	if convert.IsUnderWay(r) {
+		return now + 1, true
+	}
 	for range bill.Repricings.All(r) {
 		return now + 1, true
 	}
@@ -44,6 +48,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 // Callers need not wait for that, so all is true:
 // what is more than an entry bears is done with the next.
 func Expire(tx *command.Tx) (all bool) {
+	convert.Continue(tx)
 	if tx.Format >= 4 { // a renewal must be there before a bill looks for its funds
 		admin.ExpireAllocations(tx)
 	}

@@ -6,9 +6,9 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 )
 
 // fundsVerifier holds what payments and reservations add up to.
@@ -28,7 +28,7 @@ type budgetOfProject struct {
 func (f *verifier) verifyFunds() {
 	sums := &fundsVerifier{verifier: f}
 	sums.compareHolds()
-	for p := range format4.AllPayments(f.v) {
+	for p := range settle.AllPayments(f.v) {
 		sums.addPayment(p.Account.ID, p.Of, p.Bill.Month, p.Asset, p.Amount)
 	}
 	for c := range funds.Captures.All(f.v) {

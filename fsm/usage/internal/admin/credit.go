@@ -13,9 +13,8 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -46,15 +45,32 @@ func noteCredit(req *pb.CreditRequest) *command.Note {
 // crediting has the charges that a credit can draw on, and what it has given.
 type crediting struct {
 	tx       *command.Tx
-	reason   string
-	bills    []*format4.State
+	cause    *posting.Cause
+	bills    creditedBills
 	captures []funds.Capture
 	given    schema.Tally[fundedBy]
 }
 
+// creditedBills are the bills of a credit, in the cluster's format.
+type creditedBills interface {
+	add(*bill.Bill)
+	paidOrDue() []bill.Debt
+	// cover cancels debts and then replaces payments, and returns what is left of the amount.
+	cover(bill.Debt) (rest *big.Int)
+	settle() error
+}
+
 func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, tx.Time))
-	c := &crediting{tx: tx, reason: req.Reason}
+	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	c := &crediting{tx: tx, cause: cause}
+	c.bills = &creditedItems{crediting: c}
+	if tx.Format < item.Format {
+		c.bills = &creditedParts{crediting: c}
+	}
 	if err := c.findCharges(req, month); err != nil {
 		return nil, err
 	}
@@ -68,11 +84,10 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 		}
 		tx.Note(&command.Note{What: d.String()})
 	}
-	for _, st := range c.bills {
-		st.PayRefunds(tx)
-		st.Finish(tx)
+	if err := c.bills.settle(); err != nil {
+		return nil, err
 	}
-	res, told := &pb.CreditResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
+	res, told := &pb.CreditResponse{Index: tx.Index, Postings: cause.Describe(tx)}, acl.NamesFor(tx, &tx.Caller, tx.Time)
 	for _, to := range c.given.Keys {
 		one := &pb.Credited{Amount: schema.FormatSigned(c.given.Sums[to], ledger.ScaleOf(tx, to.asset)), Asset: to.asset}
 		if to.account != "" {
@@ -90,7 +105,7 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 	}
 	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
 		for _, b := range bill.InMonth(c.tx, born, resource.Born, req.Plan, month) {
-			c.bills = append(c.bills, format4.Evaluate(c.tx, &b, plan.VersionsOf(c.tx, resource.Born, b.Key.Plan), c.tx.Time))
+			c.bills.add(&b)
 		}
 		for one := range funds.CapturesIn(c.tx, born, month) {
 			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
@@ -104,12 +119,7 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 
 // creditable returns what is paid or due in each asset.
 func (c *crediting) creditable() (all []bill.Debt) {
-	for _, st := range c.bills {
-		for _, i := range st.OldestFirst() {
-			p := &st.Parts[i]
-			all = bill.AddDebt(all, bill.Debt{Asset: p.Funds.Asset, Scale: p.Funds.Scale, Amount: schema.Add(st.Dues(i).Sum(), p.PaidByShare().Sum())})
-		}
-	}
+	all = c.bills.paidOrDue()
 	for _, one := range c.captures {
 		all = bill.AddDebt(all, bill.Debt{Asset: one.Asset, Scale: one.Scale, Amount: one.Paid().Big()})
 	}
@@ -146,20 +156,14 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]bill.Debt,
 
 // give cancels debts, then refunds the latest payments of bills, and then those of jobs and storage.
 func (c *crediting) give(d bill.Debt) error {
-	rest := d.Amount
-	c.eachPart(d.Asset, func(st *format4.State, i int) {
-		cancelled := st.CancelDue(i, bill.Credited, rest, c.reason)
-		c.note("", d.Asset, cancelled)
-		rest = schema.Sub(rest, cancelled)
-	})
-	c.eachPart(d.Asset, func(st *format4.State, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
+	rest := c.bills.cover(d)
 	for i := range slices.Backward(c.captures) {
 		one := &c.captures[i]
 		amount := schema.Min(rest, one.Paid().Big())
 		if one.Asset != d.Asset || amount.Sign() == 0 {
 			continue
 		}
-		credits, err := one.Refund(c.tx, money.FromBig(amount), &posting.Cause{Reason: c.reason})
+		credits, err := one.Refund(c.tx, money.FromBig(amount), c.cause)
 		if err != nil {
 			return err
 		}
@@ -169,46 +173,6 @@ func (c *crediting) give(d bill.Debt) error {
 		rest = schema.Sub(rest, amount)
 	}
 	return nil
-}
-
-// eachPart calls do for the parts in an asset, newest first.
-func (c *crediting) eachPart(asset string, do func(st *format4.State, i int)) {
-	for _, st := range c.bills {
-		for _, i := range slices.Backward(st.OldestFirst()) {
-			if st.Parts[i].Funds.Asset == asset {
-				do(st, i)
-			}
-		}
-	}
-}
-
-// refundPart replaces up to a limit of a part's payments by a credit, and returns how much.
-func (c *crediting) refundPart(st *format4.State, i int, limit *big.Int) *big.Int {
-	p := &st.Parts[i]
-	paid := p.PaidByShare()
-	amount := schema.Min(limit, paid.Sum())
-	if amount.Sign() == 0 {
-		return amount
-	}
-	partial := st.PartialFunds(i)
-	for j, share := range paid.Apportion(amount) {
-		for _, e := range st.GiveBack(i, p.Coverages[j].RemoveLatest(bill.Paid, share)) {
-			c.note(e.Account.Path, p.Funds.Asset, e.Amount)
-			p.Coverages[j].Cover(creditFor(e, partial))
-		}
-	}
-	st.NoteWaiver(bill.Credited, p.Funds.Asset, c.reason, amount)
-	return amount
-}
-
-// creditFor returns the credit that replaces a payment. If partial funds made the payment, the credit
-// names them, so that it is traced to the usage of their period and they do not pay for that again.
-func creditFor(payment format4.CoverageEntry, partial []format4.DatedAccounts) format4.CoverageEntry {
-	credit := format4.CoverageEntry{Kind: bill.Credited, Amount: payment.Amount}
-	if slices.ContainsFunc(partial, func(funds format4.DatedAccounts) bool { return funds.HasPaid(payment) }) {
-		credit.PaidBy = payment.PaidBy
-	}
-	return credit
 }
 
 func (c *crediting) note(account path.Path, asset string, amount *big.Int) {

@@ -14,10 +14,10 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/meter"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
@@ -114,13 +114,11 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 	}
 	res, told := &pb.PayDebtsResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
 	total, unpaid := new(big.Int), new(big.Int)
-	for _, key := range settle.Each(tx, keys) { // their own funds pay first
+	run := settle.Run{Cause: &posting.Cause{}}
+	for _, key := range run.Each(tx, keys) { // their own funds pay first
 		b, _ := bill.Table.Get(tx, key)
-		st := format4.Evaluate(tx, &b, plan.VersionsOf(tx, key.Resource, key.Plan), tx.Time)
-		before := st.DueIn(from.asset)
-		from.pay(tx, st)
-		st.Finish(tx)
-		if due := st.DueIn(from.asset); before.Sign() > 0 {
+		before, due := from.pay(tx, &b, run.Cause)
+		if before.Sign() > 0 {
 			total, unpaid = schema.Add(total, schema.Sub(before, due)), schema.Add(unpaid, due)
 			res.Debts = append(res.Debts, &pb.PaidDebt{
 				Project: string(b.ProjectPath), Resource: told.Of(b.ResourcePath), Plan: key.Plan, Month: schema.MonthName(key.Month),
@@ -133,6 +131,7 @@ func payDebts(tx *command.Tx, req *pb.PayDebtsRequest) (*pb.PayDebtsResponse, er
 			from.account.Path, schema.FormatSigned(unpaid, from.scale), from.asset).With("path", string(from.account.Path))
 	}
 	tx.Note(&command.Note{What: schema.FormatSigned(total, from.scale) + " " + from.asset})
+	res.Postings = run.Cause.Describe(tx)
 	return res, nil
 }
 
@@ -152,7 +151,7 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 			case from.allocation != nil && !from.allocation.Covers(tx, b.ResourcePath):
 				continue
 			}
-			for _, d := range format4.Evaluate(tx, &b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time).Debts() {
+			for _, d := range settle.Debts(tx, &b) {
 				if d.Asset == from.asset {
 					keys = append(keys, b.Key)
 				} else {
@@ -175,15 +174,19 @@ func (from *debtPayer) findDebts(tx *command.Tx, req *pb.PayDebtsRequest, top pa
 	return keys, nil
 }
 
-func (from *debtPayer) pay(tx *command.Tx, st *format4.State) {
-	for _, i := range st.OldestFirst() {
-		switch {
-		case st.Parts[i].Funds.Asset != from.asset:
-		case from.allocation != nil:
-			st.CollectFromAllocation(tx, i, from.allocation.ID, st.Costs[i])
-		default:
-			by := bill.PaidBy{Account: from.account}
-			st.CoverWith(i, by, st.Costs[i], func(wanted *big.Int) *big.Int { return st.TakeFree(tx, i, by, wanted) })
-		}
+// pay returns what the bill had due in the asset, and what it has now.
+func (from *debtPayer) pay(tx *command.Tx, row *bill.Bill, cause *posting.Cause) (before, after *big.Int) {
+	if tx.Format < item.Format {
+		return from.payFormat4(tx, row)
 	}
+	source := item.Source{Asset: from.asset, Accounts: []project.Paying{from.account}}
+	if from.allocation != nil {
+		source = item.AllocationSource(from.allocation)
+	}
+	b := settle.Open(tx, row)
+	b.Trim()
+	before = bill.DebtIn(b.Debts(), from.asset)
+	b.Explain(item.Explanation{Reason: "a debt was paid", Charges: true})
+	_ = b.PayByHand(tx, cause, source) // it causes no refund
+	return before, bill.DebtIn(b.Debts(), from.asset)
 }

@@ -12,8 +12,10 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/convert"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
@@ -63,43 +65,33 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 	if len(keys) == 0 {
 		return nil, fault.NotFound.New("%s has no bill for %s in %s", req.Project, req.Resource, schema.MonthName(month))
 	}
-	settle.Each(tx, keys) // so that the difference has only what the reassignment changes
+	if tx.Format < item.Format {
+		return reassignFormat4(tx, keys, month)
+	}
+	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	run := settle.Run{Cause: cause}
+	run.Each(tx, keys) // so that the changes have only what the reassignment does
 	var before, after schema.Tally[fundedBy]
-	dueBefore := make(map[schema.BillKey]schema.Amounts)
 	batch := meter.NewBatch(tx)
 	for _, key := range keys {
-		b, _ := bill.Table.Get(tx, key)
-		batch.WatchBill(&bill.Series{SeriesNames: bill.SeriesNames{Project: key.Project, Resource: key.Resource, Plan: key.Plan}, Paths: b.Paths}, month)
-		st := format4.Evaluate(tx, &b, batch.Versions(key.Resource, key.Plan), tx.Time)
-		addFunding(st, &before)
-		for i := range st.Parts {
-			dueBefore[key] = append(dueBefore[key], st.Dues(i).Sum())
+		row, _ := bill.Table.Get(tx, key)
+		if !convert.Divide(tx, &row, batch.Versions(key.Resource, key.Plan)) {
+			return nil, fault.Conflict.New("the bills of %s are still being converted to format 5: try again in a few minutes", req.Project)
 		}
-		list, ok := st.Records(schema.MaxRecordsRead)
-		if !ok {
-			return nil, fault.Conflict.New("the usage of %s cannot be reassigned: its records are no longer kept, or the project has more than %d",
-				schema.MonthName(month), schema.MaxRecordsRead)
+		batch.WatchBill(&bill.Series{SeriesNames: bill.SeriesNames{Project: key.Project, Resource: key.Resource, Plan: key.Plan}, Paths: row.Paths}, month)
+		b := settle.Open(tx, &row)
+		b.Trim()
+		addFunding(b.Payments(), b.Debts(), &before)
+		if err := b.Reassign(tx, cause); err != nil {
+			return nil, err
 		}
-		st.ReleasePartialPayments(list)
-		covering := st.CoveringFunds()
-		st.Reassign(list, func(*format4.FundedPart) bool { return true })
-		st.MoveWaivers()
-		st.ReleaseOutgrownPayments(covering)
-		st.Store(tx)
+		addFunding(b.Payments(), b.Debts(), &after)
 	}
 	batch.BookCorrections()
-	for _, key := range keys {
-		b, _ := bill.Table.Get(tx, key)
-		st := format4.Evaluate(tx, &b, batch.Versions(key.Resource, key.Plan), tx.Time)
-		st.DueBefore = dueBefore[key]
-		st.Reconcile(tx)
-		st.Finish(tx)
-	}
-	for _, key := range keys {
-		b, _ := bill.Table.Get(tx, key)
-		addFunding(format4.Evaluate(tx, &b, batch.Versions(key.Resource, key.Plan), tx.Time), &after)
-	}
-	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after)}, nil
+	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after), Postings: cause.Describe(tx)}, nil
 }
 
 // fundedBy is an account or, without one, what is due in an asset.
@@ -108,11 +100,11 @@ type fundedBy struct {
 	asset   string
 }
 
-func addFunding(st *format4.State, to *schema.Tally[fundedBy]) {
-	for _, p := range st.Breakdown.Payments() {
+func addFunding(payments []bill.Payment, debts []bill.Debt, to *schema.Tally[fundedBy]) {
+	for _, p := range payments {
 		to.Add(fundedBy{p.Account.Path, p.Asset}, p.Amount)
 	}
-	for _, d := range st.Debts() {
+	for _, d := range debts {
 		to.Add(fundedBy{asset: d.Asset}, d.Amount)
 	}
 }

@@ -10,7 +10,10 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -48,10 +51,11 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 	if n := tree.Find(tx, at); n != nil {
 		projects = append(projects, n.Born)
 	}
+	cause := &posting.Cause{Reason: req.Reason}
 	res := &pb.WriteOffResponse{Index: tx.Index}
 	for _, born := range projects {
 		for _, b := range bill.InMonth(tx, born, resource.Born, req.Plan, month) {
-			for _, d := range format4.ChangeWriteOff(tx, &b, req) {
+			for _, d := range changeWriteOff(tx, &b, req, cause) {
 				res.Bills = append(res.Bills, &pb.WrittenOff{
 					Plan:   b.Key.Plan,
 					Month:  schema.MonthName(month),
@@ -69,7 +73,29 @@ func writeOff(tx *command.Tx, req *pb.WriteOffRequest) (*pb.WriteOffResponse, er
 		}
 		return nil, fault.NotFound.New("%s has no bill for %s in %s %s", at, resource.Path, schema.MonthName(month), state)
 	}
+	res.Postings = cause.Describe(tx)
 	return res, nil
+}
+
+// changeWriteOff returns what it wrote off or restored. What the funds can pay, they do. It causes no refund,
+// so one that cannot move does not stop it.
+func changeWriteOff(tx *command.Tx, row *bill.Bill, req *pb.WriteOffRequest, cause *posting.Cause) (changed []bill.Debt) {
+	if tx.Format < item.Format {
+		return format4.ChangeWriteOff(tx, row, req)
+	}
+	b := settle.Open(tx, row)
+	if !req.Undo && row.Exists(tx) {
+		_ = settle.Items(tx, b, cause)
+	}
+	b.Trim()
+	if req.Undo {
+		changed = b.UndoWriteOff(req.Reason)
+		b.Explain(item.Explanation{Reason: req.Reason, Charges: len(changed) > 0})
+	} else {
+		changed = b.WriteOff(req.Reason)
+	}
+	_ = settle.Items(tx, b, cause)
+	return changed
 }
 
 func noteWriteOff(req *pb.WriteOffRequest) *command.Note {

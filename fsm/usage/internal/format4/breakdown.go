@@ -2,7 +2,6 @@ package format4
 
 import (
 	"cmp"
-	"iter"
 	"math/big"
 	"slices"
 
@@ -192,19 +191,6 @@ func (b *Breakdown) Payments() (all []bill.Payment) {
 		all = append(all, bill.Payment{Bill: b.Key, PaidBy: r.PaidBy, Asset: r.Asset, Amount: r.Amount})
 	}
 	return all
-}
-
-// AllPayments returns the payments of all bills that have a breakdown.
-func AllPayments(r kv.Reader) iter.Seq[bill.Payment] {
-	return func(yield func(bill.Payment) bool) {
-		for s := range Breakdowns.All(r) {
-			for _, p := range s.Payments() {
-				if !yield(p) {
-					return
-				}
-			}
-		}
-	}
 }
 
 // PaidByShare returns what was paid of each share of the part.

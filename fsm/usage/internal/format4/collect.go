@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -349,4 +350,12 @@ func (st *State) unpaidRange(i int) schema.TimeRange {
 		used.First += schema.MulDiv(big.NewInt(used.Last-used.First), covered, cost).Int64()
 	}
 	return used
+}
+
+// Settle settles a bill, and reports whether something is still due.
+func Settle(tx *command.Tx, b *bill.Bill) (unpaid bool) {
+	st := Evaluate(tx, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
+	st.Reconcile(tx)
+	st.Finish(tx)
+	return len(st.Debts()) > 0
 }

@@ -149,7 +149,7 @@ func divideAmongCoverages(all []usageSpan, weights schema.Amounts) {
 
 // cutSegment returns the start of a segment, the times in it at which some funds begin or end, and its end.
 func (st *State) cutSegment(j int, partial []DatedAccounts) []int64 {
-	from, until := st.segmentRange(j)
+	from, until := st.SegmentRange(j)
 	times := []int64{from, max(from, until)}
 	for _, funds := range partial {
 		for _, at := range []int64{funds.start, cmp.Or(funds.end, schema.MaxTime)} {

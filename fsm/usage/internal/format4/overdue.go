@@ -3,25 +3,15 @@ package format4
 import (
 	"math/big"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
-// IsOverdue reports whether a bill has a debt that its next settlement is not expected to pay.
-func IsOverdue(v *command.Reading, b *bill.Bill) bool {
-	st := Evaluate(v, b, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time)
-	if len(st.Debts()) == 0 {
-		return false
-	}
-	if b.Warned || b.Next > v.Time+schema.Hour && v.Time >= schema.ClosesAt(v, b.Key.Month)+calendar.Day {
-		return true
-	}
+// FallsShort reports whether the next settlement is expected to leave a debt.
+func (st *State) FallsShort() bool {
 	for _, i := range st.OldestFirst() {
 		if st.Dues(i).Sum().Cmp(st.available(&st.Parts[i].Funds)) > 0 {
 			return true

@@ -135,8 +135,8 @@ func (b *Breakdown) Spread(line bill.LineID, level *big.Int, from, until int64) 
 	}
 }
 
-// segmentRange returns the time of a segment, as far as it is decided.
-func (b *Breakdown) segmentRange(i int) (from, until int64) {
+// SegmentRange returns the time of a segment, as far as it is decided.
+func (b *Breakdown) SegmentRange(i int) (from, until int64) {
 	if i+1 < len(b.Segments) {
 		return b.Segments[i].from, b.Segments[i+1].from
 	}
@@ -151,7 +151,7 @@ func (st *State) resegment(selected []bool) {
 			next = append(next, old)
 			continue
 		}
-		from, until := st.segmentRange(i)
+		from, until := st.SegmentRange(i)
 		for _, at := range append([]int64{from}, st.Timeline().ChangesIn(schema.TimeRange{First: from, Last: until - 1})...) {
 			next = append(next, Segment{at, st.partAt(at, schema.MaxTime)})
 		}

@@ -1,12 +1,15 @@
 package meter
 
 import (
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -33,15 +36,13 @@ type Batch struct {
 	repriced bool
 	// paidOnly says that the records were paid without a bill.
 	paidOnly bool
-	// timelines are read once. sealed has the bills whose segments are up to date, and joined the parts
-	// that records were added to.
+	// timelines are read once.
 	timelines map[schema.ProjectPlanKey]funds.Timeline
-	sealed    map[schema.BillKey]bool
-	joined    map[partKey]bool
-	// segmented has the sealed bills of which a segment has ended.
-	segmented map[schema.BillKey]bool
-	// staleMaxima are the bills with several parts from which records were voided.
-	staleMaxima []schema.BillKey
+	counters  map[schema.BillKey]*item.Counter
+	// cause is set for an administrator's correction. corrected has its records, or late ones with gauges.
+	cause     *posting.Cause
+	corrected map[schema.ProjectPlanKey][]bill.Record
+	batchFormat4
 	// indexed has the projects whose instances are known to be indexed.
 	indexed map[uint64]bool
 	// newestWindows has, for some gauges, a window after which they have no line. That stays true when
@@ -67,8 +68,8 @@ func NewBatch(tx *command.Tx) *Batch {
 	return &Batch{
 		tx: tx, plans: make(map[schema.ProjectPlanKey]plan.Versions), billed: make(map[schema.BillKey]bool), failed: make(map[uint64]bool),
 		watched: make(map[schema.BillKey]bool), indexed: make(map[uint64]bool), usedMonths: make(map[uint64]map[int64]bool),
-		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), sealed: make(map[schema.BillKey]bool),
-		joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool),
+		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), counters: make(map[schema.BillKey]*item.Counter),
+		corrected: make(map[schema.ProjectPlanKey][]bill.Record), batchFormat4: newBatchFormat4(tx),
 		newestWindows: make(map[bill.LineKey]plan.Window), anyVoided: make(map[uint64]bool), persons: make(map[bill.SeenKey]tree.Ref),
 		open: schema.FirstOpenMonth(tx, tx.Time),
 	}
@@ -102,4 +103,23 @@ func (batch *Batch) scheduleBillAt(key schema.BillKey, paths schema.Paths) {
 	if soon := batch.tx.Time + schema.Hour; b.Next == 0 || b.Next > soon {
 		b.Schedule(batch.tx, soon)
 	}
+}
+
+func (batch *Batch) timelineOf(s *bill.Series) funds.Timeline {
+	t, ok := batch.timelines[s.PlanKey()]
+	if !ok {
+		t = funds.TimelineOf(batch.tx, s.ProjectPath, s.ResourcePath, batch.Versions(s.Resource, s.Plan))
+		batch.timelines[s.PlanKey()] = t
+	}
+	return t
+}
+
+// monthsBetween returns the months that have begun and overlap a period. An until of 0 is for good.
+func (batch *Batch) monthsBetween(from, until int64) (months []int64) {
+	month, _ := calendar.Month(from)
+	for month <= batch.tx.Time && (until == 0 || month < until) {
+		months = append(months, month)
+		_, month = calendar.Month(month)
+	}
+	return months
 }

@@ -8,10 +8,9 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
-	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -30,26 +29,16 @@ func (batch *Batch) WatchBill(s *bill.Series, month int64) {
 	if !batch.needsSnapshot(key) {
 		return
 	}
-	existed := bill.Table.Ref(batch.tx, key) != nil
-	if batch.tx.Format < 4 {
-		batch.watched[key] = true
-		shares := (&bill.Bill{Key: key}).LineUsages(batch.tx, batch.Versions(s.Resource, s.Plan), batch.tx.Time)
-		batch.snapshots = append(batch.snapshots, billSnapshot{key: key, Paths: s.Paths, existed: existed, lines: shares})
+	if batch.tx.Format < item.Format {
+		batch.watchBillFormat4(s, key)
 		return
 	}
-	st := batch.loadBill(key, s.Paths)
-	batch.watchLoaded(st)
-	if existed && format4.Breakdowns.Ref(batch.tx, key) == nil { // what an old bill inherits depends on its schedule, which may change now
-		batch.storeBill(st)
+	b := batch.openBill(key, s.Paths)
+	if b.IsClosed { // its statement keeps these charges
+		b.Store(batch.tx)
 	}
-}
-
-// watchLoaded is WatchBill for a bill that has just been loaded.
-func (batch *Batch) watchLoaded(st *format4.State) {
-	if key := st.Bill.Key; batch.needsSnapshot(key) {
-		batch.watched[key] = true
-		batch.snapshots = append(batch.snapshots, billSnapshot{key, st.Paths, bill.Table.Ref(batch.tx, key) != nil, st.Lines, st.Charges})
-	}
+	batch.watched[key] = true
+	batch.snapshots = append(batch.snapshots, billSnapshot{key: key, Paths: s.Paths, lines: b.Lines, charges: b.Charges})
 }
 
 func (batch *Batch) needsSnapshot(key schema.BillKey) bool {
@@ -71,16 +60,12 @@ func (batch *Batch) BookCorrections() (changes []*pb.BillChange) {
 
 // bookBill returns how the bill has changed in each asset.
 func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
-	st := batch.loadBill(was.key, was.Paths)
-	if batch.repriced && was.existed {
-		st.ShortenCoverages(format4.LowerPrice)
-		st.Store(batch.tx)
-	}
+	charges := batch.chargesAfter(was)
 	month, _ := calendar.Month(batch.tx.Time)
 	billedIn := was.key.Month
 	if billedIn < batch.open {
 		billedIn = month
-		if batch.storeCorrections(was, st.Charges, month) {
+		if batch.storeCorrections(was, charges, month) {
 			batch.scheduleBillAt(was.key, was.Paths)
 			batch.scheduleBillAt(schema.BillKey{Month: month, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
 		}
@@ -90,7 +75,7 @@ func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
 		before.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, one.Amount)
 		after.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, new(big.Int))
 	}
-	for _, one := range st.Charges {
+	for _, one := range charges {
 		after.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, one.Amount)
 	}
 	for _, as := range after.Keys {
@@ -145,14 +130,6 @@ func (batch *Batch) storeCorrections(was *billSnapshot, charges []bill.Charge, m
 		stored = true
 	}
 	return stored
-}
-
-// SettleChanged settles the changed bills now, unless they are too many for one command. The
-// cluster then does so within an hour.
-func (batch *Batch) SettleChanged() {
-	if len(batch.Bills) <= bill.MaxSettled {
-		settle.Each(batch.tx, batch.Bills)
-	}
 }
 
 // NoteBillChanges adds to the audit line how much each project's charges changed.

@@ -9,7 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -135,20 +135,15 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	return ""
 }
 
-// apply stores a record and adds it to the totals, gauges and lines.
+// apply stores a record and adds it to the totals, gauges, lines and items.
 func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record) {
-	if batch.tx.Format < 4 {
-		batch.applyFormat3(s, version, r)
+	if batch.tx.Format < item.Format {
+		batch.applyFormat4(s, version, r)
 		return
 	}
-	hasIntervals := len(r.Quantities) > len(version.Metrics)
-	if hasIntervals && !r.Paid {
-		// Sealing reads the records of intervals, and must not see this one.
-		batch.sealBefore(s, r.BillMonth())
-	}
-	var parts *format4.Breakdown
-	if batch.hasBreakdown(s) && !r.Paid && r.JoinsPart(version) {
-		parts = batch.joinPart(s, version, r)
+	r.Item = 1 // which also tells a record without an item from those of earlier formats
+	if batch.hasItems(s) && !r.Paid {
+		batch.joinItems(s, version, r)
 	}
 	batch.markSlurmRun(s, r)
 	batch.addToDailySums(s, version, r)
@@ -157,23 +152,14 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 
 	month, _ := calendar.Month(r.Key.End)
 	for i := range version.Metrics {
-		m, quantity := &version.Metrics[i], r.Quantities[i]
-		if m.IsContinuous() || r.Backdated && quantity.Sign() == 0 {
-			continue
-		}
-		increase := batch.addToTotal(s, m, quantity, month, r.Month, r.Paid)
-		merged := m.Function == plan.Maximum && increase.Sign() > 0 && !r.Paid && batch.mergeMax(s, m, month)
-		if parts != nil {
-			parts.AddRecord(r, m, increase, merged)
-		}
-		if m.Function == plan.Maximum && month < batch.open && r.Month == 0 && batch.hasLateTotals(s, m, month) {
-			batch.Stale = append(batch.Stale, StaleTotal{s, m, month})
+		switch m := &version.Metrics[i]; {
+		case !r.Counts(m, i):
+		case m.Function == plan.Maximum:
+			batch.countMaximum(s, m, r, r.Quantities[i])
+		default:
+			batch.addToTotal(s, m, r.Quantities[i], month, r.Month, r.Paid)
 		}
 	}
-	if parts != nil {
-		format4.Breakdowns.Put(batch.tx.Tx, *parts)
-	}
-
 	if r.Month == 0 && !r.Paid {
 		batch.followIntervals(s, version, r)
 	}
@@ -242,4 +228,17 @@ func greatestOf(r kv.Reader, key bill.TotalKey) *big.Int {
 		key.Late = origin
 	}
 	return sum
+}
+
+// lacksPrice reports whether a record of a project would be charged in an asset in which the plan has no price.
+func (batch *Batch) lacksPrice(project uint64, s *SubmittedRecord, versions plan.Versions, version *plan.Version) bool {
+	if batch.tx.Format < 4 {
+		return batch.lacksPriceFormat3(s, versions, version)
+	}
+	of := &bill.Series{
+		SeriesNames: bill.SeriesNames{Project: project, Resource: version.ID.Resource, Plan: s.Plan},
+		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
+	}
+	funds := batch.timelineOf(of).During(schema.TimeRange{First: s.Start, Last: s.End})
+	return funds.Asset != "" && !version.HasPrice(funds.Asset)
 }

@@ -5,27 +5,38 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/command"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/format4"
-	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
 )
 
-// This file keeps the breakdowns in step with the lines while records are counted and voided.
+// This file counts and corrects usage as format 4 did, so that old logs replay to the same state.
+// Do not change what it does.
+
+// batchFormat4 is the part of a Batch that keeps the breakdowns in step with the lines.
+type batchFormat4 struct {
+	// sealed has the bills whose segments are up to date, and joined the parts that records were added to.
+	sealed map[schema.BillKey]bool
+	joined map[partKey]bool
+	// segmented has the sealed bills of which a segment has ended.
+	segmented map[schema.BillKey]bool
+	// staleMaxima are the bills with several parts from which records were voided.
+	staleMaxima []schema.BillKey
+}
+
+func newBatchFormat4(tx *command.Tx) batchFormat4 {
+	if tx.Format != 4 {
+		return batchFormat4{}
+	}
+	return batchFormat4{sealed: make(map[schema.BillKey]bool), joined: make(map[partKey]bool), segmented: make(map[schema.BillKey]bool)}
+}
 
 // hasBreakdown reports whether usage of the series goes on a bill with a breakdown.
 func (batch *Batch) hasBreakdown(s *bill.Series) bool {
 	return batch.tx.Format >= 4 && !plan.IsUncharged(s.Plan)
-}
-
-func (batch *Batch) timelineOf(s *bill.Series) funds.Timeline {
-	t, ok := batch.timelines[s.PlanKey()]
-	if !ok {
-		t = funds.TimelineOf(batch.tx, s.ProjectPath, s.ResourcePath, batch.Versions(s.Resource, s.Plan))
-		batch.timelines[s.PlanKey()] = t
-	}
-	return t
 }
 
 func (batch *Batch) loadBill(key schema.BillKey, paths schema.Paths) *format4.State {
@@ -79,8 +90,8 @@ type partKey struct {
 	part uint32
 }
 
-// sealBefore must be called before the points or lines of a gauge or an interval change.
-func (batch *Batch) sealBefore(s *bill.Series, month int64) {
+// sealSegments must be called before the points or lines of a gauge or an interval change.
+func (batch *Batch) sealSegments(s *bill.Series, month int64) {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	if !batch.hasBreakdown(s) || batch.sealed[key] {
 		return
@@ -159,7 +170,7 @@ func (batch *Batch) sealBillsOf(list []bill.Record) []bill.Record {
 		hasIntervals := len(r.Quantities) > len(version.Metrics)
 		readsRecords := !ok || stored.HasUncharged() || stored.StaleMaxima || hasIntervals
 		if readsRecords || batch.sealed[stored.Key] {
-			batch.sealBefore(s, r.BillMonth())
+			batch.sealSegments(s, r.BillMonth())
 			list[i], _ = bill.Records.Get(batch.tx, r.Key)
 		}
 	}
@@ -218,9 +229,9 @@ func (batch *Batch) stopIntervals(voided []bill.Record) {
 	}
 }
 
-// chargeImported makes the project's present funds pay for imported usage from before its first funds.
+// chargeImportedFormat4 makes the project's present funds pay for imported usage from before its first funds.
 // An allocation pays only for its own period, so without a payer such usage stays due.
-func (batch *Batch) chargeImported() {
+func (batch *Batch) chargeImportedFormat4() {
 	for _, key := range batch.Bills {
 		stored, _ := format4.Breakdowns.Get(batch.tx, key)
 		if !stored.HasUncharged() && (len(stored.Segments) > 0 || !batch.sealed[key]) {
@@ -239,25 +250,129 @@ func (batch *Batch) chargeImported() {
 	}
 }
 
-// monthsBetween returns the months that have begun and overlap a period. An until of 0 is for good.
-func (batch *Batch) monthsBetween(from, until int64) (months []int64) {
-	month, _ := calendar.Month(from)
-	for month <= batch.tx.Time && (until == 0 || month < until) {
-		months = append(months, month)
-		_, month = calendar.Month(month)
+// applyFormat4 stores a record and adds it to the totals, gauges and lines.
+func (batch *Batch) applyFormat4(s *bill.Series, version *plan.Version, r *bill.Record) {
+	if batch.tx.Format < 4 {
+		batch.applyFormat3(s, version, r)
+		return
 	}
-	return months
+	hasIntervals := len(r.Quantities) > len(version.Metrics)
+	if hasIntervals && !r.Paid {
+		// Sealing reads the records of intervals, and must not see this one.
+		batch.sealSegments(s, r.BillMonth())
+	}
+	var parts *format4.Breakdown
+	if batch.hasBreakdown(s) && !r.Paid && r.JoinsPart(version) {
+		parts = batch.joinPart(s, version, r)
+	}
+	batch.markSlurmRun(s, r)
+	bill.Records.Insert(batch.tx.Tx, *r)
+	batch.countForCap(s, version, r)
+
+	month, _ := calendar.Month(r.Key.End)
+	for i := range version.Metrics {
+		m, quantity := &version.Metrics[i], r.Quantities[i]
+		if m.IsContinuous() || r.Backdated && quantity.Sign() == 0 {
+			continue
+		}
+		increase := batch.addToTotal(s, m, quantity, month, r.Month, r.Paid)
+		merged := m.Function == plan.Maximum && increase.Sign() > 0 && !r.Paid && batch.mergeMax(s, m, month)
+		if parts != nil {
+			parts.AddRecord(r, m, increase, merged)
+		}
+		if m.Function == plan.Maximum && month < batch.open && r.Month == 0 && batch.hasLateTotals(s, m, month) {
+			batch.Stale = append(batch.Stale, StaleTotal{s, m, month})
+		}
+	}
+	if parts != nil {
+		format4.Breakdowns.Put(batch.tx.Tx, *parts)
+	}
+
+	if r.Month == 0 && !r.Paid {
+		batch.followIntervals(s, version, r)
+	}
+	if r.SetsGauges() && len(version.Gauges()) > 0 {
+		batch.setGauges(s, version, r.Quantities, r.Key.End)
+	}
 }
 
-// lacksPrice reports whether a record of a project would be charged in an asset in which the plan has no price.
-func (batch *Batch) lacksPrice(project uint64, s *SubmittedRecord, versions plan.Versions, version *plan.Version) bool {
+// mustBePaidFormat4 settles the bills that changed, and refuses when the new usage is not paid in full. An older
+// debt of other funds does not matter.
+func (batch *Batch) mustBePaidFormat4() error {
 	if batch.tx.Format < 4 {
-		return batch.lacksPriceFormat3(s, versions, version)
+		return batch.mustBePaidFormat3()
 	}
-	of := &bill.Series{
-		SeriesNames: bill.SeriesNames{Project: project, Resource: version.ID.Resource, Plan: s.Plan},
-		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
+	for _, key := range batch.Bills {
+		b, _ := bill.Table.Get(batch.tx, key)
+		st := format4.Evaluate(batch.tx, &b, batch.Versions(key.Resource, key.Plan), batch.tx.Time)
+		var refusals []error
+		changed := batch.changedParts(st)
+		for _, i := range changed {
+			if !st.Parts[i].Funds.IsCharged() {
+				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
+					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
+			}
+			valid := st.Timeline().At(min(st.Parts[i].Used.Last, batch.tx.Time))
+			payee, _ := st.Versions.PaidTo(valid.Asset)
+			valid.Payee = payee.Path
+			refusals = append(refusals, valid.Refusal(batch.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.Dues(i).Sum()), batch.tx.Time))
+		}
+		st.Reconcile(batch.tx)
+		st.Finish(batch.tx)
+		if j := slices.IndexFunc(changed, st.IsDue); j >= 0 {
+			return refusals[j]
+		}
 	}
-	funds := batch.timelineOf(of).During(schema.TimeRange{First: s.Start, Last: s.End})
-	return funds.Asset != "" && !version.HasPrice(funds.Asset)
+	return nil
+}
+
+// changedParts returns the parts of a bill that the counted records added to.
+func (batch *Batch) changedParts(st *format4.State) (changed []int) {
+	for i := range st.Parts {
+		accrues := batch.sealed[st.Bill.Key] && len(st.Segments) > 0 && int(st.Segments[len(st.Segments)-1].Part) == i
+		if accrues || batch.joined[partKey{st.Bill.Key, uint32(i)}] {
+			changed = append(changed, i)
+		}
+	}
+	return changed
+}
+
+// watchLoaded is WatchBill for a bill that has just been loaded.
+func (batch *Batch) watchLoaded(st *format4.State) {
+	if key := st.Bill.Key; batch.needsSnapshot(key) {
+		batch.watched[key] = true
+		batch.snapshots = append(batch.snapshots, billSnapshot{key, st.Paths, bill.Table.Ref(batch.tx, key) != nil, st.Lines, st.Charges})
+	}
+}
+
+// isChargedFormat4 reports whether a counted record costs money. It keeps its funds if they are changed later.
+func (batch *Batch) isChargedFormat4(s *bill.Series, r *bill.Record) bool {
+	stored, _ := format4.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
+	return int(r.Part) < len(stored.Parts) && stored.Parts[r.Part].Funds.IsCharged() || batch.hasFundsFor(s, r)
+}
+
+// watchBillFormat4 takes the snapshot of a bill.
+func (batch *Batch) watchBillFormat4(s *bill.Series, key schema.BillKey) {
+	existed := bill.Table.Ref(batch.tx, key) != nil
+	if batch.tx.Format < 4 {
+		batch.watched[key] = true
+		shares := (&bill.Bill{Key: key}).LineUsages(batch.tx, batch.Versions(s.Resource, s.Plan), batch.tx.Time)
+		batch.snapshots = append(batch.snapshots, billSnapshot{key: key, Paths: s.Paths, existed: existed, lines: shares})
+		return
+	}
+	st := batch.loadBill(key, s.Paths)
+	batch.watchLoaded(st)
+	if existed && format4.Breakdowns.Ref(batch.tx, key) == nil { // what an old bill inherits depends on its schedule, which may change now
+		batch.storeBill(st)
+	}
+}
+
+// chargesAfterFormat4 returns the charges of a watched bill after its last change.
+func (batch *Batch) chargesAfterFormat4(was *billSnapshot) []bill.Charge {
+	st := batch.loadBill(was.key, was.Paths)
+	if batch.repriced && was.existed {
+		st.ShortenCoverages(format4.LowerPrice)
+		st.Store(batch.tx)
+	}
+	return st.Charges
 }

@@ -46,7 +46,7 @@ func (batch *Batch) SetGauge(s *bill.Series, versions plan.Versions, metric stri
 	for _, month := range months {
 		batch.WatchBill(s, month)
 		batch.scheduleBill(s, month)
-		batch.spreadGauge(s, metric, month, by, from, until)
+		batch.changeGauge(s, metric, month, by, from, until)
 	}
 	batch.changeGaugeLines(s, metric, versions, by, from, until)
 }

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -59,6 +60,8 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 	case !req.Charge:
 	case tx.Format < 4:
 		batch.chargeImportedFormat3()
+	case tx.Format < item.Format:
+		batch.chargeImportedFormat4()
 	default:
 		batch.chargeImported()
 	}

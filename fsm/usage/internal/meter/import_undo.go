@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -42,8 +43,11 @@ func undoImport(tx *command.Tx, req *pb.UndoImportRequest) (*pb.UndoImportRespon
 	if err != nil {
 		return nil, err
 	}
-	batch := NewBatch(tx)
-	batch.ListChanges = true
+	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	batch := NewCorrection(tx, cause)
 	undone, err := batch.removeImported(&x, most-discarded)
 	if err != nil {
 		return nil, err
@@ -56,7 +60,10 @@ func undoImport(tx *command.Tx, req *pb.UndoImportRequest) (*pb.UndoImportRespon
 	if !res.More {
 		res.LeftAlone = x.counted - x.undone
 	}
-	batch.SettleChanged()
+	if err := batch.SettleChanged(); err != nil {
+		return nil, err
+	}
+	res.Postings = cause.Describe(tx)
 	tx.Note(&command.Note{What: "records taken back: " + strconv.Itoa(undone)})
 	NoteBillChanges(tx, res.Changes)
 	return res, nil

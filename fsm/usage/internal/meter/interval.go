@@ -42,7 +42,7 @@ func (batch *Batch) followIntervals(s *bill.Series, version *plan.Version, r *bi
 		if m := &version.Metrics[i]; m.Function == plan.Interval {
 			current, before := r.Quantities[i], r.Quantities[version.BeforeIndex(i)]
 			batch.addInterval(s, m, current, before, r.Start, r.BillMonth())
-			batch.spreadInterval(s, m, r.BillMonth(), schema.Sub(current, before), r.Start)
+			batch.changeInterval(s, m, r.BillMonth(), schema.Sub(current, before), r.Start)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -14,7 +14,7 @@ import (
 
 // Remove deletes counted records with their effects, and keeps nothing of them, unlike voiding.
 func (batch *Batch) Remove(list []bill.Record) error {
-	list = batch.sealBillsOf(list)
+	list = batch.prepareRemoval(list)
 	for _, r := range list {
 		bill.Records.Delete(batch.tx.Tx, r.Key)
 		if r.Fingerprint != [16]byte{} {
@@ -73,6 +73,8 @@ func (batch *Batch) hasFundsFor(s *bill.Series, r *bill.Record) bool {
 
 // isCharged reports whether a counted record costs money. It keeps its funds if they are changed later.
 func (batch *Batch) isCharged(s *bill.Series, r *bill.Record) bool {
-	stored, _ := format4.Breakdowns.Get(batch.tx, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()})
-	return int(r.Part) < len(stored.Parts) && stored.Parts[r.Part].Funds.IsCharged() || batch.hasFundsFor(s, r)
+	if batch.tx.Format < item.Format {
+		return batch.isChargedFormat4(s, r)
+	}
+	return batch.counterOf(s, r.BillMonth()).IsCharged(r) || batch.hasFundsFor(s, r)
 }

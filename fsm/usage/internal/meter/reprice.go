@@ -97,8 +97,7 @@ func correctPrice(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPrice
 		return nil, err
 	}
 	res := &pb.CorrectPriceResponse{Index: tx.Index, Changes: batch.BookCorrections()}
-	batch.SettleChanged()
-	return res, nil
+	return res, batch.SettleChanged()
 }
 
 // repriceAtOnce corrects the price for all projects.

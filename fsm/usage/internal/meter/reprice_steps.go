@@ -6,6 +6,8 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -33,11 +35,14 @@ func startRepricing(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPri
 	for _, p := range prices {
 		bill.PendingPrices.Put(tx.Tx, p)
 	}
+	if tx.Format >= item.Format {
+		job.Reason = req.Reason
+	}
 	changes, finished := repriceNextProjects(&job, batch)
 	if finished {
-		batch.SettleChanged()
+		_ = batch.SettleChanged() // one closed account must not keep all projects from the right price
 	}
-	return &pb.CorrectPriceResponse{Index: tx.Index, Changes: changes, Continues: !finished}, nil
+	return &pb.CorrectPriceResponse{Index: tx.Index, Changes: changes, Continues: !finished, Postings: batch.cause.Describe(tx)}, nil
 }
 
 // ContinueRepricing makes one step of one correction.
@@ -51,6 +56,7 @@ func ContinueRepricing(tx *command.Tx) {
 
 // repriceNextProjects gives the next projects the new price, and adjusts their bills.
 func repriceNextProjects(j *bill.Repricing, batch *Batch) (changes []*pb.BillChange, finished bool) {
+	batch.cause = &posting.Cause{Reason: j.Reason}
 	meter := kv.MeterOf(batch.tx)
 	enough := meter.Used() + snapshotWork
 	finished = true

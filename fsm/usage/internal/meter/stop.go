@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -48,8 +49,11 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 	case tx.Time >= bill.RecordKeptUntil(tx, resource.Born, at):
 		return nil, fault.Conflict.New("the records of %s are no longer kept: stop the instance at a later time", schema.MonthName(at))
 	}
-	batch := NewBatch(tx)
-	batch.ListChanges = true
+	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	batch := NewCorrection(tx, cause)
 	running, err := batch.findRunning(resource, req, at)
 	if err != nil {
 		return nil, err
@@ -75,7 +79,10 @@ func stop(tx *command.Tx, req *pb.StopUsageRequest) (*pb.StopUsageResponse, erro
 		res.Ids = append(res.Ids, r.ID)
 	}
 	res.Changes = batch.BookCorrections()
-	batch.SettleChanged()
+	if err := batch.SettleChanged(); err != nil {
+		return nil, err
+	}
+	res.Postings = cause.Describe(tx)
 	return res, nil
 }
 

@@ -2,7 +2,6 @@ package meter
 
 import (
 	"errors"
-	"slices"
 
 	"acquired/fsm/command"
 	"acquired/fsm/internal/userlimit"
@@ -10,7 +9,6 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -144,45 +142,4 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 	}
 	Failures.Insert(batch.tx.Tx, FailedRecord{id, key, batch.tx.Time, reason, *s, options.origin.ID})
 	return &pb.UsageResult{State: outcomeFailed, Reason: reason}, countFailed(batch.tx, n.Born, 1)
-}
-
-// mustBePaid settles the bills that changed, and refuses when the new usage is not paid in full. An older
-// debt of other funds does not matter.
-func (batch *Batch) mustBePaid() error {
-	if batch.tx.Format < 4 {
-		return batch.mustBePaidFormat3()
-	}
-	for _, key := range batch.Bills {
-		b, _ := bill.Table.Get(batch.tx, key)
-		st := format4.Evaluate(batch.tx, &b, batch.Versions(key.Resource, key.Plan), batch.tx.Time)
-		var refusals []error
-		changed := batch.changedParts(st)
-		for _, i := range changed {
-			if !st.Parts[i].Funds.IsCharged() {
-				return fault.Insufficient.New("nobody pays for what %s uses of %s", b.ProjectPath, b.ResourcePath).
-					With("project", string(b.ProjectPath)).With("resource", string(b.ResourcePath))
-			}
-			valid := st.Timeline().At(min(st.Parts[i].Used.Last, batch.tx.Time))
-			payee, _ := st.Versions.PaidTo(valid.Asset)
-			valid.Payee = payee.Path
-			refusals = append(refusals, valid.Refusal(batch.tx, b.ProjectPath, b.ResourcePath, schema.ClampToAmount(st.Dues(i).Sum()), batch.tx.Time))
-		}
-		st.Reconcile(batch.tx)
-		st.Finish(batch.tx)
-		if j := slices.IndexFunc(changed, st.IsDue); j >= 0 {
-			return refusals[j]
-		}
-	}
-	return nil
-}
-
-// changedParts returns the parts of a bill that the counted records added to.
-func (batch *Batch) changedParts(st *format4.State) (changed []int) {
-	for i := range st.Parts {
-		accrues := batch.sealed[st.Bill.Key] && len(st.Segments) > 0 && int(st.Segments[len(st.Segments)-1].Part) == i
-		if accrues || batch.joined[partKey{st.Bill.Key, uint32(i)}] {
-			changed = append(changed, i)
-		}
-	}
-	return changed
 }

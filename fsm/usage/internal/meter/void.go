@@ -73,7 +73,7 @@ func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, erro
 	if err != nil {
 		return nil, err
 	}
-	res, err := VoidRecords(tx, list, req.Reason)
+	res, err := VoidRecords(tx, list, req.Reason, req.RefundTo)
 	if err != nil {
 		return nil, err
 	}
@@ -82,10 +82,13 @@ func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, erro
 }
 
 // VoidRecords voids counted records, and refunds what was overpaid.
-func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsageResponse, error) {
-	batch := NewBatch(tx)
-	batch.ListChanges = true
-	list = batch.sealBillsOf(list)
+func VoidRecords(tx *command.Tx, list []bill.Record, reason, refundTo string) (*pb.VoidUsageResponse, error) {
+	cause, err := posting.NewCause(tx, reason, refundTo)
+	if err != nil {
+		return nil, err
+	}
+	batch := NewCorrection(tx, cause)
+	list = batch.prepareRemoval(list)
 	for i, r := range list {
 		switch {
 		case r.Paid && tx.Format < 4:
@@ -109,7 +112,7 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsa
 			billed = append(billed, r)
 			continue
 		}
-		refunds, err := refundPaidRecord(tx, &r, &posting.Cause{Reason: reason})
+		refunds, err := refundPaidRecord(tx, &r, cause)
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +123,10 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason string) (*pb.VoidUsa
 	}
 	res := &pb.VoidUsageResponse{Index: tx.Index, Voided: uint64(len(list)), Changes: batch.BookCorrections()}
 	res.Credits = ShowCredits(tx, credits)
-	batch.SettleChanged()
+	if err := batch.SettleChanged(); err != nil {
+		return nil, err
+	}
+	res.Postings = cause.Describe(tx)
 	return res, nil
 }
 
@@ -184,7 +190,7 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 
 // uncount removes the effect of records that have been deleted.
 func (batch *Batch) uncount(list []bill.Record) error {
-	if err := batch.leaveParts(list); err != nil {
+	if err := batch.leaveItems(list); err != nil {
 		return err
 	}
 	var stale []StaleTotal

@@ -27,6 +27,9 @@ func (batch *Batch) Recount(stale []StaleTotal) error {
 		survivors := make(map[bill.SeriesID][]bill.Record)
 		for _, t := range stale {
 			survivors[t.s.ID] = nil
+			for _, id := range batch.seriesOfMaximum(t) {
+				survivors[id] = nil
+			}
 		}
 		_, over := calendar.Month(month)
 		for r := range bill.RecordsByProject.Scan(batch.tx, schema.NodeID(project), bill.RecordKey{End: month}, false) {
@@ -50,6 +53,7 @@ func (batch *Batch) Recount(stale []StaleTotal) error {
 			}
 			done[key] = true
 			if t.m.Function == plan.Maximum {
+				batch.recountRaises(t, survivors)
 				batch.recountMax(t, survivors[t.s.ID])
 			} else {
 				batch.recountInterval(t, survivors[t.s.ID])

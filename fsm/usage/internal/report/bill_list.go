@@ -12,9 +12,9 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -71,7 +71,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		if unpaid && b.Next == 0 && at.project != "" || !b.IsReadable(reads, b.Key.ProjectPlanKey) { // a debt keeps its bill scheduled
 			continue
 		}
-		if req.Overdue && !format4.IsOverdue(v, &b) {
+		if req.Overdue && !settle.IsOverdue(v, &b) {
 			continue
 		}
 		rows := billRows(v, &b, told)

@@ -10,13 +10,12 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -122,25 +121,12 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 	clear(d.months)
 }
 
-// readTariffs reads the breakdowns of the current project.
-func (d *departmentReport) readTariffs() {
-	d.tariffs = make(map[schema.BillKey]plan.Tariff)
-	if system.CurrentFormat(d.v) < 4 {
-		return
-	}
-	for s := range format4.Breakdowns.Between(d.v, schema.FirstBillKey(d.of, d.from), schema.FirstBillKey(d.of, d.until)) {
-		if only, ok := s.OnlyTariff(); ok {
-			d.tariffs[s.Key] = only
-		}
-	}
-}
-
 // pool takes a quantity of a bill with one tariff, to be priced later.
 func (d *departmentReport) pool(s *bill.Series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) bool {
 	only, ok := d.versions(s).OnlyTariff(m)
 	if !ok {
 		if d.tariffs == nil {
-			d.readTariffs()
+			d.tariffs = settle.OnlyTariffs(d.v, schema.FirstBillKey(d.of, d.from), schema.FirstBillKey(d.of, d.until))
 		}
 		only, ok = d.tariffs[schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}]
 	}

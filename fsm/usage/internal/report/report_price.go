@@ -7,10 +7,10 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 )
 
 // pricedShare is the fraction of a quantity that has one tariff.
@@ -95,7 +95,7 @@ func (b *builder) billed(s *bill.Series, month int64) billedMonth {
 		return found
 	}
 	if of, ok := bill.Table.Get(b.v, key); ok {
-		found.charges = format4.Load(b.v, &of, b.versions(s), b.v.Time).Charges
+		found.charges = settle.Summarize(b.v, &of).Charges
 	}
 	if schema.IsSameNode(b.v, s.ProjectPath, s.Project) {
 		_, end := calendar.Month(month)

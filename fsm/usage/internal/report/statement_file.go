@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -24,7 +25,7 @@ const pageBytes = 1 << 20
 // HasAllPostings reports whether all that was paid before the upgrade has its opening postings.
 func HasAllPostings(r kv.Reader) bool {
 	files, started := posting.LoadFiles(r)
-	return started && !files.IsOpening()
+	return started && !files.IsOpening() && !settle.IsConverting(r)
 }
 
 // FirstProvisionalFile returns the month before which no file changes any more.

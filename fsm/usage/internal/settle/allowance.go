@@ -6,7 +6,6 @@ import (
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -34,7 +33,8 @@ func LoadAllowance(r kv.Reader, of, resource *tree.Node, planName, measure strin
 
 // addUpBills finds the debts that the allowance's funds will pay, and what they paid in this month.
 func addUpBills(r kv.Reader, state *funds.AllowanceState) {
-	if system.CurrentFormat(r) < 4 {
+	format := system.CurrentFormat(r)
+	if format < 4 {
 		bill.AddUpBillsFormat3(r, state)
 		return
 	}
@@ -45,7 +45,7 @@ func addUpBills(r kv.Reader, state *funds.AllowanceState) {
 			if b.Next == 0 && !(ofResource && b.Key.Month == month) {
 				continue
 			}
-			due, paid := format4.Evaluate(r, &b, plan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
+			due, paid := read(r, format, &b, plan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
 			state.Due = schema.ClampToAmount(schema.Add(state.Due.Big(), due))
 			if ofResource && due.Sign() > 0 {
 				state.Unpaid = append(state.Unpaid, b.Key)

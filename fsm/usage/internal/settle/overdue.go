@@ -2,6 +2,7 @@ package settle
 
 import (
 	"acquired/fsm/calendar"
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
@@ -9,6 +10,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -16,7 +18,8 @@ import (
 // Overdue returns a month that ended before a time, and whose bill for a project's use of a resource
 // is still unpaid. A priced bill that never had a payer counts until the project has one.
 func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month int64, ok bool) {
-	if system.CurrentFormat(r) < 4 {
+	format := system.CurrentFormat(r)
+	if format < 4 {
 		return bill.OverdueFormat3(r, of, resource, endedBefore, now)
 	}
 	p, used := tree.RefTo(r, of), tree.RefTo(r, resource)
@@ -26,15 +29,29 @@ func Overdue(r kv.Reader, of, resource path.Path, endedBefore, now int64) (month
 			continue
 		}
 		versions := plan.VersionsOf(r, used.Born, b.Key.Plan)
-		if b.Next != 0 && len(format4.Evaluate(r, &b, versions, now).Debts()) > 0 { // a bill is settled until it is even
+		if b.Next != 0 && len(read(r, format, &b, versions, now).Debts()) > 0 { // a bill is settled until it is even
 			return b.Key.Month, true
 		}
 		_, over := calendar.Month(b.Key.Month)
-		if version := versions.At(over - 1); !format4.WasCharged(r, &b) && version != nil && len(version.Revenue) > 0 {
+		if version := versions.At(over - 1); !wasCharged(r, format, &b) && version != nil && len(version.Revenue) > 0 {
 			if _, funded := funds.FundsOf(r, of, resource, b.Key.Plan, now); !funded {
 				return b.Key.Month, true
 			}
 		}
 	}
 	return 0, false
+}
+
+func wasCharged(r kv.Reader, format uint32, b *bill.Bill) bool {
+	return format >= item.Format && item.HeaderOf(r, b.Key).WasCharged() || format4.WasCharged(r, b)
+}
+
+// IsOverdue reports whether a bill has a debt that its next settlement is not expected to pay.
+func IsOverdue(v *command.Reading, b *bill.Bill) bool {
+	reading := Read(v, b)
+	if len(reading.Debts()) == 0 {
+		return false
+	}
+	isLongClosed := b.Next > v.Time+schema.Hour && v.Time >= schema.ClosesAt(v, b.Key.Month)+calendar.Day
+	return b.Warned || isLongClosed || reading.FallsShort()
 }

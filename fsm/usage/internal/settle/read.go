@@ -1,13 +1,88 @@
 package settle
 
 import (
+	"iter"
+	"math/big"
+
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/convert"
 	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
 )
 
-// Summarize returns a bill as it is now.
-func Summarize(v *command.Reading, b *bill.Bill) *bill.Summary {
-	return format4.Evaluate(v, b, plan.VersionsOf(v, b.Key.Resource, b.Key.Plan), v.Time).Summary()
+// Reading is a bill of format 4 or later as it is now, with no cost covered by more than it is.
+type Reading interface {
+	Summary() *bill.Summary
+	Debts() []bill.Debt
+	OwesRefund() bool
+	FallsShort() bool
+	AllowanceShare(*funds.AllowanceState) (due, paid *big.Int)
+	FundsOfRecord(*bill.Record) *funds.Snapshot
+}
+
+func read(r kv.Reader, format uint32, row *bill.Bill, versions plan.Versions, now int64) Reading {
+	if format < item.Format || convert.IsPending(r, row, versions, now) {
+		return format4.Evaluate(r, row, versions, now)
+	}
+	b := item.Load(r, row, versions, now)
+	b.Trim()
+	return b
+}
+
+// Read returns a bill for a query.
+func Read(v *command.Reading, row *bill.Bill) Reading {
+	return read(v, system.CurrentFormat(v), row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
+}
+
+// Debts returns what a bill has due, for a command.
+func Debts(tx *command.Tx, row *bill.Bill) []bill.Debt {
+	return read(tx, tx.Format, row, plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan), tx.Time).Debts()
+}
+
+// Summarize returns the sums of a bill.
+func Summarize(v *command.Reading, row *bill.Bill) *bill.Summary { return Read(v, row).Summary() }
+
+// IsConverting reports whether bills of earlier formats are still being converted to items.
+func IsConverting(r kv.Reader) bool { return convert.IsUnderWay(r) }
+
+// AllPayments returns the payments of all bills since format 4, as the budgets have counted them.
+func AllPayments(v *command.Reading) iter.Seq[bill.Payment] {
+	return func(yield func(bill.Payment) bool) {
+		for row := range bill.Table.All(v) {
+			old, _ := format4.Breakdowns.Get(v, row.Key)
+			payments := old.Payments()
+			if item.HasHeader(v, row.Key) {
+				payments = item.Load(v, &row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time).Payments()
+			}
+			for _, p := range payments {
+				if !yield(p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// OnlyTariffs returns the tariff of each bill between two keys whose usage is all charged in the same one.
+func OnlyTariffs(r kv.Reader, from, until schema.BillKey) map[schema.BillKey]plan.Tariff {
+	tariffs := make(map[schema.BillKey]plan.Tariff)
+	if system.CurrentFormat(r) < item.Format {
+		for old := range format4.Breakdowns.Between(r, from, until) {
+			if only, ok := old.OnlyTariff(); ok {
+				tariffs[old.Key] = only
+			}
+		}
+	}
+	for h := range item.HeadersBetween(r, from, until) {
+		if only, ok := h.OnlyTariff(); ok {
+			tariffs[h.Key] = only
+		}
+	}
+	return tariffs
 }

@@ -5,7 +5,6 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -28,6 +27,6 @@ func HasMoneyToMove(tx *command.Tx, b *bill.Bill) bool {
 		b.AssignPayer(tx, versions, tx.Time)
 		return b.HasPayer() && b.Outstanding(schema.ClampToAmount(b.Payable(tx, versions, tx.Time)).Big()).Sign() != 0
 	}
-	st := format4.Evaluate(tx, b, versions, tx.Time)
-	return len(st.Debts())+len(st.Refunds) > 0
+	reading := read(tx, tx.Format, b, versions, tx.Time)
+	return len(reading.Debts()) > 0 || reading.OwesRefund()
 }

@@ -1,12 +1,16 @@
 package settle
 
 import (
+	"cmp"
+
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -26,12 +30,40 @@ func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageRespo
 	if n == nil {
 		return nil, command.NotFound(p)
 	}
-	settled, due, err := All(tx, n)
-	return &pb.SettleUsageResponse{Index: tx.Index, Settled: settled, Due: due}, err
+	cause, err := posting.NewCause(tx, "", req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	run := &Run{Cause: cause}
+	settled, due, err := run.All(tx, n)
+	if req.RefundTo != "" {
+		err = cmp.Or(err, run.Refusal)
+	}
+	return &pb.SettleUsageResponse{Index: tx.Index, Settled: settled, Due: due, Postings: cause.Describe(tx)}, err
 }
 
+// Run settles bills for one command.
+type Run struct {
+	// Cause collects the postings. It may be nil.
+	Cause *posting.Cause
+	// Refusal is the fault of the first refund that could not move. A correction returns it, and so changes
+	// nothing. Otherwise the refund stays owed.
+	Refusal error
+}
+
+// All is [Run.All] for a command that is not a correction.
+func All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) { return new(Run).All(tx, of) }
+
+// Each is [Run.Each] for a command that is not a correction.
+func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
+	return new(Run).Each(tx, keys)
+}
+
+// One is [Run.One] for a command that is not a correction.
+func One(tx *command.Tx, b *bill.Bill) (unpaid bool) { return new(Run).One(tx, b) }
+
 // All settles the bills of a project, and says of how many something is still due.
-func All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
+func (run *Run) All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 	if tx.Format < 3 {
 		return settleAllFormat2(tx, of)
 	}
@@ -57,18 +89,18 @@ func All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
 		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
 			of.Path, len(keys), bill.MaxSettled)
 	}
-	unpaid := Each(tx, keys)
+	unpaid := run.Each(tx, keys)
 	if len(keys) > 1 { // a refund of a later bill may have freed money
-		unpaid = Each(tx, unpaid)
+		unpaid = run.Each(tx, unpaid)
 	}
 	return uint64(len(keys)), uint64(len(unpaid)), nil
 }
 
 // Each settles bills, and returns those that are not paid in full.
-func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
+func (run *Run) Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
-		if One(tx, &b) {
+		if run.One(tx, &b) {
 			unpaid = append(unpaid, key)
 		}
 	}
@@ -77,7 +109,7 @@ func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
 
 // wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.
 func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
-	if tx.Format >= 4 && format4.Breakdowns.Ref(tx, b.Key) != nil {
+	if tx.Format >= item.Format && item.HasHeader(tx, b.Key) || tx.Format >= 4 && format4.Breakdowns.Ref(tx, b.Key) != nil {
 		return false
 	}
 	return b.HasOldCredit(tx) || !b.HasPayer() && tx.Time <= schema.ClosesAt(tx, b.Key.Month)
@@ -85,7 +117,7 @@ func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
 
 // One pays what is due, as far as the funds have it, and gives back what was paid too much. It
 // reports whether something is still due.
-func One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
+func (run *Run) One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 	if tx.Format < 4 {
 		return !b.SettleFormat3(tx).IsZero()
 	}
@@ -96,8 +128,10 @@ func One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 	if b.Next == 0 && tx.Time <= schema.ClosesAt(tx, b.Key.Month) {
 		b.Schedule(tx, tx.Time) // only a scheduled bill begins to be charged: see chargeOnceFunded
 	}
-	st := format4.Evaluate(tx, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
-	st.Reconcile(tx)
-	st.Finish(tx)
-	return len(st.Debts()) > 0
+	if tx.Format < item.Format {
+		return format4.Settle(tx, b)
+	}
+	items := Open(tx, b)
+	run.Refusal = cmp.Or(run.Refusal, Items(tx, items, run.Cause))
+	return len(items.Debts()) > 0
 }

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -99,11 +100,11 @@ func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.Correc
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index}
 	charged := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 })
 	if len(charged) > 0 {
-		voiding, err := meter.VoidRecords(tx, charged, req.Reason)
+		voiding, err := meter.VoidRecords(tx, charged, req.Reason, req.RefundTo)
 		if err != nil {
 			return nil, err
 		}
-		res.Changes = voiding.Changes
+		res.Changes, res.Postings = voiding.Changes, voiding.Postings
 	}
 	meter.NoteBillChanges(tx, res.Changes)
 	return res, nil
@@ -122,8 +123,11 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	if !slices.ContainsFunc(runs, func(r bill.Record) bool { return r.Void.When == 0 }) {
 		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", meter.SlurmJobOf(runs[0].ID))
 	}
-	res, batch := &pb.CorrectSlurmJobsResponse{Index: tx.Index}, meter.NewBatch(tx)
-	batch.ListChanges = true
+	cause, err := posting.NewCause(tx, cmp.Or(req.Reason, "the job was moved to another project"), req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	res, batch := &pb.CorrectSlurmJobsResponse{Index: tx.Index}, meter.NewCorrection(tx, cause)
 	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.Born })
 	for i := range moving {
 		if err := batch.CheckMovable(&moving[i], to); err != nil {
@@ -144,7 +148,10 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 		return nil, err
 	}
 	res.Changes = batch.BookCorrections()
-	batch.SettleChanged()
+	if err := batch.SettleChanged(); err != nil {
+		return nil, err
+	}
+	res.Postings = cause.Describe(tx)
 	meter.NoteBillChanges(tx, res.Changes)
 	return res, nil
 }

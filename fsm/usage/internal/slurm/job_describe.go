@@ -7,11 +7,11 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -64,14 +64,11 @@ func (l *jobListing) fundsOf(r *bill.Record, s *bill.Series) *funds.Snapshot {
 		return &funds.Snapshot{}
 	}
 	key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}
-	if l.breakdowns[key] == nil {
+	if l.bills[key] == nil {
 		b := bill.StoredOrEmpty(l.v, key, s.Paths)
-		l.breakdowns[key] = &format4.Load(l.v, &b, l.versionsOf(s), l.v.Time).Breakdown
+		l.bills[key] = settle.Read(l.v, &b)
 	}
-	if parts := l.breakdowns[key].Parts; int(r.Part) < len(parts) {
-		return &parts[r.Part].Funds
-	}
-	return &funds.Snapshot{}
+	return l.bills[key].FundsOfRecord(r)
 }
 
 // costOf returns the price of a record's sums in minor units. Its bill rounds once for all records.

@@ -10,11 +10,11 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -89,18 +89,18 @@ type jobListing struct {
 	told  *acl.Names
 	reads *acl.History
 	// The maps save repeating work for each job.
-	readable   map[tree.Ref]bool
-	prices     map[funds.AllowanceKey]queuePrice
-	series     map[bill.SeriesID]*bill.Series
-	plans      map[schema.ProjectPlanKey]plan.Versions
-	breakdowns map[schema.BillKey]*format4.Breakdown
+	readable map[tree.Ref]bool
+	prices   map[funds.AllowanceKey]queuePrice
+	series   map[bill.SeriesID]*bill.Series
+	plans    map[schema.ProjectPlanKey]plan.Versions
+	bills    map[schema.BillKey]settle.Reading
 }
 
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
 		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[bill.SeriesID]*bill.Series),
-		plans: make(map[schema.ProjectPlanKey]plan.Versions), breakdowns: make(map[schema.BillKey]*format4.Breakdown),
+		plans: make(map[schema.ProjectPlanKey]plan.Versions), bills: make(map[schema.BillKey]settle.Reading),
 	}
 	l.most, _ = command.Lines(req.Limit)
 	l.in, _ = meter.ParseScope(req.Project, req.Resource)

@@ -1,0 +1,173 @@
+// Package convert turns the bills of earlier formats into items. It moves no money.
+//
+// [Ensure] makes one Undivided item of each part of a bill, which is quick and needs no records. [Divide]
+// then moves the usage to daily items, in steps, as far as its records still exist. After an upgrade,
+// [Continue] does both for every bill.
+package convert
+
+import (
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// IsPending reports whether a bill has yet to be converted.
+func IsPending(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) bool {
+	return !isFinished(r) && !item.HasHeader(r, row.Key) && format4.HasState(r, row, versions, now)
+}
+
+// Ensure converts a bill unless that has been done. It must be called before the bill or its lines change.
+func Ensure(tx *command.Tx, key schema.BillKey, paths schema.Paths, versions plan.Versions) {
+	if isFinished(tx) {
+		return
+	}
+	row := bill.StoredOrEmpty(tx, key, paths)
+	if !IsPending(tx, &row, versions, tx.Time) {
+		return
+	}
+	old := format4.Evaluate(tx, &row, versions, tx.Time)
+	old.Store(tx) // Divide reads the order of its payments
+	b := item.New(tx, &row, versions, tx.Time, headerOf(old))
+	for i := range old.Parts {
+		addPart(tx, b, old, i)
+	}
+	addRefunds(tx, b, old)
+	b.Store(tx)
+	postOpening(tx, b)
+}
+
+func headerOf(old *format4.State) item.Header {
+	h := item.Header{Key: old.Bill.Key, Sealed: old.Sealed, Known: old.Known, WhyWrittenOff: old.WhyWrittenOff, IsDividing: true}
+	for _, part := range old.Parts {
+		h.Funds = append(h.Funds, item.Funds{Snapshot: part.Funds, Inherited: part.Inherited})
+	}
+	for i, segment := range old.Segments {
+		from, until := old.SegmentRange(i)
+		for at := from; at == from || at < until; at = calendar.NextDay(at) {
+			h.Stretches = append(h.Stretches, item.Stretch{From: at, Part: segment.Part, Funds: segment.Part})
+		}
+	}
+	h.IsClosed = old.Now > schema.ClosesAt(old.R, h.Key.Month)
+	if h.IsClosed {
+		h.ClosedCharges = old.WithoutCorrections(old.R, old.Charges)
+	}
+	return h
+}
+
+func undividedKey(b *item.Bill, part uint32) item.Key {
+	return item.Key{Bill: b.Key, Part: part, Kind: item.Undivided}
+}
+
+func addPart(tx *command.Tx, b *item.Bill, old *format4.State, i int) {
+	part := &old.Parts[i]
+	it := b.Add(item.Item{Key: undividedKey(b, uint32(i)), Funds: uint32(i), Time: part.Used})
+	it.Quantities, it.Carried = old.UsageOf(i)
+	it.SettledCost = schema.AtLeastZero(old.Costs[i])
+	for _, entry := range slices.Concat(part.Coverages...) {
+		switch entry.Kind {
+		case bill.Credited:
+			it.Credited = schema.Add(it.Credited, entry.Amount)
+		case bill.WrittenOff:
+			it.WrittenOff = schema.Add(it.WrittenOff, entry.Amount)
+		case bill.Paid:
+			source := sourceOf(tx, b.Key, part, entry.PaidBy)
+			p := it.PaymentBy(b.AddSource(source), len(source.Accounts))
+			j := slices.Index(source.Accounts, entry.Account)
+			p.Paid[j] = schema.Add(p.Paid[j], entry.Amount)
+			it.SetPayment(p)
+		}
+	}
+	if own := b.FundsOf(it); len(own.Shares) > 0 {
+		p := it.PaymentBy(b.AddSource(own.Payer()), len(own.Accounts))
+		p.Owed = old.Dues(i)
+		it.SetPayment(p)
+	}
+}
+
+// sourceOf returns the source of a payment, of which format 4 stored only the account and the budget.
+func sourceOf(r kv.Reader, key schema.BillKey, part *format4.FundedPart, by bill.PaidBy) item.Source {
+	used := schema.TimeRange{First: part.Used.First, Last: max(part.Used.Last, key.Month)}
+	if by.Of.Path == "" {
+		a, isAllocation := funds.AllocationOfAccount(r, by.Account.ID)
+		if isAllocation && (slices.Contains(part.Funds.Allocations, a.ID) || used.Overlaps(a.Start, a.End)) {
+			return item.AllocationSource(&a)
+		}
+		return namedSource(r, by.Account, part.Funds.Asset)
+	}
+	if by.Of == part.Funds.Of && slices.Contains(part.Funds.Accounts, by.Account) {
+		return (&item.Funds{Snapshot: part.Funds}).Payer()
+	}
+	for _, payer := range project.OwnPayers(r, by.Of.Path) {
+		if used.Overlaps(payer.From, payer.Until) && slices.Contains(payer.Accounts, by.Account) {
+			return item.PayerSource(by.Of, &payer)
+		}
+	}
+	return item.PayerSource(by.Of, &project.Payer{Accounts: []project.Paying{by.Account}, Asset: part.Funds.Asset, Most: money.Max})
+}
+
+func namedSource(r kv.Reader, account project.Paying, asset string) item.Source {
+	source := item.Source{Asset: asset, Accounts: []project.Paying{account}}
+	if a, isAllocation := funds.AllocationOfAccount(r, account.ID); isAllocation {
+		source = item.AllocationSource(&a)
+	}
+	source.Kind = fill.ByHand
+	return source
+}
+
+// addRefunds keeps the refunds that are owed. From format 5 they no longer count against a budget.
+func addRefunds(tx *command.Tx, b *item.Bill, old *format4.State) {
+	var owed schema.Tally[project.Paying]
+	for _, refund := range old.Refunds {
+		owed.Add(refund.Account, refund.Amount)
+		b.AddSource(namedSource(tx, refund.Account, refund.Asset))
+		if refund.Of.Find(tx) != nil {
+			funds.BudgetAt(refund.Of.Path, b.Key.Month, refund.Asset).Unspend(tx, schema.ClampToAmount(refund.Amount))
+		}
+	}
+	for _, account := range owed.Keys {
+		b.Refunds = append(b.Refunds, item.Refund{Account: account, Amount: owed.Sums[account]})
+	}
+}
+
+// postOpening posts what the bill has moved and written off so far. The amounts come from the ledger,
+// because earlier formats gave a closed account's refund to another.
+func postOpening(tx *command.Tx, b *item.Bill) {
+	var net schema.Tally[project.Paying]
+	assets := make(map[project.Paying]string)
+	for step := uint64(1); step <= b.Row.Steps; step++ {
+		for _, p := range ledger.PaymentsOf(tx, b.Row.StepName(step)) {
+			account, amount := project.Paying{ID: p.DebitID, Path: p.Debit}, p.Amount.Big()
+			if bill.IsRefund(b.Versions, p) {
+				account, amount = project.Paying{ID: p.CreditID, Path: p.Credit}, schema.Sub(nil, amount)
+			}
+			net.Add(account, amount)
+			assets[account] = p.Asset
+		}
+	}
+	for _, account := range net.Keys {
+		p := b.NewPosting(posting.Payment, assets[account], net.Sums[account])
+		p.Account = account
+		if p.Amount.Sign() < 0 {
+			p.Kind = posting.Refund
+		}
+		posting.PostOpening(tx, p)
+	}
+	for _, it := range b.Items {
+		p := b.NewPosting(posting.WriteOff, b.FundsOf(it).Asset, it.WrittenOff)
+		p.Reason = b.WhyWrittenOff
+		posting.PostOpening(tx, p)
+	}
+}

@@ -1,0 +1,69 @@
+package convert
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// progress says how far the conversion of all bills has come.
+type progress struct {
+	next       schema.BillKey
+	isFinished bool
+}
+
+func (p *progress) fields(f kv.Fields) kv.Fields { return f.With(p.next.Fields).Bool(&p.isFinished) }
+
+var progresses = kv.NewTable(&schema.Tables, "usage/conversion", (*progress).fields, func(progress) schema.NodeID { return 0 }, kv.Resident)
+
+var _ = facts.Ignore(facts.Derived, progresses)
+
+func isFinished(r kv.Reader) bool {
+	p, _ := progresses.Get(r, 0)
+	return p.isFinished
+}
+
+// IsUnderWay reports whether Continue has bills left to convert.
+func IsUnderWay(r kv.Reader) bool {
+	if system.CurrentFormat(r) < item.Format || isFinished(r) {
+		return false
+	}
+	_, hasBills := firstBill(r, schema.BillKey{})
+	return hasBills
+}
+
+// Continue converts and divides the next bills. It leaves most of a step to settlements.
+func Continue(tx *command.Tx) {
+	if tx.Format < item.Format || isFinished(tx) {
+		return
+	}
+	p, _ := progresses.Get(tx, 0)
+	work := kv.MeterOf(tx)
+	for enough := work.Used() + budget.Step/4; work.Used() < enough; {
+		row, found := firstBill(tx, p.next)
+		if !found {
+			p.isFinished = true
+			break
+		}
+		p.next = row.Key
+		versions := plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan)
+		Ensure(tx, row.Key, row.Paths, versions)
+		if Divide(tx, &row, versions) {
+			p.next.Plan += "\x01" // which is before all other names
+		}
+	}
+	progresses.Put(tx.Tx, p)
+}
+
+func firstBill(r kv.Reader, from schema.BillKey) (row bill.Bill, found bool) {
+	for row := range bill.Table.From(r, from) {
+		return row, true
+	}
+	return row, false
+}

@@ -1,0 +1,176 @@
+package convert
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Format 4 kept what covers a part in the order of the usage. This file lays it over the part's days in
+// that order, so that a payment or a credit stays with the usage that it was for.
+
+// cover is a credit, a write-off, or the payment of a source.
+type cover struct {
+	kind   bill.CoverageKind
+	source int
+}
+
+// spreading has what covers a part and has no item yet.
+type spreading struct {
+	*division
+	rest  fill.Covers
+	items []*item.Item
+	// room is what each item can still take, and sources are those that may pay it.
+	room    schema.Amounts
+	sources [][]int
+}
+
+func (d *division) spreadCovers() {
+	parts := make([]spreading, len(d.old.Parts))
+	for _, it := range d.Items {
+		if it.Key.Part != item.NoPart {
+			addCovers(&parts[it.Key.Part].rest, it.Covers)
+			it.Covers = fill.Covers{}
+		}
+	}
+	d.Price()
+	for i, sources := range d.SourcesByItem() {
+		if it := d.Items[i]; it.Key.Part != item.NoPart {
+			s := &parts[it.Key.Part]
+			s.items = append(s.items, it)
+			s.room = append(s.room, schema.AtLeastZero(it.Cost))
+			s.sources = append(s.sources, sources)
+		}
+	}
+	for i := range parts {
+		parts[i].division = d
+		parts[i].spread(&d.old.Parts[i])
+	}
+}
+
+func addCovers(to *fill.Covers, more fill.Covers) {
+	to.Credited = schema.Add(to.Credited, more.Credited)
+	to.WrittenOff = schema.Add(to.WrittenOff, more.WrittenOff)
+	for _, p := range more.Payments {
+		sum := to.PaymentBy(p.Source, len(p.Paid))
+		for j := range p.Paid {
+			sum.Paid[j] = schema.Add(sum.Paid[j], p.Paid[j])
+			sum.Owed[j] = schema.Add(sum.Owed[j], p.Owed[j])
+		}
+		to.SetPayment(sum)
+	}
+}
+
+func (s *spreading) spread(part *format4.FundedPart) {
+	// With shares, the coverage of one account shows the order for all.
+	coverage := slices.MaxFunc(part.Coverages, func(a, b format4.Coverage) int { return cmp.Compare(len(a), len(b)) })
+	var covers []cover
+	var listed schema.Tally[cover]
+	for _, entry := range coverage {
+		c := cover{kind: entry.Kind}
+		if entry.Kind == bill.Paid {
+			c.source = s.AddSource(sourceOf(s.tx, s.Key, part, entry.PaidBy))
+		}
+		covers = append(covers, c)
+		listed.Add(c, entry.Amount)
+	}
+	for i, c := range covers {
+		amount := coverage[i].Amount
+		if c.kind <= bill.Credited {
+			s.place(c, schema.MulDiv(s.unplaced(c), amount, listed.Total(c)))
+			listed.Add(c, schema.Sub(nil, amount))
+		} else if len(part.Coverages) == 1 { // a write-off that was undone leaves its days due
+			s.place(c, amount)
+		}
+	}
+	s.placeRest()
+}
+
+// placeRest places what the coverage did not list. What exceeds the part's cost stays on its first item,
+// for the next settlement to release.
+func (s *spreading) placeRest() {
+	covers := []cover{{kind: bill.Credited}, {kind: bill.WrittenOff}}
+	for _, p := range s.rest.Payments {
+		covers = append(covers, cover{bill.Paid, p.Source})
+	}
+	for range 2 { // the second time, days that were left due have room too
+		for _, c := range covers {
+			s.place(c, s.unplaced(c))
+		}
+		for i, it := range s.items {
+			s.room[i] = it.Due()
+		}
+	}
+	addCovers(&s.items[0].Covers, s.rest)
+	for _, it := range s.items {
+		it.SettledCost = schema.Max(it.Cost, it.Covered())
+	}
+}
+
+func (s *spreading) unplaced(c cover) *big.Int {
+	switch c.kind {
+	case bill.Credited:
+		return s.rest.Credited
+	case bill.WrittenOff:
+		return s.rest.WrittenOff
+	}
+	p := s.rest.PaymentBy(c.source, 0)
+	return schema.Add(p.Paid.Sum(), p.Owed.Sum())
+}
+
+// place puts an amount on the earliest items with room. A payment prefers those that its source may pay.
+func (s *spreading) place(c cover, amount *big.Int) {
+	for _, anywhere := range []bool{c.kind != bill.Paid, true} {
+		for i, it := range s.items {
+			part := schema.Min(amount, s.room[i])
+			if part.Sign() > 0 && (anywhere || slices.Contains(s.sources[i], c.source)) {
+				addCovers(&it.Covers, s.take(c, part))
+				s.room[i] = schema.Sub(s.room[i], part)
+				amount = schema.Sub(amount, part)
+			}
+		}
+	}
+}
+
+// take removes an amount of a cover from the rest. Each account has paid its earliest days, and owes the others.
+func (s *spreading) take(c cover, amount *big.Int) (taken fill.Covers) {
+	switch c.kind {
+	case bill.Credited:
+		s.rest.Credited, taken.Credited = schema.Sub(s.rest.Credited, amount), amount
+	case bill.WrittenOff:
+		s.rest.WrittenOff, taken.WrittenOff = schema.Sub(s.rest.WrittenOff, amount), amount
+	case bill.Paid:
+		rest := s.rest.PaymentBy(c.source, 0)
+		p := taken.PaymentBy(c.source, len(rest.Paid))
+		for j, part := range s.partsOf(rest, amount) {
+			p.Paid[j] = schema.Min(part, rest.Paid[j])
+			p.Owed[j] = schema.Sub(part, p.Paid[j])
+			rest.Paid[j] = schema.Sub(rest.Paid[j], p.Paid[j])
+			rest.Owed[j] = schema.Sub(rest.Owed[j], p.Owed[j])
+		}
+		s.rest.SetPayment(rest)
+		taken.SetPayment(p)
+	}
+	return taken
+}
+
+// partsOf divides some of a payment among its accounts, in proportion if they share costs and else in turn.
+func (s *spreading) partsOf(p fill.Payment, amount *big.Int) (parts schema.Amounts) {
+	for j := range p.Paid {
+		parts = append(parts, schema.Add(p.Paid[j], p.Owed[j]))
+	}
+	if len(s.Sources[p.Source].Shares) > 0 {
+		return parts.Apportion(amount)
+	}
+	for j := range parts {
+		parts[j] = schema.Min(parts[j], amount)
+		amount = schema.Sub(amount, parts[j])
+	}
+	return parts
+}

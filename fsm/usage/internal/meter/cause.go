@@ -1,0 +1,68 @@
+package meter
+
+import (
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
+)
+
+// NewCorrection returns a batch for an administrator's correction, whose postings name its reason and its
+// records. The command ends with BookCorrections and SettleChanged.
+func NewCorrection(tx *command.Tx, cause *posting.Cause) *Batch {
+	batch := NewBatch(tx)
+	batch.ListChanges, batch.cause = true, cause
+	return batch
+}
+
+// chargesAfter returns the charges of a watched bill after its last change, and tells the bill why it has changed.
+func (batch *Batch) chargesAfter(was *billSnapshot) []bill.Charge {
+	if batch.tx.Format < item.Format {
+		return batch.chargesAfterFormat4(was)
+	}
+	b := batch.openBill(was.key, was.Paths)
+	if !batch.billed[was.key] { // no settlement follows
+		return b.Charges
+	}
+	why := item.Explanation{Reason: item.ReasonLate, IDs: batch.correctedOn(was.key), Charges: b.IsClosed || hasRisen(was.charges, b.Charges)}
+	if batch.cause != nil {
+		why.Reason = batch.cause.Reason
+	}
+	b.Explain(why)
+	b.Store(batch.tx)
+	return b.Charges
+}
+
+func hasRisen(before, after []bill.Charge) bool {
+	return slices.ContainsFunc(after, func(c bill.Charge) bool {
+		i := slices.IndexFunc(before, c.IsSameLine)
+		return i < 0 || c.Amount.Cmp(before[i].Amount) > 0
+	})
+}
+
+// correctedOn returns the ids of the corrected records that concern a bill. A gauge's concerns later months too.
+func (batch *Batch) correctedOn(key schema.BillKey) (ids []string) {
+	_, end := calendar.Month(key.Month)
+	hasGauges := len(batch.Versions(key.Resource, key.Plan).Gauges()) > 0
+	for _, r := range batch.corrected[key.ProjectPlanKey] {
+		if r.BillMonth() == key.Month || hasGauges && r.Key.End < end {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
+}
+
+// SettleChanged settles the changed bills now, unless they are too many for one command. The cluster then
+// does so within an hour. It returns a fault if a refund could not move.
+func (batch *Batch) SettleChanged() error {
+	run := settle.Run{Cause: batch.cause}
+	if len(batch.Bills) <= bill.MaxSettled {
+		run.Each(batch.tx, batch.Bills)
+	}
+	return run.Refusal
+}

@@ -1,0 +1,184 @@
+package meter
+
+import (
+	"cmp"
+	"math/big"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/convert"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
+	"acquired/proto/fault"
+)
+
+// This file keeps the items of bills in step with their lines while records are counted and voided.
+
+// hasItems reports whether usage of the series goes on a bill with items.
+func (batch *Batch) hasItems(s *bill.Series) bool {
+	return batch.tx.Format >= item.Format && !plan.IsUncharged(s.Plan) && !batch.paidOnly
+}
+
+// counterOf must first be called before the lines of the month change.
+func (batch *Batch) counterOf(s *bill.Series, month int64) *item.Counter {
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
+	if batch.counters[key] == nil {
+		convert.Ensure(batch.tx, key, s.Paths, batch.Versions(s.Resource, s.Plan))
+		batch.counters[key] = item.NewCounter(batch.tx, key)
+	}
+	return batch.counters[key]
+}
+
+func (batch *Batch) openBill(key schema.BillKey, paths schema.Paths) *item.Bill {
+	row := bill.StoredOrEmpty(batch.tx, key, paths)
+	return settle.Open(batch.tx, &row)
+}
+
+// sealBefore must be called before the points or lines of a gauge or an interval change.
+func (batch *Batch) sealBefore(s *bill.Series, month int64) {
+	if batch.tx.Format < item.Format {
+		batch.sealSegments(s, month)
+	} else if batch.hasItems(s) {
+		batch.counterOf(s, month).Seal(s.Paths, batch.Versions(s.Resource, s.Plan), batch.timelineOf(s))
+	}
+}
+
+// changeGauge adds a change of a gauge to the items of a month. An until of 0 is for good.
+func (batch *Batch) changeGauge(s *bill.Series, metric string, month int64, by *big.Int, from, until int64) {
+	if !batch.hasItems(s) {
+		batch.spreadGauge(s, metric, month, by, from, until)
+		return
+	}
+	counter := batch.counterOf(s, month)
+	if counter.IsInLastStretch(from) {
+		return
+	}
+	for _, w := range batch.Versions(s.Resource, s.Plan).Windows(metric, month) {
+		line := bill.LineID{Metric: metric, Revision: w.Revision}
+		start, end := max(from, w.From), min(cmp.Or(until, w.To), w.To)
+		if start < end {
+			counter.ChangeLevel(line, by, start)
+			counter.ChangeLevel(line, schema.Sub(nil, by), end)
+		}
+	}
+}
+
+// changeInterval is changeGauge for an interval, which changes from the start of a record on.
+func (batch *Batch) changeInterval(s *bill.Series, m *plan.Metric, month int64, by *big.Int, start int64) {
+	if !batch.hasItems(s) {
+		batch.spreadInterval(s, m, month, by, start)
+		return
+	}
+	batch.counterOf(s, month).ChangeLevel(bill.LineID{Metric: m.Name, Revision: m.Revision}, by, start)
+}
+
+// prepareRemoval must be called while the records are still there. It returns them as they are then.
+func (batch *Batch) prepareRemoval(list []bill.Record) []bill.Record {
+	if batch.tx.Format < item.Format {
+		return batch.sealBillsOf(list)
+	}
+	if !settle.IsConverting(batch.tx) {
+		return list
+	}
+	for i, r := range list { // converting a bill can read and change its records
+		if s := bill.AllSeries.Ref(batch.tx, r.Series); batch.hasItems(s) && !r.Paid {
+			batch.counterOf(s, r.BillMonth())
+			list[i], _ = bill.Records.Get(batch.tx, r.Key)
+		}
+	}
+	return list
+}
+
+// leaveItems takes the sums and intervals of records out of their items. It must be called before the lines change.
+func (batch *Batch) leaveItems(list []bill.Record) error {
+	if batch.tx.Format < item.Format {
+		return batch.leaveParts(list)
+	}
+	for _, r := range list {
+		s := bill.AllSeries.Ref(batch.tx, r.Series)
+		if !batch.hasItems(s) || r.Paid {
+			continue
+		}
+		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
+		batch.WatchBill(s, r.BillMonth())
+		batch.prepareChange(s, version, &r)
+		batch.counterOf(s, r.BillMonth()).Remove(&r, version)
+	}
+	return nil
+}
+
+// joinItems adds the sums of a record to its item. It must be called before the lines change.
+func (batch *Batch) joinItems(s *bill.Series, version *plan.Version, r *bill.Record) {
+	batch.prepareChange(s, version, r)
+	if r.JoinsPart(version) {
+		batch.counterOf(s, r.BillMonth()).Add(r, version, batch.timelineOf(s))
+	}
+}
+
+func (batch *Batch) prepareChange(s *bill.Series, version *plan.Version, r *bill.Record) {
+	if hasIntervals := len(r.Quantities) > len(version.Metrics); hasIntervals {
+		batch.sealBefore(s, r.BillMonth())
+	}
+	if batch.cause != nil || r.Backdated {
+		batch.corrected[s.PlanKey()] = append(batch.corrected[s.PlanKey()], *r)
+	}
+}
+
+// chargeImported charges the imported usage from before a project's first funds.
+func (batch *Batch) chargeImported() {
+	for _, key := range batch.Bills {
+		if h := item.HeaderOf(batch.tx, key); key.Month >= batch.open && !h.HasFreeFunds() {
+			continue
+		}
+		row, _ := bill.Table.Get(batch.tx, key)
+		b := settle.Open(batch.tx, &row)
+		b.ChargeImported()
+		if key.Month < batch.open {
+			b.Explain(item.Explanation{Reason: "usage was imported", Charges: true})
+		}
+		b.Store(batch.tx)
+	}
+}
+
+// mustBePaid settles the bills that changed, and refuses when the new usage is not paid in full. An older
+// debt of other funds does not matter.
+func (batch *Batch) mustBePaid() error {
+	if batch.tx.Format < item.Format {
+		return batch.mustBePaidFormat4()
+	}
+	for _, key := range batch.Bills {
+		row, _ := bill.Table.Get(batch.tx, key)
+		if err := batch.mustPayChanges(settle.Open(batch.tx, &row), batch.counters[key]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (batch *Batch) mustPayChanges(b *item.Bill, counter *item.Counter) error {
+	of, resource := b.Row.ProjectPath, b.Row.ResourcePath
+	b.Trim()
+	// A refusal describes the funds as they were before the settlement.
+	refusals := make(map[uint32]error)
+	for _, it := range b.Items {
+		if counter == nil || !counter.HasChanged(it) || refusals[it.Funds] != nil {
+			continue
+		}
+		if !b.FundsOf(it).IsCharged() {
+			return fault.Insufficient.New("nobody pays for what %s uses of %s", of, resource).
+				With("project", string(of)).With("resource", string(resource))
+		}
+		valid := batch.timelines[b.Key.ProjectPlanKey].At(min(it.Time.Last, batch.tx.Time))
+		payee, _ := b.Versions.PaidTo(valid.Asset)
+		valid.Payee = payee.Path
+		refusals[it.Funds] = valid.Refusal(batch.tx, of, resource, schema.ClampToAmount(b.DueFrom(it.Funds)), batch.tx.Time)
+	}
+	_ = settle.Items(batch.tx, b, nil) // a refund that cannot move stays owed
+	for _, it := range b.Items {
+		if refusals[it.Funds] != nil && it.Due().Sign() > 0 {
+			return refusals[it.Funds]
+		}
+	}
+	return nil
+}

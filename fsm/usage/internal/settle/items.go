@@ -1,0 +1,38 @@
+package settle
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/convert"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
+)
+
+// The functions here are for commands from format 5 on.
+
+// Open returns a bill with its items, for a command that changes it.
+func Open(tx *command.Tx, row *bill.Bill) *item.Bill {
+	versions := plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan)
+	convert.Ensure(tx, row.Key, row.Paths, versions)
+	return item.Load(tx, row, versions, tx.Time)
+}
+
+// Items is [item.Bill.Settle], after a negative bill has passed its credit to the project's other bills of the plan.
+func Items(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
+	if !b.IsNegative() {
+		return b.Settle(tx, cause)
+	}
+	for _, row := range slices.Backward(bill.OfProject(tx, b.Key.Project)) {
+		if row.Key.ProjectPlanKey != b.Key.ProjectPlanKey || row.Key == b.Key || !b.IsNegative() {
+			continue
+		}
+		if other := Open(tx, &row); b.PassCredit(other) {
+			refusal = cmp.Or(refusal, other.Settle(tx, cause))
+		}
+	}
+	return cmp.Or(refusal, b.Settle(tx, cause))
+}
