@@ -17,7 +17,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-const atEndHelp = `what happens to the remainder: "return" to the source, or "carry-over" to the next allocation`
+const atEndHelp = `what happens to the remainder: "return" to the source, or "carry-over" to its renewal`
+
+const renewsHelp = `the id of the allocation that this one renews, or "none" for a separate award`
 
 var (
 	grant = cli.Verb{
@@ -33,6 +35,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 			"resource=resources": "pay only for this resource and those below it; may be repeated (default: all)",
 			"at-end":             atEndHelp + " (default: return)",
 			"renew":              `grant the amount again each "month" or "year" from the start, until --end`,
+			"renews":             renewsHelp + " (default: inferred from the dates and amounts)",
 			"description":        "a note, such as the number of the award",
 		},
 		Print: printResult("Granted"),
@@ -49,7 +52,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Flags: map[string]string{
 			"add": "move this amount from the source to the allocation", "reduce": "move this amount back to the source",
 			"start": "the start: " + cli.InstantForm + datehelp.Start, "at-end": atEndHelp,
-			"renew": `"none" stops the renewals after this period`,
+			"renew": `"none" stops the renewals after this period`, "renews": renewsHelp,
 		},
 		Print: printResult("Changed"),
 	}
@@ -163,6 +166,9 @@ func printResult(done string) func(io.Writer, proto.Message) {
 }
 
 func printRenewal(w io.Writer, a *pb.ProjectAllocation) {
+	if a.Renews != "" && a.State != "cancelled" {
+		fmt.Fprintf(w, "allocation %s: is the renewal of allocation %s\n", a.Id, a.Renews)
+	}
 	if a.Renew != "" {
 		fmt.Fprintf(w, "allocation %s: renews each %s until %s\n", a.Id, a.Renew, formatBound(a.RenewsUntilUnixNanos, true))
 	}
@@ -178,6 +184,9 @@ func printList(w io.Writer, answer proto.Message) {
 	}
 	for _, a := range res.Allocations {
 		printRenewal(w, a)
+		if a.RenewedBy != "" && len(res.Allocations) == 1 { // in a list, the renewal's own line says so
+			fmt.Fprintf(w, "allocation %s: is renewed by allocation %s\n", a.Id, a.RenewedBy)
+		}
 		for _, moved := range [][2]string{{a.CarriedIn, "carried in"}, {a.CarriedOut, "carried over"}, {a.Returned, "returned to " + a.Source}} {
 			if !isZero(moved[0]) {
 				fmt.Fprintf(w, "allocation %s: %s %s %s\n", a.Id, moved[0], a.Asset, moved[1])

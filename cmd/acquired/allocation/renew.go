@@ -21,7 +21,7 @@ var renew = cli.Verb{
 	Args:   "allocation",
 	Short:  "Renew an allocation for another period",
 	Long: `renew grants a new allocation from the same source, for the same resources. By default it has the
-same amount, and lasts a year longer. It is refused if the allocation already has a successor.
+same amount, and lasts a year longer. It is refused if the allocation already has a renewal.
 Without Spend on the source, ask for it with "acquired request make -- allocation renew ...".`,
 	Example: "  acquired allocation renew 1 --amount 400000",
 	Flags: map[string]string{

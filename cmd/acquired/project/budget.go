@@ -3,10 +3,12 @@ package project
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
@@ -30,32 +32,55 @@ func setBudgetCommand(g *cli.Globals) *cobra.Command {
 		Short:  "Set a project's monthly budget",
 		Long: `set limits what the project's payer pays in a month. AMOUNT can be "unlimited". The first budget
 requires --account. Later, the accounts, shares, resources and end stay as they are unless you name
-others. Allocations are outside the budget. For periods and shares, see "acquired project payer set".`,
+others. If the project has several payers at once, --resource chooses one, and the others stay.
+Allocations are outside the budget. For periods and shares, see "acquired project payer set".`,
 		Example: "  acquired budget set physics 500.00 --account /account/physics\n  acquired budget set physics 800.00",
 		Flags: map[string]string{
 			"account=accounts":   "an account that pays; if repeated, each pays until it is empty, in this order",
 			"resource=resources": "a resource that it pays for, including those below it; may be repeated (default: as before, or all)",
+			"keep-others":        "keep the payers of other resources, and those that start later",
 		},
-		Print: func(w io.Writer, _ proto.Message) {
-			stored, _ := ownPayer(cmd, g, req.Project) // without it, only the asset is missing
+		Print: func(w io.Writer, answer proto.Message) {
+			present, _, _ := ownPayers(cmd, g, req.Project) // without them, only the asset is missing
+			stored, _ := choosePayer(req.Project, present, req.Resources, true)
 			said := &pb.SetPayerRequest{Project: req.Project, Accounts: req.Accounts, Resources: req.Resources}
 			if req.Most != "" {
 				said.Most = strings.TrimSpace(req.Most + " " + stored.GetAsset())
 			}
 			fmt.Fprintln(w, cli.Expand("{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]", said.ProtoReflect()))
+			replaced := answer.(*pb.SetPayerResponse).Replaced
+			printReplaced(w, replaced)
+			adviseOnReplaced(w, req, replaced)
 		},
-		Hint: cli.HintVisible,
+		WholeSeconds: true,
+		Hint:         cli.HintVisible,
 	}.With(g, req)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
 		amount := args[1]
 		if amount == "unlimited" {
 			args[1] = ""
 		}
-		payer, err := ownPayer(cmd, g, args[0])
+		present, later, err := ownPayers(cmd, g, args[0])
+		if err != nil {
+			return err
+		}
+		keepOthers, _ := cmd.Flags().GetBool("keep-others")
+		req.KeepOthers = keepOthers || len(present) > 1
+		if len(later) > 0 && !req.KeepOthers {
+			return cli.WithHint(cli.Usage("%s has a payer that starts at %s, which a new budget would replace", later[0].Project, cli.FormatNanos(later[0].FromUnixNanos)),
+				"to change only the present budget, add --keep-others")
+		}
+		resourceFlag := cmd.Flags().Lookup("resource").Value.(pflag.SliceValue)
+		resources := resourceFlag.GetSlice()
+		payer, err := choosePayer(args[0], present, resources, req.KeepOthers)
 		if err != nil {
 			return err
 		}
 		if !cmd.Flags().Changed("account") {
+			if payer == nil && len(present) > 0 {
+				return cli.WithHint(cli.Usage("%s has no payer that was set for %s", args[0], strings.Join(resources, ", ")),
+					"to add one, name its --account; to see the payers, run acquired budget list %s", args[0])
+			}
 			if payer == nil {
 				return cli.WithHint(cli.Usage("%s has no payer of its own", args[0]),
 					"name the account that pays: acquired budget set %s %s --account ACCOUNT", args[0], amount)
@@ -68,21 +93,48 @@ others. Allocations are outside the budget. For periods and shares, see "acquire
 			}
 		}
 		req.EndUnixNanos = payer.GetUntilUnixNanos()
+		next := payersNaming(later, slices.Concat(resources, req.Resources))
+		if payer == nil && len(next) > 0 {
+			req.EndUnixNanos = next[0].FromUnixNanos
+		}
+		if req.KeepOthers && len(resources) == 1 && !cmd.Flags().Changed("account") { // it only chose the payer
+			return resourceFlag.Replace(payer.Resources)
+		}
 		return nil
 	})
 	return cmd
 }
 
-// ownPayer returns the project's present payer, or nil. It refuses if one starts later, because a new
-// budget would replace that too.
-func ownPayer(cmd *cobra.Command, g *cli.Globals, name string) (present *pb.Payer, err error) {
+// choosePayer returns the present payer whose budget a request changes, or nil for a new payer.
+func choosePayer(project string, present []*pb.Payer, resources []string, keepOthers bool) (*pb.Payer, error) {
+	if keepOthers && len(resources) > 0 {
+		present = payersNaming(present, resources)
+	}
+	switch len(present) {
+	case 0:
+		return nil, nil
+	case 1:
+		return present[0], nil
+	}
+	return nil, cli.WithHint(cli.Usage("%s has several payers, each with its own budget", project),
+		"choose one with --resource; to see them, run acquired budget list %s", project)
+}
+
+func payersNaming(payers []*pb.Payer, resources []string) []*pb.Payer {
+	return slices.DeleteFunc(slices.Clone(payers), func(payer *pb.Payer) bool {
+		return !slices.ContainsFunc(payer.Resources, func(named string) bool { return slices.Contains(resources, named) })
+	})
+}
+
+// ownPayers returns the payers that the project itself has now, and those that start later.
+func ownPayers(cmd *cobra.Command, g *cli.Globals, name string) (present, later []*pb.Payer, err error) {
 	project, err := cli.ParsePath(name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	c, err := g.Connect(cmd.Context())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer c.Close()
 	res, err := c.Project.Payers(cmd.Context(), &pb.PayersRequest{Project: project})
@@ -90,11 +142,13 @@ func ownPayer(cmd *cobra.Command, g *cli.Globals, name string) (present *pb.Paye
 		switch {
 		case payer.Project != project:
 		case payer.FromUnixNanos > time.Now().Add(time.Minute).UnixNano():
-			return nil, cli.WithHint(cli.Usage("%s has a payer that starts at %s, which a new budget would replace", project, cli.FormatNanos(payer.FromUnixNanos)),
-				"set each period with acquired project payer set --most AMOUNT")
+			later = append(later, payer)
 		default:
-			present = payer
+			isSucceeded := func(earlier *pb.Payer) bool {
+				return earlier.UntilUnixNanos != 0 && earlier.UntilUnixNanos <= payer.FromUnixNanos
+			}
+			present = append(slices.DeleteFunc(present, isSucceeded), payer)
 		}
 	}
-	return present, cli.HintVisible(err)
+	return present, later, cli.HintVisible(err)
 }

@@ -3,7 +3,9 @@ package project
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -20,19 +22,21 @@ var (
 		Use:    "set PROJECT --account ACCOUNT --resource RESOURCE",
 		Short:  "Set the accounts that pay for a project, and its monthly budget",
 		Long: `set names the accounts that pay when a project or its subprojects use the resources. The nearest
-payer applies. It replaces the project's payer and budget from --start on. Earlier usage stays with
-the earlier payer: to pay its debts from another account, use "acquired usage pay".`,
+payer applies. It ends the project's other payers at --start, and lists them. Payers that start after
+--end stay, and a period in the past replaces only that period. Usage that was already counted stays
+with the earlier payer until you run "acquired usage reassign".`,
 		Example: `  acquired project payer set /project/physics --account /account/physics/grant --resource /resource --most 500.00
   acquired project payer set /project/physics --account /account/a --share 56 --account /account/b --share 44 \
-    --resource /resource --start 2027-01-01 --end 2027-12-31`,
+    --resource /resource --start 2027-01-01 --end 2027-12-31
+  acquired project payer set /project/physics --account /account/data --resource /resource/disk --keep-others`,
 		Flags: map[string]string{
 			"account=accounts":   "an account that pays; if repeated without --share, each pays until it is empty, in this order",
 			"share=shares":       "the percentage of every cost that an account pays; give one for each --account",
 			"resource=resources": "a resource that it pays for, including those below it; may be repeated",
+			"keep-others":        "change who pays only for these resources and this period",
 			"most":               "the monthly budget (default: no limit)",
 			"start":              "the start: " + cli.InstantForm + datehelp.Start + " (default: now, or as far back in this month as the project had no payer)",
 		},
-		Says:         "{project} is paid from {accounts} for {resources}[ until {end_unix_nanos}][, with a monthly budget of {most}]; this replaces any other payer and budget from {from_unix_nanos} on",
 		WholeSeconds: true,
 		Hint:         cli.HintVisible,
 	}
@@ -40,9 +44,9 @@ the earlier payer: to pay its debts from another account, use "acquired usage pa
 		Method:       pb.Project_SetPayer_FullMethodName,
 		Use:          "end PROJECT",
 		Short:        "Stop paying for a project; its later usage stays due",
-		Long:         "end ends the payer now, or at --end. It still pays for the usage until then.",
+		Long:         "end ends the project's payers now, or at --end. They still pay for the usage until then.",
+		Flags:        map[string]string{"resource=resources": "end only the payer that was set for this resource; may be repeated (default: all)"},
 		Example:      "  acquired project payer end /project/physics",
-		Says:         "The payer of {project} ends at {from_unix_nanos}; later usage stays due",
 		WholeSeconds: true,
 		Hint:         cli.HintVisible,
 	}
@@ -59,9 +63,65 @@ the earlier payer: to pay its debts from another account, use "acquired usage pa
 )
 
 func payerCommand(g *cli.Globals) *cobra.Command {
-	set, end := &pb.SetPayerRequest{}, &pb.SetPayerRequest{}
 	return cli.Noun("payer", "Manage the accounts that pay for projects, and monthly budgets",
-		endflag.Add(setPayer.With(g, set), &set.EndUnixNanos), endflag.Add(endPayer.With(g, end), &end.EndUnixNanos), listPayers.Command(g))
+		setPayerCommand(g), endPayerCommand(g), listPayers.Command(g))
+}
+
+func setPayerCommand(g *cli.Globals) *cobra.Command {
+	req, verb := &pb.SetPayerRequest{}, setPayer
+	verb.Print = func(w io.Writer, answer proto.Message) {
+		res := answer.(*pb.SetPayerResponse)
+		said := proto.CloneOf(req)
+		said.EndUnixNanos = wholeSeconds(req.EndUnixNanos)
+		const sentence = "{project} is paid from {accounts} for {resources}[ until {end_unix_nanos}][, with a monthly budget of {most}]; this applies from {from_unix_nanos} on"
+		fmt.Fprintln(w, cli.Expand(sentence, res.ProtoReflect(), said.ProtoReflect()))
+		printReplaced(w, res.Replaced)
+		adviseOnReplaced(w, req, res.Replaced)
+		if req.StartUnixNanos != 0 && req.StartUnixNanos < time.Now().UnixNano() {
+			fmt.Fprintln(w, "Usage that was already paid keeps its payer. To move it, use acquired usage reassign.")
+		}
+	}
+	return endflag.Add(verb.With(g, req), &req.EndUnixNanos)
+}
+
+func endPayerCommand(g *cli.Globals) *cobra.Command {
+	req, verb := &pb.SetPayerRequest{}, endPayer
+	verb.Print = func(w io.Writer, answer proto.Message) {
+		sentence := "The payer of {project} ends at {from_unix_nanos}; later usage stays due"
+		if req.KeepOthers {
+			sentence = "The payer of {project} for {resources} ends at {from_unix_nanos}; later usage stays due unless other funds cover it"
+		}
+		fmt.Fprintln(w, cli.Expand(sentence, answer.ProtoReflect(), req.ProtoReflect()))
+		printReplaced(w, answer.(*pb.SetPayerResponse).Replaced)
+	}
+	cmd := endflag.Add(verb.With(g, req), &req.EndUnixNanos)
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		req.KeepOthers = cmd.Flags().Changed("resource")
+		return nil
+	})
+	return cmd
+}
+
+func wholeSeconds(nanos int64) int64 { return nanos - nanos%int64(time.Second) }
+
+func printReplaced(w io.Writer, replaced []*pb.Payer) {
+	for _, payer := range replaced {
+		fmt.Fprintln(w, cli.Expand("No longer paid from {accounts}: {resources} from {from_unix_nanos}[ until {until_unix_nanos}]", payer.ProtoReflect()))
+	}
+}
+
+// adviseOnReplaced says what to do if a new payer does not take over all that it has ended.
+func adviseOnReplaced(w io.Writer, req *pb.SetPayerRequest, replaced []*pb.Payer) {
+	isLeftOut := func(resource string) bool {
+		return !slices.ContainsFunc(req.Resources, func(own string) bool { return strings.HasPrefix(resource+"/", own+"/") })
+	}
+	leavesGap := func(payer *pb.Payer) bool {
+		lastedLonger := req.EndUnixNanos != 0 && (payer.UntilUnixNanos == 0 || payer.UntilUnixNanos > req.EndUnixNanos)
+		return lastedLonger || slices.ContainsFunc(payer.Resources, isLeftOut)
+	}
+	if slices.ContainsFunc(replaced, leavesGap) {
+		fmt.Fprintln(w, "The new payer covers only part of that. To keep the rest, set the earlier payer again, and repeat this command with --keep-others.")
+	}
 }
 
 // printPayers adds a note for each payer with shares.

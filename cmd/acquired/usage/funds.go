@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -53,8 +54,11 @@ plan has no price for the class, the ordinary price applies, as it does for the 
 Check the spelling with "acquired price show". Without CLASS, the project inherits its
 parent's class again. It requires Admin on /resource.`,
 		Example: "  acquired usage class set /project/spin-off external",
-		Says:    "Set the class of {project}[ to {class}], from {from_unix_nanos} on",
-		Hint:    cli.HintVisible,
+		Flags:   map[string]string{"start": "the start: " + cli.InstantForm + datehelp.Start + " (default: now, or the start of this month for a project's first class)"},
+		SaysWith: map[string]string{"start_unix_nanos": "Set the class of {project}[ to {class}], from {from_unix_nanos} on; this replaces any later class\n" +
+			"Usage that was already counted keeps its price. To reprice it, use acquired usage reassign."},
+		Says: "Set the class of {project}[ to {class}], from {from_unix_nanos} on",
+		Hint: cli.HintVisible,
 	}, {
 		Method:       pb.Usage_Classes_FullMethodName,
 		Use:          "list PROJECT",

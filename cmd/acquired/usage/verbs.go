@@ -102,7 +102,7 @@ var verbs = []cli.Verb{{
 	Use:     "set-terms --slack-days DAYS --keep-days DAYS",
 	Short:   "Set when months close, and how long records are kept",
 	Says:    "Months now close {slack_days} days after their end, and records are kept for {keep_days} more days",
-	Long:    "set-terms applies from the current month on. It does not reopen closed months.",
+	Long:    "set-terms applies from the current month on. It does not reopen closed months. A longer retention\nalso applies to the earlier months whose records are still kept.",
 	Example: `  acquired usage set-terms --slack-days 5 --keep-days 400`,
 	Flags: map[string]string{
 		"slack-days": "how many days after its end a month closes, 0 to 31",
