@@ -240,7 +240,12 @@ func TestANewPayerPaysOldDebtsOnlyIfAskedTo(t *testing.T) {
 		e.settle()
 		e.wantBalance("/account/physics", step[1])
 	}
-	e.void(store, "april")
+	void := &pb.VoidUsageRequest{Resource: store, Ids: []string{"april"}, Reason: "a mistake"}
+	_, err := fsmtest.Do(e.Operator, usage.Void, void)
+	wantFault(t, err, fault.Conflict, "/account/old is closed")
+	e.wantBalance("/account/physics", "996.00")
+	void.RefundTo = "/account/physics"
+	fsmtest.Must(e.Operator, usage.Void, void)
 	e.wantBalance("/account/physics", "1001.00") // with the share of the closed account
 }
 

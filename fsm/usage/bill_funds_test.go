@@ -71,7 +71,7 @@ func TestARunningInstanceIsSplitByAssetAndClass(t *testing.T) {
 	e.verify()
 }
 
-func TestAVoidRefundsTheAccountThatPaidTheRecord(t *testing.T) {
+func TestAVoidRefundsThePayerBeforeTheAllocation(t *testing.T) {
 	t.Parallel()
 	e := centre(t)
 	e.account("/account/second", "100.00")
@@ -80,8 +80,8 @@ func TestAVoidRefundsTheAccountThatPaidTheRecord(t *testing.T) {
 	e.spend(10, "03-01", "id=first")
 	e.spend(8, "03-01", "id=second")
 	e.void(store, "first")
-	e.wantAllocations("active 0.00 10.00")
-	e.wantBalance("/account/second", "92.00")
+	e.wantAllocations("active 8.00 2.00")
+	e.wantBalance("/account/second", "100.00")
 	e.verify()
 }
 
@@ -335,7 +335,8 @@ func TestAMonthThatWasFreeStaysSoAfterTheUpgrade(t *testing.T) {
 		Resource: vm, Name: "basic", Metric: "gib-hours", Price: "1", Reason: "typo", FromUnixNanos: monthStart("2026-03"),
 	})
 	e.settle()
-	e.wantBills("2026-03", "744.00 0.00 0.00 USD")
+	e.wantBills("2026-03", "7.44 0.00 0.00 USD") // as when it closed
+	e.wantBalance("/account/cloud", "0.00")
 }
 
 func TestAnAccountsAdminEndsOnlyItsOwnPayer(t *testing.T) {
@@ -374,10 +375,11 @@ func TestAVoidAfterABackdatedRecordRefundsOnce(t *testing.T) {
 	e.pays(physics, "", "/account/third")
 	e.at("2026-03-05T00:00:00Z")
 	e.spend(1, "03-04")
-	e.wantSubmit("counted", "store 2026-03-02T10:00:00Z calls=0") // which makes the maxima stale
+	e.wantSubmit("counted", "store 2026-03-02T10:00:00Z calls=0")
 	e.void(store, "first")
-	e.wantAllocations("active 0.00 10.00")
-	e.wantBalance("/account/second", "95.00")
+	e.wantAllocations("active 6.00 4.00")
+	e.wantBalance("/account/second", "100.00")
+	e.wantBalance("/account/third", "100.00")
 	e.verify()
 }
 

@@ -53,10 +53,13 @@ func headerOf(old *format4.State) item.Header {
 	h := item.Header{Key: old.Bill.Key, Sealed: old.Sealed, Known: old.Known, WhyWrittenOff: old.WhyWrittenOff, IsDividing: true}
 	for _, part := range old.Parts {
 		h.Funds = append(h.Funds, item.Funds{Snapshot: part.Funds, Inherited: part.Inherited})
+		h.Cuts = append(h.Cuts, old.Timeline().ChangesIn(part.Used)...)
 	}
+	slices.Sort(h.Cuts)
+	h.Cuts = slices.Compact(h.Cuts)
 	for i, segment := range old.Segments {
 		from, until := old.SegmentRange(i)
-		for at := from; at == from || at < until; at = calendar.NextDay(at) {
+		for at := from; at == from || at < until; at = nextCut(h.Cuts, at) {
 			h.Stretches = append(h.Stretches, item.Stretch{From: at, Part: segment.Part, Funds: segment.Part})
 		}
 	}
@@ -65,6 +68,14 @@ func headerOf(old *format4.State) item.Header {
 		h.ClosedCharges = old.WithoutCorrections(old.R, old.Charges)
 	}
 	return h
+}
+
+// nextCut returns the first cut or midnight after a time.
+func nextCut(cuts []int64, after int64) int64 {
+	if i, _ := slices.BinarySearch(cuts, after+1); i < len(cuts) {
+		return min(cuts[i], calendar.NextDay(after))
+	}
+	return calendar.NextDay(after)
 }
 
 func undividedKey(b *item.Bill, part uint32) item.Key {

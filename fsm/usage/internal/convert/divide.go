@@ -94,7 +94,7 @@ func (d *division) moveRecord(r *bill.Record, series *bill.Series) {
 }
 
 func (d *division) itemOf(r *bill.Record) *item.Item {
-	key := item.DailyKey(d.Key, r)
+	key := d.DailyKey(r)
 	it := d.Find(key)
 	if it == nil {
 		it = d.Add(item.Item{Key: key, Funds: d.Find(undividedKey(d.Bill, r.Part)).Funds, Time: r.Used()})

@@ -52,7 +52,7 @@ func (c *Counter) itemFor(r *bill.Record, t funds.Timeline) Item {
 	valid, _ := bill.FundsOfRecord(t, r)
 	own := c.positionOf(valid)
 	for r.Item = 1; ; r.Item++ {
-		key := DailyKey(c.header.Key, r)
+		key := c.header.DailyKey(r)
 		it, exists := items.Get(c.tx, key)
 		if !exists {
 			return Item{Key: key, Funds: own, Time: r.Used()}

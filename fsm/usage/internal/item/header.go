@@ -44,6 +44,9 @@ type Header struct {
 	// daily ones. Those up to DividedUntil have been.
 	IsDividing   bool
 	DividedUntil bill.RecordKey
+	// Cuts are the times at which the funds changed, as known at the conversion. They divide converted days,
+	// because format 4 applied backdated funds record by record.
+	Cuts []int64
 }
 
 func (h *Header) fields(f kv.Fields) kv.Fields {
@@ -52,6 +55,7 @@ func (h *Header) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f, &h.Refunds, schema.MaxStored, (*Refund).fields)
 	f = kv.List(f, &h.Stretches, schema.MaxStored, (*Stretch).fields).Int(&h.Sealed, &h.Known)
 	f = kv.List(f.Bool(&h.IsClosed), &h.ClosedCharges, schema.MaxStored, chargeFields)
+	f = kv.List(f, &h.Cuts, schema.MaxStored, func(at *int64, f kv.Fields) kv.Fields { return f.Int(at) })
 	return f.Text(&h.WhyWrittenOff).With(h.explanation.fields).Bool(&h.IsDividing).With(h.DividedUntil.Fields)
 }
 
@@ -79,7 +83,20 @@ func (h *Header) KeyOf(r *bill.Record) Key {
 	if r.Item == 0 && r.Key.Compare(h.DividedUntil) > 0 {
 		return Key{Bill: h.Key, Part: r.Part, Kind: Undivided}
 	}
-	return DailyKey(h.Key, r)
+	return h.DailyKey(r)
+}
+
+// DailyKey returns the key of the item for a record's days. A record from before format 5 names no item, so
+// its key follows from its part and its times.
+func (h *Header) DailyKey(r *bill.Record) Key {
+	start := max(r.Start, r.Key.End-maxDays*calendar.Day)
+	k := Key{Bill: h.Key, Part: NoPart, Kind: Recorded, LastDay: dayOf(r.Key.End), FirstDay: dayOf(start), Serial: r.Item}
+	if r.Item == 0 {
+		beforeStart, _ := slices.BinarySearch(h.Cuts, r.Start+1)
+		beforeEnd, _ := slices.BinarySearch(h.Cuts, r.Key.End+1)
+		k.Part, k.Serial = r.Part, uint32(beforeEnd*(len(h.Cuts)+1)+beforeStart)
+	}
+	return k
 }
 
 // Funds are the own funds of some items.
@@ -138,6 +155,9 @@ func (h *Header) HasFreeFunds() bool {
 func (h Header) WasCharged() bool {
 	return slices.ContainsFunc(h.Funds, func(own Funds) bool { return own.IsCharged() })
 }
+
+// IsFree reports whether the bill has usage, and none of it was ever charged.
+func (h Header) IsFree() bool { return len(h.Funds) > 0 && !h.WasCharged() }
 
 // OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
 func (h *Header) OnlyTariff() (only plan.Tariff, ok bool) {

@@ -111,16 +111,6 @@ func itemsOf(r kv.Reader, key schema.BillKey) iter.Seq[Item] {
 // maxDays bounds the number of items: records that are longer than this share theirs.
 const maxDays = 62
 
-// DailyKey returns the key of the item for a record's days.
-func DailyKey(key schema.BillKey, r *bill.Record) Key {
-	start := max(r.Start, r.Key.End-maxDays*calendar.Day)
-	k := Key{Bill: key, Part: NoPart, Kind: Recorded, LastDay: dayOf(r.Key.End), FirstDay: dayOf(start), Serial: r.Item}
-	if r.Item == 0 {
-		k.Part = r.Part
-	}
-	return k
-}
-
 func dayOf(nanos int64) uint32 { return uint32(nanos / calendar.Day) }
 
 func compareTimes(a, b schema.TimeRange) int {

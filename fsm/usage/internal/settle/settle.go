@@ -109,7 +109,11 @@ func (run *Run) Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.Bil
 
 // wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.
 func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
-	if tx.Format >= item.Format && item.HasHeader(tx, b.Key) || tx.Format >= 4 && format4.Breakdowns.Ref(tx, b.Key) != nil {
+	if tx.Format >= item.Format && item.HasHeader(tx, b.Key) {
+		mayBecomeCharged := tx.Time <= schema.ClosesAt(tx, b.Key.Month) && item.HeaderOf(tx, b.Key).IsFree()
+		return mayBecomeCharged || b.HasOldCredit(tx) && Open(tx, b).IsNegative()
+	}
+	if tx.Format >= 4 && format4.Breakdowns.Ref(tx, b.Key) != nil {
 		return false
 	}
 	return b.HasOldCredit(tx) || !b.HasPayer() && tx.Time <= schema.ClosesAt(tx, b.Key.Month)
