@@ -44,6 +44,9 @@ var plantFundsError = command.Define(&usage.Commands, "usage.plant_funds_error",
 			err = ledger.Release(tx, a.CopyHolds()[0].Name, cent)
 		case "miscounted budget":
 			budget.Unspend(tx, cent)
+		case "wrong account in a budget":
+			budget.Unspend(tx, cent)
+			budget.SpendFrom(tx, a.CopyHolds()[0].Account, cent)
 		case "lost budget":
 			funds.Spendings.Delete(tx.Tx, budget.BudgetKey)
 		case "unrecorded payment":

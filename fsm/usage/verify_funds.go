@@ -16,6 +16,12 @@ type fundsVerifier struct {
 	*verifier
 	budgets  schema.Tally[budgetOfProject]
 	accounts schema.Tally[command.ID]
+	spenders schema.Tally[accountInBudget]
+}
+
+type accountInBudget struct {
+	budget  budgetOfProject
+	account command.ID
 }
 
 // budgetOfProject tells the budget of a project from that of an earlier one with the same path.
@@ -42,12 +48,14 @@ func (f *verifier) verifyFunds() {
 
 func (f *fundsVerifier) addPayment(account command.ID, of tree.Ref, month int64, asset string, amount *big.Int) {
 	f.accounts.Add(account, amount)
-	f.addToBudget(of, month, asset, amount)
+	f.addToBudget(account, of, month, asset, amount)
 }
 
-func (f *fundsVerifier) addToBudget(of tree.Ref, at int64, asset string, amount *big.Int) {
+func (f *fundsVerifier) addToBudget(account command.ID, of tree.Ref, at int64, asset string, amount *big.Int) {
 	if of.Born != 0 {
-		f.budgets.Add(budgetOfProject{funds.BudgetAt(of.Path, at, asset), of.Born}, amount)
+		budget := budgetOfProject{funds.BudgetAt(of.Path, at, asset), of.Born}
+		f.budgets.Add(budget, amount)
+		f.spenders.Add(accountInBudget{budget, account}, amount)
 	}
 }
 
@@ -65,7 +73,7 @@ func (f *fundsVerifier) compareHolds() {
 				h.Name, h.Remaining.Format(scale), h.Asset, schema.FormatSigned(claimed.Amount, scale))
 		}
 		if claimed.Budget != "" {
-			f.addToBudget(tree.RefTo(f.v, claimed.Budget), claimed.Month, h.Asset, claimed.Amount)
+			f.addToBudget(h.DebitID, tree.RefTo(f.v, claimed.Budget), claimed.Month, h.Asset, claimed.Amount)
 		}
 	}
 	for _, hooks := range f.v.Hooks {
@@ -98,6 +106,21 @@ func (f *fundsVerifier) compareBudgets() {
 			scale := ledger.ScaleOf(f.v, b.Asset)
 			f.addFinding("the budget of %s for %s counts %s %s, and its payments and holds have %s",
 				b.Payer, schema.MonthName(b.Month), counted.Format(scale), b.Asset, schema.FormatSigned(want, scale))
+			continue
+		}
+		f.compareSpenders(b)
+	}
+}
+
+// compareSpenders accepts a count that is too small, because accounts were not told apart before format 5.
+func (f *fundsVerifier) compareSpenders(b budgetOfProject) {
+	row, _ := funds.Spendings.Get(f.v, b.BudgetKey)
+	for _, counted := range row.Accounts {
+		want := schema.OrZero(f.spenders.Sums[accountInBudget{b, counted.Account}])
+		if counted.Asset == b.Asset && counted.Amount.Big().Cmp(want) > 0 {
+			scale := ledger.ScaleOf(f.v, b.Asset)
+			f.addFinding("the budget of %s for %s counts %s %s for an account whose payments and holds have %s",
+				b.Payer, schema.MonthName(b.Month), counted.Amount.Format(scale), b.Asset, schema.FormatSigned(want, scale))
 		}
 	}
 }

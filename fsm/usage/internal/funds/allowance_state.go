@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/notify"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/plan"
@@ -181,6 +182,17 @@ func (state *AllowanceState) MayPay(accounts []project.Paying, used schema.TimeR
 	hasAllocation := slices.ContainsFunc(state.Funds.allocations, func(a Allocation) bool { return used.Overlaps(a.Start, a.End) })
 	hasPayer := len(payer.Accounts) > 0 && used.Overlaps(payer.From, payer.Until)
 	return hasAccount || hasAllocation || hasPayer
+}
+
+// IsPaidSeparately reports whether a month's usage of another resource, which was charged to some accounts,
+// belongs to a payer beside the present funds. Its debts do not keep jobs from starting.
+func (state *AllowanceState) IsPaidSeparately(r kv.Reader, resource path.Path, month int64, accounts []project.Paying) bool {
+	if resource == state.ResourcePath || len(accounts) == 0 {
+		return false
+	}
+	hasAccount := slices.ContainsFunc(accounts, func(a project.Paying) bool { return slices.Contains(state.Funds.payer.Accounts, a) })
+	hasAllocation := slices.ContainsFunc(state.Funds.allocations, func(a Allocation) bool { return a.Covers(r, resource) })
+	return !hasAccount && !hasAllocation && BudgetKey{month, state.ProjectPath}.HasSeparatePayers(r)
 }
 
 // Describe returns the allowance in the connector's measure.

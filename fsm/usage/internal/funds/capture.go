@@ -156,7 +156,7 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cau
 		}
 		p.Amount = schema.SubOrZero(p.Amount, part)
 		if p.Of.Find(tx) != nil {
-			BudgetAt(p.Of.Path, p.Month, c.Asset).Unspend(tx, part)
+			BudgetAt(p.Of.Path, p.Month, c.Asset).UnspendFrom(tx, p.Account, part)
 		}
 		UpdateAllocationOf(tx, p.Account)
 		if c.Purpose.Project.Born != 0 {

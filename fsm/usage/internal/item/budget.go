@@ -26,7 +26,7 @@ func (b *Bill) setBudgets(sources []fill.Source) (spentElsewhere schema.Amounts)
 			paid.Add(p.Source, p.Paid.Sum())
 		}
 	}
-	var budgets []funds.MonthlyBudget
+	counts := make(map[int]int) // each source's position in spentElsewhere
 	for i := range b.Sources {
 		payer := &b.Sources[i]
 		if payer.Kind != fill.Payer {
@@ -36,17 +36,44 @@ func (b *Bill) setBudgets(sources []fill.Source) (spentElsewhere schema.Amounts)
 		if !isKnown {
 			limit = payer.Budget
 		}
-		budget := b.budgetOf(payer)
-		k := slices.Index(budgets, budget)
-		if k < 0 {
-			k = len(budgets)
-			budgets = append(budgets, budget)
-			spentElsewhere = append(spentElsewhere, budget.Used(b.r).Big())
+		k, isCounted := counts[i]
+		if !isCounted {
+			k = len(spentElsewhere)
+			sharing, accounts := b.sharingBudgetWith(i)
+			for _, other := range sharing {
+				counts[other] = k
+			}
+			spentElsewhere = append(spentElsewhere, b.budgetOf(payer).UsedBy(b.r, accounts).Big())
 		}
 		sources[i].Budget, sources[i].Limit = k, limit.Big()
 		spentElsewhere[k] = schema.Sub(spentElsewhere[k], paid.Total(i))
 	}
 	return spentElsewhere
+}
+
+// sharingBudgetWith returns the payers whose payments count together with those of a payer, and their accounts.
+// In a month with separate payers, these are only the ones that are connected to it by common accounts.
+func (b *Bill) sharingBudgetWith(source int) (sharing []int, accounts []project.Paying) {
+	budget := b.budgetOf(&b.Sources[source])
+	areSeparate := budget.HasSeparatePayers(b.r)
+	sharing = []int{source}
+	isSharing := map[int]bool{source: true}
+	for next := 0; next < len(sharing); next++ {
+		own := b.Sources[sharing[next]].Accounts
+		isOwn := func(account project.Paying) bool { return slices.Contains(own, account) }
+		accounts = append(accounts, own...)
+		for i := range b.Sources {
+			other := &b.Sources[i]
+			if isSharing[i] || other.Kind != fill.Payer || b.budgetOf(other) != budget {
+				continue
+			}
+			if !areSeparate || slices.ContainsFunc(other.Accounts, isOwn) {
+				isSharing[i] = true
+				sharing = append(sharing, i)
+			}
+		}
+	}
+	return sharing, accounts
 }
 
 // releaseBudgetOf stops counting a captured amount for the month of its reservation. It then counts for

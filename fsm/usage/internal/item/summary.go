@@ -125,7 +125,7 @@ func (b *Bill) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int) 
 			continue
 		}
 		paid.Add(paid, it.Paid())
-		if it.Due().Sign() > 0 && state.MayPay(own.Accounts, it.Time) {
+		if it.Due().Sign() > 0 && state.MayPay(own.Accounts, it.Time) && !state.IsPaidSeparately(b.r, b.Row.ResourcePath, b.Key.Month, own.Accounts) {
 			due.Add(due, it.Due())
 		}
 	}
