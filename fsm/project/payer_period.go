@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -55,17 +56,27 @@ func OwnPayersFor(r kv.Reader, project, resource path.Path) []Payer {
 	if !overlap {
 		return periods
 	}
+	empty, periods := partition(periods, func(one Payer) bool { return one.isEmpty() })
 	slices.SortStableFunc(periods, func(a, b Payer) int { return cmp.Compare(a.closeness(resource), b.closeness(resource)) })
-	var paying, spare []Payer
+	var paying []Payer
 	for _, closer := range periods {
-		rest := spare[:0]
-		for _, one := range paying {
-			rest = one.appendOutside(rest, closer.From, closer.end())
-		}
-		paying, spare = append(rest, closer), paying
+		paying = overlay(paying, closer)
 	}
+	paying = append(empty, paying...)
 	sortByStart(paying)
 	return paying
+}
+
+// overlay inserts a period into sorted ones that do not overlap, which give way to it.
+func overlay(periods []Payer, top Payer) []Payer {
+	first := sort.Search(len(periods), func(i int) bool { return periods[i].end() > top.From })
+	after := sort.Search(len(periods), func(i int) bool { return periods[i].From >= top.end() })
+	parts := []Payer{top}
+	for _, covered := range periods[first:after] {
+		parts = covered.appendOutside(parts, top.From, top.end())
+	}
+	sortByStart(parts)
+	return slices.Replace(periods, first, after, parts...)
 }
 
 // closeness returns the length of the longest of the payer's resources that covers a resource, or 0.
