@@ -185,9 +185,10 @@ func TestTheRenewButtonFollowsTheLink(t *testing.T) {
 		c, must := startMeteredCentre(t), check(t)
 		api, manager := c.Operator(), logIn(t, c.Cluster, "/user/manager")
 		must(api.Project.Create(t.Context(), &pb.CreateProjectRequest{Path: "/project/q", Manager: "/user/manager"}))
+		admin := logIn(t, c.Cluster, "/user/admin")
 		award, workshop := c.grant("/project/q", "50", -100, 20), c.grant("/project/q", "1", -60, 120)
 		for renews, buttons := range map[string]int{"none": 2, award: 1} {
-			must(api.Allocation.Change(t.Context(), &pb.ChangeAllocationRequest{Allocation: workshop, Renews: renews}))
+			admin.submit(admin.get("/do/link-allocation?project=/project/q&allocation="+workshop), "renews", renews).says(t, "Changed allocation")
 			page := manager.get("/projects/q")
 			if got := strings.Count(page.html, ">Renew</a>"); got != buttons {
 				t.Errorf("the workshop renews %s: %d Renew buttons, want %d", renews, got, buttons)
