@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Bill is the items of a bill, in the order in which they are paid. Sources, accounts and budgets are
+// Bill is the items of a bill, in the order in which they are paid. Sources and accounts are
 // named by their positions.
 type Bill struct {
 	Sources []Source
@@ -34,9 +34,12 @@ type Source struct {
 	Accounts []int
 	// Shares has the weight of each account. It is empty if they pay in turn.
 	Shares schema.Amounts
-	// A Payer pays until the use of its Budget reaches its Limit.
-	Budget int
-	Limit  *big.Int
+	// Owner identifies the project that has the allocation or the payer.
+	Owner uint64
+	// Budget is what a Payer's budget leaves for this bill, and may be negative. What the owner's payers
+	// have paid from the Counted accounts uses it up.
+	Budget  *big.Int
+	Counted []int
 }
 
 // Item is a cost, with the sources that may pay it, in order.

@@ -13,8 +13,14 @@ type draft struct {
 	Bill
 	// assigned has what each account of each source with shares has paid or owes.
 	assigned []schema.Amounts
-	// spent has what the items count against each budget.
-	spent schema.Tally[int]
+	// spent has what the items count against budgets.
+	spent schema.Tally[spender]
+}
+
+// spender is an account in the payers of a project.
+type spender struct {
+	owner   uint64
+	account int
 }
 
 func newDraft(b Bill) *draft {
@@ -36,7 +42,9 @@ func newDraft(b Bill) *draft {
 func (d *draft) count(p Payment, operation func(a, b *big.Int) *big.Int) {
 	source := &d.Sources[p.Source]
 	if source.Kind == Payer {
-		d.spent.Add(source.Budget, operation(nil, p.Paid.Sum()))
+		for j, account := range source.Accounts {
+			d.spent.Add(spender{source.Owner, account}, operation(nil, p.Paid[j]))
+		}
 	}
 	assigned := d.assigned[p.Source]
 	for j := range assigned {

@@ -9,27 +9,30 @@ import (
 
 // Money is what is available to pay a bill, beside what it has released.
 type Money struct {
-	Accounts []Account
-	// SpentElsewhere has the use of each budget, without the items of this bill.
-	SpentElsewhere schema.Amounts
+	// Free has the money in each account.
+	Free  schema.Amounts
+	Holds []Hold
 	// ReleasedNeedsNoBudget lets an account pay again what it had paid before a reassignment.
 	ReleasedNeedsNoBudget bool
 }
 
-// Account is the money in an account.
-type Account struct {
-	// Held is reserved for the bill's resource. It pays before Free, and needs no budget.
-	Held, Free *big.Int
-	// IsHeldInBudget says that SpentElsewhere includes Held.
-	IsHeldInBudget bool
+// Hold is money that a project has reserved for the bill's resource. Only that project's sources use it.
+// It pays before free money, and needs no budget.
+type Hold struct {
+	Name    string
+	Owner   uint64
+	Account int
+	Amount  *big.Int
+	// IsInBudget says that it already counts against the budget of the bill's month.
+	IsInBudget bool
 }
 
-// Fill covers what is due of a trimmed bill, item by item. It returns the new bill, and how much it took
-// from each account. Filling the result with the remaining money changes nothing.
-func Fill(b Bill, money Money) (filled Bill, taken schema.Amounts) {
-	money.Accounts = slices.Clone(money.Accounts)
-	money.SpentElsewhere = slices.Clone(money.SpentElsewhere)
-	f := &filler{draft: newDraft(b), Money: money, taken: Zeros(len(money.Accounts))}
+// Fill covers what is due of a trimmed bill, item by item. It returns the new bill, and the money that is
+// left. Filling the one with the other changes nothing.
+func Fill(b Bill, money Money) (filled Bill, left Money) {
+	money.Free = slices.Clone(money.Free)
+	money.Holds = slices.Clone(money.Holds)
+	f := &filler{draft: newDraft(b), Money: money}
 	// Taking over releases money, which earlier items may need. It ends because each time an amount moves
 	// to funds that come earlier.
 	for again := true; again; {
@@ -39,13 +42,12 @@ func Fill(b Bill, money Money) (filled Bill, taken schema.Amounts) {
 		}
 		again = f.tookOver
 	}
-	return f.Bill, f.taken
+	return f.Bill, f.Money
 }
 
 type filler struct {
 	*draft
 	Money
-	taken    schema.Amounts
 	tookOver bool
 }
 
@@ -92,10 +94,12 @@ func (f *filler) takeOver(it *Item, allocation int) {
 
 func (f *filler) payInTurn(it *Item, source int) {
 	for j := range f.Sources[source].Accounts {
-		f.payWithoutBudget(it, source, j, it.Due(), false)
+		if !f.ReleasedNeedsNoBudget { // a later account's hold must not replace what an earlier one had paid
+			f.payWithoutBudget(it, source, j, it.Due())
+		}
 	}
 	for j := range f.Sources[source].Accounts {
-		f.payWithoutBudget(it, source, j, it.Due(), f.ReleasedNeedsNoBudget)
+		f.payWithoutBudget(it, source, j, it.Due())
 		f.payWithinBudget(it, source, j, it.Due())
 	}
 }
@@ -103,7 +107,7 @@ func (f *filler) payInTurn(it *Item, source int) {
 func (f *filler) payInShares(it *Item, source int) {
 	f.assignDue(it, source)
 	for j, owed := range f.paymentBy(it, source).Owed {
-		f.payWithoutBudget(it, source, j, owed, f.ReleasedNeedsNoBudget)
+		f.payWithoutBudget(it, source, j, owed)
 	}
 	// A small budget limits all shares alike, unless an account cannot use its part of it.
 	owed := f.paymentBy(it, source).Owed
@@ -115,18 +119,23 @@ func (f *filler) payInShares(it *Item, source int) {
 	}
 }
 
-// payWithoutBudget pays up to an amount from what is held in the source's jth account, and optionally from
-// its released money.
-func (f *filler) payWithoutBudget(it *Item, source, j int, amount *big.Int, withReleased bool) {
-	s := &f.Sources[source]
-	account := s.Accounts[j]
-	paid := withdraw(&f.Accounts[account].Held, amount)
-	f.taken[account] = schema.Add(f.taken[account], paid)
-	if s.Kind == Payer && f.Accounts[account].IsHeldInBudget {
-		f.SpentElsewhere[s.Budget] = schema.Sub(f.SpentElsewhere[s.Budget], paid)
+// payWithoutBudget pays up to an amount with the money of the source's jth account that needs no budget.
+func (f *filler) payWithoutBudget(it *Item, source, j int, amount *big.Int) {
+	from := spender{f.Sources[source].Owner, f.Sources[source].Accounts[j]}
+	paid := new(big.Int)
+	if f.ReleasedNeedsNoBudget {
+		paid = withdraw(&f.Released[from.account], amount)
 	}
-	if withReleased {
-		paid = schema.Add(paid, withdraw(&f.Released[account], schema.Sub(amount, paid)))
+	for i := range f.Holds {
+		hold := &f.Holds[i]
+		if hold.Owner != from.owner || hold.Account != from.account {
+			continue
+		}
+		part := withdraw(&hold.Amount, schema.Sub(amount, paid))
+		paid = schema.Add(paid, part)
+		if hold.IsInBudget {
+			f.spent.Add(from, schema.Sub(nil, part))
+		}
 	}
 	f.cover(it, source, j, paid)
 }
@@ -136,8 +145,7 @@ func (f *filler) payWithinBudget(it *Item, source, j int, amount *big.Int) {
 	account := f.Sources[source].Accounts[j]
 	amount = f.limitToBudget(source, amount)
 	released := withdraw(&f.Released[account], amount)
-	free := withdraw(&f.Accounts[account].Free, schema.Sub(amount, released))
-	f.taken[account] = schema.Add(f.taken[account], free)
+	free := withdraw(&f.Free[account], schema.Sub(amount, released))
 	f.cover(it, source, j, schema.Add(released, free))
 }
 
@@ -146,8 +154,11 @@ func (f *filler) limitToBudget(source int, amount *big.Int) *big.Int {
 	if s.Kind != Payer {
 		return amount
 	}
-	used := schema.Add(f.SpentElsewhere[s.Budget], f.spent.Total(s.Budget))
-	return schema.Min(amount, schema.AtLeastZero(schema.Sub(s.Limit, used)))
+	left := new(big.Int).Set(s.Budget)
+	for _, account := range s.Counted {
+		left.Sub(left, f.spent.Total(spender{s.Owner, account}))
+	}
+	return schema.Min(amount, schema.AtLeastZero(left))
 }
 
 // cover records a payment by the source's jth account.

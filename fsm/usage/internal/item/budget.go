@@ -17,18 +17,11 @@ func (b *Bill) budgetOf(payer *Source) funds.MonthlyBudget {
 	return funds.BudgetAt(payer.Of.Path, b.Key.Month, payer.Asset)
 }
 
-// setBudgets gives each payer its budget and limit, and returns the use of each budget without this bill.
-// The limit is that of the latest payer with the same accounts, so raising it pays what it held back.
-func (b *Bill) setBudgets(sources []fill.Source) (spentElsewhere schema.Amounts) {
-	var paid schema.Tally[int]
-	for _, it := range b.Items {
-		for _, p := range cmp.Or(b.stored[it.Key], &Item{}).Payments {
-			paid.Add(p.Source, p.Paid.Sum())
-		}
-	}
-	counts := make(map[int]int) // each source's position in spentElsewhere
+// setBudgets tells each payer what its budget leaves for this bill. The budget is that of the latest payer
+// with the same accounts, so raising it pays what it held back.
+func (b *Bill) setBudgets(in fillInput) {
 	for i := range b.Sources {
-		payer := &b.Sources[i]
+		payer, source := &b.Sources[i], &in.Sources[i]
 		if payer.Kind != fill.Payer {
 			continue
 		}
@@ -36,44 +29,35 @@ func (b *Bill) setBudgets(sources []fill.Source) (spentElsewhere schema.Amounts)
 		if !isKnown {
 			limit = payer.Budget
 		}
-		k, isCounted := counts[i]
-		if !isCounted {
-			k = len(spentElsewhere)
-			sharing, accounts := b.sharingBudgetWith(i)
-			for _, other := range sharing {
-				counts[other] = k
-			}
-			spentElsewhere = append(spentElsewhere, b.budgetOf(payer).UsedBy(b.r, accounts).Big())
+		source.Budget = limit.Big()
+		if limit == money.Max {
+			continue
 		}
-		sources[i].Budget, sources[i].Limit = k, limit.Big()
-		spentElsewhere[k] = schema.Sub(spentElsewhere[k], paid.Total(i))
+		budget := b.budgetOf(payer)
+		isShared := !budget.HasSeparatePayers(b.r)
+		for k, a := range in.accounts {
+			if isShared && a.asset == payer.Asset || slices.Contains(source.Accounts, k) {
+				source.Counted = append(source.Counted, k)
+			}
+		}
+		paid := b.paidAsPayerOf(source.Owner, in.Sources)
+		spentElsewhere := schema.Sub(budget.UsedBy(b.r, payer.Accounts).Big(), paid.Total(source.Counted...))
+		source.Budget = schema.Sub(source.Budget, spentElsewhere)
 	}
-	return spentElsewhere
 }
 
-// sharingBudgetWith returns the payers whose payments count together with those of a payer, and their accounts.
-// In a month with separate payers, these are only the ones that are connected to it by common accounts.
-func (b *Bill) sharingBudgetWith(source int) (sharing []int, accounts []project.Paying) {
-	budget := b.budgetOf(&b.Sources[source])
-	areSeparate := budget.HasSeparatePayers(b.r)
-	sharing = []int{source}
-	isSharing := map[int]bool{source: true}
-	for next := 0; next < len(sharing); next++ {
-		own := b.Sources[sharing[next]].Accounts
-		isOwn := func(account project.Paying) bool { return slices.Contains(own, account) }
-		accounts = append(accounts, own...)
-		for i := range b.Sources {
-			other := &b.Sources[i]
-			if isSharing[i] || other.Kind != fill.Payer || b.budgetOf(other) != budget {
-				continue
-			}
-			if !areSeparate || slices.ContainsFunc(other.Accounts, isOwn) {
-				isSharing[i] = true
-				sharing = append(sharing, i)
+// paidAsPayerOf returns what each account has paid for a project's payers, as their budgets have counted it.
+func (b *Bill) paidAsPayerOf(owner uint64, sources []fill.Source) (paid schema.Tally[int]) {
+	for _, it := range b.Items {
+		for _, p := range cmp.Or(b.stored[it.Key], &Item{}).Payments {
+			if source := &sources[p.Source]; source.Kind == fill.Payer && source.Owner == owner {
+				for j, account := range source.Accounts {
+					paid.Add(account, p.Paid[j])
+				}
 			}
 		}
 	}
-	return sharing, accounts
+	return paid
 }
 
 // releaseBudgetOf stops counting a captured amount for the month of its reservation. It then counts for

@@ -31,7 +31,7 @@ func (b *Bill) fillInput() fillInput {
 	}
 	positions := make(map[project.Paying]int)
 	for _, s := range b.Sources {
-		source := fill.Source{Kind: s.Kind}
+		source := fill.Source{Kind: s.Kind, Owner: s.Of.Born}
 		if len(s.Shares) > 0 {
 			source.Shares = schema.WeightsOf(s.Shares)
 		}

@@ -24,7 +24,14 @@ func (b *Bill) NewPosting(kind posting.Kind, asset string, amount *big.Int) post
 func (s *settlement) postMoves(changes []paymentChange, owedBefore []Refund) {
 	for i, a := range s.in.accounts {
 		m := &s.moves[i]
-		byMonth := s.divideByMonth(a.Paying, schema.Sub(m.collected(), m.refunded), changes)
+		net := schema.Sub(m.collected(), m.refunded)
+		if m.refunded != nil && m.refundedTo != a.Paying { // a frozen account can still pay from a hold
+			p := s.NewPosting(posting.Payment, a.asset, m.collected())
+			p.Account, p.Step = a.Paying, m.lastStep
+			s.cause.Post(s.tx, p)
+			net = schema.Sub(nil, m.refunded)
+		}
+		byMonth := s.divideByMonth(a.Paying, net, changes)
 		for _, month := range byMonth.Keys {
 			p := s.NewPosting(posting.Payment, a.asset, byMonth.Sums[month])
 			p.UsageMonth, p.Step = month, m.lastStep

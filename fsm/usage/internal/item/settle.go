@@ -22,8 +22,9 @@ type settlement struct {
 	cause *posting.Cause
 	in    fillInput
 	money fill.Money
-	// moves has an element for each account.
-	moves []move
+	// moves has an element for each account, and captured for each hold.
+	moves    []move
+	captured schema.Amounts
 }
 
 // move is what a settlement has done with an account.
@@ -55,7 +56,9 @@ func (b *Bill) beginSettlement(tx *command.Tx, cause *posting.Cause) *settlement
 	s := &settlement{Bill: b, tx: tx, cause: cause, in: b.fillInput()}
 	s.in.Bill = fill.Trim(s.in.Bill)
 	s.moves = make([]move, len(s.in.accounts))
-	s.findMoney()
+	b.setBudgets(s.in)
+	s.money = b.findMoney(s.in.accounts)
+	s.captured = fill.Zeros(len(s.money.Holds))
 	return s
 }
 
@@ -93,9 +96,16 @@ func (b *Bill) isProjectRemoved() bool {
 func (s *settlement) fillAndCollect() fill.Bill {
 	for {
 		kv.MeterOf(s.tx).Charge(workOfItem * len(s.Items))
-		result, taken := fill.Fill(s.in.Bill, s.money)
-		if !s.collectAll(taken, result.Released) {
+		result, left := fill.Fill(s.in.Bill, s.money)
+		var taken schema.Amounts
+		for i, free := range s.money.Free {
+			taken = append(taken, schema.Sub(free, left.Free[i]))
+		}
+		if !s.collectAll(taken, result.Released) || !s.captureAll(left.Holds) {
 			continue
+		}
+		for k, hold := range s.money.Holds {
+			taken[hold.Account] = schema.Add(taken[hold.Account], schema.Sub(hold.Amount, left.Holds[k].Amount))
 		}
 		for i := range taken {
 			result.Released[i] = schema.Add(result.Released[i], schema.Sub(s.moves[i].collected(), taken[i]))
@@ -109,15 +119,30 @@ func (s *settlement) collectAll(taken, released schema.Amounts) bool {
 	for _, i := range s.collectionOrder(taken) {
 		m := &s.moves[i]
 		needed := schema.Sub(taken[i], released[i])
-		if needed.Cmp(m.collected()) > 0 {
-			s.collect(i, schema.Sub(needed, m.collected()))
+		if needed.Cmp(schema.OrZero(m.transferred)) > 0 {
+			s.collect(i, schema.Sub(needed, m.transferred))
 		}
-		if needed.Cmp(m.collected()) > 0 {
-			s.money.Accounts[i].Held = schema.OrZero(m.captured)
-			s.money.Accounts[i].Free = schema.OrZero(m.transferred)
+		if needed.Cmp(schema.OrZero(m.transferred)) > 0 {
+			s.money.Free[i] = schema.OrZero(m.transferred)
 			m.fellShort = true
 			return false
 		}
+	}
+	return true
+}
+
+// captureAll pays from the holds until they have what is left. It returns false as soon as one is refused.
+func (s *settlement) captureAll(left []fill.Hold) bool {
+	for k, hold := range s.money.Holds {
+		needed := schema.Sub(hold.Amount, left[k].Amount)
+		if needed.Cmp(s.captured[k]) <= 0 {
+			continue
+		}
+		if !s.capture(hold, schema.Sub(needed, s.captured[k])) {
+			s.money.Holds[k].Amount = s.captured[k]
+			return false
+		}
+		s.captured[k] = needed
 	}
 	return true
 }

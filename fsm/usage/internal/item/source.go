@@ -116,7 +116,9 @@ func (b *Bill) ownSources(own *Funds) (sources []datedSource) {
 		return cmp.Or(schema.CompareBool(x.Cancelled, y.Cancelled), cmp.Compare(x.End, y.End))
 	})
 	for _, a := range allocations {
-		sources = append(sources, datedSource{b.AddSource(AllocationSource(a)), a.Start, a.End})
+		if a.Start < a.End { // or else it was cancelled before it began
+			sources = append(sources, datedSource{b.AddSource(AllocationSource(a)), a.Start, a.End})
+		}
 	}
 	if len(own.Accounts) > 0 {
 		sources = append(sources, datedSource{source: b.AddSource(own.Payer())})

@@ -135,15 +135,13 @@ func (b *Bill) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int) 
 // FallsShort reports whether the next settlement is expected to leave a debt.
 func (b *Bill) FallsShort() bool {
 	in := b.fillInput()
-	available := fill.Money{SpentElsewhere: b.setBudgets(in.Sources)}
-	for _, a := range in.accounts {
-		free := funds.AmountsOf(b.r, a.Paying, b.now).Reservable.Big()
-		if a.allocation != 0 {
-			free = b.mostFromAllocation(a.allocation)
+	b.setBudgets(in)
+	available := b.findMoney(in.accounts)
+	for i, a := range in.accounts {
+		if a.allocation == 0 {
+			available.Free[i] = funds.AmountsOf(b.r, a.Paying, b.now).Reservable.Big()
 		}
-		available.Accounts = append(available.Accounts, fill.Account{Held: new(big.Int), Free: free})
 	}
-	b.addHolds(in.accounts, available.Accounts)
 	result, _ := fill.Fill(in.Bill, available)
 	return slices.ContainsFunc(result.Items, func(it fill.Item) bool { return it.Due().Sign() > 0 })
 }

@@ -16,24 +16,20 @@ import (
 
 // This file is where a settlement meets the ledger.
 
-// findMoney lists what the accounts may be able to pay. A removed project pays nothing more.
-func (s *settlement) findMoney() {
-	s.money.SpentElsewhere = s.setBudgets(s.in.Sources)
-	mayPay := !s.isProjectRemoved()
-	for _, a := range s.in.accounts {
-		found := fill.Account{Held: new(big.Int), Free: new(big.Int)}
-		switch {
-		case !mayPay:
-		case a.allocation != 0:
-			found.Free = s.mostFromAllocation(a.allocation)
-		default:
-			found.Free = money.Max.Big()
+// findMoney returns the most that the accounts can pay. A removed project pays nothing more.
+func (b *Bill) findMoney(accounts []account) fill.Money {
+	found := fill.Money{Free: fill.Zeros(len(accounts))}
+	if b.isProjectRemoved() {
+		return found
+	}
+	for i, a := range accounts {
+		found.Free[i] = money.Max.Big()
+		if a.allocation != 0 {
+			found.Free[i] = b.mostFromAllocation(a.allocation)
 		}
-		s.money.Accounts = append(s.money.Accounts, found)
 	}
-	if mayPay {
-		s.addHolds(s.in.accounts, s.money.Accounts)
-	}
+	found.Holds = b.findHolds(accounts)
+	return found
 }
 
 // mostFromAllocation includes the remainder that an ended allocation may be able to reclaim.
@@ -64,26 +60,25 @@ func (b *Bill) allowances() (all []funds.Allowance) {
 	return all
 }
 
-func (b *Bill) addHolds(accounts []account, to []fill.Account) {
+func (b *Bill) findHolds(accounts []account) (found []fill.Hold) {
 	for _, allowance := range b.allowances() {
 		for _, hold := range allowance.CopyHolds() {
 			if i := slices.IndexFunc(accounts, func(a account) bool { return a.Paying == hold.Account }); i >= 0 {
-				to[i].Held = schema.Add(to[i].Held, hold.Amount.Big())
-				to[i].IsHeldInBudget = hold.Budget.Month == b.Key.Month
+				found = append(found, fill.Hold{
+					Name: hold.Name, Owner: allowance.Key.Project, Account: i, Amount: hold.Amount.Big(), IsInBudget: hold.Budget.Month == b.Key.Month,
+				})
 			}
 		}
 	}
+	return found
 }
 
 // collect moves up to an amount from the ith account to the plan's revenue account.
 func (s *settlement) collect(i int, amount *big.Int) {
 	from, m := s.in.accounts[i], &s.moves[i]
 	rest := schema.ClampToAmount(amount)
-	if s.money.Accounts[i].Held.Sign() > 0 {
-		rest = s.captureHolds(i, rest)
-	}
 	revenue, hasRevenue := s.Versions.PaidTo(from.asset)
-	if rest.IsZero() || !hasRevenue {
+	if !hasRevenue {
 		return
 	}
 	if from.allocation != 0 {
@@ -100,30 +95,24 @@ func (s *settlement) collect(i int, amount *big.Int) {
 	}
 }
 
-// captureHolds pays up to an amount from what allowances hold of the ith account, and returns the rest.
-func (s *settlement) captureHolds(i int, rest money.Amount) money.Amount {
-	from, m := s.in.accounts[i], &s.moves[i]
-	for _, allowance := range s.allowances() {
-		holds := allowance.CopyHolds()
-		for k := range holds {
-			hold := &holds[k]
-			part := schema.MinAmount(rest, hold.Amount)
-			if hold.Account != from.Paying || part.IsZero() {
-				continue
-			}
-			if err := ledger.CaptureDelivered(s.tx, s.nextStep(), hold.Name, s.Row.Purpose(false), part); err != nil {
-				continue
-			}
-			s.countStep(m)
-			s.releaseBudgetOf(hold, from.asset, part)
-			hold.Amount = schema.SubOrZero(hold.Amount, part)
-			rest = schema.SubOrZero(rest, part)
-			m.captured = schema.Add(m.captured, part.Big())
-		}
-		allowance.SetHolds(holds)
-		funds.Allowances.Put(s.tx.Tx, allowance)
+// capture pays an amount from a hold of an allowance, and reports whether the ledger has allowed that.
+func (s *settlement) capture(held fill.Hold, amount *big.Int) bool {
+	from, m := s.in.accounts[held.Account], &s.moves[held.Account]
+	part := schema.ClampToAmount(amount)
+	if err := ledger.CaptureDelivered(s.tx, s.nextStep(), held.Name, s.Row.Purpose(false), part); err != nil {
+		return false
 	}
-	return rest
+	s.countStep(m)
+	m.captured = schema.Add(m.captured, amount)
+
+	allowance, _ := funds.Allowances.Get(s.tx, funds.AllowanceKey{Project: held.Owner, Resource: s.Key.Resource})
+	holds := allowance.CopyHolds()
+	hold := &holds[slices.IndexFunc(holds, func(h funds.Hold) bool { return h.Name == held.Name })]
+	s.releaseBudgetOf(hold, from.asset, part)
+	hold.Amount = schema.SubOrZero(hold.Amount, part)
+	allowance.SetHolds(holds)
+	funds.Allowances.Put(s.tx.Tx, allowance)
+	return true
 }
 
 // nextStep returns the id of the bill's next step in the ledger. Statements find the steps by their numbers.
@@ -142,11 +131,9 @@ func (s *settlement) payRefunds() (refusal error) {
 	before := s.Refunds
 	s.Refunds = nil
 	hasSubstitute := s.cause != nil && s.cause.RefundTo.Path != ""
-	for i, a := range s.in.accounts {
-		amount, m := s.released[a.Paying], &s.moves[i]
-		if amount.Sign() == 0 {
-			continue
-		}
+	for _, i := range s.refundOrder() {
+		a, m := s.in.accounts[i], &s.moves[i]
+		amount := s.released[a.Paying]
 		revenue, _ := s.Versions.PaidTo(a.asset)
 		to, err := funds.Refund(s.tx, s.cause, s.nextStep(), s.Row.Purpose(true), revenue, a.Paying, schema.ClampToAmount(amount))
 		if err == nil {
@@ -168,6 +155,17 @@ func (s *settlement) payRefunds() (refusal error) {
 		s.Refunds = append(s.Refunds, owed)
 	}
 	return refusal
+}
+
+// refundOrder returns the accounts with released money, by path. The revenue account may not have enough for all.
+func (s *settlement) refundOrder() (order []int) {
+	for i, a := range s.in.accounts {
+		if s.released[a.Paying].Sign() != 0 {
+			order = append(order, i)
+		}
+	}
+	slices.SortStableFunc(order, func(x, y int) int { return cmp.Compare(s.in.accounts[x].Path, s.in.accounts[y].Path) })
+	return order
 }
 
 // refundTo returns the refund that an account is owed, which may be 0.
