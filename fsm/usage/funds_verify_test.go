@@ -19,6 +19,8 @@ func TestVerifyFindsErrorsInFunds(t *testing.T) {
 		"wrong account in a budget": "for an account whose payments",
 		"lost budget":               "counts 0.00 USD, and its payments and holds have 50.00",
 		"unrecorded payment":        "allocation 1 of /project/physics has used 9.99 USD, and its payments less refunds are 10.00",
+		"grown line":                "its line billing has the quantity 31, and its items have 30",
+		"stale totals":              "its stored totals differ from those of its items",
 	} {
 		e := withCluster(centre(t))
 		e.pays(physics, "100", "/account/physics")

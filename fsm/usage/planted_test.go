@@ -49,6 +49,10 @@ var plantFundsError = command.Define(&usage.Commands, "usage.plant_funds_error",
 			budget.SpendFrom(tx, a.CopyHolds()[0].Account, cent)
 		case "lost budget":
 			funds.Spendings.Delete(tx.Tx, budget.BudgetKey)
+		case "grown line", "stale totals":
+			line := slices.Collect(bill.Lines.All(tx))[0]
+			line.Quantity = new(big.Int).Add(line.Quantity, big.NewInt(1))
+			bill.Lines.Put(tx.Tx, line)
 		case "unrecorded payment":
 			one := slices.Collect(funds.Allocations.All(tx))[0]
 			_, err = ledger.Pay(tx, "planted#1", []path.Path{"/account/physics"}, one.Account.Path, cent)

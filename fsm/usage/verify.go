@@ -75,6 +75,7 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	f.comparePoints()
 	f.compareLines()
 	f.daily.Compare(v, f.covers, acl.NamesFor(v, &v.Caller, v.Time).In, f.addFinding)
+	f.verifyItems()
 	f.verifyFunds()
 	return f.res, nil
 }

@@ -102,6 +102,7 @@ func (b *Bill) Store(tx *command.Tx) {
 	h := b.Header
 	h.Stretches = slices.Clone(h.Stretches)
 	headers.Put(tx.Tx, h)
+	b.storeTotals(tx)
 }
 
 // timeline has no funds if the bill's project or resource was removed: a namesake owes nothing.

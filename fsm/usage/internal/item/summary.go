@@ -1,10 +1,10 @@
 package item
 
 import (
-	"cmp"
 	"math/big"
 	"slices"
 
+	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
@@ -80,12 +80,21 @@ func (b *Bill) releasedPayments() (all []bill.Payment) {
 }
 
 // Summary returns the bill as its readers need it.
-func (b *Bill) Summary() *bill.Summary {
-	s := &bill.Summary{Charges: b.Charges, AsBilled: b.Charges, Payments: b.Payments(), WhyWrittenOff: b.WhyWrittenOff}
-	if b.IsClosed {
-		s.AsBilled = b.ClosedCharges
+func (b *Bill) Summary() *bill.Summary { return b.summarize(b.r, b.Row, b.totals()) }
+
+func (h *Header) summarize(r kv.Reader, row *bill.Bill, t totals) *bill.Summary {
+	ownLines := t.charges
+	if h.IsClosed {
+		ownLines = h.ClosedCharges
 	}
-	s.AsBilled = slices.Concat(s.AsBilled, b.Row.CorrectionsOfEarlierMonths(b.r))
+	return &bill.Summary{
+		Charges: t.charges, AsBilled: slices.Concat(ownLines, row.CorrectionsOfEarlierMonths(r)),
+		Balances: slices.Clip(t.balances), Payments: t.payments, WhyWrittenOff: h.WhyWrittenOff,
+	}
+}
+
+func (b *Bill) balances(payments []bill.Payment) []bill.Balance {
+	var s bill.Summary
 	debts := b.Debts()
 	for _, it := range b.Items {
 		own := b.FundsOf(it)
@@ -104,7 +113,7 @@ func (b *Bill) Summary() *bill.Summary {
 			sums.Payer = own.Of.Path
 		}
 	}
-	for _, p := range s.Payments {
+	for _, p := range payments {
 		sums := s.BalanceIn(p.Asset)
 		sums.Paid.Add(sums.Paid, p.Amount)
 	}
@@ -112,7 +121,7 @@ func (b *Bill) Summary() *bill.Summary {
 		sums := s.BalanceIn(p.Asset)
 		sums.RefundDue.Add(sums.RefundDue, p.Amount)
 	}
-	return s
+	return s.Balances
 }
 
 // AllowanceShare returns what the bill has due that an allowance's funds may pay, and what the allowance's
@@ -147,10 +156,15 @@ func (b *Bill) FallsShort() bool {
 }
 
 // FundsOfRecord returns the funds that a counted or voided record is charged to.
-func (b *Bill) FundsOfRecord(r *bill.Record) *funds.Snapshot {
-	it := cmp.Or(b.Find(b.KeyOf(r)), b.Find(Key{Bill: b.Key, Part: r.Part, Kind: Undivided}))
+func (b *Bill) FundsOfRecord(r *bill.Record) *funds.Snapshot { return b.fundsOfRecord(r, b.Find) }
+
+func (h *Header) fundsOfRecord(r *bill.Record, find func(Key) *Item) *funds.Snapshot {
+	it := find(h.KeyOf(r))
+	if it == nil { // it may have been voided before the conversion
+		it = find(Key{Bill: h.Key, Part: r.Part, Kind: Undivided})
+	}
 	if it == nil {
 		return &funds.Snapshot{}
 	}
-	return &b.FundsOf(it).Snapshot
+	return &h.Funds[it.Funds].Snapshot
 }

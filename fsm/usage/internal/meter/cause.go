@@ -26,14 +26,13 @@ func (batch *Batch) chargesAfter(was *billSnapshot) []bill.Charge {
 		return batch.chargesAfterFormat4(was)
 	}
 	b := batch.openBill(was.key, was.Paths)
-	if !batch.billed[was.key] { // no settlement follows
-		return b.Charges
-	}
 	why := item.Explanation{Reason: item.ReasonLate, IDs: batch.correctedOn(was.key), Charges: b.IsClosed || hasRisen(was.charges, b.Charges)}
 	if batch.cause != nil {
 		why.Reason = batch.cause.Reason
 	}
-	b.Explain(why)
+	if batch.billed[was.key] { // otherwise no settlement follows
+		b.Explain(why)
+	}
 	b.Store(batch.tx)
 	return b.Charges
 }

@@ -1,0 +1,51 @@
+package item
+
+import (
+	"fmt"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Verify returns what is wrong with a bill that has just been loaded.
+func (b *Bill) Verify() (findings []string) {
+	isConverted := slices.ContainsFunc(b.Items, func(it *Item) bool { return it.Key.Part != NoPart })
+	for _, line := range b.Lines {
+		mayDiffer := isConverted && line.Metric.Function == plan.Maximum // see assignRests
+		if inItems := b.quantityOf(line.ID()); inItems.Cmp(line.Quantity) != 0 && !mayDiffer {
+			findings = append(findings, fmt.Sprintf("its line %s has the quantity %s, and its items have %s", line.Key.Metric, line.Quantity, inItems))
+		}
+	}
+	paid := LoadPaid(b.r, b.Row)
+	if paid != nil && !paid.hasAmountsOf(b.totals()) {
+		findings = append(findings, "its stored totals differ from those of its items")
+	}
+	return findings
+}
+
+// hasAmountsOf ignores what is 0, because a record without usage schedules no settlement.
+func (t totals) hasAmountsOf(other totals) bool {
+	type figure struct {
+		name, asset string
+		account     project.Paying
+	}
+	var difference schema.Tally[figure]
+	add := func(of totals, operation func(a, b *big.Int) *big.Int) {
+		for _, c := range of.charges {
+			difference.Add(figure{name: "charged", asset: c.Asset}, operation(nil, c.Amount))
+		}
+		for _, b := range of.balances {
+			difference.Add(figure{name: "due", asset: b.Asset}, operation(nil, b.Due))
+			difference.Add(figure{name: "waived", asset: b.Asset}, operation(nil, schema.Add(b.Credited, b.WrittenOff)))
+		}
+		for _, p := range of.payments {
+			difference.Add(figure{account: p.Account}, operation(nil, p.Amount))
+		}
+	}
+	add(t, schema.Add)
+	add(other, schema.Sub)
+	return !slices.ContainsFunc(difference.Keys, func(f figure) bool { return difference.Sums[f].Sign() != 0 })
+}

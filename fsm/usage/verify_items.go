@@ -1,0 +1,21 @@
+package usage
+
+import (
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// verifyItems checks the items of each bill against its lines and its stored totals.
+func (f *verifier) verifyItems() {
+	for row := range bill.Table.All(f.v) {
+		if !item.HasHeader(f.v, row.Key) {
+			continue
+		}
+		b := item.Load(f.v, &row, plan.VersionsOf(f.v, row.Key.Resource, row.Key.Plan), f.v.Time)
+		for _, finding := range b.Verify() {
+			f.addFinding("the bill of %s for plan %s of %s in %s: %s", row.ProjectPath, row.Key.Plan, row.ResourcePath, schema.MonthName(row.Key.Month), finding)
+		}
+	}
+}
