@@ -37,6 +37,14 @@ func (e *estate) paysFrom(day, account string) {
 	e.setPayer(&pb.SetPayerRequest{Accounts: []string{account}, StartUnixNanos: midnight(day)})
 }
 
+// payerEndedOn leaves the project without a payer for the store from a past day on.
+func (e *estate) payerEndedOn(day string) {
+	e.t.Helper()
+	fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{
+		Project: physics, Accounts: []string{grantB}, Resources: []string{vm}, StartUnixNanos: midnight(day),
+	})
+}
+
 func (e *estate) reassignMarch(resource string) error {
 	req := &pb.ReassignRequest{Project: physics, Resource: resource, MonthUnixNanos: midnight("03-01"), Reason: "new dates"}
 	_, err := fsmtest.Do(e.Operator, usage.Reassign, req)
@@ -127,7 +135,7 @@ func TestABackdatedAllocationPaysInABusyMonth(t *testing.T) {
 		t.Skip("it counts 22,000 records")
 	}
 	fromFormats4And5(t, func(_ *testing.T, e *estate) {
-		fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics, EndUnixNanos: midnight("03-05")})
+		e.payerEndedOn("03-05")
 		e.spend(1, "03-10")
 		e.submitEmpty(11_000, "2026-03-19T10:00:00Z")
 		e.spend(50, "03-20")
@@ -194,7 +202,7 @@ func TestAReassignmentHappensWhollyOrNamesTheAccount(t *testing.T) {
 func TestRoundingReopensNoWrittenOffDay(t *testing.T) {
 	t.Parallel()
 	e := withGrants(t, 5)
-	fsmtest.Must(e.Operator, project.SetPayer, &pb.SetPayerRequest{Project: physics, EndUnixNanos: midnight("03-05")})
+	e.payerEndedOn("03-05")
 	for day := 1; day < 20; day++ { // each costs 1.00665
 		e.wantSubmit("counted", fmt.Sprintf("store 2026-03-%02dT10:00:00Z calls=20133 id=day-%d", day, day))
 	}

@@ -27,6 +27,8 @@ type Outcome struct {
 	OwesRefund, IsNegative bool
 	// HasUncharged says that some usage is free, unless the project gets funds while the month is open.
 	HasUncharged bool
+	// IsAhead says that a gauge was reported for a time that has not come, when the funds may be others.
+	IsAhead bool
 }
 
 // ScheduleAfter stores the bill with the time of its next settlement, and opens the next month's if that is needed.
@@ -58,7 +60,7 @@ func (b *Bill) nextSettlement(tx *command.Tx, versions plan.Versions, left Outco
 		return tx.Time + schema.Hour
 	case !isEven:
 		return tx.Time + calendar.Day
-	case tx.Time < end && (left.HasUncharged || b.runs(tx, versions, true)):
+	case tx.Time < end && (left.HasUncharged || left.IsAhead || b.runs(tx, versions, true)):
 		return min(tx.Time+calendar.Day, end)
 	case tx.Time < closes && left.HasUncharged:
 		return min(tx.Time+calendar.Day, closes)

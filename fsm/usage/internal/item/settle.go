@@ -83,6 +83,7 @@ func (s *settlement) run() error {
 	s.Store(s.tx)
 	s.Row.ScheduleAfter(s.tx, s.Versions, bill.Outcome{
 		Debts: s.Debts(), OwesRefund: len(s.Refunds) > 0, IsNegative: s.IsNegative(), HasUncharged: s.hasUncharged(),
+		IsAhead: slices.ContainsFunc(s.Lines, func(line bill.LineUsage) bool { return line.Until > s.now }),
 	})
 	return refusal
 }
