@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -40,6 +41,13 @@ func idFields(ids *[]string, f kv.Fields) kv.Fields { return f.Texts(ids, schema
 
 // Explain adds to the explanation of the next settlement.
 func (b *Bill) Explain(more Explanation) { b.explanation = b.explanation.and(more) }
+
+// Explain is [Bill.Explain] for a bill that is not loaded.
+func Explain(tx *command.Tx, key schema.BillKey, more Explanation) {
+	h := HeaderOf(tx, key)
+	h.explanation = h.explanation.and(more)
+	headers.Put(tx.Tx, h)
+}
 
 func (e Explanation) and(more Explanation) Explanation {
 	switch {

@@ -165,3 +165,14 @@ func (b *Bill) isClosedByHand(it *Item) bool {
 }
 
 func (b *Bill) isByHand(p fill.Payment) bool { return b.Sources[p.Source].Kind == fill.ByHand }
+
+// ChargesIn returns the charges of a bill whose items all have one tariff.
+func ChargesIn(tariff plan.Tariff, lines []bill.LineUsage) (charges []bill.Charge) {
+	for i := range lines {
+		c := newCharge(&lines[i], tariff, false)
+		c.Quantity = lines[i].Quantity
+		c.Amount = schema.MulDiv(c.Quantity, c.price, c.divisor)
+		charges = append(charges, c.Charge)
+	}
+	return charges
+}

@@ -25,16 +25,35 @@ func (batch *Batch) chargesAfter(was *billSnapshot) []bill.Charge {
 	if batch.tx.Format < item.Format {
 		return batch.chargesAfterFormat4(was)
 	}
-	b := batch.openBill(was.key, was.Paths)
-	why := item.Explanation{Reason: item.ReasonLate, IDs: batch.correctedOn(was.key), Charges: b.IsClosed || hasRisen(was.charges, b.Charges)}
+	if !batch.billed[was.key] { // no settlement follows that would update its totals
+		b := batch.openBill(was.key, was.Paths)
+		b.Store(batch.tx)
+		return b.Charges
+	}
+	_, charges := batch.chargesOf(was.key, was.Paths)
+	why := item.Explanation{Reason: item.ReasonLate, IDs: batch.correctedOn(was.key)}
+	why.Charges = was.key.Month < batch.open || hasRisen(was.charges, charges)
 	if batch.cause != nil {
 		why.Reason = batch.cause.Reason
 	}
-	if batch.billed[was.key] { // otherwise no settlement follows
-		b.Explain(why)
+	item.Explain(batch.tx, was.key, why)
+	return charges
+}
+
+// chargesOf returns the lines and charges of a bill. If its month has closed, the first call records them
+// for its statement.
+func (batch *Batch) chargesOf(key schema.BillKey, paths schema.Paths) ([]bill.LineUsage, []bill.Charge) {
+	h := item.HeaderOf(batch.tx, key)
+	mustRecord := key.Month < batch.open && !h.IsClosed
+	if tariff, isOnly := h.OnlyTariff(); isOnly && !mustRecord {
+		lines := (&bill.Bill{Key: key}).LineUsages(batch.tx, batch.Versions(key.Resource, key.Plan), batch.tx.Time)
+		return lines, item.ChargesIn(tariff, lines)
 	}
-	b.Store(batch.tx)
-	return b.Charges
+	b := batch.openBill(key, paths)
+	if mustRecord {
+		b.Store(batch.tx)
+	}
+	return b.Lines, b.Charges
 }
 
 func hasRisen(before, after []bill.Charge) bool {

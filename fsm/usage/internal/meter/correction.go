@@ -33,12 +33,9 @@ func (batch *Batch) WatchBill(s *bill.Series, month int64) {
 		batch.watchBillFormat4(s, key)
 		return
 	}
-	b := batch.openBill(key, s.Paths)
-	if b.IsClosed { // its statement keeps these charges
-		b.Store(batch.tx)
-	}
+	lines, charges := batch.chargesOf(key, s.Paths)
 	batch.watched[key] = true
-	batch.snapshots = append(batch.snapshots, billSnapshot{key: key, Paths: s.Paths, lines: b.Lines, charges: b.Charges})
+	batch.snapshots = append(batch.snapshots, billSnapshot{key: key, Paths: s.Paths, lines: lines, charges: charges})
 }
 
 func (batch *Batch) needsSnapshot(key schema.BillKey) bool {
