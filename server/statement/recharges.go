@@ -5,9 +5,13 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // rechargeKey is a recharge without its amount.
@@ -27,32 +31,64 @@ func (k rechargeKey) compare(other rechargeKey) int {
 // time is this month. Unless byProject is set, the rows of all projects and resources are added up.
 func FetchRecharges(ctx context.Context, usage pb.UsageClient, project string, month time.Time, byProject bool) (*pb.RechargesResponse, error) {
 	req := &pb.RechargesRequest{Project: project}
-	whole, sums := &pb.RechargesResponse{}, make(map[rechargeKey]string)
+	if !month.IsZero() {
+		req.MonthUnixNanos = month.UnixNano()
+	}
+	return FetchRechargesFor(ctx, usage, req, byProject)
+}
+
+// FetchRechargesFor is FetchRecharges for a request with filters, or for the final file, whose rows are
+// never added up.
+func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.RechargesRequest, byProject bool) (*pb.RechargesResponse, error) {
+	req = proto.CloneOf(req)
+	whole := &pb.RechargesResponse{}
 	for {
-		if !month.IsZero() {
-			req.MonthUnixNanos = month.UnixNano()
-		}
 		page, err := usage.Recharges(ctx, req)
 		if err != nil {
 			return nil, err
 		}
-		whole.Month, whole.Provisional = page.Month, whole.Provisional || page.Provisional
-		for _, r := range page.Rows {
-			key := rechargeKey{account: r.Account, costCode: r.CostCode, allocation: r.Allocation, asset: r.Asset}
-			if byProject {
-				key.project, key.resource = r.Project, r.Resource
-			}
-			sums[key] = addAmounts(sums[key], r.Amount)
+		if slices.ContainsFunc(page.Rows, func(r *pb.Recharge) bool { return wasIgnored(req, r) }) {
+			return nil, fault.Conflict.New("the node is too old for the final file, and for filters of recharges: upgrade the cluster")
 		}
-		if req.Cursor = page.Cursor; req.Cursor == "" {
+		whole.Month, whole.Provisional = page.Month, whole.Provisional || page.Provisional
+		whole.Rows = append(whole.Rows, page.Rows...)
+		if page.Cursor == "" {
 			break
 		}
-		month, _ = time.Parse(monthLayout, page.Month) // "this month" may end between two pages
+		month, _ := time.Parse(monthLayout, page.Month) // "this month" may end between two pages
+		req.MonthUnixNanos, req.Cursor = month.UnixNano(), page.Cursor
+	}
+	if req.Final {
+		slices.SortStableFunc(whole.Rows, comparePostings)
+	} else {
+		whole.Rows = addRecharges(whole.Rows, byProject)
+	}
+	return whole, nil
+}
+
+// wasIgnored reports whether a row shows that the node did not know a field of the request.
+func wasIgnored(req *pb.RechargesRequest, r *pb.Recharge) bool {
+	return req.Final && r.Kind == "" || req.Account != "" && r.Account != req.Account ||
+		req.Allocation != "" && r.Allocation != strings.TrimLeft(req.Allocation, "0")
+}
+
+func keyOfRecharge(r *pb.Recharge) rechargeKey {
+	return rechargeKey{r.Account, r.CostCode, r.Allocation, r.Project, r.Resource, r.Asset}
+}
+
+func addRecharges(rows []*pb.Recharge, byProject bool) (added []*pb.Recharge) {
+	sums := make(map[rechargeKey]string)
+	for _, r := range rows {
+		key := keyOfRecharge(r)
+		if !byProject {
+			key.project, key.resource = "", ""
+		}
+		sums[key] = addAmounts(sums[key], r.Amount)
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(sums), rechargeKey.compare) {
-		whole.Rows = append(whole.Rows, &pb.Recharge{
+		added = append(added, &pb.Recharge{
 			Account: k.account, CostCode: k.costCode, Allocation: k.allocation, Project: k.project, Resource: k.resource, Amount: sums[k], Asset: k.asset,
 		})
 	}
-	return whole, nil
+	return added
 }

@@ -20,3 +20,11 @@ func TestStatementForARange(t *testing.T) {
 	year := time.Now().UTC()
 	manager.get("/statements/p?month="+year.Format("2006")+"-01&to="+year.AddDate(1, 0, 0).Format("2006")+"-06").want(t, http.StatusOK, "Provisional")
 }
+
+func TestTheMonthlyFileIsADownload(t *testing.T) {
+	t.Parallel()
+	manager := logIn(t, startCentre(t), "/user/manager")
+	manager.get("/statements/p?month=2020-07").want(t, http.StatusOK, `href="/statements/p?month=2020-07&amp;format=recharges"`)
+	manager.get("/statements/p?month=2020-07&format=recharges").want(t, http.StatusOK, "month,status,account,cost_code,", ",usage_month,")
+	manager.get("/usage?month=July&format=recharges").want(t, http.StatusBadRequest, "is not a month")
+}

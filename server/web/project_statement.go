@@ -29,6 +29,8 @@ type statementPage struct {
 	Months string
 	// Previous, Next and CSV are addresses. A range has only CSV, and the current month no Next.
 	Previous, Next, CSV string
+	// File is the address of the monthly file for the finance office. A range has none.
+	File string
 	// Omitted counts the lines that only the download has.
 	Omitted int
 	Title   string
@@ -69,6 +71,9 @@ func projectStatement(v *visit) error {
 	if err != nil {
 		return err
 	}
+	if query.Get("format") == "recharges" {
+		return downloadMonthlyFile(v, project)
+	}
 	if query.Get("format") == "csv" {
 		return downloadProjectStatement(v, project, first, last)
 	}
@@ -92,6 +97,7 @@ func projectStatement(v *visit) error {
 		command += " --to " + res.LastMonth
 	} else {
 		month, _ := time.Parse(monthLayout, res.Month)
+		page.File = monthAddress(v, month) + "&format=recharges"
 		page.Previous = monthAddress(v, month.AddDate(0, -1, 0))
 		if next := month.AddDate(0, 1, 0); next.Before(time.Now()) {
 			page.Next = monthAddress(v, next)
@@ -105,20 +111,31 @@ func monthAddress(v *visit, month time.Time) string {
 }
 
 func downloadProjectStatement(v *visit, project string, first, last time.Time) error {
+	return downloadRows(v, func(ctx context.Context) (string, [][]string, error) {
+		res, err := statement.Fetch(ctx, v.usage, project, first, last)
+		if err != nil {
+			return "", nil, err
+		}
+		name := "statement-" + strings.ReplaceAll(statement.Months(res), " ", "-")
+		if res.Incomplete {
+			name += "-incomplete"
+		}
+		return name, statement.Rows(res), nil
+	})
+}
+
+// downloadRows sends the rows that fetch returns, as a CSV file with its name.
+func downloadRows(v *visit, fetch func(context.Context) (name string, rows [][]string, err error)) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.Context()), statementDownloadTimeout) // it may outlast pageTimeout
 	defer cancel()
 	defer context.AfterFunc(v.connection, cancel)()
 	_ = http.NewResponseController(v.w).SetWriteDeadline(time.Now().Add(2 * statementDownloadTimeout))
-	res, err := statement.Fetch(ctx, v.usage, project, first, last)
+	name, rows, err := fetch(ctx)
 	if err != nil {
 		return err
 	}
-	name := "statement-" + strings.ReplaceAll(statement.Months(res), " ", "-")
-	if res.Incomplete {
-		name += "-incomplete"
-	}
 	text := []byte(textfile.CSVByteOrderMark)
-	for _, row := range statement.Rows(res) {
+	for _, row := range rows {
 		text = textfile.AppendCSVRow(text, row...)
 	}
 	v.w.Header().Set("Content-Type", "text/csv; charset=utf-8")

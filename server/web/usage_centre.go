@@ -46,7 +46,16 @@ type assetUsage struct {
 	ByDepartment, ByResource breakdown
 }
 
+// LastMonth is the month whose file the finance office usually wants.
+func (*usagePage) LastMonth() string {
+	now := time.Now().UTC()
+	return now.AddDate(0, 0, -now.Day()).Format(monthLayout)
+}
+
 func centreUsage(v *visit) error {
+	if v.URL.Query().Get("format") == "recharges" {
+		return downloadMonthlyFile(v, "")
+	}
 	page, err := usageOf(v)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ const completeTimeout = 2 * time.Second
 // What stands for the path of a node, and for an asset, in usage lines and as flags.
 var (
 	pathWords  = []string{"PATH", "PRINCIPAL", "ACCOUNT", "FROM", "TO", "OF", "ROLE", "RECIPIENT", "RECEIVABLE", "REVENUE", "PREFIX"}
-	pathFlags  = []string{"as", "principal", "role", "from", "to", "account", "under", "total", "path", "principals-under", "paths-under", "owner"}
+	pathFlags  = []string{"as", "principal", "role", "from", "to", "account", "under", "total", "path", "principals-under", "paths-under", "owner", "refund-to"}
 	assetWords = []string{"CODE", "ASSET"}
 	assetFlags = []string{"asset"}
 )

@@ -18,6 +18,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -165,11 +166,10 @@ var verbs = []cli.Verb{{
 	Long: `refund returns money to the accounts that paid, in proportion, and shows it on the project's statement.
 Without an amount, it returns all that has not been refunded yet. It requires Admin on the resource.`,
 	Example: "  acquired job refund 81234.2 --reason 'the file system was down'",
-	Flags:   map[string]string{"reason": "why, for the statement and the audit log"},
+	Flags:   map[string]string{"reason": "why, for the statement and the audit log", "refund-to": billchange.RefundToHelp},
 	Print: func(w io.Writer, answer proto.Message) {
-		for _, c := range answer.(*pb.CreditResponse).Credits {
-			fmt.Fprintf(w, "Refunded %s %s to %s\n", c.Amount, c.Asset, cli.Printable(c.Account))
-		}
+		res := answer.(*pb.CreditResponse)
+		billchange.PrintCredits(w, res.Credits, res.Postings)
 	},
 }}
 

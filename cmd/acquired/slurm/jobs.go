@@ -44,7 +44,8 @@ You see the jobs of the projects that you may Read.`,
 		Example: "  acquired slurm refund 4711 --reason 'the file system hung'",
 		Flags: map[string]string{
 			"resource": "the jobs' resource, if several have Slurm jobs", "cluster": "the jobs' ClusterName, if the resource has several",
-			"reason": "why, for the job list and the audit log",
+			"reason":    "why, for the job list and the audit log",
+			"refund-to": billchange.RefundToHelp,
 		},
 		Print: printCorrection("Refunded", "Already refunded"),
 		Hint:  cli.HintVisible,
@@ -58,6 +59,7 @@ You see the jobs of the projects that you may Read.`,
 		Flags: map[string]string{
 			"resource": "the jobs' resource, if several have Slurm jobs", "cluster": "the jobs' ClusterName, if the resource has several",
 			"to": "the project that pays instead", "reason": "why, for the audit log",
+			"refund-to": billchange.RefundToHelp,
 		},
 		Print: printCorrection("Moved", "Already there, or refunded"),
 		Hint:  cli.HintVisible,
@@ -92,6 +94,7 @@ func printCorrection(changed, unchanged string) func(io.Writer, proto.Message) {
 		if len(res.Runs) > 0 {
 			fmt.Fprintf(w, "%s %s: %s\n", changed, cli.Count(len(res.Runs), "run"), cli.Printable(strings.Join(res.Runs, ", ")))
 			billchange.Print(w, res.Changes)
+			billchange.PrintPostings(w, res.Postings)
 		}
 	}
 }

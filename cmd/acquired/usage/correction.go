@@ -25,13 +25,15 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Example: "  acquired usage void /resource/vm --id e-1 --reason 'sent in MiB instead of GiB'",
 		Flags: map[string]string{
 			"id=ids": "the record; may be repeated", "source": "the source of the ids, if several sources use them", "reason": "why, for the audit log",
+			"refund-to": billchange.RefundToHelp,
 		},
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.VoidUsageResponse)
 			fmt.Fprintf(w, "voided %d, already voided %d\n", res.Voided, res.AlreadyVoided)
-			if printCredits(w, res.Credits); len(res.Credits) == 0 || len(res.Changes) > 0 {
+			if len(res.Credits) == 0 || len(res.Changes) > 0 {
 				billchange.Print(w, res.Changes)
 			}
+			billchange.PrintCredits(w, res.Credits, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -52,12 +54,14 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Example: "  acquired usage running stop /resource/vm i-17 --at 2027-01-20T08:00:00Z --reason 'the stop event was lost'",
 		Flags: map[string]string{
 			"project": "the project, if several have an instance of this name", "reason": "why, for the audit log",
-			"at": "when the instance stopped: " + cli.InstantForm + datehelp.Instant + " (default: now)",
+			"at":        "when the instance stopped: " + cli.InstantForm + datehelp.Instant + " (default: now)",
+			"refund-to": billchange.RefundToHelp,
 		},
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.StopUsageResponse)
 			fmt.Fprintf(w, "stopped at %s by record %s\n", cli.FormatNanos(res.AtUnixNanos), strings.Join(res.Ids, ", "))
 			billchange.Print(w, res.Changes)
+			billchange.PrintPostings(w, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -72,10 +76,12 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			"undo": "make the amount that was written off due again",
 		},
 		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.WriteOffResponse)
 			cli.Row(w, "PLAN", "MONTH", "AMOUNT", "ASSET")
-			for _, b := range answer.(*pb.WriteOffResponse).Bills {
+			for _, b := range res.Bills {
 				cli.Row(w, b.Plan, b.Month, b.Amount, b.Asset)
 			}
+			billchange.PrintPostings(w, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -136,6 +142,9 @@ Later months keep their price: change that with "acquired price set".`,
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.CorrectPriceResponse)
 			billchange.Print(w, res.Changes)
+			if apply {
+				billchange.PrintPostings(w, res.Postings)
+			}
 			if res.Continues {
 				fmt.Fprintln(w, "These are the first changes. The cluster corrects the bills of the other projects in the background.")
 			}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
@@ -24,10 +25,14 @@ the month. It requires Admin on the resource. To refund one job, use "acquired j
 		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --month 2027-01 --reason 'the outage of 12 January'",
 		Flags: map[string]string{
 			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement and the audit log",
-			"asset": "the asset of the amount, if the project was charged in several",
+			"asset":     "the asset of the amount, if the project was charged in several",
+			"refund-to": billchange.RefundToHelp,
 		},
-		Print: func(w io.Writer, answer proto.Message) { printCredits(w, answer.(*pb.CreditResponse).Credits) },
-		Hint:  cli.HintVisible,
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.CreditResponse)
+			billchange.PrintCredits(w, res.Credits, res.Postings)
+		},
+		Hint: cli.HintVisible,
 	}
 	payDebts = cli.Verb{
 		Method: pb.Usage_PayDebts_FullMethodName,
@@ -42,8 +47,12 @@ requires Spend on the account, or on the allocation's source.`,
 			"allocation": "the id of the allocation that pays", "account": "the account that pays; the monthly budget does not apply",
 			"resource": "only bills of this resource and those below it",
 		},
-		Print: printPaidDebts,
-		Hint:  cli.HintVisible,
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.PayDebtsResponse)
+			printPaidDebts(w, res.Debts)
+			billchange.PrintPostings(w, res.Postings)
+		},
+		Hint: cli.HintVisible,
 	}
 	classVerbs = []cli.Verb{{
 		Method: pb.Usage_SetClass_FullMethodName,
@@ -75,23 +84,12 @@ func fundsCommands(g *cli.Globals) []*cobra.Command {
 	pay := withMonth(payDebts.With(g, paid), &paid.MonthUnixNanos)
 	pay.Flags().Lookup("month").Usage = "only bills of this month, such as 2027-01 (default: all months)"
 	return []*cobra.Command{
-		withMonth(credit.With(g, credited), &credited.MonthUnixNanos), pay, reassignCommand(g),
+		withMonth(credit.With(g, credited), &credited.MonthUnixNanos), pay, reassignCommand(g), settleCommand(g),
 		cli.Noun("class", "Manage the classes of customer, such as external, that select prices", cli.Commands(g, classVerbs)...),
 	}
 }
 
-func printCredits(w io.Writer, credits []*pb.Credited) {
-	for _, c := range credits {
-		if c.Account == "" {
-			fmt.Fprintf(w, "Cancelled %s %s that was due\n", c.Amount, c.Asset)
-		} else {
-			fmt.Fprintf(w, "Refunded %s %s to %s\n", c.Amount, c.Asset, c.Account)
-		}
-	}
-}
-
-func printPaidDebts(w io.Writer, answer proto.Message) {
-	debts := answer.(*pb.PayDebtsResponse).Debts
+func printPaidDebts(w io.Writer, debts []*pb.PaidDebt) {
 	if len(debts) == 0 {
 		fmt.Fprintln(w, "Nothing was needed: the project's own funds have paid its bills")
 		return
@@ -122,18 +120,16 @@ payer, reassign shows how the project's own bills would be paid with the new dat
 refunds and collects the difference. It requires Admin on the project and on the resource.`,
 		Example: `  acquired usage reassign /project/physics --resource /resource/vm --month 2027-01
   acquired usage reassign /project/physics --resource /resource/vm --month 2027-01 --apply --reason 'the grant was late'`,
-		Flags: map[string]string{"resource": "the resource of the bills", "reason": "why, for the audit log; required with --apply"},
+		Flags: map[string]string{
+			"resource": "the resource of the bills", "reason": "why, for the audit log; required with --apply",
+			"refund-to": billchange.RefundToHelp,
+		},
 		Print: func(w io.Writer, answer proto.Message) {
-			changes := answer.(*pb.ReassignResponse).Changes
-			if len(changes) == 0 {
-				fmt.Fprintln(w, "no account pays more or less")
-				return
-			}
-			cli.Row(w, "PAID BY", "BEFORE", "AFTER", "DIFFERENCE", "ASSET")
-			for _, c := range changes {
-				cli.Row(w, cmp.Or(c.Account, "(due)"), c.Before, c.After, c.Difference, c.Asset)
-			}
-			if !apply {
+			res := answer.(*pb.ReassignResponse)
+			printFundingChanges(w, res.Changes)
+			if apply {
+				billchange.PrintPostings(w, res.Postings)
+			} else if len(res.Changes) > 0 {
 				fmt.Fprintln(w, "This is a preview. To move the charges, add --apply and --reason.")
 			}
 		},
@@ -142,6 +138,17 @@ refunds and collects the difference. It requires Admin on the project and on the
 	cmd := withPreview(g, verb, pb.Usage_PreviewReassign_FullMethodName, req, &apply)
 	cmd.Flags().BoolVar(&apply, "apply", false, "move the charges instead of showing a preview")
 	return withMonth(cmd, &req.MonthUnixNanos)
+}
+
+func printFundingChanges(w io.Writer, changes []*pb.FundingChange) {
+	if len(changes) == 0 {
+		fmt.Fprintln(w, "no account pays more or less")
+		return
+	}
+	cli.Row(w, "PAID BY", "BEFORE", "AFTER", "DIFFERENCE", "ASSET")
+	for _, c := range changes {
+		cli.Row(w, cmp.Or(c.Account, "(due)"), c.Before, c.After, c.Difference, c.Asset)
+	}
 }
 
 // withPreview returns a command that calls the preview instead of the verb's method, unless apply is set.
@@ -156,4 +163,25 @@ func withPreview(g *cli.Globals, verb cli.Verb, previewMethod string, req proto.
 		return preview(cmd, args)
 	}
 	return cmd
+}
+
+func settleCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.SettleUsageRequest{}
+	return cli.Verb{
+		Method: pb.Usage_Settle_FullMethodName,
+		Use:    "settle PROJECT",
+		Short:  "Pay the bills of a project now",
+		Long: `settle pays what is due, and the refunds that are owed. The cluster does so within an hour after usage is
+counted. A refund stays owed while the revenue account lacks the money, or the account that paid is
+frozen or closed. To pay it to another account, name that with --refund-to.`,
+		Example: `  acquired usage settle /project/physics
+  acquired usage settle /project/physics --refund-to /account/department`,
+		Flags: map[string]string{"refund-to": billchange.RefundToHelp},
+		Print: func(w io.Writer, answer proto.Message) {
+			res := answer.(*pb.SettleUsageResponse)
+			fmt.Fprintf(w, "Settled the bills of %s: %d in all, %d of them not yet paid in full\n", req.Project, res.Settled, res.Due)
+			billchange.PrintPostings(w, res.Postings)
+		},
+		Hint: cli.HintVisible,
+	}.With(g, req)
 }

@@ -33,7 +33,7 @@ func importsCommand(g *cli.Globals) *cobra.Command {
 connector or another import had counted first stay, and so do those that were refunded or moved since.
 It works in steps: if it is interrupted, run it again. It requires Admin on the resource.`,
 		Example: "  acquired usage imports undo /resource/hpc 20270131-150405-k3xq --reason 'the wrong time zone'",
-		Flags:   map[string]string{"reason": "why, for the audit log"},
+		Flags:   map[string]string{"reason": "why, for the audit log", "refund-to": billchange.RefundToHelp},
 	}
 	list := listImports.Command(g)
 	list.AddCommand(undo.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
@@ -48,6 +48,7 @@ type undone struct {
 	Discarded uint64           `json:"discarded"`
 	LeftAlone uint64           `json:"left_alone"`
 	Changes   []*pb.BillChange `json:"changes"`
+	Postings  []*pb.Recharge   `json:"postings,omitempty"`
 }
 
 func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest) (cli.Shape, error) {
@@ -71,6 +72,7 @@ func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest
 
 func (u *undone) add(step *pb.UndoImportResponse) {
 	u.Undone, u.Discarded, u.LeftAlone = u.Undone+step.Undone, u.Discarded+step.Discarded, step.LeftAlone
+	u.Postings = append(u.Postings, step.Postings...)
 	for _, c := range step.Changes {
 		at := slices.IndexFunc(u.Changes, func(was *pb.BillChange) bool {
 			return was.Project == c.Project && was.Plan == c.Plan && was.Month == c.Month && was.Asset == c.Asset && was.BilledIn == c.BilledIn
@@ -92,4 +94,5 @@ func (u *undone) Table(w io.Writer) {
 		fmt.Fprintf(w, "Left %s alone: refunded, moved or charged by another import since, or too old\n", cli.Count(u.LeftAlone, "record"))
 	}
 	billchange.Print(w, u.Changes)
+	billchange.PrintPostings(w, u.Postings)
 }

@@ -19,17 +19,26 @@ func rechargesCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recharges [PROJECT]",
 		Short: "List what each funding account paid for a month's usage, with its cost code",
-		Long: `recharges is the monthly file for a finance office. It has a row for each account that paid for the usage
-of the month, whenever it paid and less refunds, and a row for what is still due in each asset. The cost
-code is the annotation cost-code of the account, or of the nearest directory above it that has one.
+		Long: `With --final, recharges is the monthly file for a finance office: every payment, refund and cancelled
+debt, by project and resource. Once the month has closed, its file never changes. A later correction
+appears in the first open month, with the month of the usage and the reason.
+
+Without --final, it shows who has paid for the month's usage as of today, less refunds, and what is still
+due. That changes with every correction.
+
+The cost code is the annotation cost-code of the account, or of the nearest directory above it that has one.
 
 It covers a project and its subprojects or, without one, all projects, and requires Read on them.`,
-		Example: `  acquired usage recharges --month 2027-01 -o csv >recharges.csv
+		Example: `  acquired usage recharges --final --month 2027-01 -o csv >recharges.csv
   acquired usage recharges /project/physics --month 2027-01 --by-project`,
 		Args: cli.Arguments(0, 1, "PROJECT"),
 	}
 	month := monthFlag(cmd, "month", "the month of the usage, such as 2027-01 (default: this month)")
 	byProject := cmd.Flags().Bool("by-project", false, "split the rows by project and resource")
+	req := &pb.RechargesRequest{}
+	cmd.Flags().BoolVar(&req.Final, "final", false, "list the month's postings, which never change once it has closed")
+	cmd.Flags().StringVar(&req.Account, "account", "", "only the rows of this account")
+	cmd.Flags().StringVar(&req.Allocation, "allocation", "", "only the rows of the allocation with this id")
 	var covered coverage
 	covered.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -37,14 +46,15 @@ It covers a project and its subprojects or, without one, all projects, and requi
 		if err != nil {
 			return err
 		}
+		req.Project, req.MonthUnixNanos = project, nanosOf(*month)
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			res, err := statement.FetchRecharges(ctx, c.Usage, project, *month, *byProject)
+			res, err := statement.FetchRechargesFor(ctx, c.Usage, req, *byProject)
 			if err != nil {
 				return nil, cli.HintVisible(err)
 			}
 			// Only the statement tells whether projects are hidden from the caller.
 			fetched, _ := time.Parse("2006-01", res.Month)
-			for page, err := range statement.Pages(ctx, c.Usage, project, fetched, true) {
+			for page, err := range statement.Pages(ctx, c.Usage, project, fetched, !req.Final) {
 				if err != nil {
 					return nil, err
 				}
@@ -55,6 +65,9 @@ It covers a project and its subprojects or, without one, all projects, and requi
 			covered.warn(cmd)
 			if res.Provisional && g.Output == cli.FormatCSV {
 				fmt.Fprintf(cmd.ErrOrStderr(), "note: %s is still open, so these figures are provisional\n", res.Month)
+			}
+			if req.Final {
+				return shownFile{cli.Answer{Message: res.ProtoReflect()}, res}, nil
 			}
 			return shownRecharges{cli.Answer{Message: res.ProtoReflect()}, res, *byProject}, nil
 		})

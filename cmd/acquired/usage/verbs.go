@@ -56,14 +56,6 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 )
 
 var verbs = []cli.Verb{{
-	Method:  pb.Usage_Settle_FullMethodName,
-	Use:     "settle PROJECT",
-	Short:   "Pay the bills of a project now",
-	Says:    "Settled the bills of {project}: {settled} in all, {due} of them not yet paid in full",
-	Long:    "settle pays what is due and refunds credits. The cluster does so within an hour after usage is counted.",
-	Example: "  acquired usage settle /project/physics",
-	Hint:    cli.HintVisible,
-}, {
 	Method: pb.Usage_Records_FullMethodName,
 	Use:    "records",
 	Short:  "List counted or voided records, newest first",

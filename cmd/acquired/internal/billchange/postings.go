@@ -1,0 +1,75 @@
+package billchange
+
+import (
+	"fmt"
+	"io"
+	"math/big"
+	"strings"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// RefundToHelp is the help of --refund-to.
+const RefundToHelp = "the account that takes the refund of a frozen or closed one; requires Spend on the revenue account"
+
+// movement is what the postings of one printed line have in common.
+type movement struct {
+	kind, account, inPlaceOf, asset string
+	scale                           int
+}
+
+// PrintPostings says what a command has really moved, with a line for each account and kind.
+func PrintPostings(w io.Writer, postings []*pb.Recharge) {
+	var order []movement
+	sums := make(map[movement]*big.Rat)
+	for _, p := range postings {
+		_, fraction, _ := strings.Cut(p.Amount, ".")
+		m := movement{p.Kind, p.Account, p.InPlaceOf, p.Asset, len(fraction)}
+		if sums[m] == nil {
+			sums[m] = new(big.Rat)
+			order = append(order, m)
+		}
+		amount, _ := new(big.Rat).SetString(p.Amount)
+		sums[m].Add(sums[m], amount)
+	}
+	for _, m := range order {
+		if sums[m].Sign() != 0 {
+			fmt.Fprintln(w, cli.Printable(m.describe(sums[m])))
+		}
+	}
+}
+
+func (m movement) describe(sum *big.Rat) string {
+	amount := new(big.Rat).Abs(sum).FloatString(m.scale) + " " + m.asset
+	switch {
+	case m.kind == "payment":
+		return "Charged " + amount + " to " + m.account
+	case m.kind == "refund" && m.inPlaceOf != "":
+		return "Refunded " + amount + " to " + m.account + " in place of " + m.inPlaceOf
+	case m.kind == "refund":
+		return "Refunded " + amount + " to " + m.account
+	case m.kind == "refund-owed":
+		return "A refund of " + amount + " is still owed to " + m.account + ": see acquired usage settle --help"
+	case sum.Sign() < 0:
+		return "Reversed a " + m.kind + " of " + amount
+	case m.kind == "write-off":
+		return "Wrote off " + amount
+	}
+	return "Cancelled " + amount + " that was due"
+}
+
+// PrintCredits prints the postings or, for a cluster whose format has none, the credits.
+func PrintCredits(w io.Writer, credits []*pb.Credited, postings []*pb.Recharge) {
+	if len(postings) > 0 {
+		PrintPostings(w, postings)
+		return
+	}
+	for _, c := range credits {
+		if c.Account == "" {
+			fmt.Fprintf(w, "Cancelled %s %s that was due\n", c.Amount, c.Asset)
+		} else {
+			fmt.Fprintf(w, "Refunded %s %s to %s\n", c.Amount, c.Asset, cli.Printable(c.Account))
+		}
+	}
+}

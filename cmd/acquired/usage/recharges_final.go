@@ -1,0 +1,45 @@
+package usage
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/statement"
+)
+
+// shownFile is a month's final file. It has the JSON of its Answer.
+type shownFile struct {
+	cli.Answer
+	file *pb.RechargesResponse
+}
+
+func (s shownFile) Rows() [][]string { return statement.FileRows(s.file) }
+
+// Table leaves out the month, and the columns that are empty.
+func (s shownFile) Table(w io.Writer) {
+	state := "final"
+	if s.file.Provisional {
+		state = "provisional: the file is still open"
+	}
+	fmt.Fprintf(w, "Postings of %s (%s)\n", s.file.Month, state)
+	if len(s.file.Rows) == 0 {
+		fmt.Fprintln(w, "nothing was posted")
+		return
+	}
+	fmt.Fprintln(w)
+	rows := s.Rows()
+	var columns []int
+	for i := 1; i < len(rows[0]); i++ {
+		rows[0][i] = strings.ToUpper(strings.ReplaceAll(rows[0][i], "_", " "))
+		if slices.ContainsFunc(rows[1:], func(row []string) bool { return row[i] != "" }) {
+			columns = append(columns, i)
+		}
+	}
+	for _, row := range rows {
+		cli.Row(w, cli.Described(columns, func(i int) string { return cli.OrDash(cli.Printable(row[i])) })...)
+	}
+}

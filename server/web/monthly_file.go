@@ -1,0 +1,43 @@
+package web
+
+import (
+	"context"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/statement"
+)
+
+// downloadMonthlyFile sends the file for the finance office. An empty project means all. The file's name
+// says whether it can still change, and whether it lacks projects that the visitor may not Read.
+func downloadMonthlyFile(v *visit, project string) error {
+	month, err := monthIn(v.URL.Query(), "month")
+	if err != nil {
+		return err
+	}
+	req := &pb.RechargesRequest{Project: project, Final: true}
+	if !month.IsZero() {
+		req.MonthUnixNanos = month.UnixNano()
+	}
+	return downloadRows(v, func(ctx context.Context) (string, [][]string, error) {
+		file, err := statement.FetchRechargesFor(ctx, v.usage, req, true)
+		if err != nil {
+			return "", nil, err
+		}
+		name := "recharges-" + file.Month
+		if file.Provisional {
+			name += "-provisional"
+		}
+		fetched, _ := time.Parse(monthLayout, file.Month)
+		for page, err := range statement.Pages(ctx, v.usage, project, fetched, false) {
+			if err != nil {
+				return "", nil, err
+			}
+			if page.Incomplete {
+				name += "-incomplete"
+				break
+			}
+		}
+		return name, statement.FileRows(file), nil
+	})
+}
