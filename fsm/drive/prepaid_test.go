@@ -1,8 +1,10 @@
 package drive_test
 
 import (
+	"fmt"
 	"testing"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
@@ -75,4 +77,27 @@ func TestAnAccountPrepaysOnTheProjectsStatement(t *testing.T) {
 	w.verifyFunds()
 	fsmtest.Must(w.mia, drive.Remove, &pb.RemoveDriveRequest{Path: archive})
 	w.expectStorage("3.00")
+}
+
+// The first month is paid before the upgrade, and the next two after a downtime.
+func TestPrepaidStorageIsInTheFileOfItsMonth(t *testing.T) {
+	w := newWorldOfFormat(t, 4)
+	w.openBooks("200.00")
+	w.Clause("/account/physics", command.Spend)
+	month, end := calendar.Month(w.Position().Time)
+	w.create(archive, w.prepaid(150, "/account/physics"))
+	w.days(35)
+	w.Upgrade()
+	w.days(1)
+	w.pass(70 * day)
+	w.days(1)
+	for range 3 {
+		file := must(fsmtest.Ask(w.Operator, usage.Recharges, &pb.RechargesRequest{Final: true, MonthUnixNanos: month}))
+		want := fmt.Sprintf("%d.00", (end-month)/day)
+		if file.Provisional || len(file.Rows) != 1 || file.Rows[0].Amount != want || file.Rows[0].UsageMonth != file.Month {
+			t.Errorf("the file is %v, want a final one with %s", file, want)
+		}
+		month, end = calendar.Month(end)
+	}
+	w.verifyFunds()
 }

@@ -21,6 +21,8 @@ func TestVerifyFindsErrorsInFunds(t *testing.T) {
 		"unrecorded payment":        "allocation 1 of /project/physics has used 9.99 USD, and its payments less refunds are 10.00",
 		"grown line":                "its line billing has the quantity 31, and its items have 30",
 		"stale totals":              "its stored totals differ from those of its items",
+		"unposted payment":          "the monthly files charge /account/physics 20.00 USD, and the ledger has moved 20.01",
+		"posting without money":     "the monthly files charge /account/other 0.01 USD, and the ledger has moved 0.00",
 	} {
 		e := withCluster(centre(t))
 		e.pays(physics, "100", "/account/physics")

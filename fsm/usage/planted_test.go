@@ -8,10 +8,12 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/usage"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/posting"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -53,6 +55,10 @@ var plantFundsError = command.Define(&usage.Commands, "usage.plant_funds_error",
 			line := slices.Collect(bill.Lines.All(tx))[0]
 			line.Quantity = new(big.Int).Add(line.Quantity, big.NewInt(1))
 			bill.Lines.Put(tx.Tx, line)
+		case "unposted payment":
+			_, err = ledger.PayFor(tx, "usage#1.1.basic/2026-03/1", "Usage", []path.Path{"/account/physics"}, "/account/cloud", cent)
+		case "posting without money":
+			posting.PostOpening(tx, posting.Posting{Account: project.Paying{Path: "/account/other"}, Asset: a.Asset, Amount: cent.Big()})
 		case "unrecorded payment":
 			one := slices.Collect(funds.Allocations.All(tx))[0]
 			_, err = ledger.Pay(tx, "planted#1", []path.Path{"/account/physics"}, one.Account.Path, cent)

@@ -17,7 +17,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// Verify works out totals and lines again, and checks holds, budgets and allocations.
+// Verify works out totals and lines again, and checks holds, budgets, allocations and postings.
 var Verify = command.Exhaustive(command.DefineQuery(&Commands, "usage.verify", mayVerify, verify))
 
 func mayVerify(kv.Reader, *pb.VerifyUsageRequest) ([]command.Need, error) {
@@ -77,6 +77,7 @@ func verify(v *command.Reading, _ *pb.VerifyUsageRequest) (*pb.VerifyUsageRespon
 	f.daily.Compare(v, f.covers, acl.NamesFor(v, &v.Caller, v.Time).In, f.addFinding)
 	f.verifyItems()
 	f.verifyFunds()
+	f.verifyPostings()
 	return f.res, nil
 }
 
