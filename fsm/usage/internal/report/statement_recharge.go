@@ -33,6 +33,9 @@ func maySeeRecharges(_ kv.Reader, req *pb.RechargesRequest) ([]command.Need, err
 	if req.Final {
 		_, badCursor = schema.DecodeCursor(req.Cursor, (*posting.Key).Fields)
 	}
+	if req.By != "" {
+		badCursor = checkSpending(req)
+	}
 	needs, err := mayReadSome(req.Project, "")
 	return needs, cmp.Or(err, schema.CheckMonth(req.MonthUnixNanos), checkFilter(req), badCursor)
 }
@@ -74,6 +77,9 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	if req.Final {
 		return listFile(v, req, in.Project, month)
+	}
+	if req.By != "" {
+		return listSpending(v, req, in.Project, month)
 	}
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}

@@ -1,0 +1,210 @@
+package report
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Spending is recharges by day or by job. A project's month is a list of portions, which is walked day
+// by day. By job, the records of each day first take their shares, and only the rest is listed by day.
+
+const (
+	byDay = "day"
+	byJob = "job"
+
+	// spendingRows ends a page, after the job or the day that reaches it.
+	spendingRows = 1000
+)
+
+// spendingCursor says where a page begins.
+type spendingCursor struct {
+	// after is the last project that is complete. The other fields apply to the one that is born as project.
+	after   projectCursor
+	project uint64
+	// read is the key up to which records were read. The days before its end are complete.
+	read bill.RecordKey
+	// open has the portions that are partly listed, so that no page reads the records of an earlier one.
+	open []progress
+}
+
+func (c *spendingCursor) fields(f kv.Fields) kv.Fields {
+	f = f.With(c.after.fields).Uint(&c.project).With(c.read.Fields)
+	return kv.List(f, &c.open, schema.MaxStored, (*progress).fields)
+}
+
+func checkSpending(req *pb.RechargesRequest) error {
+	if req.By != byDay && req.By != byJob {
+		return fault.Invalid.New("by %s: recharges can be divided by day or by job", fault.Quote(req.By))
+	}
+	cursor, err := schema.DecodeCursor(req.Cursor, (*spendingCursor).fields)
+	if slices.ContainsFunc(cursor.open, func(p progress) bool { return p.listed.BitLen() > maxWeightBits }) {
+		return command.BadCursor(req.Cursor)
+	}
+	return err
+}
+
+// spendingPage builds one page.
+type spendingPage struct {
+	v      *command.Reading
+	req    *pb.RechargesRequest
+	month  int64
+	told   *acl.Names
+	cursor spendingCursor
+	rows   []*pb.Recharge
+	// projects and records count what was read.
+	projects, records int
+	// persons caches nameOf.
+	persons map[uint64]string
+
+	// project is the one that is being listed, and payers caches describePayer for it.
+	project tree.Ref
+	payers  map[rechargeKey]*payer
+}
+
+func listSpending(v *command.Reading, req *pb.RechargesRequest, top path.Path, month int64) (*pb.RechargesResponse, error) {
+	if system.CurrentFormat(v) < item.Format {
+		return nil, fault.Conflict.New("recharges by %s require format %d: run acquired cluster upgrade", req.By, item.Format)
+	}
+	page := &spendingPage{v: v, req: req, month: month, told: acl.NamesFor(v, &v.Caller, v.Time), persons: make(map[uint64]string)}
+	page.cursor, _ = schema.DecodeCursor(req.Cursor, (*spendingCursor).fields)
+	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
+	reads := acl.HistoryFor(v)
+	for at, of := range statementProjects(v, cmp.Or(top, tree.Projects), month, month+1, page.cursor.after) {
+		if !reads.Reads(of) {
+			continue
+		}
+		if page.cursor.project != 0 && page.cursor.project != of.Born {
+			return nil, fault.Conflict.New("a project was created or removed since the previous page: start again")
+		}
+		if page.isFull() || !page.addProject(of) {
+			res.Cursor = schema.EncodeCursor(page.cursor.fields)
+			break
+		}
+		page.projects++
+		page.cursor = spendingCursor{after: at}
+	}
+	res.Rows = page.rows
+	return res, nil
+}
+
+func (page *spendingPage) isFull() bool {
+	return len(page.rows) >= spendingRows || page.records >= schema.MaxReadPerPage || page.projects >= pageProjects
+}
+
+// addProject lists a project from the cursor on, and reports whether all of it fitted on the page.
+func (page *spendingPage) addProject(of tree.Ref) (complete bool) {
+	page.project, page.payers = of, make(map[rechargeKey]*payer)
+	all := page.readPortions()
+	left := all.resume(&page.cursor)
+	for len(left) > 0 {
+		day := left[0].lastDay
+		if page.isFull() || page.req.By == byJob && !page.addJobs(all, left, day+calendar.Day) {
+			page.cursor.project, page.cursor.open = of.Born, progressOf(left)
+			return false
+		}
+		count := 1
+		for count < len(left) && left[count].lastDay == day {
+			count++
+		}
+		page.addRests(left[:count])
+		left = left[count:]
+		page.cursor.read = bill.RecordKey{End: day + calendar.Day}
+	}
+	return true
+}
+
+// addRests lists what no job has taken of the portions that end on one day.
+func (page *spendingPage) addRests(portions []*portion) {
+	type restKey struct {
+		payer *payer
+		dayRange
+		person, reason string
+	}
+	var rests schema.Tally[restKey]
+	for _, p := range portions {
+		key := restKey{dayRange: p.dayRange}
+		if page.req.By == byJob || p.lastDay == 0 {
+			key.person, key.reason = page.nameOf(p.person), p.whyNoJob
+		}
+		for _, c := range p.covers {
+			key.payer = c.payer
+			rests.Add(key, schema.Sub(c.amount, p.listedOf(c)))
+		}
+	}
+	for _, key := range rests.Keys {
+		if rests.Sums[key].Sign() != 0 {
+			row := page.addRow(key.payer, key.dayRange, rests.Sums[key])
+			row.Person, row.Reason = key.person, key.reason
+		}
+	}
+}
+
+// payer has the columns that the rows of one account and resource share.
+type payer struct {
+	row   *pb.Recharge
+	scale uint8
+}
+
+// describePayer returns nil if the request does not ask for the account.
+func (page *spendingPage) describePayer(key rechargeKey) *payer {
+	described, known := page.payers[key]
+	if known {
+		return described
+	}
+	row := &pb.Recharge{Project: string(page.project.Path), Resource: page.told.Of(key.resource), Asset: key.asset}
+	if key.account.Path != "" {
+		row.Account = page.told.Of(key.account.Path)
+	}
+	if row.Account != "" && row.Account == string(key.account.Path) {
+		row.CostCode = posting.CostCodeOf(page.v, key.account, page.v.Time)
+	}
+	if a, ok := funds.AllocationOfAccount(page.v, key.account.ID); ok {
+		row.Allocation = a.Name()
+	}
+	if matchesFilter(page.req, row) {
+		described = &payer{row, ledger.ScaleOf(page.v, key.asset)}
+	}
+	page.payers[key] = described
+	return described
+}
+
+func (page *spendingPage) addRow(by *payer, days dayRange, amount *big.Int) *pb.Recharge {
+	row := &pb.Recharge{
+		Account: by.row.Account, CostCode: by.row.CostCode, Allocation: by.row.Allocation, Project: by.row.Project,
+		Resource: by.row.Resource, Asset: by.row.Asset, Amount: schema.FormatSigned(amount, by.scale),
+	}
+	if days.lastDay != 0 {
+		row.FirstDay, row.LastDay = schema.DayName(days.firstDay), schema.DayName(days.lastDay)
+	}
+	page.rows = append(page.rows, row)
+	return row
+}
+
+// nameOf marks a person who was removed, because her path may be somebody else's by now.
+func (page *spendingPage) nameOf(person tree.Ref) string {
+	if person.Path == "" {
+		return ""
+	}
+	n := person.Find(page.v)
+	if n == nil {
+		return page.told.Of(person.Path) + " (removed)"
+	}
+	return page.told.Of(n.Path)
+}
