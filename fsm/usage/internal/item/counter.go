@@ -20,6 +20,9 @@ type Counter struct {
 	isSealed bool
 	// changed are the items to which the command has added.
 	changed map[Key]bool
+	// buffered are the items that wait for Flush. Their positions are nil unless Buffer was called.
+	buffered  []*Item
+	positions map[Key]int
 }
 
 // NewCounter returns a counter for a bill that has no state from before format 5, or has been converted.
@@ -45,7 +48,7 @@ func (c *Counter) Add(r *bill.Record, version *plan.Version, t funds.Timeline) {
 		}
 	}
 	c.changed[it.Key] = true
-	items.Put(c.tx.Tx, it)
+	c.put(it)
 }
 
 func (c *Counter) itemFor(r *bill.Record, t funds.Timeline) Item {
@@ -53,7 +56,7 @@ func (c *Counter) itemFor(r *bill.Record, t funds.Timeline) Item {
 	own := c.positionOf(valid)
 	for r.Item = 1; ; r.Item++ {
 		key := c.header.DailyKey(r)
-		it, exists := items.Get(c.tx, key)
+		it, exists := c.get(key)
 		if !exists {
 			return Item{Key: key, Funds: own, Time: r.Used()}
 		}
@@ -75,7 +78,7 @@ func (c *Counter) positionOf(valid funds.Snapshot) uint32 {
 
 // Remove takes the sums and intervals of a record out of the items. For an interval, the bill must be sealed.
 func (c *Counter) Remove(r *bill.Record, version *plan.Version) {
-	it, exists := items.Get(c.tx, c.header.KeyOf(r))
+	it, exists := c.get(c.header.KeyOf(r))
 	for i := range version.Metrics {
 		switch m := &version.Metrics[i]; {
 		case m.Function == plan.Sum && r.Quantities[i].Sign() != 0:
@@ -85,14 +88,14 @@ func (c *Counter) Remove(r *bill.Record, version *plan.Version) {
 		}
 	}
 	if exists {
-		items.Put(c.tx.Tx, it)
+		c.put(it)
 	}
 }
 
 // IsCharged reports whether a counted record costs money.
 func (c *Counter) IsCharged(r *bill.Record) bool {
 	h := HeaderOf(c.tx, c.header.Key)
-	it, exists := items.Get(c.tx, h.KeyOf(r))
+	it, exists := c.get(h.KeyOf(r))
 	return exists && h.Funds[it.Funds].IsCharged()
 }
 
@@ -134,12 +137,12 @@ func (c *Counter) ChangeLevel(line bill.LineID, by *big.Int, from int64) {
 		return
 	}
 	it := c.header.emptyItemOf(i)
-	if row, exists := items.Get(c.tx, it.Key); exists {
+	if row, exists := c.get(it.Key); exists {
 		it = row
 	}
 	it.Quantities.Add(line, Accrual(by, from, later[i].From))
 	it.levels.Add(line, by)
-	items.Put(c.tx.Tx, it)
+	c.put(it)
 }
 
 // HasChanged reports whether the command has added a record to an item, or a level that accrues in it now.

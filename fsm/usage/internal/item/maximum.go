@@ -48,7 +48,23 @@ func (k raiseKey) AppendKey(b []byte) []byte {
 	return k.record.AppendKey(b)
 }
 
-var raises = kv.NewTable(&schema.Tables, "usage/raise", (*raise).fields, func(x raise) raiseKey { return x.key }, 0)
+var raises = kv.NewTable(&schema.Tables, "usage/raise", (*raise).fields, func(x raise) raiseKey { return x.key }, 0).Filtered()
+
+// lastRaise is a record after which a bill has no raise. Most records arrive in order, and this saves
+// them the search for later raises.
+type lastRaise struct {
+	bill   schema.BillKey
+	record bill.RecordKey
+}
+
+func (x *lastRaise) fields(f kv.Fields) kv.Fields { return f.With(x.bill.Fields, x.record.Fields) }
+
+var lastRaises = kv.NewTable(&schema.Tables, "usage/last_raise", (*lastRaise).fields, func(x lastRaise) schema.BillKey { return x.bill }, 0).Filtered()
+
+func isAfterAllRaises(r kv.Reader, key schema.BillKey, record bill.RecordKey) bool {
+	last := lastRaises.Ref(r, key)
+	return last == nil || record.Compare(last.record) > 0
+}
 
 func (c *Counter) raisesFrom(of Maximum, record bill.RecordKey) iter.Seq[raise] {
 	key := c.header.Key
@@ -58,6 +74,10 @@ func (c *Counter) raisesFrom(of Maximum, record bill.RecordKey) iter.Seq[raise] 
 // AddMaximum counts the quantity of a record that has joined its item, and has raised the line by an amount.
 // It reports whether the record has taken from others.
 func (c *Counter) AddMaximum(of Maximum, r *bill.Record, quantity, raised *big.Int) bool {
+	if isAfterAllRaises(c.tx, c.header.Key, r.Key) {
+		c.AddRaise(of, r, schema.Sub(quantity, raised), quantity)
+		return false
+	}
 	var overtaken []raise
 	for later := range c.raisesFrom(of, r.Key) {
 		if later.from.Cmp(quantity) >= 0 {
@@ -86,6 +106,9 @@ func (c *Counter) AddRaise(of Maximum, r *bill.Record, from, to *big.Int) {
 // PutRaise is AddRaise for a caller that changes the item itself.
 func PutRaise(tx *command.Tx, key Key, of Maximum, r *bill.Record, from, to *big.Int) {
 	raises.Put(tx.Tx, raise{raiseKey{key.Bill, of, r.Key}, key, from, to})
+	if isAfterAllRaises(tx, key.Bill, r.Key) {
+		lastRaises.Put(tx.Tx, lastRaise{key.Bill, r.Key})
+	}
 }
 
 // MaximumBefore returns the quantity that the raises before a record have reached.
@@ -118,8 +141,8 @@ func (c *Counter) reduce(x raise, by *big.Int) {
 }
 
 func (c *Counter) addQuantity(key Key, line bill.LineID, n *big.Int) {
-	if it, exists := items.Get(c.tx, key); exists {
+	if it, exists := c.get(key); exists {
 		it.Quantities.Add(line, n)
-		items.Put(c.tx.Tx, it)
+		c.put(it)
 	}
 }

@@ -57,6 +57,7 @@ type Batch struct {
 	// attribution finds the persons for the daily sums.
 	attribution attribution
 	sums        daily.Writer
+	buffer      buffer
 	// The rest belongs to an import. kept is the last month whose records were found to be kept.
 	kept       bill.ResourceMonth
 	usedMonths map[uint64]map[int64]bool

@@ -199,9 +199,7 @@ func (batch *Batch) addToTotal(s *bill.Series, m *plan.Metric, q *big.Int, month
 		return more
 	}
 	bill.Totals.Put(batch.tx.Tx, bill.Total{Key: key, Quantity: new(big.Int).Add(was.Quantity, more)})
-	l := batch.lineAt(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: key.Month, Revision: m.Revision, Late: key.Late, Paid: paid})
-	l.Quantity = new(big.Int).Add(l.Quantity, more)
-	bill.Lines.Put(batch.tx.Tx, l)
+	batch.addToLine(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: key.Month, Revision: m.Revision, Late: key.Late, Paid: paid}, more)
 	if !paid {
 		batch.scheduleBill(s, key.Month)
 	}

@@ -26,6 +26,7 @@ func (batch *Batch) counterOf(s *bill.Series, month int64) *item.Counter {
 	if batch.counters[key] == nil {
 		convert.Ensure(batch.tx, key, s.Paths, batch.Versions(s.Resource, s.Plan))
 		batch.counters[key] = item.NewCounter(batch.tx, key)
+		batch.bufferItems(s, batch.counters[key])
 	}
 	return batch.counters[key]
 }

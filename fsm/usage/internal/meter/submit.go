@@ -64,7 +64,7 @@ func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse
 // submitAll returns a result for each record. An invalid record is refused without failing the others.
 func (batch *Batch) submitAll(records []*pb.UsageRecord, h CountOptions) (*pb.SubmitUsageResponse, error) {
 	res := &pb.SubmitUsageResponse{Index: batch.tx.Index}
-	batch.sums.Buffer()
+	batch.startBuffering(len(records), h)
 	for _, r := range records {
 		s, err := ParseRecord(r, batch.tx.Caller.Principal)
 		if f, ok := errors.AsType[*fault.Fault](err); ok {
@@ -77,7 +77,7 @@ func (batch *Batch) submitAll(records []*pb.UsageRecord, h CountOptions) (*pb.Su
 		}
 		res.Results = append(res.Results, result)
 	}
-	batch.sums.Flush(batch.tx)
+	batch.flush()
 	return res, nil
 }
 
