@@ -80,7 +80,7 @@ func (batch *Batch) correctedOn(key schema.BillKey) (ids []string) {
 func (batch *Batch) SettleChanged() error {
 	run := settle.Run{Cause: batch.cause}
 	if len(batch.Bills) <= bill.MaxSettled {
-		run.Each(batch.tx, batch.Bills)
+		run.Many(batch.tx, batch.Bills)
 	}
 	return run.Refusal
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
@@ -105,6 +106,21 @@ func (run *Run) Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.Bil
 		}
 	}
 	return unpaid
+}
+
+// Many is Each for the bills of many projects, whose items may be too many for one command. After a step of
+// work, it leaves the others to the next log entries.
+func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) {
+	work := kv.MeterOf(tx)
+	enough := work.Used() + budget.Step
+	for _, key := range keys {
+		b, _ := bill.Table.Get(tx, key)
+		if tx.Format < item.Format || work.Used() < enough {
+			run.One(tx, &b)
+		} else {
+			b.Schedule(tx, tx.Time)
+		}
+	}
 }
 
 // wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.

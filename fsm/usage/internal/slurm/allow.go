@@ -177,7 +177,7 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 		results = append(results, result)
 	}
 	batch.BookCorrections()
-	settle.Each(tx, batch.Bills)
+	new(settle.Run).Many(tx, batch.Bills)
 	return results
 }
 
