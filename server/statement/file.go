@@ -8,23 +8,23 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-var statusOfKind = map[string]string{"payment": "paid", "refund": "refunded", "write-off": "written-off", "credit": "credited"}
+var statusOfKind = map[string]string{"payment": "paid", "refund": "refunded", "write-off": "written-off"}
 
 // FileRows returns a month's final file as rows of CSV, with a header. The column amount has only money
-// that moved. A debt that was written off or credited is in debt_cancelled, so that nobody books it.
+// that moved. A debt that was written off is in written_off, so that nobody books it.
 func FileRows(file *pb.RechargesResponse) [][]string {
 	rows := [][]string{{
 		"month", "status", "account", "cost_code", "allocation", "project", "resource", "amount", "asset",
-		"usage_month", "debt_cancelled", "in_place_of", "reason", "jobs",
+		"usage_month", "written_off", "in_place_of", "reason", "jobs",
 	}}
 	for _, p := range file.Rows {
-		moved, cancelled := p.Amount, ""
+		moved, writtenOff := p.Amount, ""
 		if p.Account == "" {
-			moved, cancelled = "0", p.Amount
+			moved, writtenOff = "0", p.Amount
 		}
 		rows = append(rows, []string{
 			file.Month, cmp.Or(statusOfKind[p.Kind], p.Kind), p.Account, p.CostCode, p.Allocation, p.Project, p.Resource, moved, p.Asset,
-			p.UsageMonth, cancelled, p.InPlaceOf, p.Reason, strings.Join(p.Jobs, " "),
+			p.UsageMonth, writtenOff, p.InPlaceOf, p.Reason, strings.Join(p.Jobs, " "),
 		})
 	}
 	return rows

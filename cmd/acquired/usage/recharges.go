@@ -19,8 +19,8 @@ func rechargesCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recharges [PROJECT]",
 		Short: "List what each funding account paid for a month's usage, with its cost code",
-		Long: `With --final, recharges is the monthly file for a finance office: every payment, refund and cancelled
-debt, by project and resource. Once the month has closed, its file never changes. A later correction
+		Long: `With --final, recharges is the monthly file for a finance office: every payment, refund and write-off,
+by project and resource. Once the month has closed, its file never changes. A later correction
 appears in the first open month, with the month of the usage and the reason.
 
 Without --final, it shows who has paid for the month's usage as of today, less refunds, and what is still

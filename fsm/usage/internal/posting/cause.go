@@ -48,7 +48,7 @@ func (c *Cause) Post(tx *command.Tx, p Posting) {
 	if !p.prepare(tx) {
 		return
 	}
-	if p.Kind != RefundOwed {
+	if p.Kind.isFiled() {
 		p.FileMonth = max(p.UsageMonth, firstOpenFile(tx))
 		p.store(tx)
 	}

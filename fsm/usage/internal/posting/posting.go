@@ -31,9 +31,13 @@ const (
 	WriteOff
 	// Credit cancelled a debt without moving money.
 	Credit
-	// RefundOwed is a refund that could not move yet. Responses list it, but no file does.
+	// RefundOwed is a refund that could not move yet.
 	RefundOwed
 )
+
+// isFiled reports whether files have the kind. Only responses list the others: a credit shrinks with the
+// cost that it covers, and a refund that is owed is posted when it moves.
+func (k Kind) isFiled() bool { return k != Credit && k != RefundOwed }
 
 var kindNames = [...]string{Payment: "payment", Refund: "refund", WriteOff: "write-off", Credit: "credit", RefundOwed: "refund-owed"}
 
@@ -48,7 +52,7 @@ type Posting struct {
 	// had paid, if the refund went to another.
 	Account, InPlaceOf project.Paying
 	Asset              string
-	// Amount is negative for a refund, and for a write-off or credit that is undone.
+	// Amount is negative for a refund, and for a write-off that is undone.
 	Amount *big.Int
 	Kind   Kind
 	Reason string
@@ -102,7 +106,7 @@ var Table = kv.NewTable(&schema.Tables, "usage/posting", (*Posting).fields, Post
 
 var _ = facts.Ignore(schema.ChargesReason, Table, filesTable)
 
-// PostOpening records what was paid or cancelled before there were postings. It goes into the file of
+// PostOpening records what was paid or written off before there were postings. It goes into the file of
 // its usage month, or its FileMonth if that is later, even if the month is closed.
 func PostOpening(tx *command.Tx, p Posting) {
 	if !p.prepare(tx) {
@@ -152,7 +156,7 @@ func (p *Posting) Describe(told *acl.Names) *pb.Recharge {
 		Amount: schema.FormatSigned(p.Amount, p.Scale), Asset: p.Asset,
 		Kind: kindNames[p.Kind], UsageMonth: schema.MonthName(p.UsageMonth), Reason: p.Reason, Jobs: p.Jobs,
 	}
-	if p.Kind != RefundOwed {
+	if p.Kind.isFiled() {
 		row.FileMonth = schema.MonthName(p.FileMonth)
 	}
 	if row.Account == string(p.Account.Path) {
