@@ -37,8 +37,8 @@ func FetchRecharges(ctx context.Context, usage pb.UsageClient, project string, m
 	return FetchRechargesFor(ctx, usage, req, byProject)
 }
 
-// FetchRechargesFor is FetchRecharges for a request with filters, or for the final file, whose rows are
-// never added up.
+// FetchRechargesFor is FetchRecharges for a request with filters. The rows of the final file, and those by
+// day or job, are never added up.
 func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.RechargesRequest, byProject bool) (*pb.RechargesResponse, error) {
 	req = proto.CloneOf(req)
 	whole := &pb.RechargesResponse{}
@@ -48,7 +48,7 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 			return nil, err
 		}
 		if slices.ContainsFunc(page.Rows, func(r *pb.Recharge) bool { return wasIgnored(req, r) }) {
-			return nil, fault.Conflict.New("the node is too old for the final file, and for filters of recharges: upgrade the cluster")
+			return nil, fault.Conflict.New("the node is too old for the final file, and for filtering or dividing recharges: upgrade the cluster")
 		}
 		whole.Month, whole.Provisional = page.Month, whole.Provisional || page.Provisional
 		whole.Rows = append(whole.Rows, page.Rows...)
@@ -60,7 +60,7 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 	}
 	if req.Final {
 		slices.SortStableFunc(whole.Rows, comparePostings)
-	} else {
+	} else if req.By == "" {
 		whole.Rows = addRecharges(whole.Rows, byProject)
 	}
 	return whole, nil
@@ -68,6 +68,9 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 
 // wasIgnored reports whether a row shows that the node did not know a field of the request.
 func wasIgnored(req *pb.RechargesRequest, r *pb.Recharge) bool {
+	if req.By != "" && r.LastDay == "" && r.Reason == "" {
+		return true
+	}
 	return req.Final && r.Kind == "" || req.Account != "" && r.Account != req.Account ||
 		req.Allocation != "" && r.Allocation != strings.TrimLeft(req.Allocation, "0")
 }

@@ -179,7 +179,7 @@ func (v *visit) menu() (shown []part) {
 // partOf returns the menu entry that an address belongs to.
 func partOf(address string) string {
 	at, _, _ := strings.Cut(strings.TrimPrefix(address, "/"), "/")
-	if at == "statements" {
+	if at == "statements" || at == "spending" {
 		return "projects"
 	}
 	return at

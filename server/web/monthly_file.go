@@ -24,20 +24,24 @@ func downloadMonthlyFile(v *visit, project string) error {
 		if err != nil {
 			return "", nil, err
 		}
-		name := "recharges-" + file.Month
-		if file.Provisional {
-			name += "-provisional"
-		}
-		fetched, _ := time.Parse(monthLayout, file.Month)
-		for page, err := range statement.Pages(ctx, v.usage, project, fetched, false) {
-			if err != nil {
-				return "", nil, err
-			}
-			if page.Incomplete {
-				name += "-incomplete"
-				break
-			}
-		}
-		return name, statement.FileRows(file), nil
+		suffix, err := rechargesSuffix(ctx, v, project, file)
+		return "recharges-" + file.Month + suffix, statement.FileRows(file), err
 	})
+}
+
+// rechargesSuffix returns the end of a download's name.
+func rechargesSuffix(ctx context.Context, v *visit, project string, res *pb.RechargesResponse) (suffix string, _ error) {
+	if res.Provisional {
+		suffix = "-provisional"
+	}
+	fetched, _ := time.Parse(monthLayout, res.Month)
+	for page, err := range statement.Pages(ctx, v.usage, project, fetched, false) {
+		if err != nil {
+			return "", err
+		}
+		if page.Incomplete {
+			return suffix + "-incomplete", nil
+		}
+	}
+	return suffix, nil
 }

@@ -51,6 +51,7 @@ var functions = template.FuncMap{
 	"join":         strings.Join,
 	"folder":       func(path string) string { return path[:strings.LastIndexByte(path, '/')+1] },
 	"release":      func(version string) string { name, _, _ := strings.Cut(version, " "); return name },
+	"spending":     spendingAddress,
 	"about":        about,
 }
 

@@ -92,6 +92,7 @@ func New(config Config) (http.Handler, error) {
 		"GET /tree/{path...}":       tree,
 		"GET /projects/{path...}":   projects,
 		"GET /statements/{path...}": projectStatement,
+		"GET /spending/{path...}":   projectSpending,
 		"GET /claims/{path...}":     claims,
 		"GET /requests/{$}":         requests,
 		"GET /requests/{id}":        request,

@@ -24,24 +24,29 @@ by project and resource. Once the month has closed, its file never changes. A la
 appears in the first open month, with the month of the usage and the reason.
 
 Without --final, it shows who has paid for the month's usage as of today, less refunds, and what is still
-due. That changes with every correction.
+due. That changes with every correction. --by day or --by job shows which days or jobs each account paid for.
 
 The cost code is the annotation cost-code of the account, or of the nearest directory above it that has one.
 
 It covers a project and its subprojects or, without one, all projects, and requires Read on them.`,
 		Example: `  acquired usage recharges --final --month 2027-01 -o csv >recharges.csv
-  acquired usage recharges /project/physics --month 2027-01 --by-project`,
+  acquired usage recharges /project/physics --month 2027-01 --by-project
+  acquired usage recharges /project/physics --month 2027-01 --by job --allocation 7`,
 		Args: cli.Arguments(0, 1, "PROJECT"),
 	}
 	month := monthFlag(cmd, "month", "the month of the usage, such as 2027-01 (default: this month)")
 	byProject := cmd.Flags().Bool("by-project", false, "split the rows by project and resource")
 	req := &pb.RechargesRequest{}
 	cmd.Flags().BoolVar(&req.Final, "final", false, "list the month's postings, which never change once it has closed")
+	cmd.Flags().StringVar(&req.By, "by", "", "split the rows by day or job")
 	cmd.Flags().StringVar(&req.Account, "account", "", "only the rows of this account")
 	cmd.Flags().StringVar(&req.Allocation, "allocation", "", "only the rows of the allocation with this id")
 	var covered coverage
 	covered.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if req.By != "" && req.By != "day" && req.By != "job" {
+			return cli.Usage("--by %q: use day or job", req.By)
+		}
 		project, err := projectOrAll(args)
 		if err != nil {
 			return err
@@ -68,6 +73,9 @@ It covers a project and its subprojects or, without one, all projects, and requi
 			}
 			if req.Final {
 				return shownFile{cli.Answer{Message: res.ProtoReflect()}, res}, nil
+			}
+			if req.By != "" {
+				return shownSpending{cli.Answer{Message: res.ProtoReflect()}, res}, nil
 			}
 			return shownRecharges{cli.Answer{Message: res.ProtoReflect()}, res, *byProject}, nil
 		})

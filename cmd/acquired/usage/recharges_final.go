@@ -19,7 +19,6 @@ type shownFile struct {
 
 func (s shownFile) Rows() [][]string { return statement.FileRows(s.file) }
 
-// Table leaves out the month, and the columns that are empty.
 func (s shownFile) Table(w io.Writer) {
 	state := "final"
 	if s.file.Provisional {
@@ -31,7 +30,11 @@ func (s shownFile) Table(w io.Writer) {
 		return
 	}
 	fmt.Fprintln(w)
-	rows := s.Rows()
+	printUsedColumns(w, s.Rows())
+}
+
+// printUsedColumns prints rows of CSV as a table, without the month and the columns that are empty.
+func printUsedColumns(w io.Writer, rows [][]string) {
 	var columns []int
 	for i := 1; i < len(rows[0]); i++ {
 		rows[0][i] = strings.ToUpper(strings.ReplaceAll(rows[0][i], "_", " "))

@@ -1,0 +1,28 @@
+package usage
+
+import (
+	"fmt"
+	"io"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/statement"
+)
+
+// shownSpending is recharges by day or by job. It has the JSON of its Answer.
+type shownSpending struct {
+	cli.Answer
+	spending *pb.RechargesResponse
+}
+
+func (s shownSpending) Rows() [][]string { return statement.SpendingRows(s.spending) }
+
+func (s shownSpending) Table(w io.Writer) {
+	fmt.Fprintf(w, "Recharges for %s%s\n", s.spending.Month, provisionalNote(s.spending.Provisional))
+	if len(s.spending.Rows) == 0 {
+		fmt.Fprintln(w, "no payment or debt matches")
+		return
+	}
+	fmt.Fprintln(w)
+	printUsedColumns(w, s.Rows())
+}

@@ -1,0 +1,25 @@
+package statement
+
+import (
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// SpendingRows returns recharges by day or by job as rows of CSV, with a header.
+func SpendingRows(res *pb.RechargesResponse) [][]string {
+	rows := [][]string{{
+		"month", "first_day", "last_day", "job", "person", "project", "resource", "status", "account", "cost_code", "allocation", "amount", "asset", "note",
+	}}
+	for _, r := range res.Rows {
+		status := "paid"
+		if r.Account == "" {
+			status = "due"
+		}
+		rows = append(rows, []string{
+			res.Month, r.FirstDay, r.LastDay, strings.Join(r.Jobs, " "), r.Person, r.Project, r.Resource,
+			status, r.Account, r.CostCode, r.Allocation, r.Amount, r.Asset, r.Reason,
+		})
+	}
+	return rows
+}
