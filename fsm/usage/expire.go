@@ -48,7 +48,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 // Callers need not wait for that, so all is true:
 // what is more than an entry bears is done with the next.
 func Expire(tx *command.Tx) (all bool) {
-	convert.Continue(tx)
+	isConverted := convert.Continue(tx)
 	if tx.Format >= 4 { // a renewal must be there before a bill looks for its funds
 		admin.ExpireAllocations(tx)
 	}
@@ -75,7 +75,7 @@ func Expire(tx *command.Tx) (all bool) {
 	closeFiles(tx)
 	openFiles(tx)
 	meter.ContinueRepricing(tx)
-	if meter.BackfillDailySums(tx) { // no record is deleted before it is in the sums
+	if meter.BackfillDailySums(tx) && isConverted { // no record is deleted before it is in the sums and the items
 		meter.DeleteExpiredRecords(tx)
 	}
 	return true

@@ -38,10 +38,11 @@ func IsUnderWay(r kv.Reader) bool {
 	return hasBills
 }
 
-// Continue converts and divides the next bills. It leaves most of a step to settlements.
-func Continue(tx *command.Tx) {
+// Continue converts and divides the next bills, and reports whether none is left. It leaves most of a step
+// to settlements.
+func Continue(tx *command.Tx) (finished bool) {
 	if tx.Format < item.Format || isFinished(tx) {
-		return
+		return true
 	}
 	p, _ := progresses.Get(tx, 0)
 	work := kv.MeterOf(tx)
@@ -59,6 +60,7 @@ func Continue(tx *command.Tx) {
 		}
 	}
 	progresses.Put(tx.Tx, p)
+	return p.isFinished
 }
 
 func firstBill(r kv.Reader, from schema.BillKey) (row bill.Bill, found bool) {

@@ -12,8 +12,8 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Format 4 kept what covers a part in the order of the usage. This file lays it over the part's days in
-// that order, so that a payment or a credit stays with the usage that it was for.
+// Format 4 kept what covers a part in the order in which the usage was counted. This file lays it over the
+// part's items in that order, so that a payment or a credit stays with the usage that it was for.
 
 // cover is a credit, a write-off, or the payment of a source.
 type cover struct {
@@ -26,9 +26,15 @@ type spreading struct {
 	*division
 	rest  fill.Covers
 	items []*item.Item
-	// room is what each item can still take, and sources are those that may pay it.
-	room    schema.Amounts
-	sources [][]int
+	slots []slot
+	// sources are those that may pay each item.
+	sources map[*item.Item][]int
+}
+
+// slot is some of the cost of an item that nothing covers yet.
+type slot struct {
+	item *item.Item
+	room *big.Int
 }
 
 func (d *division) spreadCovers() {
@@ -40,16 +46,17 @@ func (d *division) spreadCovers() {
 		}
 	}
 	d.Price()
+	sourcesOf := make(map[*item.Item][]int)
 	for i, sources := range d.SourcesByItem() {
 		if it := d.Items[i]; it.Key.Part != item.NoPart {
 			s := &parts[it.Key.Part]
 			s.items = append(s.items, it)
-			s.room = append(s.room, schema.AtLeastZero(it.Cost))
-			s.sources = append(s.sources, sources)
+			sourcesOf[it] = sources
 		}
 	}
 	for i := range parts {
-		parts[i].division = d
+		parts[i].division, parts[i].sources = d, sourcesOf
+		parts[i].findSlots(uint32(i))
 		parts[i].spread(&d.old.Parts[i])
 	}
 }
@@ -65,6 +72,45 @@ func addCovers(to *fill.Covers, more fill.Covers) {
 		}
 		to.SetPayment(sum)
 	}
+}
+
+// findSlots follows the arrival of the records, and otherwise the order of the items.
+func (s *spreading) findSlots(part uint32) {
+	records := s.recordsByArrival(part)
+	left, last := make(map[*item.Item]*big.Int), make(map[*item.Item]int)
+	for _, it := range s.items {
+		left[it] = schema.AtLeastZero(it.Cost)
+	}
+	for i, r := range records {
+		last[s.Find(s.KeyOf(r.Record))] = i
+	}
+	for i, r := range records {
+		it := s.Find(s.KeyOf(r.Record))
+		room := left[it]
+		if i != last[it] {
+			room = schema.Min(room, schema.AtLeastZero(r.Cost))
+		}
+		s.slots = append(s.slots, slot{it, room})
+		left[it] = schema.Sub(left[it], room)
+	}
+	for _, it := range s.items {
+		s.slots = append(s.slots, slot{it, left[it]})
+	}
+}
+
+// recordsByArrival returns nothing before the last step, and if the order does not matter because the
+// whole part is covered in one way.
+func (s *spreading) recordsByArrival(part uint32) []format4.RecordCost {
+	cost := new(big.Int)
+	for _, it := range s.items {
+		cost.Add(cost, it.Cost)
+	}
+	isMixed := slices.ContainsFunc(s.old.Parts[part].Coverages, func(c format4.Coverage) bool { return len(c) > 1 })
+	if s.IsDividing || !isMixed && s.rest.Covered().Cmp(cost) == 0 {
+		return nil
+	}
+	old := format4.State{Bill: s.Row, Breakdown: s.old, R: s.tx, Versions: s.Versions, Now: s.tx.Time, Lines: s.Lines}
+	return old.CostsByArrival(part)
 }
 
 func (s *spreading) spread(part *format4.FundedPart) {
@@ -103,8 +149,9 @@ func (s *spreading) placeRest() {
 		for _, c := range covers {
 			s.place(c, s.unplaced(c))
 		}
-		for i, it := range s.items {
-			s.room[i] = it.Due()
+		s.slots = nil
+		for _, it := range s.items {
+			s.slots = append(s.slots, slot{it, it.Due()})
 		}
 	}
 	addCovers(&s.items[0].Covers, s.rest)
@@ -124,14 +171,15 @@ func (s *spreading) unplaced(c cover) *big.Int {
 	return schema.Add(p.Paid.Sum(), p.Owed.Sum())
 }
 
-// place puts an amount on the earliest items with room. A payment prefers those that its source may pay.
+// place puts an amount on the first slots with room. A payment prefers those that its source may pay.
 func (s *spreading) place(c cover, amount *big.Int) {
 	for _, anywhere := range []bool{c.kind != bill.Paid, true} {
-		for i, it := range s.items {
-			part := schema.Min(amount, s.room[i])
-			if part.Sign() > 0 && (anywhere || slices.Contains(s.sources[i], c.source)) {
-				addCovers(&it.Covers, s.take(c, part))
-				s.room[i] = schema.Sub(s.room[i], part)
+		for i := range s.slots {
+			to := &s.slots[i]
+			part := schema.Min(amount, to.room)
+			if part.Sign() > 0 && (anywhere || slices.Contains(s.sources[to.item], c.source)) {
+				addCovers(&to.item.Covers, s.take(c, part))
+				to.room = schema.Sub(to.room, part)
 				amount = schema.Sub(amount, part)
 			}
 		}

@@ -32,3 +32,27 @@ func (st *State) UsageOf(i int) (quantities []bill.LineQuantity, carried *big.In
 	}
 	return p.quantities, st.Parts[i].carried
 }
+
+// RecordCost is what a record adds to the cost of its part.
+type RecordCost struct {
+	Record *bill.Record
+	Cost   *big.Int
+}
+
+// CostsByArrival returns the records of a part in the order of its coverages. It returns nothing if a
+// settlement could not trace them either.
+func (st *State) CostsByArrival(part uint32) (all []RecordCost) {
+	list, _ := st.Records(maxTraced)
+	list = slices.DeleteFunc(list, func(r bill.Record) bool { return r.Item != 0 })
+	var counted FundedPart
+	before := new(big.Int)
+	st.eachIncrease(list, func(r *bill.Record, line bill.LineID, n *big.Int) {
+		if r.Part == part && n.Sign() != 0 {
+			counted.add(line, n)
+			after := st.costOf(&counted, st.Parts[part].Funds.Tariff)
+			all = append(all, RecordCost{r, schema.Sub(after, before)})
+			before = after
+		}
+	})
+	return all
+}

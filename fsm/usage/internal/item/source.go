@@ -155,6 +155,9 @@ func (b *Bill) todaysSources() (byProject [][]datedSource) {
 
 // backdatedSources returns those of the nearest project that are valid for an item according to today's dates.
 func (b *Bill) backdatedSources(it *Item, today [][]datedSource) []datedSource {
+	if b.IsDividing && it.Key.Part != NoPart && !b.FundsOf(it).Inherited {
+		return nil // it is not known yet which days are due
+	}
 	for _, sources := range today {
 		valid := overlapping(sources, b.periodOf(it))
 		if len(valid) > 0 {

@@ -153,7 +153,14 @@ func (b *Bill) AccruedBefore(line *bill.LineUsage, stretches []Stretch) schema.A
 
 // addUpPoints is AccruedBefore for a gauge whose rate has changed since the first stretch began.
 func (b *Bill) addUpPoints(line *bill.LineUsage, window plan.Window, stretches []Stretch) schema.Amounts {
-	accrued := fill.Zeros(len(stretches))
+	// A change of a level adds what it accrues until the next stretch, and from there on raises the rate.
+	accrued, rates := fill.Zeros(len(stretches)), fill.Zeros(len(stretches))
+	change := func(by *big.Int, at int64) {
+		if next := slices.IndexFunc(stretches, func(s Stretch) bool { return s.From > at }); next >= 0 {
+			accrued[next] = schema.Add(accrued[next], Accrual(by, at, stretches[next].From))
+			rates[next] = schema.Add(rates[next], by)
+		}
+	}
 	for series := range bill.SeriesByProject.Scan(b.r, schema.NodeID(b.Key.Project), nil, false) {
 		if series.PlanKey() != b.Key.ProjectPlanKey {
 			continue
@@ -161,16 +168,18 @@ func (b *Bill) addUpPoints(line *bill.LineUsage, window plan.Window, stretches [
 		until := window.To
 		for p := range bill.PointsUntil(b.r, bill.PointKey{Series: series.ID, Metric: line.Key.Metric, From: until}) {
 			from := max(p.Key.From, window.From)
-			for i, s := range stretches {
-				if p.Level.Sign() != 0 && from < s.From {
-					accrued[i] = schema.Add(accrued[i], Accrual(p.Level, from, min(until, s.From)))
-				}
-			}
+			change(p.Level, from)
+			change(schema.Sub(nil, p.Level), until)
 			if from == window.From {
 				break
 			}
 			until = from
 		}
+	}
+	for i := 1; i < len(stretches); i++ {
+		earlier := schema.Add(accrued[i-1], Accrual(rates[i-1], stretches[i-1].From, stretches[i].From))
+		accrued[i] = schema.Add(accrued[i], earlier)
+		rates[i] = schema.Add(rates[i], rates[i-1])
 	}
 	return accrued
 }
