@@ -2,6 +2,7 @@ package usage_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"acquired/fsm/command"
@@ -235,4 +236,50 @@ func TestAGaugeThatIsReportedAheadIsSplitWhereThePayerChanges(t *testing.T) {
 	e.settle()
 	e.wantItems("03-25 5.00 [a 5.00]; 03-25 15.00 [b 15.00]")
 	e.verify()
+}
+
+func TestAWriteOffStaysWithADayThatWasReportedFirst(t *testing.T) {
+	fromFormats4And5(t, func(_ *testing.T, e *estate) {
+		e.payerEndedOn("03-03")
+		e.spend(1, "03-05")
+		e.spend(100, "03-20")
+		fsmtest.Must(e.Operator, usage.WriteOff, &pb.WriteOffRequest{Project: physics, Resource: store, Reason: "no grant"})
+		e.spend(100, "03-05")
+		e.grant(grantOf("100", "03-15", "12-01"))
+		e.finishConversion()
+		e.settle()
+		e.wantItems("03-05 101.00 [write-off 1.00]; 03-20 100.00 [write-off 100.00]")
+	})
+}
+
+func wantPostedJobs(t *testing.T, postings []*pb.Recharge, want string) {
+	t.Helper()
+	var shown []string
+	for _, p := range postings {
+		shown = append(shown, fmt.Sprint(p.Account, " ", p.Amount, " ", p.UsageMonth, " ", p.Jobs))
+	}
+	wantText(t, "the postings", strings.Join(shown, ", "), want)
+}
+
+func TestEachRefundNamesItsOwnJobs(t *testing.T) {
+	t.Parallel()
+	e := withGrants(t, 5)
+	e.paysFrom("03-15", grantB)
+	e.spend(10, "03-05", "id=first")
+	e.spend(20, "03-20", "id=second")
+	wantPostedJobs(t, e.void(store, "first", "second").Postings, "/account/a -10.00 2026-03 [first], /account/b -20.00 2026-03 [second]")
+}
+
+func TestALateRecordIsNamedWhenItsDebtIsPaid(t *testing.T) {
+	t.Parallel()
+	e := withGrants(t, 5)
+	e.account("/account/empty", "")
+	e.paysFrom("03-01", "/account/empty")
+	e.at("2026-05-10T00:00:00Z")
+	e.submit("store 2026-03-20T10:00:00Z calls=20000 id=late")
+	fsmtest.Must(e.Operator, usage.Retry, &pb.RetryUsageRequest{Resource: store, IntoOpen: true})
+	e.settle()
+	e.fund("/account/empty", "5")
+	res := fsmtest.Must(e.Operator, usage.Settle, &pb.SettleUsageRequest{Project: physics})
+	wantPostedJobs(t, res.Postings, "/account/empty 1.00 2026-03 [late]")
 }

@@ -8,6 +8,8 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -186,7 +186,7 @@ func (from *debtPayer) pay(tx *command.Tx, row *bill.Bill, cause *posting.Cause)
 	b := settle.Open(tx, row)
 	b.Trim()
 	before = bill.DebtIn(b.Debts(), from.asset)
-	b.Explain(item.Explanation{Reason: "a debt was paid", Charges: true})
+	b.Explain(item.Explanation{Reason: item.ReasonDebt, Charges: true})
 	_ = b.PayByHand(tx, cause, source) // it causes no refund
 	return before, bill.DebtIn(b.Debts(), from.asset)
 }

@@ -35,7 +35,7 @@ func (c *Counter) Add(r *bill.Record, version *plan.Version, t funds.Timeline) {
 	it := c.itemFor(r, t)
 	it.AddTime(r)
 	if r.Month != 0 {
-		it.lateIDs = addIDs(it.lateIDs, []string{r.ID}, maxLateIDs)
+		it.recordIDs = addIDs(it.recordIDs, []string{r.ID}, maxLateIDs)
 	}
 	it.Quantities = slices.Clone(it.Quantities)
 	for i := range version.Metrics {

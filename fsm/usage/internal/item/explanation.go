@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -28,7 +29,9 @@ const (
 	andOthers = "and others"
 
 	// ReasonLate explains a record that arrived after its month had closed.
-	ReasonLate    = "usage was reported late"
+	ReasonLate = "usage was reported late"
+	// ReasonDebt explains a payment that was made by hand, or after its month had closed.
+	ReasonDebt    = "a debt was paid"
 	reasonReduced = "the charge was reduced"
 	reasonRemoved = "the project was removed"
 )
@@ -42,9 +45,26 @@ func idFields(ids *[]string, f kv.Fields) kv.Fields { return f.Texts(ids, schema
 // Explain adds to the explanation of the next settlement.
 func (b *Bill) Explain(more Explanation) { b.explanation = b.explanation.and(more) }
 
-// Explain is [Bill.Explain] for a bill that is not loaded.
-func Explain(tx *command.Tx, key schema.BillKey, more Explanation) {
+// Explain is [Bill.Explain] for a bill that is not loaded, and for the records that were corrected. If these
+// are several, their items name them too, so that each account's posting can name its own.
+func Explain(tx *command.Tx, key schema.BillKey, more Explanation, corrected []bill.Record) {
 	h := HeaderOf(tx, key)
+	var keys []Key
+	ids := make(map[Key][]string)
+	for _, r := range corrected {
+		more.IDs = append(more.IDs, r.ID)
+		k := h.KeyOf(&r)
+		if ids[k] == nil && len(corrected) > 1 {
+			keys = append(keys, k)
+		}
+		ids[k] = append(ids[k], r.ID)
+	}
+	for _, k := range keys {
+		if it, exists := items.Get(tx, k); exists {
+			it.recordIDs = addIDs(it.recordIDs, ids[k], schema.MaxRecords)
+			items.Put(tx.Tx, it)
+		}
+	}
 	h.explanation = h.explanation.and(more)
 	headers.Put(tx.Tx, h)
 }

@@ -32,8 +32,8 @@ type Item struct {
 	levels Quantities
 	// Carried is the credit that it received from negative bills, or gave to others if it is negative.
 	Carried *big.Int
-	// lateIDs are its records of a closed month that have not been settled, for the posting.
-	lateIDs []string
+	// recordIDs are its late or corrected records, until their postings have been made.
+	recordIDs []string
 	fill.Covers
 
 	// Cost is set by Load. It is negative only if the whole bill is, in the item's asset.
@@ -48,7 +48,7 @@ func (it *Item) fields(f kv.Fields) kv.Fields {
 	for _, n := range [...]**big.Int{&it.Carried, &it.SettledCost, &it.Credited, &it.WrittenOff} {
 		f = schema.BigField(n, f)
 	}
-	return kv.List(idFields(&it.lateIDs, f), &it.Payments, schema.MaxStored, paymentFields)
+	return kv.List(idFields(&it.recordIDs, f), &it.Payments, schema.MaxStored, paymentFields)
 }
 
 func paymentFields(p *fill.Payment, f kv.Fields) kv.Fields {
@@ -152,7 +152,7 @@ func (it *Item) hasPaymentsOf(other *Item) bool {
 
 // isStoredAs reports whether writing the item would leave its row as it is.
 func (it *Item) isStoredAs(row *Item) bool {
-	return it.Funds == row.Funds && it.Time == row.Time && slices.Equal(it.lateIDs, row.lateIDs) &&
+	return it.Funds == row.Funds && it.Time == row.Time && slices.Equal(it.recordIDs, row.recordIDs) &&
 		slices.Equal(it.Quantities, row.Quantities) && slices.Equal(it.levels, row.levels) &&
 		isEqual(it.Carried, row.Carried) && isEqual(it.SettledCost, row.SettledCost) &&
 		isEqual(it.Credited, row.Credited) && isEqual(it.WrittenOff, row.WrittenOff) && it.hasPaymentsOf(row)

@@ -36,16 +36,10 @@ func (s *settlement) postMoves(changes []paymentChange, owedBefore []Refund) {
 			p := s.NewPosting(posting.Payment, a.asset, byMonth.Sums[month])
 			p.UsageMonth, p.Step = month, m.lastStep
 			p.Account, p.InPlaceOf = cmp.Or(m.refundedTo, a.Paying), a.Paying
-			why := s.explanation
 			if p.Amount.Sign() < 0 {
 				p.Kind = posting.Refund
-				why = refundTo(owedBefore, a.Paying).why.and(why)
-			} else if !why.Charges {
-				why = Explanation{}
 			}
-			if why.Reason == "" && month != s.Key.Month {
-				why = explainLateUsage(a.Paying, month, changes)
-			}
+			why := s.explainPosting(&p, changes, owedBefore)
 			p.Reason, p.Jobs = why.Reason, why.IDs
 			s.cause.Post(s.tx, p)
 		}
@@ -71,12 +65,29 @@ func (b *Bill) divideByMonth(of project.Paying, moved *big.Int, changes []paymen
 	return byMonth
 }
 
-func explainLateUsage(of project.Paying, month int64, changes []paymentChange) Explanation {
-	why := Explanation{Reason: ReasonLate}
+// explainPosting returns the reason for a payment or a refund, and the records that it concerns.
+func (s *settlement) explainPosting(p *posting.Posting, changes []paymentChange, owedBefore []Refund) Explanation {
+	var ownIDs []string
 	for _, change := range changes {
-		if change.account == of && change.item.UsageMonth() == month {
-			why = why.and(Explanation{IDs: change.item.lateIDs})
+		if change.account == p.InPlaceOf && change.item.UsageMonth() == p.UsageMonth {
+			ownIDs = addIDs(ownIDs, change.item.recordIDs, schema.MaxRecords)
 		}
+	}
+	why := s.explanation
+	if len(ownIDs) > 0 && len(why.IDs) > 1 {
+		why.IDs = ownIDs
+	}
+	if p.Kind == posting.Refund {
+		why = refundTo(owedBefore, p.InPlaceOf).why.and(why)
+	} else if !why.Charges {
+		why = Explanation{}
+	}
+	switch {
+	case why.Reason != "":
+	case p.UsageMonth != s.Key.Month:
+		why = Explanation{Reason: ReasonLate, IDs: ownIDs}
+	case p.Kind == posting.Payment && posting.IsClosed(s.tx, p.UsageMonth):
+		why.Reason = ReasonDebt
 	}
 	return why
 }

@@ -78,7 +78,9 @@ func (s *settlement) run() error {
 
 	s.explanation = Explanation{}
 	for _, it := range s.Items {
-		it.lateIDs = nil
+		if it.recordIDs != nil && (it.UsageMonth() == s.Key.Month || it.Due().Sign() == 0) {
+			it.recordIDs = nil
+		}
 	}
 	s.Store(s.tx)
 	s.Row.ScheduleAfter(s.tx, s.Versions, bill.Outcome{

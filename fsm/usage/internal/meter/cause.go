@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
+	"acquired/proto/fault"
 )
 
 // NewCorrection returns a batch for an administrator's correction, whose postings name its reason and its
@@ -31,12 +32,12 @@ func (batch *Batch) chargesAfter(was *billSnapshot) []bill.Charge {
 		return b.Charges
 	}
 	_, charges := batch.chargesOf(was.key, was.Paths)
-	why := item.Explanation{Reason: item.ReasonLate, IDs: batch.correctedOn(was.key)}
+	why := item.Explanation{Reason: item.ReasonLate}
 	why.Charges = was.key.Month < batch.open || hasRisen(was.charges, charges)
 	if batch.cause != nil {
 		why.Reason = batch.cause.Reason
 	}
-	item.Explain(batch.tx, was.key, why)
+	item.Explain(batch.tx, was.key, why, batch.correctedOn(was.key))
 	return charges
 }
 
@@ -63,24 +64,26 @@ func hasRisen(before, after []bill.Charge) bool {
 	})
 }
 
-// correctedOn returns the ids of the corrected records that concern a bill. A gauge's concerns later months too.
-func (batch *Batch) correctedOn(key schema.BillKey) (ids []string) {
+// correctedOn returns the corrected records that concern a bill. A gauge's concerns later months too.
+func (batch *Batch) correctedOn(key schema.BillKey) (found []bill.Record) {
 	_, end := calendar.Month(key.Month)
 	hasGauges := len(batch.Versions(key.Resource, key.Plan).Gauges()) > 0
 	for _, r := range batch.corrected[key.ProjectPlanKey] {
 		if r.BillMonth() == key.Month || hasGauges && r.Key.End < end {
-			ids = append(ids, r.ID)
+			found = append(found, r)
 		}
 	}
-	return ids
+	return found
 }
 
 // SettleChanged settles the changed bills now, unless they are too many for one command. The cluster then
 // does so within an hour. It returns a fault if a refund could not move.
 func (batch *Batch) SettleChanged() error {
 	run := settle.Run{Cause: batch.cause}
-	if len(batch.Bills) <= bill.MaxSettled {
-		run.Many(batch.tx, batch.Bills)
+	isSettled := len(batch.Bills) <= bill.MaxSettled && run.Many(batch.tx, batch.Bills)
+	if !isSettled && batch.cause != nil && batch.cause.RefundTo.Path != "" {
+		return fault.Exhausted.New("the correction changes %d bills, which is more than one call with --refund-to can settle: correct fewer records at a time",
+			len(batch.Bills))
 	}
 	return run.Refusal
 }

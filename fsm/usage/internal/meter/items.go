@@ -103,7 +103,8 @@ func (batch *Batch) leaveItems(list []bill.Record) error {
 		}
 		version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
 		batch.WatchBill(s, r.BillMonth())
-		batch.prepareChange(s, version, &r)
+		batch.sealIntervals(s, version, &r)
+		batch.noteCorrected(s, &r)
 		batch.counterOf(s, r.BillMonth()).Remove(&r, version)
 	}
 	return nil
@@ -111,16 +112,20 @@ func (batch *Batch) leaveItems(list []bill.Record) error {
 
 // joinItems adds the sums of a record to its item. It must be called before the lines change.
 func (batch *Batch) joinItems(s *bill.Series, version *plan.Version, r *bill.Record) {
-	batch.prepareChange(s, version, r)
+	batch.sealIntervals(s, version, r)
 	if r.JoinsPart(version) {
 		batch.counterOf(s, r.BillMonth()).Add(r, version, batch.timelineOf(s))
 	}
+	batch.noteCorrected(s, r)
 }
 
-func (batch *Batch) prepareChange(s *bill.Series, version *plan.Version, r *bill.Record) {
+func (batch *Batch) sealIntervals(s *bill.Series, version *plan.Version, r *bill.Record) {
 	if hasIntervals := len(r.Quantities) > len(version.Metrics); hasIntervals {
 		batch.sealBefore(s, r.BillMonth())
 	}
+}
+
+func (batch *Batch) noteCorrected(s *bill.Series, r *bill.Record) {
 	if batch.cause != nil || r.Backdated {
 		batch.corrected[s.PlanKey()] = append(batch.corrected[s.PlanKey()], *r)
 	}

@@ -96,3 +96,6 @@ func (c *Cause) Describe(tx *command.Tx) (rows []*pb.Recharge) {
 	}
 	return rows
 }
+
+// IsClosed reports whether the postings for the usage of a month go to a later file.
+func IsClosed(tx *command.Tx, month int64) bool { return month < firstOpenFile(tx) }

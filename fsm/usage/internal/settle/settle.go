@@ -109,8 +109,9 @@ func (run *Run) Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.Bil
 }
 
 // Many is Each for the bills of many projects, whose items may be too many for one command. After a step of
-// work, it leaves the others to the next log entries.
-func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) {
+// work, it leaves the others to the next log entries, and returns false.
+func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) (all bool) {
+	all = true
 	work := kv.MeterOf(tx)
 	enough := work.Used() + budget.Step
 	for _, key := range keys {
@@ -119,8 +120,10 @@ func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) {
 			run.One(tx, &b)
 		} else {
 			b.Schedule(tx, tx.Time)
+			all = false
 		}
 	}
+	return all
 }
 
 // wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.
