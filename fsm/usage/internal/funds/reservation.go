@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -378,7 +379,13 @@ func (res *Reservation) captureAll(tx *command.Tx, amount money.Amount, paid fun
 func (res *Reservation) PayPart(tx *command.Tx, purchase *Purchase, amount money.Amount, description string) (paid money.Amount, err error) {
 	res.holds = slices.Clone(res.holds)
 	defer res.dropEmpty()
-	for i, part := range res.split(amount) {
+	parts := res.split(amount)
+	if tx.Format >= payTogetherFormat {
+		if err := res.checkNoneFrozen(tx, parts); err != nil {
+			return paid, err
+		}
+	}
+	for i, part := range parts {
 		if part.IsZero() {
 			continue
 		}
@@ -391,4 +398,19 @@ func (res *Reservation) PayPart(tx *command.Tx, purchase *Purchase, amount money
 		UpdateAllocationOf(tx, p.Account)
 	}
 	return paid, nil
+}
+
+// payTogetherFormat makes all holds wait for a frozen one. Otherwise each retry would divide its share
+// among the others.
+const payTogetherFormat = 5
+
+// checkNoneFrozen refuses if a frozen account has to pay one of the parts.
+func (res *Reservation) checkNoneFrozen(tx *command.Tx, parts []money.Amount) error {
+	for i, p := range res.holds {
+		if !parts[i].IsZero() && ledger.IsFrozen(tx, p.Account.Path) {
+			name := acl.NamesFor(tx, &tx.Caller, tx.Time).Of(p.Account.Path)
+			return fault.Conflict.New("account %s is frozen, and cannot pay what it has reserved", name).With("path", name)
+		}
+	}
+	return nil
 }
