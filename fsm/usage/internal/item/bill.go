@@ -27,6 +27,8 @@ type Bill struct {
 	Charges []bill.Charge
 	// Refunded has the refunds that Settle has paid, with the accounts that received them.
 	Refunded []bill.Payment
+	// HasChanged says that Settle has changed a payment or paid a refund, or that a credit was passed on.
+	HasChanged bool
 
 	r   kv.Reader
 	now int64

@@ -31,6 +31,7 @@ func (b *Bill) PassCredit(other *Bill) (passed bool) {
 		}
 	}
 	if passed {
+		b.HasChanged = true
 		other.Explain(Explanation{Reason: "negative usage in " + schema.MonthName(b.Key.Month)})
 		other.Price()
 	}

@@ -71,6 +71,7 @@ func (s *settlement) run() error {
 	refusal := s.payRefunds()
 
 	changes := s.paymentChanges()
+	s.HasChanged = s.HasChanged || len(changes)+len(s.Refunded) > 0
 	s.updateBudgets(changes)
 	s.updateAllocations(changes)
 	s.postMoves(changes, owedBefore)

@@ -50,6 +50,10 @@ type Run struct {
 	// Refusal is the fault of the first refund that could not move. A correction returns it, and so changes
 	// nothing. Otherwise the refund stays owed.
 	Refusal error
+
+	// open are the bills that still have a debt or owe a refund, and changed says that any payment has changed.
+	open    []schema.BillKey
+	changed bool
 }
 
 // All is [Run.All] for a command that is not a correction.
@@ -90,11 +94,31 @@ func (run *Run) All(tx *command.Tx, of *tree.Node) (settled, due uint64, err err
 		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
 			of.Path, len(keys), bill.MaxSettled)
 	}
+	if tx.Format >= item.Format {
+		return uint64(len(keys)), run.repeat(tx, keys), nil
+	}
 	unpaid := run.Each(tx, keys)
 	if len(keys) > 1 { // a refund of a later bill may have freed money
 		unpaid = run.Each(tx, unpaid)
 	}
 	return uint64(len(keys)), uint64(len(unpaid)), nil
+}
+
+// maxPasses bounds repeat. Each further pass needs a refund that had waited for the one before.
+const maxPasses = 5
+
+// repeat settles bills until nothing changes, and returns of how many something is still due. A refund can
+// free money for another bill, and a payment can give the revenue account the money for a refund.
+func (run *Run) repeat(tx *command.Tx, keys []schema.BillKey) (due uint64) {
+	for range maxPasses {
+		run.open, run.changed = nil, false
+		due = uint64(len(run.Each(tx, keys)))
+		if !run.changed {
+			break
+		}
+		keys = run.open
+	}
+	return due
 }
 
 // Each settles bills, and returns those that are not paid in full.
@@ -156,5 +180,10 @@ func (run *Run) One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 	}
 	items := Open(tx, b)
 	run.Refusal = cmp.Or(run.Refusal, Items(tx, items, run.Cause))
-	return len(items.Debts()) > 0
+	run.changed = run.changed || items.HasChanged
+	unpaid = len(items.Debts()) > 0
+	if unpaid || len(items.Refunds) > 0 {
+		run.open = append(run.open, b.Key)
+	}
+	return unpaid
 }
