@@ -2,7 +2,10 @@ package paying
 
 import (
 	"strconv"
+	"strings"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/bucket"
 	"acquired/fsm/claim"
@@ -10,6 +13,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
@@ -19,8 +23,8 @@ import (
 
 // There is one resource for each way to pay.
 const (
-	calls   = "/resource/calls"       // a sum
-	machine = "/resource/machine"     // a gauge
+	calls   = "/resource/calls"       // a sum and a maximum
+	machine = "/resource/machine"     // a gauge and a sum
 	slurm   = "/resource/slurm"       // an allowance
 	ports   = "/resource/ports"       // a fee for a claim
 	cluster = "/resource/cluster"     // jobs
@@ -35,13 +39,24 @@ const (
 	manager  = "/user/ada"
 	queue    = "/queue/batch"
 	gibibyte = 1 << 30
+
+	slackDays = 2
+	// longRetention is the default, and outlasts every history.
+	longRetention = 730 * day
+	// itemsFormat is the first with items and postings.
+	itemsFormat = 5
 )
 
 var (
-	firstDay = dayOf(time.Date(2026, time.March, 5, 0, 0, 0, 0, time.UTC))
+	march    = hoursOf(time.Date(2026, time.March, 1, 0, 0, 0, 0, time.UTC))
+	april    = march.nextMonth()
+	may      = april.nextMonth()
+	firstDay = march + 4*day
 
 	projectPaths = []string{lab, team, solo}
 	assets       = []string{"EUR", "USD"}
+	// resources are in the order of their creation.
+	resources = []string{storage, calls, machine, slurm, ports, cluster}
 
 	openingAccounts = []account{
 		{name: "usd-a", asset: "USD", balance: 150 * dollar},
@@ -54,29 +69,43 @@ var (
 		{name: incomeIn("USD"), asset: "USD"},
 		{name: incomeIn("EUR"), asset: "EUR"},
 	}
-
-	// listPrices are those of the plans. External customers pay the ordinary price in EUR.
-	listPrices = map[priceKey]cents{
-		{calls, "USD", "", 0}: 4 * dollar, {calls, "EUR", "", 0}: 3 * dollar, {calls, "USD", "external", 0}: 6 * dollar,
-		{machine, "USD", "", 0}: 2 * dollar, {machine, "EUR", "", 0}: 1 * dollar, {machine, "USD", "external", 0}: 3 * dollar,
-		{slurm, "USD", "", 0}: 1 * dollar, {slurm, "EUR", "", 0}: 2 * dollar,
-		{ports, "USD", "", 0}: 5 * dollar, {ports, "EUR", "", 0}: 4 * dollar, {ports, "USD", "external", 0}: 7 * dollar,
-		{cluster, "USD", "", 0}: 10 * dollar, {cluster, "EUR", "", 0}: 8 * dollar, {cluster, "USD", "external", 0}: 12 * dollar,
-		{storage, "USD", "", 0}: 2 * dollar, {storage, "EUR", "", 0}: 3 * dollar, {storage, "USD", "external", 0}: 4 * dollar,
-	}
 )
 
-// meters say how each resource is measured. Gauges and drives count days, and jobs count hours.
-var meters = []struct {
-	resource, plan, metric, function string
-	per                              uint64
+// metrics say how each resource is measured. Gauges and drives are priced by the day, and jobs by the hour.
+// External customers pay the ordinary price in EUR, and where they have none.
+var metrics = []struct {
+	resource, name, function, measure string
+	per                               uint64
+	usd, eur, external                mills
 }{
-	{calls, "basic", "amount", "sum", 1},
-	{machine, "basic", "amount", "gauge", 86_400_000},
-	{slurm, "basic", "amount", "sum", 1},
-	{ports, "basic", "amount", "sum", 1},
-	{cluster, "basic", "core", "sum", 3_600_000_000},
-	{storage, "storage", "storage", "sum", gibibyte * 86_400_000},
+	{calls, "amount", "sum", "amount", 1, 4007, 2993, 6011},
+	{calls, "peak", "max", "peak", 1, 1339, 1001, 1777},
+	{machine, "level", "gauge", "level", 86_400_000, 2003, 1009, 3001},
+	{machine, "amount", "sum", "amount", 1, 3331, 2507, 4999},
+	{slurm, "amount", "sum", "amount", 1, 1003, 1999, 0},
+	{ports, "amount", "sum", "amount", 1, 5009, 4001, 7013},
+	{cluster, "amount", "sum", "core", 3_600_000_000, 10_007, 8009, 12_011},
+	{storage, "amount", "sum", "storage", gibibyte * 86_400_000, 2011, 3001, 4003},
+}
+
+var listPrices = func() map[priceKey]mills {
+	prices := make(map[priceKey]mills)
+	for _, m := range metrics {
+		prices[priceKey{m.resource, m.name, "USD", "", 0}] = m.usd
+		prices[priceKey{m.resource, m.name, "EUR", "", 0}] = m.eur
+		if m.external != 0 {
+			prices[priceKey{m.resource, m.name, "USD", "external", 0}] = m.external
+		}
+	}
+	return prices
+}()
+
+// unitOf returns the quantity of the model to which a price applies.
+func unitOf(resource, metric string) int64 {
+	if resource == storage || metric == "level" {
+		return int64(day)
+	}
+	return 1
 }
 
 func poolIn(asset string) string     { return "pool-" + asset }
@@ -92,12 +121,16 @@ type centre struct {
 	ada, worker  *fsmtest.Client
 	workerNumber uint64
 	// jobs are by the ids that the history gives them.
-	jobs     map[string]*pb.TakenJob
-	deposits int
+	jobs      map[string]*pb.TakenJob
+	transfers int
+	// allocations are by their names in the model.
+	allocations map[string]*pb.ProjectAllocation
+	accountIDs  []command.ID
+	books
 }
 
 func newCentre(t fsmtest.T, format uint32) *centre {
-	c := &centre{Machine: fsmtest.New(t), t: t, jobs: make(map[string]*pb.TakenJob)}
+	c := &centre{Machine: fsmtest.New(t), t: t, jobs: make(map[string]*pb.TakenJob), books: newBooks()}
 	fsmtest.Must(c.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
 	c.EntryNanos = 0
 	c.goTo(firstDay)
@@ -113,10 +146,11 @@ func newCentre(t fsmtest.T, format uint32) *centre {
 		Store: &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}, Features: &pb.StoreFeatures{}, Owner: "test",
 	})
 	c.putPlans(format)
-	fsmtest.Must(c.Operator, usage.SetTerms, &pb.SetUsageTermsRequest{SlackDays: 2, KeepDays: usage.MaxKeepDays})
+	fsmtest.Must(c.Operator, usage.SetTerms, termsWith(longRetention))
 	fsmtest.Must(c.Operator, job.CreateQueue, &pb.CreateQueueRequest{Path: queue, Resource: cluster, Plan: "basic", KeepSeconds: 365 * 86400})
 	join := &pb.JoinWorkersRequest{Queues: []string{queue}, Size: &pb.JobSize{CoreThousandths: 100_000}, Host: "node"}
 	c.workerNumber = fsmtest.Must(c.worker, job.Join, join).Worker
+	c.readJournal()
 	return c
 }
 
@@ -127,58 +161,138 @@ func (c *centre) openAccounts() {
 	}
 	for _, a := range openingAccounts {
 		fsmtest.Must(c.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: accountPath(a.name), Asset: a.asset})
-		if a.balance > 0 {
-			c.deposit(a.name, a.asset, a.balance)
+		c.View(func(v *command.Reading) {
+			id, _, _, _ := ledger.AccountAt(v, path.Path(accountPath(a.name)))
+			c.accountIDs = append(c.accountIDs, id)
+		})
+		if err := c.deposit(&a, a.balance); err != nil {
+			c.t.Fatalf("deposit into %s: %v", a.name, err)
 		}
 	}
 }
 
-func (c *centre) deposit(name, asset string, amount cents) {
-	c.deposits++
-	transfer := &pb.Transfer{Id: "deposit-" + strconv.Itoa(c.deposits), Debit: accountPath("bank-" + asset), Credit: accountPath(name), Amount: amount.String()}
-	fsmtest.Must(c.Operator, ledger.Transfer, &pb.TransferRequest{Transfers: []*pb.Transfer{transfer}})
+// deposit moves money from the bank, or to the bank if the amount is negative.
+func (c *centre) deposit(a *account, amount cents) error {
+	if amount == 0 {
+		return nil
+	}
+	from, to := accountPath("bank-"+a.asset), accountPath(a.name)
+	if amount < 0 {
+		from, to, amount = to, from, -amount
+	}
+	c.transfers++
+	transfer := &pb.Transfer{Id: depositPrefix + strconv.Itoa(c.transfers), Debit: from, Credit: to, Amount: amount.String()}
+	return do(c, ledger.Transfer, &pb.TransferRequest{Transfers: []*pb.Transfer{transfer}})
+}
+
+func termsWith(retention hours) *pb.SetUsageTermsRequest {
+	return &pb.SetUsageTermsRequest{SlackDays: slackDays, KeepDays: uint32(retention / day)}
 }
 
 func (c *centre) putPlans(format uint32) {
-	for _, meter := range meters {
-		fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: meter.resource})
-		metric := &pb.UsageMetric{Name: meter.metric, Function: meter.function, Per: meter.per}
-		plan := &pb.UsagePlan{Resource: meter.resource, Name: meter.plan, WithoutPrice: "fail", Metrics: []*pb.UsageMetric{metric}}
+	for _, resource := range resources {
+		fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: resource})
+		plan := &pb.UsagePlan{Resource: resource, Name: "basic", WithoutPrice: "fail"}
+		if resource == storage {
+			plan.Name = "storage"
+		}
 		for _, asset := range assets {
 			plan.Revenue = append(plan.Revenue, accountPath(incomeIn(asset)))
-			metric.Prices = append(metric.Prices, &pb.UsagePrice{Asset: asset, Amount: listPrices[priceKey{meter.resource, asset, "", 0}].String()})
-			if price, ok := listPrices[priceKey{meter.resource, asset, "external", 0}]; ok && format >= 4 {
-				metric.ClassPrices = append(metric.ClassPrices, &pb.ClassPrice{Class: "external", Asset: asset, Amount: price.String()})
+		}
+		for _, m := range metrics {
+			if m.resource != resource {
+				continue
 			}
+			metric := &pb.UsageMetric{Name: m.measure, Function: m.function, Per: m.per}
+			metric.Prices = []*pb.UsagePrice{{Asset: "EUR", Amount: m.eur.String()}, {Asset: "USD", Amount: m.usd.String()}}
+			if m.external != 0 && format >= 4 {
+				metric.ClassPrices = []*pb.ClassPrice{{Class: "external", Asset: "USD", Amount: m.external.String()}}
+			}
+			plan.Metrics = append(plan.Metrics, metric)
 		}
 		fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: plan})
 	}
 }
 
-func (c *centre) goTo(when day) {
-	c.Wait(when.nanos() - c.Position().Time)
-	fsmtest.Must(c.Cluster, system.Tick, &statev1.TickRequest{})
-}
+func (c *centre) hasItems() bool { return c.Position().Format >= itemsFormat }
 
-// settle pays the bills of some projects, in order.
-func (c *centre) settle(paths ...string) {
-	var commands []*statev1.Command
-	for _, path := range paths {
-		commands = append(commands, fsmtest.Command(c.Operator, usage.Settle, &pb.SettleUsageRequest{Project: path}))
-	}
-	for i, result := range c.Apply(commands...) {
-		if result.Err != nil {
-			c.t.Fatalf("settle %s: %v", paths[i], result.Err)
+// goTo lets time pass, and the cluster finish the work that is then due.
+func (c *centre) goTo(when hours) {
+	c.Wait(when.nanos() - c.Position().Time)
+	for range maxRounds {
+		fsmtest.Must(c.Cluster, system.Tick, &statev1.TickRequest{})
+		if !c.hasWorkDue() {
+			return
 		}
 	}
+	if when != closingOf(when.month()-hour) { // a file closes in the next nanosecond
+		c.t.Fatalf("the cluster still has work after %d entries", maxRounds)
+	}
 }
 
-// allocations returns all allocations by their names in the model.
-func (c *centre) allocations() map[string]*pb.ProjectAllocation {
-	all, periods := make(map[string]*pb.ProjectAllocation), make(map[string]int)
+func (c *centre) hasWorkDue() (has bool) {
+	c.View(func(v *command.Reading) {
+		due, ok := usage.Due(v, v.Time)
+		has = ok && due <= v.Time+1
+	})
+	return has
+}
+
+// listAllocations must be called when there may be new ones.
+func (c *centre) listAllocations() {
+	c.allocations = make(map[string]*pb.ProjectAllocation)
+	periods := make(map[string]int)
 	for _, a := range ask(c, usage.Allocations, &pb.ListAllocationsRequest{Limit: 1000}).Allocations {
-		all[allocationName(a.Description, periods[a.Description])] = a
+		c.allocations[allocationName(a.Description, periods[a.Description])] = a
 		periods[a.Description]++
 	}
-	return all
+}
+
+// allocation returns one by its name in the model, or nil.
+func (c *centre) allocation(name string) *pb.ProjectAllocation {
+	if name != "" && c.allocations[name] == nil {
+		c.listAllocations()
+	}
+	return c.allocations[name]
+}
+
+// pathOf returns the path of an account of the model, or "" without a name.
+func (c *centre) pathOf(name string) string {
+	if name == "" || strings.Contains(name, "/") {
+		return c.allocation(name).GetAccount()
+	}
+	return accountPath(name)
+}
+
+// do runs a command, and checks that its postings, if it returns any, are what it has moved.
+func do[Req, Res proto.Message](c *centre, of command.Command[Req, Res], req Req) error {
+	res, err := fsmtest.Do(c.Operator, of, req)
+	if posted, ok := any(res).(interface{ GetPostings() []*pb.Recharge }); ok {
+		c.checkPostings(of.Name, posted.GetPostings(), c.readJournal())
+	}
+	return err
+}
+
+func ask[Req, Res proto.Message](c *centre, q command.Query[Req, Res], req Req) Res {
+	res, err := fsmtest.Ask(c.Operator, q, req)
+	if err != nil {
+		c.t.Fatalf("%s of %v: %v", q.Name, req, err)
+	}
+	return res
+}
+
+func (c *centre) parse(amount string) cents {
+	n, err := strconv.ParseInt(strings.Replace(amount, ".", "", 1), 10, 64)
+	if err != nil || strings.Index(amount, ".") != len(amount)-3 {
+		c.t.Fatalf("%q is not an amount with two decimal places", amount)
+	}
+	return cents(n)
+}
+
+func (c *centre) parseMonth(name string) hours {
+	month, err := time.Parse("2006-01", name)
+	if err != nil {
+		c.t.Fatalf("%v", err)
+	}
+	return hoursOf(month)
 }

@@ -1,11 +1,11 @@
 package paying
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
-	"strconv"
+	"slices"
 	"strings"
-
-	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
@@ -18,93 +18,138 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-func do[Req, Res proto.Message](c *centre, of command.Command[Req, Res], req Req) error {
-	_, err := fsmtest.Do(c.Operator, of, req)
-	return err
-}
+// This file compares the state machine with the model.
 
-func ask[Req, Res proto.Message](c *centre, q command.Query[Req, Res], req Req) Res {
-	res, err := fsmtest.Ask(c.Operator, q, req)
-	if err != nil {
-		c.t.Fatalf("%s of %v: %v", q.Name, req, err)
+// wantAmounts fails unless two maps have the same amounts. A missing one is 0.
+func wantAmounts[K comparable](c *centre, what string, got, want map[K]cents) {
+	var differences []string
+	for _, keys := range []map[K]cents{got, want} {
+		for key := range keys {
+			if got[key] != want[key] {
+				differences = append(differences, fmt.Sprintf("%v: got %s, want %s", key, got[key], want[key]))
+			}
+		}
 	}
-	return res
-}
-
-func (c *centre) parse(amount string) cents {
-	n, err := strconv.ParseInt(strings.Replace(amount, ".", "", 1), 10, 64)
-	if err != nil || strings.Index(amount, ".") != len(amount)-3 {
-		c.t.Fatalf("%q is not an amount with two decimal places", amount)
+	if len(differences) > 0 {
+		slices.Sort(differences)
+		c.t.Fatalf("%s differ:\n%s", what, strings.Join(slices.Compact(differences), "\n"))
 	}
-	return cents(n)
 }
 
-// compare checks everything but the statements.
-func (c *centre) compare(m *model) {
+func (c *centre) compareAccounts(m *model) {
+	balances, held := make(map[string]cents, len(m.accounts)), make(map[string]cents)
 	for _, a := range m.accounts {
-		c.compareAccount(accountPath(a.name), a)
+		balances[a.path] = a.balance
+		balances[accountPath("bank-"+a.asset)] -= a.balance
+		if a.held != 0 {
+			held[a.path] = a.held
+		}
 	}
-	c.compareAllocations(m)
-	c.compareDebts(m)
-	c.compareBudgets(m)
+	wantAmounts(c, "the balances", c.balances, balances)
+	wantAmounts(c, "the holds", c.held, held)
 }
 
-func (c *centre) compareAccount(path string, want *account) {
-	got := ask(c, ledger.Balance, &pb.BalanceRequest{Path: path})
-	if c.parse(got.Available) != want.free() || c.parse(got.DebitsPending) != want.held {
-		c.t.Fatalf("account %s has %s free and %s held, want %s and %s", want.name, got.Available, got.DebitsPending, want.free(), want.held)
+// compareAll is for the end of a history, because it takes much longer than compareAccounts.
+func (c *centre) compareAll(m *model) {
+	c.compareAccounts(m)
+	c.compareDebts(m)
+	c.compareAllocations(m)
+	c.compareBudgets(m)
+	c.compareStatements(m)
+	c.compareFiles(m)
+	for _, r := range m.reservations {
+		if r.resource == cluster && r.ended {
+			c.compareReceipt(c.jobs[r.id].Id, r.paid)
+		}
 	}
 }
 
 func (c *centre) compareAllocations(m *model) {
-	all := c.allocations()
-	if len(all) != len(m.allocations) {
-		c.t.Fatalf("there are %d allocations, want %d", len(all), len(m.allocations))
+	c.listAllocations()
+	if len(c.allocations) != len(m.allocations) {
+		c.t.Fatalf("there are %d allocations, want %d", len(c.allocations), len(m.allocations))
+	}
+	got, want := make(map[string]cents), make(map[string]cents)
+	for name, a := range c.allocations {
+		got[name] = c.parse(a.Used)
 	}
 	for _, a := range m.allocations {
-		got := all[a.account.name]
-		c.compareAccount(got.GetAccount(), a.account)
-		if used := total(m.charges, func(one *charge) cents { return one.paidBy(a.account) }); c.parse(got.Used) != used {
-			c.t.Fatalf("allocation %s has used %s, want its payments less refunds, %s", a.account.name, got.Used, used)
+		want[a.account.name] = a.account.used
+	}
+	wantAmounts(c, "the used amounts of the allocations", got, want)
+}
+
+type debtKey struct {
+	Project, Resource, Asset string
+	// Refund marks what is owed to the project.
+	Refund bool
+}
+
+func (c *centre) debts(now hours) map[debtKey]cents {
+	all := make(map[debtKey]cents)
+	for month := march; month <= now; month = month.nextMonth() {
+		for _, b := range ask(c, usage.Bills, &pb.UsageBillsRequest{MonthUnixNanos: month.nanos(), Limit: 1000}).Bills {
+			all[debtKey{b.Project, b.Resource, b.Asset, false}] += c.parse(b.Due)
+			all[debtKey{b.Project, b.Resource, b.Asset, true}] += c.parse(cmp.Or(b.RefundDue, "0.00"))
 		}
 	}
+	return all
 }
 
 func (c *centre) compareDebts(m *model) {
-	got, want := make(map[string]cents), make(map[string]cents)
-	for _, b := range ask(c, usage.Bills, &pb.UsageBillsRequest{Unpaid: true, Limit: 1000}).Bills {
-		if due := c.parse(b.Due); due != 0 {
-			got[b.Project+" "+b.Resource+" "+b.Asset] += due
+	want := make(map[debtKey]cents)
+	for _, b := range m.bills {
+		for _, it := range b.items {
+			want[debtKey{b.project.path, b.resource, it.funds.asset, false}] += it.due()
+			want[debtKey{b.project.path, b.resource, it.funds.asset, true}] += max(0, -it.cost)
+		}
+		for a, amount := range b.released {
+			want[debtKey{b.project.path, b.resource, a.asset, true}] += amount
 		}
 	}
-	for _, one := range m.charges {
-		if due := one.due(); due != 0 {
-			want[one.project.path+" "+one.resource+" "+one.funds.asset] += due
-		}
-	}
-	if !maps.Equal(got, want) {
-		c.t.Fatalf("the debts are %v, want %v", got, want)
-	}
+	wantAmounts(c, "the debts", c.debts(m.now), want)
 }
 
 func (c *centre) compareBudgets(m *model) {
 	var all []budgetKey
 	for _, p := range m.projects {
-		for month := firstDay.month(); month <= m.today && !p.removed; month = month.nextMonth() {
-			if month >= p.since.month() {
-				all = append(all, budgetKey{p, month, "EUR"}, budgetKey{p, month, "USD"})
-			}
+		for month := p.since.month(); month <= m.now && !p.removed; month = month.nextMonth() {
+			all = append(all, budgetKey{p, month, "EUR"}, budgetKey{p, month, "USD"})
 		}
 	}
 	c.View(func(v *command.Reading) {
+		var accounts []project.Paying
+		for _, id := range c.accountIDs {
+			accounts = append(accounts, project.Paying{ID: id})
+		}
 		for _, budget := range all {
-			probe := &project.Payer{Asset: budget.asset, Most: money.Amount{Lo: uint64(unlimited)}}
+			probe := &project.Payer{Asset: budget.asset, Most: money.Amount{Lo: uint64(unlimited)}, Accounts: accounts}
 			got := unlimited - cents(usage.Left(v, path.Path(budget.project.path), probe, budget.month.nanos()).Lo)
-			if want := m.spent(budget); got != want {
+			if want := m.spent(budget, m.accounts); got != want {
 				c.t.Fatalf("the budget of %s for %s counts %s %s, want its payments and holds, %s", budget.project.path, budget.month, got, budget.asset, want)
 			}
 		}
 	})
+}
+
+// compareFiles also compares the months of the usage, unless a bill mixes them because of late records.
+func (c *centre) compareFiles(m *model) {
+	late := filter(m.records, func(r *record) bool { return r.last < r.bill.month })
+	add := func(to map[fileKey]cents, key fileKey, amount cents) {
+		if slices.ContainsFunc(late, func(r *record) bool { return r.bill.project.path == key.Project && r.bill.resource == key.Resource }) {
+			key.UsageMonth = 0
+		}
+		to[key] += amount
+	}
+	got, want := make(map[fileKey]cents), make(map[fileKey]cents)
+	for key, amount := range c.sumFiles(m.now) {
+		add(got, key, amount)
+	}
+	for key, amount := range m.files {
+		key.Account = c.pathOf(key.Account)
+		add(want, key, amount)
+	}
+	wantAmounts(c, "the monthly files", got, want)
 }
 
 func (c *centre) compareReceipt(id string, paid cents) {
@@ -119,7 +164,7 @@ type figures struct{ Opening, Charges, Corrections, WrittenOff, Payments, Closin
 
 // statement returns the figures of a project and its subprojects by asset, except those that are all 0.
 // A project has nothing of those that had its path before. The empty path is all projects.
-func (m *model) statement(project string, month day) map[string]figures {
+func (m *model) statement(project string, month hours) map[string]figures {
 	all, top := make(map[string]figures), m.project(project)
 	for key, amount := range m.entries {
 		if key.month > month || top != nil && (!isWithin(key.project.path, project) || key.project.born < top.born) {
@@ -148,9 +193,9 @@ func (m *model) statement(project string, month day) map[string]figures {
 	return all
 }
 
-func (c *centre) statement(project string, month day) map[string]figures {
+func (c *centre) statement(project string, month hours) map[string]figures {
 	all := make(map[string]figures)
-	for _, s := range ask(c, usage.Statement, &pb.UsageStatementRequest{Project: project, MonthUnixNanos: month.nanos()}).Assets {
+	for _, s := range c.wholeStatement(project, month).Assets {
 		f := figures{c.parse(s.OpeningBalance), c.parse(s.Charges), c.parse(s.Corrections), c.parse(s.WrittenOff), c.parse(s.Payments), c.parse(s.ClosingBalance)}
 		if f != (figures{}) {
 			all[s.Asset] = f
@@ -161,8 +206,7 @@ func (c *centre) statement(project string, month day) map[string]figures {
 
 // compareStatements checks all projects and months. The model never changes a closed month.
 func (c *centre) compareStatements(m *model) {
-	for month := firstDay.month(); month <= m.today; month = month.nextMonth() {
-		c.compareDepartments(month.nanos(), month.nextMonth().nanos())
+	for month := march; month <= m.now; month = month.nextMonth() {
 		c.compareStatement(m, "", month)
 		for _, project := range projectPaths {
 			c.compareStatement(m, project, month)
@@ -170,14 +214,8 @@ func (c *centre) compareStatements(m *model) {
 	}
 }
 
-func (c *centre) compareStatement(m *model, project string, month day) {
+func (c *centre) compareStatement(m *model, project string, month hours) {
 	if got, want := c.statement(project, month), m.statement(project, month); !maps.Equal(got, want) {
 		c.t.Fatalf("the statement of %q for %s is\n     %+v,\nwant %+v", project, month, got, want)
-	}
-}
-
-func (c *centre) verify() {
-	if findings := ask(c, usage.Verify, &pb.VerifyUsageRequest{}).Findings; len(findings) > 0 {
-		c.t.Fatalf("usage verify finds %q", findings)
 	}
 }

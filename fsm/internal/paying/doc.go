@@ -1,22 +1,30 @@
 // Package paying has only tests. They run random histories that mix every way in which a project
-// pays, and compare the state machine with a naive model of docs/manage/who-pays.md.
+// pays, and compare the state machine with a naive model of docs/reference/payments.md.
 //
-// The model is a list of charges, each with the funds of its time and its payments. After every
-// step the test settles all projects in a fixed order, and compares balances, holds, allocations,
-// budgets and debts. At the end it compares the statements of all projects and months, of which the
-// model never changes a closed one.
+// The model uses plain integers, keeps every record for ever, and works out the quantities and costs
+// of a bill from all of them. It predicts every step, including whether it is refused: none is exempt.
+// Its only input from the state machine is the name of a reservation, whose hash decides which share
+// holds an odd cent.
 //
-// The rules leave some things open, such as which of two bills gets the last money when both are
-// retried in the same hour. Two copies of the model therefore make opposite choices wherever there
-// is one, and a step on which they disagree is left out of the history. So is a step that would
-// split a cent (other tests cover rounding), or that asks which record a payment belongs to after its
-// whole bill was changed. Each call of leaveOpen names such a case, and with -v the test counts them.
+// After most steps the test settles the projects in a fixed order, and after each it compares all
+// balances and holds. At the end it compares debts, refunds owed, allocations, budgets, receipts,
+// statements and the monthly files.
 //
-// Such an open step still runs, as the last step of a copy of its history. Whatever its result, usage
-// verify must find nothing, closed statements must not change, and a second settlement must move nothing.
-// The settlement has defects that break these checks in a few of 1,000 histories: TestKnownDefects lists
-// them, and -open-histories 1000 -failures 100 finds them.
+// Other checks need no model. A command's postings are what the ledger moved, and the files add up to
+// the ledger. A refused step and a second settlement move nothing. The statements and the file of a
+// closed month never change, and usage verify finds nothing. These checks also run on histories that
+// start at format 4 and upgrade halfway, which must keep every balance, debt and closed statement.
+//
+// The histories leave these to the tests of package usage:
+//
+//   - intervals, imports, member caps, and refunds and moves of Slurm jobs by their ids
+//   - several records in a call, several instances or plans of a resource, and new versions of a plan
+//   - records from the future or from before their project, and levels of a month whose records have expired
+//   - overdrafts and daily limits, a closed account of an allocation, and a source that cannot pay
+//   - reducing, extending and relinking an allocation, and renewals that the cluster infers
+//   - a cluster that is down when a month or an allocation ends, and corrections that take several entries
 //
 // A history that fails is shortened and printed. ACQUIRED_SEED is the seed of the first history, and
-// -histories their number; make test-billing runs 10,000.
+// -histories their number; make test-billing runs 10,000. A tenth as many upgrade. With -v, the tests
+// count how often each kind of step was accepted and refused.
 package paying

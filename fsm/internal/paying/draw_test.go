@@ -1,6 +1,7 @@
 package paying
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -10,9 +11,15 @@ import (
 type drawer struct {
 	*rand.Rand
 	m *model
+	// hasItems allows the request fields of format 5.
+	hasItems bool
 	// favourite gets most of the steps, so that they interact.
 	favourite string
-	ids       int
+	// only is the resource of all sums in a history that concentrates on few bills, or "".
+	only string
+	// deck has each way to draw a step as often as its weight.
+	deck       []func(*drawer) step
+	ids, drawn int
 }
 
 // kinds are the ways to draw a step, with their weights. They return nil if there is nothing to apply them to.
@@ -20,54 +27,74 @@ var kinds = []struct {
 	weight int
 	draw   func(*drawer) step
 }{
-	{22, (*drawer).wait},
-	{16, (*drawer).use},
-	{7, (*drawer).setLevel},
-	{3, func(d *drawer) step { return claimPorts{d.id(), d.project(), d.quantity(12)} }},
-	{4, func(d *drawer) step { return allow{d.project(), pick[int64](d, 0, 20, 60, 200)} }},
-	{4, func(d *drawer) step { return startJob{d.id(), d.project(), d.quantity(12)} }},
-	{5, (*drawer).endJob},
-	{2, func(d *drawer) step { return prepay{d.id(), pick(d, lab, solo), pick(d, 10, 25, 50)} }},
-	{1, (*drawer).removeDrive},
-	{3, func(d *drawer) step { return deposit{d.accounts()[0], d.dollars(30)} }},
+	{18, func(d *drawer) step {
+		return wait{pick(d, hour, 5*hour, 14*hour, day, 2*day, 3*day, 7*day, 12*day+7*hour, 20*day, 31*day)}
+	}},
+	{24, (*drawer).use},
+	{5, (*drawer).setLevel},
+	{3, (*drawer).stop},
+	{2, func(d *drawer) step { return claimPorts{d.id(), d.project(), d.quantity(12)} }},
+	{4, func(d *drawer) step { return allow{d.project(), pick[int64](d, 0, 21, 59, 200)} }},
+	{3, func(d *drawer) step { return startJob{d.id(), d.project(), hours(d.quantity(12))} }},
+	{14, (*drawer).endJob},
+	{1, func(d *drawer) step { return prepay{d.id(), pick(d, lab, solo), pick(d, 10*day, 25*day, 50*day)} }},
+	{4, (*drawer).removeDrive},
+	{3, func(d *drawer) step { return deposit{d.account(), d.amount(300)} }},
+	{2, func(d *drawer) step { return drain{d.account(), pick(d, 0, 0, d.amount(20))} }},
+	{3, func(d *drawer) step { return freeze{pick(d, d.account(), d.account(), d.account(), d.allocation())} }},
+	{4, (*drawer).unfreeze},
+	{1, func(d *drawer) step { return closeAccount{d.account()} }},
 	{8, (*drawer).setPayer},
-	{2, func(d *drawer) step { return endPayer{d.project(), pick(d, 0, 0, 6)} }},
+	{1, func(d *drawer) step { return endPayer{d.project(), pick(d, 0, 0, 6*day)} }},
 	{7, (*drawer).grant},
-	{2, func(d *drawer) step { return enlarge{d.allocation(), d.dollars(10), pick(d, 0, 10, 40)} }},
-	{3, func(d *drawer) step { return cancel{d.allocation()} }},
-	{2, func(d *drawer) step { return setClass{d.project(), pick(d, "external", "external", "standard", "")} }},
-	{2, func(d *drawer) step { return recreate{pick(d, team, solo)} }},
-	{6, (*drawer).void},
-	{4, (*drawer).correctPrice},
-	{4, (*drawer).writeOff},
-	{4, (*drawer).credit},
-	{2, (*drawer).refundJob},
-	{4, (*drawer).payDebts},
-	{3, (*drawer).reassign},
+	{2, func(d *drawer) step {
+		return enlarge{d.allocation(), d.amount(100), pick(d, 0, 9*hour, 10*day, 40*day)}
+	}},
+	{2, func(d *drawer) step { return cancel{d.allocation()} }},
+	{2, (*drawer).setClass},
+	{1, func(d *drawer) step { return recreate{pick(d, team, solo)} }},
+	{9, (*drawer).void},
+	{5, (*drawer).correctPrice},
+	{7, (*drawer).writeOff},
+	{5, (*drawer).credit},
+	{8, (*drawer).refundJob},
+	{8, (*drawer).payDebts},
+	{10, (*drawer).reassign},
+	{10, (*drawer).settle},
+	{1, func(d *drawer) step { return keepRecords{pick(d, day, 40*day)} }},
+	{2, (*drawer).setBudget},
 }
 
+// newDrawer favours some kinds of step in each history, so that rare ones meet each other.
 func newDrawer(seed uint64) *drawer {
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0))}
 	d.favourite = pick(d, projectPaths...)
+	d.only = pick(d, "", "", calls, slurm)
+	for _, kind := range kinds {
+		for range kind.weight * pick(d, 1, 1, 1, 3) {
+			d.deck = append(d.deck, kind.draw)
+		}
+	}
 	return d
 }
 
 func (d *drawer) step(m *model) step {
 	d.m = m
-	if len(m.charges) == 0 && len(m.allocations) == 0 && d.oneIn(2) { // most histories begin with funds
+	d.drawn++
+	switch {
+	case d.drawn == 1 && d.oneIn(3):
+		return keepRecords{pick(d, day, 10*day)}
+	case d.drawn <= 3 && !d.oneIn(3): // most histories begin with funds
 		return pick(d, d.setPayer, d.grant)()
 	}
-	sum := 0
-	for _, kind := range kinds {
-		sum += kind.weight
-	}
-	n := d.IntN(sum)
-	for _, kind := range kinds {
-		if n -= kind.weight; n < 0 {
-			return kind.draw(d)
+	s := pick(d, d.deck...)(d)
+	switch s.(type) {
+	case use, deposit, drain, freeze, unfreeze, closeAccount, startJob, endJob, keepRecords, void, credit:
+		if d.oneIn(3) {
+			return unsettled{s}
 		}
 	}
-	return nil
+	return s
 }
 
 // pick returns one of some values, or the zero value if there are none.
@@ -78,10 +105,10 @@ func pick[T any](d *drawer, all ...T) (one T) {
 	return all[d.IntN(len(all))]
 }
 
-func (d *drawer) oneIn(n int) bool          { return d.IntN(n) == 0 }
-func (d *drawer) quantity(most int64) int64 { return 1 + d.Int64N(most) }
-func (d *drawer) dollars(tens int64) cents  { return cents(d.quantity(tens)) * 10 * dollar }
-func (d *drawer) asset() string             { return pick(d, "USD", "USD", "USD", "EUR") }
+func (d *drawer) oneIn(n int) bool           { return d.IntN(n) == 0 }
+func (d *drawer) quantity(most int64) int64  { return 1 + d.Int64N(most) }
+func (d *drawer) amount(dollars cents) cents { return cents(d.quantity(int64(dollars * dollar))) }
+func (d *drawer) asset() string              { return pick(d, "USD", "USD", "USD", "USD", "EUR") }
 
 func (d *drawer) id() string {
 	d.ids++
@@ -89,7 +116,10 @@ func (d *drawer) id() string {
 }
 
 func (d *drawer) project() string {
-	return pick(d, d.favourite, d.favourite, d.favourite, lab, lab, team, solo)
+	if d.only != "" && d.favourite != team {
+		return d.favourite
+	}
+	return pick(d, d.favourite, d.favourite, d.favourite, d.favourite, d.favourite, d.favourite, lab, lab, team, solo)
 }
 
 // accounts returns the payers' accounts in one asset, in any order.
@@ -102,6 +132,26 @@ func (d *drawer) accounts() []string {
 	return names
 }
 
+// account returns a payer's account, or a revenue account.
+func (d *drawer) account() string {
+	if d.oneIn(6) {
+		return incomeIn(d.asset())
+	}
+	hasPaid := filter(d.m.accounts, func(a *account) bool { return a.used > 0 && !a.closed && d.m.allocationOf(a) == nil })
+	if a := pick(d, hasPaid...); a != nil && !d.oneIn(4) {
+		return a.name
+	}
+	return d.accounts()[0]
+}
+
+// refundTo returns a substitute account for half of the steps that might need one.
+func (d *drawer) refundTo() string {
+	if d.hasItems && d.oneIn(2) && slices.ContainsFunc(d.m.accounts, func(a *account) bool { return !a.isOpen() }) {
+		return d.accounts()[0]
+	}
+	return ""
+}
+
 func (d *drawer) scope() scope {
 	if d.oneIn(5) {
 		return pick(d, scope{calls, machine}, scope{calls, cluster, slurm})
@@ -110,38 +160,62 @@ func (d *drawer) scope() scope {
 }
 
 // start returns no start, or one in the past or the future.
-func (d *drawer) start() day {
-	today := d.m.today
-	return pick(d, 0, 0, 0, today, today-4, today-12, today-40, today+5, today.nextMonth())
+func (d *drawer) start() hours {
+	now := d.m.now
+	if r := pick(d, d.m.records...); r != nil && d.oneIn(5) {
+		return r.last + pick(d, -hour, 0, hour)
+	}
+	return pick(d, 0, 0, 0, now, now.midnight()-4*day, now-12*day-5*hour, now-40*day, now+5*day, now.nextMonth())
+}
+
+func (d *drawer) ago() hours {
+	return pick(d, 0, 0, 0, 2*hour, 7*hour, day, 3*day, 9*day+3*hour, 30*day)
 }
 
 func (d *drawer) allocation() string {
-	a := pick(d, filter(d.m.allocations, func(a *allocation) bool { return a.end > d.m.today })...)
+	a := pick(d, filter(d.m.allocations, func(a *allocation) bool { return a.end > d.m.now })...)
 	if a == nil {
 		return ""
 	}
 	return a.account.name
 }
 
-func (d *drawer) charge(matches func(*charge) bool) *charge {
-	return pick(d, filter(d.m.charges, matches)...)
+// item returns a matching item and its bill, or nil.
+func (d *drawer) item(matches func(*item) bool) (*bill, *item) {
+	b := pick(d, filter(d.m.bills, func(b *bill) bool { return slices.ContainsFunc(b.items, matches) })...)
+	if b == nil {
+		return nil, nil
+	}
+	return b, pick(d, filter(b.items, matches)...)
 }
 
-func billOf(c *charge) bill { return bill{c.project.path, c.resource, c.month} }
-
-func (d *drawer) wait() step { return wait{pick(d, 1, 2, 4, 7, 12, 20, 31)} }
-
 func (d *drawer) use() step {
-	return use{d.id(), d.project(), pick(d, calls, calls, slurm), pick(d, 0, 0, 0, 1, 3, 9, 30), pick(d, 0, 0, 0, 2, 8), d.quantity(40)}
+	s := use{ID: d.id(), Project: d.project(), Ago: d.ago(), Quantity: d.quantity(40)}
+	s.Resource = cmp.Or(d.only, pick(d, calls, calls, slurm))
+	s.Lasted = pick(d, 0, 0, 0, 0, 3*hour, 2*day, 8*day, 60*day+hours(d.quantity(120)))
+	if d.oneIn(10) {
+		s.Quantity = -s.Quantity
+	}
+	if s.Resource == calls && d.oneIn(3) {
+		s.Peak = d.quantity(30)
+	}
+	return s
 }
 
 func (d *drawer) setLevel() step {
-	return setLevel{d.id(), d.project(), pick(d, 0, 0, 2, 6), pick[int64](d, 0, 0, 1, 2, 4)}
+	return setLevel{d.id(), d.project(), d.ago(), pick[int64](d, 0, 0, 1, 2, 5), pick(d, 0, 0, d.quantity(9))}
+}
+
+func (d *drawer) stop() step {
+	if r := pick(d, filter(d.m.records, func(r *record) bool { return r.level > 0 })...); r != nil {
+		return stop{r.bill.project.path, d.ago(), d.refundTo()}
+	}
+	return nil
 }
 
 func (d *drawer) endJob() step {
 	if r := pick(d, d.m.running(cluster)...); r != nil {
-		return endJob{r.id, d.quantity(r.hours)}
+		return endJob{r.id, hours(d.quantity(int64(r.term.end - r.term.start)))}
 	}
 	return nil
 }
@@ -153,88 +227,152 @@ func (d *drawer) removeDrive() step {
 	return nil
 }
 
+func (d *drawer) unfreeze() step {
+	if a := pick(d, filter(d.m.accounts, func(a *account) bool { return a.frozen })...); a != nil {
+		return unfreeze{a.name}
+	}
+	return nil
+}
+
 func (d *drawer) setPayer() step {
-	s := setPayer{Project: d.project(), Accounts: d.accounts()[:pick(d, 1, 2)], Resources: d.scope(), Budget: unlimited, Start: d.start()}
-	if len(s.Accounts) == 2 {
-		s.Shares = pick(d, nil, nil, []cents{56, 44}, []cents{25, 75})
+	accounts := d.accounts()
+	s := setPayer{Project: d.project(), Accounts: accounts[:1+d.IntN(len(accounts))], Resources: d.scope(), Budget: unlimited, Start: d.start()}
+	switch len(s.Accounts) {
+	case 2:
+		s.Shares = pick(d, nil, []cents{56, 44}, []cents{25, 75})
+	case 3:
+		s.Shares = pick(d, nil, []cents{33, 33, 34}, []cents{7, 61, 32})
 	}
 	if d.oneIn(3) {
-		s.Budget = d.dollars(25)
+		s.Budget = d.amount(250)
 	}
 	if d.oneIn(4) {
-		s.End = d.m.today + pick[day](d, 6, 15, 40)
+		s.End = cmp.Or(s.Start, d.m.now) + pick(d, 3*day, 6*day, 15*day, 40*day)
+	}
+	s.KeepOthers = d.hasItems && d.oneIn(4)
+	if s.KeepOthers {
+		s.Resources = pick(d, s.Resources, scope{calls}, scope{machine, slurm})
+	}
+	return s
+}
+
+// setBudget sets one of a project's payers again, with another budget.
+func (d *drawer) setBudget() step {
+	p := pick(d, d.m.project(d.project()).payers...)
+	if p == nil {
+		return nil
+	}
+	s := setPayer{Project: p.owner.path, Shares: p.shares, Resources: p.resources, Budget: d.amount(400), KeepOthers: d.hasItems && d.oneIn(2)}
+	for _, a := range p.accounts {
+		s.Accounts = append(s.Accounts, a.name)
 	}
 	return s
 }
 
 func (d *drawer) grant() step {
-	s := grant{ID: d.id(), Project: d.project(), Asset: d.asset(), Amount: d.dollars(30), Resources: d.scope(), Start: d.start()}
-	s.End = pick(d, d.m.today+8, d.m.today+20, d.m.today+70, d.m.today.nextMonth())
-	s.CarryOver, s.Renew = d.oneIn(2), d.oneIn(5)
-	if s.Renew {
-		s.End = d.m.today + 100
+	now := d.m.now
+	s := grant{ID: d.id(), Project: d.project(), Asset: d.asset(), Amount: d.amount(300), Resources: d.scope(), Start: d.start()}
+	s.End = pick(d, now+8*day, now.midnight()+20*day, now+70*day, now.nextMonth())
+	s.CarryOver, s.Monthly = d.oneIn(2), d.oneIn(6)
+	if s.Monthly {
+		s.End = now + 100*day
+	}
+	renewable := filter(d.m.allocations, func(a *allocation) bool {
+		return a.end < s.End && (a.carryOver && !a.renewsItself() && d.m.renewalOf(a) == nil || d.oneIn(8))
+	})
+	if old := pick(d, renewable...); old != nil && !d.oneIn(3) {
+		s.Renews, s.Project, s.Asset, s.Resources = old.account.name, old.owner.path, old.account.asset, old.resources
+	}
+	return s
+}
+
+func (d *drawer) setClass() step {
+	s := setClass{Project: d.project(), Class: pick(d, "external", "external", "standard", "")}
+	if d.hasItems {
+		s.Start = d.start()
 	}
 	return s
 }
 
 func (d *drawer) void() step {
-	if c := d.charge(func(c *charge) bool { return c.id != "" && c.quantity > 0 }); c != nil {
-		return void{c.id, c.resource}
+	if r := pick(d, filter(d.m.records, func(r *record) bool { return r.id != "" })...); r != nil {
+		return void{r.id, d.refundTo()}
 	}
 	return nil
 }
 
 func (d *drawer) correctPrice() step {
-	c := d.charge(func(c *charge) bool {
-		return c.cost > 0 && (c.resource == calls || c.resource == machine && d.oneIn(8))
-	})
-	if c == nil {
+	b, it := d.item(func(it *item) bool { return it.price != 0 })
+	if b == nil || b.resource == storage {
 		return nil
 	}
-	s := correctPrice{Resource: c.resource, Asset: c.funds.asset, Month: c.last.month(), Price: cents(d.quantity(8)) * dollar}
-	if s.Asset == "USD" {
-		s.Class = c.class
+	l := pick(d, it.quantities...)
+	s := correctPrice{Resource: b.resource, Metric: l.metric, Asset: it.funds.asset, Month: l.month}
+	if s.Asset == "USD" && b.resource != slurm {
+		s.Class = it.class
 	}
+	old := d.m.price(priceKey{s.Resource, s.Metric, s.Asset, s.Class, s.Month})
+	s.Price = pick(d, old+1, max(0, old-1), old/2, mills(d.quantity(8000)), mills(d.quantity(8000)))
 	return s
 }
 
 func (d *drawer) writeOff() step {
-	if c := d.charge(func(c *charge) bool { return c.due() > 0 || c.writtenOff > 0 }); c != nil {
-		return writeOff{billOf(c), c.due() == 0}
+	if b, it := d.item(func(it *item) bool { return it.due() > 0 || it.writtenOff > 0 }); b != nil {
+		return writeOff{b.name(), it.due() == 0}
 	}
 	return nil
 }
 
 func (d *drawer) credit() step {
-	resource := pick(d, meters...).resource
-	if c := d.charge(func(c *charge) bool { return c.cost > 0 && c.resource == resource }); c != nil {
-		return credit{billOf(c), c.funds.asset, pick(d, 0, c.cost/2, d.dollars(5))}
+	var s credit
+	if p := pick(d, d.m.purchases...); p != nil && d.oneIn(3) {
+		s = credit{p.name(), p.of.asset, p.paid() / 3, d.refundTo()}
+	} else if b, it := d.item(func(it *item) bool { return it.cost > it.credited }); b != nil {
+		s = credit{b.name(), it.funds.asset, it.cost / 2, d.refundTo()}
+	} else {
+		return nil
 	}
-	return nil
+	s.Amount = pick(d, 0, s.Amount, s.Amount, d.amount(80))
+	if s.Amount == 0 {
+		s.Asset = ""
+	}
+	return s
 }
 
 func (d *drawer) refundJob() step {
-	if c := d.charge(func(c *charge) bool { return c.resource == cluster }); c != nil {
-		return refundJob{c.id, pick(d, 0, c.cost/2, c.cost/4)}
+	if p := pick(d, filter(d.m.purchases, func(p *purchase) bool { return p.resource == cluster })...); p != nil {
+		return refundJob{p.of.id, pick(d, 0, p.of.paid/2, p.of.paid/3), d.refundTo()}
 	}
 	return nil
 }
 
 func (d *drawer) payDebts() step {
-	name := d.allocation()
-	if i := slices.IndexFunc(d.m.allocations, func(a *allocation) bool { return a.account.name == name }); i >= 0 && !d.oneIn(3) {
-		return payDebts{Project: d.m.allocations[i].owner.path, Allocation: name}
-	}
-	return payDebts{Project: d.project(), Account: d.accounts()[0]}
-}
-
-func (d *drawer) reassign() step {
-	c := d.charge(func(c *charge) bool {
-		present, _ := d.m.fundsOf(c)
-		return c.quantity > 0 && !c.funds.equal(present)
-	})
-	if c == nil {
+	b, _ := d.item(func(it *item) bool { return it.due() > 0 })
+	if b == nil {
 		return nil
 	}
-	return reassign{billOf(c)}
+	if a := d.m.unended(d.allocation()); a != nil && isWithin(b.project.path, a.owner.path) && d.oneIn(2) {
+		return payDebts{Project: a.owner.path, Allocation: a.account.name}
+	}
+	return payDebts{Project: pick(d, b.project.path, b.project.path, lab), Account: d.accounts()[0]}
+}
+
+// reassign prefers a bill that would change.
+func (d *drawer) reassign() step {
+	b, it := d.item(func(it *item) bool { return len(it.quantities) > 0 })
+	if b == nil {
+		return nil
+	}
+	present, _ := d.m.fundsOn(b, it.time)
+	if present.equal(it.funds) && it.class == b.project.classAt(it.time.first) && !d.oneIn(4) {
+		return nil
+	}
+	return reassign{b.name(), d.refundTo()}
+}
+
+func (d *drawer) settle() step {
+	if b := pick(d, filter(d.m.bills, func(b *bill) bool { return len(b.released) > 0 })...); b != nil {
+		return settle{b.project.path, d.refundTo()}
+	}
+	return nil
 }

@@ -1,6 +1,10 @@
 package paying
 
-import "slices"
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+)
 
 // reservation is the money of a job, a prepaid drive or an allowance.
 type reservation struct {
@@ -8,13 +12,19 @@ type reservation struct {
 	project  *group
 	resource string
 	asset    string
-	// price is that of an hour of a job, or of a day of a drive.
-	price cents
-	// term is what a drive has not paid for yet, and hours the time limit of a job.
-	term  period
-	hours int64
-	ended bool
+	// name is the ledger's. It decides which account of a payer with shares gets an odd cent.
+	name  string
 	holds []*hold
+	ended bool
+
+	// price is that of an hour of a job, or of a day of a drive.
+	price mills
+	// term is the time that was reserved or, for a completed job, that it ran.
+	term      period
+	paid      cents
+	completed bool
+	// reported is the time up to which a drive is prepaid or on a bill.
+	reported hours
 }
 
 type hold struct {
@@ -25,49 +35,70 @@ type hold struct {
 	share cents
 }
 
-func (h *hold) release(amount cents) {
-	h.amount -= amount
-	h.account.held -= amount
+func amountOf(h *hold) cents { return h.amount }
+
+func (r *reservation) held() cents { return total(r.holds, amountOf) }
+
+// openHolds returns the holds that are not used up.
+func (r *reservation) openHolds() []*hold {
+	return filter(r.holds, func(h *hold) bool { return h.amount > 0 })
 }
 
-func (r *reservation) held() (sum cents) {
-	for _, h := range r.holds {
-		sum += h.amount
+func (r *reservation) holdsOf(a *account) []*hold {
+	return filter(r.openHolds(), func(h *hold) bool { return h.account == a })
+}
+
+func (r *reservation) add(more hold) cents {
+	if more.amount == 0 {
+		return 0
 	}
-	return sum
+	more.account.held += more.amount
+	if h := find(r.holdsOf(more.account), func(h *hold) bool { return h.budget == more.budget }); h != nil {
+		h.amount, h.share = h.amount+more.amount, more.share
+	} else {
+		r.holds = append(r.holds, &more)
+	}
+	return more.amount
 }
 
-// isInShares reports whether a payer's two accounts hold in proportion to their shares.
-func (r *reservation) isInShares(p *payer) bool {
-	var held [2]cents
-	for _, h := range r.holds {
-		if i := slices.Index(p.accounts, h.account); i >= 0 {
-			held[i] += h.amount
+// inShares divides an amount by percentages.
+func (r *reservation) inShares(amount cents, shares []cents) []cents {
+	hash := sha256.Sum256([]byte(r.name))
+	basisPoints := binary.BigEndian.Uint64(hash[:]) % uint64(100*sum(shares))
+	return divideWithOffset(amount, shares, cents(basisPoints/100))
+}
+
+// withinLimits divides an amount into the wanted parts as far as the limits allow. The first with room take the rest.
+func withinLimits(amount cents, wanted, limits []cents) []cents {
+	parts := make([]cents, len(limits))
+	for i := range parts {
+		parts[i] = max(0, min(amount-sum(parts), wanted[i], limits[i]))
+	}
+	for i := range parts {
+		parts[i] += min(amount-sum(parts), limits[i]-parts[i])
+	}
+	return parts
+}
+
+// split returns how much of an amount falls to each of some holds: in turn, and to those with shares last and together.
+func (r *reservation) split(holds []*hold, amount cents) map[*hold]cents {
+	parts := make(map[*hold]cents)
+	var shared []*hold
+	var shares, limits []cents
+	for _, h := range holds {
+		if h.share > 0 {
+			shared, shares, limits = append(shared, h), append(shares, h.share), append(limits, h.amount)
+			continue
+		}
+		parts[h] = min(amount, h.amount)
+		amount -= parts[h]
+	}
+	if len(shared) > 0 {
+		for i, part := range withinLimits(amount, r.inShares(amount, shares), limits) {
+			parts[shared[i]] = part
 		}
 	}
-	return held[0]*p.shares[1] == held[1]*p.shares[0]
-}
-
-func (r *reservation) add(h hold) cents {
-	if h.amount > 0 {
-		h.account.held += h.amount
-		r.holds = append(r.holds, &h)
-	}
-	return h.amount
-}
-
-// shrink releases an amount, starting with what was reserved last.
-func (r *reservation) shrink(amount cents) {
-	for _, h := range slices.Backward(r.holds) {
-		part := min(amount, h.amount)
-		h.release(part)
-		amount -= part
-	}
-}
-
-func (r *reservation) end() {
-	r.shrink(r.held())
-	r.ended = true
+	return parts
 }
 
 func (m *model) reservation(id string) *reservation {
@@ -78,135 +109,65 @@ func (m *model) running(resource string) []*reservation {
 	return filter(m.reservations, func(r *reservation) bool { return r.resource == resource && !r.ended })
 }
 
-func (m *model) allowanceOf(p *group) *reservation {
-	return find(m.reservations, func(r *reservation) bool { return r.project == p && r.resource == slurm })
+func (m *model) releaseHold(h *hold, amount cents) {
+	h.amount -= amount
+	h.account.held -= amount
+	m.passRemainderOf(h.account)
 }
 
-// reserve holds up to an amount of some funds, and returns how much is missing.
-func (m *model) reserve(r *reservation, f funds, amount cents) (missing cents) {
-	for _, a := range f.allocations {
-		amount -= r.add(hold{account: a.account, amount: min(amount, a.account.free())})
+// shrink releases all but an amount of some holds.
+func (m *model) shrink(r *reservation, holds []*hold, keep cents) {
+	kept := r.split(holds, keep)
+	for _, h := range slices.Backward(holds) {
+		m.releaseHold(h, h.amount-kept[h])
 	}
+}
+
+// capture pays an amount of a hold.
+func (m *model) capture(of subject, h *hold, amount cents) {
+	h.amount -= amount
+	h.account.held -= amount
+	h.account.balance -= amount
+	m.revenue(h.account.asset).balance += amount
+	m.post(of, h.account, amount)
+}
+
+// available returns how much some funds can reserve.
+func (m *model) available(f funds) cents {
+	reservable := func(a *account) cents { return a.canSend(m.revenue(f.asset)) }
+	allocated := total(f.allocations, func(a *allocation) cents { return reservable(a.account) })
 	if f.payer == nil {
-		return amount
+		return allocated
 	}
-	budget, shared := f.payer.budgetIn(m.today.month()), amount
-	for i, from := range f.payer.accounts {
-		h := hold{account: from, budget: budget, amount: amount}
-		if f.payer.shares != nil {
-			h.share = f.payer.shares[i]
-			h.amount = m.fraction(shared, h.share, 100)
-		}
-		h.amount = min(h.amount, from.free(), m.budgetLeft(f.payer, budget.month))
-		amount -= r.add(h)
+	ofPayer := total(f.payer.accounts, reservable)
+	for i, share := range f.payer.shares {
+		ofPayer = min(ofPayer, reservable(f.payer.accounts[i])*100/share)
 	}
-	return amount
+	return allocated + min(ofPayer, max(0, f.payer.budget-m.spentBy(f.payer, m.now.month())))
 }
 
-// reserveAll starts a job or a prepaid term, which is refused unless today's funds cover all its units.
-func (m *model) reserveAll(r *reservation, units int64) {
-	f := m.fundsDuring(r.project, r.resource, m.today, m.today)
-	if r.resource == storage { // only funds that last to the end of a term prepay it
-		f.allocations = filter(f.allocations, func(a *allocation) bool { return a.end >= r.term.end })
-		if f.payer != nil && f.payer.end < r.term.end {
-			f.payer = nil
-		}
+// reserve holds an amount, which must be available.
+func (m *model) reserve(r *reservation, f funds, amount cents) {
+	r.name = m.holdName
+	revenue := m.revenue(f.asset)
+	for _, a := range f.allocations {
+		amount -= r.add(hold{account: a.account, amount: min(amount, a.account.canSend(revenue))})
 	}
-	r.asset, r.price = f.asset, m.price(r.resource, f.asset, r.project.classOn(m.today), 0)
-	m.reservations = append(m.reservations, r)
-	m.refused = f.asset == "" || m.reserve(r, f, cents(units)*r.price) > 0
-}
-
-// capture pays for some units from a reservation: first its allocations, and then its payer.
-func (m *model) capture(r *reservation, units int64) {
-	c := &charge{id: r.id, project: r.project, resource: r.resource, first: m.today, last: m.today, month: m.today.month(), funds: funds{asset: r.asset}}
-	m.setCost(c, cents(units)*r.price)
-	if r.resource == storage { // it is on today's statement, and is credited by the month of its use
-		c.month = r.term.start.month()
-	}
-	m.charges = append(m.charges, c)
-	var shared cents
-	for _, h := range r.holds {
-		part := min(c.due(), h.amount)
-		if h.share > 0 {
-			shared = max(shared, c.due())
-			part = m.fraction(shared, h.share, 100)
-		}
-		h.release(part)
-		m.pay(c, h.account, h.budget, part)
-	}
-}
-
-// payTerm pays for a prepaid drive until today.
-func (m *model) payTerm(r *reservation) {
-	m.capture(r, int64(m.today-r.term.start))
-	r.term.start = m.today
-}
-
-// resize makes an allowance as large as its connector wants, as far as the funds go after the debts.
-func (m *model) resize(r *reservation, units int64) {
-	f := m.fundsDuring(r.project, slurm, m.today, m.today)
-	if f.owner != r.project {
-		f = funds{}
-	}
-	exceedsBudget := func() bool { return f.payer != nil && m.spent(f.payer.budgetIn(m.today.month())) > f.payer.budget }
-	exceeded := exceedsBudget()
-	room := unlimited // an allowance grows before it releases stale holds, which until then count against the budget
-	if f.payer != nil {
-		room = m.budgetLeft(f.payer, m.today.month())
-	}
-	hadStale := m.releaseStale(r, f)
-	r.asset = f.asset
-	want := cents(units) * m.price(slurm, f.asset, "", 0)
-	isShared := f.payer != nil && f.payer.shares != nil
-	if (exceeded || exceedsBudget()) && want > 0 {
-		m.leaveOpen("an allowance is resized under a budget that is exceeded")
-	}
-	hasOtherShare := func(h *hold) bool {
-		i := slices.Index(f.payer.accounts, h.account)
-		return h.amount > 0 && i >= 0 && h.share != f.payer.shares[i]
-	}
-	if isShared && want > 0 && slices.ContainsFunc(r.holds, hasOtherShare) {
-		m.leaveOpen("the shares of an allowance change")
-	}
-	if want <= r.held() {
-		holdsShares := slices.ContainsFunc(r.holds, func(h *hold) bool { return h.amount > 0 && h.share > 0 })
-		if (isShared || holdsShares) && want > 0 && want < r.held() {
-			m.leaveOpen("an allowance in shares shrinks")
-		}
-		r.shrink(r.held() - want)
+	if amount == 0 {
 		return
 	}
-	owes := func(c *charge) bool {
-		return c.due() > 0 && c.funds.asset == f.asset && isWithin(c.project.path, r.project.path)
+	var held, limits []cents
+	for _, a := range f.payer.accounts {
+		held, limits = append(held, total(r.holdsOf(a), amountOf)), append(limits, a.canSend(revenue))
 	}
-	if slices.ContainsFunc(m.charges, owes) {
-		m.leaveOpen("an allowance grows while its project has debts")
-	}
-	if isShared && !r.isInShares(f.payer) {
-		m.leaveOpen("an allowance grows that has paid one share more than the other")
-	}
-	more := want - r.held()
-	if missing := m.reserve(r, f, more); missing > 0 && (isShared || hadStale) || hadStale && more > room {
-		m.leaveOpen("an allowance in shares, or of changed funds, cannot grow as far as it should")
-	}
-}
-
-// releaseStale releases the holds of funds that are no longer valid, and moves the others to this month's budget.
-func (m *model) releaseStale(r *reservation, f funds) (released bool) {
-	if r.held() > 0 && r.asset != f.asset && f.asset != "" {
-		m.leaveOpen("the asset of an allowance changes")
-	}
-	for _, h := range r.holds {
-		switch {
-		case h.amount == 0:
-		case slices.ContainsFunc(f.allocations, func(a *allocation) bool { return a.account == h.account }):
-		case f.payer != nil && slices.Contains(f.payer.accounts, h.account):
-			h.budget = f.payer.budgetIn(m.today.month())
-		default:
-			h.release(h.amount)
-			released = true
+	wanted, shares := make([]cents, len(held)), make([]cents, len(held))
+	if f.payer.shares != nil {
+		shares = f.payer.shares
+		for i, part := range r.inShares(amount+sum(held), shares) {
+			wanted[i] = part - held[i]
 		}
 	}
-	return released
+	for i, part := range withinLimits(amount, wanted, limits) {
+		r.add(hold{f.payer.accounts[i], f.payer.budgetIn(m.now.month()), part, shares[i]})
+	}
 }

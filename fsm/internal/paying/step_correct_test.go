@@ -4,131 +4,176 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/job"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
-// bill names what a project was charged for a resource in a month.
-type bill struct {
+// This file follows the section "Corrections" of docs/reference/payments.md.
+
+// billName is how a command names a bill.
+type billName struct {
 	Project, Resource string
-	Month             day
+	Month             hours
 }
 
-func (b bill) charges(m *model) []*charge {
-	return m.chargesOf(m.project(b.Project), b.Resource, b.Month)
+func (s subject) name() billName { return billName{s.project.path, s.resource, s.month} }
+
+// find returns the bill of the project that has the path now, or nil.
+func (n billName) find(m *model) *bill {
+	return m.findBill(subject{m.project(n.Project), n.Resource, n.Month})
+}
+
+// substitute names the account, if any, that takes this step's refunds for frozen and closed ones. It
+// reports whether the account can be named.
+func (m *model) substitute(name string) bool {
+	m.refundTo = m.account(name)
+	return name == "" || !m.refundTo.closed
+}
+
+// correct makes a change, and reports whether it leaves no account with a larger refund owed.
+// With a substitute account, it must leave none at all.
+func (m *model) correct(change func()) bool {
+	before := m.refundsOwed()
+	change()
+	for key, owed := range m.refundsOwed() {
+		if owed > before[key] {
+			return false
+		}
+	}
+	return m.refundTo == nil || !m.leftRefundOwed
+}
+
+// settleChanged settles bills, and then the current ones that show the corrections of the closed ones.
+func (m *model) settleChanged(changed []*bill) {
+	for _, b := range changed {
+		if m.isClosed(b.month) {
+			changed = append(changed, m.openBill(subject{b.project, b.resource, m.now.month()}))
+		}
+	}
+	for i, b := range changed {
+		if !slices.Contains(changed[:i], b) {
+			m.settle(b)
+		}
+	}
+}
+
+type refundKey struct {
+	bill    *bill
+	account *account
+}
+
+func (m *model) refundsOwed() map[refundKey]cents {
+	owed := make(map[refundKey]cents)
+	for _, b := range m.bills {
+		for a, amount := range b.released {
+			owed[refundKey{b, a}] = amount
+		}
+	}
+	return owed
+}
+
+// settle is usage settle.
+type settle struct{ Project, RefundTo string }
+
+func (s settle) apply(c *centre, _ *model) error {
+	return do(c, usage.Settle, &pb.SettleUsageRequest{Project: s.Project, RefundTo: c.pathOf(s.RefundTo)})
+}
+
+func (s settle) predict(m *model) bool {
+	if !m.substitute(s.RefundTo) {
+		return false
+	}
+	m.settleProject(m.project(s.Project))
+	return m.refundTo == nil || !m.leftRefundOwed
 }
 
 // void takes back a record.
-type void struct{ ID, Resource string }
+type void struct{ ID, RefundTo string }
 
-func (s void) predict(m *model) {
-	c := find(m.charges, func(c *charge) bool { return c.id == s.ID && c.quantity > 0 })
-	if c == nil {
-		m.leaveOpen(nothingToDo)
-		return
-	}
-	m.undo(c)
-	m.settle(false)
+func (s void) record(m *model) *record {
+	return find(m.records, func(r *record) bool { return r.id == s.ID && !r.voided })
 }
 
-func (s void) apply(c *centre, _ *model) error {
-	return do(c, usage.Void, &pb.VoidUsageRequest{Resource: s.Resource, Source: "meter", Ids: []string{s.ID}, Reason: "wrong"})
+func (s void) fits(m *model) bool { return s.record(m) != nil }
+
+func (s void) apply(c *centre, m *model) error {
+	return do(c, usage.Void, &pb.VoidUsageRequest{
+		Resource: s.record(m).bill.resource, Source: "meter", Ids: []string{s.ID}, Reason: "wrong", RefundTo: c.pathOf(s.RefundTo),
+	})
+}
+
+func (s void) predict(m *model) bool {
+	r := s.record(m)
+	return m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
+		var changed []*bill
+		if r.amount != 0 {
+			changed = append(changed, r.bill)
+		}
+		changed = append(changed, m.changeLevels(r.bill.project, r.last, func() { r.voided = true })...)
+		m.settleChanged(append(changed, m.recount(r.bill.project, r.bill.resource)...))
+	})
+}
+
+// stop is usage stop for a project's machine, as of some time ago.
+type stop struct {
+	Project  string
+	Ago      hours
+	RefundTo string
+}
+
+func (s stop) fits(m *model) bool { return m.now-s.Ago >= m.project(s.Project).since }
+
+func (s stop) apply(c *centre, m *model) error {
+	return do(c, usage.Stop, &pb.StopUsageRequest{
+		Resource: machine, Project: s.Project, Instance: "one", AtUnixNanos: (m.now - s.Ago).nanos(), Reason: "forgotten", RefundTo: c.pathOf(s.RefundTo),
+	})
+}
+
+func (s stop) predict(m *model) bool {
+	p, at := m.project(s.Project), m.now-s.Ago
+	isLater := func(r *record) bool { return r.last > at }
+	restarted := m.levelAt(p, m.now) > 0 && slices.ContainsFunc(m.recordsOf(p, machine), isLater)
+	if m.levelAt(p, at) == 0 || restarted || !m.keepsRecordsOf(at) {
+		return false
+	}
+	return m.substitute(s.RefundTo) && m.correct(func() {
+		changed := m.changeLevels(p, at, func() { m.count(p, machine, &record{span: span{at, at}}) })
+		m.recount(p, machine)
+		m.settleChanged(changed)
+	})
 }
 
 // correctPrice replaces a price for one month.
 type correctPrice struct {
-	Resource, Asset, Class string
-	Month                  day
-	Price                  cents
-}
-
-func (s correctPrice) predict(m *model) {
-	if s.Month > m.today || s.Price == m.price(s.Resource, s.Asset, s.Class, s.Month) {
-		m.leaveOpen(nothingToDo)
-	}
-	m.corrected[priceKey{s.Resource, s.Asset, s.Class, s.Month}] = s.Price
-	var changed [][]*charge
-	for _, p := range m.projects {
-		for month := s.Month; month <= m.today; month = month.nextMonth() {
-			all := m.chargesOf(p, s.Resource, month)
-			all = filter(all, func(c *charge) bool { return c.funds.asset == s.Asset && c.quantity > 0 })
-			if slices.ContainsFunc(all, func(c *charge) bool { return c.cost != m.costOf(c) }) {
-				m.repriceBill(all)
-				changed = append(changed, all)
-			}
-		}
-	}
-	m.settle(false)
-	for _, all := range changed {
-		blurIfMixed(all)
-	}
-}
-
-// repriceBill applies a new price to each charge. That is only the same as to apply it to their sum if
-// no charge gets a refund while another has something that could be cancelled instead.
-func (m *model) repriceBill(all []*charge) {
-	paidByOthers := slices.ContainsFunc(all, (*charge).isPaidByOthers)
-	due, payers := total(all, (*charge).due), countPayers(all)
-	writtenOff := total(all, func(c *charge) cents { return c.writtenOff })
-	if total(all, func(c *charge) cents { return c.credited }) > 0 {
-		m.leaveOpen("the price of a credited bill is corrected")
-		return
-	}
-	if due > 0 && writtenOff > 0 && total(all, m.costOf) < total(all, func(c *charge) cents { return c.cost }) {
-		m.leaveOpen("a lower price could cancel a debt or a write-off")
-	}
-	blurIfMixed(all)
-	if payers > 1 && slices.ContainsFunc(all, func(c *charge) bool { return c.cost == m.costOf(c) }) {
-		m.leaveOpen("a price changes for some usage of a bill that several accounts have paid")
-	}
-	if due > 0 && slices.ContainsFunc(all, m.isOverBudget) {
-		m.leaveOpen("the price of an unpaid bill changes under a budget that is exceeded")
-	}
-	var refunded cents
-	for _, c := range all {
-		refunded += m.reprice(c)
-		c.repriced = len(all) > 1
-	}
-	if refunded > 0 && len(all) > 1 && (writtenOff > 0 || due > 0 && (payers > 1 || paidByOthers)) {
-		m.leaveOpen("a lower price refunds one record of a bill, and another is unpaid")
-	}
-}
-
-// blurIfMixed marks charges that have changed together, unless one account has paid them in full.
-func blurIfMixed(all []*charge) {
-	isMixed := countPayers(all) > 1 || total(all, func(c *charge) cents { return c.cost - c.paid() }) > 0 && countPayers(all) > 0
-	isPartlyWrittenOff := total(all, (*charge).due) > 0 && total(all, func(c *charge) cents { return c.writtenOff }) > 0
-	for _, c := range all {
-		c.blurred = c.blurred || (isMixed || isPartlyWrittenOff) && len(all) > 1
-	}
+	Resource, Metric, Asset, Class string
+	Month                          hours
+	Price                          mills
 }
 
 func (s correctPrice) apply(c *centre, _ *model) error {
 	return do(c, usage.CorrectPrice, &pb.CorrectPriceRequest{
-		Resource: s.Resource, Name: "basic", Metric: "amount", Asset: s.Asset, Class: s.Class, Price: s.Price.String(),
+		Resource: s.Resource, Name: "basic", Metric: s.Metric, Asset: s.Asset, Class: s.Class, Price: s.Price.String(),
 		FromUnixNanos: s.Month.nanos(), Reason: "typo",
 	})
 }
 
-// writeOff cancels the debts of a bill, or makes them due again.
-type writeOff struct {
-	Bill bill
-	Undo bool
+func (s correctPrice) predict(m *model) bool {
+	m.corrected[priceKey{s.Resource, s.Metric, s.Asset, s.Class, s.Month}] = s.Price
+	hasLine := func(q lineQuantity) bool { return q.line == line{s.Metric, s.Month} }
+	bills := filter(m.bills, func(b *bill) bool { return b.resource == s.Resource && slices.ContainsFunc(b.quantities(), hasLine) })
+	for _, b := range bills {
+		m.priceItems(b)
+	}
+	m.settleChanged(sorted(bills, func(a, b *bill) int {
+		return cmp.Or(cmp.Compare(a.project.path, b.project.path), cmp.Compare(a.month, b.month))
+	}))
+	return s.Month <= m.now
 }
 
-func (s writeOff) predict(m *model) {
-	m.refused = true
-	for _, c := range s.Bill.charges(m) {
-		amount := c.due()
-		if s.Undo {
-			amount = -c.writtenOff
-			c.restored = c.restored || amount != 0
-		}
-		m.writeOff(c, amount)
-		m.refused = m.refused && amount == 0
-	}
-	m.settle(false)
+// writeOff cancels the debts of a bill, or makes them due again.
+type writeOff struct {
+	Bill billName
+	Undo bool
 }
 
 func (s writeOff) apply(c *centre, _ *model) error {
@@ -137,72 +182,35 @@ func (s writeOff) apply(c *centre, _ *model) error {
 	})
 }
 
+func (s writeOff) predict(m *model) bool {
+	b := s.Bill.find(m)
+	if b == nil {
+		return false
+	}
+	var amount cents
+	if s.Undo {
+		m.update(b)
+		m.trim(b)
+		for _, it := range b.items {
+			amount += it.writtenOff
+			m.addWriteOff(b, it, -it.writtenOff)
+		}
+		b.setCosts()
+	} else {
+		m.settle(b)
+		amount = b.due()
+		m.writeOffDebts(b)
+	}
+	m.pay(b)
+	return amount > 0
+}
+
 // credit gives back an amount of a bill in one asset or, without an amount, all of it.
 type credit struct {
-	Bill   bill
-	Asset  string
-	Amount cents
-}
-
-func (s credit) predict(m *model) {
-	all := filter(s.Bill.charges(m), func(c *charge) bool { return c.cost > 0 && (s.Amount == 0 || c.funds.asset == s.Asset) })
-	creditable := total(all, (*charge).due) + total(all, (*charge).paid)
-	if creditable == 0 {
-		m.leaveOpen(nothingToDo)
-	}
-	if m.refused = s.Amount > creditable; m.refused {
-		return
-	}
-	rest := cmp.Or(s.Amount, creditable)
-	if !m.contrary { // which debt is cancelled first
-		slices.Reverse(all)
-	}
-	for _, c := range all {
-		cancelled := min(rest, c.due())
-		m.credit(c, cancelled)
-		rest -= cancelled
-		c.blurred = true
-	}
-	isShared := func(c *charge) bool { return c.sharedLater || c.funds.payer != nil && c.funds.payer.shares != nil }
-	onlySharedLater := len(all) == 1 && all[0].sharedLater && len(all[0].payments) == 2 && all[0].funds.payer == nil
-	if rest > 0 && rest < total(all, (*charge).paid) && slices.ContainsFunc(all, isShared) && !onlySharedLater {
-		m.leaveOpen("a credit refunds a part of a shared cost")
-	}
-	severalPaid := countPayers(all) > 1 || slices.ContainsFunc(all, (*charge).isPaidByOthers)
-	hasOtherFunds := func(c *charge) bool { return !c.funds.equal(all[0].funds) || c.class != all[0].class }
-	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && slices.ContainsFunc(all, hasOtherFunds) {
-		m.leaveOpen("a credit refunds a part of a bill with several funds")
-	}
-	isRestored := func(c *charge) bool { return c.restored }
-	isOutOfOrder := slices.ContainsFunc(all, isRestored) || wereCountedOutOfOrder(all)
-	if rest > 0 && rest < total(all, (*charge).paid) && severalPaid && isOutOfOrder {
-		m.leaveOpen("a credit refunds a part of a bill whose latest payment is not for its latest usage")
-	}
-	ofCaptures := s.Bill.Resource == cluster || s.Bill.Resource == storage
-	paid := make(map[*charge]cents)
-	for _, c := range all {
-		paid[c] = c.paid()
-	}
-	if onlySharedLater || ofCaptures && (len(all) == 1 || m.contrary) {
-		m.refundInProportion(all, rest)
-	} else {
-		m.refundLatest(all, rest)
-	}
-	for _, c := range all {
-		m.credit(c, paid[c]-c.paid())
-	}
-	m.settle(false)
-}
-
-// wereCountedOutOfOrder reports whether some usage was counted after newer usage.
-func wereCountedOutOfOrder(all []*charge) bool {
-	asCounted := slices.SortedFunc(slices.Values(all), func(a, b *charge) int { return cmp.Compare(a.sequence, b.sequence) })
-	return !slices.IsSortedFunc(asCounted, func(a, b *charge) int { return cmp.Compare(a.first, b.first) })
-}
-
-func (m *model) credit(c *charge, amount cents) {
-	c.credited += amount
-	m.enter(c, m.today.month(), corrections, -amount)
+	Bill     billName
+	Asset    string
+	Amount   cents
+	RefundTo string
 }
 
 // optional formats an amount that is left out if it is 0.
@@ -214,142 +222,86 @@ func optional(amount cents) string {
 }
 
 func (s credit) apply(c *centre, _ *model) error {
-	req := &pb.CreditRequest{Project: s.Bill.Project, Resource: s.Bill.Resource, MonthUnixNanos: s.Bill.Month.nanos(), Reason: "outage"}
-	if s.Amount > 0 {
-		req.Amount, req.Asset = s.Amount.String(), s.Asset
-	}
-	return do(c, usage.Credit, req)
+	return do(c, usage.Credit, &pb.CreditRequest{
+		Project: s.Bill.Project, Resource: s.Bill.Resource, MonthUnixNanos: s.Bill.Month.nanos(),
+		Asset: s.Asset, Amount: optional(s.Amount), Reason: "outage", RefundTo: c.pathOf(s.RefundTo),
+	})
 }
 
-// refundJob gives back an amount of what a job cost or, without an amount, the rest.
-type refundJob struct {
-	ID     string
-	Amount cents
+func (s credit) predict(m *model) bool {
+	if !m.substitute(s.RefundTo) {
+		return false
+	}
+	b, given, refunded := s.Bill.find(m), cents(0), true
+	owesNoMore := m.correct(func() {
+		if b != nil {
+			m.update(b)
+			m.trim(b)
+		}
+		for _, asset := range assets {
+			if s.Asset != "" && asset != s.Asset {
+				continue
+			}
+			wanted := cmp.Or(s.Amount, unlimited)
+			if b != nil {
+				given += m.creditBill(b, asset, wanted)
+			}
+			purchases := s.purchases(m, asset)
+			rest := min(wanted-given, total(purchases, (*purchase).paid))
+			refunded = refunded && m.refundPurchases(purchases, rest)
+			given += rest
+		}
+		if b != nil {
+			m.pay(b)
+		}
+	})
+	return owesNoMore && refunded && given > 0 && given >= s.Amount
 }
 
-func (s refundJob) predict(m *model) {
-	c := find(m.charges, func(c *charge) bool { return c.id == s.ID })
-	if c == nil || c.paid() == 0 {
-		m.leaveOpen(nothingToDo)
-		return
-	}
-	if m.refused = s.Amount > c.paid(); m.refused {
-		return
-	}
-	m.refundInProportion([]*charge{c}, cmp.Or(s.Amount, c.paid()))
-	m.credit(c, c.due())
-	m.settle(true)
+// purchases returns the jobs or prepaid terms that the credit can refund, oldest first.
+func (s credit) purchases(m *model, asset string) []*purchase {
+	all := filter(m.purchases, func(p *purchase) bool { return p.name() == s.Bill && !p.project.removed && p.of.asset == asset })
+	return sorted(all, func(a, b *purchase) int {
+		return cmp.Or(cmp.Compare(a.lastUse, b.lastUse), cmp.Compare(a.of.name, b.of.name))
+	})
 }
 
-func (s refundJob) apply(c *centre, _ *model) error {
-	return do(c, job.Refund, &pb.RefundJobRequest{Id: c.jobs[s.ID].Id, Amount: optional(s.Amount), Reason: "a faulty node"})
+// creditBill credits up to an amount, first of debts and then of payments. It returns how much that was.
+func (m *model) creditBill(b *bill, asset string, amount cents) (given cents) {
+	for _, creditable := range []func(*item) cents{(*item).due, (*item).paid} {
+		for _, it := range reversed(b.itemsIn(asset)) {
+			part := min(amount-given, creditable(it))
+			m.addCredit(b, it, part)
+			given += part
+		}
+	}
+	return given
 }
 
 // payDebts pays what a project and its subprojects owe, oldest first, from an allocation or an account.
 type payDebts struct{ Project, Allocation, Account string }
 
-func (s payDebts) predict(m *model) {
-	from, resources := m.account(s.Account), scope(nil)
-	owner := m.project(s.Project)
-	if s.Allocation != "" {
-		a := m.unended(s.Allocation)
-		if a == nil || a.owner.path != s.Project || a.start > m.today {
-			m.leaveOpen(nothingToDo)
-			return
-		}
-		from, resources = a.account, a.resources
-	}
-	debts := filter(m.debts(false), func(c *charge) bool {
-		return isWithin(c.project.path, s.Project) && c.funds.asset == from.asset && resources.covers(c.resource)
-	})
-	if len(debts) == 0 || from.free() == 0 {
-		m.leaveOpen(nothingToDo)
-	}
-	slices.SortStableFunc(debts, func(a, b *charge) int { return cmp.Compare(a.month, b.month) })
-	for _, c := range debts {
-		c.paidByName = c.paidByName || from.free() > 0
-		if s.Allocation != "" {
-			m.collectFromAllowance(c, owner, from, budgetKey{}, c.due())
-		}
-		m.pay(c, from, budgetKey{}, min(c.due(), from.free()))
-	}
-	m.settle(false)
-}
+func (s payDebts) fits(m *model) bool { return s.Allocation == "" || m.unended(s.Allocation) != nil }
 
 func (s payDebts) apply(c *centre, _ *model) error {
-	req := &pb.PayDebtsRequest{Project: s.Project, Allocation: c.allocations()[s.Allocation].GetId()}
-	if s.Account != "" {
-		req.Account = accountPath(s.Account)
-	}
-	return do(c, usage.PayDebts, req)
+	return do(c, usage.PayDebts, &pb.PayDebtsRequest{Project: s.Project, Allocation: c.allocation(s.Allocation).GetId(), Account: c.pathOf(s.Account)})
 }
 
-// reassign charges a bill to the funds that the present dates give it.
-type reassign struct{ Bill bill }
-
-func (s reassign) predict(m *model) {
-	changes := false
-	var keepPayer []*charge
-	var left, joined []funds
-	severalPaid := countPayers(s.Bill.charges(m)) > 1
-	for _, c := range s.Bill.charges(m) {
-		f, class := m.fundsOf(c)
-		if c.quantity == 0 {
-			continue
-		}
-		if c.credited > 0 || c.writtenOff > 0 || f.asset == "" || c.funds.asset == "" {
-			m.leaveOpen("a bill is reassigned that is credited, written off or uncharged")
-		}
-		moves := !f.equal(c.funds) || class != c.class
-		if moves {
-			left, joined = append(left, c.funds), append(joined, f)
-		}
-		if changes = changes || moves; !moves && m.contrary { // whether the other charges are paid again too
-			continue
-		}
-		stays := func(other *charge) bool {
-			now, _ := m.fundsOf(other)
-			return other.funds.equal(c.funds) && now.equal(c.funds)
-		}
-		if moves && c.repriced && severalPaid && slices.ContainsFunc(s.Bill.charges(m), stays) {
-			m.leaveOpen("some usage is reassigned after several accounts have paid a new price for its whole bill")
-		}
-		staysDue := func(other *charge) bool { return other.due() > 0 && stays(other) }
-		if moves && c.paidByName && slices.ContainsFunc(s.Bill.charges(m), staysDue) {
-			m.leaveOpen("a payment of debts could be refunded, or pay the debt that a reassignment leaves behind")
-		}
-		if c.paid() > 0 && c.resource == slurm && m.allowanceOf(f.owner) != nil {
-			m.leaveOpen("reassigned usage could be paid again from its refund or from an allowance")
-		}
-		if slices.ContainsFunc(f.allocations, func(a *allocation) bool { return a.carriedOut > 0 }) {
-			m.leaveOpen("reassigned usage needs what was carried over")
-		}
-		if f.payer != nil && slices.ContainsFunc(f.payer.accounts, func(a *account) bool { return c.paidBy(a) > 0 }) {
-			keepPayer = append(keepPayer, c)
-		}
-		for _, p := range c.payments {
-			m.refund(c, p, p.amount)
-		}
-		m.setCost(c, 0)
-		c.funds, c.class, c.sequence = f, class, m.next()
-		m.noteFunds(c)
-		m.setCost(c, m.costOf(c))
+func (s payDebts) predict(m *model) bool {
+	from, covered := m.account(cmp.Or(s.Account, s.Allocation)), scope(nil)
+	if a := m.allocationOf(from); a != nil {
+		covered = a.resources
 	}
-	if slices.ContainsFunc(joined, func(f funds) bool { return slices.ContainsFunc(left, f.equal) }) {
-		m.leaveOpen("some usage leaves funds that other usage joins")
-	}
-	if !changes {
-		m.leaveOpen(nothingToDo)
-	}
-	m.settle(false)
-	blurIfMixed(s.Bill.charges(m))
-	if len(keepPayer) > 0 && total(s.Bill.charges(m), (*charge).due) > 0 {
-		m.leaveOpen("an account cannot pay again for reassigned usage that it had paid")
-	}
-}
-
-func (s reassign) apply(c *centre, _ *model) error {
-	return do(c, usage.Reassign, &pb.ReassignRequest{
-		Project: s.Bill.Project, Resource: s.Bill.Resource, MonthUnixNanos: s.Bill.Month.nanos(), Reason: "the dates were wrong",
+	due := func(b *bill) cents { return total(b.itemsIn(from.asset), (*item).due) }
+	bills := filter(m.bills, func(b *bill) bool {
+		return isWithin(b.project.path, s.Project) && covered.covers(b.resource) && due(b) > 0
 	})
+	bills = sorted(bills, func(a, b *bill) int { return cmp.Compare(a.month, b.month) })
+	m.settle(bills...)
+	before := total(bills, due)
+	for _, b := range bills {
+		m.update(b)
+		(&settlement{model: m, bill: b, named: from}).run()
+	}
+	return len(bills) > 0 && !from.closed && (before == 0 || total(bills, due) < before)
 }

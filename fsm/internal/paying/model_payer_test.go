@@ -1,0 +1,218 @@
+package paying
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file follows docs/manage/payers.md.
+
+type payer struct {
+	period
+	created   hours
+	owner     *group
+	resources scope
+	accounts  []*account
+	// shares are percentages. Without them, the accounts pay in turn.
+	shares []cents
+	budget cents
+}
+
+func (p *payer) asset() string { return p.accounts[0].asset }
+
+// isLike reports whether another payer, which may be nil, has the same project, accounts and shares.
+func (p *payer) isLike(other *payer) bool {
+	return other != nil && p.owner == other.owner && slices.Equal(p.accounts, other.accounts) && slices.Equal(p.shares, other.shares)
+}
+
+// during returns the part of a payer between two times, if there is one.
+func (p payer) during(start, end hours) []*payer {
+	p.period = period{max(p.start, start), min(p.end, end)}
+	if p.start >= p.end {
+		return nil
+	}
+	return []*payer{&p}
+}
+
+func (p *payer) outside(gap period) []*payer {
+	if gap.start == gap.end || !p.overlaps(span{gap.start, gap.end - hour}) {
+		return []*payer{p}
+	}
+	return append(p.during(0, gap.start), p.during(gap.end, never)...)
+}
+
+func byStart(a, b *payer) int { return cmp.Compare(a.start, b.start) }
+
+// payersFor returns who pays for a resource, oldest first. A payer of all resources gives way to one that names it.
+func (p *group) payersFor(resource string) []*payer {
+	general := filter(p.payers, func(one *payer) bool { return len(one.resources) == 0 })
+	specific := filter(p.payers, func(one *payer) bool { return slices.Contains(one.resources, resource) })
+	if len(specific) == 0 {
+		return general
+	}
+	for _, closer := range specific {
+		var rest []*payer
+		for _, one := range general {
+			rest = append(rest, one.outside(closer.period)...)
+		}
+		general = rest
+	}
+	return sorted(append(general, specific...), byStart)
+}
+
+// defaultStart is now or, without a payer now, as far back in this month as there was none.
+func (m *model) defaultStart(next *payer, keepOthers bool) hours {
+	start := m.now.month()
+	for _, one := range next.owner.payers {
+		precedes := !keepOthers || len(one.resources) == 0 || one.resources.namesOneOf(next.resources)
+		if precedes && one.start <= m.now {
+			start = max(start, min(one.end, m.now))
+		}
+	}
+	return start
+}
+
+// isInterruptedBy reports whether a new payer takes something from this one.
+func (p *payer) isInterruptedBy(next *payer, keepOthers bool) bool {
+	meets := (p.end > next.start || p.start == next.start) && p.start < next.end
+	return meets && (!keepOthers || p.resources.namesOneOf(next.resources))
+}
+
+func (m *model) addPayer(next *payer, keepOthers bool) {
+	gap := next.period
+	if !keepOthers && next.end > m.now {
+		gap.end = never
+	}
+	var all []*payer
+	for _, old := range next.owner.payers {
+		if !old.isInterruptedBy(next, keepOthers) {
+			all = append(all, old)
+			continue
+		}
+		rest := *old
+		if keepOthers && old.start < old.end {
+			rest.resources = filter(old.resources, func(resource string) bool { return !next.resources.covers(resource) })
+			if len(rest.resources) > 0 {
+				all = append(all, rest.during(gap.start, gap.end)...)
+			}
+		} else if next.start <= old.start && old.start <= m.now && !next.resources.coversAll(old.resources) {
+			rest.period = period{next.start, next.start} // it shows that its resources have had funds
+			all = append(all, &rest)
+		}
+		if old.start < old.end {
+			all = append(all, old.outside(gap)...)
+		}
+		m.keepBudget(old, next.start)
+	}
+	next.owner.payers = sorted(append(all, next), byStart)
+	if next.start <= m.now {
+		next.owner.replaced = slices.DeleteFunc(next.owner.replaced, next.hasSameAccounts)
+	}
+}
+
+// endPayers reports whether a project had any payer after a time.
+func (m *model) endPayers(p *group, end hours) (ended bool) {
+	var all []*payer
+	for _, old := range p.payers {
+		if old.end > end {
+			ended = true
+			m.keepBudget(old, end)
+		}
+		all = append(all, old.outside(period{end, never})...)
+	}
+	p.payers = all
+	return ended
+}
+
+func (p *payer) hasSameAccounts(other *payer) bool { return slices.Equal(p.accounts, other.accounts) }
+
+// keepBudget remembers the last budget of a payer that has begun, if it is replaced from its start on.
+func (m *model) keepBudget(old *payer, replacedFrom hours) {
+	if replacedFrom <= old.start && old.start <= m.now {
+		old.owner.replaced = append(old.owner.replaced, &payer{period: period{start: m.now}, accounts: old.accounts, budget: m.latestBudget(old)})
+	}
+}
+
+// latestBudget returns the last budget that has come into force for a payer's accounts.
+func (m *model) latestBudget(p *payer) cents {
+	budget, since := p.budget, hours(0)
+	for _, other := range slices.Concat(p.owner.payers, p.owner.replaced) {
+		if other.hasSameAccounts(p) && since <= other.start && other.start <= m.now {
+			budget, since = other.budget, other.start
+		}
+	}
+	return budget
+}
+
+// budgetKey names a monthly budget. It is zero where none applies.
+type budgetKey struct {
+	project *group
+	month   hours
+	asset   string
+}
+
+func (p *payer) budgetIn(month hours) budgetKey { return budgetKey{p.owner, month, p.asset()} }
+
+// budgetLeft returns what a payer, which may be nil, can still pay of a bill.
+func (m *model) budgetLeft(p *payer, b *bill) cents {
+	if p == nil {
+		return unlimited
+	}
+	budget := m.latestBudget(p)
+	for _, present := range p.owner.payersFor(b.resource) {
+		if present.includes(m.now) && present.hasSameAccounts(p) {
+			budget = present.budget
+		}
+	}
+	if budget == unlimited {
+		return unlimited
+	}
+	return max(0, budget-m.spentBy(p, b.month))
+}
+
+// spentBy returns what counts against a payer's budget for a month.
+func (m *model) spentBy(p *payer, month hours) cents {
+	if p.owner.hasSeveralPayersAtOnce(month) {
+		return m.spent(p.budgetIn(month), p.accounts)
+	}
+	return m.spent(p.budgetIn(month), m.accounts)
+}
+
+func (p *group) hasSeveralPayersAtOnce(month hours) bool {
+	var end hours
+	for _, one := range p.payers {
+		for _, part := range one.during(month, month.nextMonth()) {
+			if part.start < end {
+				return true
+			}
+			end = part.end
+		}
+	}
+	return false
+}
+
+// spent returns the payments and holds of some accounts within a budget.
+func (m *model) spent(budget budgetKey, accounts []*account) (spent cents) {
+	counted := func(h *hold) cents {
+		if h.budget != budget || !slices.Contains(accounts, h.account) {
+			return 0
+		}
+		return h.amount
+	}
+	for _, b := range filter(m.bills, func(b *bill) bool { return b.month == budget.month }) {
+		for _, it := range b.items {
+			for _, c := range it.covers {
+				for i, a := range c.accounts() {
+					spent += counted(&hold{account: a, budget: budgetKey{c.budgetOwner(), b.month, a.asset}, amount: c.paid[i]})
+				}
+			}
+		}
+	}
+	for _, r := range m.reservations {
+		spent += total(r.holds, counted)
+	}
+	for _, p := range m.purchases {
+		spent += total(p.payments, counted)
+	}
+	return spent
+}
