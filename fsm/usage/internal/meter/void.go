@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
@@ -77,8 +78,31 @@ func void(tx *command.Tx, req *pb.VoidUsageRequest) (*pb.VoidUsageResponse, erro
 	if err != nil {
 		return nil, err
 	}
+	if tx.Format >= item.Format {
+		if err := checkNoneRevived(tx, list); err != nil {
+			return nil, err
+		}
+	}
 	res.AlreadyVoided = uint64(len(req.Ids) - len(list))
 	return res, nil
+}
+
+// checkNoneRevived refuses a void that leaves an instance of a removed project running. Its bills are no longer
+// settled, so their debt would grow and never be written off.
+func checkNoneRevived(tx *command.Tx, list []bill.Record) error {
+	for _, r := range list {
+		s := bill.AllSeries.Ref(tx, r.Series)
+		if schema.IsSameNode(tx, s.ProjectPath, s.Project) {
+			continue
+		}
+		for _, metric := range plan.VersionsOf(tx, s.Resource, s.Plan).Gauges() {
+			if _, runs := RunningPoint(tx, bill.PointKey{Series: s.ID, Metric: metric, From: schema.MaxTime}); runs {
+				return fault.Conflict.New("without record %s, an instance of a removed project would still be running: void its start too",
+					fault.Quote(r.ID)).With("id", r.ID)
+			}
+		}
+	}
+	return nil
 }
 
 // VoidRecords voids counted records, and refunds what was overpaid.
