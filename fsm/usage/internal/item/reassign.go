@@ -75,24 +75,29 @@ func (b *Bill) ChargeImported() {
 func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause) error {
 	debtsBefore := b.Debts()
 	dueBefore := make(map[*Item]*big.Int)
-	hasNewFunds := make(map[*Item]bool)
 	for _, it := range b.Items {
 		if err := b.checkDivided(it); err != nil {
 			return err
 		}
 		old, valid := *b.FundsOf(it), b.todaysFunds(it)
+		if !valid.IsCharged() && old.IsCharged() { // such as usage that was imported with a charge
+			dueBefore[it] = it.Due()
+			continue
+		}
 		if valid.Asset == old.Asset {
 			dueBefore[it] = it.Due()
 		} else if !b.leaveAsset(it) {
 			continue
 		}
-		hasNewFunds[it] = !valid.IsEmpty() && !old.matches(&valid)
+		if !valid.IsEmpty() && !old.matches(&valid) { // before Price, because they decide how it is rounded
+			b.releasePayments(it, b.isByHand)
+		}
 		b.setFunds(it, valid)
 	}
 	b.Price()
 	b.Trim()
 	for _, it := range b.Items {
-		b.releasePayments(it, hasNewFunds[it])
+		b.releasePayments(it, func(p fill.Payment) bool { return !b.isByHand(p) })
 	}
 	b.Explain(Explanation{Reason: cause.Reason, Charges: true})
 	s := b.beginSettlement(tx, cause)
@@ -131,15 +136,15 @@ func (b *Bill) leaveAsset(it *Item) bool {
 	}
 	b.setWaiver(it, bill.Credited, nil, reasonReduced)
 	b.setWaiver(it, bill.WrittenOff, nil, reasonReduced)
-	b.releasePayments(it, true)
+	b.releasePayments(it, func(fill.Payment) bool { return true })
 	it.Carried, it.SettledCost = nil, nil
 	return true
 }
 
-func (b *Bill) releasePayments(it *Item, alsoByHand bool) {
+func (b *Bill) releasePayments(it *Item, matches func(fill.Payment) bool) {
 	var kept []fill.Payment
 	for _, p := range it.Payments {
-		if b.isByHand(p) && !alsoByHand {
+		if !matches(p) {
 			kept = append(kept, p)
 			continue
 		}
