@@ -34,6 +34,8 @@ type Source struct {
 	Accounts []int
 	// Shares has the weight of each account. It is empty if they pay in turn.
 	Shares schema.Amounts
+	// Rank orders the allocations of the whole bill. Each item may have them in another order.
+	Rank int
 	// Owner identifies the project that has the allocation or the payer.
 	Owner uint64
 	// Budget is what a Payer's budget leaves for this bill, and may be negative. What the owner's payers

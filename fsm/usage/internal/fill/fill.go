@@ -33,8 +33,8 @@ func Fill(b Bill, money Money) (filled Bill, left Money) {
 	money.Free = slices.Clone(money.Free)
 	money.Holds = slices.Clone(money.Holds)
 	f := &filler{draft: newDraft(b), Money: money}
-	// Taking over releases money, which earlier items may need. It ends because each time an amount moves
-	// to funds that come earlier.
+	// Taking over releases money, which earlier items may need. Only allocations of a later Rank
+	// receive it, so there is at most one further pass for each allocation.
 	for again := true; again; {
 		f.tookOver = false
 		for i := range f.Items {
@@ -75,7 +75,9 @@ func (f *filler) takeOver(it *Item, allocation int) {
 		return
 	}
 	funds, _ := f.payingOrder(it)
-	later := funds[slices.Index(funds, allocation)+1:]
+	later := slices.DeleteFunc(funds[slices.Index(funds, allocation)+1:], func(other int) bool {
+		return f.Sources[other].Kind == Allocation && f.Sources[other].Rank < f.Sources[allocation].Rank
+	})
 	room := it.Due()
 	for _, p := range it.Payments {
 		if slices.Contains(later, p.Source) {

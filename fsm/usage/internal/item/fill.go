@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -45,7 +46,29 @@ func (b *Bill) fillInput() fillInput {
 		}
 		in.Sources = append(in.Sources, source)
 	}
+	b.rankAllocations(in.Sources)
 	return in
+}
+
+// rankAllocations orders them by their ends, and cancelled ones last.
+func (b *Bill) rankAllocations(sources []fill.Source) {
+	var order []int
+	for i := range b.Sources {
+		if b.Sources[i].Kind == fill.Allocation {
+			order = append(order, i)
+		}
+	}
+	if len(order) < 2 {
+		return
+	}
+	allocations := make([]*funds.Allocation, len(sources))
+	for _, i := range order {
+		allocations[i] = funds.AllocationByID(b.r, b.Sources[i].Allocation)
+	}
+	slices.SortFunc(order, func(x, y int) int { return compareAllocations(allocations[x], allocations[y]) })
+	for rank, i := range order {
+		sources[i].Rank = rank
+	}
 }
 
 // accept takes over a result of package fill.

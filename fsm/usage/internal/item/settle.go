@@ -165,7 +165,9 @@ func (s *settlement) collectionOrder(taken schema.Amounts) (order []int) {
 			ends[i] = funds.AllocationByID(s.tx, a.allocation).End
 		}
 	}
-	slices.SortStableFunc(order, func(x, y int) int { return cmp.Compare(ends[x], ends[y]) })
+	slices.SortStableFunc(order, func(x, y int) int {
+		return cmp.Or(cmp.Compare(ends[x], ends[y]), cmp.Compare(s.in.accounts[x].allocation, s.in.accounts[y].allocation))
+	})
 	return order
 }
 

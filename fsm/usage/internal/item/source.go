@@ -106,15 +106,17 @@ func overlapping(all []datedSource, period schema.TimeRange) (found []datedSourc
 	return found
 }
 
+// compareAllocations puts a cancelled allocation last. It was often a mistake, so it pays only what the others cannot.
+func compareAllocations(x, y *funds.Allocation) int {
+	return cmp.Or(schema.CompareBool(x.Cancelled, y.Cancelled), cmp.Compare(x.End, y.End), cmp.Compare(x.ID, y.ID))
+}
+
 func (b *Bill) ownSources(own *Funds) (sources []datedSource) {
 	var allocations []*funds.Allocation
 	for _, id := range own.Allocations {
 		allocations = append(allocations, funds.AllocationByID(b.r, id))
 	}
-	// A cancelled allocation was often a mistake, so it pays only what the others cannot.
-	slices.SortStableFunc(allocations, func(x, y *funds.Allocation) int {
-		return cmp.Or(schema.CompareBool(x.Cancelled, y.Cancelled), cmp.Compare(x.End, y.End))
-	})
+	slices.SortFunc(allocations, compareAllocations)
 	for _, a := range allocations {
 		if a.Start < a.End { // or else it was cancelled before it began
 			sources = append(sources, datedSource{b.AddSource(AllocationSource(a)), a.Start, a.End})

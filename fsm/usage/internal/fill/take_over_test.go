@@ -1,0 +1,29 @@
+package fill_test
+
+import (
+	"math/big"
+	"testing"
+
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Two items have two allocations in opposite orders. If each could take over from the other, one released
+// cent would swap all their payments, with a pass for each cent.
+func TestTakingOverGoesOneWay(t *testing.T) {
+	cost := big.NewInt(500_000)
+	paidBySecond := func(funds ...int) fill.Item {
+		payment := fill.Payment{Source: funds[1], Paid: schema.Amounts{cost}, Owed: fill.Zeros(1)}
+		return fill.Item{Cost: cost, Funds: funds, Covers: fill.Covers{SettledCost: cost, Payments: []fill.Payment{payment}}}
+	}
+	filled, _ := fill.Fill(fill.Bill{
+		Sources:  []fill.Source{{Kind: fill.Allocation, Accounts: []int{0}}, {Kind: fill.Allocation, Accounts: []int{1}, Rank: 1}},
+		Items:    []fill.Item{paidBySecond(0, 1), paidBySecond(1, 0)},
+		Released: schema.Amounts{big.NewInt(1), new(big.Int)},
+	}, fill.Money{Free: fill.Zeros(2)})
+	for i, want := range []int64{1, 0} {
+		if got := filled.Items[i].PaymentBy(i, 1).Paid[0]; got.Int64() != want {
+			t.Errorf("allocation %d has taken over %s, want %d", i, got, want)
+		}
+	}
+}
