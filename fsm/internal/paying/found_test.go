@@ -293,11 +293,49 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 3000},
 			use{ID: "late", Project: lab, Resource: calls, Quantity: 35},
 		},
+		"an ended allocation takes back its remainder before its renewal pays": {
+			grant{ID: "first", Project: lab, Asset: "USD", Amount: 50 * dollar, Start: firstDay, End: march + 9*day, CarryOver: true},
+			grant{ID: "renewal", Project: lab, Asset: "USD", Amount: 10 * dollar, End: april, Renews: "first/0"},
+			wait{5 * day},
+			unsettled{use{ID: "early", Project: lab, Resource: calls, Ago: 8 * day, Quantity: 10}},
+			use{ID: "late", Project: lab, Resource: calls, Ago: day, Quantity: 10},
+		},
+		"two allocations do not take over from each other": {
+			grant{ID: "long", Project: lab, Asset: "USD", Amount: 90 * dollar, End: may},
+			use{ID: "wrong", Project: lab, Resource: calls, Ago: 3 * day, Quantity: 1},
+			use{ID: "early", Project: lab, Resource: calls, Ago: 2 * day, Quantity: 40},
+			grant{ID: "short", Project: lab, Asset: "USD", Amount: 100 * dollar, End: april},
+			enlarge{Allocation: "long/0", Amount: 100 * dollar},
+			use{ID: "late", Project: lab, Resource: calls, Quantity: 20},
+			void{ID: "wrong"},
+		},
+		"a reassignment rounds an item again whose payment by hand it releases": {
+			grant{ID: "later", Project: lab, Asset: "USD", Amount: 60 * dollar, Start: march + 9*day, End: april},
+			use{ID: "paid", Project: lab, Resource: slurm, Quantity: 3},
+			payDebts{Project: lab, Account: "usd-c"},
+			use{ID: "earlier", Project: lab, Resource: slurm, Ago: 3 * day, Quantity: 4},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
+			reassign{Bill: billName{lab, slurm, march}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if steps, failure := play(system.Format, func(r *run) { r.takeAll(history) }); failure != "" {
 				t.Errorf("\n%s%s", describe(steps), failure)
 			}
 		})
+	}
+}
+
+func TestAVoidDoesNotRestartTheGaugeOfARemovedProject(t *testing.T) {
+	t.Parallel()
+	steps, failure := play(system.Format, func(r *run) {
+		r.takeAll([]step{setLevel{ID: "start", Project: solo, Ago: day, Level: 1}, setLevel{ID: "stop", Project: solo}, recreate{solo}})
+		if r.take(void{ID: "stop"}) {
+			r.Fatalf("the last step is accepted")
+		}
+		r.takeAll([]step{void{ID: "start"}, void{ID: "stop"}})
+	})
+	if failure != "" {
+		t.Errorf("\n%s%s", describe(steps), failure)
 	}
 }

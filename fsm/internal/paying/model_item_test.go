@@ -154,7 +154,8 @@ func (m *model) count(p *group, resource string, r *record) {
 	}
 	time := r.span
 	f, class := m.fundsOn(r.bill, time)
-	r.item = find(r.bill.items, func(it *item) bool {
+	oldestFirst := sorted(r.bill.items, func(a, b *item) int { return cmp.Compare(a.number, b.number) })
+	r.item = find(oldestFirst, func(it *item) bool {
 		return !it.isGauge() && it.lines > 0 && it.time.days() == time.days() && it.funds.equal(f) && it.class == class
 	})
 	if r.item == nil {

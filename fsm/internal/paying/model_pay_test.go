@@ -79,6 +79,11 @@ func (b *bill) reuse(a *account, amount cents) cents {
 	return amount
 }
 
+func (m *model) compareAllocations(a, b *allocation) int {
+	byAge := cmp.Compare(slices.Index(m.allocations, a), slices.Index(m.allocations, b))
+	return cmp.Or(falseFirst(a.cancelled, b.cancelled), cmp.Compare(a.end, b.end), byAge)
+}
+
 // sourcesOf returns the funds that are offered an item, in order.
 func (m *model) sourcesOf(b *bill, it *item) (all []source) {
 	add := func(s source) {
@@ -87,8 +92,7 @@ func (m *model) sourcesOf(b *bill, it *item) (all []source) {
 		}
 	}
 	time := span{it.time.first, max(it.time.last, b.month)}
-	cancelledLast := func(a, b *allocation) int { return falseFirst(a.cancelled, b.cancelled) }
-	for _, a := range sorted(byEnd(it.funds.allocations), cancelledLast) {
+	for _, a := range sorted(it.funds.allocations, m.compareAllocations) {
 		if a.overlaps(time) {
 			add(source{allocation: a})
 		}
@@ -171,6 +175,10 @@ type settlement struct {
 	bill *bill
 	// reassigning says that released money needs no budget.
 	reassigning bool
+	// takenBack is what ended allocations have set aside for the bill.
+	takenBack map[*account]cents
+	// isTrial moves no money, and assumes that allocations can take back all of their remainders.
+	isTrial bool
 	// named is the account of usage pay, or nil.
 	named *account
 	// sent is the free money that each account has paid.
@@ -181,6 +189,24 @@ type settlement struct {
 func (s *settlement) run() {
 	s.sent = make(map[*account]cents)
 	s.trim(s.bill)
+	s.takeBackRemainders()
+	s.offerAll()
+	for a, amount := range s.takenBack {
+		a.held -= amount
+	}
+	if s.bill.project.removed {
+		s.writeOffDebts(s.bill)
+	}
+	s.payRefunds()
+	for _, a := range s.allocations {
+		if s.sent[a.account]+s.takenBack[a.account] > 0 {
+			s.passRemainder(a)
+		}
+	}
+	s.schedule(s.bill)
+}
+
+func (s *settlement) offerAll() {
 	for s.changed = true; s.changed; {
 		s.changed = false
 		for _, it := range s.bill.items {
@@ -189,16 +215,6 @@ func (s *settlement) run() {
 			}
 		}
 	}
-	if s.bill.project.removed {
-		s.writeOffDebts(s.bill)
-	}
-	s.payRefunds()
-	for _, a := range s.allocations {
-		if s.sent[a.account] > 0 {
-			s.passRemainder(a)
-		}
-	}
-	s.schedule(s.bill)
 }
 
 func (s *settlement) payRefunds() {
@@ -239,7 +255,9 @@ func (s *settlement) takeOver(it *item, from source) {
 	}
 	own := it.coverBy(from)
 	covers := s.coversInOrder(s.bill, it)
-	later := filter(covers[slices.Index(covers, own)+1:], func(c *cover) bool { return c.named == nil })
+	later := filter(covers[slices.Index(covers, own)+1:], func(c *cover) bool {
+		return c.payer != nil || c.allocation != nil && s.compareAllocations(from.allocation, c.allocation) < 0
+	})
 	room := it.due() + total(later, (*cover).amount)
 	taken := s.bill.reuse(account, room)
 	if taken > 0 {
@@ -287,7 +305,11 @@ func (s *settlement) payCommitted(it *item, from source, i int, amount cents) (p
 		for _, h := range allowance.holds {
 			if h.account == account {
 				part := min(amount-paid, h.amount)
-				s.capture(s.bill.subject, h, part)
+				if s.isTrial {
+					h.amount -= part
+				} else {
+					s.capture(s.bill.subject, h, part)
+				}
 				paid += part
 			}
 		}
@@ -302,6 +324,15 @@ func (s *settlement) payFree(it *item, from source, i int, amount cents) (paid c
 	reused := s.bill.reuse(account, amount)
 	if s.bill.project.removed || !revenue.isOpen() || reused == amount {
 		return s.cover(it, from, i, reused)
+	}
+	if s.isTrial {
+		more := min(amount-reused, s.mostFrom(account)-s.sent[account])
+		s.sent[account] += more
+		return s.cover(it, from, i, reused+more)
+	}
+	if part := min(amount-reused, s.takenBack[account]); part > 0 {
+		s.takenBack[account] -= part
+		account.held -= part
 	}
 	if from.allocation != nil {
 		s.takeBack(from.allocation, amount-reused)

@@ -104,7 +104,7 @@ func (s void) apply(c *centre, m *model) error {
 
 func (s void) predict(m *model) bool {
 	r := s.record(m)
-	return m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
+	accepted := m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
 		var changed []*bill
 		if r.amount != 0 {
 			changed = append(changed, r.bill)
@@ -112,6 +112,7 @@ func (s void) predict(m *model) bool {
 		changed = append(changed, m.changeLevels(r.bill.project, r.last, func() { r.voided = true })...)
 		m.settleChanged(append(changed, m.recount(r.bill.project, r.bill.resource)...))
 	})
+	return accepted && !(r.bill.project.removed && m.levelAt(r.bill.project, m.now) > 0)
 }
 
 // stop is usage stop for a project's machine, as of some time ago.

@@ -30,25 +30,29 @@ func (s reassign) predict(m *model) bool {
 	m.leftRefundOwed = false
 	debts, dues := make(map[string]cents), make(map[*item]cents)
 	owesNoMore := m.correct(func() {
-		hasOtherFunds := make(map[*item]bool)
 		for _, it := range b.items {
 			debts[it.funds.asset] += it.due()
 			f, class := m.fundsOn(b, it.time)
 			switch {
 			case f.asset == it.funds.asset:
 				dues[it] = it.due()
+			case f.asset == "":
+				dues[it] = it.due()
+				continue
 			case it.lines == 0:
 				continue
 			default:
 				m.leaveAsset(b, it)
 			}
-			hasOtherFunds[it] = (f.payer != nil || len(f.allocations) > 0) && (!f.equal(it.funds) || class != it.class)
+			if (f.payer != nil || len(f.allocations) > 0) && (!f.equal(it.funds) || class != it.class) {
+				b.keep(filter(it.covers, func(c *cover) bool { return c.named != nil }), 0)
+			}
 			it.funds, it.class = f, class
 		}
 		m.recount(b.project, b.resource)
 		m.trim(b)
 		for _, it := range b.items {
-			b.keep(filter(it.covers, func(c *cover) bool { return c.named == nil || hasOtherFunds[it] }), 0)
+			b.keep(filter(it.covers, func(c *cover) bool { return c.named == nil }), 0)
 		}
 		(&settlement{model: m, bill: b, reassigning: true}).run()
 	})
