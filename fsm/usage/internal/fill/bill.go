@@ -86,10 +86,19 @@ func (c *Covers) Covered() *big.Int {
 }
 
 // Due returns the cost less what covers it. It can be negative until the item is trimmed.
-func (it *Item) Due() *big.Int {
-	covered := it.Covered()
-	return covered.Sub(it.Cost, covered)
+func (it *Item) Due() *big.Int { return it.Uncovered(it.Cost) }
+
+// Uncovered returns a cost less the payments, credits and write-offs, as a new number.
+func (c *Covers) Uncovered(cost *big.Int) *big.Int {
+	hasOnePayment := len(c.Payments) == 1 && len(c.Payments[0].Paid) == 1
+	if hasOnePayment && isZero(c.Credited) && isZero(c.WrittenOff) { // as most items have
+		return new(big.Int).Sub(cost, c.Payments[0].Paid[0])
+	}
+	covered := c.Covered()
+	return covered.Sub(cost, covered)
 }
+
+func isZero(n *big.Int) bool { return n == nil || n.Sign() == 0 }
 
 // HasFallen reports whether the cost is lower than when the item was last trimmed.
 func (it *Item) HasFallen() bool { return it.Cost.Cmp(schema.OrZero(it.SettledCost)) < 0 }

@@ -140,7 +140,7 @@ func (it *Item) UsageMonth() int64 {
 }
 
 // Due returns what is not covered. It can be negative until the bill is trimmed.
-func (it *Item) Due() *big.Int { return schema.Sub(schema.AtLeastZero(it.Cost), it.Covered()) }
+func (it *Item) Due() *big.Int { return it.Uncovered(schema.AtLeastZero(it.Cost)) }
 
 func isEqual(a, b *big.Int) bool { return a == b || schema.OrZero(a).Cmp(schema.OrZero(b)) == 0 }
 

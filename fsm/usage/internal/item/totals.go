@@ -53,7 +53,7 @@ func (b *Bill) totals() totals {
 }
 
 func (b *Bill) storeTotals(tx *command.Tx) {
-	isOpen := func(it *Item) bool { return it.Cost == nil || it.Cost.Cmp(it.Covered()) != 0 }
+	isOpen := func(it *Item) bool { return it.Cost == nil || it.Uncovered(it.Cost).Sign() != 0 }
 	if b.OwesRefund() || slices.ContainsFunc(b.Items, isOpen) {
 		allTotals.Delete(tx.Tx, b.Key)
 	} else {
