@@ -168,13 +168,16 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 				}
 			}
 		}
-		got := x.run(t, e.command)
+		got := x.run(t, withEndOfFirstPayer.Replace(e.command))
 		// Released versions wrongly exited with 0 when records were not counted.
 		if strings.HasPrefix(e.command, "acquired usage submit") && strings.Contains(e.answer, `"state": "failed"`) && !strings.Contains(e.answer, "status 1\n") {
 			got, _, _ = strings.Cut(got, "status 1\n")
 		}
 		if corrected := leftWithoutAllowance.Replace(e.answer); corrected != e.answer && x.format(t) >= 4 {
 			e.answer = corrected
+		}
+		if filepath.Base(filepath.Dir(path)) == "format4" {
+			e.answer = x.underRulesOfFormat5(t, e.answer)
 		}
 		if x.withoutDirectory && strings.Contains(e.command, "identity whoami") {
 			e.answer = directoryRoles.ReplaceAllString(e.answer, "")
