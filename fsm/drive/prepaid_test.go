@@ -101,3 +101,22 @@ func TestPrepaidStorageIsInTheFileOfItsMonth(t *testing.T) {
 	}
 	w.verifyFunds()
 }
+
+func TestPrepaidStorageIsSpendingOfItsMonthWithoutDays(t *testing.T) {
+	w := newWorld(t)
+	w.openBooks("200.00")
+	w.Clause("/account/physics", command.Spend)
+	first, second := calendar.Month(w.Position().Time)
+	w.create(archive, w.prepaid(100, "/account/physics"))
+	w.days(35)
+	rows := func(by string, month int64) (all []string) {
+		for _, r := range must(fsmtest.Ask(w.Operator, usage.Recharges, &pb.RechargesRequest{By: by, MonthUnixNanos: month})).Rows {
+			all = append(all, fmt.Sprintf("%s %s %q %v %s", r.Account, r.Amount, r.LastDay, r.Jobs, r.Reason))
+		}
+		return all
+	}
+	for _, by := range []string{"day", "job"} {
+		equal(t, "the month of the usage by "+by, rows(by, first), []string{`/account/physics 31.00 "" [] prepaid storage`})
+		equal(t, "the month of the payment by "+by, rows(by, second), []string(nil))
+	}
+}

@@ -77,6 +77,35 @@ func TestWhatAGrantPaidFor(t *testing.T) {
 	e.wantSpending("job", "1", "03-03 03-05 grant 10.00 the records are no longer kept", "03-06 03-06 grant 6.00 the records are no longer kept")
 }
 
+func TestSpendingListsClaimsOnTheDayOfTheirPayment(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t)
+	e.payClaim("c", "10")
+	e.payClaim("d", "5")
+	e.at("2026-03-04T12:00:00Z")
+	e.refundClaim("c", "1")
+	e.wantSpending("day", "", "03-02 03-02 /account/physics 15.00", "03-04 03-04 /account/physics -1.00")
+	e.wantSpending("job", "", "03-02 03-02 /account/physics 15.00 claims", "03-04 03-04 /account/physics -1.00 refund")
+	e.wantSpendingToAddUp()
+}
+
+func TestSpendingListsARefundWhileItIsOwed(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.spend(10, "03-02", "id=a")
+	e.setFrozen(ownAccount, true)
+	fsmtest.Must(e.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{
+		Resource: store, Name: "basic", Metric: "calls", Price: "0.03", Reason: "typo", FromUnixNanos: monthStart("2026-03"),
+	})
+	const owed, job = "/account/physics 4.00 a refund is owed", "03-02 03-02 a /account/physics 6.00"
+	e.wantSpending("day", "", owed, "03-02 03-02 /account/physics 6.00")
+	e.wantSpending("job", "", owed, job)
+	e.wantSpendingToAddUp()
+	e.setFrozen(ownAccount, false)
+	e.settle()
+	e.wantSpending("job", "", job)
+}
+
 func TestSpendingRefusesBadRequests(t *testing.T) {
 	t.Parallel()
 	e := estateAt(t, 4)
