@@ -209,6 +209,48 @@ func TestFilesThatWereFinalSurviveARestore(t *testing.T) {
 	}
 }
 
+// The second restore counts as a rebuild, because the first has dropped the time of its backup.
+func TestFilesThatWereFinalSurviveAnOlderAndANewerBackup(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.spend(10, "03-02")
+	older := e.Save()
+	e.spend(5, "03-02")
+	newer := e.Save()
+	e.spend(7, "03-02")
+	e.fund(ownAccount, "1")
+	e.at("2026-04-05T00:00:00Z")
+	e.Restore(older)
+	if !e.Restore(newer).Rebuild {
+		t.Fatal("the second restore is no rebuild")
+	}
+	e.wait(2)
+	e.wantFile("2026-03", "final: 2026-03 payment physics 22.00")
+	e.wantFile("2026-04", "open: 2026-03 payment physics -7.00 a backup was restored")
+	e.verify()
+}
+
+func TestARebuiltClusterTakesTheFinalFilesOfANewerBackup(t *testing.T) {
+	t.Parallel()
+	lost := funded(t)
+	lost.spend(10, "03-02")
+	older := lost.Save()
+	lost.spend(5, "03-02")
+	lost.at("2026-04-05T00:00:00Z")
+	newer := lost.Save()
+
+	e := &estate{Machine: fsmtest.New(t), t: t}
+	e.Upgrade()
+	e.at("2026-04-06T00:00:00Z")
+	e.Restore(older)
+	e.wait(2)
+	e.wantFile("2026-03", "final: 2026-03 payment physics 10.00")
+	e.Restore(newer)
+	e.wantFile("2026-03", "final: 2026-03 payment physics 15.00")
+	e.wantFile("2026-04", "open: ")
+	e.verify()
+}
+
 func TestFileComesInPages(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -52,12 +52,17 @@ func retireUpTo(tx *command.Tx, planID plan.ID, highest uint32) {
 	}
 }
 
-// keepFinalFiles does nothing for a rebuilt cluster, which does not know the files of the lost one.
+// keepFinalFiles does nothing for a new cluster, which does not know the files of the lost one.
 func keepFinalFiles(tx *command.Tx, r *command.Restore) {
-	if tx.Format < posting.Format || r.Record.Rebuild {
+	if tx.Format < posting.Format || r.SharedIndex == 0 {
 		return
 	}
+	var from int64
+	if r.Record.Rebuild { // the cluster may have closed these files again, from an older backup
+		from = report.FirstProvisionalFile(r.Backup)
+	}
+	before := max(from, report.FirstProvisionalFile(r.Cluster))
 	files := loadOrStartFiles(tx)
 	allocationOf := func(p *posting.Posting) string { return report.AllocationOf(r.Cluster, p) }
-	files.KeepFiles(tx, r, report.FirstProvisionalFile(r.Cluster), allocationOf)
+	files.KeepFiles(tx, r, from, before, allocationOf)
 }

@@ -7,22 +7,22 @@ import (
 
 const restoreReason = "a backup was restored"
 
-// KeepFiles gives a restored state the cluster's files before a month, which the office may have booked.
+// KeepFiles gives a restored state the cluster's files of a range of months, which the office may have booked.
 // The ledger is that of the backup, so the differences go into the first open file. allocationOf returns
 // the allocation that the cluster shows for a posting.
-func (s *Files) KeepFiles(tx *command.Tx, r *command.Restore, before int64, allocationOf func(*Posting) string) {
+func (s *Files) KeepFiles(tx *command.Tx, r *command.Restore, from, before int64, allocationOf func(*Posting) string) {
 	s.FirstOpen = max(s.FirstOpen, before)
 	s.KeptBefore = max(s.KeptBefore, before)
 	s.Closing = Closing{}
 	s.Store(tx)
-	end := Key{fileMonth: before}
-	for saved := range Table.Between(r.Backup, Key{}, end) {
+	start, end := Key{fileMonth: from}, Key{fileMonth: before}
+	for saved := range Table.Between(r.Backup, start, end) {
 		if Table.Ref(r.Cluster, saved.Key()) == nil {
 			Table.Delete(tx.Tx, saved.Key())
 			s.postDifference(tx, saved)
 		}
 	}
-	for sent := range Table.Between(r.Cluster, Key{}, end) {
+	for sent := range Table.Between(r.Cluster, start, end) {
 		saved, _ := Table.Get(r.Backup, sent.Key())
 		difference := schema.Sub(saved.Amount, sent.Amount)
 		if difference.Sign() == 0 {
