@@ -344,3 +344,21 @@ func TestRefundOfABlockedAccountNeedsASubstitute(t *testing.T) {
 	e.wantBalance("/account/cloud", "1.00")
 	e.verify()
 }
+
+func TestRefundOfAClosedAllocationThatTheRevenueAccountGranted(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t)
+	e.fund("/account/cloud", "10")
+	grant := grantOf("10", "03-01", "04-01")
+	grant.Source = "/account/cloud"
+	e.grant(grant)
+	e.spend(10, "03-02")
+	e.at("2026-04-05T00:00:00Z")
+	paid := e.allocations()[0].Account
+	fsmtest.Must(e.Operator, ledger.CloseAccount, &pb.CloseAccountRequest{Path: paid})
+	fsmtest.Must(e.Operator, usage.Credit, marchCredit("3", ownAccount))
+	e.wantBalance(ownAccount, "1003.00")
+	_, err := fsmtest.Do(e.Operator, usage.Credit, marchCredit("3", ""))
+	wantFault(t, err, fault.Conflict, paid+" is closed: name another account")
+	e.verify()
+}

@@ -21,7 +21,7 @@ func Refund(tx *command.Tx, cause *posting.Cause, step, description string, reve
 	}
 	to = paid
 	allocation, isAllocation := AllocationOfAccount(tx, paid.ID)
-	if isAllocation && !IsOpen(tx, paid) {
+	if isAllocation && !IsOpen(tx, paid) && allocation.Source != revenue { // an account cannot pay itself
 		to = allocation.Source
 	}
 	if state := blockedState(tx, to); state != "" {
