@@ -166,7 +166,7 @@ var verbs = []cli.Verb{{
 	Long: `refund returns money to the accounts that paid, in proportion, and shows it on the project's statement.
 Without an amount, it returns all that has not been refunded yet. It requires Admin on the resource.`,
 	Example: "  acquired job refund 81234.2 --reason 'the file system was down'",
-	Flags:   map[string]string{"reason": "why, for the statement and the audit log", "refund-to": billchange.RefundToHelp},
+	Flags:   map[string]string{"reason": "why, for the statement, the monthly file and the audit log", "refund-to": billchange.RefundToHelp},
 	Print: func(w io.Writer, answer proto.Message) {
 		res := answer.(*pb.CreditResponse)
 		billchange.PrintCredits(w, res.Credits, res.Postings)

@@ -24,7 +24,7 @@ If their month is closed, the difference appears on the current month's bill. A 
 may reuse the id. Voiding that one too requires another reason, so repeating a command is safe.`,
 		Example: "  acquired usage void /resource/vm --id e-1 --reason 'sent in MiB instead of GiB'",
 		Flags: map[string]string{
-			"id=ids": "the record; may be repeated", "source": "the source of the ids, if several sources use them", "reason": "why, for the audit log",
+			"id=ids": "the record; may be repeated", "source": "the source of the ids, if several sources use them", "reason": "why, for the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
 		},
 		Print: func(w io.Writer, answer proto.Message) {
@@ -53,7 +53,7 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Long:    "stop records the end of an instance whose provider never reported it. To undo that, void the record.",
 		Example: "  acquired usage running stop /resource/vm i-17 --at 2027-01-20T08:00:00Z --reason 'the stop event was lost'",
 		Flags: map[string]string{
-			"project": "the project, if several have an instance of this name", "reason": "why, for the audit log",
+			"project": "the project, if several have an instance of this name", "reason": "why, for the monthly file and the audit log",
 			"at":        "when the instance stopped: " + cli.InstantForm + datehelp.Instant + " (default: now)",
 			"refund-to": billchange.RefundToHelp,
 		},
@@ -72,7 +72,7 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Long:    "write-off collects what the project can pay, and cancels the rest. It requires Admin on the resource.",
 		Example: "  acquired usage write-off /project/physics --resource /resource/vm --month 2027-01 --reason 'the grant has ended'",
 		Flags: map[string]string{
-			"resource": "the resource of the bills", "plan": "only the bill of this plan", "reason": "why, for the bill and the audit log",
+			"resource": "the resource of the bills", "plan": "only the bill of this plan", "reason": "why, for the bill, the monthly file and the audit log",
 			"undo": "make the amount that was written off due again",
 		},
 		Print: func(w io.Writer, answer proto.Message) {
@@ -137,7 +137,7 @@ Later months keep their price: change that with "acquired price set".`,
 		Flags: map[string]string{
 			"metric": "the metric whose price is wrong", "price": "the right price of one unit",
 			"asset": "the asset of the price, if the plan has several", "version": "correct only the price of this version of the plan",
-			"class": "correct the price for this class of customer, and not the ordinary one", "reason": "why, for the audit log; required with --apply",
+			"class": "correct the price for this class of customer, and not the ordinary one", "reason": "why, for the monthly file and the audit log; required with --apply",
 		},
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.CorrectPriceResponse)

@@ -24,7 +24,7 @@ prepaid storage. Without an amount, it credits all that the project was charged 
 the month. It requires Admin on the resource. To refund one job, use "acquired job refund".`,
 		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --month 2027-01 --reason 'the outage of 12 January'",
 		Flags: map[string]string{
-			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement and the audit log",
+			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement, the monthly file and the audit log",
 			"asset":     "the asset of the amount, if the project was charged in several",
 			"refund-to": billchange.RefundToHelp,
 		},
@@ -121,7 +121,7 @@ refunds and collects the difference. It requires Admin on the project and on the
 		Example: `  acquired usage reassign /project/physics --resource /resource/vm --month 2027-01
   acquired usage reassign /project/physics --resource /resource/vm --month 2027-01 --apply --reason 'the grant was late'`,
 		Flags: map[string]string{
-			"resource": "the resource of the bills", "reason": "why, for the audit log; required with --apply",
+			"resource": "the resource of the bills", "reason": "why, for the monthly file and the audit log; required with --apply",
 			"refund-to": billchange.RefundToHelp,
 		},
 		Print: func(w io.Writer, answer proto.Message) {

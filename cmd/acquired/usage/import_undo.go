@@ -33,7 +33,7 @@ func importsCommand(g *cli.Globals) *cobra.Command {
 connector or another import had counted first stay, and so do those that were refunded or moved since.
 It works in steps: if it is interrupted, run it again. It requires Admin on the resource.`,
 		Example: "  acquired usage imports undo /resource/hpc 20270131-150405-k3xq --reason 'the wrong time zone'",
-		Flags:   map[string]string{"reason": "why, for the audit log", "refund-to": billchange.RefundToHelp},
+		Flags:   map[string]string{"reason": "why, for the monthly file and the audit log", "refund-to": billchange.RefundToHelp},
 	}
 	list := listImports.Command(g)
 	list.AddCommand(undo.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
