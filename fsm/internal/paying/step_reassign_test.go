@@ -58,7 +58,7 @@ func (s reassign) predict(m *model) bool {
 	})
 	return owesNoMore && !slices.ContainsFunc(b.items, func(it *item) bool {
 		asset := it.funds.asset
-		return it.due() > dues[it] && total(b.itemsIn(asset), (*item).due) > debts[asset] && m.lacksMoney(b, it)
+		return it.due() > dues[it] && total(b.itemsIn(asset), (*item).due) > debts[asset] && m.lacksMoney(it)
 	})
 }
 
@@ -74,9 +74,19 @@ func (m *model) leaveAsset(b *bill, it *item) {
 }
 
 // lacksMoney reports whether an item is due because of its accounts, and not because of a budget or for lack of funds.
-func (m *model) lacksMoney(b *bill, it *item) bool {
+func (m *model) lacksMoney(it *item) bool {
 	if it.funds.payer == nil {
 		return len(it.funds.allocations) > 0
 	}
-	return m.budgetLeft(it.funds.payer, b) > 0
+	own := source{payer: it.funds.payer}
+	canPay := func(a *account) bool { return a.canSend(m.revenue(a.asset)) > 0 }
+	if !own.hasShares() {
+		return !slices.ContainsFunc(own.accounts(), canPay)
+	}
+	for i, owed := range it.findCover(own).owed {
+		if owed > 0 && !canPay(own.accounts()[i]) {
+			return true
+		}
+	}
+	return false
 }

@@ -179,22 +179,30 @@ func (s *settlement) shortAccount(it *Item) (short project.Paying, ok bool) {
 		return funds.AllocationByID(s.tx, own.Allocations[len(own.Allocations)-1]).Account, true
 	}
 	for j, paying := range own.Accounts {
-		shouldPay := j == len(own.Accounts)-1
-		if len(own.Shares) > 0 {
-			shouldPay = it.PaymentBy(s.AddSource(own.Payer()), len(own.Accounts)).Owed[j].Sign() > 0
-		}
-		i := slices.IndexFunc(s.in.accounts, func(a account) bool { return a.Paying == paying })
-		if shouldPay && s.moves[i].fellShort {
+		switch {
+		case len(own.Shares) > 0:
+			owes := it.PaymentBy(s.AddSource(own.Payer()), len(own.Accounts)).Owed[j].Sign() > 0
+			if owes && s.isExhausted(paying) {
+				return paying, true
+			}
+		case !s.isExhausted(paying):
+			return short, false
+		case j == len(own.Accounts)-1:
 			return paying, true
 		}
 	}
 	return short, false
 }
 
+// isExhausted reports whether an account could pay no more, whatever the budget.
+func (s *settlement) isExhausted(paying project.Paying) bool {
+	i := slices.IndexFunc(s.in.accounts, func(a account) bool { return a.Paying == paying })
+	return s.moves[i].fellShort || s.isRevenueBlocked(s.in.accounts[i].asset) || funds.AmountsOf(s.tx, paying, s.now).Reservable.IsZero()
+}
+
 func (s *settlement) refuseReassignment(short project.Paying, due bill.Debt) error {
-	revenue, hasRevenue := s.Versions.PaidTo(due.Asset)
-	if hasRevenue && (!funds.IsOpen(s.tx, revenue) || ledger.IsFrozen(s.tx, revenue.Path)) {
-		short = revenue
+	if s.isRevenueBlocked(due.Asset) {
+		short, _ = s.Versions.PaidTo(due.Asset)
 	}
 	problem := "has too little money"
 	if !funds.IsOpen(s.tx, short) {

@@ -23,13 +23,21 @@ func (b *Bill) findMoney(accounts []account) fill.Money {
 		return found
 	}
 	for i, a := range accounts {
-		found.Free[i] = money.Max.Big()
-		if a.allocation != 0 {
+		switch {
+		case a.allocation == 0:
+			found.Free[i] = money.Max.Big()
+		case !b.isRevenueBlocked(a.asset): // or else an ended one would reclaim and return its remainder every hour
 			found.Free[i] = b.mostFromAllocation(a.allocation)
 		}
 	}
 	found.Holds = b.findHolds(accounts)
 	return found
+}
+
+// isRevenueBlocked reports whether the plan's revenue account is frozen or closed.
+func (b *Bill) isRevenueBlocked(asset string) bool {
+	revenue, hasRevenue := b.Versions.PaidTo(asset)
+	return hasRevenue && (!funds.IsOpen(b.r, revenue) || ledger.IsFrozen(b.r, revenue.Path))
 }
 
 // mostFromAllocation includes the remainder that an ended allocation may be able to reclaim.
