@@ -50,13 +50,19 @@ func TestAPlainGrantIsLinkedByItsDatesAndAmount(t *testing.T) {
 		grants grants
 		want   string
 	}{
-		"next period":  {grants{first, grantOf("25", "05-01", "12-01")}, "1>2"},
-		"small":        {grants{carried, grantOf("24.99", "06-01", "12-01")}, ""},
-		"beside":       {grants{first, grantOf("100", "04-30", "12-01")}, ""},
-		"much later":   {grants{first, grantOf("100", "09-01", "12-01")}, ""},
-		"awaited":      {grants{carried, grantOf("49", "03-01", "11-01"), grantOf("50", "03-01", "12-01")}, "1>3"},
-		"out of order": {grants{grantOf("100", "06-01", "12-01"), first}, "2>1"},
-		"two awards":   {grants{first, grantOf("40", "01-01", "06-01"), grantOf("45", "06-01", "12-01"), grantOf("90", "06-01", "12-01")}, "1>4 2>3"},
+		"next period":   {grants{first, grantOf("25", "05-01", "12-01")}, "1>2"},
+		"small":         {grants{carried, grantOf("24.99", "06-01", "12-01")}, ""},
+		"beside":        {grants{first, grantOf("100", "04-30", "12-01")}, ""},
+		"much later":    {grants{first, grantOf("100", "09-01", "12-01")}, ""},
+		"awaited":       {grants{carried, grantOf("49", "03-01", "11-01"), grantOf("50", "03-01", "12-01")}, "1>3"},
+		"out of order":  {grants{grantOf("100", "06-01", "12-01"), first}, "2>1"},
+		"award first":   {grants{carried, grantOf("30", "06-01", "08-01"), grantOf("100", "06-01", "12-01")}, "1>3"},
+		"award last":    {grants{carried, grantOf("100", "03-01", "12-01"), grantOf("60", "06-01", "08-01")}, "1>2"},
+		"large beside":  {grants{carried, grantOf("100", "02-01", "10-01"), grantOf("110", "06-01", "12-01")}, "1>3"},
+		"middle last":   {grants{carried, grantOf("100", "09-01", "12-01"), grantOf("90", "06-01", "09-01")}, "1>3 3>2"},
+		"three periods": {grants{carried, grantOf("90", "06-01", "07-01"), grantOf("100", "07-01", "08-01")}, "1>2 2>3"},
+		"large first":   {grants{carried, grantOf("300", "06-01", "11-01"), grantOf("100", "06-01", "12-01")}, "1>3"},
+		"two awards":    {grants{first, grantOf("40", "01-01", "06-01"), grantOf("45", "06-01", "12-01"), grantOf("90", "06-01", "12-01")}, "1>4 2>3"},
 	} {
 		for _, format := range []uint32{4, 5} {
 			t.Run(fmt.Sprint(name, " at format ", format), func(t *testing.T) {
@@ -126,6 +132,20 @@ func TestTheEndIsAnnouncedUnlessThereIsARenewal(t *testing.T) {
 	fsmtest.Must(e.Operator, usage.CancelAllocation, &pb.CancelAllocationRequest{Allocation: "3"})
 	if !announced() {
 		t.Error("the end was not announced after the renewal was cancelled")
+	}
+}
+
+func TestTheEndIsAnnouncedIfTheRenewalLeavesAGap(t *testing.T) {
+	t.Parallel()
+	e := centre(t)
+	notifytest.Record(e.Machine)
+	e.grant(grantOf("100", "01-01", "04-01"))
+	e.grant(grantOf("100", "06-01", "12-01"))
+	e.wantLinks("1>2")
+	e.at("2026-03-25T00:00:00Z")
+	e.settle()
+	if !slices.ContainsFunc(notifytest.Events(e.Machine), func(event notify.Event) bool { return event.Type == notify.AllocationEnding }) {
+		t.Error("the end was not announced, although two months have no funds")
 	}
 }
 

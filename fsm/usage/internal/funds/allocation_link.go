@@ -13,8 +13,8 @@ import (
 	"acquired/proto/fault"
 )
 
-// An allocation records which one it renews. If its grant does not say, looksLikeRenewal decides that
-// once. Everything else follows the links, which never form a cycle.
+// An allocation records which one it renews. If its grant does not say, looksLikeRenewal decides that,
+// and a later grant that fits better can take its place. Everything else follows the links, which never form a cycle.
 
 const (
 	// LinkFormat records the links.
@@ -65,10 +65,15 @@ func RenewalsOf(r kv.Reader, project uint64) *Renewals {
 // changing the dates or amounts from which they are inferred.
 func RecordRenewals(tx *command.Tx, project uint64) *Renewals {
 	links := RenewalsOf(tx, project)
+	links.record(tx)
+	return links
+}
+
+func (links *Renewals) record(tx *command.Tx) {
 	for _, a := range links.unrecorded {
 		a.Store(tx)
 	}
-	return links
+	links.unrecorded = nil
 }
 
 func (links *Renewals) add(a *Allocation) {
@@ -123,13 +128,14 @@ func (links *Renewals) descendsFrom(a *Allocation, id uint64) bool {
 	return a != nil
 }
 
-// isRenewed reports whether the project has a renewal to go on with when the allocation ends.
+// isRenewed reports whether the project has a renewal to go on with within a day of the allocation's end.
 func (a *Allocation) isRenewed(tx *command.Tx) bool {
 	if tx.Format < LinkFormat {
 		return false
 	}
 	links := RenewalsOf(tx, a.Project.Born)
-	return links.renewalOf(a.ID) != nil && links.lastingBeyond(a.ID, a.End) != nil
+	next := links.lastingBeyond(a.ID, a.End)
+	return links.renewalOf(a.ID) != nil && next != nil && next.Start <= a.End+calendar.Day
 }
 
 func (a *Allocation) hasSameFunds(other *Allocation) bool {
@@ -162,8 +168,26 @@ func (a *Allocation) fitsBetter(one, other *Allocation) bool {
 	if order := fromOne.CmpAbs(fromOther); order != 0 {
 		return order < 0
 	}
-	return max(a.End-one.End, one.End-a.End) < max(a.End-other.End, other.End-a.End)
+	return distance(a.End, one.End) < distance(a.End, other.End)
 }
+
+// displaces reports whether the allocation is more likely to renew an earlier one than its inferred renewal is.
+// A link along which money has moved stays.
+func (a *Allocation) displaces(renewal, earlier *Allocation) bool {
+	if renewal.Link != linkInferred || earlier.Successor != 0 || a.Start >= renewal.End || !a.hasSimilarAmount(earlier) {
+		return false
+	}
+	startsNearer := distance(a.Start, earlier.End) < distance(renewal.Start, earlier.End)
+	return startsNearer || !renewal.hasSimilarAmount(earlier)
+}
+
+// hasSimilarAmount reports whether the allocation's amount is within a quarter of another's.
+func (a *Allocation) hasSimilarAmount(other *Allocation) bool {
+	difference := schema.Sub(a.Granted.Big(), other.Granted.Big())
+	return new(big.Int).Mul(difference, big.NewInt(4)).CmpAbs(other.Granted.Big()) <= 0
+}
+
+func distance(a, b int64) int64 { return max(a-b, b-a) }
 
 // infer gives an allocation without a predecessor the one that fits best, if any does.
 func (links *Renewals) infer(a *Allocation) {
@@ -171,24 +195,46 @@ func (links *Renewals) infer(a *Allocation) {
 	if a.Predecessor != 0 {
 		return
 	}
-	var best *Allocation
+	best := links.bestPredecessor(a, true)
+	if best == nil {
+		return
+	}
+	displaced := links.renewalOf(best.ID)
+	links.link(a, best)
+	if displaced == nil {
+		return
+	}
+	displaced.Predecessor = 0
+	links.next[best.ID] = slices.DeleteFunc(links.next[best.ID], func(next *Allocation) bool { return next == displaced })
+	links.unrecorded = append(links.unrecorded, displaced)
+	if other := links.bestPredecessor(displaced, false); other != nil {
+		links.link(displaced, other)
+	}
+}
+
+// bestPredecessor returns the allocation that one most likely renews, or nil.
+func (links *Renewals) bestPredecessor(a *Allocation, mayDisplace bool) (best *Allocation) {
 	for _, earlier := range links.all {
-		if links.renewalOf(earlier.ID) != nil || !a.looksLikeRenewal(earlier) {
+		renewal := links.renewalOf(earlier.ID)
+		isAvailable := renewal == nil || mayDisplace && a.displaces(renewal, earlier)
+		if !isAvailable || !a.looksLikeRenewal(earlier) {
 			continue
 		}
 		if best == nil || a.fitsBetter(earlier, best) {
 			best = earlier
 		}
 	}
-	if best != nil && !links.descendsFrom(best, a.ID) {
-		links.link(a, best)
+	if links.descendsFrom(best, a.ID) {
+		return nil
 	}
+	return best
 }
 
 // InferLinks links a new allocation whose grant names no predecessor. The caller stores it.
 func (a *Allocation) InferLinks(tx *command.Tx) {
 	links := RecordRenewals(tx, a.Project.Born)
 	links.infer(a)
+	links.record(tx)
 
 	// An importer may grant the later period first.
 	var best *Allocation
