@@ -108,11 +108,18 @@ func (p *payersOf) begin(next Payer, keepOthers bool, now int64) (from int64, lo
 	if err := p.rememberBudgetsReplacedBy(&next, affected, now); err != nil {
 		return 0, nil, err
 	}
-	// A payer that has yet to end is a successor: the grant before it must not start paying again unasked.
-	if !keepOthers && next.end() > now {
-		v.until = never
+	isFollowed := slices.ContainsFunc(others, func(one Payer) bool { return one.From >= next.end() })
+	var kept []Payer
+	for _, one := range affected {
+		taken := v
+		isSuccessor := !isFollowed && next.succeeds(&one, now)
+		if !keepOthers && (isSuccessor || next.repeats(one, now)) {
+			taken.until = never
+		}
+		keeps, loses := taken.divide([]Payer{one})
+		kept = append(kept, keeps...)
+		lost = append(lost, loses...)
 	}
-	kept, lost := v.divide(affected)
 	p.all = rejoin(slices.Concat(others, next.tracesOf(affected, keepOthers, now), kept))
 	if err := p.makeRoom(1, now); err != nil {
 		return 0, nil, err
@@ -120,6 +127,25 @@ func (p *payersOf) begin(next Payer, keepOthers bool, now int64) (from int64, lo
 	p.all = append(p.all, next)
 	sortByStart(p.all)
 	return next.From, next.withoutContinued(lost), nil
+}
+
+// succeeds reports whether p, as a project's last payer, takes over from another for good. That one's grant
+// must then not start paying again unasked. A past period is a correction instead, unless both are entered
+// afterwards, in order. Whole past months always are.
+func (p *Payer) succeeds(one *Payer, now int64) bool {
+	if p.end() > now {
+		return true
+	}
+	firstMonth, _ := calendar.Month(p.From)
+	monthAfter, _ := calendar.Month(p.Until)
+	isWholeMonths := p.From == firstMonth && p.Until == monthAfter
+	return !isWholeMonths && one.From < p.From && one.Created >= p.Until
+}
+
+// repeats reports whether p sets a payer again, from its start or from now, to change only its end.
+func (p *Payer) repeats(one Payer, now int64) bool {
+	one.Until = p.Until
+	return (p.From <= one.From || p.From == now) && p.Most == one.Most && p.differsOnlyInBudget(&one)
 }
 
 // tracesOf returns an empty period for each payer that has begun, whose start p replaces, and that paid

@@ -41,6 +41,30 @@ func (c *payerCalendar) namedBy(account string, day int) (named [4]bool) {
 	return named
 }
 
+// hasStartFrom reports whether a period starts on a day or later.
+func (c *payerCalendar) hasStartFrom(first int) bool {
+	for day := first; day < modelDays; day++ {
+		for _, account := range c[day] {
+			if account != "" && c.namedBy(account, day) != c.namedBy(account, day-1) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// wasEnteredAfterwards reports whether an account's period began before some days, and was set after them.
+func (c *payerCalendar) wasEnteredAfterwards(account string, start, end int) bool {
+	for day := start - 1; day < end; day++ {
+		if day < 0 || c.namedBy(account, day) != c.namedBy(account, end-1) {
+			return false
+		}
+	}
+	return account >= accountSetOn(end)
+}
+
+func accountSetOn(day int) string { return fmt.Sprintf("/account/grant-%02d", day) }
+
 // set gives some days to an account, or to nobody.
 func (c *payerCalendar) set(account string, req *pb.SetPayerRequest, start, end, today int) {
 	before := *c
@@ -53,7 +77,8 @@ func (c *payerCalendar) set(account string, req *pb.SetPayerRequest, start, end,
 			}
 		}
 		interrupted := before[end-1][i]
-		if req.KeepOthers || end <= today || interrupted == "" {
+		isCorrection := end <= today && !before.wasEnteredAfterwards(interrupted, start, end)
+		if req.KeepOthers || isCorrection || before.hasStartFrom(end) || interrupted == "" {
 			continue
 		}
 		for day := end; day < modelDays && before.namedBy(interrupted, day) == before.namedBy(interrupted, end-1); day++ {
@@ -85,7 +110,7 @@ func testRandomPayers(t *testing.T, random *rand.Rand) {
 	var model payerCalendar
 	for today := 5; today < 25; today++ {
 		w.until(2028, time.March, 1+today)
-		account := fmt.Sprint("/account/grant-", today)
+		account := accountSetOn(today)
 		fsmtest.Must(w.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: account, Asset: "USD"})
 		start := random.IntN(modelDays - 1)
 		end := min(modelDays, start+1+random.IntN(25))

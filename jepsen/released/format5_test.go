@@ -5,12 +5,6 @@ import (
 	"testing"
 )
 
-// withEndOfFirstPayer gives a recorded payer the end that format 4 gave it unasked. From format 5, it
-// would resume after the past period that the next command gives to other accounts.
-var withEndOfFirstPayer = strings.NewReplacer(firstPayer, firstPayer+" --end 2026-11-09")
-
-const firstPayer = "project payer set /project/comet --account /account/lab/a --resource /resource --start 2026-11-01"
-
 // underRulesOfFormat5 returns an answer of format 4 with the amounts that the payment rules of format 5 change.
 func (x terminal) underRulesOfFormat5(t *testing.T, answer string) string {
 	t.Helper()

@@ -168,7 +168,7 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 				}
 			}
 		}
-		got := x.run(t, withEndOfFirstPayer.Replace(e.command))
+		got := x.run(t, e.command)
 		// Released versions wrongly exited with 0 when records were not counted.
 		if strings.HasPrefix(e.command, "acquired usage submit") && strings.Contains(e.answer, `"state": "failed"`) && !strings.Contains(e.answer, "status 1\n") {
 			got, _, _ = strings.Cut(got, "status 1\n")

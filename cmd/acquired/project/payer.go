@@ -23,7 +23,7 @@ var (
 		Short:  "Set the accounts that pay for a project, and its monthly budget",
 		Long: `set names the accounts that pay when a project or its subprojects use the resources. The nearest
 payer applies. It ends the project's other payers at --start, and lists them. Payers that start after
---end stay, and a period in the past replaces only that period. Usage that was already counted stays
+--end stay, and a payer for past months replaces only those. Usage that was already counted stays
 with the earlier payer until you run "acquired usage reassign".`,
 		Example: `  acquired project payer set /project/physics --account /account/physics/grant --resource /resource --most 500.00
   acquired project payer set /project/physics --account /account/a --share 56 --account /account/b --share 44 \

@@ -79,15 +79,21 @@ func (p *payer) isInterruptedBy(next *payer, keepOthers bool) bool {
 }
 
 func (m *model) addPayer(next *payer, keepOthers bool) {
-	gap := next.period
-	if !keepOthers && next.end > m.now {
-		gap.end = never
-	}
+	isLast := !slices.ContainsFunc(next.owner.payers, func(old *payer) bool { return old.start >= next.end })
 	var all []*payer
 	for _, old := range next.owner.payers {
 		if !old.isInterruptedBy(next, keepOthers) {
 			all = append(all, old)
 			continue
+		}
+		gap := next.period
+		isSame := old.isLike(next) && old.budget == next.budget && slices.Equal(old.resources, next.resources)
+		shortens := isSame && (next.start <= old.start || next.start == m.now)
+		isWholeMonths := next.start == next.start.month() && next.end <= m.now && next.end == next.end.month()
+		enteredAfterwards := old.created >= next.end && old.start < next.start && !isWholeMonths
+		succeeds := isLast && (next.end > m.now || enteredAfterwards)
+		if !keepOthers && (succeeds || shortens) {
+			gap.end = never
 		}
 		rest := *old
 		if keepOthers && old.start < old.end {
