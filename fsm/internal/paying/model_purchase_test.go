@@ -44,11 +44,11 @@ func (r *reservation) costUntil(when hours) cents {
 
 // buy pays an amount of a hold for usage at a time, and reports whether both accounts allow that.
 func (m *model) buy(r *reservation, h *hold, amount cents, used hours) bool {
-	if amount == 0 {
-		return true
-	}
 	if !h.account.isOpen() || !m.revenue(r.asset).isOpen() {
 		return false
+	}
+	if amount == 0 {
+		return true
 	}
 	p := find(m.purchasesOf(r), func(p *purchase) bool { return p.month == used.month() })
 	if p == nil {
@@ -68,7 +68,7 @@ func (m *model) buy(r *reservation, h *hold, amount cents, used hours) bool {
 	return true
 }
 
-// payJob pays for a completed job. It stops at a frozen account, and is tried again every hour.
+// payJob pays for a completed job. It stops at a frozen account, even one that owes nothing, and is tried again every hour.
 func (m *model) payJob(r *reservation) {
 	parts := r.split(r.openHolds(), r.costUntil(r.term.end)-r.paid)
 	for _, h := range r.openHolds() {
@@ -89,7 +89,7 @@ func (m *model) payTerm(r *reservation, until hours) bool {
 		}
 	}
 	for _, h := range r.openHolds() {
-		if !m.buy(r, h, parts[h], until-hour) {
+		if parts[h] > 0 && !m.buy(r, h, parts[h], until-hour) {
 			return false
 		}
 	}
