@@ -416,14 +416,15 @@ class AllocationService(Service):
         plans that have a revenue account in its asset.
 
         at_end: What happens to the remainder: "return" to the source (the default), or "carry-over" to the
-        project's next allocation with the same source and resources.
+        allocation that renews it, if that has the same source and resources.
 
         description: Up to 255 bytes, such as the number of the award.
 
         renew: "month" or "year" grants the amount again for each such period from the start, until the end.
         Each period is an allocation of its own, which is created when the one before it ends.
 
-        renews: The id of the allocation that this one renews, or "none" for a separate award.
+        renews: The id of the allocation that this one renews, or "none" for a separate award. If it is
+        empty, the dates and amounts decide: see docs/manage/allocations.md.
         """
         return self._call(m.AllocationResponse, "allocation/grant", {
             "project": project,
@@ -472,7 +473,8 @@ class AllocationService(Service):
 
         only_extend: Refuses an end that is not later than the present one.
 
-        renews: Sets the allocation that this one renews. "none" makes it a separate award.
+        renews: Sets the allocation that this one renews. "none" makes it a separate award. What is left of
+        money that was carried over goes back.
         """
         return self._call(m.AllocationResponse, "allocation/change", {
             "allocation": allocation,
@@ -499,7 +501,7 @@ class AllocationService(Service):
         idempotency_key: str = "",
     ) -> m.AllocationResponse:
         """Renew grants the next allocation after one, with its source, resources, description and handling of
-        the remainder. It is refused if there already is a next one. Requires what Grant does.
+        the remainder. It is refused if that one has a renewal. Requires what Grant does.
 
         project: As in ChangeAllocationRequest.
 
@@ -5535,16 +5537,17 @@ class ProjectService(Service):
         most: The monthly budget; empty is no limit.
 
         start_unix_nanos: 0 is now or, if the project has no payer now, as far back in the current month as
-        it had none. The payer replaces all others from then on. Usage that was already counted keeps its
-        funds.
+        it had none. The payer ends the others then, except those that start at or after its end.
+        docs/manage/payers.md says when they resume. Usage that was already counted keeps its funds.
 
         end_unix_nanos: The first instant at which it no longer pays; 0 is open. Without accounts, 0 is now.
 
         shares: Makes the accounts share each cost instead of paying in turn: a percentage for each, with at
         most two digits after the point. They add up to 100.
 
-        keep_others: Changes who pays only for the resources of this request. Other resources keep their
-        payers.
+        keep_others: Replaces only the payers that name the same resources, and only for the period. Of
+        several payers, the one with the most specific resource pays. Without accounts, it ends the payers of
+        the resources.
         """
         return self._call(m.SetPayerResponse, "project/set-payer", {
             "project": project,
@@ -6339,8 +6342,9 @@ class UsageService(Service):
 
         slack_days: How many days after its end a month closes, 0 to 31. The default is 2.
 
-        keep_days: How many days after that its records are deleted, 1 to 3660. The default is 100. Totals,
-        lines and bills stay.
+        keep_days: How many days after that its records are deleted, 1 to 3660. The default is 730, or 100 in
+        a cluster from before format 5. A longer retention also applies to earlier months that are still
+        kept. Totals, lines and bills stay.
         """
         return self._call(m.SetUsageTermsResponse, "usage/set-terms", {
             "slack_days": slack_days,
@@ -6994,7 +6998,8 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
 
         final: Returns the month's postings, which never change once the month is closed. Otherwise the rows
-        show who has paid for the month's usage as of today, and change with every later correction.
+        show who has paid for the month's usage as of today, and change with every later correction. Sort the
+        postings yourself: their order is stable, but has no meaning.
 
         by: "day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as
         these are kept. It cannot be combined with final.
@@ -7029,7 +7034,8 @@ class UsageService(Service):
         month_unix_nanos: A time in the month of the usage; 0 is now.
 
         final: Returns the month's postings, which never change once the month is closed. Otherwise the rows
-        show who has paid for the month's usage as of today, and change with every later correction.
+        show who has paid for the month's usage as of today, and change with every later correction. Sort the
+        postings yourself: their order is stable, but has no meaning.
 
         by: "day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as
         these are kept. It cannot be combined with final.
@@ -7197,8 +7203,8 @@ class UsageService(Service):
         the one that begins at from.
 
         by: Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-        "metric" or "period" (see at_unix_nanos). Days are available while the month's records are kept. A
-        max counts on the day on which it grew.
+        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space,
+        consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
 
         limit: At most 1000; 0 is 100.
 
@@ -7237,8 +7243,8 @@ class UsageService(Service):
         the one that begins at from.
 
         by: Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-        "metric" or "period" (see at_unix_nanos). Days are available while the month's records are kept. A
-        max counts on the day on which it grew.
+        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space,
+        consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
 
         limit: At most 1000; 0 is 100.
 

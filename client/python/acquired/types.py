@@ -410,8 +410,8 @@ class GrantAllocationRequest:
     have a revenue account in its asset.
     """
     at_end: str = ""
-    """What happens to the remainder: "return" to the source (the default), or "carry-over" to the project's
-    next allocation with the same source and resources.
+    """What happens to the remainder: "return" to the source (the default), or "carry-over" to the
+    allocation that renews it, if that has the same source and resources.
     """
     description: str = ""
     """Up to 255 bytes, such as the number of the award."""
@@ -420,7 +420,9 @@ class GrantAllocationRequest:
     period is an allocation of its own, which is created when the one before it ends.
     """
     renews: str = ""
-    """The id of the allocation that this one renews, or "none" for a separate award."""
+    """The id of the allocation that this one renews, or "none" for a separate award. If it is empty, the
+    dates and amounts decide: see docs/manage/allocations.md.
+    """
 
 
 @dc.dataclass
@@ -445,7 +447,9 @@ class ChangeAllocationRequest:
     only_extend: bool = False
     """Refuses an end that is not later than the present one."""
     renews: str = ""
-    """Sets the allocation that this one renews. "none" makes it a separate award."""
+    """Sets the allocation that this one renews. "none" makes it a separate award. What is left of money
+    that was carried over goes back.
+    """
 
 
 @dc.dataclass
@@ -5748,7 +5752,8 @@ class SetPayerRequest:
     """The monthly budget; empty is no limit."""
     start_unix_nanos: int = 0
     """0 is now or, if the project has no payer now, as far back in the current month as it had none. The
-    payer replaces all others from then on. Usage that was already counted keeps its funds.
+    payer ends the others then, except those that start at or after its end. docs/manage/payers.md says
+    when they resume. Usage that was already counted keeps its funds.
     """
     end_unix_nanos: int = 0
     """The first instant at which it no longer pays; 0 is open. Without accounts, 0 is now."""
@@ -5757,7 +5762,9 @@ class SetPayerRequest:
     digits after the point. They add up to 100.
     """
     keep_others: bool = False
-    """Changes who pays only for the resources of this request. Other resources keep their payers."""
+    """Replaces only the payers that name the same resources, and only for the period. Of several payers,
+    the one with the most specific resource pays. Without accounts, it ends the payers of the resources.
+    """
 
 
 @dc.dataclass
@@ -6745,8 +6752,9 @@ class SetUsageTermsRequest:
     slack_days: int = 0
     """How many days after its end a month closes, 0 to 31. The default is 2."""
     keep_days: int = 0
-    """How many days after that its records are deleted, 1 to 3660. The default is 100. Totals, lines and
-    bills stay.
+    """How many days after that its records are deleted, 1 to 3660. The default is 730, or 100 in a cluster
+    from before format 5. A longer retention also applies to earlier months that are still kept. Totals,
+    lines and bills stay.
     """
 
 
@@ -6783,8 +6791,8 @@ class UsageReportRequest:
     until_unix_nanos: int = 0
     by: t.List[str] = dc.field(default_factory=builtins.list)
     """Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-    "metric" or "period" (see at_unix_nanos). Days are available while the month's records are kept. A
-    max counts on the day on which it grew.
+    "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space,
+    consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
     """
     limit: int = 0
     """At most 1000; 0 is 100."""
@@ -7588,7 +7596,8 @@ class RechargesRequest:
     """The cursor of the previous page."""
     final: bool = False
     """Returns the month's postings, which never change once the month is closed. Otherwise the rows show
-    who has paid for the month's usage as of today, and change with every later correction.
+    who has paid for the month's usage as of today, and change with every later correction. Sort the
+    postings yourself: their order is stable, but has no meaning.
     """
     by: str = ""
     """"day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as these
@@ -7625,7 +7634,8 @@ class Recharge:
     """Set if the account is that of an allocation."""
     kind: str = ""
     """Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
-    "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet, and is in no file.
+    "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have neither
+    "credit" nor "refund-owed".
     """
     usage_month: str = ""
     """The month of the usage, such as "2027-01". For a correction it can be earlier than that of the file."""
@@ -7641,7 +7651,9 @@ class Recharge:
     """With by: the days (UTC) on which the usage began and ended."""
     last_day: str = ""
     person: str = ""
-    """With by "job": who ran the job."""
+    """With by "job": who ran the job, followed by " (removed)" if she was. Such a row has its record in
+    jobs. A row without a job, or without days, explains that in reason.
+    """
 
 
 @dc.dataclass

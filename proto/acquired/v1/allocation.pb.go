@@ -36,14 +36,15 @@ type GrantAllocationRequest struct {
 	// that have a revenue account in its asset.
 	Resources []string `protobuf:"bytes,6,rep,name=resources,proto3" json:"resources,omitempty"`
 	// What happens to the remainder: "return" to the source (the default), or "carry-over" to the
-	// project's next allocation with the same source and resources.
+	// allocation that renews it, if that has the same source and resources.
 	AtEnd string `protobuf:"bytes,7,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
 	// Up to 255 bytes, such as the number of the award.
 	Description string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
 	// "month" or "year" grants the amount again for each such period from the start, until the end.
 	// Each period is an allocation of its own, which is created when the one before it ends.
 	Renew string `protobuf:"bytes,9,opt,name=renew,proto3" json:"renew,omitempty"`
-	// The id of the allocation that this one renews, or "none" for a separate award.
+	// The id of the allocation that this one renews, or "none" for a separate award. If it is empty, the
+	// dates and amounts decide: see docs/manage/allocations.md.
 	Renews        string `protobuf:"bytes,10,opt,name=renews,proto3" json:"renews,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -169,7 +170,8 @@ type ChangeAllocationRequest struct {
 	Renew string `protobuf:"bytes,8,opt,name=renew,proto3" json:"renew,omitempty"`
 	// Refuses an end that is not later than the present one.
 	OnlyExtend bool `protobuf:"varint,15,opt,name=only_extend,json=onlyExtend,proto3" json:"only_extend,omitempty"`
-	// Sets the allocation that this one renews. "none" makes it a separate award.
+	// Sets the allocation that this one renews. "none" makes it a separate award. What is left of
+	// money that was carried over goes back.
 	Renews        string `protobuf:"bytes,16,opt,name=renews,proto3" json:"renews,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -42,7 +42,7 @@ type AllocationClient interface {
 	// and View on the project.
 	Change(ctx context.Context, in *ChangeAllocationRequest, opts ...grpc.CallOption) (*AllocationResponse, error)
 	// Renew grants the next allocation after one, with its source, resources, description and handling
-	// of the remainder. It is refused if there already is a next one. Requires what Grant does.
+	// of the remainder. It is refused if that one has a renewal. Requires what Grant does.
 	Renew(ctx context.Context, in *RenewAllocationRequest, opts ...grpc.CallOption) (*AllocationResponse, error)
 	// Cancel ends an allocation now, and returns the remainder to the source. Earlier usage, and jobs that
 	// have reserved money, are still paid. Requires Spend on the source and View on the project.
@@ -126,7 +126,7 @@ type AllocationServer interface {
 	// and View on the project.
 	Change(context.Context, *ChangeAllocationRequest) (*AllocationResponse, error)
 	// Renew grants the next allocation after one, with its source, resources, description and handling
-	// of the remainder. It is refused if there already is a next one. Requires what Grant does.
+	// of the remainder. It is refused if that one has a renewal. Requires what Grant does.
 	Renew(context.Context, *RenewAllocationRequest) (*AllocationResponse, error)
 	// Cancel ends an allocation now, and returns the remainder to the source. Earlier usage, and jobs that
 	// have reserved money, are still paid. Requires Spend on the source and View on the project.

@@ -1980,14 +1980,16 @@ type SetPayerRequest struct {
 	// The monthly budget; empty is no limit.
 	Most string `protobuf:"bytes,4,opt,name=most,proto3" json:"most,omitempty"`
 	// 0 is now or, if the project has no payer now, as far back in the current month as it had none. The
-	// payer replaces all others from then on. Usage that was already counted keeps its funds.
+	// payer ends the others then, except those that start at or after its end. docs/manage/payers.md says
+	// when they resume. Usage that was already counted keeps its funds.
 	StartUnixNanos int64 `protobuf:"varint,5,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	// The first instant at which it no longer pays; 0 is open. Without accounts, 0 is now.
 	EndUnixNanos int64 `protobuf:"varint,6,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// Makes the accounts share each cost instead of paying in turn: a percentage for each, with at most
 	// two digits after the point. They add up to 100.
 	Shares []string `protobuf:"bytes,7,rep,name=shares,proto3" json:"shares,omitempty"`
-	// Changes who pays only for the resources of this request. Other resources keep their payers.
+	// Replaces only the payers that name the same resources, and only for the period. Of several payers, the
+	// one with the most specific resource pays. Without accounts, it ends the payers of the resources.
 	KeepOthers    bool `protobuf:"varint,8,opt,name=keep_others,json=keepOthers,proto3" json:"keep_others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1129,7 +1129,8 @@ type SetUsageTermsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How many days after its end a month closes, 0 to 31. The default is 2.
 	SlackDays uint32 `protobuf:"varint,1,opt,name=slack_days,json=slackDays,proto3" json:"slack_days,omitempty"`
-	// How many days after that its records are deleted, 1 to 3660. The default is 100. Totals, lines
+	// How many days after that its records are deleted, 1 to 3660. The default is 730, or 100 in a
+	// cluster from before format 5. A longer retention also applies to earlier months that are still kept. Totals, lines
 	// and bills stay.
 	KeepDays      uint32 `protobuf:"varint,2,opt,name=keep_days,json=keepDays,proto3" json:"keep_days,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1340,8 +1341,8 @@ type UsageReportRequest struct {
 	FromUnixNanos  int64 `protobuf:"varint,3,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64 `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	// Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-	// "metric" or "period" (see at_unix_nanos). Days are available while the month's records are
-	// kept. A max counts on the day on which it grew.
+	// "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by
+	// space, consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
 	By []string `protobuf:"bytes,5,rep,name=by,proto3" json:"by,omitempty"`
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`

@@ -1004,7 +1004,8 @@ type RechargesRequest struct {
 	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Returns the month's postings, which never change once the month is closed. Otherwise the rows show
-	// who has paid for the month's usage as of today, and change with every later correction.
+	// who has paid for the month's usage as of today, and change with every later correction. Sort the
+	// postings yourself: their order is stable, but has no meaning.
 	Final bool `protobuf:"varint,4,opt,name=final,proto3" json:"final,omitempty"`
 	// "day" divides the rows by the days of the usage, and "job" by its jobs and records, as long as these
 	// are kept. It cannot be combined with final.
@@ -1180,7 +1181,8 @@ type Recharge struct {
 	// Set if the account is that of an allocation.
 	Allocation string `protobuf:"bytes,7,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	// Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
-	// "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet, and is in no file.
+	// "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have
+	// neither "credit" nor "refund-owed".
 	Kind string `protobuf:"bytes,8,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The month of the usage, such as "2027-01". For a correction it can be earlier than that of the file.
 	UsageMonth string `protobuf:"bytes,9,opt,name=usage_month,json=usageMonth,proto3" json:"usage_month,omitempty"`
@@ -1195,7 +1197,8 @@ type Recharge struct {
 	// With by: the days (UTC) on which the usage began and ended.
 	FirstDay string `protobuf:"bytes,14,opt,name=first_day,json=firstDay,proto3" json:"first_day,omitempty"`
 	LastDay  string `protobuf:"bytes,15,opt,name=last_day,json=lastDay,proto3" json:"last_day,omitempty"`
-	// With by "job": who ran the job.
+	// With by "job": who ran the job, followed by " (removed)" if she was. Such a row has its record in
+	// jobs. A row without a job, or without days, explains that in reason.
 	Person        string `protobuf:"bytes,16,opt,name=person,proto3" json:"person,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
