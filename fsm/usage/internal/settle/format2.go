@@ -11,7 +11,7 @@ import (
 // This file settles a project as formats 1 and 2 did, so that old logs replay to the same state.
 // Do not change what it does.
 
-func settleAllFormat2(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
+func settleAllFormat2(tx *command.Tx, of tree.Ref) (settled, due uint64, err error) {
 	var keys []schema.BillKey
 	for b := range bill.Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
 		if b.Key.Project != of.Born {

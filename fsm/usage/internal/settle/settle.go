@@ -13,35 +13,8 @@ import (
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
-	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
-
-// Now pays what is due of the bills of a project now. The cluster does so every hour.
-var Now = command.Since(2, command.Routine(command.Define(&schema.Commands, "usage.settle", maySettle, settleNow)))
-
-func maySettle(_ kv.Reader, req *pb.SettleUsageRequest) ([]command.Need, error) {
-	p, err := schema.ParseProject(req.Project)
-	return []command.Need{{Operation: command.Admin, Path: p}}, err
-}
-
-func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageResponse, error) {
-	p, _ := schema.ParseProject(req.Project)
-	n := tree.Find(tx, p)
-	if n == nil {
-		return nil, command.NotFound(p)
-	}
-	cause, err := posting.NewCause(tx, "", req.RefundTo)
-	if err != nil {
-		return nil, err
-	}
-	run := &Run{Cause: cause}
-	settled, due, err := run.All(tx, n)
-	if req.RefundTo != "" {
-		err = cmp.Or(err, run.Refusal)
-	}
-	return &pb.SettleUsageResponse{Index: tx.Index, Settled: settled, Due: due, Postings: cause.Describe(tx)}, err
-}
 
 // Run settles bills for one command.
 type Run struct {
@@ -57,7 +30,9 @@ type Run struct {
 }
 
 // All is [Run.All] for a command that is not a correction.
-func All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) { return new(Run).All(tx, of) }
+func All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
+	return new(Run).All(tx, tree.Ref{Path: of.Path, Born: of.Born})
+}
 
 // Each is [Run.Each] for a command that is not a correction.
 func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
@@ -68,7 +43,7 @@ func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
 func One(tx *command.Tx, b *bill.Bill) (unpaid bool) { return new(Run).One(tx, b) }
 
 // All settles the bills of a project, and says of how many something is still due.
-func (run *Run) All(tx *command.Tx, of *tree.Node) (settled, due uint64, err error) {
+func (run *Run) All(tx *command.Tx, of tree.Ref) (settled, due uint64, err error) {
 	if tx.Format < 3 {
 		return settleAllFormat2(tx, of)
 	}

@@ -1,0 +1,57 @@
+package settle
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Now pays what is due of the bills of a project now. The cluster does so every hour.
+var Now = command.Since(2, command.Routine(command.Define(&schema.Commands, "usage.settle", maySettle, settleNow)))
+
+// maySettle requires Admin on all projects to pay out refunds, because these may be those of a removed one.
+func maySettle(_ kv.Reader, req *pb.SettleUsageRequest) ([]command.Need, error) {
+	p, err := schema.ParseProject(req.Project)
+	if err == nil && req.RefundTo != "" {
+		p = tree.Projects
+	}
+	return []command.Need{{Operation: command.Admin, Path: p}}, err
+}
+
+func settleNow(tx *command.Tx, req *pb.SettleUsageRequest) (*pb.SettleUsageResponse, error) {
+	p, _ := schema.ParseProject(req.Project)
+	var projects []tree.Ref
+	if req.RefundTo != "" {
+		for _, born := range bill.FormerProjectsAt(tx, p) {
+			projects = append(projects, tree.Ref{Path: p, Born: born})
+		}
+	}
+	if n := tree.Find(tx, p); n != nil {
+		projects = append(projects, tree.Ref{Path: p, Born: n.Born})
+	}
+	if len(projects) == 0 {
+		return nil, command.NotFound(p)
+	}
+	cause, err := posting.NewCause(tx, "", req.RefundTo)
+	if err != nil {
+		return nil, err
+	}
+	res, run := &pb.SettleUsageResponse{Index: tx.Index}, &Run{Cause: cause}
+	for _, of := range projects {
+		settled, due, err := run.All(tx, of)
+		if err != nil {
+			return nil, err
+		}
+		res.Settled += settled
+		res.Due += due
+	}
+	if req.RefundTo != "" && run.Refusal != nil {
+		return nil, run.Refusal
+	}
+	res.Postings = cause.Describe(tx)
+	return res, nil
+}
