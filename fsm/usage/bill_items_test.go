@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
@@ -282,4 +284,34 @@ func TestALateRecordIsNamedWhenItsDebtIsPaid(t *testing.T) {
 	e.fund("/account/empty", "5")
 	res := fsmtest.Must(e.Operator, usage.Settle, &pb.SettleUsageRequest{Project: physics})
 	wantPostedJobs(t, res.Postings, "/account/empty 1.00 2026-03 [late]")
+}
+
+func TestARemovedProjectsRefundCanBePaidOut(t *testing.T) {
+	t.Parallel()
+	e := withGrants(t, 5)
+	e.spend(100, "03-05")
+	fsmtest.Must(e.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: grantA, Frozen: new(true)})
+	fsmtest.Must(e.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{Resource: store, Name: "basic", Metric: "calls", Price: "0.04", Reason: "a typo"})
+	fsmtest.Must(e.Operator, project.Remove, &pb.RemoveProjectRequest{Path: physics})
+	fsmtest.Must(e.Operator, usage.Settle, &pb.SettleUsageRequest{Project: physics, RefundTo: grantB})
+	e.wantBalance(grantB, "1020.00")
+	e.verify()
+}
+
+func TestAMovedJobCorrectsTheMonthInWhichItRan(t *testing.T) {
+	t.Parallel()
+	const other = "/project/other"
+	e := withSlurm(withGrants(t, 5))
+	e.project(other)
+	e.pays(other, "", grantB)
+	e.pays(physics, "30", grantA)
+	e.connect(e.run(1, "ada", physics, 10), e.run(2, "bo", other, 50))
+	e.at("2026-04-10T00:00:00Z")
+	closed := e.statementIn(e.Operator, "2026-03")
+	e.move("2", physics)
+	e.wantItems("03-25 60.00 [a 30.00]") // March's budget applies
+	if got := e.statementIn(e.Operator, "2026-03"); !proto.Equal(got, closed) {
+		t.Errorf("March's statement is %v, want %v", got, closed)
+	}
+	e.verify()
 }

@@ -122,7 +122,7 @@ func (m *dailyModel) correct(i int) {
 		run.project = map[string]string{physics: chemistry, chemistry: physics}[run.project]
 		job, _, _ := strings.Cut(run.sent.Id, "-")
 		m.move(job, run.project)
-		run.moved, run.isLate = true, !run.isHistory && m.isClosed(run.sent)
+		run.moved, run.isLate = true, false
 	}
 }
 

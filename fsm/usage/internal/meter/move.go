@@ -32,6 +32,9 @@ func (batch *Batch) CountAgain(s bill.Series, r bill.Record) {
 		fingerprints.Insert(batch.tx.Tx, fingerprint{bill.SeenKey{Resource: r.Seen.Resource, Hash: r.Fingerprint}, r.Key})
 	}
 	batch.WatchBill(&s, r.BillMonth())
+	if batch.tx.Format >= item.Format {
+		batch.saveClosed(&s, r.BillMonth())
+	}
 	batch.apply(&s, &batch.Versions(s.Resource, s.Plan)[r.Version-1], &r)
 }
 
@@ -42,7 +45,7 @@ func (batch *Batch) CheckMovable(r *bill.Record, to *tree.Node) error {
 	version := &versions[r.Version-1]
 	there := &SubmittedRecord{Project: to.Path, Resource: s.ResourcePath, Plan: s.Plan, Start: r.Start, End: r.Key.End}
 	moved := *r
-	moved.Month = batch.MonthAfterMove(s, r)
+	moved.Month = batch.MonthAfterMove(s.MovedTo(to), r)
 	switch {
 	case batch.tx.Time >= bill.RecordKeptUntil(batch.tx, s.Resource, r.Key.End):
 		return fault.Conflict.New("run %s is too old to be moved: the records of %s are no longer kept", r.ID, schema.MonthName(r.Key.End))
@@ -57,12 +60,17 @@ func (batch *Batch) CheckMovable(r *bill.Record, to *tree.Node) error {
 	return nil
 }
 
-// MonthAfterMove returns the month in which a moved record is billed, or 0 for its own.
-func (batch *Batch) MonthAfterMove(s *bill.Series, r *bill.Record) int64 {
-	if month, _ := calendar.Month(r.Key.End); month < batch.open && !plan.IsUncharged(s.Plan) {
-		return batch.open
+// MonthAfterMove returns the month in which a record is billed in its new series, or 0 for its own. A closed
+// month is corrected, so that its funds and its budget apply. If the project had no funds yet, the record
+// is billed like a late one.
+func (batch *Batch) MonthAfterMove(to *bill.Series, r *bill.Record) int64 {
+	if month, _ := calendar.Month(r.Key.End); month >= batch.open || plan.IsUncharged(to.Plan) {
+		return 0
 	}
-	return 0
+	if batch.tx.Format >= item.Format && batch.timelineOf(to).During(r.Used()).Asset != "" {
+		return 0
+	}
+	return batch.open
 }
 
 // hasFundsFor reports whether a record would cost money in a series, even if that stays due.
