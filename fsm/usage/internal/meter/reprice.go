@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -184,8 +185,12 @@ func (batch *Batch) scheduleRepriced(metric string) {
 	slices.SortFunc(batch.snapshots, func(a, b billSnapshot) int {
 		return cmp.Or(cmp.Compare(a.ProjectPath, b.ProjectPath), cmp.Compare(a.key.Month, b.key.Month), cmp.Compare(a.key.Project, b.key.Project))
 	})
+	isRepriced := func(one bill.LineUsage) bool {
+		mayCancelOut := batch.tx.Format >= item.Format && one.Metric.Function == plan.Sum // its items change even then
+		return one.Key.Metric == metric && (one.Quantity.Sign() != 0 || mayCancelOut)
+	}
 	for _, s := range batch.snapshots {
-		if slices.ContainsFunc(s.lines, func(one bill.LineUsage) bool { return one.Key.Metric == metric && one.Quantity.Sign() != 0 }) {
+		if slices.ContainsFunc(s.lines, isRepriced) {
 			batch.scheduleBillAt(s.key, s.Paths)
 		}
 	}
