@@ -317,6 +317,12 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
 			reassign{Bill: billName{lab, slurm, march}},
 		},
+		"a new price settles a line whose items cancel out": {
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
+			use{ID: "negative", Project: lab, Resource: calls, Ago: day, Quantity: -5, Peak: 6},
+			use{ID: "positive", Project: lab, Resource: calls, Quantity: 5},
+			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 912},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if steps, failure := play(system.Format, func(r *run) { r.takeAll(history) }); failure != "" {

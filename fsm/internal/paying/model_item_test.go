@@ -24,8 +24,8 @@ type bill struct {
 	items []*item
 	// charged is what the statements show of it.
 	charged map[chargeKey]cents
-	// released is money that the bill has collected, and that covers nothing. After a settlement, it is owed.
-	released map[*account]cents
+	// released is money that the bill has collected, and that covers nothing. owed is what the last settlement left of it.
+	released, owed map[*account]cents
 	// next is when the cluster settles it, or 0.
 	next hours
 	// firstReport is when the gauge was first reported for this month, or 0 if it ran into it.

@@ -226,6 +226,7 @@ func (s *settlement) payRefunds() {
 	for _, a := range accounts {
 		b.reuse(a, s.refund(b.subject, a, b.released[a]))
 	}
+	b.owed = maps.Clone(b.released)
 	s.leftRefundOwed = s.leftRefundOwed || len(b.released) > 0
 }
 
@@ -250,7 +251,7 @@ func (s *settlement) offer(it *item) {
 // takeOver uses an allocation's released money for what is due, and for what later funds have paid.
 func (s *settlement) takeOver(it *item, from source) {
 	account := from.allocation.account
-	if s.bill.released[account] == 0 {
+	if s.bill.released[account] <= s.bill.owed[account] {
 		return
 	}
 	own := it.coverBy(from)

@@ -50,12 +50,17 @@ func (p *group) payersFor(resource string) []*payer {
 	if len(specific) == 0 {
 		return general
 	}
+	all := filter(p.payers, func(one *payer) bool { return one.resources.covers(resource) })
+	unchanged := general
 	for _, closer := range specific {
 		var rest []*payer
 		for _, one := range general {
 			rest = append(rest, one.outside(closer.period)...)
 		}
 		general = rest
+	}
+	if slices.Equal(general, unchanged) {
+		return all
 	}
 	return sorted(append(general, specific...), byStart)
 }
@@ -110,10 +115,26 @@ func (m *model) addPayer(next *payer, keepOthers bool) {
 		}
 		m.keepBudget(old, next.start)
 	}
-	next.owner.payers = sorted(append(all, next), byStart)
+	next.owner.payers = sorted(append(joinPeriods(all), next), byStart)
 	if next.start <= m.now {
 		next.owner.replaced = slices.DeleteFunc(next.owner.replaced, next.hasSameAccounts)
 	}
+}
+
+// joinPeriods makes one period of the adjacent parts of a payer.
+func joinPeriods(all []*payer) (joined []*payer) {
+	for _, part := range sorted(all, byStart) {
+		before := find(joined, func(p *payer) bool {
+			isSame := p.isLike(part) && p.created == part.created && p.budget == part.budget && slices.Equal(p.resources, part.resources)
+			return isSame && p.start < p.end && p.end == part.start && part.start < part.end
+		})
+		if before == nil {
+			joined = append(joined, part)
+		} else {
+			before.end = part.end
+		}
+	}
+	return joined
 }
 
 // endPayers reports whether a project had any payer after a time.
@@ -126,7 +147,7 @@ func (m *model) endPayers(p *group, end hours) (ended bool) {
 		}
 		all = append(all, old.outside(period{end, never})...)
 	}
-	p.payers = all
+	p.payers = joinPeriods(all)
 	return ended
 }
 

@@ -161,7 +161,10 @@ func (s correctPrice) apply(c *centre, _ *model) error {
 func (s correctPrice) predict(m *model) bool {
 	m.corrected[priceKey{s.Resource, s.Metric, s.Asset, s.Class, s.Month}] = s.Price
 	hasLine := func(q lineQuantity) bool { return q.line == line{s.Metric, s.Month} }
-	bills := filter(m.bills, func(b *bill) bool { return b.resource == s.Resource && slices.ContainsFunc(b.quantities(), hasLine) })
+	bills := filter(m.bills, func(b *bill) bool {
+		hasSum := func(it *item) bool { return s.Metric == "amount" && !it.isGauge() && it.time.last.month() == s.Month }
+		return b.resource == s.Resource && (slices.ContainsFunc(b.quantities(), hasLine) || slices.ContainsFunc(b.items, hasSum))
+	})
 	for _, b := range bills {
 		m.priceItems(b)
 	}

@@ -14,6 +14,23 @@ func TestHistoriesSurviveTheUpgrade(t *testing.T) {
 	})
 }
 
+func TestARefundOwedBeforeTheUpgradeReplacesNoPayment(t *testing.T) {
+	t.Parallel()
+	steps, failure := play(4, func(r *run) {
+		r.takeAll([]step{
+			grant{ID: "first", Project: lab, Asset: "USD", Amount: 20 * dollar, End: april},
+			grant{ID: "second", Project: lab, Asset: "USD", Amount: 200 * dollar, End: may},
+			use{ID: "both", Project: lab, Resource: calls, Quantity: 20},
+			freeze{"first/0"},
+			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 2000},
+			upgrade{},
+		})
+	})
+	if failure != "" {
+		t.Errorf("\n%s%s", describe(steps), failure)
+	}
+}
+
 // upgrade raises the format. That moves no money, and the next settlement only pays debts.
 type upgrade struct{}
 

@@ -12,6 +12,8 @@ type Money struct {
 	// Free has the money in each account.
 	Free  schema.Amounts
 	Holds []Hold
+	// Owed has the refunds that were owed to accounts before. An allocation takes over only if it has released more.
+	Owed map[int]*big.Int
 	// ReleasedNeedsNoBudget lets an account pay again what it had paid before a reassignment.
 	ReleasedNeedsNoBudget bool
 }
@@ -71,7 +73,7 @@ func (f *filler) fillItem(it *Item) {
 // a correction would leave the allocation to lapse while a grant pays.
 func (f *filler) takeOver(it *Item, allocation int) {
 	account := f.Sources[allocation].Accounts[0]
-	if f.Released[account].Sign() == 0 {
+	if f.Released[account].Cmp(schema.OrZero(f.Owed[account])) <= 0 {
 		return
 	}
 	funds, _ := f.payingOrder(it)

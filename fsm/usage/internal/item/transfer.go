@@ -18,7 +18,10 @@ import (
 
 // findMoney returns the most that the accounts can pay. A removed project pays nothing more.
 func (b *Bill) findMoney(accounts []account) fill.Money {
-	found := fill.Money{Free: fill.Zeros(len(accounts))}
+	found := fill.Money{Free: fill.Zeros(len(accounts)), Owed: make(map[int]*big.Int)}
+	for i, a := range accounts {
+		found.Owed[i] = refundTo(b.Refunds, a.Paying).Amount
+	}
 	if b.isProjectRemoved() {
 		return found
 	}
