@@ -122,7 +122,8 @@ func (m *dailyModel) correct(i int) {
 		run.project = map[string]string{physics: chemistry, chemistry: physics}[run.project]
 		job, _, _ := strings.Cut(run.sent.Id, "-")
 		m.move(job, run.project)
-		run.moved, run.isLate = true, false
+		run.moved = true
+		run.isLate = m.Position().Format < 5 && !run.isHistory && m.isClosed(run.sent)
 	}
 }
 

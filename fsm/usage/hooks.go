@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/convert"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/posting"
@@ -22,7 +23,15 @@ import (
 // still accrues. Records, totals and bills stay as history.
 var Hooks = command.Hooks{
 	CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, PayClaim: postClaim,
-	SetDefaults: schema.SetFirstPolicy,
+	SetDefaults: startBilling,
+}
+
+// startBilling prepares a cluster that has no usage yet, and so nothing to convert.
+func startBilling(tx *command.Tx) {
+	schema.SetFirstPolicy(tx)
+	convert.Skip(tx)
+	files := posting.Files{FirstOpen: schema.FirstOpenMonth(tx, tx.Time)}
+	files.Store(tx)
 }
 
 func checkRemove(tx *command.Tx, p path.Path) error {

@@ -29,6 +29,9 @@ func isFinished(r kv.Reader) bool {
 	return p.isFinished
 }
 
+// Skip records that a new cluster has no bills to convert.
+func Skip(tx *command.Tx) { progresses.Put(tx.Tx, progress{isFinished: true}) }
+
 // IsUnderWay reports whether Continue has bills left to convert.
 func IsUnderWay(r kv.Reader) bool {
 	if system.CurrentFormat(r) < item.Format || isFinished(r) {
