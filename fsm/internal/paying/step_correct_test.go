@@ -83,7 +83,11 @@ func (s settle) predict(m *model) bool {
 	if !m.substitute(s.RefundTo) {
 		return false
 	}
-	m.settleProject(m.project(s.Project))
+	for _, p := range m.projects {
+		if p.path == s.Project && (!p.removed || m.refundTo != nil) { // a substitute also takes the refunds of removed projects
+			m.settleProject(p)
+		}
+	}
 	return m.refundTo == nil || !m.leftRefundOwed
 }
 
