@@ -203,10 +203,22 @@ func TestFilesThatWereFinalSurviveARestore(t *testing.T) {
 			e.wait(2)
 			wantText(t, "March later on", e.file("2026-03").String(), sent)
 			april := ask(e, e.Operator, usage.Recharges, &pb.RechargesRequest{Final: true, Account: ownAccount})
-			wantText(t, "April", describePostings(april.Rows), "2026-03 payment physics -5.00 a backup was restored")
+			wantText(t, "April", describePostings(april.Rows), "2026-03 refund physics -5.00 a backup was restored")
 			e.verify()
 		}
 	}
+}
+
+func TestARefundThatARestoreUndoesIsAPayment(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.spend(10, "03-02")
+	backup := e.Save()
+	fsmtest.Must(e.Operator, usage.Credit, marchCredit("3", ""))
+	e.at("2026-04-05T00:00:00Z")
+	e.Restore(backup)
+	e.wait(2)
+	e.wantFile("2026-04", "open: 2026-03 payment physics 3.00 a backup was restored")
 }
 
 // The second restore counts as a rebuild, because the first has dropped the time of its backup.
@@ -226,7 +238,7 @@ func TestFilesThatWereFinalSurviveAnOlderAndANewerBackup(t *testing.T) {
 	}
 	e.wait(2)
 	e.wantFile("2026-03", "final: 2026-03 payment physics 22.00")
-	e.wantFile("2026-04", "open: 2026-03 payment physics -7.00 a backup was restored")
+	e.wantFile("2026-04", "open: 2026-03 refund physics -7.00 a backup was restored")
 	e.verify()
 }
 
@@ -361,4 +373,17 @@ func TestRefundOfAClosedAllocationThatTheRevenueAccountGranted(t *testing.T) {
 	_, err := fsmtest.Do(e.Operator, usage.Credit, marchCredit("3", ""))
 	wantFault(t, err, fault.Conflict, paid+" is closed: name another account")
 	e.verify()
+}
+
+func TestARemovedProjectKeepsItsFile(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.spend(10, "03-02")
+	fsmtest.Must(e.Operator, project.Remove, &pb.RemoveProjectRequest{Path: physics})
+	req := &pb.RechargesRequest{Project: physics, Final: true}
+	wantText(t, "its file", describePostings(ask(e, e.Operator, usage.Recharges, req).Rows), "2026-03 payment physics 10.00")
+	_, err := fsmtest.Ask(e.Principal("/user/outsider"), usage.Recharges, req)
+	wantFault(t, err, fault.NotFound, physics)
+	_, err = fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{Project: "/project/typo", Final: true})
+	wantFault(t, err, fault.NotFound, "typo")
 }

@@ -154,7 +154,7 @@ func (p *Posting) Describe(told *acl.Names) *pb.Recharge {
 		Project: told.Of(p.Project.Path), Resource: told.Of(p.Resource),
 		Account: told.Of(p.Account.Path), InPlaceOf: told.Of(p.InPlaceOf.Path),
 		Amount: schema.FormatSigned(p.Amount, p.Scale), Asset: p.Asset,
-		Kind: kindNames[p.Kind], UsageMonth: schema.MonthName(p.UsageMonth), Reason: p.Reason, Jobs: p.Jobs,
+		Kind: kindNames[p.shownKind()], UsageMonth: schema.MonthName(p.UsageMonth), Reason: p.Reason, Jobs: p.Jobs,
 	}
 	if p.Kind.isFiled() {
 		row.FileMonth = schema.MonthName(p.FileMonth)
@@ -163,4 +163,16 @@ func (p *Posting) Describe(told *acl.Names) *pb.Recharge {
 		row.CostCode = p.CostCode
 	}
 	return row
+}
+
+// shownKind makes the kind follow the sign. A restore stores a difference under the kind of the posting
+// that it corrects, so that opposite differences cancel out.
+func (p *Posting) shownKind() Kind {
+	switch {
+	case p.Kind == Payment && p.Amount.Sign() < 0:
+		return Refund
+	case p.Kind == Refund && p.Amount.Sign() > 0:
+		return Payment
+	}
+	return p.Kind
 }

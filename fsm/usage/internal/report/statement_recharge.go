@@ -71,10 +71,11 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 		return nil, fault.Conflict.New("recharges require format 4: run acquired cluster upgrade")
 	}
 	in, _ := meter.ParseScope(req.Project, "")
-	if err := cmp.Or(in.CheckExists(v), in.CheckReadable(v)); err != nil {
+	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
+	err := cmp.Or(in.CheckExists(v), in.CheckReadable(v))
+	if err != nil && !readsRemovedProject(v, in.Project, month) {
 		return nil, err
 	}
-	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	if req.Final {
 		return listFile(v, req, in.Project, month)
 	}
@@ -119,6 +120,14 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 		}
 	}
 	return res, nil
+}
+
+// readsRemovedProject reports whether a project was removed, and has left figures that the caller may read.
+func readsRemovedProject(v *command.Reading, top path.Path, month int64) bool {
+	if system.CurrentFormat(v) < posting.Format || tree.Find(v, top) != nil {
+		return false
+	}
+	return slices.ContainsFunc(removedBelow(v, top, month, month+1), acl.HistoryFor(v).Reads)
 }
 
 func rechargesOf(v *command.Reading, of tree.Ref, month int64) (sums schema.Tally[rechargeKey]) {
