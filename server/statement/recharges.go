@@ -3,6 +3,7 @@ package statement
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -48,7 +49,7 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 			return nil, err
 		}
 		if slices.ContainsFunc(page.Rows, func(r *pb.Recharge) bool { return wasIgnored(req, r) }) {
-			return nil, fault.Conflict.New("the node is too old for the final file, and for filtering or dividing recharges: upgrade the cluster")
+			return nil, oldNodeError()
 		}
 		whole.Month, whole.Provisional = page.Month, whole.Provisional || page.Provisional
 		whole.Rows = append(whole.Rows, page.Rows...)
@@ -58,12 +59,35 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 		month, _ := time.Parse(monthLayout, page.Month) // "this month" may end between two pages
 		req.MonthUnixNanos, req.Cursor = month.UnixNano(), page.Cursor
 	}
+	if req.Final && len(whole.Rows) == 0 {
+		if err := checkKnowsFinal(ctx, usage, req); err != nil {
+			return nil, err
+		}
+	}
 	if req.Final {
 		slices.SortStableFunc(whole.Rows, comparePostings)
 	} else if req.By == "" {
 		whole.Rows = addRecharges(whole.Rows, byProject)
 	}
 	return whole, nil
+}
+
+func oldNodeError() error {
+	return fault.Conflict.New("the node is too old for the final file, and for filtering or dividing recharges: upgrade the cluster")
+}
+
+// checkKnowsFinal tells an empty file from the answer of a node that has no files. It asks for the file
+// by day, which a node refuses only if it knows both fields.
+func checkKnowsFinal(ctx context.Context, usage pb.UsageClient, req *pb.RechargesRequest) error {
+	probe := &pb.RechargesRequest{Project: req.Project, MonthUnixNanos: req.MonthUnixNanos, Final: true, By: "day"}
+	_, err := usage.Recharges(ctx, probe)
+	switch {
+	case err == nil:
+		return oldNodeError()
+	case errors.Is(err, fault.Invalid):
+		return nil
+	}
+	return err
 }
 
 // wasIgnored reports whether a row shows that the node did not know a field of the request.
