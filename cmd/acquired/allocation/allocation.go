@@ -38,7 +38,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 			"renews":             renewsHelp + " (default: inferred from the dates and amounts)",
 			"description":        "a note, such as the number of the award",
 		},
-		Print: printResult("Granted"),
+		Print: printGranted,
 		Hint:  cli.HintVisible,
 	}
 	change = cli.Verb{
@@ -162,6 +162,14 @@ func printResult(done string) func(io.Writer, proto.Message) {
 		}
 		fmt.Fprintf(w, "%s of %s %s left, from %s to %s\n", a.Left, a.Granted, a.Asset, formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true))
 		printRenewal(w, a)
+	}
+}
+
+func printGranted(w io.Writer, answer proto.Message) {
+	printResult("Granted")(w, answer)
+	a := answer.(*pb.AllocationResponse).Allocation
+	if !isZero(a.Used) {
+		fmt.Fprintf(w, "allocation %s: has paid %s %s that was due for earlier usage\n", a.Id, a.Used, a.Asset)
 	}
 }
 

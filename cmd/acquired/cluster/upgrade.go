@@ -34,16 +34,25 @@ prints the commands that add what it lacks. It never changes permissions itself.
 	}
 }
 
+// format4KeepDays is the default retention of usage records in a cluster from before format 5.
+const format4KeepDays = 100
+
 type upgraded struct {
 	Format uint32 `json:"format"`
 	// Steps are the shell commands that prepare the access tree for projects.
 	Steps []string `json:"steps,omitempty"`
 	// AuditorSteps are those that add the auditor role.
 	AuditorSteps []string `json:"auditor_steps,omitempty"`
+
+	terms *pb.UsageTermsResponse
 }
 
 func (u upgraded) Table(w io.Writer) {
 	fmt.Fprintf(w, "The cluster is at format %d.\n", u.Format)
+	if u.terms.GetKeepDays() == format4KeepDays {
+		fmt.Fprintf(w, "\nIt deletes usage records %d days after their month closes. To keep them for two years, as new clusters do,\n", format4KeepDays)
+		fmt.Fprintf(w, "run: acquired usage set-terms --slack-days %d --keep-days 730\n", u.terms.SlackDays)
+	}
 	if len(u.Steps) > 0 {
 		fmt.Fprintf(w, "\nIts access tree is not ready for projects. To use them, run as an operator:\n\n  %s\n", strings.Join(u.Steps, "\n  "))
 	}
@@ -71,6 +80,7 @@ func upgrade(ctx context.Context, c *client.Client) (upgraded, error) {
 	if err != nil {
 		return upgraded{}, fault.In(fmt.Sprintf("the cluster is at format %d, but its access tree could not be checked", res.Format), err)
 	}
+	done.terms, _ = c.Usage.Terms(ctx, &pb.UsageTermsRequest{}) // a failure only loses the advice
 	return done, nil
 }
 

@@ -81,6 +81,9 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			for _, b := range res.Bills {
 				cli.Row(w, b.Plan, b.Month, b.Amount, b.Asset)
 			}
+			for _, p := range res.Postings {
+				p.Reason = "" // the user has just typed it
+			}
 			billchange.PrintPostings(w, res.Postings)
 		},
 		Hint: cli.HintVisible,

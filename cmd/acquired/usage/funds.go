@@ -2,12 +2,14 @@ package usage
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
@@ -133,11 +135,23 @@ refunds and collects the difference. It requires Admin on the project and on the
 				fmt.Fprintln(w, "This is a preview. To move the charges, add --apply and --reason.")
 			}
 		},
-		Hint: cli.HintVisible,
+		Warning: warnOfSubprojects,
+		Hint:    cli.HintVisible,
 	}
 	cmd := withPreview(g, verb, pb.Usage_PreviewReassign_FullMethodName, req, &apply)
 	cmd.Flags().BoolVar(&apply, "apply", false, "move the charges instead of showing a preview")
 	return withMonth(cmd, &req.MonthUnixNanos)
+}
+
+func warnOfSubprojects(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	project := request.(*pb.ReassignRequest).Project
+	res, _ := c.Project.Projects(ctx, &pb.ProjectsRequest{Under: project}) // a failure only loses the warning
+	for _, p := range res.GetProjects() {
+		if p.Path != project {
+			return "subprojects, such as " + p.Path + ", are not included: reassign each of them separately"
+		}
+	}
+	return ""
 }
 
 func printFundingChanges(w io.Writer, changes []*pb.FundingChange) {

@@ -2,6 +2,7 @@ package usage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/statement"
 )
 
@@ -68,6 +70,9 @@ It covers a project and its subprojects or, without one, all projects, and requi
 				}
 			}
 			covered.warn(cmd)
+			if req.Account != "" && len(res.Rows) == 0 {
+				cli.Warn(cmd, explainNoRows(ctx, c, req.Account))
+			}
 			if res.Provisional && g.Output == cli.FormatCSV {
 				fmt.Fprintf(cmd.ErrOrStderr(), "note: %s is still open, so these figures are provisional\n", res.Month)
 			}
@@ -81,6 +86,15 @@ It covers a project and its subprojects or, without one, all projects, and requi
 		})
 	}
 	return cmd
+}
+
+// explainNoRows says why --account may have matched nothing.
+func explainNoRows(ctx context.Context, c *client.Client, account string) string {
+	_, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: account})
+	if errors.Is(err, fault.NotFound) {
+		return account + " does not exist, or you may not view it"
+	}
+	return "--account selects only " + account + " itself. For an allocation that was granted from it, use --allocation"
 }
 
 // shownRecharges has the JSON of its Answer.

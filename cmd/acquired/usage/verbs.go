@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -153,12 +154,13 @@ func printReport(w io.Writer, answer proto.Message) {
 	cli.RowCursor(w, list.Cursor)
 }
 
-// printBills adds a note for each correction, write-off and open refund.
+// printBills adds a line for each bill with corrections, write-offs, credits or an open refund.
 func printBills(w io.Writer, answer proto.Message) {
 	cli.Answer{Message: answer.ProtoReflect(), Shows: "project resource plan month amount paid due asset payer"}.Table(w)
 	for _, b := range answer.(*pb.UsageBillsResponse).Bills {
+		var notes []string
 		note := func(format string, args ...any) {
-			fmt.Fprintf(w, "%s, %s %s: %s\n", b.Project, b.Resource, b.Plan, fmt.Sprintf(format, args...))
+			notes = append(notes, fmt.Sprintf(format, args...))
 		}
 		for _, l := range b.Lines {
 			if l.Correction {
@@ -176,6 +178,9 @@ func printBills(w io.Writer, answer proto.Message) {
 		}
 		if b.RefundDue != "" {
 			note("%s %s not yet refunded", b.RefundDue, b.Asset)
+		}
+		if len(notes) > 0 {
+			fmt.Fprintf(w, "%s, %s %s, %s: %s\n", b.Project, b.Resource, b.Plan, b.Month, strings.Join(notes, "; "))
 		}
 	}
 }

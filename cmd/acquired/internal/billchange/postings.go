@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"slices"
 	"strings"
 
 	"acquired/cmd/acquired/cli"
@@ -17,15 +18,25 @@ const RefundToHelp = "the account that takes the refund of a frozen or closed on
 type movement struct {
 	kind, account, inPlaceOf, asset string
 	scale                           int
+	// project and reason are empty unless the line shows them.
+	project, reason string
 }
 
-// PrintPostings says what a command has really moved, with a line for each account and kind.
+// PrintPostings says what a command has really moved, with a line for each account and kind. The lines
+// name their projects if there are several. A write-off with a reason shows that and its project.
 func PrintPostings(w io.Writer, postings []*pb.Recharge) {
+	severalProjects := slices.ContainsFunc(postings, func(p *pb.Recharge) bool { return p.Project != postings[0].Project })
 	var order []movement
 	sums := make(map[movement]*big.Rat)
 	for _, p := range postings {
 		_, fraction, _ := strings.Cut(p.Amount, ".")
-		m := movement{p.Kind, p.Account, p.InPlaceOf, p.Asset, len(fraction)}
+		m := movement{kind: p.Kind, account: p.Account, inPlaceOf: p.InPlaceOf, asset: p.Asset, scale: len(fraction)}
+		if p.Kind == "write-off" && !strings.HasPrefix(p.Amount, "-") {
+			m.reason = p.Reason
+		}
+		if severalProjects || m.reason != "" {
+			m.project = p.Project
+		}
 		if sums[m] == nil {
 			sums[m] = new(big.Rat)
 			order = append(order, m)
@@ -42,6 +53,9 @@ func PrintPostings(w io.Writer, postings []*pb.Recharge) {
 
 func (m movement) describe(sum *big.Rat) string {
 	amount := new(big.Rat).Abs(sum).FloatString(m.scale) + " " + m.asset
+	if m.project != "" {
+		amount += " for " + m.project
+	}
 	switch {
 	case m.kind == "payment":
 		return "Charged " + amount + " to " + m.account
@@ -53,6 +67,8 @@ func (m movement) describe(sum *big.Rat) string {
 		return "A refund of " + amount + " is still owed to " + m.account + ": see acquired usage settle --help"
 	case sum.Sign() < 0:
 		return "Reversed a " + m.kind + " of " + amount
+	case m.kind == "write-off" && m.reason != "":
+		return "Wrote off " + amount + " (" + m.reason + ")"
 	case m.kind == "write-off":
 		return "Wrote off " + amount
 	}
