@@ -126,6 +126,8 @@ type centre struct {
 	// allocations are by their names in the model.
 	allocations map[string]*pb.ProjectAllocation
 	accountIDs  []command.ID
+	// sharingAccounts have been in a payer with shares.
+	sharingAccounts []string
 	books
 }
 

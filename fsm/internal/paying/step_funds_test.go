@@ -35,6 +35,9 @@ func (s setPayer) apply(c *centre, _ *model) error {
 	for _, share := range s.Shares {
 		req.Shares = append(req.Shares, strconv.Itoa(int(share)))
 	}
+	if len(s.Shares) > 0 {
+		c.sharingAccounts = append(c.sharingAccounts, req.Accounts...)
+	}
 	return do(c, project.SetPayer, req)
 }
 

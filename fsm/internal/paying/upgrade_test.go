@@ -2,6 +2,7 @@ package paying
 
 import (
 	"maps"
+	"slices"
 	"testing"
 )
 
@@ -31,7 +32,8 @@ func TestARefundOwedBeforeTheUpgradeReplacesNoPayment(t *testing.T) {
 	}
 }
 
-// upgrade raises the format. That moves no money, and the next settlement only pays debts.
+// upgrade raises the format. That moves no money, and neither does the next settlement, with one exception:
+// an account with a share may pay a debt. Format 4 made backdated shares wait until all accounts could pay.
 type upgrade struct{}
 
 func (upgrade) apply(c *centre, m *model) error {
@@ -50,7 +52,7 @@ func (upgrade) apply(c *centre, m *model) error {
 
 	for _, p := range c.settle(projectPaths) {
 		key, amount := debtKey{p.Project, p.Resource, p.Asset, false}, c.parse(p.Amount)
-		if amount < 0 || amount > debts[key] {
+		if amount < 0 || amount > debts[key] || !slices.Contains(c.sharingAccounts, p.Account) {
 			c.t.Fatalf("the first settlement after the upgrade posts %v, and %s was due", p, debts[key])
 		}
 		debts[key] -= amount
