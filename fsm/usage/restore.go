@@ -57,11 +57,14 @@ func keepFinalFiles(tx *command.Tx, r *command.Restore) {
 	if tx.Format < posting.Format || r.SharedIndex == 0 {
 		return
 	}
+	finalInBackup, before := report.FirstProvisionalFile(r.Backup), report.FirstProvisionalFile(r.Cluster)
+	if before <= finalInBackup { // no file has closed since the backup
+		return
+	}
 	var from int64
 	if r.Record.Rebuild { // the cluster may have closed these files again, from an older backup
-		from = report.FirstProvisionalFile(r.Backup)
+		from = finalInBackup
 	}
-	before := max(from, report.FirstProvisionalFile(r.Cluster))
 	files := loadOrStartFiles(tx)
 	allocationOf := func(p *posting.Posting) string { return report.AllocationOf(r.Cluster, p) }
 	files.KeepFiles(tx, r, from, before, allocationOf)
