@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -27,6 +28,10 @@ func (u withoutRanges) Statement(ctx context.Context, req *pb.UsageStatementRequ
 // TestFetchAddsUp compares pages and months that were added up with the cluster's statement in one piece.
 func TestFetchAddsUp(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testFetchAddsUp) // in real time, its queries time out on a busy machine
+}
+
+func testFetchAddsUp(t *testing.T) {
 	const top, projects, managers = "/project/top", 520, 8
 	cluster, ctx := servertest.Start(t, servertest.Options{Nodes: 1}), t.Context()
 	c := cluster.Operator()
