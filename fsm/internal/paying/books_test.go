@@ -24,7 +24,7 @@ type books struct {
 	balances, held map[string]cents
 	// paid is what has gone to the revenue accounts, less refunds.
 	paid map[string]cents
-	// holdName is that of the reservation that grew last.
+	// holdName names the reservation that grew last.
 	holdName   string
 	closed     []*closedMonth
 	statements map[statementKey]*pb.UsageStatementResponse
@@ -93,7 +93,7 @@ func (c *centre) checkPostings(command string, postings []*pb.Recharge, moved ma
 }
 
 // settle settles one project after another until nothing moves, and returns the postings. A project's
-// second settlement may only move money if that of another project has done so in between.
+// second settlement may only move money if another project's settlement has done so in between.
 func (c *centre) settle(paths []string) (all []*pb.Recharge) {
 	var lastMoved string
 	for range maxRounds {

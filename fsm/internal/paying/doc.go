@@ -1,7 +1,7 @@
 // Package paying has only tests. They run random histories that mix every way in which a project
 // pays, and compare the state machine with a naive model of docs/reference/payments.md.
 //
-// The model uses plain integers, keeps every record for ever, and works out the quantities and costs
+// The model uses plain integers, never deletes a record, and works out the quantities and costs
 // of a bill from all of them. It predicts every step, including whether it is refused: none is exempt.
 // Its only input from the state machine is the name of a reservation, whose hash decides which share
 // holds an odd cent.
