@@ -2681,6 +2681,26 @@ class IdentityService(Service):
             "token": token,
         }, timeout)
 
+    def authenticate(
+        self,
+        *,
+        authorization: str = "",
+        resource: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.AuthenticateResponse:
+        """Authenticate tells a service who its user is, from the latest state. It accepts every token and
+        access key that the API accepts, and keys for this resource. It denies anything else with the detail
+        `reason` set to `credential`. Requires Meter on the resource.
+
+        authorization: The user's Authorization header: "Bearer" with a token, or an access key.
+
+        resource: The resource of the service that asks.
+        """
+        return self._call(m.AuthenticateResponse, "identity/authenticate", {
+            "authorization": authorization,
+            "resource": resource,
+        }, timeout)
+
     def renew_certificate(
         self,
         *,
@@ -2822,6 +2842,7 @@ class IdentityService(Service):
         principal: str = "",
         expires_unix_nanos: int = 0,
         project: str = "",
+        resource: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreateAccessKeyResponse:
@@ -2831,11 +2852,15 @@ class IdentityService(Service):
         expires_unix_nanos: When it expires; 0 means never.
 
         project: Empty means none.
+
+        resource: Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for
+        this resource. With a project, it can spend only the funds of that project.
         """
         return self._call(m.CreateAccessKeyResponse, "identity/create-access-key", {
             "principal": principal,
             "expires_unix_nanos": expires_unix_nanos,
             "project": project,
+            "resource": resource,
         }, timeout, idempotency_key)
 
     def access_keys(
@@ -6262,6 +6287,72 @@ class UsageService(Service):
             "label": label,
         }, timeout, idempotency_key)
 
+    def reserve(
+        self,
+        *,
+        id: str = "",
+        authorization: str = "",
+        resource: str = "",
+        project: str = "",
+        plan: str = "",
+        action: str = "",
+        at_most: t.Sequence[m.SaleMeasure] = (),
+        lifetime_seconds: int = 0,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ReserveResponse:
+        """Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
+        project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
+        `levels`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
+        authorization. Requires Meter on the resource.
+
+        id: An idempotency key of at most 255 bytes, scoped to the resource and the user. If it is empty,
+        each call starts a new sale.
+
+        authorization: The user's Authorization header, as for Identity.Authenticate.
+
+        project: A path, or a name below /project. Empty means the project of the user's access key.
+
+        plan: Empty means "basic". All its metrics must be sums.
+
+        action: An optional service action that the user must be allowed in the project, such as llm/Infer.
+
+        at_most: The most that the work can use: 1 to 32 measures.
+
+        lifetime_seconds: How long the money stays reserved, up to 7 days. 0 means 10 minutes.
+        """
+        return self._call(m.ReserveResponse, "usage/reserve", {
+            "id": id,
+            "authorization": authorization,
+            "resource": resource,
+            "project": project,
+            "plan": plan,
+            "action": action,
+            "at_most": at_most,
+            "lifetime_seconds": lifetime_seconds,
+        }, timeout, idempotency_key)
+
+    def finish(
+        self,
+        *,
+        id: str = "",
+        measures: t.Sequence[m.SaleMeasure] = (),
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.FinishResponse:
+        """Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage above
+        the maximum or after the expiry is counted too, and stays due on the project's bill. Requires Meter
+        on the resource.
+
+        id: The id of the sale, from the response of Reserve.
+
+        measures: What the work used. Without measures, the reservation is released and nothing is charged.
+        """
+        return self._call(m.FinishResponse, "usage/finish", {
+            "id": id,
+            "measures": measures,
+        }, timeout, idempotency_key)
+
     def retry(
         self,
         *,
@@ -6320,7 +6411,7 @@ class UsageService(Service):
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SettleUsageResponse:
-        """Settle pays a project's bills now. Requires Admin on the project.
+        """Settle pays a project's bills now. Requires Admin on the project, and with refund_to on /project.
 
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
@@ -6925,18 +7016,23 @@ class UsageService(Service):
         project: str = "",
         resource: str = "",
         month_unix_nanos: int = 0,
+        id: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.UsageReceiptResponse:
         """Receipt issues signed receipts for a month. Requires Read on the project or on the resource, and
-        either Admin on the project or View on the accounts that they name.
+        either Admin on the project or View on the accounts that they name. The receipt for a sale requires
+        Meter on the resource or Admin on the project, unless the caller is its user.
 
         month_unix_nanos: A time in the month; 0 is now.
+
+        id: The id of a finished sale, in place of the other fields.
         """
         return self._call(m.UsageReceiptResponse, "usage/receipt", {
             "project": project,
             "resource": resource,
             "month_unix_nanos": month_unix_nanos,
+            "id": id,
         }, timeout, idempotency_key)
 
     def preview_reassign(

@@ -37,6 +37,8 @@ class Changed:
     """For a revoked role: the identity source that gave it, and will give it again while the user is in the
     mapped group.
     """
+    warning: str = ""
+    """Says that the change takes access away, or does not give the access that it seems to."""
 
 
 @dc.dataclass
@@ -2608,6 +2610,25 @@ class InspectResponse:
     """The token is a delegation: it proves roles at a path to a data service, and is not an identity."""
     path: str = ""
     roles: t.List[str] = dc.field(default_factory=builtins.list)
+    read_only: bool = False
+    """The cluster accepts no writes with this token."""
+
+
+@dc.dataclass
+class AuthenticateRequest:
+    authorization: str = dc.field(default="", repr=False)
+    """The user's Authorization header: "Bearer" with a token, or an access key."""
+    resource: str = ""
+    """The resource of the service that asks."""
+
+
+@dc.dataclass
+class AuthenticateResponse:
+    principal: str = ""
+    read_only: bool = False
+    """The user has only agreed to reads. Do not change anything or spend money for this call."""
+    project: str = ""
+    """The project of an access key, if it has one."""
 
 
 @dc.dataclass
@@ -2813,6 +2834,8 @@ class AccessKey:
     """0 is never."""
     project: str = ""
     """The default project of requests signed with the key."""
+    resource: str = ""
+    """The only service for which the key works, if it is limited to one."""
 
 
 @dc.dataclass
@@ -2822,6 +2845,10 @@ class CreateAccessKeyRequest:
     """When it expires; 0 means never."""
     project: str = ""
     """Empty means none."""
+    resource: str = ""
+    """Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for this
+    resource. With a project, it can spend only the funds of that project.
+    """
 
 
 @dc.dataclass
@@ -7638,7 +7665,7 @@ class Recharge:
     "credit" nor "refund-owed".
     """
     usage_month: str = ""
-    """The month of the usage, such as "2027-01". For a correction it can be earlier than that of the file."""
+    """The month of the usage, such as "2027-01". For a correction it can be earlier than the file's month."""
     reason: str = ""
     """The reason for a correction."""
     jobs: t.List[str] = dc.field(default_factory=builtins.list)
@@ -7665,6 +7692,8 @@ class UsageReceiptRequest:
     resource: str = ""
     month_unix_nanos: int = 0
     """A time in the month; 0 is now."""
+    id: str = ""
+    """The id of a finished sale, in place of the other fields."""
 
 
 @dc.dataclass
@@ -8175,6 +8204,82 @@ class CorrectSlurmJobsResponse:
     changes: t.List[BillChange] = dc.field(default_factory=builtins.list)
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+
+
+@dc.dataclass
+class ReserveRequest:
+    id: str = ""
+    """An idempotency key of at most 255 bytes, scoped to the resource and the user. If it is empty, each
+    call starts a new sale.
+    """
+    authorization: str = dc.field(default="", repr=False)
+    """The user's Authorization header, as for Identity.Authenticate."""
+    resource: str = ""
+    project: str = ""
+    """A path, or a name below /project. Empty means the project of the user's access key."""
+    plan: str = ""
+    """Empty means "basic". All its metrics must be sums."""
+    action: str = ""
+    """An optional service action that the user must be allowed in the project, such as llm/Infer."""
+    at_most: t.List[SaleMeasure] = dc.field(default_factory=builtins.list)
+    """The most that the work can use: 1 to 32 measures."""
+    lifetime_seconds: int = 0
+    """How long the money stays reserved, up to 7 days. 0 means 10 minutes."""
+
+
+@dc.dataclass
+class SaleMeasure:
+    name: str = ""
+    quantity: str = ""
+    """A decimal number that is not negative."""
+
+
+@dc.dataclass
+class ReserveResponse:
+    index: int = 0
+    sale: t.Optional[Sale] = None
+    repeated: bool = False
+    """An earlier call with the same id started the sale. Do the work only if its state is "reserved"."""
+
+
+@dc.dataclass
+class Sale:
+    """Sale is one paid use of a service."""
+    id: str = ""
+    """Names the sale in Finish and Receipt. It is also the id of its usage record, whose source is "sale"."""
+    state: str = ""
+    """"reserved", "finished", "released" or "expired"."""
+    user: str = ""
+    project: str = ""
+    resource: str = ""
+    plan: str = ""
+    asset: str = ""
+    reserved: t.Optional[Decimal] = None
+    """The amount that Reserve held."""
+    cost: t.Optional[Decimal] = None
+    """The price of a finished sale, which can have fractions of a minor unit."""
+    paid: t.Optional[Decimal] = None
+    """What Finish paid from the reservation. The project's bill charges any remainder."""
+    reserved_unix_nanos: int = 0
+    expires_unix_nanos: int = 0
+    measures: t.List[SaleMeasure] = dc.field(default_factory=builtins.list)
+    """What a finished sale used."""
+
+
+@dc.dataclass
+class FinishRequest:
+    id: str = ""
+    """The id of the sale, from the response of Reserve."""
+    measures: t.List[SaleMeasure] = dc.field(default_factory=builtins.list)
+    """What the work used. Without measures, the reservation is released and nothing is charged."""
+
+
+@dc.dataclass
+class FinishResponse:
+    index: int = 0
+    sale: t.Optional[Sale] = None
+    repeated: bool = False
+    """An earlier call had ended the sale, and this one changed nothing."""
 
 
 @dc.dataclass

@@ -145,7 +145,9 @@ type Changed struct {
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	// For a revoked role: the identity source that gave it, and will give it again while the user is
 	// in the mapped group.
-	GrantedBy     string `protobuf:"bytes,3,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
+	GrantedBy string `protobuf:"bytes,3,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
+	// Says that the change takes access away, or does not give the access that it seems to.
+	Warning       string `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +199,13 @@ func (x *Changed) GetVersion() uint64 {
 func (x *Changed) GetGrantedBy() string {
 	if x != nil {
 		return x.GrantedBy
+	}
+	return ""
+}
+
+func (x *Changed) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -2713,12 +2722,13 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x05_demo\"V\n" +
 	"\x0eChangeResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12.\n" +
-	"\achanged\x18\x02 \x03(\v2\x14.acquired.v1.ChangedR\achanged\"`\n" +
+	"\achanged\x18\x02 \x03(\v2\x14.acquired.v1.ChangedR\achanged\"\x80\x01\n" +
 	"\aChanged\x12\x16\n" +
 	"\x06unique\x18\x01 \x01(\x04R\x06unique\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12#\n" +
 	"\n" +
-	"granted_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\"\x95\x02\n" +
+	"granted_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12\x1e\n" +
+	"\awarning\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\awarning\"\x95\x02\n" +
 	"\x06Change\x121\n" +
 	"\x06create\x18\x01 \x01(\v2\x17.acquired.v1.CreateNodeH\x00R\x06create\x121\n" +
 	"\x06remove\x18\x02 \x01(\v2\x17.acquired.v1.RemoveNodeH\x00R\x06remove\x12+\n" +

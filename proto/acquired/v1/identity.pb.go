@@ -778,9 +778,11 @@ type InspectResponse struct {
 	Method      string   `protobuf:"bytes,8,opt,name=method,proto3" json:"method,omitempty"`
 	Actors      []string `protobuf:"bytes,9,rep,name=actors,proto3" json:"actors,omitempty"`
 	// The token is a delegation: it proves roles at a path to a data service, and is not an identity.
-	Delegated     bool     `protobuf:"varint,10,opt,name=delegated,proto3" json:"delegated,omitempty"`
-	Path          string   `protobuf:"bytes,11,opt,name=path,proto3" json:"path,omitempty"`
-	Roles         []string `protobuf:"bytes,12,rep,name=roles,proto3" json:"roles,omitempty"`
+	Delegated bool     `protobuf:"varint,10,opt,name=delegated,proto3" json:"delegated,omitempty"`
+	Path      string   `protobuf:"bytes,11,opt,name=path,proto3" json:"path,omitempty"`
+	Roles     []string `protobuf:"bytes,12,rep,name=roles,proto3" json:"roles,omitempty"`
+	// The cluster accepts no writes with this token.
+	ReadOnly      bool `protobuf:"varint,13,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -899,6 +901,129 @@ func (x *InspectResponse) GetRoles() []string {
 	return nil
 }
 
+func (x *InspectResponse) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+type AuthenticateRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The user's Authorization header: "Bearer" with a token, or an access key.
+	Authorization string `protobuf:"bytes,1,opt,name=authorization,proto3" json:"authorization,omitempty"`
+	// The resource of the service that asks.
+	Resource      string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuthenticateRequest) Reset() {
+	*x = AuthenticateRequest{}
+	mi := &file_acquired_v1_identity_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuthenticateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuthenticateRequest) ProtoMessage() {}
+
+func (x *AuthenticateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_identity_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuthenticateRequest.ProtoReflect.Descriptor instead.
+func (*AuthenticateRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *AuthenticateRequest) GetAuthorization() string {
+	if x != nil {
+		return x.Authorization
+	}
+	return ""
+}
+
+func (x *AuthenticateRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+type AuthenticateResponse struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The user has only agreed to reads. Do not change anything or spend money for this call.
+	ReadOnly bool `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// The project of an access key, if it has one.
+	Project       string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuthenticateResponse) Reset() {
+	*x = AuthenticateResponse{}
+	mi := &file_acquired_v1_identity_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuthenticateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuthenticateResponse) ProtoMessage() {}
+
+func (x *AuthenticateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_identity_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuthenticateResponse.ProtoReflect.Descriptor instead.
+func (*AuthenticateResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *AuthenticateResponse) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *AuthenticateResponse) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *AuthenticateResponse) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
 type RenewCertificateRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -907,7 +1032,7 @@ type RenewCertificateRequest struct {
 
 func (x *RenewCertificateRequest) Reset() {
 	*x = RenewCertificateRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[12]
+	mi := &file_acquired_v1_identity_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -919,7 +1044,7 @@ func (x *RenewCertificateRequest) String() string {
 func (*RenewCertificateRequest) ProtoMessage() {}
 
 func (x *RenewCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[12]
+	mi := &file_acquired_v1_identity_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -932,7 +1057,7 @@ func (x *RenewCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCertificateRequest.ProtoReflect.Descriptor instead.
 func (*RenewCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{14}
 }
 
 type RenewCertificateResponse struct {
@@ -947,7 +1072,7 @@ type RenewCertificateResponse struct {
 
 func (x *RenewCertificateResponse) Reset() {
 	*x = RenewCertificateResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[13]
+	mi := &file_acquired_v1_identity_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1084,7 @@ func (x *RenewCertificateResponse) String() string {
 func (*RenewCertificateResponse) ProtoMessage() {}
 
 func (x *RenewCertificateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[13]
+	mi := &file_acquired_v1_identity_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1097,7 @@ func (x *RenewCertificateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCertificateResponse.ProtoReflect.Descriptor instead.
 func (*RenewCertificateResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RenewCertificateResponse) GetExpiresUnix() int64 {
@@ -1000,7 +1125,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[14]
+	mi := &file_acquired_v1_identity_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1012,7 +1137,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[14]
+	mi := &file_acquired_v1_identity_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1025,7 +1150,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RevokeRequest) GetPrincipal() string {
@@ -1051,7 +1176,7 @@ type RevokeResponse struct {
 
 func (x *RevokeResponse) Reset() {
 	*x = RevokeResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[15]
+	mi := &file_acquired_v1_identity_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1063,7 +1188,7 @@ func (x *RevokeResponse) String() string {
 func (*RevokeResponse) ProtoMessage() {}
 
 func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[15]
+	mi := &file_acquired_v1_identity_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1076,7 +1201,7 @@ func (x *RevokeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeResponse.ProtoReflect.Descriptor instead.
 func (*RevokeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RevokeResponse) GetIndex() uint64 {
@@ -1098,7 +1223,7 @@ type PutIssuerRequest struct {
 
 func (x *PutIssuerRequest) Reset() {
 	*x = PutIssuerRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[16]
+	mi := &file_acquired_v1_identity_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1110,7 +1235,7 @@ func (x *PutIssuerRequest) String() string {
 func (*PutIssuerRequest) ProtoMessage() {}
 
 func (x *PutIssuerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[16]
+	mi := &file_acquired_v1_identity_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1123,7 +1248,7 @@ func (x *PutIssuerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutIssuerRequest.ProtoReflect.Descriptor instead.
 func (*PutIssuerRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutIssuerRequest) GetIssuer() *Issuer {
@@ -1166,7 +1291,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[17]
+	mi := &file_acquired_v1_identity_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1178,7 +1303,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[17]
+	mi := &file_acquired_v1_identity_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1191,7 +1316,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Issuer) GetIssuer() string {
@@ -1260,7 +1385,7 @@ type ScopeRoles struct {
 
 func (x *ScopeRoles) Reset() {
 	*x = ScopeRoles{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[18]
+	mi := &file_acquired_v1_identity_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1397,7 @@ func (x *ScopeRoles) String() string {
 func (*ScopeRoles) ProtoMessage() {}
 
 func (x *ScopeRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[18]
+	mi := &file_acquired_v1_identity_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1410,7 @@ func (x *ScopeRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopeRoles.ProtoReflect.Descriptor instead.
 func (*ScopeRoles) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ScopeRoles) GetScope() string {
@@ -1311,7 +1436,7 @@ type PutIssuerResponse struct {
 
 func (x *PutIssuerResponse) Reset() {
 	*x = PutIssuerResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[19]
+	mi := &file_acquired_v1_identity_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1448,7 @@ func (x *PutIssuerResponse) String() string {
 func (*PutIssuerResponse) ProtoMessage() {}
 
 func (x *PutIssuerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[19]
+	mi := &file_acquired_v1_identity_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1461,7 @@ func (x *PutIssuerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutIssuerResponse.ProtoReflect.Descriptor instead.
 func (*PutIssuerResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutIssuerResponse) GetIndex() uint64 {
@@ -1355,7 +1480,7 @@ type RemoveIssuerRequest struct {
 
 func (x *RemoveIssuerRequest) Reset() {
 	*x = RemoveIssuerRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[20]
+	mi := &file_acquired_v1_identity_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1492,7 @@ func (x *RemoveIssuerRequest) String() string {
 func (*RemoveIssuerRequest) ProtoMessage() {}
 
 func (x *RemoveIssuerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[20]
+	mi := &file_acquired_v1_identity_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1505,7 @@ func (x *RemoveIssuerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIssuerRequest.ProtoReflect.Descriptor instead.
 func (*RemoveIssuerRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveIssuerRequest) GetIssuer() string {
@@ -1399,7 +1524,7 @@ type RemoveIssuerResponse struct {
 
 func (x *RemoveIssuerResponse) Reset() {
 	*x = RemoveIssuerResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[21]
+	mi := &file_acquired_v1_identity_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1411,7 +1536,7 @@ func (x *RemoveIssuerResponse) String() string {
 func (*RemoveIssuerResponse) ProtoMessage() {}
 
 func (x *RemoveIssuerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[21]
+	mi := &file_acquired_v1_identity_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1424,7 +1549,7 @@ func (x *RemoveIssuerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIssuerResponse.ProtoReflect.Descriptor instead.
 func (*RemoveIssuerResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemoveIssuerResponse) GetIndex() uint64 {
@@ -1442,7 +1567,7 @@ type IssuersRequest struct {
 
 func (x *IssuersRequest) Reset() {
 	*x = IssuersRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[22]
+	mi := &file_acquired_v1_identity_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1454,7 +1579,7 @@ func (x *IssuersRequest) String() string {
 func (*IssuersRequest) ProtoMessage() {}
 
 func (x *IssuersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[22]
+	mi := &file_acquired_v1_identity_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1467,7 +1592,7 @@ func (x *IssuersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuersRequest.ProtoReflect.Descriptor instead.
 func (*IssuersRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{24}
 }
 
 type IssuersResponse struct {
@@ -1479,7 +1604,7 @@ type IssuersResponse struct {
 
 func (x *IssuersResponse) Reset() {
 	*x = IssuersResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[23]
+	mi := &file_acquired_v1_identity_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1491,7 +1616,7 @@ func (x *IssuersResponse) String() string {
 func (*IssuersResponse) ProtoMessage() {}
 
 func (x *IssuersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[23]
+	mi := &file_acquired_v1_identity_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1504,7 +1629,7 @@ func (x *IssuersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuersResponse.ProtoReflect.Descriptor instead.
 func (*IssuersResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *IssuersResponse) GetIssuers() []*Issuer {
@@ -1522,7 +1647,7 @@ type SigningKeysRequest struct {
 
 func (x *SigningKeysRequest) Reset() {
 	*x = SigningKeysRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[24]
+	mi := &file_acquired_v1_identity_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1534,7 +1659,7 @@ func (x *SigningKeysRequest) String() string {
 func (*SigningKeysRequest) ProtoMessage() {}
 
 func (x *SigningKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[24]
+	mi := &file_acquired_v1_identity_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1547,7 +1672,7 @@ func (x *SigningKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKeysRequest.ProtoReflect.Descriptor instead.
 func (*SigningKeysRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{26}
 }
 
 type SigningKeysResponse struct {
@@ -1559,7 +1684,7 @@ type SigningKeysResponse struct {
 
 func (x *SigningKeysResponse) Reset() {
 	*x = SigningKeysResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[25]
+	mi := &file_acquired_v1_identity_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1696,7 @@ func (x *SigningKeysResponse) String() string {
 func (*SigningKeysResponse) ProtoMessage() {}
 
 func (x *SigningKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[25]
+	mi := &file_acquired_v1_identity_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1709,7 @@ func (x *SigningKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKeysResponse.ProtoReflect.Descriptor instead.
 func (*SigningKeysResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SigningKeysResponse) GetKeys() []*SigningKey {
@@ -1609,7 +1734,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[26]
+	mi := &file_acquired_v1_identity_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1621,7 +1746,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[26]
+	mi := &file_acquired_v1_identity_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1634,7 +1759,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SigningKey) GetId() string {
@@ -1681,7 +1806,7 @@ type RevokeSigningKeyRequest struct {
 
 func (x *RevokeSigningKeyRequest) Reset() {
 	*x = RevokeSigningKeyRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[27]
+	mi := &file_acquired_v1_identity_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1693,7 +1818,7 @@ func (x *RevokeSigningKeyRequest) String() string {
 func (*RevokeSigningKeyRequest) ProtoMessage() {}
 
 func (x *RevokeSigningKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[27]
+	mi := &file_acquired_v1_identity_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1706,7 +1831,7 @@ func (x *RevokeSigningKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeSigningKeyRequest.ProtoReflect.Descriptor instead.
 func (*RevokeSigningKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RevokeSigningKeyRequest) GetId() string {
@@ -1725,7 +1850,7 @@ type RevokeSigningKeyResponse struct {
 
 func (x *RevokeSigningKeyResponse) Reset() {
 	*x = RevokeSigningKeyResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[28]
+	mi := &file_acquired_v1_identity_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1862,7 @@ func (x *RevokeSigningKeyResponse) String() string {
 func (*RevokeSigningKeyResponse) ProtoMessage() {}
 
 func (x *RevokeSigningKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[28]
+	mi := &file_acquired_v1_identity_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1875,7 @@ func (x *RevokeSigningKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeSigningKeyResponse.ProtoReflect.Descriptor instead.
 func (*RevokeSigningKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RevokeSigningKeyResponse) GetIndex() uint64 {
@@ -1771,7 +1896,7 @@ type DisableRequest struct {
 
 func (x *DisableRequest) Reset() {
 	*x = DisableRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[29]
+	mi := &file_acquired_v1_identity_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1908,7 @@ func (x *DisableRequest) String() string {
 func (*DisableRequest) ProtoMessage() {}
 
 func (x *DisableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[29]
+	mi := &file_acquired_v1_identity_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1921,7 @@ func (x *DisableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisableRequest.ProtoReflect.Descriptor instead.
 func (*DisableRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DisableRequest) GetPrincipal() string {
@@ -1822,7 +1947,7 @@ type DisableResponse struct {
 
 func (x *DisableResponse) Reset() {
 	*x = DisableResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[30]
+	mi := &file_acquired_v1_identity_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +1959,7 @@ func (x *DisableResponse) String() string {
 func (*DisableResponse) ProtoMessage() {}
 
 func (x *DisableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[30]
+	mi := &file_acquired_v1_identity_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +1972,7 @@ func (x *DisableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisableResponse.ProtoReflect.Descriptor instead.
 func (*DisableResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DisableResponse) GetIndex() uint64 {
@@ -1866,7 +1991,7 @@ type EnableRequest struct {
 
 func (x *EnableRequest) Reset() {
 	*x = EnableRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[31]
+	mi := &file_acquired_v1_identity_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1878,7 +2003,7 @@ func (x *EnableRequest) String() string {
 func (*EnableRequest) ProtoMessage() {}
 
 func (x *EnableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[31]
+	mi := &file_acquired_v1_identity_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1891,7 +2016,7 @@ func (x *EnableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableRequest.ProtoReflect.Descriptor instead.
 func (*EnableRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *EnableRequest) GetPrincipal() string {
@@ -1910,7 +2035,7 @@ type EnableResponse struct {
 
 func (x *EnableResponse) Reset() {
 	*x = EnableResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[32]
+	mi := &file_acquired_v1_identity_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1922,7 +2047,7 @@ func (x *EnableResponse) String() string {
 func (*EnableResponse) ProtoMessage() {}
 
 func (x *EnableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[32]
+	mi := &file_acquired_v1_identity_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1935,7 +2060,7 @@ func (x *EnableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableResponse.ProtoReflect.Descriptor instead.
 func (*EnableResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{32}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *EnableResponse) GetIndex() uint64 {
@@ -1959,7 +2084,7 @@ type PrincipalsRequest struct {
 
 func (x *PrincipalsRequest) Reset() {
 	*x = PrincipalsRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[33]
+	mi := &file_acquired_v1_identity_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1971,7 +2096,7 @@ func (x *PrincipalsRequest) String() string {
 func (*PrincipalsRequest) ProtoMessage() {}
 
 func (x *PrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[33]
+	mi := &file_acquired_v1_identity_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1984,7 +2109,7 @@ func (x *PrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*PrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{33}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PrincipalsRequest) GetUnder() string {
@@ -2026,7 +2151,7 @@ type PrincipalsResponse struct {
 
 func (x *PrincipalsResponse) Reset() {
 	*x = PrincipalsResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[34]
+	mi := &file_acquired_v1_identity_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2038,7 +2163,7 @@ func (x *PrincipalsResponse) String() string {
 func (*PrincipalsResponse) ProtoMessage() {}
 
 func (x *PrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[34]
+	mi := &file_acquired_v1_identity_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2051,7 +2176,7 @@ func (x *PrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*PrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{34}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PrincipalsResponse) GetPrincipals() []*Principal {
@@ -2085,7 +2210,7 @@ type Principal struct {
 
 func (x *Principal) Reset() {
 	*x = Principal{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[35]
+	mi := &file_acquired_v1_identity_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2222,7 @@ func (x *Principal) String() string {
 func (*Principal) ProtoMessage() {}
 
 func (x *Principal) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[35]
+	mi := &file_acquired_v1_identity_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2235,7 @@ func (x *Principal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Principal.ProtoReflect.Descriptor instead.
 func (*Principal) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{35}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Principal) GetPath() string {
@@ -2157,7 +2282,7 @@ type ShowPrincipalRequest struct {
 
 func (x *ShowPrincipalRequest) Reset() {
 	*x = ShowPrincipalRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[36]
+	mi := &file_acquired_v1_identity_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2169,7 +2294,7 @@ func (x *ShowPrincipalRequest) String() string {
 func (*ShowPrincipalRequest) ProtoMessage() {}
 
 func (x *ShowPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[36]
+	mi := &file_acquired_v1_identity_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2182,7 +2307,7 @@ func (x *ShowPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*ShowPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{36}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ShowPrincipalRequest) GetPrincipal() string {
@@ -2206,7 +2331,7 @@ type SetUnixNameRequest struct {
 
 func (x *SetUnixNameRequest) Reset() {
 	*x = SetUnixNameRequest{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[37]
+	mi := &file_acquired_v1_identity_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2343,7 @@ func (x *SetUnixNameRequest) String() string {
 func (*SetUnixNameRequest) ProtoMessage() {}
 
 func (x *SetUnixNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[37]
+	mi := &file_acquired_v1_identity_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2356,7 @@ func (x *SetUnixNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUnixNameRequest.ProtoReflect.Descriptor instead.
 func (*SetUnixNameRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{37}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SetUnixNameRequest) GetPrincipal() string {
@@ -2264,7 +2389,7 @@ type SetUnixNameResponse struct {
 
 func (x *SetUnixNameResponse) Reset() {
 	*x = SetUnixNameResponse{}
-	mi := &file_acquired_v1_identity_proto_msgTypes[38]
+	mi := &file_acquired_v1_identity_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2401,7 @@ func (x *SetUnixNameResponse) String() string {
 func (*SetUnixNameResponse) ProtoMessage() {}
 
 func (x *SetUnixNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_proto_msgTypes[38]
+	mi := &file_acquired_v1_identity_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2414,7 @@ func (x *SetUnixNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetUnixNameResponse.ProtoReflect.Descriptor instead.
 func (*SetUnixNameResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{38}
+	return file_acquired_v1_identity_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SetUnixNameResponse) GetIndex() uint64 {
@@ -2360,7 +2485,7 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x05roles\x18\x03 \x03(\tR\x05roles\x12\x1a\n" +
 	"\bprovider\x18\x04 \x01(\tR\bprovider\"+\n" +
 	"\x0eInspectRequest\x12\x19\n" +
-	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\"\xcb\x02\n" +
+	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\"\xee\x02\n" +
 	"\x0fInspectResponse\x12\x14\n" +
 	"\x05valid\x18\x01 \x01(\bR\x05valid\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
@@ -2375,7 +2500,15 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\tdelegated\x18\n" +
 	" \x01(\bR\tdelegated\x12\x12\n" +
 	"\x04path\x18\v \x01(\tR\x04path\x12\x14\n" +
-	"\x05roles\x18\f \x03(\tR\x05roles\"\x19\n" +
+	"\x05roles\x18\f \x03(\tR\x05roles\x12!\n" +
+	"\tread_only\x18\r \x01(\bB\x04\x80\xa6&\x01R\breadOnly\"\\\n" +
+	"\x13AuthenticateRequest\x12)\n" +
+	"\rauthorization\x18\x01 \x01(\tB\x03\x80\x01\x01R\rauthorization\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\"k\n" +
+	"\x14AuthenticateResponse\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
+	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12\x18\n" +
+	"\aproject\x18\x03 \x01(\tR\aproject\"\x19\n" +
 	"\x17RenewCertificateRequest\"W\n" +
 	"\x18RenewCertificateResponse\x12!\n" +
 	"\fexpires_unix\x18\x01 \x01(\x03R\vexpiresUnix\x12\x18\n" +
@@ -2457,14 +2590,15 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05clear\x18\x03 \x01(\bR\x05clear\"+\n" +
 	"\x13SetUnixNameResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index2\xb7\x18\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index2\x97\x19\n" +
 	"\bIdentity\x12F\n" +
 	"\x06Whoami\x12\x1a.acquired.v1.WhoamiRequest\x1a\x1b.acquired.v1.WhoamiResponse\"\x03\x90\x02\x01\x12H\n" +
 	"\x05Login\x12\x19.acquired.v1.LoginRequest\x1a\x17.acquired.v1.Credential\"\v\xfa\xa5&\x04\b\x01 \x01\x90\x02\x01\x12F\n" +
 	"\x05Vouch\x12\x19.acquired.v1.VouchRequest\x1a\x17.acquired.v1.Credential\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12[\n" +
 	"\vLoginSigned\x12\x1f.acquired.v1.LoginSignedRequest\x1a .acquired.v1.LoginSignedResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12R\n" +
 	"\bDelegate\x12\x1c.acquired.v1.DelegateRequest\x1a\x1d.acquired.v1.DelegateResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12O\n" +
-	"\aInspect\x12\x1b.acquired.v1.InspectRequest\x1a\x1c.acquired.v1.InspectResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12j\n" +
+	"\aInspect\x12\x1b.acquired.v1.InspectRequest\x1a\x1c.acquired.v1.InspectResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12^\n" +
+	"\fAuthenticate\x12 .acquired.v1.AuthenticateRequest\x1a!.acquired.v1.AuthenticateResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12j\n" +
 	"\x10RenewCertificate\x12$.acquired.v1.RenewCertificateRequest\x1a%.acquired.v1.RenewCertificateResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12A\n" +
 	"\x06Revoke\x12\x1a.acquired.v1.RevokeRequest\x1a\x1b.acquired.v1.RevokeResponse\x12D\n" +
 	"\aDisable\x12\x1b.acquired.v1.DisableRequest\x1a\x1c.acquired.v1.DisableResponse\x12A\n" +
@@ -2512,7 +2646,7 @@ func file_acquired_v1_identity_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_identity_proto_rawDescData
 }
 
-var file_acquired_v1_identity_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_acquired_v1_identity_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_acquired_v1_identity_proto_goTypes = []any{
 	(*Credential)(nil),                   // 0: acquired.v1.Credential
 	(*RoleName)(nil),                     // 1: acquired.v1.RoleName
@@ -2526,153 +2660,157 @@ var file_acquired_v1_identity_proto_goTypes = []any{
 	(*DelegateResponse)(nil),             // 9: acquired.v1.DelegateResponse
 	(*InspectRequest)(nil),               // 10: acquired.v1.InspectRequest
 	(*InspectResponse)(nil),              // 11: acquired.v1.InspectResponse
-	(*RenewCertificateRequest)(nil),      // 12: acquired.v1.RenewCertificateRequest
-	(*RenewCertificateResponse)(nil),     // 13: acquired.v1.RenewCertificateResponse
-	(*RevokeRequest)(nil),                // 14: acquired.v1.RevokeRequest
-	(*RevokeResponse)(nil),               // 15: acquired.v1.RevokeResponse
-	(*PutIssuerRequest)(nil),             // 16: acquired.v1.PutIssuerRequest
-	(*Issuer)(nil),                       // 17: acquired.v1.Issuer
-	(*ScopeRoles)(nil),                   // 18: acquired.v1.ScopeRoles
-	(*PutIssuerResponse)(nil),            // 19: acquired.v1.PutIssuerResponse
-	(*RemoveIssuerRequest)(nil),          // 20: acquired.v1.RemoveIssuerRequest
-	(*RemoveIssuerResponse)(nil),         // 21: acquired.v1.RemoveIssuerResponse
-	(*IssuersRequest)(nil),               // 22: acquired.v1.IssuersRequest
-	(*IssuersResponse)(nil),              // 23: acquired.v1.IssuersResponse
-	(*SigningKeysRequest)(nil),           // 24: acquired.v1.SigningKeysRequest
-	(*SigningKeysResponse)(nil),          // 25: acquired.v1.SigningKeysResponse
-	(*SigningKey)(nil),                   // 26: acquired.v1.SigningKey
-	(*RevokeSigningKeyRequest)(nil),      // 27: acquired.v1.RevokeSigningKeyRequest
-	(*RevokeSigningKeyResponse)(nil),     // 28: acquired.v1.RevokeSigningKeyResponse
-	(*DisableRequest)(nil),               // 29: acquired.v1.DisableRequest
-	(*DisableResponse)(nil),              // 30: acquired.v1.DisableResponse
-	(*EnableRequest)(nil),                // 31: acquired.v1.EnableRequest
-	(*EnableResponse)(nil),               // 32: acquired.v1.EnableResponse
-	(*PrincipalsRequest)(nil),            // 33: acquired.v1.PrincipalsRequest
-	(*PrincipalsResponse)(nil),           // 34: acquired.v1.PrincipalsResponse
-	(*Principal)(nil),                    // 35: acquired.v1.Principal
-	(*ShowPrincipalRequest)(nil),         // 36: acquired.v1.ShowPrincipalRequest
-	(*SetUnixNameRequest)(nil),           // 37: acquired.v1.SetUnixNameRequest
-	(*SetUnixNameResponse)(nil),          // 38: acquired.v1.SetUnixNameResponse
-	(*NewCodesResponse)(nil),             // 39: acquired.v1.NewCodesResponse
-	(*SignedRequest)(nil),                // 40: acquired.v1.SignedRequest
-	(*CreateAccessKeyRequest)(nil),       // 41: acquired.v1.CreateAccessKeyRequest
-	(*AccessKeysRequest)(nil),            // 42: acquired.v1.AccessKeysRequest
-	(*RemoveAccessKeyRequest)(nil),       // 43: acquired.v1.RemoveAccessKeyRequest
-	(*SetSignatureVersionsRequest)(nil),  // 44: acquired.v1.SetSignatureVersionsRequest
-	(*SignatureVersionsRequest)(nil),     // 45: acquired.v1.SignatureVersionsRequest
-	(*AddKeyPairRequest)(nil),            // 46: acquired.v1.AddKeyPairRequest
-	(*KeyPairsRequest)(nil),              // 47: acquired.v1.KeyPairsRequest
-	(*RemoveKeyPairRequest)(nil),         // 48: acquired.v1.RemoveKeyPairRequest
-	(*SetPasswordRequest)(nil),           // 49: acquired.v1.SetPasswordRequest
-	(*RemovePasswordRequest)(nil),        // 50: acquired.v1.RemovePasswordRequest
-	(*PasswordRequest)(nil),              // 51: acquired.v1.PasswordRequest
-	(*NewCodesRequest)(nil),              // 52: acquired.v1.NewCodesRequest
-	(*SetCodesRequest)(nil),              // 53: acquired.v1.SetCodesRequest
-	(*LoginPasswordRequest)(nil),         // 54: acquired.v1.LoginPasswordRequest
-	(*AskLoginRequest)(nil),              // 55: acquired.v1.AskLoginRequest
-	(*AskedLoginRequest)(nil),            // 56: acquired.v1.AskedLoginRequest
-	(*AnswerLoginRequest)(nil),           // 57: acquired.v1.AnswerLoginRequest
-	(*TakeLoginRequest)(nil),             // 58: acquired.v1.TakeLoginRequest
-	(*CreateAccessKeyResponse)(nil),      // 59: acquired.v1.CreateAccessKeyResponse
-	(*AccessKeysResponse)(nil),           // 60: acquired.v1.AccessKeysResponse
-	(*RemoveAccessKeyResponse)(nil),      // 61: acquired.v1.RemoveAccessKeyResponse
-	(*SetSignatureVersionsResponse)(nil), // 62: acquired.v1.SetSignatureVersionsResponse
-	(*SignatureVersionsResponse)(nil),    // 63: acquired.v1.SignatureVersionsResponse
-	(*AddKeyPairResponse)(nil),           // 64: acquired.v1.AddKeyPairResponse
-	(*KeyPairsResponse)(nil),             // 65: acquired.v1.KeyPairsResponse
-	(*RemoveKeyPairResponse)(nil),        // 66: acquired.v1.RemoveKeyPairResponse
-	(*SetPasswordResponse)(nil),          // 67: acquired.v1.SetPasswordResponse
-	(*RemovePasswordResponse)(nil),       // 68: acquired.v1.RemovePasswordResponse
-	(*PasswordResponse)(nil),             // 69: acquired.v1.PasswordResponse
-	(*SetCodesResponse)(nil),             // 70: acquired.v1.SetCodesResponse
-	(*AskLoginResponse)(nil),             // 71: acquired.v1.AskLoginResponse
-	(*AskedLoginResponse)(nil),           // 72: acquired.v1.AskedLoginResponse
-	(*AnswerLoginResponse)(nil),          // 73: acquired.v1.AnswerLoginResponse
+	(*AuthenticateRequest)(nil),          // 12: acquired.v1.AuthenticateRequest
+	(*AuthenticateResponse)(nil),         // 13: acquired.v1.AuthenticateResponse
+	(*RenewCertificateRequest)(nil),      // 14: acquired.v1.RenewCertificateRequest
+	(*RenewCertificateResponse)(nil),     // 15: acquired.v1.RenewCertificateResponse
+	(*RevokeRequest)(nil),                // 16: acquired.v1.RevokeRequest
+	(*RevokeResponse)(nil),               // 17: acquired.v1.RevokeResponse
+	(*PutIssuerRequest)(nil),             // 18: acquired.v1.PutIssuerRequest
+	(*Issuer)(nil),                       // 19: acquired.v1.Issuer
+	(*ScopeRoles)(nil),                   // 20: acquired.v1.ScopeRoles
+	(*PutIssuerResponse)(nil),            // 21: acquired.v1.PutIssuerResponse
+	(*RemoveIssuerRequest)(nil),          // 22: acquired.v1.RemoveIssuerRequest
+	(*RemoveIssuerResponse)(nil),         // 23: acquired.v1.RemoveIssuerResponse
+	(*IssuersRequest)(nil),               // 24: acquired.v1.IssuersRequest
+	(*IssuersResponse)(nil),              // 25: acquired.v1.IssuersResponse
+	(*SigningKeysRequest)(nil),           // 26: acquired.v1.SigningKeysRequest
+	(*SigningKeysResponse)(nil),          // 27: acquired.v1.SigningKeysResponse
+	(*SigningKey)(nil),                   // 28: acquired.v1.SigningKey
+	(*RevokeSigningKeyRequest)(nil),      // 29: acquired.v1.RevokeSigningKeyRequest
+	(*RevokeSigningKeyResponse)(nil),     // 30: acquired.v1.RevokeSigningKeyResponse
+	(*DisableRequest)(nil),               // 31: acquired.v1.DisableRequest
+	(*DisableResponse)(nil),              // 32: acquired.v1.DisableResponse
+	(*EnableRequest)(nil),                // 33: acquired.v1.EnableRequest
+	(*EnableResponse)(nil),               // 34: acquired.v1.EnableResponse
+	(*PrincipalsRequest)(nil),            // 35: acquired.v1.PrincipalsRequest
+	(*PrincipalsResponse)(nil),           // 36: acquired.v1.PrincipalsResponse
+	(*Principal)(nil),                    // 37: acquired.v1.Principal
+	(*ShowPrincipalRequest)(nil),         // 38: acquired.v1.ShowPrincipalRequest
+	(*SetUnixNameRequest)(nil),           // 39: acquired.v1.SetUnixNameRequest
+	(*SetUnixNameResponse)(nil),          // 40: acquired.v1.SetUnixNameResponse
+	(*NewCodesResponse)(nil),             // 41: acquired.v1.NewCodesResponse
+	(*SignedRequest)(nil),                // 42: acquired.v1.SignedRequest
+	(*CreateAccessKeyRequest)(nil),       // 43: acquired.v1.CreateAccessKeyRequest
+	(*AccessKeysRequest)(nil),            // 44: acquired.v1.AccessKeysRequest
+	(*RemoveAccessKeyRequest)(nil),       // 45: acquired.v1.RemoveAccessKeyRequest
+	(*SetSignatureVersionsRequest)(nil),  // 46: acquired.v1.SetSignatureVersionsRequest
+	(*SignatureVersionsRequest)(nil),     // 47: acquired.v1.SignatureVersionsRequest
+	(*AddKeyPairRequest)(nil),            // 48: acquired.v1.AddKeyPairRequest
+	(*KeyPairsRequest)(nil),              // 49: acquired.v1.KeyPairsRequest
+	(*RemoveKeyPairRequest)(nil),         // 50: acquired.v1.RemoveKeyPairRequest
+	(*SetPasswordRequest)(nil),           // 51: acquired.v1.SetPasswordRequest
+	(*RemovePasswordRequest)(nil),        // 52: acquired.v1.RemovePasswordRequest
+	(*PasswordRequest)(nil),              // 53: acquired.v1.PasswordRequest
+	(*NewCodesRequest)(nil),              // 54: acquired.v1.NewCodesRequest
+	(*SetCodesRequest)(nil),              // 55: acquired.v1.SetCodesRequest
+	(*LoginPasswordRequest)(nil),         // 56: acquired.v1.LoginPasswordRequest
+	(*AskLoginRequest)(nil),              // 57: acquired.v1.AskLoginRequest
+	(*AskedLoginRequest)(nil),            // 58: acquired.v1.AskedLoginRequest
+	(*AnswerLoginRequest)(nil),           // 59: acquired.v1.AnswerLoginRequest
+	(*TakeLoginRequest)(nil),             // 60: acquired.v1.TakeLoginRequest
+	(*CreateAccessKeyResponse)(nil),      // 61: acquired.v1.CreateAccessKeyResponse
+	(*AccessKeysResponse)(nil),           // 62: acquired.v1.AccessKeysResponse
+	(*RemoveAccessKeyResponse)(nil),      // 63: acquired.v1.RemoveAccessKeyResponse
+	(*SetSignatureVersionsResponse)(nil), // 64: acquired.v1.SetSignatureVersionsResponse
+	(*SignatureVersionsResponse)(nil),    // 65: acquired.v1.SignatureVersionsResponse
+	(*AddKeyPairResponse)(nil),           // 66: acquired.v1.AddKeyPairResponse
+	(*KeyPairsResponse)(nil),             // 67: acquired.v1.KeyPairsResponse
+	(*RemoveKeyPairResponse)(nil),        // 68: acquired.v1.RemoveKeyPairResponse
+	(*SetPasswordResponse)(nil),          // 69: acquired.v1.SetPasswordResponse
+	(*RemovePasswordResponse)(nil),       // 70: acquired.v1.RemovePasswordResponse
+	(*PasswordResponse)(nil),             // 71: acquired.v1.PasswordResponse
+	(*SetCodesResponse)(nil),             // 72: acquired.v1.SetCodesResponse
+	(*AskLoginResponse)(nil),             // 73: acquired.v1.AskLoginResponse
+	(*AskedLoginResponse)(nil),           // 74: acquired.v1.AskedLoginResponse
+	(*AnswerLoginResponse)(nil),          // 75: acquired.v1.AnswerLoginResponse
 }
 var file_acquired_v1_identity_proto_depIdxs = []int32{
-	39, // 0: acquired.v1.Credential.new_codes:type_name -> acquired.v1.NewCodesResponse
+	41, // 0: acquired.v1.Credential.new_codes:type_name -> acquired.v1.NewCodesResponse
 	1,  // 1: acquired.v1.WhoamiResponse.roles:type_name -> acquired.v1.RoleName
-	40, // 2: acquired.v1.LoginSignedRequest.request:type_name -> acquired.v1.SignedRequest
+	42, // 2: acquired.v1.LoginSignedRequest.request:type_name -> acquired.v1.SignedRequest
 	0,  // 3: acquired.v1.LoginSignedResponse.credential:type_name -> acquired.v1.Credential
-	17, // 4: acquired.v1.PutIssuerRequest.issuer:type_name -> acquired.v1.Issuer
-	18, // 5: acquired.v1.Issuer.scopes:type_name -> acquired.v1.ScopeRoles
-	17, // 6: acquired.v1.IssuersResponse.issuers:type_name -> acquired.v1.Issuer
-	26, // 7: acquired.v1.SigningKeysResponse.keys:type_name -> acquired.v1.SigningKey
-	35, // 8: acquired.v1.PrincipalsResponse.principals:type_name -> acquired.v1.Principal
+	19, // 4: acquired.v1.PutIssuerRequest.issuer:type_name -> acquired.v1.Issuer
+	20, // 5: acquired.v1.Issuer.scopes:type_name -> acquired.v1.ScopeRoles
+	19, // 6: acquired.v1.IssuersResponse.issuers:type_name -> acquired.v1.Issuer
+	28, // 7: acquired.v1.SigningKeysResponse.keys:type_name -> acquired.v1.SigningKey
+	37, // 8: acquired.v1.PrincipalsResponse.principals:type_name -> acquired.v1.Principal
 	2,  // 9: acquired.v1.Identity.Whoami:input_type -> acquired.v1.WhoamiRequest
 	4,  // 10: acquired.v1.Identity.Login:input_type -> acquired.v1.LoginRequest
 	5,  // 11: acquired.v1.Identity.Vouch:input_type -> acquired.v1.VouchRequest
 	6,  // 12: acquired.v1.Identity.LoginSigned:input_type -> acquired.v1.LoginSignedRequest
 	8,  // 13: acquired.v1.Identity.Delegate:input_type -> acquired.v1.DelegateRequest
 	10, // 14: acquired.v1.Identity.Inspect:input_type -> acquired.v1.InspectRequest
-	12, // 15: acquired.v1.Identity.RenewCertificate:input_type -> acquired.v1.RenewCertificateRequest
-	14, // 16: acquired.v1.Identity.Revoke:input_type -> acquired.v1.RevokeRequest
-	29, // 17: acquired.v1.Identity.Disable:input_type -> acquired.v1.DisableRequest
-	31, // 18: acquired.v1.Identity.Enable:input_type -> acquired.v1.EnableRequest
-	33, // 19: acquired.v1.Identity.Principals:input_type -> acquired.v1.PrincipalsRequest
-	36, // 20: acquired.v1.Identity.ShowPrincipal:input_type -> acquired.v1.ShowPrincipalRequest
-	37, // 21: acquired.v1.Identity.SetUnixName:input_type -> acquired.v1.SetUnixNameRequest
-	41, // 22: acquired.v1.Identity.CreateAccessKey:input_type -> acquired.v1.CreateAccessKeyRequest
-	42, // 23: acquired.v1.Identity.AccessKeys:input_type -> acquired.v1.AccessKeysRequest
-	43, // 24: acquired.v1.Identity.RemoveAccessKey:input_type -> acquired.v1.RemoveAccessKeyRequest
-	44, // 25: acquired.v1.Identity.SetSignatureVersions:input_type -> acquired.v1.SetSignatureVersionsRequest
-	45, // 26: acquired.v1.Identity.SignatureVersions:input_type -> acquired.v1.SignatureVersionsRequest
-	46, // 27: acquired.v1.Identity.AddKeyPair:input_type -> acquired.v1.AddKeyPairRequest
-	47, // 28: acquired.v1.Identity.KeyPairs:input_type -> acquired.v1.KeyPairsRequest
-	48, // 29: acquired.v1.Identity.RemoveKeyPair:input_type -> acquired.v1.RemoveKeyPairRequest
-	16, // 30: acquired.v1.Identity.PutIssuer:input_type -> acquired.v1.PutIssuerRequest
-	20, // 31: acquired.v1.Identity.RemoveIssuer:input_type -> acquired.v1.RemoveIssuerRequest
-	22, // 32: acquired.v1.Identity.Issuers:input_type -> acquired.v1.IssuersRequest
-	24, // 33: acquired.v1.Identity.SigningKeys:input_type -> acquired.v1.SigningKeysRequest
-	27, // 34: acquired.v1.Identity.RevokeSigningKey:input_type -> acquired.v1.RevokeSigningKeyRequest
-	49, // 35: acquired.v1.Identity.SetPassword:input_type -> acquired.v1.SetPasswordRequest
-	50, // 36: acquired.v1.Identity.RemovePassword:input_type -> acquired.v1.RemovePasswordRequest
-	51, // 37: acquired.v1.Identity.Password:input_type -> acquired.v1.PasswordRequest
-	52, // 38: acquired.v1.Identity.NewCodes:input_type -> acquired.v1.NewCodesRequest
-	53, // 39: acquired.v1.Identity.SetCodes:input_type -> acquired.v1.SetCodesRequest
-	54, // 40: acquired.v1.Identity.LoginPassword:input_type -> acquired.v1.LoginPasswordRequest
-	55, // 41: acquired.v1.Identity.AskLogin:input_type -> acquired.v1.AskLoginRequest
-	56, // 42: acquired.v1.Identity.AskedLogin:input_type -> acquired.v1.AskedLoginRequest
-	57, // 43: acquired.v1.Identity.AnswerLogin:input_type -> acquired.v1.AnswerLoginRequest
-	58, // 44: acquired.v1.Identity.TakeLogin:input_type -> acquired.v1.TakeLoginRequest
-	3,  // 45: acquired.v1.Identity.Whoami:output_type -> acquired.v1.WhoamiResponse
-	0,  // 46: acquired.v1.Identity.Login:output_type -> acquired.v1.Credential
-	0,  // 47: acquired.v1.Identity.Vouch:output_type -> acquired.v1.Credential
-	7,  // 48: acquired.v1.Identity.LoginSigned:output_type -> acquired.v1.LoginSignedResponse
-	9,  // 49: acquired.v1.Identity.Delegate:output_type -> acquired.v1.DelegateResponse
-	11, // 50: acquired.v1.Identity.Inspect:output_type -> acquired.v1.InspectResponse
-	13, // 51: acquired.v1.Identity.RenewCertificate:output_type -> acquired.v1.RenewCertificateResponse
-	15, // 52: acquired.v1.Identity.Revoke:output_type -> acquired.v1.RevokeResponse
-	30, // 53: acquired.v1.Identity.Disable:output_type -> acquired.v1.DisableResponse
-	32, // 54: acquired.v1.Identity.Enable:output_type -> acquired.v1.EnableResponse
-	34, // 55: acquired.v1.Identity.Principals:output_type -> acquired.v1.PrincipalsResponse
-	35, // 56: acquired.v1.Identity.ShowPrincipal:output_type -> acquired.v1.Principal
-	38, // 57: acquired.v1.Identity.SetUnixName:output_type -> acquired.v1.SetUnixNameResponse
-	59, // 58: acquired.v1.Identity.CreateAccessKey:output_type -> acquired.v1.CreateAccessKeyResponse
-	60, // 59: acquired.v1.Identity.AccessKeys:output_type -> acquired.v1.AccessKeysResponse
-	61, // 60: acquired.v1.Identity.RemoveAccessKey:output_type -> acquired.v1.RemoveAccessKeyResponse
-	62, // 61: acquired.v1.Identity.SetSignatureVersions:output_type -> acquired.v1.SetSignatureVersionsResponse
-	63, // 62: acquired.v1.Identity.SignatureVersions:output_type -> acquired.v1.SignatureVersionsResponse
-	64, // 63: acquired.v1.Identity.AddKeyPair:output_type -> acquired.v1.AddKeyPairResponse
-	65, // 64: acquired.v1.Identity.KeyPairs:output_type -> acquired.v1.KeyPairsResponse
-	66, // 65: acquired.v1.Identity.RemoveKeyPair:output_type -> acquired.v1.RemoveKeyPairResponse
-	19, // 66: acquired.v1.Identity.PutIssuer:output_type -> acquired.v1.PutIssuerResponse
-	21, // 67: acquired.v1.Identity.RemoveIssuer:output_type -> acquired.v1.RemoveIssuerResponse
-	23, // 68: acquired.v1.Identity.Issuers:output_type -> acquired.v1.IssuersResponse
-	25, // 69: acquired.v1.Identity.SigningKeys:output_type -> acquired.v1.SigningKeysResponse
-	28, // 70: acquired.v1.Identity.RevokeSigningKey:output_type -> acquired.v1.RevokeSigningKeyResponse
-	67, // 71: acquired.v1.Identity.SetPassword:output_type -> acquired.v1.SetPasswordResponse
-	68, // 72: acquired.v1.Identity.RemovePassword:output_type -> acquired.v1.RemovePasswordResponse
-	69, // 73: acquired.v1.Identity.Password:output_type -> acquired.v1.PasswordResponse
-	39, // 74: acquired.v1.Identity.NewCodes:output_type -> acquired.v1.NewCodesResponse
-	70, // 75: acquired.v1.Identity.SetCodes:output_type -> acquired.v1.SetCodesResponse
-	0,  // 76: acquired.v1.Identity.LoginPassword:output_type -> acquired.v1.Credential
-	71, // 77: acquired.v1.Identity.AskLogin:output_type -> acquired.v1.AskLoginResponse
-	72, // 78: acquired.v1.Identity.AskedLogin:output_type -> acquired.v1.AskedLoginResponse
-	73, // 79: acquired.v1.Identity.AnswerLogin:output_type -> acquired.v1.AnswerLoginResponse
-	0,  // 80: acquired.v1.Identity.TakeLogin:output_type -> acquired.v1.Credential
-	45, // [45:81] is the sub-list for method output_type
-	9,  // [9:45] is the sub-list for method input_type
+	12, // 15: acquired.v1.Identity.Authenticate:input_type -> acquired.v1.AuthenticateRequest
+	14, // 16: acquired.v1.Identity.RenewCertificate:input_type -> acquired.v1.RenewCertificateRequest
+	16, // 17: acquired.v1.Identity.Revoke:input_type -> acquired.v1.RevokeRequest
+	31, // 18: acquired.v1.Identity.Disable:input_type -> acquired.v1.DisableRequest
+	33, // 19: acquired.v1.Identity.Enable:input_type -> acquired.v1.EnableRequest
+	35, // 20: acquired.v1.Identity.Principals:input_type -> acquired.v1.PrincipalsRequest
+	38, // 21: acquired.v1.Identity.ShowPrincipal:input_type -> acquired.v1.ShowPrincipalRequest
+	39, // 22: acquired.v1.Identity.SetUnixName:input_type -> acquired.v1.SetUnixNameRequest
+	43, // 23: acquired.v1.Identity.CreateAccessKey:input_type -> acquired.v1.CreateAccessKeyRequest
+	44, // 24: acquired.v1.Identity.AccessKeys:input_type -> acquired.v1.AccessKeysRequest
+	45, // 25: acquired.v1.Identity.RemoveAccessKey:input_type -> acquired.v1.RemoveAccessKeyRequest
+	46, // 26: acquired.v1.Identity.SetSignatureVersions:input_type -> acquired.v1.SetSignatureVersionsRequest
+	47, // 27: acquired.v1.Identity.SignatureVersions:input_type -> acquired.v1.SignatureVersionsRequest
+	48, // 28: acquired.v1.Identity.AddKeyPair:input_type -> acquired.v1.AddKeyPairRequest
+	49, // 29: acquired.v1.Identity.KeyPairs:input_type -> acquired.v1.KeyPairsRequest
+	50, // 30: acquired.v1.Identity.RemoveKeyPair:input_type -> acquired.v1.RemoveKeyPairRequest
+	18, // 31: acquired.v1.Identity.PutIssuer:input_type -> acquired.v1.PutIssuerRequest
+	22, // 32: acquired.v1.Identity.RemoveIssuer:input_type -> acquired.v1.RemoveIssuerRequest
+	24, // 33: acquired.v1.Identity.Issuers:input_type -> acquired.v1.IssuersRequest
+	26, // 34: acquired.v1.Identity.SigningKeys:input_type -> acquired.v1.SigningKeysRequest
+	29, // 35: acquired.v1.Identity.RevokeSigningKey:input_type -> acquired.v1.RevokeSigningKeyRequest
+	51, // 36: acquired.v1.Identity.SetPassword:input_type -> acquired.v1.SetPasswordRequest
+	52, // 37: acquired.v1.Identity.RemovePassword:input_type -> acquired.v1.RemovePasswordRequest
+	53, // 38: acquired.v1.Identity.Password:input_type -> acquired.v1.PasswordRequest
+	54, // 39: acquired.v1.Identity.NewCodes:input_type -> acquired.v1.NewCodesRequest
+	55, // 40: acquired.v1.Identity.SetCodes:input_type -> acquired.v1.SetCodesRequest
+	56, // 41: acquired.v1.Identity.LoginPassword:input_type -> acquired.v1.LoginPasswordRequest
+	57, // 42: acquired.v1.Identity.AskLogin:input_type -> acquired.v1.AskLoginRequest
+	58, // 43: acquired.v1.Identity.AskedLogin:input_type -> acquired.v1.AskedLoginRequest
+	59, // 44: acquired.v1.Identity.AnswerLogin:input_type -> acquired.v1.AnswerLoginRequest
+	60, // 45: acquired.v1.Identity.TakeLogin:input_type -> acquired.v1.TakeLoginRequest
+	3,  // 46: acquired.v1.Identity.Whoami:output_type -> acquired.v1.WhoamiResponse
+	0,  // 47: acquired.v1.Identity.Login:output_type -> acquired.v1.Credential
+	0,  // 48: acquired.v1.Identity.Vouch:output_type -> acquired.v1.Credential
+	7,  // 49: acquired.v1.Identity.LoginSigned:output_type -> acquired.v1.LoginSignedResponse
+	9,  // 50: acquired.v1.Identity.Delegate:output_type -> acquired.v1.DelegateResponse
+	11, // 51: acquired.v1.Identity.Inspect:output_type -> acquired.v1.InspectResponse
+	13, // 52: acquired.v1.Identity.Authenticate:output_type -> acquired.v1.AuthenticateResponse
+	15, // 53: acquired.v1.Identity.RenewCertificate:output_type -> acquired.v1.RenewCertificateResponse
+	17, // 54: acquired.v1.Identity.Revoke:output_type -> acquired.v1.RevokeResponse
+	32, // 55: acquired.v1.Identity.Disable:output_type -> acquired.v1.DisableResponse
+	34, // 56: acquired.v1.Identity.Enable:output_type -> acquired.v1.EnableResponse
+	36, // 57: acquired.v1.Identity.Principals:output_type -> acquired.v1.PrincipalsResponse
+	37, // 58: acquired.v1.Identity.ShowPrincipal:output_type -> acquired.v1.Principal
+	40, // 59: acquired.v1.Identity.SetUnixName:output_type -> acquired.v1.SetUnixNameResponse
+	61, // 60: acquired.v1.Identity.CreateAccessKey:output_type -> acquired.v1.CreateAccessKeyResponse
+	62, // 61: acquired.v1.Identity.AccessKeys:output_type -> acquired.v1.AccessKeysResponse
+	63, // 62: acquired.v1.Identity.RemoveAccessKey:output_type -> acquired.v1.RemoveAccessKeyResponse
+	64, // 63: acquired.v1.Identity.SetSignatureVersions:output_type -> acquired.v1.SetSignatureVersionsResponse
+	65, // 64: acquired.v1.Identity.SignatureVersions:output_type -> acquired.v1.SignatureVersionsResponse
+	66, // 65: acquired.v1.Identity.AddKeyPair:output_type -> acquired.v1.AddKeyPairResponse
+	67, // 66: acquired.v1.Identity.KeyPairs:output_type -> acquired.v1.KeyPairsResponse
+	68, // 67: acquired.v1.Identity.RemoveKeyPair:output_type -> acquired.v1.RemoveKeyPairResponse
+	21, // 68: acquired.v1.Identity.PutIssuer:output_type -> acquired.v1.PutIssuerResponse
+	23, // 69: acquired.v1.Identity.RemoveIssuer:output_type -> acquired.v1.RemoveIssuerResponse
+	25, // 70: acquired.v1.Identity.Issuers:output_type -> acquired.v1.IssuersResponse
+	27, // 71: acquired.v1.Identity.SigningKeys:output_type -> acquired.v1.SigningKeysResponse
+	30, // 72: acquired.v1.Identity.RevokeSigningKey:output_type -> acquired.v1.RevokeSigningKeyResponse
+	69, // 73: acquired.v1.Identity.SetPassword:output_type -> acquired.v1.SetPasswordResponse
+	70, // 74: acquired.v1.Identity.RemovePassword:output_type -> acquired.v1.RemovePasswordResponse
+	71, // 75: acquired.v1.Identity.Password:output_type -> acquired.v1.PasswordResponse
+	41, // 76: acquired.v1.Identity.NewCodes:output_type -> acquired.v1.NewCodesResponse
+	72, // 77: acquired.v1.Identity.SetCodes:output_type -> acquired.v1.SetCodesResponse
+	0,  // 78: acquired.v1.Identity.LoginPassword:output_type -> acquired.v1.Credential
+	73, // 79: acquired.v1.Identity.AskLogin:output_type -> acquired.v1.AskLoginResponse
+	74, // 80: acquired.v1.Identity.AskedLogin:output_type -> acquired.v1.AskedLoginResponse
+	75, // 81: acquired.v1.Identity.AnswerLogin:output_type -> acquired.v1.AnswerLoginResponse
+	0,  // 82: acquired.v1.Identity.TakeLogin:output_type -> acquired.v1.Credential
+	46, // [46:83] is the sub-list for method output_type
+	9,  // [9:46] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
 	9,  // [9:9] is the sub-list for extension extendee
 	0,  // [0:9] is the sub-list for field type_name
@@ -2692,7 +2830,7 @@ func file_acquired_v1_identity_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_identity_proto_rawDesc), len(file_acquired_v1_identity_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

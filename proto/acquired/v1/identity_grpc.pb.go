@@ -25,6 +25,7 @@ const (
 	Identity_LoginSigned_FullMethodName          = "/acquired.v1.Identity/LoginSigned"
 	Identity_Delegate_FullMethodName             = "/acquired.v1.Identity/Delegate"
 	Identity_Inspect_FullMethodName              = "/acquired.v1.Identity/Inspect"
+	Identity_Authenticate_FullMethodName         = "/acquired.v1.Identity/Authenticate"
 	Identity_RenewCertificate_FullMethodName     = "/acquired.v1.Identity/RenewCertificate"
 	Identity_Revoke_FullMethodName               = "/acquired.v1.Identity/Revoke"
 	Identity_Disable_FullMethodName              = "/acquired.v1.Identity/Disable"
@@ -85,6 +86,10 @@ type IdentityClient interface {
 	// Inspect reports whether a credential is currently valid, and its contents. Requires no
 	// permission.
 	Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error)
+	// Authenticate tells a service who its user is, from the latest state. It accepts every token and
+	// access key that the API accepts, and keys for this resource. It denies anything else with the
+	// detail `reason` set to `credential`. Requires Meter on the resource.
+	Authenticate(ctx context.Context, in *AuthenticateRequest, opts ...grpc.CallOption) (*AuthenticateResponse, error)
 	// RenewCertificate extends the validity of the client certificate that makes the call to one year
 	// from now, once less than 180 days are left. The cluster records the new expiry, and the
 	// certificate itself does not change. Requires no permission.
@@ -228,6 +233,16 @@ func (c *identityClient) Inspect(ctx context.Context, in *InspectRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(InspectResponse)
 	err := c.cc.Invoke(ctx, Identity_Inspect_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *identityClient) Authenticate(ctx context.Context, in *AuthenticateRequest, opts ...grpc.CallOption) (*AuthenticateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AuthenticateResponse)
+	err := c.cc.Invoke(ctx, Identity_Authenticate_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -562,6 +577,10 @@ type IdentityServer interface {
 	// Inspect reports whether a credential is currently valid, and its contents. Requires no
 	// permission.
 	Inspect(context.Context, *InspectRequest) (*InspectResponse, error)
+	// Authenticate tells a service who its user is, from the latest state. It accepts every token and
+	// access key that the API accepts, and keys for this resource. It denies anything else with the
+	// detail `reason` set to `credential`. Requires Meter on the resource.
+	Authenticate(context.Context, *AuthenticateRequest) (*AuthenticateResponse, error)
 	// RenewCertificate extends the validity of the client certificate that makes the call to one year
 	// from now, once less than 180 days are left. The cluster records the new expiry, and the
 	// certificate itself does not change. Requires no permission.
@@ -668,6 +687,9 @@ func (UnimplementedIdentityServer) Delegate(context.Context, *DelegateRequest) (
 }
 func (UnimplementedIdentityServer) Inspect(context.Context, *InspectRequest) (*InspectResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Inspect not implemented")
+}
+func (UnimplementedIdentityServer) Authenticate(context.Context, *AuthenticateRequest) (*AuthenticateResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Authenticate not implemented")
 }
 func (UnimplementedIdentityServer) RenewCertificate(context.Context, *RenewCertificateRequest) (*RenewCertificateResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RenewCertificate not implemented")
@@ -884,6 +906,24 @@ func _Identity_Inspect_Handler(srv interface{}, ctx context.Context, dec func(in
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(IdentityServer).Inspect(ctx, req.(*InspectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Identity_Authenticate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AuthenticateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(IdentityServer).Authenticate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Identity_Authenticate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(IdentityServer).Authenticate(ctx, req.(*AuthenticateRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1458,6 +1498,10 @@ var Identity_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Inspect",
 			Handler:    _Identity_Inspect_Handler,
+		},
+		{
+			MethodName: "Authenticate",
+			Handler:    _Identity_Authenticate_Handler,
 		},
 		{
 			MethodName: "RenewCertificate",

@@ -29,7 +29,9 @@ type AccessKey struct {
 	// 0 is never.
 	ExpiresUnixNanos int64 `protobuf:"varint,3,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	// The default project of requests signed with the key.
-	Project       string `protobuf:"bytes,4,opt,name=project,proto3" json:"project,omitempty"`
+	Project string `protobuf:"bytes,4,opt,name=project,proto3" json:"project,omitempty"`
+	// The only service for which the key works, if it is limited to one.
+	Resource      string `protobuf:"bytes,5,opt,name=resource,proto3" json:"resource,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -92,13 +94,23 @@ func (x *AccessKey) GetProject() string {
 	return ""
 }
 
+func (x *AccessKey) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
 type CreateAccessKeyRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	// When it expires; 0 means never.
 	ExpiresUnixNanos int64 `protobuf:"varint,2,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	// Empty means none.
-	Project       string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
+	Project string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
+	// Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for this
+	// resource. With a project, it can spend only the funds of that project.
+	Resource      string `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -150,6 +162,13 @@ func (x *CreateAccessKeyRequest) GetExpiresUnixNanos() int64 {
 func (x *CreateAccessKeyRequest) GetProject() string {
 	if x != nil {
 		return x.Project
+	}
+	return ""
+}
+
+func (x *CreateAccessKeyRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
 	}
 	return ""
 }
@@ -1100,16 +1119,18 @@ var File_acquired_v1_identity_key_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_identity_key_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/v1/identity_key.proto\x12\vacquired.v1\"\x91\x01\n" +
+	"\x1eacquired/v1/identity_key.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xb3\x01\n" +
 	"\tAccessKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
 	"\x12created_unix_nanos\x18\x02 \x01(\x03R\x10createdUnixNanos\x12,\n" +
 	"\x12expires_unix_nanos\x18\x03 \x01(\x03R\x10expiresUnixNanos\x12\x18\n" +
-	"\aproject\x18\x04 \x01(\tR\aproject\"~\n" +
+	"\aproject\x18\x04 \x01(\tR\aproject\x12 \n" +
+	"\bresource\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\bresource\"\x9a\x01\n" +
 	"\x16CreateAccessKeyRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12,\n" +
 	"\x12expires_unix_nanos\x18\x02 \x01(\x03R\x10expiresUnixNanos\x12\x18\n" +
-	"\aproject\x18\x03 \x01(\tR\aproject\"\\\n" +
+	"\aproject\x18\x03 \x01(\tR\aproject\x12\x1a\n" +
+	"\bresource\x18\x04 \x01(\tR\bresource\"\\\n" +
 	"\x17CreateAccessKeyResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1b\n" +
@@ -1219,6 +1240,7 @@ func file_acquired_v1_identity_key_proto_init() {
 	if File_acquired_v1_identity_key_proto != nil {
 		return
 	}
+	file_acquired_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

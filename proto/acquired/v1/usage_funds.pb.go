@@ -1184,7 +1184,7 @@ type Recharge struct {
 	// "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have
 	// neither "credit" nor "refund-owed".
 	Kind string `protobuf:"bytes,8,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The month of the usage, such as "2027-01". For a correction it can be earlier than that of the file.
+	// The month of the usage, such as "2027-01". For a correction it can be earlier than the file's month.
 	UsageMonth string `protobuf:"bytes,9,opt,name=usage_month,json=usageMonth,proto3" json:"usage_month,omitempty"`
 	// The reason for a correction.
 	Reason string `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -1354,8 +1354,10 @@ type UsageReceiptRequest struct {
 	Resource string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
 	// A time in the month; 0 is now.
 	MonthUnixNanos int64 `protobuf:"varint,3,opt,name=month_unix_nanos,json=monthUnixNanos,proto3" json:"month_unix_nanos,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The id of a finished sale, in place of the other fields.
+	Id            string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UsageReceiptRequest) Reset() {
@@ -1407,6 +1409,13 @@ func (x *UsageReceiptRequest) GetMonthUnixNanos() int64 {
 		return x.MonthUnixNanos
 	}
 	return 0
+}
+
+func (x *UsageReceiptRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
 }
 
 type UsageReceiptResponse struct {
@@ -1575,11 +1584,12 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"file_month\x18\r \x01(\tB\x04\x80\xa6&\x01R\tfileMonth\x12!\n" +
 	"\tfirst_day\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\bfirstDay\x12\x1f\n" +
 	"\blast_day\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\alastDay\x12\x1c\n" +
-	"\x06person\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x06person\"u\n" +
+	"\x06person\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x06person\"\x85\x01\n" +
 	"\x13UsageReceiptRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12(\n" +
-	"\x10month_unix_nanos\x18\x03 \x01(\x03R\x0emonthUnixNanos\"J\n" +
+	"\x10month_unix_nanos\x18\x03 \x01(\x03R\x0emonthUnixNanos\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\tR\x02id\"J\n" +
 	"\x14UsageReceiptResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1c\n" +
 	"\tdocuments\x18\x02 \x03(\tR\tdocumentsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"

@@ -21,6 +21,8 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Usage_PutPlan_FullMethodName           = "/acquired.v1.Usage/PutPlan"
 	Usage_Submit_FullMethodName            = "/acquired.v1.Usage/Submit"
+	Usage_Reserve_FullMethodName           = "/acquired.v1.Usage/Reserve"
+	Usage_Finish_FullMethodName            = "/acquired.v1.Usage/Finish"
 	Usage_Retry_FullMethodName             = "/acquired.v1.Usage/Retry"
 	Usage_Discard_FullMethodName           = "/acquired.v1.Usage/Discard"
 	Usage_Settle_FullMethodName            = "/acquired.v1.Usage/Settle"
@@ -90,11 +92,20 @@ type UsageClient interface {
 	PutPlan(ctx context.Context, in *PutPlanRequest, opts ...grpc.CallOption) (*PutPlanResponse, error)
 	// Submit counts records, and returns a result for each. Requires Meter on each resource.
 	Submit(ctx context.Context, in *SubmitUsageRequest, opts ...grpc.CallOption) (*SubmitUsageResponse, error)
+	// Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
+	// project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
+	// `levels`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
+	// authorization. Requires Meter on the resource.
+	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error)
+	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
+	// above the maximum or after the expiry is counted too, and stays due on the project's bill.
+	// Requires Meter on the resource.
+	Finish(ctx context.Context, in *FinishRequest, opts ...grpc.CallOption) (*FinishResponse, error)
 	// Retry tries again to count failed records. Requires Admin on the resource.
 	Retry(ctx context.Context, in *RetryUsageRequest, opts ...grpc.CallOption) (*RetryUsageResponse, error)
 	// Discard deletes failed records. Requires Admin on the resource.
 	Discard(ctx context.Context, in *DiscardUsageRequest, opts ...grpc.CallOption) (*DiscardUsageResponse, error)
-	// Settle pays a project's bills now. Requires Admin on the project.
+	// Settle pays a project's bills now. Requires Admin on the project, and with refund_to on /project.
 	Settle(ctx context.Context, in *SettleUsageRequest, opts ...grpc.CallOption) (*SettleUsageResponse, error)
 	// SetTerms sets when months close and how long records are kept. Requires Admin on `/resource`.
 	SetTerms(ctx context.Context, in *SetUsageTermsRequest, opts ...grpc.CallOption) (*SetUsageTermsResponse, error)
@@ -143,7 +154,8 @@ type UsageClient interface {
 	// SetClass sets a project's class of customer. Requires Admin on /resource, and View on the project.
 	SetClass(ctx context.Context, in *SetClassRequest, opts ...grpc.CallOption) (*SetClassResponse, error)
 	// Receipt issues signed receipts for a month. Requires Read on the project or on the resource, and
-	// either Admin on the project or View on the accounts that they name.
+	// either Admin on the project or View on the accounts that they name. The receipt for a sale requires
+	// Meter on the resource or Admin on the project, unless the caller is its user.
 	Receipt(ctx context.Context, in *UsageReceiptRequest, opts ...grpc.CallOption) (*UsageReceiptResponse, error)
 	// PreviewReassign returns what Reassign would change, and requires the same permissions.
 	PreviewReassign(ctx context.Context, in *ReassignRequest, opts ...grpc.CallOption) (*ReassignResponse, error)
@@ -243,6 +255,26 @@ func (c *usageClient) Submit(ctx context.Context, in *SubmitUsageRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SubmitUsageResponse)
 	err := c.cc.Invoke(ctx, Usage_Submit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReserveResponse)
+	err := c.cc.Invoke(ctx, Usage_Reserve_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Finish(ctx context.Context, in *FinishRequest, opts ...grpc.CallOption) (*FinishResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FinishResponse)
+	err := c.cc.Invoke(ctx, Usage_Finish_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -775,11 +807,20 @@ type UsageServer interface {
 	PutPlan(context.Context, *PutPlanRequest) (*PutPlanResponse, error)
 	// Submit counts records, and returns a result for each. Requires Meter on each resource.
 	Submit(context.Context, *SubmitUsageRequest) (*SubmitUsageResponse, error)
+	// Reserve starts a sale: it authenticates a service's user, and reserves the maximum cost from the
+	// project's funds. A refusal does not use up the id. Its detail `reason` is `membership`, `action`,
+	// `levels`, `cap`, `budget`, `frozen` or `funds`, or else `credential` or `read_only` for the user's
+	// authorization. Requires Meter on the resource.
+	Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error)
+	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
+	// above the maximum or after the expiry is counted too, and stays due on the project's bill.
+	// Requires Meter on the resource.
+	Finish(context.Context, *FinishRequest) (*FinishResponse, error)
 	// Retry tries again to count failed records. Requires Admin on the resource.
 	Retry(context.Context, *RetryUsageRequest) (*RetryUsageResponse, error)
 	// Discard deletes failed records. Requires Admin on the resource.
 	Discard(context.Context, *DiscardUsageRequest) (*DiscardUsageResponse, error)
-	// Settle pays a project's bills now. Requires Admin on the project.
+	// Settle pays a project's bills now. Requires Admin on the project, and with refund_to on /project.
 	Settle(context.Context, *SettleUsageRequest) (*SettleUsageResponse, error)
 	// SetTerms sets when months close and how long records are kept. Requires Admin on `/resource`.
 	SetTerms(context.Context, *SetUsageTermsRequest) (*SetUsageTermsResponse, error)
@@ -828,7 +869,8 @@ type UsageServer interface {
 	// SetClass sets a project's class of customer. Requires Admin on /resource, and View on the project.
 	SetClass(context.Context, *SetClassRequest) (*SetClassResponse, error)
 	// Receipt issues signed receipts for a month. Requires Read on the project or on the resource, and
-	// either Admin on the project or View on the accounts that they name.
+	// either Admin on the project or View on the accounts that they name. The receipt for a sale requires
+	// Meter on the resource or Admin on the project, unless the caller is its user.
 	Receipt(context.Context, *UsageReceiptRequest) (*UsageReceiptResponse, error)
 	// PreviewReassign returns what Reassign would change, and requires the same permissions.
 	PreviewReassign(context.Context, *ReassignRequest) (*ReassignResponse, error)
@@ -919,6 +961,12 @@ func (UnimplementedUsageServer) PutPlan(context.Context, *PutPlanRequest) (*PutP
 }
 func (UnimplementedUsageServer) Submit(context.Context, *SubmitUsageRequest) (*SubmitUsageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Submit not implemented")
+}
+func (UnimplementedUsageServer) Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Reserve not implemented")
+}
+func (UnimplementedUsageServer) Finish(context.Context, *FinishRequest) (*FinishResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Finish not implemented")
 }
 func (UnimplementedUsageServer) Retry(context.Context, *RetryUsageRequest) (*RetryUsageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Retry not implemented")
@@ -1126,6 +1174,42 @@ func _Usage_Submit_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(UsageServer).Submit(ctx, req.(*SubmitUsageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Reserve_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReserveRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Reserve(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Reserve_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Reserve(ctx, req.(*ReserveRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Finish_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FinishRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Finish(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Finish_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Finish(ctx, req.(*FinishRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -2062,6 +2146,14 @@ var Usage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Submit",
 			Handler:    _Usage_Submit_Handler,
+		},
+		{
+			MethodName: "Reserve",
+			Handler:    _Usage_Reserve_Handler,
+		},
+		{
+			MethodName: "Finish",
+			Handler:    _Usage_Finish_Handler,
 		},
 		{
 			MethodName: "Retry",
