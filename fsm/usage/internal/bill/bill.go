@@ -32,6 +32,8 @@ type Bill struct {
 	WriteOffReason     string
 	// Warned says that the manager was told that the bill cannot be paid.
 	Warned bool
+	// summedSteps says how many of the last Steps are in the daily payments. Those before format 5 are not.
+	summedSteps uint64
 }
 
 // Fields is its [kv.Layout].
@@ -39,15 +41,19 @@ func (b *Bill) Fields(f kv.Fields) kv.Fields {
 	f = f.With(b.Key.Fields).Path(&b.ProjectPath, &b.ResourcePath).Int(&b.Next).With(b.Payer.Fields).Path(&b.Of)
 	f = kv.List(f, &b.Moved, project.MaxPaying, func(a *money.Amount, f kv.Fields) kv.Fields { return f.Amount(a) })
 	f = f.Uint(&b.Steps)
-	if f.End(len(b.Payments) == 0 && schema.OrZero(b.Credit).Sign() == 0 && schema.OrZero(b.WrittenOff).Sign() == 0 && !b.Warned) {
+	if f.End(len(b.Payments) == 0 && schema.OrZero(b.Credit).Sign() == 0 && schema.OrZero(b.WrittenOff).Sign() == 0 && !b.Warned && b.summedSteps == 0) {
 		return f
 	}
 	f = kv.List(f, &b.Payments, schema.MaxPayments, (*PaymentFormat3).fields)
 	f = schema.BigField(&b.WrittenOff, schema.BigField(&b.Credit, f)).Text(&b.WriteOffReason)
-	if f.End(!b.Warned) {
+	if f.End(!b.Warned && b.summedSteps == 0) {
 		return f
 	}
-	return f.Bool(&b.Warned)
+	f = f.Bool(&b.Warned)
+	if f.End(b.summedSteps == 0) {
+		return f
+	}
+	return f.Uint(&b.summedSteps)
 }
 
 // Table has the bills, ordered by project and month.

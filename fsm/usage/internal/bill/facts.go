@@ -9,5 +9,5 @@ import (
 var (
 	_ = facts.Ignore(facts.Traffic, Records)
 	_ = facts.Ignore(facts.Derived, AllSeries, Totals, Points, Lines, ImportedMonths, SettlementQueue, Repricings)
-	_ = facts.Ignore(schema.ChargesReason, Table, Splits, splitParts, Corrections, Adjustments, waivers, writeOffChanges)
+	_ = facts.Ignore(schema.ChargesReason, Table, dailyMovements, Splits, splitParts, Corrections, Adjustments, waivers, writeOffChanges)
 )

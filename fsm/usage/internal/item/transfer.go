@@ -100,7 +100,7 @@ func (s *settlement) collect(i int, amount *big.Int) {
 		rest = schema.MinAmount(rest, funds.AmountsOf(s.tx, a.Account, s.tx.Time).Reservable)
 	}
 	if !rest.IsZero() {
-		moved := funds.TransferUpTo(s.tx, s.nextStep(), s.Row.Purpose(false), from.Paying, revenue, rest)
+		moved := funds.TransferUpTo(s.tx, s.Row.NextStep(), s.Row.Purpose(false), from.Paying, revenue, rest)
 		m.transferred = schema.Add(m.transferred, moved.Big())
 		s.countStep(m)
 	}
@@ -110,7 +110,7 @@ func (s *settlement) collect(i int, amount *big.Int) {
 func (s *settlement) capture(held fill.Hold, amount *big.Int) bool {
 	from, m := s.in.accounts[held.Account], &s.moves[held.Account]
 	part := schema.ClampToAmount(amount)
-	if err := ledger.CaptureDelivered(s.tx, s.nextStep(), held.Name, s.Row.Purpose(false), part); err != nil {
+	if err := ledger.CaptureDelivered(s.tx, s.Row.NextStep(), held.Name, s.Row.Purpose(false), part); err != nil {
 		return false
 	}
 	s.countStep(m)
@@ -126,12 +126,9 @@ func (s *settlement) capture(held fill.Hold, amount *big.Int) bool {
 	return true
 }
 
-// nextStep returns the id of the bill's next step in the ledger. Statements find the steps by their numbers.
-func (s *settlement) nextStep() string { return s.Row.StepName(s.Row.Steps + 1) }
-
 func (s *settlement) countStep(m *move) {
-	if step := s.nextStep(); ledger.HasStep(s.tx, step) { // the hourly attempts of an empty account make none
-		s.Row.Steps++
+	if step := s.Row.NextStep(); ledger.HasStep(s.tx, step) { // the hourly attempts of an empty account make none
+		s.Row.CountStep(s.tx, s.Versions)
 		m.lastStep = step
 	}
 }
@@ -146,7 +143,7 @@ func (s *settlement) payRefunds() (refusal error) {
 		a, m := s.in.accounts[i], &s.moves[i]
 		amount := s.released[a.Paying]
 		revenue, _ := s.Versions.PaidTo(a.asset)
-		to, err := funds.Refund(s.tx, s.cause, s.nextStep(), s.Row.Purpose(true), revenue, a.Paying, schema.ClampToAmount(amount))
+		to, err := funds.Refund(s.tx, s.cause, s.Row.NextStep(), s.Row.Purpose(true), revenue, a.Paying, schema.ClampToAmount(amount))
 		if err == nil {
 			s.countStep(m)
 			m.refunded, m.refundedTo = amount, to

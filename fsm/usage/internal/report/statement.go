@@ -21,8 +21,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// Statement returns what a project was charged and paid in some months. Charges come from its bills and
-// payments from the ledger's journal.
+// Statement returns what a project was charged and paid in some months.
 var Statement = command.DefineQuery(&schema.Commands, "usage.statement", maySeeStatement, statementOf)
 
 // maxStatementLines bounds the lines and subtotals of a statement together.
@@ -239,22 +238,18 @@ func (s *statement) addWaivers(b *bill.Bill, l statementLine) {
 	}
 }
 
-// addPayments adds the ledger entries of a bill.
+// addPayments adds what a bill has moved in the ledger.
 func (s *statement) addPayments(b *bill.Bill, l statementLine) {
-	versions := plan.VersionsOf(s.v, b.Key.Resource, b.Key.Plan)
-	for step := uint64(1); step <= b.Steps; step++ {
-		for _, p := range ledger.PaymentsOf(s.v, b.StepName(step)) {
-			if p.Time >= s.end {
-				return
-			}
-			l.kind, l.day = kindPayment, schema.DayName(p.Time)
-			account, amount := p.Debit, schema.Sub(nil, p.Amount.Big())
-			if bill.IsRefund(versions, p) {
-				l.kind, account, amount = kindRefund, p.Credit, p.Amount.Big()
-			}
-			l.account = s.told.Of(account)
-			s.addAt(p.Time, p.Asset, l, amount)
+	for m := range b.Movements(s.v) {
+		if m.Day >= s.end {
+			return
 		}
+		l.kind, l.day, l.account = kindPayment, schema.DayName(m.Day), s.told.Of(m.Payer.Path)
+		amount := schema.Sub(nil, m.Amount.Big())
+		if m.IsRefund {
+			l.kind, amount = kindRefund, m.Amount.Big()
+		}
+		s.addAt(m.Day, m.Asset, l, amount)
 	}
 }
 

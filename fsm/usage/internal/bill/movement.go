@@ -1,0 +1,117 @@
+package bill
+
+import (
+	"iter"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Movement is money that a bill has moved in the ledger: a payment, a refund, or the total of a day.
+type Movement struct {
+	// Day is the start of the day on which the money moved.
+	Day   int64
+	Payer project.Paying
+	Payee command.ID
+	Asset string
+	// IsRefund says that the amount went from the payee back to the payer.
+	IsRefund bool
+	Amount   money.Amount
+}
+
+func (m *Movement) fields(f kv.Fields) kv.Fields {
+	return f.Int(&m.Day).With(m.Payer.Fields, m.Payee.Fields).Text(&m.Asset).Bool(&m.IsRefund).Amount(&m.Amount)
+}
+
+func movementOf(versions plan.Versions, p ledger.Payment) Movement {
+	m := Movement{Day: startOfDay(p.Time), Asset: p.Asset, IsRefund: IsRefund(versions, p), Amount: p.Amount}
+	if m.IsRefund {
+		m.Payer, m.Payee = project.Paying{ID: p.CreditID, Path: p.Credit}, p.DebitID
+	} else {
+		m.Payer, m.Payee = project.Paying{ID: p.DebitID, Path: p.Debit}, p.CreditID
+	}
+	return m
+}
+
+func startOfDay(at int64) int64 { return at - at%calendar.Day }
+
+// dayOfBill has the totals of one day, so that statements and receipts need not read a million sales.
+type dayOfBill struct {
+	key    dayKey
+	totals []Movement
+}
+
+func (d *dayOfBill) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.With(d.key.bill.Fields).Int(&d.key.day), &d.totals, schema.MaxStored, (*Movement).fields)
+}
+
+func (d *dayOfBill) add(m Movement) {
+	d.totals = slices.Clone(d.totals) // the stored row shares them
+	for i, total := range d.totals {
+		sum, fits := total.Amount.Add(m.Amount)
+		if fits && total.Payer == m.Payer && total.Payee == m.Payee && total.IsRefund == m.IsRefund {
+			d.totals[i].Amount = sum
+			return
+		}
+	}
+	d.totals = append(d.totals, m)
+}
+
+type dayKey struct {
+	bill schema.BillKey
+	day  int64
+}
+
+// AppendKey implements kv.Key.
+func (k dayKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(k.bill.AppendKey(b), uint64(k.day))
+}
+
+var dailyMovements = kv.NewTable(&schema.Tables, "usage/daily_movement", (*dayOfBill).fields, func(d dayOfBill) dayKey { return d.key }, 0)
+
+// NextStep returns the ledger id for the bill's next payment or refund.
+func (b *Bill) NextStep() string { return b.StepName(b.Steps + 1) }
+
+// CountStep records that the NextStep has been made. The caller stores the bill.
+func (b *Bill) CountStep(tx *command.Tx, versions plan.Versions) {
+	key := dayKey{b.Key, startOfDay(tx.Time)}
+	today, _ := dailyMovements.Get(tx, key)
+	today.key = key
+	for _, p := range ledger.PaymentsOf(tx, b.NextStep()) {
+		today.add(movementOf(versions, p))
+	}
+	dailyMovements.Put(tx.Tx, today)
+	b.Steps++
+	b.summedSteps++
+}
+
+// Movements returns the bill's payments and refunds, oldest first.
+func (b *Bill) Movements(r kv.Reader) iter.Seq[Movement] {
+	return func(yield func(Movement) bool) {
+		versions := plan.VersionsOf(r, b.Key.Resource, b.Key.Plan)
+		for step := range b.Steps - b.summedSteps {
+			for _, p := range ledger.PaymentsOf(r, b.StepName(step+1)) {
+				if !yield(movementOf(versions, p)) {
+					return
+				}
+			}
+		}
+		if b.summedSteps == 0 {
+			return
+		}
+		for day := range dailyMovements.Between(r, dayKey{bill: b.Key}, dayKey{b.Key, schema.MaxTime}) {
+			for _, total := range day.totals {
+				if !yield(total) {
+					return
+				}
+			}
+		}
+	}
+}
