@@ -2,26 +2,12 @@ package fsm
 
 import (
 	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/internal/logged"
 	statev1 "acquired/proto/acquired/state/v1"
 )
 
-// CallerOf reads a caller from the log. Its paths were checked before they were
-// written.
-func CallerOf(c *statev1.Caller) command.Caller {
-	caller := command.Caller{
-		Principal: path.Path(c.GetPrincipal()), Operator: c.GetOperator(), Method: c.GetMethod(),
-		Issued: c.GetIssuedUnixNanos(), Expires: c.GetExpiresUnixNanos(),
-		Born: c.GetBorn(), Epoch: c.GetEpoch(), Session: c.GetSession(), Key: c.GetKey(), Origin: c.GetOrigin(),
-		Issuer: c.GetIssuer(), IssuerIndex: c.GetIssuerIndex(), Scopes: c.GetScopes(),
-	}
-	for _, a := range c.GetActors() {
-		caller.Actors = append(caller.Actors, command.Actor{
-			Principal: path.Path(a.Principal), Born: a.Born, Epoch: a.Epoch, Session: a.Session, Key: a.Key,
-		})
-	}
-	return caller
-}
+// CallerOf reads a caller from the log.
+func CallerOf(c *statev1.Caller) command.Caller { return logged.Caller(c) }
 
 // EncodeCaller is the inverse of CallerOf.
 func EncodeCaller(caller *command.Caller) *statev1.Caller {

@@ -38,6 +38,14 @@ func (n *Names) Known(p path.Path) bool {
 	return known
 }
 
+// With adds paths that the reader already knows, and returns n.
+func (n *Names) With(known []path.Path) *Names {
+	for _, p := range known {
+		n.known[p] = true
+	}
+	return n
+}
+
 // Of gives the name, or the path that stands for it.
 func (n *Names) Of(p path.Path) string {
 	if p == "" || n.Known(p) {

@@ -150,6 +150,8 @@ type Tx struct {
 	// any but a Routine one, from format 4. ChangesFrom is what Changes returned when it began.
 	Configuring bool
 	ChangesFrom int
+	// Disclosed are the paths that the command's refusal may name even if the caller may not View them.
+	Disclosed []path.Path
 
 	note *Note
 }

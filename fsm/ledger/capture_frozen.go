@@ -13,11 +13,20 @@ import (
 // CaptureDelivered pays an amount of a domain's hold in a step with the given id, and keeps the rest
 // reserved. It works on a frozen account too: the payee has already delivered on the hold.
 func CaptureDelivered(tx *command.Tx, step, name, description string, amount money.Amount) error {
-	h, ok := findHold(tx, name)
+	return captureDelivered(tx, &pb.CaptureHold{Id: step, Hold: name, Description: fitDescription(description)}, amount)
+}
+
+// CaptureDeliveredFinal is CaptureDelivered that releases the rest.
+func CaptureDeliveredFinal(tx *command.Tx, step, name, description string, amount money.Amount) error {
+	return captureDelivered(tx, &pb.CaptureHold{Id: step, Hold: name, Description: fitDescription(description), Final: true}, amount)
+}
+
+func captureDelivered(tx *command.Tx, body *pb.CaptureHold, amount money.Amount) error {
+	h, ok := findHold(tx, body.Hold)
 	if !ok {
-		return noHold(name)
+		return noHold(body.Hold)
 	}
-	body := &pb.CaptureHold{Id: step, Hold: name, Amount: amount.Format(mustAsset(tx, h.asset).scale), Description: fitDescription(description)}
+	body.Amount = amount.Format(mustAsset(tx, h.asset).scale)
 	return escrowAs(tx, body, "", true)
 }
 

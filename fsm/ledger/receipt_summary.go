@@ -97,7 +97,22 @@ func (a *assetSummary) issue(tx *command.Tx, prefix, asset, description string) 
 	if n := len(a.payers.accounts) + len(a.payees.accounts); n > maxSummaryAccounts {
 		return "", fault.Exhausted.New("the receipt would name %d accounts: the limit is %d", n, maxSummaryAccounts)
 	}
-	body := a.terms(tx, asset, description)
+	return issueOnce(tx, prefix, a.terms(tx, asset, description))
+}
+
+// ReceiptLine is a line of a receipt. Its value must be printable ASCII, and must not name an account.
+type ReceiptLine struct{ Key, Value string }
+
+// IssueReceipt is [Summary.Issue] for one receipt with the given lines.
+func IssueReceipt(tx *command.Tx, prefix string, lines []ReceiptLine) (id string, err error) {
+	body := new(terms)
+	for _, line := range lines {
+		body.line(line.Key, line.Value)
+	}
+	return issueOnce(tx, prefix, body)
+}
+
+func issueOnce(tx *command.Tx, prefix string, body *terms) (id string, err error) {
 	o := &operation{book: openBook(tx, 0)}
 	id = summaryID(prefix, body, 0)
 	earlier, exists := findDocument(tx, id)

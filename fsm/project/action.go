@@ -62,6 +62,14 @@ func (p *Person) May(r kv.Reader, name string, owner path.Path) bool {
 	return ok && len(a.guards) > 0
 }
 
+// HasActions reports whether a table of actions has been loaded for a service.
+func HasActions(r kv.Reader, service string) bool {
+	for a := range actions.From(r, kv.StringKey(service+"/")) {
+		return strings.HasPrefix(a.name, service+"/")
+	}
+	return false
+}
+
 func (p *Person) is(name string, owner path.Path) bool {
 	switch name {
 	case nameAll:
@@ -221,7 +229,7 @@ func may(v *command.Reading, req *pb.MayRequest) (*pb.MayResponse, error) {
 func askedAbout(v *command.Reading, req *pb.MayRequest, project path.Path) (Person, error) {
 	needs := []command.Need{{Operation: command.View, Path: project}}
 	if req.Principal == "" || req.Principal == string(v.Caller.Principal) {
-		return callerIn(v, &v.Caller, project, v.Time), acl.Allow(v, &v.Caller, v.Time, needs)
+		return CallerIn(v, &v.Caller, project, v.Time), acl.Allow(v, &v.Caller, v.Time, needs)
 	}
 	principal, err := identity.ParsePrincipal(req.Principal)
 	if err != nil {

@@ -83,8 +83,8 @@ func PersonIn(r kv.Reader, principal, project path.Path, now int64) Person {
 	return personWith(principal, project, identity.HeldRoles(r, principal, now))
 }
 
-// callerIn gives the caller, with the roles that the scopes of its token give.
-func callerIn(r kv.Reader, caller *command.Caller, project path.Path, now int64) Person {
+// CallerIn gives the caller, with the roles that the scopes of its token give.
+func CallerIn(r kv.Reader, caller *command.Caller, project path.Path, now int64) Person {
 	one := personWith(caller.Principal, project, identity.CallerRoles(r, caller, now))
 	one.superuser = one.superuser || caller.Operator
 	return one
@@ -131,7 +131,7 @@ func rolesOf(v *command.Reading, req *pb.RolesOfRequest) (*pb.RolesOfResponse, e
 	if _, err := find(v, p); err != nil {
 		return nil, err
 	}
-	one := callerIn(v, &v.Caller, p, v.Time)
+	one := CallerIn(v, &v.Caller, p, v.Time)
 	if req.Principal != "" {
 		principal, err := identity.ParsePrincipal(req.Principal)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/report"
+	"acquired/fsm/usage/internal/sale"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 	"acquired/fsm/usage/internal/slurm"
@@ -150,4 +151,12 @@ var (
 	Statement = report.Statement
 	// Recharges lists which accounts paid for the usage of a month, whenever they paid.
 	Recharges = report.Recharges
+)
+
+// Sales of outside services.
+var (
+	// Reserve admits a user and holds the maximum cost of a sale.
+	Reserve = sale.Reserve
+	// Finish charges for what a sale used, and releases the rest of its reservation.
+	Finish = sale.Finish
 )

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/sale"
 	"acquired/fsm/usage/internal/settle"
 )
 
@@ -30,6 +31,9 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	if d, found := funds.FirstAllocationDue(r); found && (!ok || d.When < nanos) {
 		nanos, ok = d.When, true
 	}
+	if at, found := sale.Due(r); found && (!ok || at < nanos) {
+		nanos, ok = at, true
+	}
 	if at, found := filesDue(r, now); found && (!ok || at < nanos) {
 		nanos, ok = at, true
 	}
@@ -44,10 +48,11 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	return nanos, ok
 }
 
-// Expire settles bills, ends allocations, continues a price correction and deletes old records.
+// Expire settles bills, ends sales and allocations, continues a price correction and deletes old records.
 // Callers need not wait for that, so all is true:
 // what is more than an entry bears is done with the next.
 func Expire(tx *command.Tx) (all bool) {
+	sale.Expire(tx)
 	isConverted := convert.Continue(tx)
 	if tx.Format >= 4 { // a renewal must be there before a bill looks for its funds
 		admin.ExpireAllocations(tx)

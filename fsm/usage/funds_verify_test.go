@@ -13,7 +13,7 @@ import (
 func TestVerifyFindsErrorsInFunds(t *testing.T) {
 	t.Parallel()
 	for mistake, want := range map[string]string{
-		"orphaned hold":             "hold tab#1.1 reserves 0.01 USD, and belongs to no job, allowance or drive",
+		"orphaned hold":             "hold tab#1.1 reserves 0.01 USD, and belongs to no job, sale, allowance or drive",
 		"released hold":             "reserves 29.99 USD, and its owner counts 30.00",
 		"miscounted budget":         "the budget of /project/physics for 2026-03 counts 49.99 USD, and its payments and holds have 50.00",
 		"wrong account in a budget": "for an account whose payments",

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/sale"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 	"acquired/fsm/usage/internal/slurm"
@@ -36,6 +37,9 @@ func startBilling(tx *command.Tx) {
 
 func checkRemove(tx *command.Tx, p path.Path) error {
 	if err := slurm.CheckNoJobsRun(tx, p); err != nil {
+		return err
+	}
+	if err := sale.CheckRemove(tx, p); err != nil {
 		return err
 	}
 	switch {
@@ -130,6 +134,7 @@ func hasLines(r kv.Reader, of tree.Ref) bool {
 
 // listHolds implements the hook Holds.
 func listHolds(r kv.Reader, add func(command.Hold)) {
+	sale.ListHolds(r, add)
 	for a := range funds.Allowances.All(r) {
 		for _, h := range a.Reservation.Holds() {
 			add(h)

@@ -83,7 +83,7 @@ func (f *fundsVerifier) compareHolds() {
 	}
 	for h := range ledger.OpenDomainHolds(f.v) {
 		if !owned[h.Name] {
-			f.addFinding("hold %s reserves %s %s, and belongs to no job, allowance or drive", h.Name, h.Remaining.Format(ledger.ScaleOf(f.v, h.Asset)), h.Asset)
+			f.addFinding("hold %s reserves %s %s, and belongs to no job, sale, allowance or drive", h.Name, h.Remaining.Format(ledger.ScaleOf(f.v, h.Asset)), h.Asset)
 		}
 	}
 }

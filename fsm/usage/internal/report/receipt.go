@@ -15,17 +15,20 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
-	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/sale"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-// Receipt issues receipts for all that a project paid for a resource in a month, less refunds.
+// Receipt issues receipts for all that a project paid for a resource in a month, less refunds, or for one sale.
 var Receipt = command.Since(4, command.Routine(command.Define(&schema.Commands, "usage.receipt", mayHaveReceipt, issueReceipts)))
 
 // mayHaveReceipt leaves the check to the body, because either of two permissions is enough.
 func mayHaveReceipt(_ kv.Reader, req *pb.UsageReceiptRequest) ([]command.Need, error) {
+	if req.Id != "" {
+		return sale.MayHaveReceipt(req)
+	}
 	_, badProject := schema.ParseProject(req.Project)
 	_, badResource := schema.ParseResource(req.Resource)
 	if err := cmp.Or(badProject, badResource, schema.CheckMonth(req.MonthUnixNanos)); err != nil {
@@ -35,6 +38,9 @@ func mayHaveReceipt(_ kv.Reader, req *pb.UsageReceiptRequest) ([]command.Need, e
 }
 
 func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceiptResponse, error) {
+	if req.Id != "" {
+		return sale.IssueReceipt(tx, req.Id)
+	}
 	in, _ := meter.ParseScope(req.Project, req.Resource)
 	err := acl.Any(tx, &tx.Caller, tx.Time, command.Need{Operation: command.Read, Path: in.Project}, command.Need{Operation: command.Read, Path: in.Resource})
 	if err == nil && tx.Caller.Operator {
@@ -75,14 +81,11 @@ func mayLearnAccounts(tx *command.Tx, project path.Path, accounts []path.Path) e
 
 func summarizeBills(r kv.Reader, summary *ledger.Summary, of, resource uint64, month int64) {
 	for _, b := range bill.InMonth(r, of, resource, "", month) {
-		versions := plan.VersionsOf(r, resource, b.Key.Plan)
-		for step := uint64(1); step <= b.Steps; step++ {
-			for _, p := range ledger.PaymentsOf(r, b.StepName(step)) {
-				if bill.IsRefund(versions, p) {
-					summary.AddRefund(p.CreditID, p.DebitID, p.Asset, p.Amount)
-				} else {
-					summary.AddPayment(p.DebitID, p.CreditID, p.Asset, p.Amount)
-				}
+		for m := range b.Movements(r) {
+			if m.IsRefund {
+				summary.AddRefund(m.Payer.ID, m.Payee, m.Asset, m.Amount)
+			} else {
+				summary.AddPayment(m.Payer.ID, m.Payee, m.Asset, m.Amount)
 			}
 		}
 	}

@@ -1,0 +1,69 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Prepay pays up to an amount for the item of a record from a reservation, and releases the rest. Unlike a
+// settlement it reads no other item. So it pays only what the item is sure to cost, and leaves an odd minor
+// unit to the next settlement.
+func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Record, from *funds.Reservation, most *big.Int) money.Amount {
+	h := HeaderOf(tx, row.Key)
+	it, _ := items.Get(tx, h.KeyOf(r))
+	own := &h.Funds[it.Funds]
+	cost := bill.CostOf(tx, versions, row.Key.Project, it.UsageMonth(), own.Tariff, it.Quantities)
+	due := it.Uncovered(schema.Sub(&cost.Least, it.Carried))
+
+	sourcesBefore := len(h.Sources)
+	paid := from.PayBill(tx, row.Key.Month, schema.ClampToAmount(schema.Min(most, due)), func(hold *funds.Hold, part money.Amount) bool {
+		source, isValid := own.sourceOf(tx, hold)
+		step := row.NextStep()
+		if !isValid || ledger.CaptureDeliveredFinal(tx, step, hold.Name, row.Purpose(false), part) != nil {
+			return false
+		}
+		row.CountStep(tx, versions)
+
+		payment := it.PaymentBy(h.AddSource(source), len(source.Accounts))
+		account := slices.Index(source.Accounts, hold.Account)
+		payment.Paid[account] = schema.Add(payment.Paid[account], part.Big())
+		it.SetPayment(payment)
+
+		var routine *posting.Cause
+		routine.Post(tx, posting.Posting{
+			Kind: posting.Payment, UsageMonth: it.UsageMonth(), Project: tree.Ref{Path: row.ProjectPath, Born: row.Key.Project},
+			Resource: row.ResourcePath, Account: hold.Account, Asset: own.Asset, Amount: part.Big(), Step: step,
+		})
+		return true
+	})
+	if paid.IsZero() {
+		return paid
+	}
+	items.Put(tx.Tx, it)
+	bill.Table.Put(tx.Tx, *row)
+	if len(h.Sources) > sourcesBefore {
+		headers.Put(tx.Tx, h)
+	}
+	return paid
+}
+
+// sourceOf returns the allocation or payer of a hold. It is not among the funds if their dates have been
+// changed since the money was reserved.
+func (own *Funds) sourceOf(r kv.Reader, hold *funds.Hold) (source Source, ok bool) {
+	if hold.Budget.Payer != "" {
+		return own.Payer(), hold.Budget.Payer == own.Of.Path && slices.Contains(own.Accounts, hold.Account)
+	}
+	a, _ := funds.AllocationOfAccount(r, hold.Account.ID)
+	return AllocationSource(&a), slices.Contains(own.Allocations, a.ID)
+}

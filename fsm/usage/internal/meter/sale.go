@@ -1,0 +1,112 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// Quote is the price of a record that has not been counted, with the funds that would pay for it.
+type Quote struct {
+	Funds funds.Funds
+	*bill.Cost
+}
+
+// Quote prices the record of a sale. It refuses one that could not be counted, or whose price would depend
+// on other records.
+func (batch *Batch) Quote(s *SubmittedRecord, of schema.ProjectPlanKey) (*Quote, error) {
+	versions := batch.Versions(of.Resource, s.Plan)
+	version := versions.At(s.End)
+	if version == nil {
+		return nil, fault.NotFound.New("%s has no plan %s at %s: set one with acquired price set",
+			s.Resource, fault.Quote(s.Plan), calendar.Format(s.End)).With("plan", s.Plan)
+	}
+	kv.MeterOf(batch.tx).Charge(version.WorkOfQuantities())
+	quantities, err := s.sumsIn(version)
+	if err != nil {
+		return nil, err
+	}
+	timeline := batch.timelineOf(&bill.Series{
+		SeriesNames: bill.SeriesNames{Project: of.Project, Resource: of.Resource, Plan: s.Plan},
+		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
+	})
+	valid := timeline.At(s.End)
+	if valid.Asset != "" && !version.HasPrice(valid.Asset) {
+		return nil, fault.Insufficient.New("%s pays in %s, and plan %s of %s has no price in that asset", s.Project, valid.Asset, s.Plan, s.Resource).
+			With("reason", "funds").With("project", string(s.Project))
+	}
+	payee, _ := versions.PaidTo(valid.Asset)
+	valid.Payee = payee.Path
+	month, _ := calendar.Month(s.End)
+	tariff := plan.Tariff{Asset: valid.Asset, Class: valid.Class}
+	return &Quote{valid, bill.CostOf(batch.tx, versions, of.Project, month, tariff, quantities)}, nil
+}
+
+// sumsIn returns the record's quantity of each metric.
+func (s *SubmittedRecord) sumsIn(version *plan.Version) ([]bill.LineQuantity, error) {
+	var known []string
+	for _, m := range version.Metrics {
+		if m.Function != plan.Sum {
+			return nil, fault.Invalid.New("plan %s of %s cannot price a sale: its metric %s is not a sum", s.Plan, s.Resource, m.Name)
+		}
+		for _, term := range m.Terms {
+			known = append(known, term.Measures...)
+		}
+	}
+	for _, m := range s.Measures {
+		if len(known) > 0 && !slices.Contains(known, m.Name) {
+			slices.Sort(known)
+			return nil, fault.Invalid.New("plan %s of %s has no measure %s: it has %s", s.Plan, s.Resource, m.Name, strings.Join(slices.Compact(known), ", "))
+		}
+		if strings.HasPrefix(m.Quantity, "-") {
+			return nil, fault.Invalid.New("measure %s is %s: a sale cannot have a negative quantity", m.Name, m.Quantity)
+		}
+	}
+	measures, ok := s.ScaledMeasures(version.Digits)
+	if !ok {
+		return nil, fault.Invalid.New("plan %s of %s allows at most %d decimal places in a quantity", s.Plan, s.Resource, version.Digits)
+	}
+	var sums []bill.LineQuantity
+	for i, quantity := range version.Quantities(measures) {
+		m := &version.Metrics[i]
+		if quantity.BitLen() > maxBits {
+			return nil, fault.Invalid.New("the quantity of %s is too large: it must be below 2^%d", m.Name, maxBits)
+		}
+		sums = append(sums, bill.LineQuantity{LineID: bill.LineID{Metric: m.Name, Revision: m.Revision}, Quantity: quantity})
+	}
+	return sums, nil
+}
+
+// CountSale counts the record of a sale for a person, pays up to an amount for it from a reservation, and
+// releases the rest. If it returns an error, the command must be refused.
+func (batch *Batch) CountSale(s *SubmittedRecord, key bill.SeenKey, person tree.Ref, from *funds.Reservation, most *big.Int) (paid money.Amount, err error) {
+	batch.attribution.assign(key, person)
+	if person.Find(batch.tx) == nil { // the cap of a namesake must not count it
+		batch.persons[key] = person
+	}
+	reason := outcomeDuplicate
+	if _, taken := bill.RecordsSeen.Find(batch.tx, key); !taken {
+		reason = batch.count(s, key, CountOptions{IntoOpen: true})
+	}
+	if reason != "" {
+		return paid, fault.Conflict.New("the usage of sale %s cannot be counted: %s", s.ID, reason)
+	}
+	if len(batch.Bills) == 0 || from.Held().IsZero() {
+		from.Release(batch.tx)
+		return paid, nil
+	}
+	row, _ := bill.Table.Get(batch.tx, batch.Bills[0])
+	record, _ := bill.RecordsSeen.Find(batch.tx, key)
+	return item.Prepay(batch.tx, &row, batch.Versions(key.Resource, s.Plan), &record, from, most), nil
+}

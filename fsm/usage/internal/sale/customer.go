@@ -1,0 +1,63 @@
+package sale
+
+import (
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/logged"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// customerOf returns the user and the project of an order, if the user may spend its funds on the resource.
+// A repeated order is checked again, because the service will do the work again.
+func customerOf(tx *command.Tx, req *statev1.ReserveSale, resource *tree.Node) (*funds.Admission, error) {
+	user := logged.Caller(req.User)
+	person := tree.Find(tx, user.Principal)
+	if !identity.IsPrincipal(person) || identity.Standing(tx, &user, tx.Time) != nil {
+		return nil, fault.Denied.New("the user's credential has expired or was revoked").With("reason", "credential")
+	}
+	of, err := parseProject(req.Project)
+	if err != nil {
+		return nil, err
+	}
+	tx.Disclosed = []path.Path{user.Principal, of} // the user has told the service both
+	customer := &funds.Admission{
+		Project: tree.RefTo(tx, of), Person: tree.Ref{Path: person.Path, Born: person.Born}, Resource: resource.Path,
+		Standing: project.CallerIn(tx, &user, of, tx.Time),
+	}
+	if err := customer.CheckAccess(tx); err != nil {
+		return nil, err
+	}
+	if req.Action != "" && !mayDo(tx, customer, req.Action) {
+		return nil, fault.Denied.New("%s may not do %s in %s", user.Principal, fault.Quote(req.Action), of).
+			With("reason", "action").With("project", string(of))
+	}
+	return customer, nil
+}
+
+func parseProject(name string) (path.Path, error) {
+	if name == "" {
+		return "", fault.Invalid.New("no project was given: name the project that pays, or use an access key that has one")
+	}
+	if !strings.HasPrefix(name, "/") {
+		name = string(tree.Projects) + "/" + name
+	}
+	return schema.ParseProject(name)
+}
+
+// mayDo allows members a service's own actions until a table is loaded for it.
+func mayDo(r kv.Reader, customer *funds.Admission, action string) bool {
+	service := customer.Resource.Base()
+	if strings.HasPrefix(action, service+"/") && !project.HasActions(r, service) {
+		return true
+	}
+	return customer.Standing.May(r, action, "")
+}

@@ -1,0 +1,88 @@
+package sale
+
+import (
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Finish charges for what a sale used, and releases the rest of its reservation.
+var Finish = command.Since(Format, command.Essential(command.Routine(command.Define(&schema.Commands, "usage.finish", mayFinish, finish))))
+
+// mayFinish leaves the check to the body, which knows the sale's resource.
+func mayFinish(_ kv.Reader, req *pb.FinishRequest) ([]command.Need, error) {
+	if _, err := parseID(req.Id); err != nil {
+		return nil, err
+	}
+	if n := len(req.Measures); n > schema.MaxMeasures {
+		return nil, fault.Invalid.New("%d measures: a sale has at most %d", n, schema.MaxMeasures)
+	}
+	return command.Public(nil, req)
+}
+
+// hasPermission reports whether the caller has a permission on a node, and not just on a namesake.
+func hasPermission(tx *command.Tx, operation command.Operation, node tree.Ref) bool {
+	return node.Find(tx) != nil && acl.Allow(tx, &tx.Caller, tx.Time, []command.Need{{Operation: operation, Path: node.Path}}) == nil
+}
+
+func finish(tx *command.Tx, req *pb.FinishRequest) (*pb.FinishResponse, error) {
+	id, _ := parseID(req.Id)
+	s, exists := find(tx, id)
+	if !exists || !hasPermission(tx, command.Meter, s.resource) {
+		return nil, notFound(id)
+	}
+	s.expireIfDue(tx)
+	before := s.state
+	if len(req.Measures) > 0 {
+		if err := s.charge(tx, req.Measures); err != nil {
+			return nil, err
+		}
+	} else if s.state == reserved {
+		s.cancel(tx, released)
+	}
+	return &pb.FinishResponse{Index: tx.Index, Sale: s.describe(tx), Repeated: s.state == before}, nil
+}
+
+// charge counts the usage, unless that has been done. The work is done, so the user is not checked again.
+func (s *sale) charge(tx *command.Tx, measures []*pb.SaleMeasure) error {
+	record, err := s.record(tx, measures)
+	switch {
+	case err != nil:
+		return err
+	case s.state == finished && slices.Equal(s.used, record.Measures):
+		return nil
+	case s.state == finished:
+		return fault.Conflict.New("%s was already finished with other measures", s.id).With("id", s.id.String())
+	case s.project.Find(tx) == nil:
+		return fault.Conflict.New("%s cannot be charged, because its project has been removed", s.id).With("id", s.id.String())
+	}
+	batch := meter.NewBatch(tx)
+	quote, err := batch.Quote(&record, s.planKey())
+	if err != nil {
+		return err
+	}
+	if s.state == reserved {
+		s.close(tx)
+	}
+	if quote.Funds.Asset != s.asset { // funds in another asset have been backdated
+		s.reserved = money.Amount{}
+	}
+	if err := s.setCost(quote); err != nil {
+		return err
+	}
+	s.paid, err = batch.CountSale(&record, s.recordKey(), s.user, &s.reservation, &quote.Most)
+	if err != nil {
+		return err
+	}
+	s.used = record.Measures
+	s.end(tx, finished)
+	return nil
+}

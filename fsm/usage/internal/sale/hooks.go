@@ -1,0 +1,33 @@
+package sale
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// CheckRemove refuses to remove a project or a resource while a service may still be working on its sales.
+func CheckRemove(tx *command.Tx, p path.Path) error {
+	if tx.Format < Format || !tree.IsProject(p) && !tree.IsResource(p) {
+		return nil
+	}
+	for s := range openSales.Backward(tx) {
+		if s.project.Path == p || s.resource.Path == p {
+			return fault.Conflict.New("%s has open sales: wait until they finish, or until the last one (%s) expires at %s",
+				p, s.id, calendar.Format(s.expires)).With("path", string(p))
+		}
+	}
+	return nil
+}
+
+// ListHolds implements the hook Holds.
+func ListHolds(r kv.Reader, add func(command.Hold)) {
+	for s := range openSales.All(r) {
+		for _, h := range s.reservation.Holds() {
+			add(h)
+		}
+	}
+}

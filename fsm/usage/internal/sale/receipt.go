@@ -1,0 +1,61 @@
+package sale
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/ledger"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// MayHaveReceipt is the rule for the receipt of a sale. It leaves the permissions to IssueReceipt.
+func MayHaveReceipt(req *pb.UsageReceiptRequest) ([]command.Need, error) {
+	if req.Project != "" || req.Resource != "" || req.MonthUnixNanos != 0 {
+		return nil, fault.Invalid.New("a receipt is either for a sale or for a month: with an id, leave out the project, the resource and the month")
+	}
+	if _, err := parseID(req.Id); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+// IssueReceipt issues a receipt for a sale as it was finished. It names no accounts, which neither the user
+// nor the service need be able to View.
+func IssueReceipt(tx *command.Tx, text string) (*pb.UsageReceiptResponse, error) {
+	id, _ := parseID(text)
+	s, exists := find(tx, id)
+	if !exists || !s.concernsCaller(tx) {
+		return nil, notFound(id)
+	}
+	if s.state != finished {
+		return nil, fault.Conflict.New("%s is %s: only a finished sale has a receipt", id, stateNames[s.state]).With("id", text)
+	}
+	if _, isCounted := bill.RecordsSeen.Find(tx, s.recordKey()); !isCounted {
+		return nil, fault.Conflict.New("%s has been voided, so it has no receipt", id).With("id", text)
+	}
+	lines := []ledger.ReceiptLine{
+		{Key: "sale", Value: id.String()},
+		{Key: "user", Value: string(s.user.Path)},
+		{Key: "project", Value: string(s.project.Path)},
+		{Key: "resource", Value: string(s.resource.Path)},
+		{Key: "plan", Value: s.plan},
+		{Key: "started", Value: calendar.Format(s.started)},
+	}
+	for _, m := range s.used {
+		lines = append(lines, ledger.ReceiptLine{Key: "used", Value: m.Quantity + " " + m.Name})
+	}
+	lines = append(lines,
+		ledger.ReceiptLine{Key: "asset", Value: s.asset},
+		ledger.ReceiptLine{Key: "cost", Value: formatParts(s.cost, s.scale)},
+		ledger.ReceiptLine{Key: "captured", Value: s.paid.Format(s.scale)},
+	)
+	document, err := ledger.IssueReceipt(tx, "sale#receipt", lines)
+	return &pb.UsageReceiptResponse{Index: tx.Index, Documents: []string{document}}, err
+}
+
+func (s *sale) concernsCaller(tx *command.Tx) bool {
+	isUser := tree.RefTo(tx, tx.Caller.Principal).Born == s.user.Born
+	return isUser || tx.Caller.Operator || hasPermission(tx, command.Meter, s.resource) || hasPermission(tx, command.Admin, s.project)
+}

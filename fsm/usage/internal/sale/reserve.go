@@ -1,0 +1,138 @@
+package sale
+
+import (
+	"cmp"
+	"crypto/sha256"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/schema"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Reserve admits a user and holds the maximum cost of a sale.
+var Reserve = command.Since(Format, command.Routine(command.Define(&schema.Commands, "usage.reserve", mayReserve, reserve)))
+
+const (
+	defaultPlan = "basic"
+	// Lifetimes are in seconds.
+	defaultLifetime = 10 * 60
+	maxLifetime     = 7 * 24 * 60 * 60
+	// maxOpen bounds the memory for open sales. maxOpenPerUser leaves most of an account's holds to others.
+	maxOpen        = 100_000
+	maxOpenPerUser = 2000
+)
+
+func mayReserve(_ kv.Reader, req *statev1.ReserveSale) ([]command.Need, error) {
+	resource, err := schema.ParseResource(req.Resource)
+	if err := cmp.Or(err, schema.CheckLabel("id", req.Id, 0), schema.CheckLabel("action", req.Action, 0)); err != nil {
+		return nil, err
+	}
+	if n := len(req.AtMost); n < 1 || n > schema.MaxMeasures {
+		return nil, fault.Invalid.New("at_most has %d measures: it must have 1 to %d", n, schema.MaxMeasures)
+	}
+	if req.LifetimeSeconds < 0 || req.LifetimeSeconds > maxLifetime {
+		return nil, fault.Invalid.New("a reservation cannot last %d seconds: the limit is %d (7 days)", req.LifetimeSeconds, maxLifetime)
+	}
+	return []command.Need{{Operation: command.Meter, Path: resource}}, nil
+}
+
+func reserve(tx *command.Tx, req *statev1.ReserveSale) (*pb.ReserveResponse, error) {
+	resource, err := schema.FindResource(tx, req.Resource)
+	if err != nil {
+		return nil, err
+	}
+	customer, err := customerOf(tx, req, resource)
+	if err != nil {
+		return nil, err
+	}
+	s := sale{
+		user: customer.Person, project: customer.Project, resource: tree.Ref{Path: resource.Path, Born: resource.Born},
+		plan: cmp.Or(req.Plan, defaultPlan), action: req.Action,
+		started: tx.Time - tx.Time%schema.Millisecond, expires: tx.Time + cmp.Or(req.LifetimeSeconds, defaultLifetime)*calendar.Second,
+	}
+	s.setID(tx, req.Id)
+	maximum, err := s.record(tx, req.AtMost)
+	if err != nil {
+		return nil, err
+	}
+	s.setOrderHash(maximum.Measures)
+
+	if earlier, exists := find(tx, s.id); exists {
+		if earlier.orderHash != s.orderHash {
+			return nil, fault.Conflict.New("id %s was used for a sale with another project, plan, action or maximum", fault.Quote(req.Id)).With("id", req.Id)
+		}
+		earlier.expireIfDue(tx)
+		return &pb.ReserveResponse{Index: tx.Index, Sale: earlier.describe(tx), Repeated: true}, nil
+	}
+	if err := s.checkLimits(tx); err != nil {
+		return nil, err
+	}
+	if err := s.hold(tx, customer, &maximum); err != nil {
+		return nil, err
+	}
+	s.open(tx)
+	return &pb.ReserveResponse{Index: tx.Index, Sale: s.describe(tx)}, nil
+}
+
+func (s *sale) setID(tx *command.Tx, order string) {
+	if order == "" {
+		order = "\n" + tx.NewID().String() // no caller can send a control character
+	}
+	scope := kv.AppendUint64Key(kv.AppendUint64Key(nil, s.resource.Born), s.user.Born)
+	hash := sha256.Sum256(append(scope, order...))
+	s.id = saleID(hash[:])
+}
+
+func (s *sale) setOrderHash(atMost []meter.SubmittedMeasure) {
+	order := kv.AppendUint64Key(nil, s.project.Born)
+	order = kv.AppendString(kv.AppendString(order, s.plan), s.action)
+	for _, m := range atMost {
+		order = kv.AppendString(kv.AppendString(order, m.Name), m.Quantity)
+	}
+	hash := sha256.Sum256(order)
+	s.orderHash = [8]byte(hash[:])
+}
+
+func (s *sale) checkLimits(r kv.Reader) error {
+	if countOpen(r, s.user.Born) >= maxOpenPerUser {
+		return fault.Exhausted.New("%s has %d open sales, which is the limit: wait for some to finish or expire", s.user.Path, maxOpenPerUser)
+	}
+	if countOpen(r, everyone) >= maxOpen {
+		return fault.Exhausted.New("the cluster has %d open sales, which is the limit: wait for some to finish or expire", maxOpen)
+	}
+	return nil
+}
+
+// hold reserves the cost of the largest record that the sale should have.
+func (s *sale) hold(tx *command.Tx, customer *funds.Admission, maximum *meter.SubmittedRecord) error {
+	quote, err := meter.NewBatch(tx).Quote(maximum, s.planKey())
+	if err != nil {
+		return err
+	}
+	if err := s.setCost(quote); err != nil {
+		return err
+	}
+	s.reserved = schema.ClampToAmount(&quote.Most)
+	if err := customer.CheckMoney(tx, &quote.Funds, s.cost, s.reserved); err != nil {
+		return err
+	}
+	s.reservation.Name = "sale#" + tx.NewID().String()
+	description := "Reserved for " + s.id.String() + " by " + string(s.project.Path) + " on " + string(s.resource.Path)
+	return s.reservation.Reserve(tx, &quote.Funds, s.project.Path, s.resource.Path, s.reserved, description)
+}
+
+func (s *sale) setCost(quote *meter.Quote) error {
+	if quote.Parts.Cmp(money.Max.Big()) > 0 {
+		return fault.Invalid.New("the sale is too large: it can cost at most %s %s", formatParts(money.Max, quote.Funds.Scale), quote.Funds.Asset)
+	}
+	s.cost, s.asset, s.scale = schema.ClampToAmount(&quote.Parts), quote.Funds.Asset, quote.Funds.Scale
+	return nil
+}

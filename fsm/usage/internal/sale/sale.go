@@ -1,0 +1,130 @@
+package sale
+
+import (
+	"cmp"
+	"encoding/hex"
+	"math/big"
+	"strings"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Format is the first format that has sales.
+const Format = 5
+
+// recordSource is the source of the usage records of sales.
+const recordSource = "sale"
+
+type sale struct {
+	id                      saleID
+	state                   state
+	user, project, resource tree.Ref
+	plan, action            string
+	// orderHash tells a repeated order from a different one with the same id.
+	orderHash [8]byte
+	// started is the time of the usage, in whole milliseconds.
+	started, expires int64
+
+	asset string
+	scale uint8
+	// reserved and paid are in minor units.
+	reserved, paid money.Amount
+	// cost is in parts. Until the sale is finished it is the maximum, which counts against the user's cap.
+	cost        money.Amount
+	reservation funds.Reservation
+	used        []meter.SubmittedMeasure
+}
+
+func (s *sale) fields(f kv.Fields) kv.Fields {
+	f = f.Array(s.id[:]).Uint8((*uint8)(&s.state)).With(s.user.Fields, s.project.Fields, s.resource.Fields)
+	f = f.Text(&s.plan, &s.action).Array(s.orderHash[:]).Int(&s.started, &s.expires)
+	f = f.Text(&s.asset).Uint8(&s.scale).Amount(&s.reserved).Amount(&s.paid).Amount(&s.cost)
+	f = f.With(s.reservation.Fields, s.reservation.ShareFields)
+	return kv.List(f, &s.used, schema.MaxMeasures, func(m *meter.SubmittedMeasure, f kv.Fields) kv.Fields {
+		return f.Text(&m.Name, &m.Quantity)
+	})
+}
+
+// state is stored.
+type state uint8
+
+const (
+	reserved state = iota
+	finished
+	released
+	expired
+)
+
+var stateNames = [...]string{reserved: "reserved", finished: "finished", released: "released", expired: "expired"}
+
+// saleID is a hash of the resource, the user and the id of the order.
+type saleID [16]byte
+
+const idPrefix = "sale-"
+
+func (id saleID) String() string { return idPrefix + hex.EncodeToString(id[:]) }
+
+// AppendKey implements kv.Key.
+func (id saleID) AppendKey(b []byte) []byte { return append(b, id[:]...) }
+
+func parseID(text string) (saleID, error) {
+	digits, hasPrefix := strings.CutPrefix(text, idPrefix)
+	decoded, err := hex.DecodeString(digits)
+	if !hasPrefix || err != nil || len(decoded) != len(saleID{}) {
+		return saleID{}, fault.Invalid.New("%s is not the id of a sale: use the one that Reserve returned, which is %q and 32 hexadecimal digits",
+			fault.Quote(text), idPrefix)
+	}
+	return saleID(decoded), nil
+}
+
+func (s *sale) planKey() schema.ProjectPlanKey {
+	return schema.ProjectPlanKey{Project: s.project.Born, Resource: s.resource.Born, Plan: s.plan}
+}
+
+func (s *sale) recordKey() bill.SeenKey {
+	return meter.SeenKeyOf(s.resource.Born, recordSource, s.id.String())
+}
+
+// record returns the sale's usage record with some measures, or refuses them.
+func (s *sale) record(r kv.Reader, measures []*pb.SaleMeasure) (meter.SubmittedRecord, error) {
+	record := &pb.UsageRecord{
+		Source: recordSource, Id: s.id.String(), Project: string(s.project.Path), Resource: string(s.resource.Path), Plan: s.plan,
+		Instance: cmp.Or(s.action, s.resource.Path.Base()), Consumer: string(s.user.Current(r)), EndUnixNanos: s.started,
+	}
+	for _, m := range measures {
+		record.Measures = append(record.Measures, &pb.UsageMeasure{Name: m.GetName(), Quantity: m.GetQuantity()})
+	}
+	return meter.ParseRecord(record, "")
+}
+
+func (s *sale) describe(r kv.Reader) *pb.Sale {
+	shown := &pb.Sale{
+		Id: s.id.String(), State: stateNames[s.state], User: string(s.user.Current(r)), Project: string(s.project.Path),
+		Resource: string(s.resource.Path), Plan: s.plan, Asset: s.asset, Reserved: s.reserved.Format(s.scale),
+		ReservedUnixNanos: s.started, ExpiresUnixNanos: s.expires,
+	}
+	if s.state == finished {
+		shown.Cost, shown.Paid = formatParts(s.cost, s.scale), s.paid.Format(s.scale)
+	}
+	for _, m := range s.used {
+		shown.Measures = append(shown.Measures, &pb.SaleMeasure{Name: m.Name, Quantity: m.Quantity})
+	}
+	return shown
+}
+
+// formatParts shows all decimal places of the asset, and further ones only if they are not 0.
+func formatParts(parts money.Amount, scale uint8) string {
+	minorUnits, fraction := new(big.Int).QuoRem(parts.Big(), schema.Pow10(9), new(big.Int))
+	if fraction.Sign() == 0 {
+		return money.FromBig(minorUnits).Format(scale)
+	}
+	return schema.TrimZeros(schema.FormatSigned(parts.Big(), scale+9))
+}
