@@ -8,6 +8,17 @@ import (
 	"acquired/proto/fault"
 )
 
+// Open connects to the cluster of a context of the command line. It is [LoadContext] followed by
+// [Dial]: name is the name of a context or the path of its file, and empty means the current one.
+// The caller closes the client.
+func Open(ctx context.Context, name string) (*Client, error) {
+	config, err := LoadContext(name)
+	if err != nil {
+		return nil, err
+	}
+	return Dial(ctx, config)
+}
+
 // LoadContext gives the Config of a context of the command line: a name that "acquired context
 // list" has, or the path of a file. If it is empty, the variable ACQUIRED_CONTEXT says which
 // context is meant, or else "acquired context use". It returns an Invalid fault if there is none
