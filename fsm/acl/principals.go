@@ -105,7 +105,7 @@ func credentialsOf(v *command.Reading, p path.Path) (kinds []string) {
 		kinds = append(kinds, "ssh-key")
 	}
 	if slices.ContainsFunc(identity.AccessKeysOf(v, p), func(k identity.AccessKey) bool {
-		_, valid := identity.AccessKeyNamed(v, k.ID)
+		_, valid := identity.FindAccessKey(v, k.ID)
 		return valid
 	}) {
 		kinds = append(kinds, "access-key")

@@ -35,10 +35,18 @@ type AccessKey struct {
 	// Project is what the principal works for with it; empty is none. Whether it may is asked
 	// when the key is used.
 	Project path.Path
+
+	// service is the resource of a service key, and projectBorn identifies its Project. Since format 5.
+	service     tree.Ref
+	projectBorn uint64
 }
 
 func (k *AccessKey) fields(f kv.Fields) kv.Fields {
-	return f.Text(&k.ID).Path(&k.Principal).Uint(&k.Seed).Int(&k.Created, &k.Expires).Path(&k.Project)
+	f = f.Text(&k.ID).Path(&k.Principal).Uint(&k.Seed).Int(&k.Created, &k.Expires).Path(&k.Project)
+	if f.End(k.service == tree.Ref{} && k.projectBorn == 0) {
+		return f
+	}
+	return f.With(k.service.Fields).Uint(&k.projectBorn)
 }
 
 var accessKeys = kv.NewTable(&Schema, "identity/access_key", (*AccessKey).fields,
@@ -60,8 +68,12 @@ func ofPrincipal(name string) ([]command.Need, error) {
 }
 
 func mayCreateAccessKey(_ kv.Reader, req *pb.CreateAccessKeyRequest) ([]command.Need, error) {
-	if _, err := projectOf(req); err != nil {
+	project, err := projectOf(req)
+	if err != nil {
 		return nil, err
+	}
+	if req.Resource != "" {
+		return mayCreateServiceKey(req, project)
 	}
 	return ofPrincipal(req.Principal)
 }
@@ -109,20 +121,37 @@ func createAccessKey(tx *command.Tx, req *pb.CreateAccessKeyRequest) (*pb.Create
 	case !ok:
 		return nil, fault.Unserved(fault.Definite, "the cluster has no seed yet")
 	}
-	there := 0
-	for _, k := range AccessKeysOf(tx, p) {
-		if k.stands(seed, tx.Time) {
-			there++
-			continue
+	k := AccessKey{Principal: p, Seed: seed.ID, Created: tx.Time, Expires: req.ExpiresUnixNanos, Project: project}
+	if req.Resource != "" {
+		if err := k.limitTo(tx, req.Resource); err != nil {
+			return nil, err
 		}
-		accessKeys.Delete(tx.Tx, kv.StringKey(k.ID))
 	}
-	if there >= MaxAccessKeys {
-		return nil, fault.Exhausted.New("%s has %d access keys, which is the most: remove one", p, there).With("path", string(p))
+	if err := k.makeRoom(tx, seed); err != nil {
+		return nil, err
 	}
-	k := AccessKey{ID: accessKeyID(tx, seed, p), Principal: p, Seed: seed.ID, Created: tx.Time, Expires: req.ExpiresUnixNanos, Project: project}
+	k.ID = accessKeyID(tx, seed, p)
 	accessKeys.Put(tx.Tx, k)
 	return &pb.CreateAccessKeyResponse{Index: tx.Index, Id: k.ID}, nil
+}
+
+// makeRoom deletes the expired keys of a new key's principal, and refuses if it has too many of that kind.
+func (k *AccessKey) makeRoom(tx *command.Tx, seed Seed) error {
+	p, count := k.Principal, 0
+	for _, other := range AccessKeysOf(tx, p) {
+		if !other.stands(seed, tx.Time) {
+			accessKeys.Delete(tx.Tx, kv.StringKey(other.ID))
+		} else if other.isForService() == k.isForService() {
+			count++
+		}
+	}
+	switch {
+	case k.isForService() && count >= maxServiceKeys:
+		return fault.Exhausted.New("%s has %d keys for services, which is the limit: remove one", p, count).With("path", string(p))
+	case !k.isForService() && count >= MaxAccessKeys:
+		return fault.Exhausted.New("%s has %d access keys, which is the most: remove one", p, count).With("path", string(p))
+	}
+	return nil
 }
 
 // MayOutlast refuses callers who make something for themselves that would last longer than their
@@ -147,8 +176,14 @@ func (k *AccessKey) stands(seed Seed, now int64) bool {
 	return k.Seed == seed.ID && (k.Expires == 0 || now < k.Expires)
 }
 
-// AccessKeyNamed gives the key of the id, if it counts.
+// AccessKeyNamed returns the key with the id, if it is valid and not limited to one service.
 func AccessKeyNamed(v *command.Reading, id string) (AccessKey, bool) {
+	k, ok := FindAccessKey(v, id)
+	return k, ok && k.CheckUse(v, nil) == nil
+}
+
+// FindAccessKey is AccessKeyNamed that also finds service keys. Call CheckUse before you accept the key.
+func FindAccessKey(v *command.Reading, id string) (AccessKey, bool) {
 	k, ok := accessKeys.Get(v, kv.StringKey(id))
 	seed, _ := CurrentSeed(v)
 	return k, ok && k.stands(seed, v.Time)
@@ -181,8 +216,10 @@ func listAccessKeys(v *command.Reading, req *pb.AccessKeysRequest) (*pb.AccessKe
 	}
 	res := &pb.AccessKeysResponse{}
 	for _, k := range AccessKeysOf(v, p) {
-		if _, ok := AccessKeyNamed(v, k.ID); ok {
-			res.Keys = append(res.Keys, &pb.AccessKey{Id: k.ID, CreatedUnixNanos: k.Created, ExpiresUnixNanos: k.Expires, Project: string(k.Project)})
+		if _, ok := FindAccessKey(v, k.ID); ok {
+			res.Keys = append(res.Keys, &pb.AccessKey{
+				Id: k.ID, CreatedUnixNanos: k.Created, ExpiresUnixNanos: k.Expires, Project: string(k.Project), Resource: string(k.service.Path),
+			})
 		}
 	}
 	return res, nil

@@ -34,8 +34,10 @@ var _ = facts.Watch(unixNames, func(_ kv.Reader, u *unixName, s *facts.Set) {
 })
 
 var _ = facts.Watch(accessKeys, func(_ kv.Reader, k *AccessKey, s *facts.Set) {
-	s.Add(facts.At(k.Principal), "access key", k.ID).SeenBy(facts.Admins).Text("project", string(k.Project)).Time("expires", k.Expires)
+	o := s.Add(facts.At(k.Principal), "access key", k.ID).SeenBy(facts.Admins).Text("project", string(k.Project)).Time("expires", k.Expires)
+	o.Text("resource", string(k.service.Path))
 }).Omit(facts.InLine, "Created").
+	Omit(facts.Derived, "service.Born", "projectBorn").
 	Omit(facts.Secret, "Seed")
 
 var _ = facts.Watch(keyPairs, func(_ kv.Reader, k *keyPair, s *facts.Set) {

@@ -15,6 +15,11 @@ import (
 // It is asked before every command and every query, in the state that they meet:
 // whatever was revoked at an index is refused after it, on every node.
 func Standing(r kv.Reader, caller *command.Caller, now int64) error {
+	return StandingFor(r, caller, nil, now)
+}
+
+// StandingFor is Standing for a user of the service with that resource: it also accepts keys for that service.
+func StandingFor(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
 	if caller.Principal == command.System {
 		return nil
 	}
@@ -24,7 +29,7 @@ func Standing(r kv.Reader, caller *command.Caller, now int64) error {
 	if len(caller.Actors) > MaxActors {
 		return ended("%d principals vouched for one another, at most %d may", len(caller.Actors), MaxActors)
 	}
-	if err := proofStands(r, caller, now); err != nil {
+	if err := proofStands(r, caller, resource, now); err != nil {
 		return err
 	}
 	if Disabled(r, caller.Principal) {
@@ -44,7 +49,7 @@ func Standing(r kv.Reader, caller *command.Caller, now int64) error {
 // MaxActors is how many principals may have vouched for one another.
 const MaxActors = 4
 
-func proofStands(r kv.Reader, caller *command.Caller, now int64) error {
+func proofStands(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
 	switch caller.Method {
 	case command.ByCertificate:
 		if err := issuedSince(r, caller); err != nil || caller.Operator {
@@ -53,8 +58,12 @@ func proofStands(r kv.Reader, caller *command.Caller, now int64) error {
 		return principalStands(r, caller.Principal)
 	case command.ByAccessKey:
 		seed, _ := CurrentSeed(r)
-		if k, ok := accessKeys.Get(r, kv.StringKey(caller.Key)); !ok || k.Principal != caller.Principal || !k.stands(seed, now) {
+		k, ok := accessKeys.Get(r, kv.StringKey(caller.Key))
+		if !ok || k.Principal != caller.Principal || !k.stands(seed, now) {
 			return ended("the access key has ended")
+		}
+		if err := k.CheckUse(r, resource); err != nil {
+			return err
 		}
 		return principalStands(r, caller.Principal)
 	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval, command.BySource:

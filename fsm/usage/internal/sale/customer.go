@@ -1,6 +1,7 @@
 package sale
 
 import (
+	"cmp"
 	"strings"
 
 	"acquired/fsm/command"
@@ -21,10 +22,10 @@ import (
 func customerOf(tx *command.Tx, req *statev1.ReserveSale, resource *tree.Node) (*funds.Admission, error) {
 	user := logged.Caller(req.User)
 	person := tree.Find(tx, user.Principal)
-	if !identity.IsPrincipal(person) || identity.Standing(tx, &user, tx.Time) != nil {
+	if !identity.IsPrincipal(person) || identity.StandingFor(tx, &user, resource, tx.Time) != nil {
 		return nil, fault.Denied.New("the user's credential has expired or was revoked").With("reason", "credential")
 	}
-	of, err := parseProject(req.Project)
+	of, err := payingProject(tx, &user, req.Project)
 	if err != nil {
 		return nil, err
 	}
@@ -41,6 +42,16 @@ func customerOf(tx *command.Tx, req *statev1.ReserveSale, resource *tree.Node) (
 			With("reason", "action").With("project", string(of))
 	}
 	return customer, nil
+}
+
+// payingProject returns the project that the order names, or else that of the user's access key.
+func payingProject(r kv.Reader, user *command.Caller, name string) (path.Path, error) {
+	ofKey, only := identity.KeyProject(r, user)
+	named, err := parseProject(cmp.Or(name, string(ofKey)))
+	if err == nil && only && named != ofKey {
+		return "", fault.Denied.New("the user's access key is for another project").With("reason", "credential")
+	}
+	return named, err
 }
 
 func parseProject(name string) (path.Path, error) {

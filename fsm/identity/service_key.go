@@ -1,0 +1,78 @@
+package identity
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A service key is an access key that works for one service only. Its holder shows it to that
+// service, and nobody can call the cluster with it.
+
+// maxServiceKeys is how many a principal may have, in addition to MaxAccessKeys.
+const maxServiceKeys = 64
+
+func (k *AccessKey) isForService() bool { return k.service.Born != 0 }
+
+// CheckUse refuses a key that does not work for the service with that resource, or for the
+// cluster's own API if the resource is nil. The error is a fault.Unauthenticated.
+func (k *AccessKey) CheckUse(r kv.Reader, resource *tree.Node) error {
+	switch {
+	case !k.isForService():
+		return nil
+	case resource == nil:
+		return ended("the access key works for one service only, and cannot call the cluster")
+	case resource.Born != k.service.Born:
+		return ended("the access key is for another service")
+	case k.Project != "" && tree.RefTo(r, k.Project).Born != k.projectBorn:
+		return ended("the project of the access key was removed")
+	}
+	return nil
+}
+
+// KeyProject returns the project of the access key that the caller shows, or "". If only is set, the
+// key may not be used for any other project.
+func KeyProject(r kv.Reader, caller *command.Caller) (project path.Path, only bool) {
+	if caller.Method != command.ByAccessKey {
+		return "", false
+	}
+	k, _ := accessKeys.Get(r, kv.StringKey(caller.Key))
+	return k.Project, k.isForService() && k.Project != ""
+}
+
+// mayCreateServiceKey also requires View on the resource and the project, because the answer shows
+// whether they exist.
+func mayCreateServiceKey(req *pb.CreateAccessKeyRequest, project path.Path) ([]command.Need, error) {
+	resource, err := path.ParseBelow(tree.Resources, "resource", req.Resource)
+	if err != nil {
+		return nil, err
+	}
+	needs, err := ofPrincipal(req.Principal)
+	needs = append(needs, command.Need{Operation: command.View, Path: resource})
+	if project != "" {
+		needs = append(needs, command.Need{Operation: command.View, Path: project})
+	}
+	return needs, err
+}
+
+// limitTo ties a new key to the resource and to its project, so that it never works for their namesakes.
+func (k *AccessKey) limitTo(r kv.Reader, resource string) error {
+	p, err := path.Parse(resource)
+	if err != nil {
+		return err
+	}
+	k.service = tree.RefTo(r, p)
+	if k.service.Born == 0 {
+		return command.NotFound(p)
+	}
+	if k.Project == "" {
+		return nil
+	}
+	k.projectBorn = tree.RefTo(r, k.Project).Born
+	if k.projectBorn == 0 {
+		return command.NotFound(k.Project)
+	}
+	return nil
+}
