@@ -52,9 +52,13 @@ func askerOf(tx *command.Tx, c *statev1.Command) asker {
 	if principal == nil {
 		return askerByPath(c)
 	}
+	return askerByNode(principal, c.RequestId)
+}
+
+func askerByNode(principal *tree.Node, requestID string) asker {
 	b := kv.AppendString(make([]byte, 0, 128), "") // no path is empty
 	b = kv.AppendUint64Key(b, principal.Born)
-	sum := sha256.Sum256(append(b, c.RequestId...))
+	sum := sha256.Sum256(append(b, requestID...))
 	return asker(sum[:len(asker{})])
 }
 

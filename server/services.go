@@ -77,7 +77,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		n.sources.Service(),
 		n.ledger.Service(),
 		projectapi.New(c.Cluster, n.filesURL, n.rpc, n.keyring),
-		usageapi.New(n.rpc),
+		usageapi.New(n.rpc, authenticator),
 		n.drives.Service(),
 		bucketapi.New(n.rpc, n.keyring, n.stores, keeper),
 		keeper.Service(),

@@ -1,45 +1,37 @@
 package authn
 
 import (
-	"context"
 	"crypto/subtle"
-	"encoding/base64"
-	"strings"
+	"time"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
 )
 
-// byAccessKey takes the id and the secret of an access key, as HTTP has names and passwords.
-func (a *Authenticator) byAccessKey(ctx context.Context, c *call.Info, text string) error {
-	decoded, err := base64.StdEncoding.DecodeString(text)
-	id, secret, ok := strings.Cut(string(decoded), ":")
-	if err != nil || !ok || len(id) != identity.AccessKeyDigits {
-		return fault.Unauthenticated.New("the authorization is not a bearer token, nor the id and the secret of an access key")
+// byAccessKey is verify for an access key. With an error, the caller still names the key's owner, for the log.
+func (a *Authenticator) byAccessKey(v *command.Reading, p proof, resource *tree.Node, shown time.Time) (caller command.Caller, newer bool, err error) {
+	key, known := identity.FindAccessKey(v, p.keyID)
+	owner := command.Caller{Principal: key.Principal}
+	if !known {
+		return owner, true, errAccessKey()
 	}
-	var owner path.Path
-	err = a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
-		key, known := identity.AccessKeyNamed(v, id)
-		if owner = key.Principal; !known {
-			return true, errAccessKey()
-		}
-		right, err := a.keyring.AccessSecret(v, id)
-		if err != nil {
-			return false, err
-		}
-		if subtle.ConstantTimeCompare([]byte(right), []byte(secret)) != 1 {
-			return false, errAccessKey()
-		}
-		c.Caller = command.Caller{Principal: key.Principal, Method: command.ByAccessKey, Key: id, Expires: key.Expires}
-		return false, nil
-	})
-	if fault.KindOf(err) == fault.Unauthenticated {
-		a.LogLoginFailure(ctx, command.ByAccessKey, owner, call.Source(ctx), "unknown or expired access key, or a wrong secret")
+	// The time of an idle state can be minutes old.
+	if key.Expires != 0 && key.Expires <= a.store.Clock().Logged(shown).UnixNano() {
+		return owner, false, errAccessKey()
 	}
-	return err
+	right, err := a.keyring.AccessSecret(v, key.ID)
+	if err != nil {
+		return owner, false, err
+	}
+	if subtle.ConstantTimeCompare([]byte(right), []byte(p.secret)) != 1 {
+		return owner, false, errAccessKey()
+	}
+	if err := key.CheckUse(v, resource); err != nil {
+		return owner, false, err
+	}
+	return command.Caller{Principal: key.Principal, Method: command.ByAccessKey, Key: key.ID, Expires: key.Expires}, false, nil
 }
 
 func errAccessKey() error {

@@ -5,7 +5,6 @@ package authn
 import (
 	"context"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -94,20 +93,23 @@ func (a *Authenticator) Authenticate(ctx context.Context, now time.Time) (*call.
 }
 
 func (a *Authenticator) byToken(ctx context.Context, c *call.Info, header string, now time.Time) error {
-	scheme, text, _ := strings.Cut(header, " ")
-	if strings.EqualFold(scheme, "basic") {
-		return a.byAccessKey(ctx, c, text)
+	p, err := parseAuthorization(header)
+	if err != nil {
+		return err
 	}
-	if !strings.EqualFold(scheme, "bearer") {
-		return fault.Unauthenticated.New("the authorization is not a bearer token")
-	}
-	if strings.HasPrefix(text, "/") || strings.HasPrefix(text, "am://") {
-		return byName(c, text)
-	}
-	return a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
-		c.Caller, newer, err = a.byCredential(ctx, v, text, now)
+	var caller command.Caller
+	err = a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
+		caller, newer, err = a.verify(ctx, v, p, nil, now)
 		return newer, err
 	})
+	if p.keyID != "" && fault.KindOf(err) == fault.Unauthenticated {
+		a.LogLoginFailure(ctx, command.ByAccessKey, caller.Principal, call.Source(ctx), "unknown or expired access key, or a wrong secret")
+	}
+	if err != nil {
+		return err
+	}
+	c.Caller = caller
+	return nil
 }
 
 // CheckStanding says whether what the caller proved counts.
@@ -123,17 +125,6 @@ func (a *Authenticator) StandsHere(caller *command.Caller) bool {
 	v := a.store.View(command.Caller{})
 	defer v.Close()
 	return identity.Standing(v, caller, v.Time) == nil
-}
-
-// byName takes the caller at its word. Whether that is enough is said by the
-// state, which refuses it unless it is there for demonstrations.
-func byName(c *call.Info, name string) error {
-	p, err := identity.ParsePrincipal(name)
-	if err != nil {
-		return fault.Unauthenticated.New("the name is not the path of a principal")
-	}
-	c.Caller = command.Caller{Principal: p, Method: command.ByName}
-	return nil
 }
 
 // byNode takes the caller of a forwarded call from the node that forwards it: the

@@ -68,7 +68,7 @@ func (a *API) Service() rpc.Service {
 			pb.Identity_Delegate_FullMethodName, pb.Identity_Inspect_FullMethodName, pb.Identity_RenewCertificate_FullMethodName,
 			pb.Identity_CreateAccessKey_FullMethodName, pb.Identity_PutIssuer_FullMethodName, pb.Identity_SetPassword_FullMethodName,
 			pb.Identity_NewCodes_FullMethodName, pb.Identity_SetCodes_FullMethodName, pb.Identity_LoginPassword_FullMethodName,
-			pb.Identity_AskLogin_FullMethodName, pb.Identity_TakeLogin_FullMethodName,
+			pb.Identity_AskLogin_FullMethodName, pb.Identity_TakeLogin_FullMethodName, pb.Identity_Authenticate_FullMethodName,
 		},
 		Routes:         func(routes *http.ServeMux) { routes.HandleFunc("GET /.well-known/jwks.json", a.jwks) },
 		SystemCommands: []string{identity.TakeCode.Name, identity.RecordAskedLogin.Name, identity.RecordLogin.Name, identity.NoteLogin.Name},
@@ -137,38 +137,9 @@ func (a *API) Inspect(ctx context.Context, req *pb.InspectRequest) (*pb.InspectR
 	if err := a.authn.CheckStanding(ctx, call.Of(ctx).Caller); err != nil {
 		return nil, err
 	}
-	v := a.server.View(command.Caller{})
-	defer v.Close()
-	call.SetIndex(ctx, v.Index)
-	claims, err := a.authn.VerifyCredential(v, req.Token)
-	if err != nil {
-		return &pb.InspectResponse{Reason: err.Error()}, nil
-	}
-	caller, err := authn.CallerOfClaims(claims)
-	if err == nil {
-		err = a.checkCredentialStanding(v, caller, claims.Delegated)
-	}
-	if err != nil {
-		return &pb.InspectResponse{Reason: err.Error()}, nil
-	}
-	res := &pb.InspectResponse{
-		Valid: true, Subject: claims.Subject, Session: claims.ID, Audience: claims.Audience,
-		IssuedUnix: claims.IssuedAt.Unix(), ExpiresUnix: claims.ExpiresAt.Unix(), Method: claims.Method,
-		Delegated: claims.Delegated, Path: claims.Node, Roles: claims.Roles,
-	}
-	for _, actor := range claims.Actors {
-		res.Actors = append(res.Actors, actor.Subject)
-	}
-	return res, nil
-}
-
-// checkCredentialStanding is identity.Standing of a credential. A delegated one has the method of
-// the proof that it was given for, and counts as a credential whatever that was.
-func (a *API) checkCredentialStanding(v *command.Reading, caller command.Caller, delegated bool) error {
-	if delegated && caller.Method != command.ByPassword && caller.Method != command.ByOAuth {
-		caller.Method = command.ByVouching
-	}
-	return identity.Standing(v, &caller, v.Time)
+	res, index, err := a.authn.Inspect(ctx, req.Token)
+	call.SetIndex(ctx, index)
+	return res, err
 }
 
 // PutIssuer checks the keys, and seals a secret, before anything is in the log.

@@ -40,6 +40,11 @@ func (s *Server) Do(ctx context.Context, d *command.Definition, req proto.Messag
 	if err != nil {
 		return nil, err
 	}
+	return responseOf(ctx, d, result)
+}
+
+// responseOf returns the answer to a command that was applied.
+func responseOf(ctx context.Context, d *command.Definition, result fsm.Result) (proto.Message, error) {
 	call.SetIndex(ctx, result.Index)
 	if result.Err != nil || result.Response != nil {
 		return result.Response, result.Err

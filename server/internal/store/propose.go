@@ -149,3 +149,8 @@ func (s *Store) Command(name string) (*command.Definition, bool) { return s.mach
 func (s *Store) SubmitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
 	return s.batcher.submitAll(ctx, commands)
 }
+
+// HasAnswer reports whether this node stores an answer for the caller's request id.
+func (s *Store) HasAnswer(caller command.Caller, requestID string) bool {
+	return s.machine.HasAnswer(caller, requestID)
+}

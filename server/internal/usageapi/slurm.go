@@ -8,13 +8,15 @@ import (
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/authn"
 	"acquired/server/internal/rpc"
 )
 
-// API implements the calls that use the queues in the leader's memory.
+// API implements the calls that need more than a command or a query.
 type API struct {
 	pb.UnimplementedUsageServer
 	server *rpc.Server
+	authn  *authn.Authenticator
 	queues *queues
 }
 

@@ -1,5 +1,5 @@
-// Package usageapi keeps the queues that connectors report, has the metrics of usage records and bills,
-// and pauses connectors during a drill.
+// Package usageapi authenticates the users of paid services, keeps the queues that connectors report,
+// has the metrics of usage records and bills, and pauses connectors and sales during a drill.
 package usageapi
 
 import (
@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/authn"
 	"acquired/server/internal/rpc"
 )
 
@@ -20,7 +21,7 @@ import (
 type usageMetrics struct{ records *prometheus.CounterVec }
 
 // New returns the service of usage.
-func New(server *rpc.Server) rpc.Service {
+func New(server *rpc.Server, authenticator *authn.Authenticator) rpc.Service {
 	m := usageMetrics{prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "acquired_usage_records_total", Help: "Records of usage in applied log entries by state, and why they failed.",
 	}, []string{"state", "reason"})}
@@ -47,10 +48,10 @@ func New(server *rpc.Server) rpc.Service {
 			return max(0, float64(server.Clock().Now().UnixNano()-due)/1e9)
 		}),
 	}
-	slurm := &API{server: server, queues: newQueues()}
+	api := &API{server: server, authn: authenticator, queues: newQueues()}
 	return rpc.Service{
-		Register: func(to grpc.ServiceRegistrar) { pb.RegisterUsageServer(to, slurm) },
-		Lead:     slurm.lead, LeadsInside: true, InsideCalls: []string{pb.Usage_SlurmJobs_FullMethodName},
+		Register: func(to grpc.ServiceRegistrar) { pb.RegisterUsageServer(to, api) },
+		Lead:     api.lead, LeadsInside: true, InsideCalls: []string{pb.Usage_SlurmJobs_FullMethodName},
 		Guards: guards, Applied: m.applied, Collectors: collectors,
 	}
 }

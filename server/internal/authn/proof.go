@@ -1,0 +1,68 @@
+package authn
+
+import (
+	"context"
+	"encoding/base64"
+	"strings"
+	"time"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// proof is the content of an Authorization header: a token, or the id and the secret of an access key.
+type proof struct {
+	token         string
+	keyID, secret string
+}
+
+func parseAuthorization(header string) (proof, error) {
+	scheme, text, _ := strings.Cut(header, " ")
+	if strings.EqualFold(scheme, "bearer") {
+		return proof{token: text}, nil
+	}
+	if !strings.EqualFold(scheme, "basic") {
+		return proof{}, fault.Unauthenticated.New("the authorization is not a bearer token")
+	}
+	decoded, err := base64.StdEncoding.DecodeString(text)
+	key, ok := parseAccessKey(string(decoded))
+	if err != nil || !ok {
+		return proof{}, fault.Unauthenticated.New("the authorization is not a bearer token, nor the id and the secret of an access key")
+	}
+	return key, nil
+}
+
+// parseAccessKey reads ID:SECRET.
+func parseAccessKey(text string) (proof, bool) {
+	id, secret, ok := strings.Cut(text, ":")
+	return proof{keyID: id, secret: secret}, ok && len(id) == identity.AccessKeyDigits
+}
+
+func (p proof) isName() bool {
+	return strings.HasPrefix(p.token, "/") || strings.HasPrefix(p.token, "am://")
+}
+
+// verify returns the caller that a proof names. The proof was shown to the service with that resource,
+// or to the cluster if the resource is nil. Revocations are left to identity.Standing. With an error,
+// newer reports whether a newer state might accept the proof.
+func (a *Authenticator) verify(ctx context.Context, v *command.Reading, p proof, resource *tree.Node, shown time.Time) (caller command.Caller, newer bool, err error) {
+	switch {
+	case p.keyID != "":
+		return a.byAccessKey(v, p, resource, shown)
+	case p.isName():
+		caller, err = byName(p.token)
+		return caller, false, err
+	}
+	return a.byCredential(ctx, v, p.token, shown)
+}
+
+// byName takes the caller at its word. The state refuses that unless it is in demo mode.
+func byName(name string) (command.Caller, error) {
+	p, err := identity.ParsePrincipal(name)
+	if err != nil {
+		return command.Caller{}, fault.Unauthenticated.New("the name is not the path of a principal")
+	}
+	return command.Caller{Principal: p, Method: command.ByName}, nil
+}

@@ -1,0 +1,67 @@
+package authn
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// ServiceUser returns the user who sent an Authorization header to a service, which is the caller of v.
+// A bad header is fault.Denied, because fault.Unauthenticated would mean that the service must log in again.
+func (a *Authenticator) ServiceUser(ctx context.Context, v *command.Reading, resource, authorization string) (command.Caller, error) {
+	metered, err := meteredResource(v, resource) // first, so that only a service learns anything about a credential
+	if err != nil {
+		return command.Caller{}, err
+	}
+	user, err := a.verifyUser(ctx, v, metered, authorization)
+	if errors.Is(err, fault.Unauthenticated) {
+		return command.Caller{}, fault.Denied.New("the user's credential is not valid: %v", err).With("reason", "credential")
+	}
+	return user, err
+}
+
+// meteredResource returns a resource on which the caller has Meter.
+func meteredResource(v *command.Reading, name string) (*tree.Node, error) {
+	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+		return nil, err
+	}
+	p, err := path.ParseBelow(tree.Resources, "resource", name)
+	if err != nil {
+		return nil, err
+	}
+	if err := acl.Allow(v, &v.Caller, v.Time, []command.Need{{Operation: command.Meter, Path: p}}); err != nil {
+		return nil, err
+	}
+	resource := tree.Find(v, p)
+	if resource == nil {
+		return nil, command.NotFound(p)
+	}
+	return resource, nil
+}
+
+// verifyUser logs no "login failed" line: it would have the service's address, which the site's tools would block.
+func (a *Authenticator) verifyUser(ctx context.Context, v *command.Reading, resource *tree.Node, authorization string) (command.Caller, error) {
+	if authorization == "" {
+		return command.Caller{}, fault.Unauthenticated.New("the request has no Authorization header")
+	}
+	p, err := parseAuthorization(authorization)
+	if err != nil {
+		return command.Caller{}, err
+	}
+	key, isKey := parseAccessKey(p.token) // many SDKs can only send a key as a bearer token
+	if isKey && !p.isName() {
+		p = key
+	}
+	user, _, err := a.verify(ctx, v, p, resource, time.Now())
+	if err != nil {
+		return command.Caller{}, err
+	}
+	return user, identity.StandingFor(v, &user, resource, v.Time)
+}

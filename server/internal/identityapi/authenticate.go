@@ -1,0 +1,25 @@
+package identityapi
+
+import (
+	"context"
+
+	"acquired/fsm/identity"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/call"
+)
+
+// Authenticate tells a service who its user is, from the latest state.
+func (a *API) Authenticate(ctx context.Context, req *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+	v, err := a.server.LatestView(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	call.SetIndex(ctx, v.Index)
+	user, err := a.authn.ServiceUser(ctx, v, req.Resource, req.Authorization)
+	if err != nil {
+		return nil, err
+	}
+	project, _ := identity.KeyProject(v, &user)
+	return &pb.AuthenticateResponse{Principal: string(user.Principal), ReadOnly: user.ReadOnly, Project: string(project)}, nil
+}

@@ -1,0 +1,63 @@
+package usageapi
+
+import (
+	"context"
+	"errors"
+
+	"acquired/fsm"
+	"acquired/fsm/command"
+	"acquired/fsm/usage"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
+)
+
+// Reserve runs on the leader. It replaces the user's credential with the user, so that no secret is in
+// the log, and a stranger who calls a service cannot make the cluster write.
+func (a *API) Reserve(ctx context.Context, req *pb.ReserveRequest) (*pb.ReserveResponse, error) {
+	user, err := a.authenticateUser(ctx, req)
+	// A retry gets the stored answer even if the credential has expired since, because the service must
+	// learn of its reservation. That needs no user, and without one the command starts no sale.
+	if err != nil && !a.server.HasAnswer(ctx) {
+		return nil, err
+	}
+	sale := &statev1.ReserveSale{
+		Id: req.Id, User: user, Resource: req.Resource, Project: req.Project, Plan: req.Plan, Action: req.Action,
+		AtMost: req.AtMost, LifetimeSeconds: req.LifetimeSeconds,
+	}
+	return rpc.ProposeDerived(ctx, a.server, usage.Reserve, sale, req)
+}
+
+// authenticateUser accepts a user from this node's state, because the command checks for revocations
+// again. Only a refusal needs the latest state, which a new leader may not have applied yet.
+func (a *API) authenticateUser(ctx context.Context, req *pb.ReserveRequest) (*statev1.Caller, error) {
+	service := call.Of(ctx).Caller
+	local := a.server.View(service)
+	user, err := a.userIn(ctx, local, req)
+	local.Close()
+	if err == nil || errors.Is(err, fault.Unavailable) {
+		return user, err
+	}
+	latest, err := a.server.LatestView(ctx, service)
+	if err != nil {
+		return nil, err
+	}
+	defer latest.Close()
+	return a.userIn(ctx, latest, req)
+}
+
+func (a *API) userIn(ctx context.Context, v *command.Reading, req *pb.ReserveRequest) (*statev1.Caller, error) {
+	if err := a.server.CheckFormat(v, usage.Reserve.Definition, req); err != nil {
+		return nil, err
+	}
+	user, err := a.authn.ServiceUser(ctx, v, req.Resource, req.Authorization)
+	if err != nil {
+		return nil, err
+	}
+	if user.ReadOnly {
+		return nil, fault.Denied.New("the user's access token is read-only: spending money requires the scope acquired").With("reason", "read_only")
+	}
+	return fsm.EncodeCaller(&user), nil
+}
