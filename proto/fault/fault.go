@@ -5,6 +5,7 @@
 package fault
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -60,8 +61,16 @@ type Fault struct {
 // Error gives the message.
 func (f *Fault) Error() string { return f.Message }
 
-// Is makes errors.Is(f, fault.NotFound) true for faults of that kind.
+// Is makes errors.Is(f, fault.NotFound) true for faults of that kind. If a call failed because
+// its context ended, the client notes that in the detail "context", and the fault also matches
+// context.Canceled or context.DeadlineExceeded.
 func (f *Fault) Is(target error) bool {
+	switch target {
+	case context.Canceled:
+		return f.Details["context"] == "canceled"
+	case context.DeadlineExceeded:
+		return f.Details["context"] == "deadline_exceeded"
+	}
 	kind, ok := target.(Kind)
 	return ok && kind == f.Kind
 }
