@@ -53,7 +53,7 @@ func (c *caller) authorize(ctx context.Context, m api.Call) (_ context.Context, 
 	if bearer, err = c.show(ctx); bearer == "" || err != nil {
 		return ctx, "", err
 	}
-	return metadata.AppendToOutgoingContext(ctx, headerAuthorization, "Bearer "+bearer), bearer, nil
+	return metadata.AppendToOutgoingContext(ctx, headerAuthorization, authorizationFor(bearer)), bearer, nil
 }
 
 // show gives what calls show now. It waits only if there is nothing that is good.

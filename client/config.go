@@ -59,7 +59,7 @@ type Config struct {
 	// when a node refuses the credential. Only the token and ExpiresUnix count; without
 	// ExpiresUnix the credential is good until a node refuses it. It must end when ctx does.
 	Renew func(ctx context.Context) (*pb.Credential, error)
-	// Token is a credential that is never renewed: its bearer is its subject.
+	// Token is a credential that is never renewed, or an access key as ID:SECRET.
 	Token string
 	// Name is the path of a principal who has no proof at all. A cluster accepts
 	// it only when it was told that it is a demonstration.

@@ -21,8 +21,8 @@ type File struct {
 	Cluster string `yaml:"cluster"`
 	// Addresses are those of its nodes, host:port; any of them serves.
 	Addresses []string `yaml:"addresses"`
-	// CA, Certificate and Key are PEM; Token is a credential. A context has either
-	// a certificate with its key or a token, or is good for a login only.
+	// CA, Certificate and Key are PEM; Token is a credential, or an access key as ID:SECRET. A context
+	// has either a certificate with its key or a token, or is good for a login only.
 	CA          string `yaml:"ca"`
 	Certificate string `yaml:"certificate,omitempty"`
 	Key         string `yaml:"key,omitempty"`
