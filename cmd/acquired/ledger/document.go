@@ -189,7 +189,7 @@ func ShowDocument(g *cli.Globals, kind string, cmd *cobra.Command, find func(ctx
 	cmd.Args = cli.Arguments(1, 1, "ID")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return save.ask(g, cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			id, err := find(ctx, c, args[0])
+			id, err := find(ctx, c, cli.Optional(args, 0))
 			if err != nil {
 				return nil, err
 			}

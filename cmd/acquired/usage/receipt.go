@@ -16,12 +16,14 @@ import (
 func receiptCommand(g *cli.Globals) *cobra.Command {
 	req, asset := &pb.UsageReceiptRequest{}, ""
 	cmd := ledger.ShowDocument(g, "receipt", &cobra.Command{
-		Use:   "receipt PROJECT --resource RESOURCE",
-		Short: "Print a signed receipt for what a project paid for a resource in a month",
+		Use:   "receipt [PROJECT]",
+		Short: "Print a signed receipt for a month of a project, or for one sale",
 		Long: `receipt adds up the project's own bills of the month, and the jobs and prepaid storage that it paid
 in that month, less refunds. It lists each account. After a further payment or refund, it issues a
-new receipt. "acquired ledger document verify FILE --key KEYS" checks one offline.`,
-		Example: "  acquired usage receipt /project/physics --resource /resource/vm --month 2027-01 --save receipt.txt",
+new receipt. "acquired ledger document verify FILE --key KEYS" checks one offline.
+
+With --id, it prints the receipt for one finished sale of a service instead.`,
+		Example: "  acquired usage receipt /project/physics --resource /resource/vm --month 2027-01 --save receipt.txt\n  acquired usage receipt --id SALE",
 	}, func(ctx context.Context, c *client.Client, project string) (string, error) {
 		req.Project = project
 		issued, err := c.Usage.Receipt(ctx, req)
@@ -30,11 +32,19 @@ new receipt. "acquired ledger document verify FILE --key KEYS" checks one offlin
 		}
 		return receiptIn(ctx, c, issued.Documents, asset)
 	})
-	cmd.Args = cli.Arguments(1, 1, "PROJECT")
+	cmd.Args = cli.Arguments(0, 1, "PROJECT, or --id SALE")
+	cmd.Flags().StringVar(&req.Id, "id", "", "the id of a sale, instead of PROJECT and --resource")
 	cmd.Flags().StringVar(&req.Resource, "resource", "", "the resource that was paid for")
 	cmd.Flags().StringVar(&asset, "asset", "", "the asset, if the project paid in several")
-	cli.Check(cmd, func(*cobra.Command, []string) error {
-		if req.Resource == "" {
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
+		isForMonth := len(args) > 0 || req.Resource != "" || cmd.Flags().Changed("month")
+		switch {
+		case req.Id != "" && isForMonth:
+			return cli.Usage("--id names one sale: leave out PROJECT, --resource and --month")
+		case req.Id != "":
+		case len(args) == 0:
+			return cli.Usage("name a PROJECT with --resource, or a sale with --id")
+		case req.Resource == "":
 			return cli.Usage("--resource is required")
 		}
 		return nil
