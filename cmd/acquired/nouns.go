@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/drive"
+	"acquired/cmd/acquired/internal/service"
 	"acquired/cmd/acquired/internal/user"
 	"acquired/cmd/acquired/internal/userlimit"
 	"acquired/cmd/acquired/job"
@@ -47,6 +48,7 @@ var nounBuilders = map[string]func(*cli.Globals) *cobra.Command{
 	"quota":      claim.QuotaCommand,
 	"request":    request.Command,
 	"resource":   claim.ResourceCommand,
+	"service":    service.Command,
 	"slurm":      slurm.Command,
 	"usage":      usage.Command,
 	"user":       user.Command,

@@ -13,7 +13,7 @@ func groupByReader(root *cobra.Command) {
 		{"For researchers and project managers:", "allocation drive job project request slurm usage"},
 		{"For administrators:", "budget identity notify price quota resource user user-limit"},
 		{"For auditors and accountants:", "acl audit ledger"},
-		{"For operators and service providers:", "agent bench claim cluster worker"},
+		{"For operators and service providers:", "agent bench claim cluster service worker"},
 	} {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
 		nouns := strings.Fields(group.nouns)

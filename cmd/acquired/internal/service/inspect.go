@@ -1,0 +1,147 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"math/big"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// This file finds out what an earlier run has done, and refuses bad input before anything is written.
+
+// describe returns nil for a node that does not exist.
+func (s *setup) describe(ctx context.Context, path string) (*pb.DescribeResponse, error) {
+	node, err := s.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: path})
+	if errors.Is(err, fault.NotFound) {
+		return nil, nil
+	}
+	return node, err
+}
+
+// markOf returns the annotation with a tag that ties a node to this service, or nil.
+func (s *setup) markOf(node *pb.DescribeResponse, tag string) *pb.Annotation {
+	for _, a := range node.GetAnnotations() {
+		if a.Tag == tag && a.GetText() == s.Resource {
+			return a
+		}
+	}
+	return nil
+}
+
+func (s *setup) inspectNames(ctx context.Context) error {
+	role, err := s.describe(ctx, s.Role)
+	if err != nil {
+		return err
+	}
+	s.workload, err = s.describe(ctx, s.Workload)
+	if err != nil {
+		return err
+	}
+	s.resource, err = s.describe(ctx, s.Resource)
+	if err != nil {
+		return err
+	}
+	for _, node := range []*pb.DescribeResponse{s.resource, role, s.workload} {
+		if node != nil && s.markOf(node, serviceTag) == nil && !s.isUnfinishedResource(node) {
+			return cli.WithHint(fault.Exists.New("%s exists, and was not created for this service", node.Node.Path), "choose another name")
+		}
+	}
+	s.hasRole = role != nil
+	return nil
+}
+
+// isUnfinishedResource reports whether an interrupted run has created the node, but not yet marked it.
+func (s *setup) isUnfinishedResource(node *pb.DescribeResponse) bool {
+	return node == s.resource && len(node.Annotations) == 0 && s.markOf(s.workload, pendingTag) != nil
+}
+
+func (s *setup) inspectPlan(ctx context.Context) error {
+	if s.resource == nil {
+		return nil
+	}
+	list, err := s.client.Usage.Plans(ctx, &pb.PlansRequest{Resource: s.Resource})
+	if err != nil || len(list.Plans) == 0 {
+		return err
+	}
+	for _, version := range list.Plans {
+		if version.Name == s.Plan {
+			s.hasPlan = s.isWantedPlan(version) // the last version decides
+		}
+	}
+	if !s.hasPlan || s.isUnfinishedResource(s.resource) {
+		return cli.WithHint(fault.Exists.New("%s exists with another price, metric or revenue account", s.Resource),
+			"acquired price list %s shows its prices, and acquired price set changes one", s.Resource)
+	}
+	return nil
+}
+
+func (s *setup) isWantedPlan(plan *pb.UsagePlan) bool {
+	if !slices.Equal(plan.Revenue, s.plan.Revenue) || len(plan.Metrics) != 1 || len(plan.Metrics[0].Prices) != 1 {
+		return false
+	}
+	got, want := plan.Metrics[0], s.plan.Metrics[0]
+	var gotPrice, wantPrice big.Rat
+	gotPrice.SetString(got.Prices[0].Amount)
+	wantPrice.SetString(want.Prices[0].Amount)
+	return got.Name == want.Name && got.Unit == want.Unit && got.Per == want.Per && gotPrice.Cmp(&wantPrice) == 0
+}
+
+func (s *setup) inspectRevenue(ctx context.Context) error {
+	asset := s.plan.Metrics[0].Prices[0].Asset
+	account, err := s.client.Ledger.Account(ctx, &pb.AccountRequest{Path: s.Revenue})
+	switch {
+	case errors.Is(err, fault.NotFound):
+		return cli.WithHint(fault.NotFound.New("there is no revenue account %s", s.Revenue),
+			"acquired ledger open-account %s --asset %s", s.Revenue, asset)
+	case err != nil:
+		return err
+	case account.Asset != asset:
+		return cli.Usage("the price is in %s, and %s holds %s", asset, s.Revenue, account.Asset)
+	case account.State != "open":
+		return fault.Conflict.New("the revenue account %s is %s", s.Revenue, account.State)
+	}
+	return nil
+}
+
+// inspectFile accepts a file that can be created, or that already has a valid key of the workload.
+func (s *setup) inspectFile(ctx context.Context) error {
+	_, err := os.Lstat(s.ContextFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return checkWritable(filepath.Dir(s.ContextFile))
+	}
+	if err != nil {
+		return cli.Usage("--context-file: %w", err)
+	}
+	taken := cli.WithHint(fault.Exists.New("%s exists, and has no valid key of %s", s.ContextFile, s.Workload), "choose another --context-file")
+	existing, err := cli.ReadContextFile(s.ContextFile)
+	if err != nil || s.workload == nil {
+		return taken
+	}
+	list, err := s.client.Identity.AccessKeys(ctx, &pb.AccessKeysRequest{Principal: s.Workload})
+	if err != nil {
+		return err
+	}
+	for _, key := range list.Keys {
+		if strings.HasPrefix(existing.Token, key.Id+":") {
+			s.AccessKeyID = key.Id
+			return nil
+		}
+	}
+	return taken
+}
+
+func checkWritable(directory string) error {
+	probe, err := os.CreateTemp(directory, ".context.*")
+	if err != nil {
+		return cli.Usage("--context-file: cannot create a file in %s: %w", directory, errors.Unwrap(err))
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}

@@ -1,0 +1,191 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// serviceTag marks the nodes of a service, so that a later run can tell them from somebody else's.
+	serviceTag = "service"
+	// pendingTag is on the workload until the resource is marked, which is not possible when it is created.
+	pendingTag = "service-pending"
+)
+
+// setup is one run of "service create".
+type setup struct {
+	*definition
+	client *client.Client
+	file   cli.ContextFile
+
+	// What existed before this run.
+	workload, resource *pb.DescribeResponse
+	hasRole, hasPlan   bool
+
+	// undo has a function for each thing that this run has created.
+	undo []func() error
+}
+
+func (s *setup) run(ctx context.Context) error {
+	steps := []func(context.Context) error{
+		s.inspectNames, s.inspectPlan, s.inspectRevenue, s.inspectFile,
+		s.createWorkload, s.createResource, s.allowMeter, s.checkMeter, s.createKey, s.putPlan,
+	}
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return s.rollBack(err)
+		}
+	}
+	return nil
+}
+
+// rollBack removes what this run has created, unless the cluster cannot be reached.
+func (s *setup) rollBack(cause error) error {
+	unfinished := cli.WithHint(cause, "the service may be partly set up: run the same command again to complete it")
+	if errors.Is(cause, fault.Unavailable) {
+		return unfinished
+	}
+	for _, undo := range slices.Backward(s.undo) {
+		if undo() != nil {
+			return unfinished
+		}
+	}
+	return cause
+}
+
+func (s *setup) change(ctx context.Context, changes []*pb.Change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	_, err := s.client.Acl.Change(ctx, &pb.ChangeRequest{Changes: changes})
+	return err
+}
+
+func annotate(path string, a *pb.Annotation) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: path, Annotation: a}}}
+}
+
+func (s *setup) mark(path, tag string) *pb.Change {
+	return annotate(path, &pb.Annotation{Tag: tag, Content: &pb.Annotation_Text{Text: s.Resource}})
+}
+
+// createWorkload creates the workload and its role in one write.
+func (s *setup) createWorkload(ctx context.Context) error {
+	var changes, removals []*pb.Change
+	create := func(path string) {
+		changes = append(changes, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: path}}}, s.mark(path, serviceTag))
+		removals = append(removals, &pb.Change{Change: &pb.Change_Remove{Remove: &pb.RemoveNode{Path: path}}})
+	}
+	if s.workload == nil {
+		create(s.Workload)
+	}
+	if !s.hasRole {
+		create(s.Role)
+	}
+	for _, role := range append([]string{s.Role}, s.otherRoles...) {
+		isApplied := slices.ContainsFunc(s.workload.GetAnnotations(), func(a *pb.Annotation) bool { return a.GetRole().GetPath() == role })
+		if !isApplied {
+			applied := &pb.Annotation{Tag: "applied-role", Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: role}}}
+			changes = append(changes, annotate(s.Workload, applied))
+		}
+	}
+	if s.resource == nil && s.markOf(s.workload, pendingTag) == nil {
+		changes = append(changes, s.mark(s.Workload, pendingTag))
+	}
+	if err := s.change(ctx, changes); err != nil {
+		return err
+	}
+	s.undo = append(s.undo, func() error { return s.change(ctx, removals) })
+	return nil
+}
+
+func (s *setup) createResource(ctx context.Context) error {
+	if s.resource != nil {
+		return nil
+	}
+	if _, err := s.client.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: s.Resource}); err != nil {
+		return err
+	}
+	s.undo = append(s.undo, func() error {
+		_, err := s.client.Claim.RemoveResource(ctx, &pb.RemoveResourceRequest{Path: s.Resource})
+		return err
+	})
+	return nil
+}
+
+// allowMeter marks the resource, and gives the role Meter on it.
+func (s *setup) allowMeter(ctx context.Context) error {
+	resource, err := s.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: s.Resource})
+	if err != nil || s.markOf(resource, serviceTag) != nil {
+		return err
+	}
+	workload, err := s.describe(ctx, s.Workload)
+	if err != nil {
+		return err
+	}
+	pending := &pb.Unannotate{Path: s.Workload, Tag: pendingTag, Unique: s.markOf(workload, pendingTag).GetUnique()}
+	changes := []*pb.Change{s.mark(s.Resource, serviceTag), {Change: &pb.Change_Unannotate{Unannotate: pending}}}
+
+	// Below another rule for Meter, a new one would give nothing, and lock out those who meet the other.
+	isForMeter := func(a *pb.InheritedAnnotation) bool { return a.Annotation.GetClause().GetOperation() == "Meter" }
+	if !slices.ContainsFunc(resource.Inherited, isForMeter) {
+		clause := &pb.Clause{Operation: "Meter", Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{{Path: s.Role}}}}}
+		changes = append(changes, annotate(s.Resource, &pb.Annotation{Tag: "clause", Content: &pb.Annotation_Clause{Clause: clause}}))
+	}
+	return s.change(ctx, changes)
+}
+
+func (s *setup) checkMeter(ctx context.Context) error {
+	answer, err := s.client.Acl.Explain(ctx, &pb.ExplainRequest{Principal: s.Workload, Operation: "Meter", Path: s.Resource})
+	if err != nil || answer.Allowed {
+		return err
+	}
+	for _, clause := range answer.Clauses {
+		if !clause.Met {
+			refusal := fault.Conflict.New("%s could not charge for %s: it does not meet the rule for %s at %s#clause-%d",
+				s.Workload, s.Resource, clause.Operation, clause.At, clause.Unique)
+			return cli.WithHint(refusal, "add --role with a role of that rule; acquired acl describe %s lists them", clause.At)
+		}
+	}
+	return fault.Conflict.New("%s could not charge for %s: no rule allows %s there", s.Workload, s.Resource, answer.Operation)
+}
+
+func (s *setup) createKey(ctx context.Context) error {
+	if s.AccessKeyID != "" {
+		return nil
+	}
+	key, err := s.client.Identity.CreateAccessKey(ctx, &pb.CreateAccessKeyRequest{Principal: s.Workload})
+	if err != nil {
+		return err
+	}
+	s.undo = append(s.undo, func() error {
+		_, err := s.client.Identity.RemoveAccessKey(ctx, &pb.RemoveAccessKeyRequest{Principal: s.Workload, Id: key.Id})
+		return err
+	})
+	s.AccessKeyID, s.file.Token = key.Id, key.Id+":"+key.Secret
+	content, err := s.file.Encode()
+	if err != nil {
+		return err
+	}
+	if err := cli.WriteSecret(s.ContextFile, content); err != nil {
+		return err
+	}
+	s.undo = append(s.undo, func() error { return os.Remove(s.ContextFile) })
+	return nil
+}
+
+// putPlan comes last, because a first price cannot be withdrawn.
+func (s *setup) putPlan(ctx context.Context) error {
+	if s.hasPlan {
+		return nil
+	}
+	_, err := s.client.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: s.plan})
+	return err
+}
