@@ -120,8 +120,9 @@ type centre struct {
 	t            fsmtest.T
 	ada, worker  *fsmtest.Client
 	workerNumber uint64
-	// jobs are by the ids that the history gives them.
+	// jobs and sales are by the ids that the history gives them.
 	jobs      map[string]*pb.TakenJob
+	sales     map[string]string
 	transfers int
 	// allocations are by their names in the model.
 	allocations map[string]*pb.ProjectAllocation
@@ -132,7 +133,7 @@ type centre struct {
 }
 
 func newCentre(t fsmtest.T, format uint32) *centre {
-	c := &centre{Machine: fsmtest.New(t), t: t, jobs: make(map[string]*pb.TakenJob), books: newBooks()}
+	c := &centre{Machine: fsmtest.New(t), t: t, jobs: make(map[string]*pb.TakenJob), sales: make(map[string]string), books: newBooks()}
 	fsmtest.Must(c.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
 	c.EntryNanos = 0
 	c.goTo(firstDay)

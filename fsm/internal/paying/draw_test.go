@@ -63,6 +63,8 @@ var kinds = []struct {
 	{10, (*drawer).settle},
 	{1, func(d *drawer) step { return keepRecords{pick(d, day, 40*day)} }},
 	{2, (*drawer).setBudget},
+	{10, (*drawer).reserveSale},
+	{22, (*drawer).finishSale},
 }
 
 // newDrawer favours some kinds of step in each history, so that rare ones meet each other.
@@ -89,7 +91,7 @@ func (d *drawer) step(m *model) step {
 	}
 	s := pick(d, d.deck...)(d)
 	switch s.(type) {
-	case use, deposit, drain, freeze, unfreeze, closeAccount, startJob, endJob, keepRecords, void, credit:
+	case use, deposit, drain, freeze, unfreeze, closeAccount, startJob, endJob, keepRecords, void, credit, reserveSale, finishSale:
 		if d.oneIn(3) {
 			return unsettled{s}
 		}

@@ -145,7 +145,7 @@ func (m *model) settleAll() {
 	}
 }
 
-// advance does what has become due by a time: first for allocations, then bills, jobs and drives.
+// advance does what has become due by a time: first for sales and allocations, then bills, jobs and drives.
 func (m *model) advance(to hours) {
 	dues := make(map[*allocation]hours)
 	for _, a := range m.allocations {
@@ -156,6 +156,7 @@ func (m *model) advance(to hours) {
 	if to == to.month() {
 		m.expiries[from.month()] = closingOf(from) + m.retention
 	}
+	m.expireSales()
 	reviewed := make(map[*group]bool)
 	for _, a := range sorted(m.allocations, func(a, b *allocation) int { return cmp.Compare(dues[a], dues[b]) }) {
 		if dues[a] <= to && !reviewed[a.owner] {

@@ -19,6 +19,7 @@ type model struct {
 	allocations  []*allocation
 	records      []*record
 	reservations []*reservation
+	sales        []*sale
 	purchases    []*purchase
 	// bills are in the order of their projects, months and resources.
 	bills     []*bill

@@ -101,8 +101,12 @@ func (s void) record(m *model) *record {
 func (s void) fits(m *model) bool { return s.record(m) != nil }
 
 func (s void) apply(c *centre, m *model) error {
+	source, id := "meter", s.ID
+	if sale, isSale := c.sales[s.ID]; isSale {
+		source, id = "sale", sale
+	}
 	return do(c, usage.Void, &pb.VoidUsageRequest{
-		Resource: s.record(m).bill.resource, Source: "meter", Ids: []string{s.ID}, Reason: "wrong", RefundTo: c.pathOf(s.RefundTo),
+		Resource: s.record(m).bill.resource, Source: source, Ids: []string{id}, Reason: "wrong", RefundTo: c.pathOf(s.RefundTo),
 	})
 }
 

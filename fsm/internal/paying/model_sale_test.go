@@ -1,0 +1,63 @@
+package paying
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file follows the section "Sales" of docs/reference/payments.md.
+
+// sale has a reservation without a resource, so that it does not pass for an allowance.
+type sale struct {
+	*reservation
+	sells string
+}
+
+func (m *model) sale(id string) *sale { return find(m.sales, func(s *sale) bool { return s.id == id }) }
+
+// mostFor returns the price of a quantity at the time of the sale, rounded up.
+func (m *model) mostFor(s *sale, quantity int64) (funds, cents) {
+	at := s.term.start
+	f := m.fundsDuring(s.project, s.sells, span{at, at})
+	return f, m.price(priceKey{s.sells, "amount", f.asset, s.project.classAt(at), at.month()}).timesRoundedUp(quantity)
+}
+
+func (m *model) releaseSale(s *sale) {
+	m.shrink(s.reservation, s.openHolds(), 0)
+	s.ended = true
+}
+
+func (m *model) expireSales() {
+	for _, s := range sorted(m.sales, func(a, b *sale) int { return cmp.Compare(a.term.end, b.term.end) }) {
+		if !s.ended && s.term.end <= m.now {
+			m.releaseSale(s)
+		}
+	}
+}
+
+// paySale pays for the record of a sale from its holds, and releases the rest.
+func (m *model) paySale(s *sale, r *record) {
+	it := r.item
+	due := -it.covered() - it.carried
+	for _, q := range it.quantities {
+		due += m.price(priceKey{s.sells, q.metric, it.funds.asset, it.class, q.month}).times(q.quantity, 1)
+	}
+	_, most := m.mostFor(s, r.amount)
+	parts := s.split(s.openHolds(), max(0, min(most, due)))
+	for _, h := range s.openHolds() {
+		from, isOwn := m.sourceOf(h, it.funds)
+		if parts[h] > 0 && isOwn && m.revenue(s.asset).isOpen() {
+			it.coverBy(from).paid[slices.Index(from.accounts(), h.account)] += parts[h]
+			m.capture(r.bill.subject, h, parts[h])
+		}
+		m.releaseHold(h, h.amount)
+	}
+	s.ended, s.completed = true, true
+}
+
+func (m *model) sourceOf(h *hold, f funds) (from source, isOwn bool) {
+	if a := m.allocationOf(h.account); a != nil {
+		return source{allocation: a}, slices.Contains(f.allocations, a)
+	}
+	return source{payer: f.payer}, f.payer != nil && f.owner == h.budget.project && slices.Contains(f.payer.accounts, h.account)
+}
