@@ -75,7 +75,7 @@ func benchAt(b *testing.B, format uint32) *bench {
 	return m
 }
 
-func (m *bench) do(name string, requests ...proto.Message) {
+func (m *bench) do(name string, requests ...proto.Message) []fsm.Result {
 	m.b.Helper()
 	m.index++
 	entry := &statev1.Entry{UnixNanos: m.now}
@@ -93,12 +93,14 @@ func (m *bench) do(name string, requests ...proto.Message) {
 	if err != nil {
 		m.b.Fatal(err)
 	}
-	for _, result := range m.machine.Apply(m.index, 1, data) {
+	results := m.machine.Apply(m.index, 1, data)
+	for _, result := range results {
 		if result.Err != nil {
 			m.b.Fatal(result.Err)
 		}
 		m.work += result.Work
 	}
+	return results
 }
 
 // submit makes a request of so many records, each of another of 10,000 instances.

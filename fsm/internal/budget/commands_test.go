@@ -43,6 +43,7 @@ var scenarios = []struct {
 	{"debts", debtRequests},
 	{"funds", fundsRequests},
 	{"members", memberRequests},
+	{"sales", saleRequests},
 	{"people", peopleRequests},
 	{"job", jobRequests},
 	{"refunds", refundRequests},

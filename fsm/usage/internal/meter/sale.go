@@ -17,6 +17,9 @@ import (
 	"acquired/proto/fault"
 )
 
+// SaleSource is the source of the records of sales.
+const SaleSource = "sale"
+
 // Quote is the price of a record that has not been counted, with the funds that would pay for it.
 type Quote struct {
 	Funds funds.Funds

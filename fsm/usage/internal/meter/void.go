@@ -169,7 +169,11 @@ func wasVoidedFor(r kv.Reader, key bill.SeenKey, reason string) bool {
 func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list []bill.Record, err error) {
 	missing := make(map[string]bool)
 	for _, id := range req.Ids {
-		if r, ok := bill.RecordsSeen.Find(tx, SeenKeyOf(resource, cmp.Or(req.Source, string(tx.Caller.Principal)), id)); ok {
+		r, ok := bill.RecordsSeen.Find(tx, SeenKeyOf(resource, cmp.Or(req.Source, string(tx.Caller.Principal)), id))
+		if !ok && req.Source == "" && tx.Format >= item.Format && strings.HasPrefix(id, SaleSource+"-") { // there can be too many to search
+			r, ok = bill.RecordsSeen.Find(tx, SeenKeyOf(resource, SaleSource, id))
+		}
+		if ok {
 			list = append(list, r)
 		} else {
 			missing[id] = true

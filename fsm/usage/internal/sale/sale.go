@@ -20,9 +20,6 @@ import (
 // Format is the first format that has sales.
 const Format = 5
 
-// recordSource is the source of the usage records of sales.
-const recordSource = "sale"
-
 type sale struct {
 	id                      saleID
 	state                   state
@@ -90,13 +87,13 @@ func (s *sale) planKey() schema.ProjectPlanKey {
 }
 
 func (s *sale) recordKey() bill.SeenKey {
-	return meter.SeenKeyOf(s.resource.Born, recordSource, s.id.String())
+	return meter.SeenKeyOf(s.resource.Born, meter.SaleSource, s.id.String())
 }
 
 // record returns the sale's usage record with some measures, or refuses them.
 func (s *sale) record(r kv.Reader, measures []*pb.SaleMeasure) (meter.SubmittedRecord, error) {
 	record := &pb.UsageRecord{
-		Source: recordSource, Id: s.id.String(), Project: string(s.project.Path), Resource: string(s.resource.Path), Plan: s.plan,
+		Source: meter.SaleSource, Id: s.id.String(), Project: string(s.project.Path), Resource: string(s.resource.Path), Plan: s.plan,
 		Instance: cmp.Or(s.action, s.resource.Path.Base()), Consumer: string(s.user.Current(r)), EndUnixNanos: s.started,
 	}
 	for _, m := range measures {
