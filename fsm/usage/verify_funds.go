@@ -133,8 +133,8 @@ func (f *fundsVerifier) compareAllocations() {
 		in := funds.AmountsOf(f.v, a.Account, f.v.Time)
 		used := schema.Sub(schema.AddAmounts(a.Granted, a.CarriedIn).Big(), schema.AddAmounts(in.Free, in.Reserved, a.Returned, a.CarriedOut).Big())
 		if paid := schema.OrZero(f.accounts.Sums[a.Account.ID]); used.Cmp(paid) != 0 {
-			f.addFinding("allocation %s of %s has used %s %s, and its payments less refunds are %s",
-				a.Name(), a.Project.Path, schema.FormatSigned(used, a.Scale), a.Asset, schema.FormatSigned(paid, a.Scale))
+			f.addFinding("allocation %s of %s has used %s %s, and its payments less refunds are %s: look for a direct transfer with acquired ledger statement %s, and reverse it",
+				a.Name(), a.Project.Path, schema.FormatSigned(used, a.Scale), a.Asset, schema.FormatSigned(paid, a.Scale), a.Account.Path)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package sale
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
@@ -32,8 +33,11 @@ const (
 
 func mayReserve(_ kv.Reader, req *statev1.ReserveSale) ([]command.Need, error) {
 	resource, err := schema.ParseResource(req.Resource)
-	if err := cmp.Or(err, schema.CheckLabel("id", req.Id, 0), schema.CheckLabel("action", req.Action, 0)); err != nil {
+	if err := cmp.Or(err, schema.CheckLabel("action", req.Action, 0)); err != nil {
 		return nil, err
+	}
+	if refusal, isBad := errors.AsType[*fault.Fault](schema.CheckLabel("id", req.Id, 0)); isBad {
+		return nil, refusal.With("field", "id") // it comes from the user
 	}
 	if n := len(req.AtMost); n < 1 || n > schema.MaxMeasures {
 		return nil, fault.Invalid.New("at_most has %d measures: it must have 1 to %d", n, schema.MaxMeasures)
