@@ -47,6 +47,10 @@ type renewal struct {
 
 // authorize gives ctx with what the caller shows to a node, and that.
 func (c *caller) authorize(ctx context.Context, m api.Call) (_ context.Context, bearer string, err error) {
+	if token, ok := tokenOf(ctx); ok {
+		// It is not the caller's bearer, so a refusal renews nothing.
+		return metadata.AppendToOutgoingContext(ctx, headerAuthorization, "Bearer "+token), "", nil
+	}
 	if c.renew != nil && m.Open {
 		return ctx, "", nil // it may be the call that gives the credential
 	}

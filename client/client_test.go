@@ -54,11 +54,12 @@ type service struct {
 	pb.UnimplementedIdentityServer
 	execute func(context.Context, *pb.BatchRequest) (*pb.BatchResponse, error)
 	// read is nil in a service of a release that did not know the call.
-	read    func(context.Context, *pb.BatchRequest) (*pb.BatchResponse, error)
-	balance func(context.Context, *pb.BalanceRequest) (*pb.BalanceResponse, error)
-	admit   func(context.Context, *pb.AdmitRequest) (*pb.AdmitResponse, error)
-	restore func(grpc.ClientStreamingServer[pb.SnapshotChunk, pb.RestoreSnapshotResponse]) error
-	watch   func(*pb.WatchRequest, grpc.ServerStreamingServer[pb.WatchResponse]) error
+	read     func(context.Context, *pb.BatchRequest) (*pb.BatchResponse, error)
+	balance  func(context.Context, *pb.BalanceRequest) (*pb.BalanceResponse, error)
+	transfer func(context.Context) (*pb.TransferResponse, error)
+	admit    func(context.Context, *pb.AdmitRequest) (*pb.AdmitResponse, error)
+	restore  func(grpc.ClientStreamingServer[pb.SnapshotChunk, pb.RestoreSnapshotResponse]) error
+	watch    func(*pb.WatchRequest, grpc.ServerStreamingServer[pb.WatchResponse]) error
 	// inspect is nil in a service that does not know the call.
 	inspect func(context.Context) (*pb.InspectResponse, error)
 }
@@ -79,6 +80,13 @@ func (s *service) Balance(ctx context.Context, r *pb.BalanceRequest) (*pb.Balanc
 		return s.UnimplementedLedgerServer.Balance(ctx, r)
 	}
 	return s.balance(ctx, r)
+}
+
+func (s *service) Transfer(ctx context.Context, r *pb.TransferRequest) (*pb.TransferResponse, error) {
+	if s.transfer == nil {
+		return s.UnimplementedLedgerServer.Transfer(ctx, r)
+	}
+	return s.transfer(ctx)
 }
 
 func (s *service) Admit(ctx context.Context, r *pb.AdmitRequest) (*pb.AdmitResponse, error) {
@@ -599,6 +607,8 @@ func TestOutcome(t *testing.T) {
 			[]answer{silent, failing(fault.Exhausted.New("too many"))}, fault.Unavailable, fault.Unknown},
 		{"no answer, then refused without an index",
 			[]answer{silent, refusing(0, fault.Exhausted.New("too many"))}, fault.Unavailable, fault.Unknown},
+		{"no answer, then the credential is refused in the log",
+			[]answer{silent, refusing(3, fault.Unauthenticated.New("revoked"))}, fault.Unavailable, fault.Unknown},
 		{"too few answers",
 			[]answer{func(context.Context, *pb.BatchRequest) (*pb.BatchResponse, error) { return &pb.BatchResponse{}, nil }},
 			fault.Unavailable, fault.Unknown},
@@ -631,6 +641,7 @@ func TestOutcomeOfSingleWrites(t *testing.T) {
 	}{
 		{"then no leader", fault.Unserved(fault.Definite, "no leader"), "", fault.Unavailable, fault.Unknown},
 		{"then refused at the door", fault.Exhausted.New("too many"), "", fault.Unavailable, fault.Unknown},
+		{"then denied by the node's own check", fault.Denied.New("no admin"), "4", fault.Unavailable, fault.Unknown},
 		{"then refused in the log", fault.NotFound.New("no node"), "4", fault.NotFound, fault.Definite},
 	}
 	for _, tt := range tests {

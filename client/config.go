@@ -26,6 +26,7 @@ type Config struct {
 	// Addresses are the host:port of one or more nodes, at least one. The first
 	// is called first. The client also learns the addresses of the current members, and uses them
 	// when these fail. It always keeps these, because one may belong to a load balancer.
+	// "dns:///host:port" stands for all addresses of the host, which are tried in random order.
 	Addresses []string
 	// FixedAddresses keeps the client from learning the members. It still follows the leader.
 	FixedAddresses bool
@@ -71,8 +72,13 @@ type Config struct {
 	// Dialer opens the connections, under the TLS of the client. Nil is TCP.
 	Dialer func(ctx context.Context, address string) (net.Conn, error)
 	// DialOptions are added to those of the client, for example interceptors and a
-	// stats.Handler.
+	// stats.Handler. These see each attempt and batch. A call whose context has a value that they
+	// look up, such as a span, is sent alone.
 	DialOptions []grpc.DialOption
+	// Interceptors wrap each call that is not a stream, once, before batching and retries. They see
+	// its own method, context and fault. The first is the outermost. Their *grpc.ClientConn is
+	// only good for its Target, the first of Addresses. Nil is none.
+	Interceptors []grpc.UnaryClientInterceptor
 	// Log is told of new credentials, and at the level of Debug of nodes that do not serve.
 	// Nil is no log.
 	Log *slog.Logger
@@ -108,6 +114,11 @@ func (c Config) validate() error {
 	}
 	if c.Timeout < 0 {
 		return fault.Invalid.New("timeout %s is negative", c.Timeout)
+	}
+	for i, interceptor := range c.Interceptors {
+		if interceptor == nil {
+			return fault.Invalid.New("interceptor %d is nil", i)
+		}
 	}
 	return c.checkCaller()
 }
@@ -145,9 +156,12 @@ func (c Config) isStranger() bool {
 // bearer gives what the caller shows in a header; empty is nothing.
 func (c Config) bearer() string { return c.Token + c.Name }
 
+// dnsScheme marks an address that gRPC resolves, instead of the dialer.
+const dnsScheme = "dns:///"
+
 // checkAddress refuses what cannot be the address of a node.
 func checkAddress(address string) error {
-	host, port, err := net.SplitHostPort(address)
+	host, port, err := net.SplitHostPort(strings.TrimPrefix(address, dnsScheme))
 	if err != nil || host == "" || port == "" || !isVisible(address) || len(address) > 261 {
 		return fault.Invalid.New("address %q is not host:port", address)
 	}

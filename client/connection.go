@@ -3,15 +3,15 @@ package client
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
 	"acquired/client/contextfile"
@@ -34,12 +34,19 @@ const (
 	window = 1 << 20
 )
 
+// shuffleAddresses spreads clients over the addresses of a name, and lets a new connection reach another node.
+const shuffleAddresses = `{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}`
+
 // opener gives the function that opens the connection to an address. It does
 // not wait for the connection, which is made when it is needed.
-func opener(security credentials.TransportCredentials, dialer func(context.Context, string) (net.Conn, error), more []grpc.DialOption) func(string) (*grpc.ClientConn, error) {
+func (c Config) opener() (func(string) (*grpc.ClientConn, error), error) {
+	security, err := c.tls()
+	if err != nil {
+		return nil, err
+	}
 	options := []grpc.DialOption{
-		grpc.WithTransportCredentials(security),
-		grpc.WithContextDialer(dialer),
+		grpc.WithTransportCredentials(c.transportCredentials(security)),
+		grpc.WithContextDialer(c.dialer()),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
 			Time: pingEvery, Timeout: pingTimeout, PermitWithoutStream: true,
 		}),
@@ -53,39 +60,49 @@ func opener(security credentials.TransportCredentials, dialer func(context.Conte
 		grpc.WithDisableRetry(),
 		grpc.WithDisableServiceConfig(),
 	}
-	options = append(options, more...)
+	options = append(options, c.DialOptions...)
 	return func(address string) (*grpc.ClientConn, error) {
+		if strings.HasPrefix(address, dnsScheme) {
+			shuffle := []grpc.DialOption{grpc.WithDefaultServiceConfig(shuffleAddresses)}
+			return grpc.NewClient(address, slices.Concat(shuffle, options)...)
+		}
 		return grpc.NewClient("passthrough:///"+address, options...)
-	}
+	}, nil
 }
 
 // A node is the connection to one address.
 type node struct {
 	address string
 	conn    *grpc.ClientConn
+	// anonymous shows no certificate. It is nil until a call with WithToken needs it.
+	anonymous atomic.Pointer[grpc.ClientConn]
+	// staleRefusals counts the calls that the node refused because it had lost the cluster.
+	staleRefusals atomic.Uint64
 	hearing
 
 	// mu of nodes guards what follows.
 	learned bool
 	calls   int  // under way
-	down    bool // the last call failed for want of a connection
+	down    bool // the last call failed for want of a connection, or the node was stale
+	stale   bool // the node at the end of the present connection has lost the cluster
 }
 
 // ready waits until the connection stands, or is known not to: then the call
 // that is made on it says why. What fails before was not sent.
 func (n *node) ready(ctx context.Context) error {
+	conn := n.connFor(ctx)
 	for {
 		if ctx.Err() != nil {
 			return fault.Unserved(fault.Definite, "%s: no connection in time", n.address)
 		}
-		state := n.conn.GetState()
+		state := conn.GetState()
 		switch state {
 		case connectivity.Ready, connectivity.TransientFailure, connectivity.Shutdown:
 			return nil
 		case connectivity.Idle:
-			n.conn.Connect()
+			conn.Connect()
 		}
-		n.conn.WaitForStateChange(ctx, state)
+		conn.WaitForStateChange(ctx, state)
 	}
 }
 
@@ -93,6 +110,8 @@ func (n *node) ready(ctx context.Context) error {
 // preferred: it is where calls begin, and go on when one has failed.
 type nodes struct {
 	open func(address string) (*grpc.ClientConn, error)
+	// openAnonymous is open without the certificate. It is nil in a client that has none.
+	openAnonymous func(address string) (*grpc.ClientConn, error)
 
 	mu        sync.Mutex
 	ring      []*node // those of the Config, then those learned, oldest first
@@ -163,15 +182,28 @@ func (s *nodes) release(n *node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n.calls--
-	if n.calls > 0 || s.closed || n.conn.GetState() != connectivity.TransientFailure {
+	if n.calls > 0 || s.closed {
 		return
 	}
+	// An address that is no member's may be a load balancer's, where a new connection reaches another node.
+	reconnect := n.stale && !s.isListed(n)
+	n.stale = false
 	// gRPC would try to connect for ever, though calls now go to another node. Thousands of clients
 	// would keep the node busy, and then take places there that they do not need.
+	if reconnect || hasState(n.anonymous.Load(), connectivity.TransientFailure) {
+		n.closeAnonymous()
+	}
+	if !reconnect && !hasState(n.conn, connectivity.TransientFailure) {
+		return
+	}
 	if conn, err := s.open(n.address); err == nil {
 		_ = n.conn.Close()
 		n.conn = conn
 	}
+}
+
+func hasState(conn *grpc.ClientConn, state connectivity.State) bool {
+	return conn != nil && conn.GetState() == state
 }
 
 // leads notes that the node at the address leads, and connects to it.
@@ -207,13 +239,13 @@ func (s *nodes) answered(n *node) {
 
 // failed makes the next node preferred, if this one was. All calls that failed
 // here go to the same next one, and so come to every node in turn.
-func (s *nodes) failed(n *node) {
+func (s *nodes) failed(n *node, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n == s.leader {
 		s.leader = nil
 	}
-	n.noteFailure()
+	n.noteFailure(err)
 	if n == s.preferred {
 		s.preferred = s.next(n)
 	}
@@ -232,6 +264,7 @@ func (s *nodes) close() error {
 	var errs []error
 	for _, n := range s.ring {
 		errs = append(errs, n.conn.Close())
+		n.closeAnonymous()
 	}
 	return errors.Join(errs...)
 }
@@ -280,6 +313,7 @@ func (s *nodes) makeRoom() error {
 	}
 	// It has no calls that could wait for the lock.
 	_ = s.ring[idle].conn.Close()
+	s.ring[idle].closeAnonymous()
 	s.ring = slices.Delete(s.ring, idle, idle+1)
 	return nil
 }

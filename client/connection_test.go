@@ -49,12 +49,12 @@ func TestNodesGoRound(t *testing.T) {
 	s := testNodes(t, "n1:1", "n2:1", "n1:1", "n3:1")
 	wantPreferred(t, s, "n1:1")
 	first := pick(t, s, "")
-	s.failed(first)
+	s.failed(first, nil)
 	wantPreferred(t, s, "n2:1")
-	s.failed(first) // of another call: those that go on are not sent further
+	s.failed(first, nil) // of another call: those that go on are not sent further
 	wantPreferred(t, s, "n2:1")
 	for _, want := range []string{"n3:1", "n1:1"} {
-		s.failed(pick(t, s, ""))
+		s.failed(pick(t, s, ""), nil)
 		wantPreferred(t, s, want)
 	}
 	s.answered(pick(t, s, "n3:1"))
@@ -71,7 +71,7 @@ func TestHintedNodesAreLearned(t *testing.T) {
 			t.Errorf("hint %q leads to %s, want the preferred n1:1", nonsense, n.address)
 		}
 	}
-	s.failed(pick(t, s, ""))
+	s.failed(pick(t, s, ""), nil)
 	wantPreferred(t, s, "n2:1")
 }
 

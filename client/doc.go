@@ -36,6 +36,10 @@
 //	config = config.Stranger() // not as whom the context says
 //	config.SSHKey, config.Principal = key, "/workload/storage"
 //
+// A service calls as one of its users with WithToken:
+//
+//	me, err := c.Identity.Whoami(client.WithToken(ctx, token), &pb.WhoamiRequest{})
+//
 // # Retries
 //
 // If a node is away, has no leader or is too slow, the client makes the call again at another
@@ -43,8 +47,9 @@
 // recognises it: it takes effect at most once, and the answer is that of the first time. Every
 // other refusal is final and is returned at once.
 //
-// Simultaneous writes are sent together. This does not change what they mean, and a single
-// write is not delayed. But options of a grpc call, and metadata of its context, are not sent.
+// Simultaneous writes and short reads are sent in batches. This does not change what they mean, and
+// a single call is not delayed. A call with its own token, gRPC metadata, call options or trace is
+// sent alone. Config.Interceptors see every call before it is batched.
 //
 // # Errors
 //
@@ -53,7 +58,8 @@
 // says what became of the write. Definite: it was not applied and never will be. Unknown: it
 // was sent, and may have been applied, or may be applied later. To find out, make the same call
 // again with the same request id. For this, choose the id beforehand with WithRequestID and
-// keep it. Reads are always definite.
+// keep it. Reads are always definite. If the caller's context ended the call, the fault also
+// matches context.Canceled or context.DeadlineExceeded.
 //
 // # Compatibility
 //

@@ -70,8 +70,16 @@ func (s *nodes) fallbacks() []*node {
 	return append(listed, others...)
 }
 
-// noteFailure records whether a call failed for want of a connection. mu is held.
-func (n *node) noteFailure() { n.down = n.conn.GetState() != connectivity.Ready }
+// noteFailure records why a call failed. A node that has lost the cluster counts as down, so that
+// the fallbacks are tried too. mu is held.
+func (n *node) noteFailure(err error) {
+	connected := hasState(n.conn, connectivity.Ready) || hasState(n.anonymous.Load(), connectivity.Ready)
+	n.down = !connected
+	if isStale(err) {
+		n.down, n.stale = true, true
+		n.staleRefusals.Add(1)
+	}
+}
 
 // restoreMembers begins with what an earlier process learned.
 func (s *nodes) restoreMembers(saved contextfile.Members) {

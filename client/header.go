@@ -38,7 +38,8 @@ type Read string
 
 const (
 	// Seen is at least as new as anything the client has seen: it reads its own
-	// writes, and never goes back in time.
+	// writes, and never goes back in time. Access checks are also at most 10 seconds old: a node
+	// that has lost the cluster refuses them.
 	Seen Read = "seen"
 	// Latest holds every write, by anyone, that was answered before the read began.
 	Latest Read = "latest"
@@ -133,6 +134,9 @@ func requestIDOf(ctx context.Context) (string, error) {
 
 // describe gives ctx with the headers of a call of the method.
 func (c *Client) describe(ctx context.Context, m api.Call) (context.Context, error) {
+	if err := checkToken(ctx); err != nil {
+		return ctx, err
+	}
 	if m.Read {
 		read, err := c.readOf(ctx)
 		return c.outgoing(ctx, headerRead, string(read)), err

@@ -23,6 +23,11 @@ type pinned struct {
 }
 
 func (p *pinned) Invoke(ctx context.Context, name string, request, response any, options ...grpc.CallOption) error {
+	chain := p.client.intercepted(p.invoke)
+	return chain(ctx, name, request, response, p.client.firstConn, options...)
+}
+
+func (p *pinned) invoke(ctx context.Context, name string, request, response any, options ...grpc.CallOption) error {
 	m, err := methodOf(name)
 	if err != nil {
 		return err
@@ -51,7 +56,7 @@ func (p *pinned) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 		opened, err = p.client.openStream(ctx, n, m, description, options)
 		return err
 	})
-	return opened, err
+	return opened, withContextError(ctx, err)
 }
 
 // once does something at the node under ctx with the headers of the method,
@@ -66,6 +71,9 @@ func (p *pinned) once(ctx, connect context.Context, m api.Call, do func(context.
 		return err
 	}
 	defer p.client.nodes.release(n)
+	if err := p.client.nodes.prepare(ctx, n); err != nil {
+		return err
+	}
 	if err := n.ready(connect); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func silenceOf(limit time.Duration) time.Duration { return limit / 6 }
 // listen calls end, from another goroutine, if the node says nothing for so long
 // before ctx ends. The caller stops it.
 func (n *node) listen(ctx context.Context, silence time.Duration, end func()) (stop func() bool) {
-	begin, conn := time.Now(), n.conn // when the call has ended, the node may have another
+	begin, conn := time.Now(), n.connFor(ctx) // when the call has ended, the node may have another
 	return time.AfterFunc(silence/2, func() {
 		for ctx.Err() == nil {
 			last := begin

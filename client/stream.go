@@ -37,7 +37,7 @@ func (c *Client) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 		opened, err = c.openStream(ctx, n, m, description, options)
 		return err
 	})
-	return opened, err
+	return opened, withContextError(ctx, err)
 }
 
 // openStream opens a stream at the node, and holds the node until it ends.
@@ -54,7 +54,7 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 	})
 	ended := func(err error) {
 		if ctx.Err() == nil && errors.Is(fault.FromGRPC(err), fault.Unavailable) {
-			c.nodes.failed(n) // a stream that takes its place is opened at another node
+			c.nodes.failed(n, fault.FromGRPC(err)) // a stream that takes its place is opened at another node
 		}
 		if errors.Is(fault.FromGRPC(err), fault.Unauthenticated) {
 			c.caller.refused(bearer) // it shows another credential
@@ -63,12 +63,12 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 	}
 	options = append(slices.Clip(options), grpc.Header(&header), grpc.OnFinish(ended))
 	authorized, asked := c.members.ask(authorized)
-	opened, err := n.conn.NewStream(authorized, description, m.Name, options...)
+	opened, err := n.connFor(ctx).NewStream(authorized, description, m.Name, options...)
 	if err != nil {
 		finish()
 		return nil, conclude(fault.FromGRPC(err), false, 0)
 	}
-	s := &stream{ClientStream: opened, read: m.Read}
+	s := &stream{ClientStream: opened, caller: ctx, read: m.Read}
 	if asked {
 		s.onHeader = func(header metadata.MD) { c.learnMembers(n, header) }
 	}
@@ -78,7 +78,9 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 // A stream is one whose errors are faults.
 type stream struct {
 	grpc.ClientStream
-	read bool
+	// caller is the context that the stream was opened with. Its own ends with the stream.
+	caller context.Context
+	read   bool
 	// onHeader, unless it is nil, gets the header when the first message has arrived.
 	onHeader func(metadata.MD)
 }
@@ -106,5 +108,6 @@ func (s *stream) fault(err error) error {
 		return err
 	}
 	err = fault.FromGRPC(err)
-	return conclude(err, isOpen(err) && !s.read, 0)
+	err = conclude(err, isOpen(err) && !s.read, 0)
+	return withContextError(s.caller, err)
 }

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+
+	"acquired/proto/fault"
+)
+
+type tokenKey struct{}
+
+// WithToken returns a context for calls as the bearer of the token, such as a user of your service.
+// The client's own credential is never used in its place: an empty or invalid token gives an
+// Unauthenticated fault. All tokens share one connection to each node, which shows no certificate.
+func WithToken(ctx context.Context, token string) context.Context {
+	return context.WithValue(ctx, tokenKey{}, token)
+}
+
+func tokenOf(ctx context.Context) (token string, ok bool) {
+	token, ok = ctx.Value(tokenKey{}).(string)
+	return token, ok
+}
+
+// maxToken leaves room for other headers within a node's limit of 64 KiB. gRPC reports a call over
+// that limit like a failure of the node.
+const maxToken = 60 << 10
+
+// checkToken refuses a token of WithToken that cannot be sent.
+func checkToken(ctx context.Context) error {
+	token, ok := tokenOf(ctx)
+	if ok && (token == "" || len(token) > maxToken || !isVisible(token)) {
+		return fault.Unauthenticated.New("the token must be 1 to %d visible ASCII characters, without spaces", maxToken)
+	}
+	return nil
+}
+
+// prepare opens the connection without a certificate if a call with ctx needs it. The caller holds the node.
+func (s *nodes) prepare(ctx context.Context, n *node) error {
+	_, hasToken := tokenOf(ctx)
+	if !hasToken || s.openAnonymous == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return errClosed()
+	}
+	if n.anonymous.Load() != nil {
+		return nil
+	}
+	conn, err := s.openAnonymous(n.address)
+	if err != nil {
+		return fault.Invalid.New("address %q: %v", n.address, err)
+	}
+	n.anonymous.Store(conn)
+	return nil
+}
+
+// connFor returns the connection for a call with ctx, after prepare.
+func (n *node) connFor(ctx context.Context) *grpc.ClientConn {
+	_, hasToken := tokenOf(ctx)
+	anonymous := n.anonymous.Load()
+	if hasToken && anonymous != nil {
+		return anonymous
+	}
+	return n.conn
+}
+
+// closeAnonymous closes the connection without a certificate, if there is one.
+func (n *node) closeAnonymous() {
+	if conn := n.anonymous.Swap(nil); conn != nil {
+		_ = conn.Close() // it fails only the second time
+	}
+}
