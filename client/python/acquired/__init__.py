@@ -44,6 +44,7 @@ class Client(Services):
     ca            the file of the certificate authority, if it is not a public one
     server_name   the name in the nodes' certificates, if it differs from the host in url
     timeout       seconds for a call, including retries
+    read          the read level: "seen", "latest", or "any", with which access checks work without a quorum
     """
 
     def __init__(
@@ -54,10 +55,14 @@ class Client(Services):
         ca: str | os.PathLike[str] | None = None,
         server_name: str | None = None,
         timeout: float = 30,
+        read: str = "seen",
     ) -> None:
+        if read not in ("seen", "latest", "any"):
+            raise ValueError("read is %r: it must be seen, latest or any" % read)
         url = url or os.environ.get("ACQUIRED_URL") or ""
         urls = [one.strip() for one in url.split(",")] if isinstance(url, str) else url
         self._transport = Transport(urls, os.fspath(ca) if ca else None, server_name, timeout)
+        self._transport.read = read
         super().__init__(self._transport)
         if not token and not access_key:
             token, access_key = _credentials_from_environment()

@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import json
 import os
+import selectors
 import socket
 import ssl
 import threading
@@ -16,6 +17,7 @@ import weakref
 from typing import Any, BinaryIO, Callable, Iterator, Mapping, Sequence, TypeVar
 
 from ._nodes import Nodes
+from ._reads import READS
 
 T = TypeVar("T")
 
@@ -52,6 +54,9 @@ class _Connection(http.client.HTTPConnection):
     def __init__(self, url: urllib.parse.SplitResult, tls: ssl.SSLContext | None, server_name: str | None) -> None:
         self.url = url
         self.learned = False
+        # Whether all of the last request was sent, and whether its response has an index.
+        self.sent = False
+        self.indexed = False
         self._tls = tls if url.scheme == "https" else None
         default_port = 443 if self._tls else 80
         super().__init__(url.hostname or "", url.port or default_port, blocksize=1 << 16)
@@ -74,15 +79,20 @@ class _Connection(http.client.HTTPConnection):
     ) -> http.client.HTTPResponse:
         """Sends a request, and returns its response unless that is an error."""
         self.timeout = timeout
+        self.sent = self.indexed = False
+        if self.sock and self._closed_while_idle():
+            self.close()
         if self.sock:
             self.sock.settimeout(timeout)
         try:
             self.request(method, path, body, headers)
+            self.sent = True
         except (BrokenPipeError, ConnectionResetError):
             if not self.sock:
                 raise
             # A node that refuses an upload answers before it has read all of it.
         response = self.getresponse()
+        self.indexed = response.headers.get("Acquired-Index", "0") != "0"
         if 200 <= response.status < 300:
             return response
         try:
@@ -91,10 +101,45 @@ class _Connection(http.client.HTTPConnection):
         except (ValueError, KeyError, TypeError):
             raise self.foreign(response) from None
 
+    def _closed_while_idle(self) -> bool:
+        """Reports whether the server has hung up. A write that was sent now would look as if its answer were lost."""
+        with selectors.DefaultSelector() as selector:
+            selector.register(self.sock, selectors.EVENT_READ)
+            return bool(selector.select(0))
+
     def foreign(self, response: http.client.HTTPResponse) -> Fault:
         """Returns the error for a response that no node wrote, such as the error page of a proxy."""
         message = "%s returned %d %s, which is not a response of acquired" % (self.host, response.status, response.reason)
         return Fault("invalid" if response.status == 413 else "unavailable", message, status=response.status)
+
+
+class _Outcome:
+    """Tracks whether any attempt of a request may have been applied."""
+
+    def __init__(self, writes: bool, has_key: bool) -> None:
+        self._writes = writes
+        self._has_key = has_key
+        self._in_doubt = False
+
+    def after(self, fault: Fault, connection: _Connection) -> Fault:
+        """Takes the fault of one attempt, and returns that of all attempts so far."""
+        if fault.kind == "unavailable":
+            outcome = fault.details.get("outcome", "unknown" if connection.sent else "definite")
+            if self._writes and outcome != "definite":
+                self._in_doubt = True
+            fault.details["outcome"] = "unknown" if self._in_doubt else "definite"
+            return fault
+        # The log returns the stored answer to a key, but only after it has accepted the credential.
+        # Some calls also check a permission first.
+        stored = self._has_key and connection.indexed and fault.kind not in ("unauthenticated", "denied")
+        if not stored:
+            self.raise_if_in_doubt(fault)
+        return fault
+
+    def raise_if_in_doubt(self, error: Exception) -> None:
+        """Keeps a refusal that knows nothing of earlier attempts from passing as their answer."""
+        if self._in_doubt:
+            raise Fault("unavailable", "an attempt got no answer, and the next was refused: %s" % error, {"outcome": "unknown"}) from error
 
 
 class Transport:
@@ -106,6 +151,7 @@ class Transport:
         self._server_name = server_name
         self.timeout = timeout
         self.authorization = ""
+        self.read = "seen"
         self._lock = threading.Lock()
         self._idle: list[_Connection] = []
         self._seen = 0
@@ -134,7 +180,8 @@ class Transport:
                 raise connection.foreign(response) from None
             return result
 
-        return self._retry(attempt, timeout, keep=True)
+        outcome = _Outcome(self._is_write("POST", "/v1/" + call), has_key=True)
+        return self._retry(attempt, outcome, timeout, keep=True)
 
     @contextlib.contextmanager
     def open(
@@ -151,11 +198,13 @@ class Transport:
                 body.seek(start)
             return connection, self._exchange(connection, method, path, body, headers, timeout or self.timeout)
 
-        connection, response = self._retry(attempt, timeout, keep=False)
+        outcome = _Outcome(self._is_write(method, path), has_key=False)
+        connection, response = self._retry(attempt, outcome, timeout, keep=False)
         try:
             yield response
         except (ConnectionError, socket.timeout, ssl.SSLError, http.client.HTTPException) as error:
-            raise Fault("unavailable", "the response of %s was interrupted: %r" % (connection.host, error)) from error
+            interrupted = Fault("unavailable", "the response of %s was interrupted: %r" % (connection.host, error))
+            raise outcome.after(interrupted, connection) from error
         finally:
             response.close()
             connection.close()
@@ -166,12 +215,19 @@ class Transport:
         for connection in idle:
             connection.close()
 
+    def _is_write(self, method: str, path: str) -> bool:
+        """Without a credential there are only logins, and a credential whose answer was lost has reached nobody."""
+        reads = method == "GET" or method == "POST" and path[len("/v1/"):] in READS
+        return bool(self.authorization) and not reads
+
     def _exchange(
         self, connection: _Connection, method: str, path: str, body: bytes | BinaryIO | None, headers: Mapping[str, str], timeout: float
     ) -> http.client.HTTPResponse:
         sent = dict(headers)
         if self.authorization:
             sent["Authorization"] = self.authorization
+        if self.read != "seen":
+            sent["Acquired-Read"] = self.read
         if self._seen:
             sent["Acquired-Seen"] = str(self._seen)
         if self._nodes.should_ask(connection.url):
@@ -183,7 +239,7 @@ class Transport:
             self._seen = max(self._seen, int(response.headers.get("Acquired-Index") or 0))
         return response
 
-    def _retry(self, attempt: Callable[[_Connection, float], T], timeout: float | None, keep: bool) -> T:
+    def _retry(self, attempt: Callable[[_Connection, float], T], outcome: _Outcome, timeout: float | None, keep: bool) -> T:
         deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
         backoff = 0.05
         while True:
@@ -193,7 +249,7 @@ class Transport:
             try:
                 result = attempt(connection, max(deadline - time.monotonic(), 0.1))
             except BaseException as error:
-                fault = self._failed(connection, error, keep)
+                fault = self._failed(connection, error, outcome, keep)
             else:
                 if keep:
                     self._release(connection)
@@ -203,16 +259,23 @@ class Transport:
             time.sleep(backoff)
             backoff = min(2 * backoff, 2)
 
-    def _failed(self, connection: _Connection, error: BaseException, keep: bool) -> Fault:
+    def _failed(self, connection: _Connection, error: BaseException, outcome: _Outcome, keep: bool) -> Fault:
         """Raises an error that is final. Otherwise it turns to the next node, and returns the error as a Fault."""
         if isinstance(error, Fault) and error.kind != "unavailable" and keep and error.status != 413:
-            self._release(connection)
-            raise error
+            try:
+                raise outcome.after(error, connection)
+            finally:
+                self._release(connection)
         connection.close()
-        answered = isinstance(error, Fault)
+        # A node that has lost the cluster is as good as down, so the members that were not configured get their turn.
+        answered = isinstance(error, Fault) and "stale" not in error.details
         misconfigured = isinstance(error, ssl.SSLCertVerificationError) and not connection.learned
         if isinstance(error, (OSError, http.client.HTTPException)) and not misconfigured:
             error = Fault("unavailable", "no answer from %s:%d: %s" % (connection.host, connection.port, error))
+        if isinstance(error, Fault):
+            error = outcome.after(error, connection)
+        elif isinstance(error, Exception):
+            outcome.raise_if_in_doubt(error)
         if not isinstance(error, Fault) or not is_outage(error):
             raise error
         self.close()

@@ -1,0 +1,71 @@
+"""What the client reports after a series of attempts, against a scripted HTTP server."""
+
+from __future__ import annotations
+
+import http.server
+import json
+import socket
+import threading
+import unittest
+from typing import Mapping
+
+import acquired
+
+# An answer is the kind of a fault, its details, and its index.
+LOST: tuple[str, Mapping[str, str], int] = ("lost", {}, 0)
+NO_LEADER = ("unavailable", {"outcome": "definite"}, 0)
+
+
+class OutcomeTest(unittest.TestCase):
+    def result(self, call: str, *answers: tuple[str, Mapping[str, str], int]) -> tuple[str, str | None]:
+        """Returns the kind and outcome of a call whose attempts get the answers. The last one must be final."""
+        left = list(answers)
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def log_request(self, code: object = "", size: object = "") -> None:
+                pass
+
+            def do_POST(self) -> None:
+                self.rfile.read(int(self.headers["Content-Length"]))
+                kind, details, index = left.pop(0)
+                if kind == "lost":
+                    return
+                self.send_response(503 if kind in ("unavailable", "proxy") else 400)
+                self.send_header("Acquired-Index", str(index))
+                self.end_headers()
+                if kind != "proxy":
+                    self.wfile.write(json.dumps({"title": kind, "detail": kind, "details": details}).encode())
+
+        with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+            with acquired.Client("http://127.0.0.1:%d" % server.server_port, token="token", timeout=120) as cluster:
+                with self.assertRaises(acquired.Fault) as raised:
+                    cluster.call(call)
+            server.shutdown()
+        return raised.exception.kind, raised.exception.details.get("outcome")
+
+    def test_doubt_outlasts_refusals_that_know_nothing_of_it(self) -> None:
+        low_disk = ("unavailable", {"outcome": "definite", "low_disk": "node1"}, 0)
+        unknown = ("unavailable", "unknown")
+        self.assertEqual(self.result("ledger/transfer", NO_LEADER, low_disk), ("unavailable", "definite"))
+        self.assertEqual(self.result("ledger/transfer", LOST, NO_LEADER, low_disk), unknown)
+        self.assertEqual(self.result("ledger/transfer", ("proxy", {}, 0), low_disk), unknown)
+        self.assertEqual(self.result("ledger/transfer", ("unavailable", {"outcome": "unknown"}, 0), low_disk), unknown)
+        self.assertEqual(self.result("ledger/transfer", LOST, ("exhausted", {}, 0)), unknown)
+        self.assertEqual(self.result("ledger/transfer", LOST, ("unauthenticated", {}, 7)), unknown)
+
+    def test_an_answer_from_the_log_ends_the_doubt(self) -> None:
+        self.assertEqual(self.result("ledger/transfer", LOST, ("insufficient", {}, 7)), ("insufficient", None))
+
+    def test_a_read_leaves_no_doubt(self) -> None:
+        self.assertEqual(self.result("ledger/balance", LOST, ("unauthenticated", {}, 0)), ("unauthenticated", None))
+
+    def test_a_write_that_was_never_sent_is_definite(self) -> None:
+        with socket.socket() as closed, self.assertRaises(acquired.Fault) as raised:
+            closed.bind(("127.0.0.1", 0))
+            acquired.Client("http://127.0.0.1:%d" % closed.getsockname()[1], token="token", timeout=0.1).call("ledger/transfer")
+        self.assertEqual(raised.exception.details, {"outcome": "definite"})
+
+
+if __name__ == "__main__":
+    unittest.main()
