@@ -1,8 +1,11 @@
 package server
 
 import (
+	"context"
 	"net/http"
 	"slices"
+
+	"google.golang.org/grpc/metadata"
 
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
@@ -19,7 +22,7 @@ func (n *Node) guardHealth(next http.HandlerFunc) http.HandlerFunc {
 		return next
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		if _, err := pb.NewIdentityClient(n.apiAs(r)).Whoami(r.Context(), &pb.WhoamiRequest{}); err != nil {
+		if _, err := pb.NewIdentityClient(n.apiAs(r)).Whoami(anyState(r), &pb.WhoamiRequest{}); err != nil {
 			rest.Refuse(w, r, err)
 			return
 		}
@@ -39,17 +42,22 @@ func (n *Node) guardedMetrics(w http.ResponseWriter, r *http.Request) {
 func (n *Node) mayReadMetrics(r *http.Request) error {
 	api, needed := n.apiAs(r), "Read on /"
 	if n.config.AuthenticateMonitoring {
-		me, err := pb.NewIdentityClient(api).Whoami(r.Context(), &pb.WhoamiRequest{})
+		me, err := pb.NewIdentityClient(api).Whoami(anyState(r), &pb.WhoamiRequest{})
 		if err != nil || slices.ContainsFunc(me.Roles, func(role *pb.RoleName) bool { return role.Path == MonitoringRole }) {
 			return err
 		}
 		needed += ", or the role " + MonitoringRole + " and View on it"
 	}
-	may, err := pb.NewAclClient(api).Check(r.Context(), &pb.CheckRequest{Operation: command.Read.String(), Path: "/"})
+	may, err := pb.NewAclClient(api).Check(anyState(r), &pb.CheckRequest{Operation: command.Read.String(), Path: "/"})
 	if err == nil && !may.Allowed {
 		err = fault.Denied.New("reading metrics requires %s", needed)
 	}
 	return err
+}
+
+// anyState returns a context for reads that accept old permissions: monitoring must work without a quorum.
+func anyState(r *http.Request) context.Context {
+	return metadata.AppendToOutgoingContext(r.Context(), "acquired-read", "any")
 }
 
 // apiAs calls the API as the sender of a request.

@@ -71,5 +71,9 @@ func TestAuthenticateMonitoring(t *testing.T) {
 		if _, err := health.Check(metadata.AppendToOutgoingContext(t.Context(), "authorization", plain), &grpc_health_v1.HealthCheckRequest{}); err != nil {
 			t.Errorf("gRPC health with a credential: %v", err)
 		}
+		_, err = health.Check(metadata.AppendToOutgoingContext(t.Context(), "authorization", plain), &grpc_health_v1.HealthCheckRequest{Service: "other"})
+		if status.Code(err) != codes.NotFound {
+			t.Errorf("gRPC health of an unknown service: %v, want not found", err)
+		}
 	})
 }

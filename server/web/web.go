@@ -17,6 +17,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -264,7 +266,13 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 		v := s.newVisit(w, r.WithContext(ctx))
 		v.connection = r.Context()
 		var err error
-		if v.Me, err = v.identity.Whoami(ctx, &pb.WhoamiRequest{}); err == nil {
+		v.Me, err = v.identity.Whoami(ctx, &pb.WhoamiRequest{})
+		if errors.Is(err, fault.Unavailable) && r.Method == http.MethodGet && r.URL.Path == "/cluster" {
+			// Operators need this page during an outage, so it accepts old permissions.
+			v.Request = r.WithContext(metadata.AppendToOutgoingContext(ctx, "acquired-read", "any"))
+			v.Me, err = v.identity.Whoami(v.Context(), &pb.WhoamiRequest{})
+		}
+		if err == nil {
 			err = v.afterTerms(show)
 		}
 		if errors.Is(err, fault.Unauthenticated) {

@@ -41,7 +41,7 @@ func (a *API) CheckStream(stream grpc.BidiStreamingServer[pb.CheckManyRequest, p
 		if err != nil {
 			return err
 		}
-		if err := a.server.CheckStream(ctx); err != nil {
+		if err := a.server.CheckAccessStream(ctx); err != nil {
 			return err
 		}
 		res, err := rpc.Read(ctx, a.server, acl.CheckMany, req)

@@ -37,7 +37,7 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 	next := &pb.WatchRequest{After: req.After, Under: req.Under}
 	said := time.Now()
 	for {
-		if err := a.server.CheckStream(ctx); err != nil {
+		if err := a.server.CheckAccessStream(ctx); err != nil {
 			return err
 		}
 		page, err := rpc.ReadLocal(ctx, a.server, acl.Watch, next)

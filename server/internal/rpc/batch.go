@@ -2,10 +2,12 @@ package rpc
 
 import (
 	"context"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
+	"acquired/fsm/command"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -75,6 +77,13 @@ func (s *batchService) check(ctx context.Context, c *pb.BatchCall) (*statev1.Com
 	return s.server.prepareCommand(ctx, d, c.RequestId, translated, body)
 }
 
+// A briefQuery may be in a batch.
+type briefQuery struct {
+	definition *command.Definition
+	// access is set for the accessReads.
+	access bool
+}
+
 // Read answers each call from a state as new as the headers ask for all of them.
 func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.BatchResponse, error) {
 	if err := checkCount(req); err != nil {
@@ -85,8 +94,9 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 	}
 	res := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Calls))}
 	var newest uint64
+	checkMayVouch := sync.OnceValue(func() error { return s.server.checkMayVouch(ctx) })
 	for i, c := range req.Calls {
-		body, index, err := s.ask(ctx, c)
+		body, index, err := s.ask(ctx, c, checkMayVouch)
 		if fault.KindOf(err) == fault.Unauthenticated {
 			return nil, err // all calls have one caller
 		}
@@ -97,16 +107,21 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 	return res, nil
 }
 
-func (s *batchService) ask(ctx context.Context, c *pb.BatchCall) (body []byte, index uint64, err error) {
-	d, ok := s.server.brief[c.Command]
+func (s *batchService) ask(ctx context.Context, c *pb.BatchCall, checkMayVouch func() error) (body []byte, index uint64, err error) {
+	query, ok := s.server.brief[c.Command]
 	if !ok {
 		return nil, 0, fault.Invalid.New("no query %q that can be in a batch", call.Truncate(c.Command))
 	}
-	req, err := decode(d, c.Body)
+	if query.access {
+		if err := checkMayVouch(); err != nil {
+			return nil, 0, err
+		}
+	}
+	req, err := decode(query.definition, c.Body)
 	if err != nil {
 		return nil, 0, err
 	}
-	res, index, err := s.server.QueryLocal(ctx, d, req)
+	res, index, err := s.server.QueryLocal(ctx, query.definition, req)
 	if err != nil {
 		return nil, index, err
 	}

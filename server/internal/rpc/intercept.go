@@ -113,6 +113,9 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 		authenticated.stopping = s.serving.Done()
 	}
 	err = handle(service, authenticated)
+	if m.foreign {
+		err = fault.FromGRPC(err) // the health and reflection services return plain statuses
+	}
 	if err != nil && c != nil && !m.peer && s.Stopping() {
 		s.tellMembersAtStop(ctx, c)
 	}
@@ -123,6 +126,11 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 func (s *Server) forwardOrServe(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	if m := s.methods[info.FullMethod]; m.forward && !s.store.IsLeader() {
 		return s.forward(ctx, info.FullMethod, req.(proto.Message))
+	}
+	if accessReads[info.FullMethod] {
+		if err := s.checkMayVouch(ctx); err != nil {
+			return nil, err
+		}
 	}
 	return handle(ctx, req)
 }

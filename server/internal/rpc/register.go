@@ -90,7 +90,7 @@ func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.Method
 		r.server.commands[info.FullMethod] = d
 	}
 	if c.Brief {
-		r.server.brief[c.Command] = d
+		r.server.brief[c.Command] = briefQuery{d, accessReads[c.Name]}
 	}
 	empty, err := d.Decode(nil)
 	if err != nil {

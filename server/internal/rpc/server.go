@@ -61,7 +61,7 @@ type Server struct {
 	health   *health.Server
 	methods  map[string]method
 	alone    map[string]bool                // commands that may not be in a batch
-	brief    map[string]*command.Definition // queries that may be in a batch
+	brief    map[string]briefQuery          // queries that may be in a batch
 	commands map[string]*command.Definition // by the full name of the call that is only this command
 	guards   map[string]Guard
 
@@ -78,7 +78,7 @@ func New(config Config, backend *store.Store, authenticator *authn.Authenticator
 	s := &Server{
 		Backend: backend, Log: node.Log, config: config, store: backend, authn: authenticator,
 		serving: node.Serving, life: node.Life, running: node.Running, health: health.NewServer(),
-		alone: make(map[string]bool), brief: make(map[string]*command.Definition), guards: make(map[string]Guard),
+		alone: make(map[string]bool), brief: make(map[string]briefQuery), guards: make(map[string]Guard),
 		commands: make(map[string]*command.Definition),
 		calls:    make(chan struct{}, config.Limits.Calls), peerCalls: make(chan struct{}, maxPeerCalls),
 		openCalls:  limit.NewBudget(maxOpenCalls, maxOpenCallsPerSource),

@@ -1,0 +1,53 @@
+package rpc
+
+import (
+	"context"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/call"
+)
+
+// accessReads are the reads on whose answer a program admits somebody. A node that has lost the
+// cluster refuses them, because it would not know of a revocation. Calls that always use LatestView
+// need no entry, and streams call CheckAccessStream.
+var accessReads = map[string]bool{
+	pb.Acl_Check_FullMethodName:        true,
+	pb.Acl_CheckMany_FullMethodName:    true,
+	pb.Acl_Capabilities_FullMethodName: true,
+	pb.Acl_Explain_FullMethodName:      true,
+	pb.Acl_WhoCan_FullMethodName:       true,
+	pb.Acl_WhatCan_FullMethodName:      true,
+	pb.Identity_Inspect_FullMethodName: true,
+	pb.Identity_Whoami_FullMethodName:  true,
+	pb.Project_May_FullMethodName:      true,
+	pb.Project_RolesOf_FullMethodName:  true,
+}
+
+// staleStreamPause delays the end of a stream on a stale node. Watchers reopen their stream at once,
+// and would spin while no node has a quorum.
+const staleStreamPause = 500 * time.Millisecond
+
+// checkMayVouch refuses an access read if the node's state may be old, unless the caller accepts any state.
+func (s *Server) checkMayVouch(ctx context.Context) error {
+	if call.Of(ctx).Consistency == call.ReadAny {
+		return nil
+	}
+	return s.store.CheckRecent(ctx)
+}
+
+// CheckAccessStream is CheckStream for a stream of permissions, which also ends when the node has
+// lost the cluster.
+func (s *Server) CheckAccessStream(ctx context.Context) error {
+	if err := s.CheckStream(ctx); err != nil {
+		return err
+	}
+	err := s.checkMayVouch(ctx)
+	if err != nil {
+		select {
+		case <-time.After(staleStreamPause):
+		case <-ctx.Done():
+		}
+	}
+	return err
+}
