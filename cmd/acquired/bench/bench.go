@@ -65,6 +65,8 @@ Otherwise it uses the cluster of the context, as an operator, and lists the data
   claims    the same for 100 claims
   record    submits a usage record
   records   submits 100 usage records
+  sale      reserves and finishes a sale of a paid service; for comparison, the same callers
+            first make transfers for the same duration
   workers   submits a job and waits until one of 1000 workers (or --workers) starts it;
             each worker has its own connection
 
@@ -94,7 +96,7 @@ Otherwise bench fails and prints no results.`,
 	}
 	cmd.Flags().IntVar(&f.nodes, "nodes", 0, "start a cluster of 1, 3 or 5 nodes (default: use the cluster of the context)")
 	cmd.Flags().IntVar(&f.basePort, "base-port", 7500, "with --nodes: first port of the first node")
-	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records or workers")
+	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records, sale or workers")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.client, Allowed: []string{"go", "grpc"}}, "client", "how calls are sent: go or grpc")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.kill, Allowed: []string{"leader", "follower"}}, "kill", "with --nodes 3 or 5 and --client go: kill the leader or a follower after a quarter of the run; CPU and memory are then those of the other nodes")
 	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: transfers per call")
@@ -211,6 +213,15 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 		defer plain.Close()
 		b.conn = plain
 	}
+	moved := uint64(f.stored)
+	var transfers *result
+	if f.workload == "sale" && f.kill == "" {
+		transfers, err = f.measureTransfers(ctx, b)
+		if err != nil {
+			return r, err
+		}
+		moved += transfers.Calls
+	}
 	down, err := planOutage(ctx, b.client, b.nodes, f.kill)
 	if err != nil {
 		return r, err
@@ -235,7 +246,11 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 	if err := errors.Join(b.crew.failure(), down.end(ctx, b.client)); err != nil {
 		return r, err
 	}
-	r.Hash, err = b.verify(ctx, m.moved+uint64(f.stored))
+	r.Transfers = transfers
+	r.Hash, err = b.verify(ctx, moved+m.moved)
+	if err == nil && f.workload == "sale" {
+		err = b.verifySales(client.WithRead(ctx, client.Latest), r.Calls)
+	}
 	return r, err
 }
 
@@ -270,6 +285,8 @@ type result struct {
 	Memory uint64 `json:"nodes_memory_bytes"`
 	// Takes is how often workers asked for a job, for each that ran.
 	Takes float64 `json:"takes_per_call,omitempty"`
+	// Transfers is the same load with transfers, for the workload "sale" without --kill.
+	Transfers *result `json:"transfers,omitempty"`
 	// DiskSync is how long the disk took to keep 4 KiB; absent for a cluster that ran.
 	DiskSync time.Duration `json:"disk_sync_nanoseconds,omitempty"`
 	// Accounts is the folder with the accounts of the run, and Hash the state that all nodes
@@ -320,6 +337,9 @@ func (r result) Table(w io.Writer) {
 	cli.Row(w, "memory", fmt.Sprintf("%d MiB, of all nodes", r.Memory>>20))
 	if r.Takes > 0 {
 		cli.Row(w, "takes a job", fmt.Sprintf("%.2f", r.Takes))
+	}
+	if r.Transfers != nil {
+		r.compareWithTransfers(w)
 	}
 	if r.DiskSync > 0 {
 		cli.Row(w, "disk", fmt.Sprintf("keeps 4 KiB in %s", short(r.DiskSync)))

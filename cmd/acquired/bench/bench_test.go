@@ -26,6 +26,9 @@ func TestWorkloadsKeepTheBooks(t *testing.T) {
 			if r.Calls == 0 || r.Nodes != 1 || r.P50 <= 0 || r.Max < r.P50 || r.ClientCPU <= 0 {
 				t.Errorf("got %+v, want calls to one node, with their times", r)
 			}
+			if workload == "sale" && (r.Transfers.Calls == 0 || b.verifySales(t.Context(), r.Calls+1) == nil) {
+				t.Errorf("got %d transfers, want some, and an error for a sale that was not paid", r.Transfers.Calls)
+			}
 			if _, err := b.verify(t.Context(), 1<<40); err == nil || !strings.Contains(err.Error(), "but 1099511627776 was moved") {
 				t.Errorf("books that lack an amount: got %v, want that they do", err)
 			}

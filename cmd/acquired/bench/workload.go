@@ -26,6 +26,7 @@ var workloads = map[string]func(context.Context, *books) (call, error){
 	"mixed":    mixed,
 	"record":   records(1),
 	"records":  records(recordList),
+	"sale":     sales,
 	"workers":  workers,
 }
 
@@ -42,6 +43,9 @@ func (b *books) leaves(workload string) string {
 	}
 	if strings.HasPrefix(workload, "record") {
 		left += ", " + b.project() + " with usage, and a user and a resource for it"
+	}
+	if workload == "sale" {
+		left += ", " + b.project() + " with sales, a user and a resource for it, and accounts in " + b.salesFolder()
 	}
 	return left
 }
