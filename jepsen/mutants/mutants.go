@@ -139,8 +139,8 @@ var mutants = []mutant{
 
 	// Who pays.
 	{"refund-strands-allocation", []edit{{"fsm/usage/internal/fill/fill.go",
-		"f.takeOver(it, source)",
-		"_ = f.takeOver",
+		"d.takeOver(it, source)",
+		"_ = d.takeOver",
 	}}, randomHistories},
 	{"cancelled-allocation-is-free", []edit{{"fsm/usage/internal/funds/timeline.go",
 		"if priced && a.Start < a.End &&",

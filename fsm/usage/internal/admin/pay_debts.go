@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/meter"
@@ -179,7 +180,7 @@ func (from *debtPayer) pay(tx *command.Tx, row *bill.Bill, cause *posting.Cause)
 	if tx.Format < item.Format {
 		return from.payFormat4(tx, row)
 	}
-	source := item.Source{Asset: from.asset, Accounts: []project.Paying{from.account}}
+	source := fill.Source{Asset: from.asset, Accounts: []project.Paying{from.account}}
 	if from.allocation != nil {
 		source = item.AllocationSource(from.allocation)
 	}

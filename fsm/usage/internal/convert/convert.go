@@ -109,7 +109,7 @@ func addPart(tx *command.Tx, b *item.Bill, old *format4.State, i int) {
 }
 
 // sourceOf returns the source of a payment, of which format 4 stored only the account and the budget.
-func sourceOf(r kv.Reader, key schema.BillKey, part *format4.FundedPart, by bill.PaidBy) item.Source {
+func sourceOf(r kv.Reader, key schema.BillKey, part *format4.FundedPart, by bill.PaidBy) fill.Source {
 	used := schema.TimeRange{First: part.Used.First, Last: max(part.Used.Last, key.Month)}
 	if by.Of.Path == "" {
 		a, isAllocation := funds.AllocationOfAccount(r, by.Account.ID)
@@ -129,8 +129,8 @@ func sourceOf(r kv.Reader, key schema.BillKey, part *format4.FundedPart, by bill
 	return item.PayerSource(by.Of, &project.Payer{Accounts: []project.Paying{by.Account}, Asset: part.Funds.Asset, Most: money.Max})
 }
 
-func namedSource(r kv.Reader, account project.Paying, asset string) item.Source {
-	source := item.Source{Asset: asset, Accounts: []project.Paying{account}}
+func namedSource(r kv.Reader, account project.Paying, asset string) fill.Source {
+	source := fill.Source{Asset: asset, Accounts: []project.Paying{account}}
 	if a, isAllocation := funds.AllocationOfAccount(r, account.ID); isAllocation {
 		source = item.AllocationSource(&a)
 	}

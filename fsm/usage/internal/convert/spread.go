@@ -27,8 +27,6 @@ type spreading struct {
 	rest  fill.Covers
 	items []*item.Item
 	slots []slot
-	// sources are those that may pay each item.
-	sources map[*item.Item][]int
 }
 
 // slot is some of the cost of an item that nothing covers yet.
@@ -41,36 +39,22 @@ func (d *division) spreadCovers() {
 	parts := make([]spreading, len(d.old.Parts))
 	for _, it := range d.Items {
 		if it.Key.Part != item.NoPart {
-			addCovers(&parts[it.Key.Part].rest, it.Covers)
+			parts[it.Key.Part].rest.Add(it.Covers)
 			it.Covers = fill.Covers{}
 		}
 	}
 	d.Price()
-	sourcesOf := make(map[*item.Item][]int)
-	for i, sources := range d.SourcesByItem() {
-		if it := d.Items[i]; it.Key.Part != item.NoPart {
+	d.FindEligible()
+	for _, it := range d.Items {
+		if it.Key.Part != item.NoPart {
 			s := &parts[it.Key.Part]
 			s.items = append(s.items, it)
-			sourcesOf[it] = sources
 		}
 	}
 	for i := range parts {
-		parts[i].division, parts[i].sources = d, sourcesOf
+		parts[i].division = d
 		parts[i].findSlots(uint32(i))
 		parts[i].spread(&d.old.Parts[i])
-	}
-}
-
-func addCovers(to *fill.Covers, more fill.Covers) {
-	to.Credited = schema.Add(to.Credited, more.Credited)
-	to.WrittenOff = schema.Add(to.WrittenOff, more.WrittenOff)
-	for _, p := range more.Payments {
-		sum := to.PaymentBy(p.Source, len(p.Paid))
-		for j := range p.Paid {
-			sum.Paid[j] = schema.Add(sum.Paid[j], p.Paid[j])
-			sum.Owed[j] = schema.Add(sum.Owed[j], p.Owed[j])
-		}
-		to.SetPayment(sum)
 	}
 }
 
@@ -154,7 +138,7 @@ func (s *spreading) placeRest() {
 			s.slots = append(s.slots, slot{it, it.Due()})
 		}
 	}
-	addCovers(&s.items[0].Covers, s.rest)
+	s.items[0].Covers.Add(s.rest)
 	for _, it := range s.items {
 		it.SettledCost = schema.Max(it.Cost, it.Covered())
 	}
@@ -177,8 +161,8 @@ func (s *spreading) place(c cover, amount *big.Int) {
 		for i := range s.slots {
 			to := &s.slots[i]
 			part := schema.Min(amount, to.room)
-			if part.Sign() > 0 && (anywhere || slices.Contains(s.sources[to.item], c.source)) {
-				addCovers(&to.item.Covers, s.take(c, part))
+			if part.Sign() > 0 && (anywhere || slices.Contains(to.item.Eligible, c.source)) {
+				to.item.Covers.Add(s.take(c, part))
 				to.room = schema.Sub(to.room, part)
 				amount = schema.Sub(amount, part)
 			}

@@ -4,16 +4,18 @@ import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Bill is the items of a bill, in the order in which they are paid. Sources and accounts are
-// named by their positions.
+// Bill is the items of a bill, in the order in which they are paid. They name sources by their positions.
 type Bill struct {
 	Sources []Source
 	Items   []Item
 	// Released has the money that each account has paid, and that covers nothing.
-	Released schema.Amounts
+	Released Balances
 }
 
 // Kind is a kind of Source. It is stored.
@@ -28,26 +30,27 @@ const (
 	ByHand
 )
 
-// Source is something that pays.
+// Source is an allocation, a payer or a named account that pays for items.
 type Source struct {
-	Kind     Kind
-	Accounts []int
-	// Shares has the weight of each account. It is empty if they pay in turn.
-	Shares schema.Amounts
-	// Rank orders the allocations of the whole bill. Each item may have them in another order.
-	Rank int
-	// Owner identifies the project that has the allocation or the payer.
-	Owner uint64
-	// Budget is what a Payer's budget leaves for this bill, and may be negative. What the owner's payers
-	// have paid from the Counted accounts uses it up.
-	Budget  *big.Int
-	Counted []int
+	Kind Kind
+	// Of is the project that has the allocation or the payer.
+	Of       tree.Ref
+	Asset    string
+	Accounts []project.Paying
+	// Shares is empty if the accounts pay in turn.
+	Shares []uint32
+	// Allocation is the id of the allocation that owns the account, or 0.
+	Allocation uint64
+	// Budget applies if the project no longer remembers the payer.
+	Budget money.Amount
 }
 
-// Item is a cost, with the sources that may pay it, in order.
+// Item is a cost, with what covers it.
 type Item struct {
-	Cost  *big.Int
-	Funds []int
+	// Cost is negative only if the whole bill is, in the item's asset.
+	Cost *big.Int
+	// Eligible are the sources that may pay it, in order.
+	Eligible []int
 	Covers
 }
 
@@ -85,23 +88,16 @@ func (c *Covers) Covered() *big.Int {
 	return sum.Add(sum, schema.OrZero(c.WrittenOff))
 }
 
-// Due returns the cost less what covers it. It can be negative until the item is trimmed.
-func (it *Item) Due() *big.Int { return it.Uncovered(it.Cost) }
-
-// Uncovered returns a cost less the payments, credits and write-offs, as a new number.
-func (c *Covers) Uncovered(cost *big.Int) *big.Int {
-	hasOnePayment := len(c.Payments) == 1 && len(c.Payments[0].Paid) == 1
-	if hasOnePayment && isZero(c.Credited) && isZero(c.WrittenOff) { // as most items have
-		return new(big.Int).Sub(cost, c.Payments[0].Paid[0])
-	}
-	covered := c.Covered()
-	return covered.Sub(cost, covered)
+// Due returns the cost less what covers it, as a new number. It can be negative until the item is trimmed.
+func (it *Item) Due() *big.Int {
+	covered := it.Covered()
+	return covered.Sub(schema.AtLeastZero(it.Cost), covered)
 }
 
-func isZero(n *big.Int) bool { return n == nil || n.Sign() == 0 }
-
 // HasFallen reports whether the cost is lower than when the item was last trimmed.
-func (it *Item) HasFallen() bool { return it.Cost.Cmp(schema.OrZero(it.SettledCost)) < 0 }
+func (it *Item) HasFallen() bool {
+	return schema.AtLeastZero(it.Cost).Cmp(schema.OrZero(it.SettledCost)) < 0
+}
 
 func (c *Covers) indexOf(source int) int {
 	return slices.IndexFunc(c.Payments, func(p Payment) bool { return p.Source == source })
@@ -128,6 +124,20 @@ func (c *Covers) SetPayment(p Payment) {
 		c.Payments[i] = p
 	case !isEmpty:
 		c.Payments = append(slices.Clone(c.Payments), p)
+	}
+}
+
+// Add adds other covers to these.
+func (c *Covers) Add(more Covers) {
+	c.Credited = schema.Add(c.Credited, more.Credited)
+	c.WrittenOff = schema.Add(c.WrittenOff, more.WrittenOff)
+	for _, p := range more.Payments {
+		sum := c.PaymentBy(p.Source, len(p.Paid))
+		for j := range p.Paid {
+			sum.Paid[j] = schema.Add(sum.Paid[j], p.Paid[j])
+			sum.Owed[j] = schema.Add(sum.Owed[j], p.Owed[j])
+		}
+		c.SetPayment(sum)
 	}
 }
 

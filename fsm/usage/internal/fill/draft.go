@@ -1,6 +1,7 @@
 package fill
 
 import (
+	"maps"
 	"math/big"
 	"slices"
 
@@ -11,21 +12,16 @@ import (
 // keeps the sums.
 type draft struct {
 	Bill
+	Money
 	// assigned has what each account of each source with shares has paid or owes.
 	assigned []schema.Amounts
-	// spent has what the items count against budgets.
-	spent schema.Tally[spender]
-}
-
-// spender is an account in the payers of a project.
-type spender struct {
-	owner   uint64
-	account int
+	// tookOver says that an allocation has done so in this pass over the items.
+	tookOver bool
 }
 
 func newDraft(b Bill) *draft {
 	b.Items = slices.Clone(b.Items)
-	b.Released = slices.Clone(b.Released)
+	b.Released = maps.Clone(b.Released)
 	d := &draft{Bill: b}
 	for _, source := range b.Sources {
 		d.assigned = append(d.assigned, Zeros(len(source.Shares)))
@@ -41,10 +37,8 @@ func newDraft(b Bill) *draft {
 // count adds a payment to the sums, or subtracts it.
 func (d *draft) count(p Payment, operation func(a, b *big.Int) *big.Int) {
 	source := &d.Sources[p.Source]
-	if source.Kind == Payer {
-		for j, account := range source.Accounts {
-			d.spent.Add(spender{source.Owner, account}, operation(nil, p.Paid[j]))
-		}
+	for j, account := range source.Accounts {
+		d.Budgets.Spend(source, account, operation(nil, p.Paid[j]))
 	}
 	assigned := d.assigned[p.Source]
 	for j := range assigned {
@@ -65,7 +59,7 @@ func (d *draft) setPayment(it *Item, p Payment) {
 // payingOrder returns an item's funds followed by those that have paid and no longer may, and then the
 // sources that paid by hand.
 func (d *draft) payingOrder(it *Item) (funds, byHand []int) {
-	all := slices.Clone(it.Funds)
+	all := slices.Clone(it.Eligible)
 	for _, p := range it.Payments {
 		if !slices.Contains(all, p.Source) {
 			all = append(all, p.Source)

@@ -10,7 +10,7 @@ import (
 // divide returns each account's share of a further amount. The odd minor units go to the accounts that
 // are furthest behind on the bill, so that rounding does not add up over its items.
 func (d *draft) divide(source int, amount *big.Int) schema.Amounts {
-	weights, assigned := d.Sources[source].Shares, d.assigned[source]
+	weights, assigned := schema.WeightsOf(d.Sources[source].Shares), d.assigned[source]
 	fair := weights.Apportion(schema.Add(assigned.Sum(), amount))
 	var shares, behind schema.Amounts
 	var order []int

@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"testing"
 
+	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -14,13 +15,14 @@ func TestTakingOverGoesOneWay(t *testing.T) {
 	cost := big.NewInt(500_000)
 	paidBySecond := func(funds ...int) fill.Item {
 		payment := fill.Payment{Source: funds[1], Paid: schema.Amounts{cost}, Owed: fill.Zeros(1)}
-		return fill.Item{Cost: cost, Funds: funds, Covers: fill.Covers{SettledCost: cost, Payments: []fill.Payment{payment}}}
+		return fill.Item{Cost: cost, Eligible: funds, Covers: fill.Covers{SettledCost: cost, Payments: []fill.Payment{payment}}}
 	}
+	accounts := []project.Paying{{Path: "/account/first"}, {Path: "/account/second"}}
 	filled, _ := fill.Fill(fill.Bill{
-		Sources:  []fill.Source{{Kind: fill.Allocation, Accounts: []int{0}}, {Kind: fill.Allocation, Accounts: []int{1}, Rank: 1}},
+		Sources:  []fill.Source{{Kind: fill.Allocation, Accounts: accounts[:1], Allocation: 1}, {Kind: fill.Allocation, Accounts: accounts[1:], Allocation: 2}},
 		Items:    []fill.Item{paidBySecond(0, 1), paidBySecond(1, 0)},
-		Released: schema.Amounts{big.NewInt(1), new(big.Int)},
-	}, fill.Money{Free: fill.Zeros(2)})
+		Released: fill.Balances{accounts[0]: big.NewInt(1)},
+	}, fill.Money{Free: fill.Balances{}, Ranks: map[uint64]int{1: 0, 2: 1}})
 	for i, want := range []int64{1, 0} {
 		if got := filled.Items[i].PaymentBy(i, 1).Paid[0]; got.Int64() != want {
 			t.Errorf("allocation %d has taken over %s, want %d", i, got, want)

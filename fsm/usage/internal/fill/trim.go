@@ -13,17 +13,18 @@ func Trim(b Bill) Bill {
 	d := newDraft(b)
 	for i := range d.Items {
 		it := &d.Items[i]
+		cost := schema.AtLeastZero(it.Cost)
 		switch {
 		case it.HasFallen():
-			it.Credited = schema.Min(schema.OrZero(it.Credited), it.Cost)
-			room := schema.Sub(it.Cost, it.Credited)
+			it.Credited = schema.Min(schema.OrZero(it.Credited), cost)
+			room := schema.Sub(cost, it.Credited)
 			room = d.keepPayments(it, slices.Concat(d.payingOrder(it)), room)
 			it.WrittenOff = schema.Min(schema.OrZero(it.WrittenOff), room)
 		case it.Due().Sign() < 0: // a new credit replaces payments, and leaves a write-off alone
-			room := schema.Sub(it.Cost, schema.Add(it.Credited, it.WrittenOff))
+			room := schema.Sub(cost, schema.Add(it.Credited, it.WrittenOff))
 			d.keepPayments(it, slices.Concat(d.payingOrder(it)), room)
 		}
-		it.SettledCost = it.Cost
+		it.SettledCost = cost
 		d.limitOwed(it)
 	}
 	return d.Bill

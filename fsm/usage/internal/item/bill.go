@@ -7,8 +7,8 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -29,6 +29,8 @@ type Bill struct {
 	Refunded []bill.Payment
 	// HasChanged says that Settle has changed a payment or paid a refund, or that a credit was passed on.
 	HasChanged bool
+	// HasOnlyTotals says that the bill comes from LoadPaid.
+	HasOnlyTotals bool
 
 	r   kv.Reader
 	now int64
@@ -36,7 +38,7 @@ type Bill struct {
 	stored map[Key]*Item
 	byKey  map[Key]*Item
 	// released has the money of each account that covers nothing.
-	released map[project.Paying]*big.Int
+	released fill.Balances
 	// waivers are the changes of credits and write-offs that Settle has yet to record.
 	waivers schema.Tally[waiver]
 	// cachedTimeline is read when it is first needed.
@@ -47,7 +49,7 @@ type Bill struct {
 func New(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64, h Header) *Bill {
 	b := &Bill{
 		Header: h, Row: row, Versions: versions, Lines: row.LineUsages(r, versions, now), r: r, now: now,
-		stored: make(map[Key]*Item), byKey: make(map[Key]*Item), released: make(map[project.Paying]*big.Int),
+		stored: make(map[Key]*Item), byKey: make(map[Key]*Item), released: make(fill.Balances),
 	}
 	for _, refund := range h.Refunds {
 		b.released[refund.Account] = refund.Amount
@@ -97,7 +99,7 @@ func (b *Bill) Store(tx *command.Tx) {
 			continue
 		}
 		row = new(*it)
-		row.Cost, row.rests = nil, nil
+		row.Cost, row.Eligible, row.rests = nil, nil, nil
 		items.Put(tx.Tx, *row)
 		b.stored[it.Key] = row
 	}

@@ -1,7 +1,6 @@
 package item
 
 import (
-	"cmp"
 	"slices"
 
 	"acquired/fsm/money"
@@ -13,15 +12,15 @@ import (
 
 // A budget counts what its payers cover of the items of a month, and what they have reserved.
 
-func (b *Bill) budgetOf(payer *Source) funds.MonthlyBudget {
+func (b *Bill) budgetOf(payer *fill.Source) funds.MonthlyBudget {
 	return funds.BudgetAt(payer.Of.Path, b.Key.Month, payer.Asset)
 }
 
-// setBudgets tells each payer what its budget leaves for this bill. The budget is that of the latest payer
-// with the same accounts, so raising it pays what it held back.
-func (b *Bill) setBudgets(in fillInput) {
+// findBudgets returns what the budgets leave, with what the bill has released. A budget is that of the latest
+// payer with the same accounts, so raising it pays what it held back.
+func (b *Bill) findBudgets() (found fill.Budgets) {
 	for i := range b.Sources {
-		payer, source := &b.Sources[i], &in.Sources[i]
+		payer := &b.Sources[i]
 		if payer.Kind != fill.Payer {
 			continue
 		}
@@ -29,35 +28,16 @@ func (b *Bill) setBudgets(in fillInput) {
 		if !isKnown {
 			limit = payer.Budget
 		}
-		source.Budget = limit.Big()
-		if limit == money.Max {
-			continue
-		}
-		budget := b.budgetOf(payer)
-		isShared := !budget.HasSeparatePayers(b.r)
-		for k, a := range in.accounts {
-			if isShared && a.asset == payer.Asset || slices.Contains(source.Accounts, k) {
-				source.Counted = append(source.Counted, k)
-			}
-		}
-		paid := b.paidAsPayerOf(source.Owner, in.Sources)
-		spentElsewhere := schema.Sub(budget.UsedBy(b.r, payer.Accounts).Big(), paid.Total(source.Counted...))
-		source.Budget = schema.Sub(source.Budget, spentElsewhere)
-	}
-}
-
-// paidAsPayerOf returns what each account has paid for a project's payers, as their budgets have counted it.
-func (b *Bill) paidAsPayerOf(owner uint64, sources []fill.Source) (paid schema.Tally[int]) {
-	for _, it := range b.Items {
-		for _, p := range cmp.Or(b.stored[it.Key], &Item{}).Payments {
-			if source := &sources[p.Source]; source.Kind == fill.Payer && source.Owner == owner {
-				for j, account := range source.Accounts {
-					paid.Add(account, p.Paid[j])
-				}
-			}
+		if limit != money.Max {
+			budget := b.budgetOf(payer)
+			left := schema.Sub(limit.Big(), budget.UsedBy(b.r, payer.Accounts).Big())
+			found = append(found, fill.Budget{Payer: payer, Left: left, IsShared: !budget.HasSeparatePayers(b.r)})
 		}
 	}
-	return paid
+	for _, change := range b.paymentChanges() {
+		found.Spend(change.source, change.account, change.amount)
+	}
+	return found
 }
 
 // releaseBudgetOf stops counting a captured amount for the month of its reservation. It then counts for
@@ -70,7 +50,7 @@ func (s *settlement) releaseBudgetOf(hold *funds.Hold, asset string, amount mone
 
 func (s *settlement) updateBudgets(changes []paymentChange) {
 	type spender struct {
-		payer   *Source
+		payer   *fill.Source
 		account project.Paying
 	}
 	var sums schema.Tally[spender]

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -22,7 +23,7 @@ type Header struct {
 	Key schema.BillKey
 	// Funds and Sources only grow, because items name them by position.
 	Funds   []Funds
-	Sources []Source
+	Sources []fill.Source
 	// Refunds are payments that cover nothing, and could not be returned yet.
 	Refunds []Refund
 
@@ -51,7 +52,7 @@ type Header struct {
 
 func (h *Header) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.With(h.Key.Fields), &h.Funds, schema.MaxStored, (*Funds).fields)
-	f = kv.List(f, &h.Sources, schema.MaxStored, (*Source).fields)
+	f = kv.List(f, &h.Sources, schema.MaxStored, sourceFields)
 	f = kv.List(f, &h.Refunds, schema.MaxStored, (*Refund).fields)
 	f = kv.List(f, &h.Stretches, schema.MaxStored, (*Stretch).fields).Int(&h.Sealed, &h.Known)
 	f = kv.List(f.Bool(&h.IsClosed), &h.ClosedCharges, schema.MaxStored, chargeFields)

@@ -34,10 +34,8 @@ type Item struct {
 	Carried *big.Int
 	// recordIDs are its late or corrected records, until their postings have been made.
 	recordIDs []string
-	fill.Covers
-
-	// Cost is set by Load. It is negative only if the whole bill is, in the item's asset.
-	Cost *big.Int
+	// Its Covers are stored. Price sets its Cost, and FindEligible its sources.
+	fill.Item
 	// rests are set by Load, and priced with the Quantities: see assignRests.
 	rests Quantities
 }
@@ -138,9 +136,6 @@ func (it *Item) UsageMonth() int64 {
 	month, _ := calendar.Month(int64(it.Key.LastDay) * calendar.Day)
 	return month
 }
-
-// Due returns what is not covered. It can be negative until the bill is trimmed.
-func (it *Item) Due() *big.Int { return it.Uncovered(schema.AtLeastZero(it.Cost)) }
 
 func isEqual(a, b *big.Int) bool { return a == b || schema.OrZero(a).Cmp(schema.OrZero(b)) == 0 }
 

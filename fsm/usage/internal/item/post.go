@@ -5,7 +5,6 @@ import (
 	"math/big"
 
 	"acquired/fsm/calendar"
-	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/posting"
@@ -20,43 +19,38 @@ func (b *Bill) NewPosting(kind posting.Kind, asset string, amount *big.Int) post
 	}
 }
 
-// postMoves posts what the ledger has moved for each account, and lists the refunds that stay owed.
-func (s *settlement) postMoves(changes []paymentChange, owedBefore []Refund) {
-	for i, a := range s.in.accounts {
-		m := &s.moves[i]
-		net := schema.Sub(m.collected(), m.refunded)
-		if m.refunded != nil && m.refundedTo != a.Paying { // a frozen account can still pay from a hold
-			p := s.NewPosting(posting.Payment, a.asset, m.collected())
-			p.Account, p.Step = a.Paying, m.lastStep
-			s.cause.Post(s.tx, p)
-			net = schema.Sub(nil, m.refunded)
+// postMoves posts what the ledger has moved for an account, and lists a refund that stays owed.
+func (s *settlement) postMoves(a *account) {
+	net := schema.Sub(a.collected(), a.refunded)
+	if a.refunded != nil && a.refundedTo != a.Paying { // a frozen account can still pay from a hold
+		p := s.NewPosting(posting.Payment, a.asset, a.collected())
+		p.Account, p.Step = a.Paying, a.lastStep
+		s.cause.Post(s.tx, p)
+		net = schema.Sub(nil, a.refunded)
+	}
+	byMonth := s.divideByMonth(a, net)
+	for _, month := range byMonth.Keys {
+		p := s.NewPosting(posting.Payment, a.asset, byMonth.Sums[month])
+		p.UsageMonth, p.Step = month, a.lastStep
+		p.Account, p.InPlaceOf = cmp.Or(a.refundedTo, a.Paying), a.Paying
+		if p.Amount.Sign() < 0 {
+			p.Kind = posting.Refund
 		}
-		byMonth := s.divideByMonth(a.Paying, net, changes)
-		for _, month := range byMonth.Keys {
-			p := s.NewPosting(posting.Payment, a.asset, byMonth.Sums[month])
-			p.UsageMonth, p.Step = month, m.lastStep
-			p.Account, p.InPlaceOf = cmp.Or(m.refundedTo, a.Paying), a.Paying
-			if p.Amount.Sign() < 0 {
-				p.Kind = posting.Refund
-			}
-			why := s.explainPosting(&p, changes, owedBefore)
-			p.Reason, p.Jobs = why.Reason, why.IDs
-			s.cause.Post(s.tx, p)
-		}
-		owed := refundTo(s.Refunds, a.Paying)
-		p := s.NewPosting(posting.RefundOwed, a.asset, schema.Sub(nil, owed.Amount))
-		p.Account, p.Reason, p.Jobs = a.Paying, owed.why.Reason, owed.why.IDs
+		why := s.explainPosting(&p, a)
+		p.Reason, p.Jobs = why.Reason, why.IDs
 		s.cause.Post(s.tx, p)
 	}
+	owed := s.refundTo(a.Paying)
+	p := s.NewPosting(posting.RefundOwed, a.asset, schema.Sub(nil, owed.Amount))
+	p.Account, p.Reason, p.Jobs = a.Paying, owed.why.Reason, owed.why.IDs
+	s.cause.Post(s.tx, p)
 }
 
 // divideByMonth divides what has moved for an account by the months of the usage. If a refund was or stays
 // owed, the changes do not add up to it, and it all belongs to the bill's month.
-func (b *Bill) divideByMonth(of project.Paying, moved *big.Int, changes []paymentChange) (byMonth schema.Tally[int64]) {
-	for _, change := range changes {
-		if change.account == of {
-			byMonth.Add(change.item.UsageMonth(), change.amount)
-		}
+func (b *Bill) divideByMonth(a *account, moved *big.Int) (byMonth schema.Tally[int64]) {
+	for _, change := range a.changes {
+		byMonth.Add(change.item.UsageMonth(), change.amount)
 	}
 	if byMonth.Total(byMonth.Keys...).Cmp(moved) != 0 {
 		byMonth = schema.Tally[int64]{}
@@ -66,10 +60,10 @@ func (b *Bill) divideByMonth(of project.Paying, moved *big.Int, changes []paymen
 }
 
 // explainPosting returns the reason for a payment or a refund, and the records that it concerns.
-func (s *settlement) explainPosting(p *posting.Posting, changes []paymentChange, owedBefore []Refund) Explanation {
+func (s *settlement) explainPosting(p *posting.Posting, a *account) Explanation {
 	var ownIDs []string
-	for _, change := range changes {
-		if change.account == p.InPlaceOf && change.item.UsageMonth() == p.UsageMonth {
+	for _, change := range a.changes {
+		if change.item.UsageMonth() == p.UsageMonth {
 			ownIDs = addIDs(ownIDs, change.item.recordIDs, schema.MaxRecords)
 		}
 	}
@@ -78,7 +72,7 @@ func (s *settlement) explainPosting(p *posting.Posting, changes []paymentChange,
 		why.IDs = ownIDs
 	}
 	if p.Kind == posting.Refund {
-		why = refundTo(owedBefore, p.InPlaceOf).why.and(why)
+		why = a.owed.why.and(why)
 	} else if !why.Charges {
 		why = Explanation{}
 	}

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
@@ -24,7 +25,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 	it, _ := items.Get(tx, h.KeyOf(r))
 	own := &h.Funds[it.Funds]
 	cost := bill.CostOf(tx, versions, row.Key.Project, it.UsageMonth(), own.Tariff, it.Quantities)
-	due := it.Uncovered(schema.Sub(&cost.Least, it.Carried))
+	due := schema.Sub(&cost.Least, schema.Add(it.Carried, it.Covered()))
 
 	sourcesBefore := len(h.Sources)
 	paid := from.PayBill(tx, row.Key.Month, schema.ClampToAmount(schema.Min(most, due)), func(hold *funds.Hold, part money.Amount) bool {
@@ -60,7 +61,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 
 // sourceOf returns the allocation or payer of a hold. It is not among the funds if their dates have been
 // changed since the money was reserved.
-func (own *Funds) sourceOf(r kv.Reader, hold *funds.Hold) (source Source, ok bool) {
+func (own *Funds) sourceOf(r kv.Reader, hold *funds.Hold) (source fill.Source, ok bool) {
 	if hold.Budget.Payer != "" {
 		return own.Payer(), hold.Budget.Payer == own.Of.Path && slices.Contains(own.Accounts, hold.Account)
 	}

@@ -196,9 +196,9 @@ func (s *settlement) shortAccount(it *Item) (short project.Paying, ok bool) {
 
 // isExhausted reports whether an account could pay no more, whatever the budget.
 func (s *settlement) isExhausted(paying project.Paying) bool {
-	i := slices.IndexFunc(s.in.accounts, func(a account) bool { return a.Paying == paying })
+	a := s.account(paying)
 	isRefunded := slices.ContainsFunc(s.Refunded, func(p bill.Payment) bool { return p.Account == paying })
-	return s.moves[i].fellShort && !isRefunded || s.isRevenueBlocked(s.in.accounts[i].asset) || funds.AmountsOf(s.tx, paying, s.now).Reservable.IsZero()
+	return a.fellShort && !isRefunded || s.isRevenueBlocked(a.asset) || funds.AmountsOf(s.tx, paying, s.now).Reservable.IsZero()
 }
 
 func (s *settlement) refuseReassignment(short project.Paying, due bill.Debt) error {

@@ -18,17 +18,24 @@ import (
 // settlement moves the money of one bill.
 type settlement struct {
 	*Bill
-	tx    *command.Tx
-	cause *posting.Cause
-	in    fillInput
-	money fill.Money
-	// moves has an element for each account, and captured for each hold.
-	moves    []move
+	tx       *command.Tx
+	cause    *posting.Cause
+	accounts []*account
+	money    fill.Money
+	// captured has what was paid from each hold.
 	captured schema.Amounts
 }
 
-// move is what a settlement has done with an account.
-type move struct {
+// account is one of a bill's sources, with what a settlement has done with it.
+type account struct {
+	project.Paying
+	asset string
+	// allocation owns the account, or is nil. It is as it was before the settlement, and so is the refund that is owed.
+	allocation *funds.Allocation
+	owed       Refund
+
+	// changes are those of its payments.
+	changes []paymentChange
 	// captured was paid from holds, and transferred from free money.
 	captured, transferred *big.Int
 	// fellShort says that the ledger moved less than was asked for.
@@ -41,7 +48,39 @@ type move struct {
 	hasReclaimed bool
 }
 
-func (m *move) collected() *big.Int { return schema.Add(m.captured, m.transferred) }
+func (a *account) collected() *big.Int { return schema.Add(a.captured, a.transferred) }
+
+func (s *settlement) account(paying project.Paying) *account {
+	return s.accounts[slices.IndexFunc(s.accounts, func(a *account) bool { return a.Paying == paying })]
+}
+
+// forFill returns the bill as package fill takes it.
+func (b *Bill) forFill() fill.Bill {
+	in := fill.Bill{Sources: b.Sources, Released: b.released}
+	for _, it := range b.Items {
+		in.Items = append(in.Items, it.Item)
+	}
+	return in
+}
+
+// accept takes over a result of package fill.
+func (b *Bill) accept(result fill.Bill) {
+	for i, it := range b.Items {
+		covers := result.Items[i].Covers
+		b.setWaiver(it, bill.Credited, covers.Credited, reasonReduced)
+		b.setWaiver(it, bill.WrittenOff, covers.WrittenOff, reasonReduced)
+		it.Covers = covers
+	}
+	b.released = result.Released
+}
+
+// Trim releases what covers more than the items cost. It moves no money.
+func (b *Bill) Trim() {
+	if slices.ContainsFunc(b.Items, func(it *Item) bool { return it.HasFallen() || it.Due().Sign() < 0 }) {
+		b.FindEligible()
+		b.accept(fill.Trim(b.forFill()))
+	}
+}
 
 // Settle collects what is due and refunds what was paid too much, as far as the accounts allow. It stores
 // the bill with the time of its next settlement. The cause may be nil.
@@ -53,28 +92,36 @@ func (b *Bill) Settle(tx *command.Tx, cause *posting.Cause) error {
 }
 
 func (b *Bill) beginSettlement(tx *command.Tx, cause *posting.Cause) *settlement {
-	s := &settlement{Bill: b, tx: tx, cause: cause, in: b.fillInput()}
-	s.in.Bill = fill.Trim(s.in.Bill)
-	s.moves = make([]move, len(s.in.accounts))
-	b.setBudgets(s.in)
-	s.money = b.findMoney(s.in.accounts)
+	b.FindEligible()
+	b.accept(fill.Trim(b.forFill()))
+	s := &settlement{Bill: b, tx: tx, cause: cause, accounts: b.findAccounts()}
+	s.money = s.findMoney()
 	s.captured = fill.Zeros(len(s.money.Holds))
 	return s
 }
 
 func (s *settlement) run() error {
-	s.accept(s.fillAndCollect(), s.in.accounts)
+	s.accept(s.fillAndCollect())
 	if s.isProjectRemoved() {
 		s.WriteOff(reasonRemoved)
 	}
-	owedBefore := s.Refunds
+	changes := s.paymentChanges()
+	for _, a := range s.accounts {
+		s.released[a.Paying] = schema.Add(a.owed.Amount, a.collected())
+	}
+	for _, change := range changes {
+		a := s.account(change.account)
+		a.changes = append(a.changes, change)
+		s.released[a.Paying] = schema.Sub(s.released[a.Paying], change.amount)
+	}
 	refusal := s.payRefunds()
 
-	changes := s.paymentChanges()
 	s.HasChanged = s.HasChanged || len(changes)+len(s.Refunded) > 0
 	s.updateBudgets(changes)
-	s.updateAllocations(changes)
-	s.postMoves(changes, owedBefore)
+	for _, a := range s.accounts {
+		s.updateAllocation(a)
+		s.postMoves(a)
+	}
 	s.postWaivers()
 
 	s.explanation = Explanation{}
@@ -100,35 +147,23 @@ func (b *Bill) isProjectRemoved() bool {
 func (s *settlement) fillAndCollect() fill.Bill {
 	for {
 		kv.MeterOf(s.tx).Charge(workOfItem * len(s.Items))
-		result, left := fill.Fill(s.in.Bill, s.money)
-		var taken schema.Amounts
-		for i, free := range s.money.Free {
-			taken = append(taken, schema.Sub(free, left.Free[i]))
+		result, left := fill.Fill(s.forFill(), s.money)
+		if s.collectAll(left.Free, result.Released) && s.captureAll(left.Holds) {
+			return result
 		}
-		if !s.collectAll(taken, result.Released) || !s.captureAll(left.Holds) {
-			continue
-		}
-		for k, hold := range s.money.Holds {
-			taken[hold.Account] = schema.Add(taken[hold.Account], schema.Sub(hold.Amount, left.Holds[k].Amount))
-		}
-		for i := range taken {
-			result.Released[i] = schema.Add(result.Released[i], schema.Sub(s.moves[i].collected(), taken[i]))
-		}
-		return result
 	}
 }
 
-// collectAll returns false as soon as an account falls short.
-func (s *settlement) collectAll(taken, released schema.Amounts) bool {
-	for _, i := range s.collectionOrder(taken) {
-		m := &s.moves[i]
-		needed := schema.Sub(taken[i], released[i])
-		if needed.Cmp(schema.OrZero(m.transferred)) > 0 {
-			s.collect(i, schema.Sub(needed, m.transferred))
+// collectAll pays from the accounts until they have what is left or released. It returns false as soon as one falls short.
+func (s *settlement) collectAll(left, released fill.Balances) bool {
+	for _, a := range slices.SortedStableFunc(slices.Values(s.accounts), compareForCollection) {
+		needed := schema.Sub(s.money.Free[a.Paying], schema.Add(left[a.Paying], released[a.Paying]))
+		if needed.Cmp(a.transferred) > 0 {
+			s.collect(a, schema.Sub(needed, a.transferred))
 		}
-		if needed.Cmp(schema.OrZero(m.transferred)) > 0 {
-			s.money.Free[i] = schema.OrZero(m.transferred)
-			m.fellShort = true
+		if needed.Cmp(a.transferred) > 0 {
+			s.money.Free[a.Paying] = a.transferred
+			a.fellShort = true
 			return false
 		}
 	}
@@ -151,54 +186,38 @@ func (s *settlement) captureAll(left []fill.Hold) bool {
 	return true
 }
 
-// collectionOrder returns the accounts that pay. Allocations come first, in the order in which they end,
-// because one that has ended may take money back from its successor.
-func (s *settlement) collectionOrder(taken schema.Amounts) (order []int) {
-	ends := make([]int64, len(taken))
-	for i, a := range s.in.accounts {
-		if taken[i].Sign() == 0 {
-			continue
-		}
-		order = append(order, i)
-		ends[i] = schema.MaxTime
-		if a.allocation != 0 {
-			ends[i] = funds.AllocationByID(s.tx, a.allocation).End
-		}
+// compareForCollection puts allocations first, in the order in which they end, because one that has ended
+// may take money back from its successor.
+func compareForCollection(x, y *account) int {
+	if x.allocation == nil || y.allocation == nil {
+		return schema.CompareBool(x.allocation == nil, y.allocation == nil)
 	}
-	slices.SortStableFunc(order, func(x, y int) int {
-		return cmp.Or(cmp.Compare(ends[x], ends[y]), cmp.Compare(s.in.accounts[x].allocation, s.in.accounts[y].allocation))
-	})
-	return order
+	return cmp.Or(cmp.Compare(x.allocation.End, y.allocation.End), cmp.Compare(x.allocation.ID, y.allocation.ID))
 }
 
 // paymentChange is how much more an account of a source has paid of an item than its row says.
 type paymentChange struct {
 	item    *Item
-	source  *Source
+	source  *fill.Source
 	account project.Paying
 	amount  *big.Int
 }
 
 func (b *Bill) paymentChanges() (changes []paymentChange) {
-	type sourceAccount struct{ source, account int }
 	for _, it := range b.Items {
 		row := cmp.Or(b.stored[it.Key], &Item{})
 		if it.hasPaymentsOf(row) {
 			continue
 		}
-		var sums schema.Tally[sourceAccount]
-		add := func(payments []fill.Payment, operation func(a, b *big.Int) *big.Int) {
-			for _, p := range payments {
-				for j, paid := range p.Paid {
-					sums.Add(sourceAccount{p.Source, j}, operation(nil, paid))
+		both := row.Covers
+		both.Add(it.Covers)
+		for _, p := range both.Payments {
+			source := &b.Sources[p.Source]
+			before, after := row.PaymentBy(p.Source, len(p.Paid)), it.PaymentBy(p.Source, len(p.Paid))
+			for j, paying := range source.Accounts {
+				if !isEqual(before.Paid[j], after.Paid[j]) {
+					changes = append(changes, paymentChange{it, source, paying, schema.Sub(after.Paid[j], before.Paid[j])})
 				}
-			}
-		}
-		add(row.Payments, schema.Sub)
-		add(it.Payments, schema.Add)
-		for _, k := range sums.Keys {
-			if source := &b.Sources[k.source]; sums.Sums[k].Sign() != 0 {
-				changes = append(changes, paymentChange{it, source, source.Accounts[k.account], sums.Sums[k]})
 			}
 		}
 	}
@@ -206,14 +225,12 @@ func (b *Bill) paymentChanges() (changes []paymentChange) {
 }
 
 // PayByHand is Settle with one more source, which pays whatever the funds leave due in its asset.
-func (b *Bill) PayByHand(tx *command.Tx, cause *posting.Cause, from Source) error {
+func (b *Bill) PayByHand(tx *command.Tx, cause *posting.Cause, from fill.Source) error {
 	from.Kind = fill.ByHand
 	source := b.AddSource(from)
 	s := b.beginSettlement(tx, cause)
-	for i, it := range b.Items {
-		if b.FundsOf(it).Asset == from.Asset {
-			s.in.Items[i].Funds = append(s.in.Items[i].Funds, source)
-		}
+	for _, it := range b.itemsIn(from.Asset) {
+		it.Eligible = append(it.Eligible, source)
 	}
 	return s.run()
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"acquired/fsm/kv"
-	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/fill"
@@ -13,21 +12,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Source is an allocation, a payer or a named account that pays for items.
-type Source struct {
-	Kind fill.Kind
-	// Of is the project that has the allocation or the payer.
-	Of       tree.Ref
-	Asset    string
-	Accounts []project.Paying
-	Shares   []uint32
-	// Allocation is the id of the allocation that owns the account, or 0.
-	Allocation uint64
-	// Budget applies if the project no longer remembers the payer.
-	Budget money.Amount
-}
-
-func (s *Source) fields(f kv.Fields) kv.Fields {
+func sourceFields(s *fill.Source, f kv.Fields) kv.Fields {
 	f = f.Uint8((*uint8)(&s.Kind)).With(s.Of.Fields).Text(&s.Asset)
 	f = kv.List(f, &s.Accounts, project.MaxPaying, (*project.Paying).Fields)
 	f = kv.List(f, &s.Shares, project.MaxPaying, func(share *uint32, f kv.Fields) kv.Fields { return f.Uint32(share) })
@@ -35,22 +20,22 @@ func (s *Source) fields(f kv.Fields) kv.Fields {
 }
 
 // AllocationSource returns an allocation as a source.
-func AllocationSource(a *funds.Allocation) Source {
-	return Source{Kind: fill.Allocation, Of: a.Project, Asset: a.Asset, Accounts: []project.Paying{a.Account}, Allocation: a.ID}
+func AllocationSource(a *funds.Allocation) fill.Source {
+	return fill.Source{Kind: fill.Allocation, Of: a.Project, Asset: a.Asset, Accounts: []project.Paying{a.Account}, Allocation: a.ID}
 }
 
 // PayerSource returns the payer of a project as a source.
-func PayerSource(of tree.Ref, payer *project.Payer) Source {
-	return Source{Kind: fill.Payer, Of: of, Asset: payer.Asset, Accounts: payer.Accounts, Shares: payer.Shares, Budget: payer.Most}
+func PayerSource(of tree.Ref, payer *project.Payer) fill.Source {
+	return fill.Source{Kind: fill.Payer, Of: of, Asset: payer.Asset, Accounts: payer.Accounts, Shares: payer.Shares, Budget: payer.Most}
 }
 
 // Payer returns the payer of the funds, which has no accounts if there is none.
-func (own *Funds) Payer() Source {
-	return Source{Kind: fill.Payer, Of: own.Of, Asset: own.Asset, Accounts: own.Accounts, Shares: own.Shares, Budget: own.Budget}
+func (own *Funds) Payer() fill.Source {
+	return fill.Source{Kind: fill.Payer, Of: own.Of, Asset: own.Asset, Accounts: own.Accounts, Shares: own.Shares, Budget: own.Budget}
 }
 
 // AddSource returns the position of a source, and adds it if it is new.
-func (h *Header) AddSource(s Source) int {
+func (h *Header) AddSource(s fill.Source) int {
 	for i := range h.Sources {
 		known := &h.Sources[i]
 		if known.Allocation == s.Allocation && known.Kind == s.Kind && known.Of == s.Of &&
@@ -68,28 +53,27 @@ type datedSource struct {
 	start, end int64
 }
 
-// SourcesByItem returns, for each item, the sources that may pay it, in order.
-func (b *Bill) SourcesByItem() [][]int {
+// FindEligible tells each item which sources may pay it.
+func (b *Bill) FindEligible() {
 	today := b.todaysSources()
 	own := make(map[uint32][]datedSource)
-	all := make([][]int, len(b.Items))
-	for i, it := range b.Items {
+	for _, it := range b.Items {
 		if _, known := own[it.Funds]; !known {
 			own[it.Funds] = b.ownSources(b.FundsOf(it))
 		}
+		it.Eligible = nil
 		isListed := make([]bool, len(b.Sources))
 		for _, s := range slices.Concat(overlapping(own[it.Funds], b.periodOf(it)), b.backdatedSources(it, today)) {
 			if !isListed[s.source] {
 				isListed[s.source] = true
-				all[i] = append(all[i], s.source)
+				it.Eligible = append(it.Eligible, s.source)
 			}
 		}
 		if b.FundsOf(it).Inherited { // all allocations paid before the payer
-			slices.SortStableFunc(all[i], func(x, y int) int { return cmp.Compare(b.Sources[x].Kind, b.Sources[y].Kind) })
+			slices.SortStableFunc(it.Eligible, func(x, y int) int { return cmp.Compare(b.Sources[x].Kind, b.Sources[y].Kind) })
 		}
-		kv.MeterOf(b.r).Charge(len(all[i]))
+		kv.MeterOf(b.r).Charge(len(it.Eligible))
 	}
-	return all
 }
 
 // periodOf returns an item's time. That of late usage extends to the month in which it is billed.

@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
@@ -68,33 +67,22 @@ func (b *Bill) Payments() (all []bill.Payment) {
 }
 
 func (b *Bill) releasedPayments() (all []bill.Payment) {
-	for _, source := range b.Sources {
-		for _, from := range source.Accounts {
-			isListed := slices.ContainsFunc(all, func(p bill.Payment) bool { return p.Account == from })
-			if amount := b.released[from]; !isEqual(amount, nil) && !isListed {
-				all = append(all, bill.Payment{Bill: b.Key, PaidBy: bill.PaidBy{Account: from}, Asset: source.Asset, Amount: amount})
-			}
+	for from, source := range b.eachAccount {
+		if amount := b.released.Of(from); amount.Sign() != 0 {
+			all = append(all, bill.Payment{Bill: b.Key, PaidBy: bill.PaidBy{Account: from}, Asset: source.Asset, Amount: amount})
 		}
 	}
 	return all
 }
 
 // Summary returns the bill as its readers need it.
-func (b *Bill) Summary() *bill.Summary { return b.summarize(b.r, b.Row, b.totals()) }
-
-func (h *Header) summarize(r kv.Reader, row *bill.Bill, t totals) *bill.Summary {
-	ownLines := t.charges
-	if h.IsClosed {
-		ownLines = h.ClosedCharges
+func (b *Bill) Summary() *bill.Summary {
+	s := &bill.Summary{Charges: b.Charges, Payments: b.Payments(), WhyWrittenOff: b.WhyWrittenOff}
+	ownLines := b.Charges
+	if b.IsClosed {
+		ownLines = b.ClosedCharges
 	}
-	return &bill.Summary{
-		Charges: t.charges, AsBilled: slices.Concat(ownLines, row.CorrectionsOfEarlierMonths(r)),
-		Balances: slices.Clip(t.balances), Payments: t.payments, WhyWrittenOff: h.WhyWrittenOff,
-	}
-}
-
-func (b *Bill) balances(payments []bill.Payment) []bill.Balance {
-	var s bill.Summary
+	s.AsBilled = slices.Concat(ownLines, b.Row.CorrectionsOfEarlierMonths(b.r))
 	debts := b.Debts()
 	for _, it := range b.Items {
 		own := b.FundsOf(it)
@@ -113,7 +101,7 @@ func (b *Bill) balances(payments []bill.Payment) []bill.Balance {
 			sums.Payer = own.Of.Path
 		}
 	}
-	for _, p := range payments {
+	for _, p := range s.Payments {
 		sums := s.BalanceIn(p.Asset)
 		sums.Paid.Add(sums.Paid, p.Amount)
 	}
@@ -121,7 +109,7 @@ func (b *Bill) balances(payments []bill.Payment) []bill.Balance {
 		sums := s.BalanceIn(p.Asset)
 		sums.RefundDue.Add(sums.RefundDue, p.Amount)
 	}
-	return s.Balances
+	return s
 }
 
 // AllowanceShare returns what the bill has due that an allowance's funds may pay, and what the allowance's
@@ -143,28 +131,27 @@ func (b *Bill) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int) 
 
 // FallsShort reports whether the next settlement is expected to leave a debt.
 func (b *Bill) FallsShort() bool {
-	in := b.fillInput()
-	b.setBudgets(in)
-	available := b.findMoney(in.accounts)
-	for i, a := range in.accounts {
-		if a.allocation == 0 {
-			available.Free[i] = funds.AmountsOf(b.r, a.Paying, b.now).Reservable.Big()
+	s := b.beginSettlement(nil, nil)
+	for _, a := range s.accounts {
+		if a.allocation == nil {
+			s.money.Free[a.Paying] = funds.AmountsOf(b.r, a.Paying, b.now).Reservable.Big()
 		}
 	}
-	result, _ := fill.Fill(in.Bill, available)
+	result, _ := fill.Fill(b.forFill(), s.money)
 	return slices.ContainsFunc(result.Items, func(it fill.Item) bool { return it.Due().Sign() > 0 })
 }
 
 // FundsOfRecord returns the funds that a counted or voided record is charged to.
-func (b *Bill) FundsOfRecord(r *bill.Record) *funds.Snapshot { return b.fundsOfRecord(r, b.Find) }
-
-func (h *Header) fundsOfRecord(r *bill.Record, find func(Key) *Item) *funds.Snapshot {
-	it := find(h.KeyOf(r))
-	if it == nil { // it may have been voided before the conversion
-		it = find(Key{Bill: h.Key, Part: r.Part, Kind: Undivided})
+func (b *Bill) FundsOfRecord(r *bill.Record) *funds.Snapshot {
+	undivided := Key{Bill: b.Key, Part: r.Part, Kind: Undivided} // if it was voided before the conversion
+	for _, key := range []Key{b.KeyOf(r), undivided} {
+		it := b.Find(key)
+		if b.HasOnlyTotals {
+			it = items.Ref(b.r, key)
+		}
+		if it != nil {
+			return &b.FundsOf(it).Snapshot
+		}
 	}
-	if it == nil {
-		return &funds.Snapshot{}
-	}
-	return &h.Funds[it.Funds].Snapshot
+	return &funds.Snapshot{}
 }

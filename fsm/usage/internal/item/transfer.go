@@ -16,24 +16,56 @@ import (
 
 // This file is where a settlement meets the ledger.
 
-// findMoney returns the most that the accounts can pay. A removed project pays nothing more.
-func (b *Bill) findMoney(accounts []account) fill.Money {
-	found := fill.Money{Free: fill.Zeros(len(accounts)), Owed: make(map[int]*big.Int)}
-	for i, a := range accounts {
-		found.Owed[i] = refundTo(b.Refunds, a.Paying).Amount
-	}
-	if b.isProjectRemoved() {
-		return found
-	}
-	for i, a := range accounts {
-		switch {
-		case a.allocation == 0:
-			found.Free[i] = money.Max.Big()
-		case !b.isRevenueBlocked(a.asset): // or else an ended one would reclaim and return its remainder every hour
-			found.Free[i] = b.mostFromAllocation(a.allocation)
+// eachAccount returns the accounts of the sources, each with the first source that has it.
+func (h *Header) eachAccount(yield func(project.Paying, *fill.Source) bool) {
+	seen := make(map[project.Paying]bool)
+	for i := range h.Sources {
+		for _, paying := range h.Sources[i].Accounts {
+			if !seen[paying] && !yield(paying, &h.Sources[i]) {
+				return
+			}
+			seen[paying] = true
 		}
 	}
-	found.Holds = b.findHolds(accounts)
+}
+
+func (b *Bill) findAccounts() (all []*account) {
+	for paying, source := range b.eachAccount {
+		a := &account{Paying: paying, asset: source.Asset, owed: b.refundTo(paying), transferred: new(big.Int)}
+		if source.Allocation != 0 {
+			a.allocation = funds.AllocationByID(b.r, source.Allocation)
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+// findMoney returns the most that the accounts can pay. A removed project pays nothing more.
+func (s *settlement) findMoney() fill.Money {
+	found := fill.Money{Free: fill.Balances{}, Owed: fill.Balances{}, Ranks: make(map[uint64]int), Budgets: s.findBudgets()}
+	var allocations []*funds.Allocation
+	for _, a := range s.accounts {
+		found.Owed[a.Paying] = a.owed.Amount
+		if a.allocation != nil {
+			allocations = append(allocations, a.allocation)
+		}
+	}
+	slices.SortFunc(allocations, compareAllocations)
+	for rank, a := range allocations {
+		found.Ranks[a.ID] = rank
+	}
+	if s.isProjectRemoved() {
+		return found
+	}
+	for _, a := range s.accounts {
+		switch {
+		case a.allocation == nil:
+			found.Free[a.Paying] = money.Max.Big()
+		case !s.isRevenueBlocked(a.asset): // or else an ended one would reclaim and return its remainder every hour
+			found.Free[a.Paying] = s.mostFromAllocation(a.allocation)
+		}
+	}
+	found.Holds = s.findHolds()
 	return found
 }
 
@@ -44,8 +76,7 @@ func (b *Bill) isRevenueBlocked(asset string) bool {
 }
 
 // mostFromAllocation includes the remainder that an ended allocation may be able to reclaim.
-func (b *Bill) mostFromAllocation(id uint64) *big.Int {
-	a := funds.AllocationByID(b.r, id)
+func (b *Bill) mostFromAllocation(a *funds.Allocation) *big.Int {
 	most := funds.AmountsOf(b.r, a.Account, b.now).Reservable
 	if a.End <= b.now && b.now < max(a.End+funds.LateWindow, a.WaitsUntil) {
 		most = schema.AddAmounts(most, a.Returned, a.CarriedOut)
@@ -56,65 +87,55 @@ func (b *Bill) mostFromAllocation(id uint64) *big.Int {
 	return most.Big()
 }
 
-// allowances returns those for the bill's resource of the projects whose funds may pay.
-func (b *Bill) allowances() (all []funds.Allowance) {
+// findHolds returns those of the allowances for the bill's resource, of the projects whose funds may pay.
+func (b *Bill) findHolds() (found []fill.Hold) {
 	seen := map[uint64]bool{0: true}
 	for _, source := range b.Sources {
-		if seen[source.Of.Born] {
+		owner := source.Of.Born
+		if seen[owner] {
 			continue
 		}
-		seen[source.Of.Born] = true
-		if a, ok := funds.Allowances.Get(b.r, funds.AllowanceKey{Project: source.Of.Born, Resource: b.Key.Resource}); ok {
-			all = append(all, a)
-		}
-	}
-	return all
-}
-
-func (b *Bill) findHolds(accounts []account) (found []fill.Hold) {
-	for _, allowance := range b.allowances() {
+		seen[owner] = true
+		allowance, _ := funds.Allowances.Get(b.r, funds.AllowanceKey{Project: owner, Resource: b.Key.Resource})
 		for _, hold := range allowance.CopyHolds() {
-			if i := slices.IndexFunc(accounts, func(a account) bool { return a.Paying == hold.Account }); i >= 0 {
-				found = append(found, fill.Hold{
-					Name: hold.Name, Owner: allowance.Key.Project, Account: i, Amount: hold.Amount.Big(), IsInBudget: hold.Budget.Month == b.Key.Month,
-				})
-			}
+			found = append(found, fill.Hold{
+				Name: hold.Name, Owner: owner, Account: hold.Account, Amount: hold.Amount.Big(), IsInBudget: hold.Budget.Month == b.Key.Month,
+			})
 		}
 	}
 	return found
 }
 
-// collect moves up to an amount from the ith account to the plan's revenue account.
-func (s *settlement) collect(i int, amount *big.Int) {
-	from, m := s.in.accounts[i], &s.moves[i]
+// collect moves up to an amount from an account to the plan's revenue account.
+func (s *settlement) collect(from *account, amount *big.Int) {
 	rest := schema.ClampToAmount(amount)
 	revenue, hasRevenue := s.Versions.PaidTo(from.asset)
 	if !hasRevenue {
 		return
 	}
-	if from.allocation != 0 {
-		a, _ := funds.FindAllocation(s.tx, from.allocation)
+	if from.allocation != nil {
+		a, _ := funds.FindAllocation(s.tx, from.allocation.ID)
 		a.Reclaim(s.tx, rest)
 		a.Store(s.tx)
-		m.hasReclaimed = true
+		from.hasReclaimed = true
 		rest = schema.MinAmount(rest, funds.AmountsOf(s.tx, a.Account, s.tx.Time).Reservable)
 	}
 	if !rest.IsZero() {
 		moved := funds.TransferUpTo(s.tx, s.Row.NextStep(), s.Row.Purpose(false), from.Paying, revenue, rest)
-		m.transferred = schema.Add(m.transferred, moved.Big())
-		s.countStep(m)
+		from.transferred = schema.Add(from.transferred, moved.Big())
+		s.countStep(from)
 	}
 }
 
 // capture pays an amount from a hold of an allowance, and reports whether the ledger has allowed that.
 func (s *settlement) capture(held fill.Hold, amount *big.Int) bool {
-	from, m := s.in.accounts[held.Account], &s.moves[held.Account]
+	from := s.account(held.Account)
 	part := schema.ClampToAmount(amount)
 	if err := ledger.CaptureDelivered(s.tx, s.Row.NextStep(), held.Name, s.Row.Purpose(false), part); err != nil {
 		return false
 	}
-	s.countStep(m)
-	m.captured = schema.Add(m.captured, amount)
+	s.countStep(from)
+	from.captured = schema.Add(from.captured, amount)
 
 	allowance, _ := funds.Allowances.Get(s.tx, funds.AllowanceKey{Project: held.Owner, Resource: s.Key.Resource})
 	holds := allowance.CopyHolds()
@@ -126,32 +147,35 @@ func (s *settlement) capture(held fill.Hold, amount *big.Int) bool {
 	return true
 }
 
-func (s *settlement) countStep(m *move) {
+func (s *settlement) countStep(a *account) {
 	if step := s.Row.NextStep(); ledger.HasStep(s.tx, step) { // the hourly attempts of an empty account make none
 		s.Row.CountStep(s.tx, s.Versions)
-		m.lastStep = step
+		a.lastStep = step
 	}
 }
 
 // payRefunds returns the released money, and keeps what cannot move as owed. It returns the fault of
 // the first refund that has grown, or that the cause's substitute could not take.
 func (s *settlement) payRefunds() (refusal error) {
-	before := s.Refunds
 	s.Refunds = nil
 	hasSubstitute := s.cause != nil && s.cause.RefundTo.Path != ""
-	for _, i := range s.refundOrder() {
-		a, m := s.in.accounts[i], &s.moves[i]
+	// The order matters, because the revenue account may not have enough for all.
+	byPath := func(x, y *account) int { return cmp.Compare(x.Path, y.Path) }
+	for _, a := range slices.SortedStableFunc(slices.Values(s.accounts), byPath) {
 		amount := s.released[a.Paying]
+		if amount.Sign() == 0 {
+			continue
+		}
 		revenue, _ := s.Versions.PaidTo(a.asset)
 		to, err := funds.Refund(s.tx, s.cause, s.Row.NextStep(), s.Row.Purpose(true), revenue, a.Paying, schema.ClampToAmount(amount))
 		if err == nil {
-			s.countStep(m)
-			m.refunded, m.refundedTo = amount, to
+			s.countStep(a)
+			a.refunded, a.refundedTo = amount, to
 			s.Refunded = append(s.Refunded, bill.Payment{PaidBy: bill.PaidBy{Account: to}, Asset: a.asset, Amount: amount})
 			delete(s.released, a.Paying)
 			continue
 		}
-		owed := refundTo(before, a.Paying)
+		owed := a.owed
 		hasGrown := amount.Cmp(owed.Amount) > 0
 		if hasGrown {
 			owed.why = owed.why.and(s.explanation)
@@ -165,37 +189,22 @@ func (s *settlement) payRefunds() (refusal error) {
 	return refusal
 }
 
-// refundOrder returns the accounts with released money, by path. The revenue account may not have enough for all.
-func (s *settlement) refundOrder() (order []int) {
-	for i, a := range s.in.accounts {
-		if s.released[a.Paying].Sign() != 0 {
-			order = append(order, i)
-		}
-	}
-	slices.SortStableFunc(order, func(x, y int) int { return cmp.Compare(s.in.accounts[x].Path, s.in.accounts[y].Path) })
-	return order
-}
-
 // refundTo returns the refund that an account is owed, which may be 0.
-func refundTo(all []Refund, to project.Paying) Refund {
-	if i := slices.IndexFunc(all, func(r Refund) bool { return r.Account == to }); i >= 0 {
-		return all[i]
+func (h *Header) refundTo(to project.Paying) Refund {
+	if i := slices.IndexFunc(h.Refunds, func(r Refund) bool { return r.Account == to }); i >= 0 {
+		return h.Refunds[i]
 	}
 	return Refund{Account: to, Amount: new(big.Int)}
 }
 
-// updateAllocations tells each allocation whose money has moved when the usage took place, for its forecast.
-func (s *settlement) updateAllocations(changes []paymentChange) {
-	for i, paying := range s.in.accounts {
-		if paying.allocation == 0 || s.moves[i].lastStep == "" && !s.moves[i].hasReclaimed {
-			continue
-		}
-		a, _ := funds.FindAllocation(s.tx, paying.allocation)
-		for _, change := range changes {
-			if change.account == a.Account {
-				a.Backdate(change.item.Time, change.amount)
-			}
-		}
-		a.Update(s.tx)
+// updateAllocation tells an allocation whose money has moved when the usage took place, for its forecast.
+func (s *settlement) updateAllocation(of *account) {
+	if of.allocation == nil || of.lastStep == "" && !of.hasReclaimed {
+		return
 	}
+	a, _ := funds.FindAllocation(s.tx, of.allocation.ID)
+	for _, change := range of.changes {
+		a.Backdate(change.item.Time, change.amount)
+	}
+	a.Update(s.tx)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -20,32 +21,32 @@ func (b *Bill) Verify() (findings []string) {
 		}
 	}
 	paid := LoadPaid(b.r, b.Row)
-	if paid != nil && !paid.hasAmountsOf(b.totals()) {
+	if paid != nil && !haveSameAmounts(paid.Summary(), b.Summary()) {
 		findings = append(findings, "its stored totals differ from those of its items")
 	}
 	return findings
 }
 
-// hasAmountsOf ignores what is 0, because a record without usage schedules no settlement.
-func (t totals) hasAmountsOf(other totals) bool {
+// haveSameAmounts ignores what is 0, because a record without usage schedules no settlement.
+func haveSameAmounts(one, other *bill.Summary) bool {
 	type figure struct {
 		name, asset string
 		account     project.Paying
 	}
 	var difference schema.Tally[figure]
-	add := func(of totals, operation func(a, b *big.Int) *big.Int) {
-		for _, c := range of.charges {
+	add := func(of *bill.Summary, operation func(a, b *big.Int) *big.Int) {
+		for _, c := range of.Charges {
 			difference.Add(figure{name: "charged", asset: c.Asset}, operation(nil, c.Amount))
 		}
-		for _, b := range of.balances {
+		for _, b := range of.Balances {
 			difference.Add(figure{name: "due", asset: b.Asset}, operation(nil, b.Due))
 			difference.Add(figure{name: "waived", asset: b.Asset}, operation(nil, schema.Add(b.Credited, b.WrittenOff)))
 		}
-		for _, p := range of.payments {
+		for _, p := range of.Payments {
 			difference.Add(figure{account: p.Account}, operation(nil, p.Amount))
 		}
 	}
-	add(t, schema.Add)
+	add(one, schema.Add)
 	add(other, schema.Sub)
 	return !slices.ContainsFunc(difference.Keys, func(f figure) bool { return difference.Sums[f].Sign() != 0 })
 }

@@ -164,11 +164,11 @@ func (page *spendingPage) addBill(all *portions, row *bill.Bill) {
 	}
 	all.list = append(all.list, rest)
 	b, hasItems := reading.(*item.Bill)
-	if _, isPaid := reading.(*item.PaidBill); isPaid { // which has only totals
-		b, hasItems = item.Load(page.v, row, plan.VersionsOf(page.v, row.Key.Resource, row.Key.Plan), page.v.Time), true
-	}
 	if !hasItems {
 		return
+	}
+	if b.HasOnlyTotals {
+		b = item.Load(page.v, row, plan.VersionsOf(page.v, row.Key.Resource, row.Key.Plan), page.v.Time)
 	}
 	rest.whyNoJob = whyRefundOwed
 	all.bills[row.Key.ProjectPlanKey] = b
