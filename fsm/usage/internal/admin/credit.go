@@ -46,18 +46,10 @@ func noteCredit(req *pb.CreditRequest) *command.Note {
 type crediting struct {
 	tx       *command.Tx
 	cause    *posting.Cause
-	bills    creditedBills
+	month    int64
+	rows     []bill.Bill
 	captures []funds.Capture
 	given    schema.Tally[fundedBy]
-}
-
-// creditedBills are the bills of a credit, in the cluster's format.
-type creditedBills interface {
-	add(*bill.Bill)
-	paidOrDue() []bill.Debt
-	// cover cancels debts and then replaces payments, and returns what is left of the amount.
-	cover(bill.Debt) (rest *big.Int)
-	settle() error
 }
 
 func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
@@ -66,25 +58,15 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &crediting{tx: tx, cause: cause}
-	c.bills = &creditedItems{crediting: c}
+	c := &crediting{tx: tx, cause: cause, month: month}
+	if err := c.findCharges(req); err != nil {
+		return nil, err
+	}
+	give := c.giveOnItems
 	if tx.Format < item.Format {
-		c.bills = &creditedParts{crediting: c}
+		give = c.giveFormat4
 	}
-	if err := c.findCharges(req, month); err != nil {
-		return nil, err
-	}
-	wanted, err := c.amountsFor(req, month)
-	if err != nil {
-		return nil, err
-	}
-	for _, d := range wanted {
-		if err := c.give(d); err != nil {
-			return nil, err
-		}
-		tx.Note(&command.Note{What: d.String()})
-	}
-	if err := c.bills.settle(); err != nil {
+	if err := give(req); err != nil {
 		return nil, err
 	}
 	res, told := &pb.CreditResponse{Index: tx.Index, Postings: cause.Describe(tx)}, acl.NamesFor(tx, &tx.Caller, tx.Time)
@@ -98,16 +80,14 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 	return res, nil
 }
 
-func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
+func (c *crediting) findCharges(req *pb.CreditRequest) error {
 	resource, err := schema.FindResource(c.tx, req.Resource)
 	if err != nil {
 		return err
 	}
 	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
-		for _, b := range bill.InMonth(c.tx, born, resource.Born, req.Plan, month) {
-			c.bills.add(&b)
-		}
-		for one := range funds.CapturesIn(c.tx, born, month) {
+		c.rows = append(c.rows, bill.InMonth(c.tx, born, resource.Born, req.Plan, c.month)...)
+		for one := range funds.CapturesIn(c.tx, born, c.month) {
 			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
 				c.captures = append(c.captures, one)
 			}
@@ -117,24 +97,18 @@ func (c *crediting) findCharges(req *pb.CreditRequest, month int64) error {
 	return nil
 }
 
-// creditable returns what is paid or due in each asset.
-func (c *crediting) creditable() (all []bill.Debt) {
-	all = c.bills.paidOrDue()
+// amountsFor returns how much the request credits in each asset, given what the bills have paid or due.
+func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.Debt, error) {
 	for _, one := range c.captures {
 		all = bill.AddDebt(all, bill.Debt{Asset: one.Asset, Scale: one.Scale, Amount: one.Paid().Big()})
 	}
-	return all
-}
-
-// amountsFor returns how much the request credits in each asset.
-func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]bill.Debt, error) {
-	all := slices.DeleteFunc(c.creditable(), func(d bill.Debt) bool { return req.Asset != "" && d.Asset != req.Asset })
+	all = slices.DeleteFunc(all, func(d bill.Debt) bool { return req.Asset != "" && d.Asset != req.Asset })
 	switch {
 	case len(all) == 0 && req.Asset != "":
 		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited",
-			req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(month))
+			req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(c.month))
 	case len(all) == 0:
-		return nil, fault.NotFound.New("%s has no charges for %s in %s that can be credited", req.Project, req.Resource, schema.MonthName(month))
+		return nil, fault.NotFound.New("%s has no charges for %s in %s that can be credited", req.Project, req.Resource, schema.MonthName(c.month))
 	case req.Amount == "":
 		return all, nil
 	case len(all) > 1:
@@ -148,15 +122,14 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, month int64) ([]bill.Debt,
 		return nil, fault.Invalid.New("the amount must be more than 0")
 	case amount.Big().Cmp(all[0].Amount) > 0:
 		return nil, fault.Insufficient.New("cannot credit %s %s: only %s of what %s was charged for %s in %s is paid or due",
-			amount.Format(all[0].Scale), all[0].Asset, all[0].String(), req.Project, req.Resource, schema.MonthName(month))
+			amount.Format(all[0].Scale), all[0].Asset, all[0].String(), req.Project, req.Resource, schema.MonthName(c.month))
 	}
 	all[0].Amount = amount.Big()
 	return all, nil
 }
 
-// give cancels debts, then refunds the latest payments of bills, and then those of jobs and storage.
-func (c *crediting) give(d bill.Debt) error {
-	rest := c.bills.cover(d)
+// giveRest refunds the latest payments of jobs and storage with what the bills have left of a credit.
+func (c *crediting) giveRest(d bill.Debt, rest *big.Int) error {
 	for i := range slices.Backward(c.captures) {
 		one := &c.captures[i]
 		amount := schema.Min(rest, one.Paid().Big())
@@ -172,6 +145,7 @@ func (c *crediting) give(d bill.Debt) error {
 		}
 		rest = schema.Sub(rest, amount)
 	}
+	c.tx.Note(&command.Note{What: d.String()})
 	return nil
 }
 

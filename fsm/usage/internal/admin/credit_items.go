@@ -10,32 +10,58 @@ import (
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
+	pb "acquired/proto/acquired/v1"
 )
 
-// creditedItems implements creditedBills.
-type creditedItems struct {
-	*crediting
-	opened []*item.Bill
+// billItem is an item with its bill.
+type billItem struct {
+	*item.Item
+	of *item.Bill
 }
 
-func (c *creditedItems) add(row *bill.Bill) {
-	b := settle.Open(c.tx, row)
-	b.Trim()
-	c.opened = append(c.opened, b)
-}
-
-func (c *creditedItems) paidOrDue() (all []bill.Debt) {
-	for _, b := range c.opened {
+func (c *crediting) giveOnItems(req *pb.CreditRequest) error {
+	var opened []*item.Bill
+	var paidOrDue []bill.Debt
+	for _, row := range c.rows {
+		b := settle.Open(c.tx, &row)
+		b.Trim()
+		opened = append(opened, b)
 		for _, d := range b.SumByAsset(func(it *item.Item) *big.Int { return schema.Add(it.Paid(), it.Due()) }) {
-			all = bill.AddDebt(all, d)
+			paidOrDue = bill.AddDebt(paidOrDue, d)
 		}
 	}
-	return all
+	wanted, err := c.amountsFor(req, paidOrDue)
+	if err != nil {
+		return err
+	}
+	for _, d := range wanted {
+		if err := c.giveRest(d, c.coverItems(opened, d)); err != nil {
+			return err
+		}
+	}
+	for _, b := range opened {
+		b.Explain(item.Explanation{Reason: c.cause.Reason})
+		if err := settle.Items(c.tx, b, c.cause); err != nil {
+			return err
+		}
+		for _, refund := range b.Refunded {
+			c.note(refund.Account.Path, refund.Asset, refund.Amount)
+		}
+	}
+	return nil
 }
 
-func (c *creditedItems) cover(d bill.Debt) (rest *big.Int) {
+// coverItems cancels debts and then replaces payments, and returns what is left of the amount.
+func (c *crediting) coverItems(bills []*item.Bill, d bill.Debt) (rest *big.Int) {
+	var newestFirst []billItem
+	for _, b := range bills {
+		for _, it := range slices.Backward(b.ItemsIn(d.Asset)) {
+			newestFirst = append(newestFirst, billItem{it, b})
+		}
+	}
+	slices.SortStableFunc(newestFirst, func(a, b billItem) int { return cmp.Compare(b.Key.LastDay, a.Key.LastDay) })
+
 	rest = d.Amount
-	newestFirst := c.newestFirst(d.Asset)
 	for _, it := range newestFirst {
 		amount := schema.Min(rest, it.Due())
 		it.of.Credit(it.Item, amount, c.cause.Reason)
@@ -52,35 +78,4 @@ func (c *creditedItems) cover(d bill.Debt) (rest *big.Int) {
 		rest = schema.Sub(rest, amount)
 	}
 	return rest
-}
-
-// billItem is an item with its bill.
-type billItem struct {
-	*item.Item
-	of *item.Bill
-}
-
-func (c *creditedItems) newestFirst(asset string) (all []billItem) {
-	for _, b := range c.opened {
-		for _, it := range slices.Backward(b.Items) {
-			if b.FundsOf(it).Asset == asset {
-				all = append(all, billItem{it, b})
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b billItem) int { return cmp.Compare(b.Key.LastDay, a.Key.LastDay) })
-	return all
-}
-
-func (c *creditedItems) settle() error {
-	for _, b := range c.opened {
-		b.Explain(item.Explanation{Reason: c.cause.Reason})
-		if err := settle.Items(c.tx, b, c.cause); err != nil {
-			return err
-		}
-		for _, refund := range b.Refunded {
-			c.note(refund.Account.Path, refund.Asset, refund.Amount)
-		}
-	}
-	return nil
 }

@@ -76,14 +76,31 @@ func (from *debtPayer) payFormat4(tx *command.Tx, b *bill.Bill) (before, after *
 	return before, st.DueIn(from.asset)
 }
 
-// creditedParts implements creditedBills.
+// creditedParts are those of the bills that a credit can draw on.
 type creditedParts struct {
 	*crediting
 	states []*format4.State
 }
 
-func (c *creditedParts) add(b *bill.Bill) {
-	c.states = append(c.states, format4.Evaluate(c.tx, b, plan.VersionsOf(c.tx, b.Key.Resource, b.Key.Plan), c.tx.Time))
+func (c *crediting) giveFormat4(req *pb.CreditRequest) error {
+	parts := creditedParts{crediting: c}
+	for _, b := range c.rows {
+		parts.states = append(parts.states, format4.Evaluate(c.tx, &b, plan.VersionsOf(c.tx, b.Key.Resource, b.Key.Plan), c.tx.Time))
+	}
+	wanted, err := c.amountsFor(req, parts.paidOrDue())
+	if err != nil {
+		return err
+	}
+	for _, d := range wanted {
+		if err := c.giveRest(d, parts.cover(d)); err != nil {
+			return err
+		}
+	}
+	for _, st := range parts.states {
+		st.PayRefunds(c.tx)
+		st.Finish(c.tx)
+	}
+	return nil
 }
 
 func (c *creditedParts) paidOrDue() (all []bill.Debt) {
@@ -105,14 +122,6 @@ func (c *creditedParts) cover(d bill.Debt) (rest *big.Int) {
 	})
 	c.eachPart(d.Asset, func(st *format4.State, i int) { rest = schema.Sub(rest, c.refundPart(st, i, rest)) })
 	return rest
-}
-
-func (c *creditedParts) settle() error {
-	for _, st := range c.states {
-		st.PayRefunds(c.tx)
-		st.Finish(c.tx)
-	}
-	return nil
 }
 
 // eachPart calls do for the parts in an asset, newest first.

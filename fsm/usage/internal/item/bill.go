@@ -162,8 +162,8 @@ func (b *Bill) quantityOf(line bill.LineID) *big.Int {
 	return sum
 }
 
-// itemsIn returns the items that are charged in an asset.
-func (b *Bill) itemsIn(asset string) []*Item {
+// ItemsIn returns the items that are charged in an asset.
+func (b *Bill) ItemsIn(asset string) []*Item {
 	return slices.DeleteFunc(slices.Clone(b.Items), func(it *Item) bool { return b.FundsOf(it).Asset != asset })
 }
 

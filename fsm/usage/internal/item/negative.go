@@ -21,7 +21,7 @@ func (b *Bill) PassCredit(other *Bill) (passed bool) {
 		if from.Cost.Sign() >= 0 {
 			continue
 		}
-		for _, to := range slices.Backward(other.itemsIn(b.FundsOf(from).Asset)) {
+		for _, to := range slices.Backward(other.ItemsIn(b.FundsOf(from).Asset)) {
 			amount := schema.Min(schema.Sub(nil, from.Cost), to.Cost)
 			if amount.Sign() > 0 {
 				from.carry(schema.Sub(nil, amount))

@@ -30,7 +30,7 @@ func (b *Bill) Price() {
 		b.priceLine(&b.Lines[i])
 	}
 	for _, asset := range b.Assets() {
-		inAsset := b.itemsIn(asset)
+		inAsset := b.ItemsIn(asset)
 		offsetNegativeCosts(inAsset)
 		b.keepClosedItems(inAsset)
 	}

@@ -53,7 +53,7 @@ func (b *Bill) chargeOnceFunded() {
 	if !isInTime || b.timeline().During(schema.TimeRange{First: start, Last: end - 1}).Asset == "" {
 		return
 	}
-	for _, it := range b.itemsIn("") {
+	for _, it := range b.ItemsIn("") {
 		b.setFunds(it, b.todaysFunds(it))
 	}
 }
@@ -63,7 +63,7 @@ func (b *Bill) chargeOnceFunded() {
 func (b *Bill) ChargeImported() {
 	present := b.timeline().At(b.now).Snapshot()
 	present.Allocations = nil
-	for _, it := range b.itemsIn("") {
+	for _, it := range b.ItemsIn("") {
 		b.setFunds(it, present)
 	}
 	b.Price()
@@ -175,30 +175,26 @@ func (s *settlement) checkNoNewDebt(debtsBefore []bill.Debt, dueBefore map[*Item
 // the money and not just the budget.
 func (s *settlement) shortAccount(it *Item) (short project.Paying, ok bool) {
 	own := s.FundsOf(it)
-	if len(own.Accounts) == 0 && len(own.Allocations) > 0 {
-		return funds.AllocationByID(s.tx, own.Allocations[len(own.Allocations)-1]).Account, true
-	}
-	for j, paying := range own.Accounts {
-		switch {
-		case len(own.Shares) > 0:
-			owes := it.PaymentBy(s.AddSource(own.Payer()), len(own.Accounts)).Owed[j].Sign() > 0
-			if owes && s.isExhausted(paying) {
-				return paying, true
+	switch {
+	case len(own.Shares) > 0:
+		for j, owed := range it.PaymentBy(s.AddSource(own.Payer()), len(own.Accounts)).Owed {
+			if owed.Sign() > 0 && !s.hasMoney(own.Accounts[j]) {
+				return own.Accounts[j], true
 			}
-		case !s.isExhausted(paying):
-			return short, false
-		case j == len(own.Accounts)-1:
-			return paying, true
 		}
+	case len(own.Accounts) > 0:
+		return own.Accounts[len(own.Accounts)-1], !slices.ContainsFunc(own.Accounts, s.hasMoney)
+	case len(own.Allocations) > 0:
+		return funds.AllocationByID(s.tx, own.Allocations[len(own.Allocations)-1]).Account, true
 	}
 	return short, false
 }
 
-// isExhausted reports whether an account could pay no more, whatever the budget.
-func (s *settlement) isExhausted(paying project.Paying) bool {
+// hasMoney reports whether an account could pay more, whatever the budget.
+func (s *settlement) hasMoney(paying project.Paying) bool {
 	a := s.account(paying)
 	isRefunded := slices.ContainsFunc(s.Refunded, func(p bill.Payment) bool { return p.Account == paying })
-	return a.fellShort && !isRefunded || s.isRevenueBlocked(a.asset) || funds.AmountsOf(s.tx, paying, s.now).Reservable.IsZero()
+	return (!a.fellShort || isRefunded) && !s.isRevenueBlocked(a.asset) && !funds.AmountsOf(s.tx, paying, s.now).Reservable.IsZero()
 }
 
 func (s *settlement) refuseReassignment(short project.Paying, due bill.Debt) error {

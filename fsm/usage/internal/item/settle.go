@@ -229,7 +229,7 @@ func (b *Bill) PayByHand(tx *command.Tx, cause *posting.Cause, from fill.Source)
 	from.Kind = fill.ByHand
 	source := b.AddSource(from)
 	s := b.beginSettlement(tx, cause)
-	for _, it := range b.itemsIn(from.Asset) {
+	for _, it := range b.ItemsIn(from.Asset) {
 		it.Eligible = append(it.Eligible, source)
 	}
 	return s.run()

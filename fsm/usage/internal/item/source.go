@@ -141,26 +141,29 @@ func (b *Bill) todaysSources() (byProject [][]datedSource) {
 
 // backdatedSources returns those of the nearest project that are valid for an item according to today's dates.
 func (b *Bill) backdatedSources(it *Item, today [][]datedSource) []datedSource {
-	if b.IsDividing && it.Key.Part != NoPart && !b.FundsOf(it).Inherited {
-		return nil // it is not known yet which days are due
-	}
 	for _, sources := range today {
 		valid := overlapping(sources, b.periodOf(it))
 		if len(valid) > 0 {
 			return slices.DeleteFunc(valid, func(s datedSource) bool {
-				return b.Sources[s.source].Asset != b.FundsOf(it).Asset || it.Key.Kind == Undivided && !b.mayPayUndivided(s, it)
+				return b.Sources[s.source].Asset != b.FundsOf(it).Asset || it.Key.Part != NoPart && !b.mayPayConverted(s, it)
 			})
 		}
 	}
 	return nil
 }
 
-// mayPayUndivided requires a source to be valid for the item's whole period, because its days are unknown.
-// Before format 4 it was enough to overlap the period, except for a payer that had ended.
-func (b *Bill) mayPayUndivided(s datedSource, it *Item) bool {
+// mayPayConverted reports whether a backdated source may pay an item from before format 5 that it overlaps.
+func (b *Bill) mayPayConverted(s datedSource, it *Item) bool {
+	source, isInherited := &b.Sources[s.source], b.FundsOf(it).Inherited
 	lastsUntilEnd := s.end == 0 || it.Time.Last < s.end
-	if b.FundsOf(it).Inherited && !b.IsDividing {
-		return lastsUntilEnd || b.Sources[s.source].Kind == fill.Allocation
+	switch {
+	case b.IsDividing && !isInherited: // it is not known yet which days are due
+		return false
+	case it.Key.Kind != Undivided:
+		return true
+	case isInherited && !b.IsDividing: // before format 4 it was enough to overlap, except for a payer that had ended
+		return lastsUntilEnd || source.Kind == fill.Allocation
 	}
+	// Its days are unknown, so the source must be valid for the whole period.
 	return lastsUntilEnd && s.start <= max(it.Time.First, b.Key.Month)
 }

@@ -116,7 +116,7 @@ func (b *Bill) Summary() *bill.Summary {
 // project has paid of it. A debt from before these funds does not keep jobs from starting.
 func (b *Bill) AllowanceShare(state *funds.AllowanceState) (due, paid *big.Int) {
 	due, paid = new(big.Int), new(big.Int)
-	for _, it := range b.itemsIn(state.Asset) {
+	for _, it := range b.ItemsIn(state.Asset) {
 		own := b.FundsOf(it)
 		if own.Of.Born != state.Key.Project {
 			continue

@@ -74,14 +74,10 @@ func AllPayments(v *command.Reading) iter.Seq[bill.Payment] {
 
 // OnlyTariffs returns the tariff of each bill between two keys whose usage is all charged in the same one.
 func OnlyTariffs(r kv.Reader, from, until schema.BillKey) map[schema.BillKey]plan.Tariff {
-	tariffs := make(map[schema.BillKey]plan.Tariff)
 	if system.CurrentFormat(r) < item.Format {
-		for old := range format4.Breakdowns.Between(r, from, until) {
-			if only, ok := old.OnlyTariff(); ok {
-				tariffs[old.Key] = only
-			}
-		}
+		return onlyTariffsFormat4(r, from, until)
 	}
+	tariffs := make(map[schema.BillKey]plan.Tariff)
 	for h := range item.HeadersBetween(r, from, until) {
 		if only, ok := h.OnlyTariff(); ok {
 			tariffs[h.Key] = only

@@ -5,8 +5,8 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
-	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -22,11 +22,9 @@ func BeforeRemoval(tx *command.Tx, p path.Path) error {
 
 // HasMoneyToMove reports whether a payment or a refund is outstanding.
 func HasMoneyToMove(tx *command.Tx, b *bill.Bill) bool {
-	versions := plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan)
-	if tx.Format < 4 {
-		b.AssignPayer(tx, versions, tx.Time)
-		return b.HasPayer() && b.Outstanding(schema.ClampToAmount(b.Payable(tx, versions, tx.Time)).Big()).Sign() != 0
+	if tx.Format < item.Format {
+		return hasMoneyToMoveFormat4(tx, b)
 	}
-	reading := read(tx, tx.Format, b, versions, tx.Time)
+	reading := read(tx, tx.Format, b, plan.VersionsOf(tx, b.Key.Resource, b.Key.Plan), tx.Time)
 	return len(reading.Debts()) > 0 || reading.OwesRefund()
 }

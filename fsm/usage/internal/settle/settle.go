@@ -8,7 +8,6 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
@@ -42,12 +41,32 @@ func Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.BillKey) {
 // One is [Run.One] for a command that is not a correction.
 func One(tx *command.Tx, b *bill.Bill) (unpaid bool) { return new(Run).One(tx, b) }
 
-// All settles the bills of a project, and says of how many something is still due.
+// All settles the bills of a project until nothing changes, and says of how many something is still due.
 func (run *Run) All(tx *command.Tx, of tree.Ref) (settled, due uint64, err error) {
-	if tx.Format < 3 {
-		return settleAllFormat2(tx, of)
+	if tx.Format < item.Format {
+		return settleAllFormat4(tx, of)
 	}
-	var keys []schema.BillKey
+	keys, err := findUnsettled(tx, of, wasOverlooked)
+	if err != nil {
+		return 0, 0, err
+	}
+	// A refund can free money for another bill, and a payment can give the revenue account the money for a
+	// refund. Each further pass needs a refund that had waited for the one before.
+	const maxPasses = 5
+	settled = uint64(len(keys))
+	for range maxPasses {
+		run.open, run.changed = nil, false
+		due = uint64(len(run.Each(tx, keys)))
+		if !run.changed {
+			break
+		}
+		keys = run.open
+	}
+	return settled, due, nil
+}
+
+// findUnsettled returns a project's scheduled and overlooked bills, and opens those that its gauges have run into.
+func findUnsettled(tx *command.Tx, of tree.Ref, wasOverlooked func(*command.Tx, *bill.Bill) bool) (keys []schema.BillKey, err error) {
 	for b := range bill.Table.From(tx, schema.FirstBillKey(of.Born, 0)) {
 		if b.Key.Project != of.Born {
 			break
@@ -66,34 +85,10 @@ func (run *Run) All(tx *command.Tx, of tree.Ref) (settled, due uint64, err error
 		}
 	}
 	if len(keys) > bill.MaxSettled {
-		return 0, 0, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
+		return nil, fault.Exhausted.New("%s has %d bills to settle, and a call settles at most %d: the cluster does so every hour",
 			of.Path, len(keys), bill.MaxSettled)
 	}
-	if tx.Format >= item.Format {
-		return uint64(len(keys)), run.repeat(tx, keys), nil
-	}
-	unpaid := run.Each(tx, keys)
-	if len(keys) > 1 { // a refund of a later bill may have freed money
-		unpaid = run.Each(tx, unpaid)
-	}
-	return uint64(len(keys)), uint64(len(unpaid)), nil
-}
-
-// maxPasses bounds repeat. Each further pass needs a refund that had waited for the one before.
-const maxPasses = 5
-
-// repeat settles bills until nothing changes, and returns of how many something is still due. A refund can
-// free money for another bill, and a payment can give the revenue account the money for a refund.
-func (run *Run) repeat(tx *command.Tx, keys []schema.BillKey) (due uint64) {
-	for range maxPasses {
-		run.open, run.changed = nil, false
-		due = uint64(len(run.Each(tx, keys)))
-		if !run.changed {
-			break
-		}
-		keys = run.open
-	}
-	return due
+	return keys, nil
 }
 
 // Each settles bills, and returns those that are not paid in full.
@@ -127,21 +122,18 @@ func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) (all bool) {
 
 // wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.
 func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
-	if tx.Format >= item.Format && item.HasHeader(tx, b.Key) {
-		mayBecomeCharged := tx.Time <= schema.ClosesAt(tx, b.Key.Month) && item.HeaderOf(tx, b.Key).IsFree()
-		return mayBecomeCharged || b.HasOldCredit(tx) && Open(tx, b).IsNegative()
+	if !item.HasHeader(tx, b.Key) {
+		return wasOverlookedFormat4(tx, b)
 	}
-	if tx.Format >= 4 && format4.Breakdowns.Ref(tx, b.Key) != nil {
-		return false
-	}
-	return b.HasOldCredit(tx) || !b.HasPayer() && tx.Time <= schema.ClosesAt(tx, b.Key.Month)
+	mayBecomeCharged := tx.Time <= schema.ClosesAt(tx, b.Key.Month) && item.HeaderOf(tx, b.Key).IsFree()
+	return mayBecomeCharged || b.HasOldCredit(tx) && Open(tx, b).IsNegative()
 }
 
 // One pays what is due, as far as the funds have it, and gives back what was paid too much. It
 // reports whether something is still due.
 func (run *Run) One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
-	if tx.Format < 4 {
-		return !b.SettleFormat3(tx).IsZero()
+	if tx.Format < item.Format {
+		return settleOneFormat4(tx, b)
 	}
 	if !schema.IsSameNode(tx, b.ResourcePath, b.Key.Resource) {
 		b.Schedule(tx, 0) // nobody is left to be told that something stopped
@@ -149,9 +141,6 @@ func (run *Run) One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 	}
 	if b.Next == 0 && tx.Time <= schema.ClosesAt(tx, b.Key.Month) {
 		b.Schedule(tx, tx.Time) // only a scheduled bill begins to be charged: see chargeOnceFunded
-	}
-	if tx.Format < item.Format {
-		return format4.Settle(tx, b)
 	}
 	items := Open(tx, b)
 	run.Refusal = cmp.Or(run.Refusal, Items(tx, items, run.Cause))
