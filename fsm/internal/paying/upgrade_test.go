@@ -15,20 +15,40 @@ func TestHistoriesSurviveTheUpgrade(t *testing.T) {
 	})
 }
 
-func TestARefundOwedBeforeTheUpgradeReplacesNoPayment(t *testing.T) {
+func TestUpgradesThatOnceFailed(t *testing.T) {
 	t.Parallel()
-	steps, failure := play(4, func(r *run) {
-		r.takeAll([]step{
+	for name, history := range map[string][]step{
+		"an owed refund replaces no payment": {
 			grant{ID: "first", Project: lab, Asset: "USD", Amount: 20 * dollar, End: april},
 			grant{ID: "second", Project: lab, Asset: "USD", Amount: 200 * dollar, End: may},
 			use{ID: "both", Project: lab, Resource: calls, Quantity: 20},
 			freeze{"first/0"},
 			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 2000},
-			upgrade{},
-		})
-	})
-	if failure != "" {
-		t.Errorf("\n%s%s", describe(steps), failure)
+		},
+		"an owed refund pays no backdated share": {
+			freeze{"usd-b"},
+			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{56, 44}, Budget: unlimited},
+			use{ID: "half-paid", Project: lab, Resource: slurm, Lasted: 2 * day, Quantity: 11},
+			freeze{"usd-c"},
+			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-a"}, Shares: []cents{25, 75}, Budget: unlimited},
+			unsettled{use{ID: "credited", Project: lab, Resource: slurm, Lasted: 2 * day, Quantity: 29}},
+			credit{Bill: billName{lab, slurm, march}, Asset: "USD", Amount: 2006},
+			use{ID: "more", Project: lab, Resource: slurm, Quantity: 14},
+			use{ID: "negative", Project: lab, Resource: slurm, Quantity: -27},
+		},
+		"rounding by days reopens no period that backdated funds have paid": {
+			setPayer{Project: solo, Accounts: []string{"usd-a"}, End: march + 7*day, Budget: unlimited},
+			wait{5 * day},
+			use{ID: "first", Project: solo, Resource: slurm, Lasted: 2 * day, Quantity: 25},
+			use{ID: "before-the-grant", Project: solo, Resource: slurm, Ago: day, Quantity: 39},
+			use{ID: "last", Project: solo, Resource: slurm, Quantity: 22},
+			grant{ID: "late", Project: solo, Asset: "USD", Amount: 100 * dollar, Start: march + 9*day, End: april},
+		},
+	} {
+		steps, failure := play(4, func(r *run) { r.takeAll(append(history, upgrade{})) })
+		if failure != "" {
+			t.Errorf("%s:\n%s%s", name, describe(steps), failure)
+		}
 	}
 }
 

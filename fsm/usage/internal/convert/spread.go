@@ -44,7 +44,10 @@ func (d *division) spreadCovers() {
 		}
 	}
 	d.Price()
+	owed := d.Refunds
+	d.Refunds = nil // a payer that waits for a refund may have paid before
 	d.FindEligible()
+	d.Refunds = owed
 	for _, it := range d.Items {
 		if it.Key.Part != item.NoPart {
 			s := &parts[it.Key.Part]
@@ -53,14 +56,17 @@ func (d *division) spreadCovers() {
 	}
 	for i := range parts {
 		parts[i].division = d
-		parts[i].findSlots(uint32(i))
+		records := parts[i].recordsByArrival(uint32(i))
+		parts[i].findSlots(records)
 		parts[i].spread(&d.old.Parts[i])
+		if !d.IsDividing {
+			parts[i].keepRounding(records)
+		}
 	}
 }
 
 // findSlots follows the arrival of the records, and otherwise the order of the items.
-func (s *spreading) findSlots(part uint32) {
-	records := s.recordsByArrival(part)
+func (s *spreading) findSlots(records []format4.RecordCost) {
 	left, last := make(map[*item.Item]*big.Int), make(map[*item.Item]int)
 	for _, it := range s.items {
 		left[it] = schema.AtLeastZero(it.Cost)

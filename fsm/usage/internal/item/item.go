@@ -30,7 +30,7 @@ type Item struct {
 	Quantities Quantities
 	// levels are changes of gauges and intervals that Load has yet to add to the later stretches.
 	levels Quantities
-	// Carried is the credit that it received from negative bills, or gave to others if it is negative.
+	// Carried is the credit that it received from negative bills or by conversion, or gave to others if it is negative.
 	Carried *big.Int
 	// recordIDs are its late or corrected records, until their postings have been made.
 	recordIDs []string

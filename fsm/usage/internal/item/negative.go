@@ -24,8 +24,8 @@ func (b *Bill) PassCredit(other *Bill) (passed bool) {
 		for _, to := range slices.Backward(other.ItemsIn(b.FundsOf(from).Asset)) {
 			amount := schema.Min(schema.Sub(nil, from.Cost), to.Cost)
 			if amount.Sign() > 0 {
-				from.carry(schema.Sub(nil, amount))
-				to.carry(amount)
+				from.Carry(schema.Sub(nil, amount))
+				to.Carry(amount)
 				passed = true
 			}
 		}
@@ -38,7 +38,8 @@ func (b *Bill) PassCredit(other *Bill) (passed bool) {
 	return passed
 }
 
-func (it *Item) carry(credit *big.Int) {
+// Carry lowers the item's cost for good. Another item must carry the opposite.
+func (it *Item) Carry(credit *big.Int) {
 	it.Carried = schema.Add(it.Carried, credit)
 	it.Cost = schema.Sub(it.Cost, credit)
 }

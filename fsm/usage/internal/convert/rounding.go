@@ -1,0 +1,67 @@
+package convert
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Format 4 rounded a part's records in the order of their arrival, and items are rounded by days. The part
+// costs the same, but an odd minor unit can fall into the period of other funds.
+
+// keepRounding moves such units out of each period that format 4 saw as covered, or its funds would pay them.
+func (s *spreading) keepRounding(records []format4.RecordCost) {
+	if !slices.ContainsFunc(s.items, func(it *item.Item) bool { return it.Due().Sign() > 0 }) {
+		return
+	}
+	oldCosts := s.costsAtFormat4(records)
+	mostRounding := big.NewInt(int64(len(s.Lines) * (len(records) + len(s.items))))
+	for source := range s.Sources {
+		var inside, outside []*item.Item
+		due, covered := new(big.Int), new(big.Int)
+		for _, it := range s.items {
+			if !slices.Contains(it.Eligible, source) {
+				outside = append(outside, it)
+				continue
+			}
+			inside = append(inside, it)
+			due.Add(due, it.Due())
+			covered.Add(covered, it.Covered())
+		}
+		isRounding := due.Sign() > 0 && due.Cmp(mostRounding) <= 0 && covered.Cmp(oldCosts.Total(inside...)) >= 0
+		if !isRounding || len(outside) == 0 {
+			continue
+		}
+		for _, it := range inside {
+			lowerCost(it, it.Due())
+		}
+		mostDue := slices.MaxFunc(outside, func(a, b *item.Item) int { return a.Due().Cmp(b.Due()) })
+		lowerCost(mostDue, schema.Sub(nil, due))
+	}
+}
+
+func lowerCost(it *item.Item, by *big.Int) {
+	it.Carry(by)
+	it.SettledCost = schema.Max(it.Cost, it.Covered())
+}
+
+// costsAtFormat4 rounds the part by itself: its records by arrival, and other usage in the order of the items.
+func (s *spreading) costsAtFormat4(records []format4.RecordCost) (costs schema.Tally[*item.Item]) {
+	for _, r := range records {
+		costs.Add(s.Find(s.KeyOf(r.Record)), r.Cost)
+	}
+	withoutRecords := slices.DeleteFunc(slices.Clone(s.items), func(it *item.Item) bool { return costs.Sums[it] != nil })
+	for _, line := range s.Lines {
+		var quantity, before *big.Int
+		for _, it := range withoutRecords {
+			quantity = schema.Add(quantity, it.Quantities.Of(line.ID()))
+			after := line.CostOf(quantity, s.FundsOf(it).Tariff)
+			costs.Add(it, schema.Sub(after, before))
+			before = after
+		}
+	}
+	return costs
+}
