@@ -37,7 +37,11 @@ func (e *entry) charge(r kv.Reader) *Charge {
 	if strings.Contains(e.name, "#") {
 		return &Charge{Payment: e.payment(r), Step: e.name}
 	}
-	s, ok := stepPurposes.Get(r, kv.StringKey(e.name))
+	paying := e.name
+	if e.kind == refunded { // before ownRefundFormat, a refund could lack the purpose of its payment
+		paying = e.of
+	}
+	s, ok := stepPurposes.Get(r, kv.StringKey(paying))
 	if !ok {
 		return nil
 	}

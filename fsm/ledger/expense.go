@@ -145,9 +145,13 @@ func HasStepsForPurposes(r kv.Reader) bool {
 // given one, which must be the same whenever the steps are repeated.
 func DoStepsFor(tx *command.Tx, all []*pb.Step, p Purpose, description string) error {
 	described := make([]*pb.Step, len(all))
-	var fresh []string
+	var fresh, freshRefunds []string
 	for i, step := range all {
 		described[i] = proto.CloneOf(step)
+		refund := step.GetRefund()
+		if refund != nil && tx.Format >= ownRefundFormat && steps.Ref(tx, kv.StringKey(refund.Id)) == nil {
+			freshRefunds = append(freshRefunds, refund.Id)
+		}
 		id, text := payingStep(described[i])
 		if text == nil {
 			continue
@@ -174,7 +178,28 @@ func DoStepsFor(tx *command.Tx, all []*pb.Step, p Purpose, description string) e
 			}
 		}
 	}
+	for _, id := range freshRefunds {
+		recordOwnRefund(tx, id)
+	}
 	return nil
+}
+
+// ownRefundFormat is the format from which DoStepsFor records the refund of a step in the same list.
+const ownRefundFormat = 5
+
+// recordOwnRefund records a refund that was made before the step that it reverses had its purpose.
+func recordOwnRefund(tx *command.Tx, id string) {
+	if stepPurposes.Ref(tx, kv.StringKey(id)) != nil {
+		return
+	}
+	for _, e := range entriesOf(tx, id) {
+		if paid, ok := stepPurposes.Get(tx, kv.StringKey(e.of)); ok {
+			stepPurposes.Put(tx.Tx, stepPurpose{id, paid.Purpose})
+			payer := accountOf(tx, e.credit)
+			expense := Expense{Purpose: paid.Purpose, Account: payer.path, Asset: payer.asset, Refund: true, Amount: e.amount}
+			expense.recordForClaim(tx, id, payer.id, tx.Time)
+		}
+	}
 }
 
 // payingStep returns the id and the description of a step that pays or reserves money, or nil.

@@ -387,3 +387,19 @@ func TestARemovedProjectKeepsItsFile(t *testing.T) {
 	_, err = fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{Project: "/project/typo", Final: true})
 	wantFault(t, err, fault.NotFound, "typo")
 }
+
+func TestFileHasARefundInAClaimsOwnSteps(t *testing.T) {
+	fromFormats4And5(t, func(_ *testing.T, e *estate) {
+		pay := []*pb.Step{
+			{Step: &pb.Step_Transfer{Transfer: &pb.Transfer{Id: "fee", Debit: grantA, Credit: "/account/cloud", Amount: "10"}}},
+			{Step: &pb.Step_Refund{Refund: &pb.Refund{Id: "rebate", Of: "fee", Amount: "3"}}},
+		}
+		for _, id := range []string{"first", "repeats-the-steps"} {
+			fsmtest.Must(e.Operator, claim.Place, &pb.PlaceClaimsRequest{
+				Project: physics, Ids: []string{id}, Items: []*pb.ClaimItem{{Resource: vm, Amount: 1}}, LifetimeSeconds: 60, Pay: pay,
+			})
+			e.finishConversion()
+			e.wantFile("2026-03", "open: 2026-03 payment a 10.00, 2026-03 refund a -3.00")
+		}
+	})
+}
