@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/mail"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -160,6 +161,9 @@ func (l *Legacy) s3Strings() (texts []string) {
 		for _, path := range r.s3Paths() {
 			texts = append(texts, start+date+"\n"+l.amzHeaders+path+query)
 		}
+		if path := r.botocorePath(); path != "" {
+			texts = append(texts, start+date+"\n"+l.amzHeaders+path+query)
+		}
 	}
 	return texts
 }
@@ -175,6 +179,24 @@ func (r *Request) s3Paths() []string {
 		return []string{path, path + "/"}
 	}
 	return []string{path}
+}
+
+// operationQuery matches the start of a query that names an S3 operation.
+var operationQuery = regexp.MustCompile(`^(list-type=2|select&select-type=2|[A-Za-z-]+)(&|$)`)
+
+// botocorePath returns the path as botocore 1.29 signs it if the query names the operation, or else "".
+// That name is part of it, so ListObjectsV2 signs "/b?list-type=2", and GetBucketAcl "/b?acl?acl".
+// No request has such a text in the standard's form.
+func (r *Request) botocorePath() string {
+	operation := operationQuery.FindStringSubmatch(r.Query)
+	if operation == nil {
+		return ""
+	}
+	path := r.s3Paths()[0]
+	if r.Bucket != "" && path == "/"+r.Bucket+"/" {
+		path = "/" + r.Bucket
+	}
+	return path + "?" + operation[1]
 }
 
 // subresourceQuery returns the signed part of the query, decoded, with its "?".

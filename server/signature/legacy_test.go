@@ -52,8 +52,8 @@ func TestSignedByBotocore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := bytes.Count(out, []byte("\n")); got != 24 {
-		t.Errorf("got %d requests, want 24", got)
+	if got := bytes.Count(out, []byte("\n")); got != 40 {
+		t.Errorf("got %d requests, want 40", got)
 	}
 	for line := range bytes.Lines(out) {
 		var sent struct {
@@ -231,6 +231,22 @@ func TestURLsStayShareable(t *testing.T) {
 		l, err := signature.LegacyOf(received(t, "GET", "https://h/b/k", "", "Date", line, "X-Amz-Date", date, "Authorization", "AWS K:"+value))
 		if err != nil || l.Verify(secret, false) != want {
 			t.Errorf("with the date line %q: got %v, want it to verify: %t", line, err, want)
+		}
+	}
+}
+
+// TestOperationIsSigned checks that botocore's form lets no signature stand for another operation.
+func TestOperationIsSigned(t *testing.T) {
+	t.Parallel()
+	const date = "Fri, 02 Jan 2026 12:00:00 GMT"
+	targets := map[string]string{"/b?list-type=2": "/b?list-type=2", "/b?acl?acl": "/b?acl", "/b?acl": "/b?acl", "/b/k?uploads?uploads": "/b/k?uploads"}
+	for signed, meant := range targets {
+		value, _ := url.QueryUnescape(mac(sha1.New, "GET\n\n\n"+date+"\n"+signed))
+		for _, sent := range []string{"/b", "/b?list-type=2", "/c?list-type=2", "/b?list-type=2&policy", "/b?acl", "/b?acl?acl", "/b/k?uploads", "/b/k/?uploads"} {
+			l, err := signature.LegacyOf(received(t, "GET", "https://h"+sent, "", "Date", date, "Authorization", "AWS K:"+value))
+			if err != nil || l.Verify(secret, false) != (sent == meant) {
+				t.Errorf("%s with the signature of %s: got %v, want it to verify: %t", sent, signed, err, sent == meant)
+			}
 		}
 	}
 }

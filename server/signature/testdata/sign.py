@@ -54,6 +54,13 @@ def sign_s3(style: str) -> None:
     calls = {
         "list_buckets": {},
         "list_objects": {"Bucket": "sky", "Prefix": "a b"},
+        "list_objects_v2": {"Bucket": "sky", "Prefix": "a b", "ContinuationToken": "t/1"},
+        "get_bucket_acl": {"Bucket": "sky"},
+        "get_bucket_encryption": {"Bucket": "sky"},
+        "delete_objects": {"Bucket": "sky", "Delete": {"Objects": [{"Key": "k"}]}},
+        "create_multipart_upload": name,
+        "get_object_tagging": {**name, "VersionId": "v/1"},
+        "select_object_content": {**name, "Expression": "x", "ExpressionType": "SQL", "InputSerialization": {}, "OutputSerialization": {}},
         "get_object": {**name, "VersionId": "v/1", "ResponseContentDisposition": 'attachment; filename="a b"'},
         "put_object": {**name, "Body": b"x", "ContentType": "text/plain", "ACL": "private", "Metadata": {"b": "two  spaces", "a": "1"}},
         "upload_part": {**name, "Body": b"x", "UploadId": "u", "PartNumber": 2},
@@ -64,12 +71,13 @@ def sign_s3(style: str) -> None:
         except Captured:
             pass
     show("s3-v2", "GET", client.generate_presigned_url("get_object", calls["get_object"]), {}, bucket=bucket)
+    show("s3-v2", "GET", client.generate_presigned_url("list_objects_v2", calls["list_objects_v2"]), {}, bucket=bucket)
     url = client.generate_presigned_url("put_object", {**name, "ContentType": "text/plain", "ACL": "private"})
     show("s3-v2", "PUT", url, {"Content-Type": "text/plain"}, bucket=bucket)
 
 
 def sign_subresources() -> None:
-    """The client of botocore 1.29 signs "?acl" twice by mistake, so this calls the signer itself."""
+    """The client of botocore 1.29 signs "?acl" twice by mistake. Its signer alone gives the standard's form."""
     signer = botocore.auth.HmacV1Auth(botocore.credentials.Credentials(KEY, SECRET))
     for url in ("https://s3.example.org/sky/?acl", "https://s3.example.org/sky/k?versionId=&tagging&x=1"):
         request = botocore.awsrequest.AWSRequest("GET", url)
