@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
 
 	"acquired/cmd/acquired/cli"
@@ -24,7 +25,9 @@ func aclAnnotateCommand(g *cli.Globals) *cobra.Command {
 file, or - for standard input.
 
 Without --unique, it adds another annotation with the tag. With --unique, it writes the annotation
-with that number, provided that its current version is --version.`,
+with that number, provided that its current version is --version.
+
+On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, the tag of login keys.`,
 		Example: `  acquired acl annotate /data/physics owner='Alice Ng'
   acquired acl annotate /data/physics data-info=@info.json --unique 1 --version -1`,
 		Args: cli.Arguments(2, 2, "PATH TAG=TEXT"),
@@ -44,6 +47,9 @@ with that number, provided that its current version is --version.`,
 			if err != nil {
 				return err
 			}
+			if unique == 0 { // a number names an annotation of the tag as it was typed
+				tag = canonicalTag(args[0], tag)
+			}
 			a := &pb.Annotation{
 				Tag: tag, Unique: unique, StartUnixNanos: start, EndUnixNanos: end, Content: &pb.Annotation_Text{Text: text},
 			}
@@ -58,6 +64,15 @@ with that number, provided that its current version is --version.`,
 	cmd.Flags().Int64Var(&version, "version", 0, "the expected current version: 0 if it must not exist, -1 for any")
 	times.register(cmd.Flags())
 	return cmd
+}
+
+// canonicalTag accepts the spelling that Access Manager's README uses for a login key.
+func canonicalTag(at, tag string) string {
+	_, err := identity.ParsePrincipal(at)
+	if err == nil && tag == "ssh-public-key" {
+		return sshKeyTag
+	}
+	return tag
 }
 
 // readText gives the text that an argument stands for.

@@ -238,6 +238,9 @@ func (p *planner) annotations(n *Node, have []item) error {
 	}
 	var open []item
 	for _, want := range wanted {
+		if want.tag == "ssh-public-key" {
+			p.note(n.Path, "has an ssh-public-key annotation, which allows no login: use the tag ssh-pubkey")
+		}
 		at := slices.IndexFunc(left, func(h item) bool { return samePlace(&want, &h) })
 		if at < 0 {
 			open = append(open, want)
