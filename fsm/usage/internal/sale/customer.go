@@ -56,12 +56,16 @@ func payingProject(r kv.Reader, user *command.Caller, name string) (path.Path, e
 
 func parseProject(name string) (path.Path, error) {
 	if name == "" {
-		return "", fault.Invalid.New("no project was given: name the project that pays, or use an access key that has one")
+		return "", fault.Invalid.New("no project was given: name the project that pays, or use an access key that has one").With("field", "project")
 	}
 	if !strings.HasPrefix(name, "/") {
 		name = string(tree.Projects) + "/" + name
 	}
-	return schema.ParseProject(name)
+	p, err := schema.ParseProject(name)
+	if err != nil {
+		return "", fault.Invalid.New("%v", err).With("field", "project")
+	}
+	return p, nil
 }
 
 // mayDo allows members a service's own actions until a table is loaded for it.
