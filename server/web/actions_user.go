@@ -73,11 +73,25 @@ var userActions = map[string]action{
 	},
 	"create-access-key": {
 		title: "New access key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
-		inputs: []input{ofPrincipal, {field: "expires_unix_nanos", label: "Last day", help: "In UTC. Without one, the key works until you revoke it.", inclusive: true, optional: true}},
+		inputs: []input{ofPrincipal, accessKeyExpiry},
 		done:   "Save the secret now: it will not be shown again.", next: toKeys,
 		secrets: func(_ *visit, m proto.Message) ([]field, error) {
 			key := m.(*pb.CreateAccessKeyResponse)
 			return []field{{"Key id", key.Id}, {"Secret", key.Secret}}, nil
+		},
+	},
+	"create-service-key": {
+		title: "New service key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
+		inputs: []input{
+			ofPrincipal,
+			{field: "resource", label: "Service", help: "The key works for this service and for nothing else.", under: "/resource", suggest: suggestNodes("/resource", nil)},
+			{field: "project", label: "Project", help: "The only project that the key can charge. Without one, it can charge any of yours.", under: "/project", optional: true},
+			accessKeyExpiry,
+		},
+		done: "Save the key now: it will not be shown again.", next: toKeys,
+		secrets: func(_ *visit, m proto.Message) ([]field, error) {
+			key := m.(*pb.CreateAccessKeyResponse)
+			return []field{{"API key", key.Id + ":" + key.Secret}}, nil
 		},
 	},
 	"revoke-access-key": {
@@ -101,6 +115,10 @@ var userActions = map[string]action{
 		warning: "{principal} can no longer log in with SSH key {number}.",
 		done:    "Removed the SSH key.", next: toKeys,
 	},
+}
+
+var accessKeyExpiry = input{
+	field: "expires_unix_nanos", label: "Last day", help: "In UTC. Without one, the key works until you revoke it.", inclusive: true, optional: true,
 }
 
 const roleTag, sshKeyTag = "applied-role", "ssh-pubkey"

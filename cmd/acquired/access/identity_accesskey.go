@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -20,31 +21,44 @@ import (
 	"acquired/server/signature"
 )
 
-var accessKeyVerbs = []cli.Verb{
-	{
-		Method: pb.Identity_CreateAccessKey_FullMethodName,
-		Use:    "create PRINCIPAL",
-		Short:  "Create an access key and show its secret",
-		Long: `create shows the secret only once. If you lose it, create a new key. A principal can have up
-to 8 keys, and identity revoke removes them all.
+var createAccessKeyVerb = cli.Verb{
+	Method: pb.Identity_CreateAccessKey_FullMethodName,
+	Use:    "create [PRINCIPAL]",
+	Short:  "Create an access key and show its secret",
+	Long: `create makes a key for you, or for PRINCIPAL, and shows the secret only once. If you lose it,
+create a new key.
+
+With --for, the key works for one paid service and for nothing else, so you can give it to that
+service as the API key ID:SECRET. With --project too, it can spend only that project's funds.
+
+A principal can have up to 8 keys, and 64 more for services. identity revoke removes them all.
 
 A key cannot outlive the credential that creates it, unless that is a certificate, or a password,
 ssh or single sign-on login from the last 10 minutes.`,
-		Example: "  acquired identity access-key create /user/alice --expires +90d",
-		Says:    "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
-		Flags: map[string]string{
-			"expires": "when the key expires" + datehelp.End + " (default: never)",
-			"project": "default project of requests signed with the key",
-		},
-		Shows: "id secret",
-		Hint:  cli.HintVisible,
+	Example: `  acquired identity access-key create /user/alice --expires +90d
+  acquired identity access-key create --for /resource/llm --project lab`,
+	Says: "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
+	SaysWith: map[string]string{
+		"resource": "Created an access key for {principal} that works only for {resource}. Its secret is shown only once.\n" +
+			"id\t{id}\nsecret\t{secret}\nAPI key\t{id}:{secret}",
 	},
-	{
-		Method:  pb.Identity_AccessKeys_FullMethodName,
-		Use:     "list PRINCIPAL",
-		Short:   "List the access keys of a principal",
-		Example: "  acquired identity access-key list /user/alice",
+	Flags: map[string]string{
+		"expires":      "when the key expires" + datehelp.End + " (default: never)",
+		"for=resource": "resource of the only service that accepts the key",
+		"project":      "default project of the key; with --for, its only project",
 	},
+	Shows: "id secret",
+	Hint:  cli.HintVisible,
+}
+
+var listAccessKeysVerb = cli.Verb{
+	Method:  pb.Identity_AccessKeys_FullMethodName,
+	Use:     "list [PRINCIPAL]",
+	Short:   "List your access keys, or those of a principal",
+	Example: "  acquired identity access-key list /user/alice",
+}
+
+var accessKeyVerbs = []cli.Verb{
 	{
 		Method:  pb.Identity_RemoveAccessKey_FullMethodName,
 		Use:     "rm PRINCIPAL ID",
@@ -62,8 +76,58 @@ ssh or single sign-on login from the last 10 minutes.`,
 }
 
 func identityAccessKeyCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("access-key", "Manage access keys (API keys) for REST calls and signed requests",
-		append(cli.Commands(g, accessKeyVerbs), setVersionsCommand(g), signRequestCommand(g))...)
+	verbs := []*cobra.Command{createAccessKeyCommand(g), listAccessKeysCommand(g)}
+	verbs = append(verbs, cli.Commands(g, accessKeyVerbs)...)
+	verbs = append(verbs, setVersionsCommand(g), signRequestCommand(g))
+	return cli.Noun("access-key", "Manage access keys (API keys) for REST calls and signed requests", verbs...)
+}
+
+func createAccessKeyCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.CreateAccessKeyRequest{}
+	cmd := createAccessKeyVerb.With(g, req)
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		service := cmd.Flags().Lookup("for")
+		if service.Changed && service.Value.String() == "" { // an unset variable must not yield a key for everything
+			return cli.Usage("--for is empty: name the service's resource, such as /resource/llm")
+		}
+		expandName(service, "/resource")
+		expandName(cmd.Flags().Lookup("project"), "/project")
+		return nil
+	})
+	defaultToCaller(g, cmd, &req.Principal)
+	return cmd
+}
+
+func listAccessKeysCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.AccessKeysRequest{}
+	cmd := listAccessKeysVerb.With(g, req)
+	defaultToCaller(g, cmd, &req.Principal)
+	return cmd
+}
+
+// expandName turns a flag's name into a path below the directory.
+func expandName(flag *pflag.Flag, directory string) {
+	name := flag.Value.String()
+	if name != "" && !strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "am://") {
+		_ = flag.Value.Set(directory + "/" + name) // a string flag takes any text
+	}
+}
+
+// defaultToCaller sets the principal to the caller if the command is run without arguments.
+func defaultToCaller(g *cli.Globals, cmd *cobra.Command, principal *string) {
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return nil
+		}
+		c, err := g.Connect(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		me, err := c.Identity.Whoami(cmd.Context(), &pb.WhoamiRequest{})
+		*principal = me.GetPrincipal()
+		return err
+	})
 }
 
 func setVersionsCommand(g *cli.Globals) *cobra.Command {

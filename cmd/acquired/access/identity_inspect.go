@@ -27,6 +27,9 @@ func printToken(w io.Writer, answer proto.Message) {
 	cli.Row(w, "issued", cli.OrDash(cli.FormatUnix(t.IssuedUnix)))
 	cli.Row(w, "expires", cli.OrDash(cli.FormatUnix(t.ExpiresUnix)))
 	cli.Row(w, "method", cli.OrDash(t.Method))
+	if t.ReadOnly {
+		cli.Row(w, "read-only", "yes")
+	}
 	if len(t.Actors) > 0 {
 		cli.Row(w, "actors", strings.Join(t.Actors, " "))
 	}
