@@ -287,6 +287,8 @@ func usageAccess() map[string]access {
 	return map[string]access{
 		pb.Usage_PutPlan_FullMethodName:           nothing(&pb.PutPlanRequest{Plan: plan}),
 		pb.Usage_Submit_FullMethodName:            nothing(&pb.SubmitUsageRequest{Records: []*pb.UsageRecord{record}}),
+		pb.Usage_Reserve_FullMethodName:           nothing(&pb.ReserveRequest{Resource: resource, Authorization: "Bearer x"}),
+		pb.Usage_Finish_FullMethodName:            {request: fixed(&pb.FinishRequest{Id: "sale-" + strings.Repeat("0", 32)}), granted: answer{fault.NotFound, "no sale"}},
 		pb.Usage_Allow_FullMethodName:             nothing(&pb.AllowRequest{Resource: resource, Plan: "a", Measure: "a", Connector: "a"}),
 		pb.Usage_Roster_FullMethodName:            nothing(&pb.RosterRequest{Resource: resource, Plan: "a", Measure: "a"}),
 		pb.Usage_UnixNames_FullMethodName:         nothing(&pb.UnixNamesRequest{Resource: resource, Directory: "/user"}),
@@ -486,6 +488,9 @@ func identityAccess() map[string]access {
 			request: fixed(&pb.RenewCertificateRequest{}), onlyOperator: true, granted: answer{fault.Invalid, "not made with a client certificate"},
 		},
 		pb.Identity_Inspect_FullMethodName: {request: fixed(&pb.InspectRequest{Token: "x"})},
+		pb.Identity_Authenticate_FullMethodName: {
+			request: fixed(&pb.AuthenticateRequest{Resource: "/resource/none", Authorization: "Bearer x"}), granted: answer{fault.NotFound, "nothing at /resource/none"},
+		},
 		pb.Identity_Revoke_FullMethodName: {
 			request: fixed(&pb.RevokeRequest{Principal: someone}), operation: "Admin", path: someone,
 		},
