@@ -147,7 +147,7 @@ func (n *Node) pausedParts(ctx context.Context) (paused []*pb.PausedPart) {
 		paused = append(paused, &pb.PausedPart{
 			Kind: "drill",
 			Problem: "in a drill since " + time.Unix(0, began).UTC().Format(time.RFC3339) +
-				": notifications, jobs, connectors, directory syncs, lent keys, project certificates and changes to stores are paused",
+				": notifications, jobs, connectors, new sales, directory syncs, lent keys, project certificates and changes to stores are paused",
 			Advice: "only if this cluster is to serve your users, end the drill: acquired cluster resume",
 		})
 	}
