@@ -23,6 +23,9 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 	if n, err = c.annotatable(req); err != nil {
 		return written, err
 	}
+	if c.tx.Format >= allowFormat && a.GetTag() == tagAllow && a.GetClause() != nil {
+		return c.allow(n.Path, a)
+	}
 	if err := checkAnnotation(a, req.IfVersion); err != nil {
 		return written, err
 	}
@@ -36,6 +39,7 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 	case *pb.Annotation_Clause:
 		before := tree.Clauses(c.tx, n.Path)
 		if written, err = c.putClause(n.Path, header, content.Clause, req.IfVersion); err == nil {
+			c.warnOfClause(n.Path, before, written.Unique)
 			err = c.keepOversight(n.Path, before)
 		}
 	case *pb.Annotation_Role:
@@ -266,6 +270,7 @@ func (c *changer) takeOff(p path.Path, req *pb.Unannotate) error {
 		if err := tree.RemoveClause(c.tx, p, req.Unique, req.IfVersion); err != nil {
 			return err
 		}
+		c.warnOfClause(p, before, req.Unique)
 		return c.keepOversight(p, before)
 	case tagRole:
 		for _, role := range identity.Applied(c.tx, p) {

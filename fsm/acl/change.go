@@ -51,13 +51,14 @@ func change(tx *command.Tx, req *pb.ChangeRequest) (res *pb.ChangeResponse, err 
 
 func (c *changer) makeAll(req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
 	res := &pb.ChangeResponse{Index: c.tx.Index, Changed: make([]*pb.Changed, len(req.Changes))}
+	c.warns = c.tx.Format >= allowFormat && len(req.Changes) == 1
 	for i, one := range req.Changes {
-		c.grantedBy = ""
+		c.grantedBy, c.warning = "", ""
 		header, err := c.make(one)
 		if err != nil {
 			return nil, within(i, len(req.Changes), err)
 		}
-		res.Changed[i] = &pb.Changed{Unique: header.Unique, Version: header.Version, GrantedBy: c.grantedBy}
+		res.Changed[i] = &pb.Changed{Unique: header.Unique, Version: header.Version, GrantedBy: c.grantedBy, Warning: c.warning}
 	}
 	if req.Demo != nil {
 		identity.SetDemo(c.tx, *req.Demo)
@@ -83,6 +84,9 @@ type changer struct {
 	lost *losses
 	// grantedBy is the identity source that gave the role which the current change revokes.
 	grantedBy string
+	// warning is about the current change. warns is false if other changes could make one about a clause untrue.
+	warning string
+	warns   bool
 }
 
 // caller gives the caller as it is after the changes so far: a change may take a

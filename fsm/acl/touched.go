@@ -71,7 +71,7 @@ func (t *touched) node(p path.Path) {
 
 func (t *touched) annotation(p path.Path, tag string) {
 	switch tag {
-	case tagClause:
+	case tagClause, tagAllow:
 		t.clauses = append(t.clauses, p)
 	case tagRole:
 		t.roles = append(t.roles, p)

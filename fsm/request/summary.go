@@ -277,6 +277,9 @@ func (s *summarizer) annotationLine(c *pb.Change) string {
 			}
 		}
 		line = "add clause [" + clauseText(quote(clause.Operation), sets, clause.Local) + "] to " + at
+		if key.tag == "allow" {
+			line = "allow [" + clauseText(quote(clause.Operation), sets, clause.Local) + "] on " + at
+		}
 	}
 	if start := a.GetStartUnixNanos(); start != 0 {
 		line += " from " + calendar.Format(start)

@@ -37,6 +37,7 @@ func ACLCommand(g *cli.Globals) *cobra.Command {
 		describe.Command(g),
 		aclGrantCommand(g),
 		aclRevokeCommand(g),
+		aclAllowCommand(g),
 		aclClauseCommand(g),
 		aclAnnotateCommand(g),
 		aclCheckCommand(g),
@@ -62,6 +63,7 @@ func changeTree(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, ch
 		if err != nil {
 			return nil, err
 		}
+		printWarnings(cmd, answer)
 		return show(answer), nil
 	})
 }

@@ -27,6 +27,16 @@ type clauseFlags struct {
 	unique, remove uint64
 }
 
+// registerPermission adds --op and --to.
+func (f *clauseFlags) registerPermission(cmd *cobra.Command) {
+	choices := operationNames()
+	cmd.Flags().Var((*oneOperation)(&f.operation), "op", "the operation: "+strings.Join(choices, ", "))
+	_ = cmd.RegisterFlagCompletionFunc("op", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		return choices, cobra.ShellCompDirectiveNoFileComp
+	})
+	cmd.Flags().StringArrayVar(&f.to, "to", nil, "comma-separated roles, of which the caller needs one; repeat to require one from each list")
+}
+
 // annotation gives the clause to write.
 func (f *clauseFlags) annotation(now time.Time) (*pb.Annotation, error) {
 	if f.operation == "" {
@@ -92,7 +102,8 @@ func aclClauseCommand(g *cli.Globals) *cobra.Command {
 		Short: "Add an access rule (clause) that requires roles for an operation",
 		Long: `clause adds an access rule to a path, unless it already has the same one. To meet the rule, a caller
 needs one role from each --to. The rule also applies below the path, unless it is --local. An
-operation is allowed if at least one rule applies, and the caller meets all that apply.
+operation is allowed if at least one rule applies, and the caller meets all that apply. A further
+rule therefore restricts access, and clause warns of that. To give a permission, use "acquired acl allow".
 
 A rule with --end requires --end-widens, because its expiry may allow more access.`,
 		Example: `  acquired acl clause /data/physics --op Read --to /role/physics/member,/role/auditor
@@ -112,12 +123,7 @@ A rule with --end requires --end-widens, because its expiry may allow more acces
 		},
 	}
 	request.Register(cmd.Flags())
-	choices := operationNames()
-	cmd.Flags().Var((*oneOperation)(&flags.operation), "op", "the operation: "+strings.Join(choices, ", "))
-	_ = cmd.RegisterFlagCompletionFunc("op", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return choices, cobra.ShellCompDirectiveNoFileComp
-	})
-	cmd.Flags().StringArrayVar(&flags.to, "to", nil, "comma-separated roles, of which the caller needs one; repeat to require one from each list")
+	flags.registerPermission(cmd)
 	cmd.Flags().BoolVar(&flags.everyone, "everyone", false, "everyone meets the clause")
 	cmd.Flags().BoolVar(&flags.nobody, "nobody", false, "nobody meets the clause")
 	cmd.Flags().BoolVar(&flags.local, "local", false, "apply the clause only to this path, not below it")
@@ -161,6 +167,9 @@ func putClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, pat
 			return nil, err
 		}
 		saved := annotatedBy(answer)
+		if printWarnings(cmd, answer) && written.Unique == 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "to undo it: acquired acl clause %s --remove %d; to only give a permission: acquired acl allow\n", path, saved.Unique)
+		}
 		return cli.Say(saved, "Saved clause %d for %s on %s", saved.Unique, written.GetClause().Operation, path), nil
 	})
 }

@@ -1,0 +1,82 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+func aclAllowCommand(g *cli.Globals) *cobra.Command {
+	var request cli.RequestFlag
+	var flags clauseFlags
+	cmd := &cobra.Command{
+		Use:   "allow PATH --op OPERATION --to ROLE[,ROLE...]",
+		Short: "Give a role a permission, without taking any from others",
+		Long: `allow adds the role to the path's access rules for the operation, or creates a rule if none applies.
+Nobody loses access, and nobody else gains any. It requires cluster format 5.
+
+It is refused if a rule above the path, or one for View, would still keep the role out. Either allow
+the role there, or repeat --to to give the permission only to those who also meet that rule.`,
+		Example: `  acquired acl allow /user --op Read --to /role/llm
+  acquired acl allow /data/physics --op Read --to /role/biology --to /role/member`,
+		Args: cli.Arguments(1, 1, "PATH"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if flags.operation == "" || len(flags.to) == 0 {
+				return cli.HintHelp(cmd, cli.Usage("--op and --to are required"))
+			}
+			wanted, err := flags.annotation(time.Now())
+			if err != nil {
+				return err
+			}
+			wanted.Tag = "allow"
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				answer, err := sendChange(&request, ctx, c, changesOf(annotateChange(args[0], wanted, 0)))
+				if err != nil {
+					return nil, hintAllow(err, flags.to)
+				}
+				printWarnings(cmd, answer)
+				saved, may := annotatedBy(answer), "may now"
+				if saved.Unique == 0 {
+					may = "may already"
+				}
+				return cli.Say(saved, "%s %s %s %s", strings.Join(flags.to, " with "), may, wanted.GetClause().Operation, args[0]), nil
+			})
+		},
+	}
+	request.Register(cmd.Flags())
+	flags.registerPermission(cmd)
+	cmd.Flags().BoolVar(&flags.local, "local", false, "give the permission only on this path, not below it")
+	return cmd
+}
+
+func hintAllow(err error, to []string) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	switch {
+	case ok && f.Details["at"] != "":
+		return cli.WithHint(err, "require that clause's role with another --to, or first run acquired acl allow %s --op %s --to %s",
+			f.Details["at"], f.Details["operation"], strings.Join(to, " --to "))
+	case ok && strings.HasPrefix(f.Message, "an annotation with tag"): // the refusal of earlier formats
+		return cli.WithHint(err, "acl allow requires cluster format 5: run acquired cluster upgrade")
+	}
+	return err
+}
+
+// printWarnings reports whether the response had any.
+func printWarnings(cmd *cobra.Command, answer *pb.ChangeResponse) (warned bool) {
+	for _, changed := range answer.Changed {
+		if changed.Warning != "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", changed.Warning)
+			warned = true
+		}
+	}
+	return warned
+}

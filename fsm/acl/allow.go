@@ -1,0 +1,124 @@
+package acl
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// tagAllow with a clause gives its operation to those who meet it. It is stored as ordinary clauses.
+	tagAllow = "allow"
+	// allowFormat introduces tagAllow, and the warnings about clauses.
+	allowFormat = 5
+	// maxAllowSets bounds the work of widening a clause.
+	maxAllowSets = 4
+)
+
+// allow gives a permission and takes none. All clauses must be met, so it widens those on the path, and adds
+// one only if none applies. It leaves other paths alone, where a wider clause would give more than was asked.
+func (c *changer) allow(p path.Path, a *pb.Annotation) (written tree.Header, err error) {
+	wanted, err := c.parseAllow(a)
+	if err != nil {
+		return written, err
+	}
+	rules := rulesAt(c.tx, p, tree.Clauses(c.tx, p))
+	if err := c.checkAllowable(p, &wanted, rules); err != nil {
+		return written, err
+	}
+	rules = rules.forOperation(wanted.Operation)
+	below, isComplete := rulesBelow(c.tx, p, wanted.Operation)
+	if len(rules) == 0 {
+		added := wanted
+		added.Local = wanted.Local || len(below) > 0 || !isComplete // it would restrict the clauses below
+		written, err = c.storeClause(p, added)
+		rules = append(rules, rule{p, added})
+	} else {
+		written, err = c.widen(p, rules, wanted.Sets)
+	}
+	c.warning = c.limitsOfAllow(p, &wanted, rules, below)
+	return written, err
+}
+
+func (c *changer) parseAllow(a *pb.Annotation) (tree.Clause, error) {
+	wanted, err := parseClause(c.tx, a.GetClause())
+	switch {
+	case err != nil:
+		return wanted, err
+	case a.Unique != 0 || a.StartUnixNanos != 0 || a.EndUnixNanos != 0:
+		return wanted, fault.Invalid.New("a permission has no number, start or end: to limit its time, grant the role with an end")
+	case len(wanted.Sets) < 1 || len(wanted.Sets) > maxAllowSets || roleSets(wanted.Sets).meets(nobody):
+		return wanted, fault.Invalid.New("a permission is given to 1 to %d sets of roles, none of them empty", maxAllowSets)
+	}
+	return wanted, eachRole(wanted.Sets, func(role path.Path) error { return c.mayName(command.UseRole, role) })
+}
+
+// checkAllowable refuses a permission that changing the path's own clauses for the operation cannot give.
+func (c *changer) checkAllowable(p path.Path, wanted *tree.Clause, rules ruleList) error {
+	o := wanted.Operation
+	for _, r := range rules.unmetBy(wanted.Sets, o, c.tx.Time) {
+		switch {
+		case r.at != p || r.Operation != o:
+			return fault.Conflict.New("%s on %s also requires %s", o, p, c.describeRule(r)).With("operation", r.Operation.String()).With("at", string(r.at))
+		case wanted.Local && !r.Local:
+			return fault.Conflict.New("%s cannot be given on %s alone: clause %d also applies below it", o, p, r.Unique)
+		}
+	}
+	if o != command.View && len(rules.forOperation(command.View).inForce(c.tx.Time)) == 0 {
+		return fault.Conflict.New("%s also requires View, which no clause allows on %s", o, p).With("operation", "View").With("at", string(p))
+	}
+	rules = rules.forOperation(o)
+	if len(rules) > 0 && len(rules.inForce(c.tx.Time)) == 0 {
+		return fault.Conflict.New("the clauses for %s on %s have not started yet, and another would restrict them", o, p)
+	}
+	return nil
+}
+
+// widen returns the header of the last clause that it changed, if any.
+func (c *changer) widen(p path.Path, rules ruleList, to roleSets) (written tree.Header, err error) {
+	for _, r := range rules {
+		if r.at != p || to.meets(r.Sets) {
+			continue
+		}
+		if err := c.mayAlterClause(r.Clause); err != nil {
+			return written, err
+		}
+		chargeComparison(c.tx, len(r.Sets)*len(to)*len(to), slices.Concat(to, r.Sets))
+		r.Sets = roleSets(r.Sets).or(to)
+		written, err = c.storeClause(p, r.Clause)
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+func (c *changer) storeClause(p path.Path, clause tree.Clause) (tree.Header, error) {
+	written, err := tree.PutClause(c.tx, p, clause, tree.AnyVersion)
+	if err == nil {
+		tree.NoteAnnotation(c.tx, tree.Annotated, p, tagClause, written.Unique)
+	}
+	return written, err
+}
+
+// limitsOfAllow says where or when a permission that has been given does not hold, or returns "".
+func (c *changer) limitsOfAllow(p path.Path, wanted *tree.Clause, rules, below ruleList) string {
+	switch {
+	case slices.ContainsFunc(rules, func(r rule) bool { return r.End != 0 || !r.InForce(c.tx.Time) }):
+		return "the permission depends on clauses that start or expire later"
+	case wanted.Local || tree.Find(c.tx, p).Kind == tree.Leaf:
+		return ""
+	case len(rules.inherited()) == 0:
+		return "the permission applies to " + string(p) + " itself, and not to the paths below it"
+	}
+	for _, r := range below.unmetBy(wanted.Sets, wanted.Operation, c.tx.Time) {
+		if c.caller().sees(r.at) {
+			return "clauses below still restrict some paths, such as " + string(r.at)
+		}
+	}
+	return ""
+}

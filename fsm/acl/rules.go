@@ -1,0 +1,99 @@
+package acl
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// rule is a clause with the path that it is on.
+type rule struct {
+	at path.Path
+	tree.Clause
+}
+
+type ruleList []rule
+
+// maxRulesBelow is how many nodes with clauses rulesBelow reads.
+const maxRulesBelow = 10_000
+
+var nobody = roleSets{{}}
+
+// rulesAt returns the present and future rules that apply to a path, given its own clauses.
+func rulesAt(tx *command.Tx, p path.Path, own []tree.Clause) (rules ruleList) {
+	for above := range p.Ancestors() {
+		if above != p {
+			rules = append(rules, rulesOn(tx, above, tree.Clauses(tx, above)).inherited()...)
+		}
+	}
+	return append(rules, rulesOn(tx, p, own)...)
+}
+
+func rulesOn(tx *command.Tx, p path.Path, clauses []tree.Clause) (rules ruleList) {
+	for _, clause := range clauses {
+		if !clause.Ended(tx.Time) {
+			rules = append(rules, rule{p, clause})
+		}
+	}
+	return rules
+}
+
+// rulesBelow returns the present and future rules for an operation on the descendants of a path.
+func rulesBelow(tx *command.Tx, p path.Path, o command.Operation) (rules ruleList, isComplete bool) {
+	nodes := 0
+	for at := range tree.ClausesBelow(tx, p) {
+		nodes++
+		if nodes > maxRulesBelow {
+			return rules, false
+		}
+		rules = append(rules, rulesOn(tx, at, tree.Clauses(tx, at)).forOperation(o)...)
+	}
+	return rules, true
+}
+
+func (all ruleList) where(keep func(rule) bool) ruleList {
+	return slices.DeleteFunc(slices.Clone(all), func(r rule) bool { return !keep(r) })
+}
+
+func (all ruleList) forOperation(o command.Operation) ruleList {
+	return all.where(func(r rule) bool { return r.Operation == o })
+}
+
+func (all ruleList) inForce(at int64) ruleList {
+	return all.where(func(r rule) bool { return r.InForce(at) })
+}
+
+func (all ruleList) inherited() ruleList {
+	return all.where(func(r rule) bool { return !r.Local })
+}
+
+// unmetBy returns the rules for an operation, or for View, that some of the principals do not meet at a time.
+func (all ruleList) unmetBy(who roleSets, o command.Operation, at int64) ruleList {
+	return all.where(func(r rule) bool {
+		return (r.Operation == o || r.Operation == command.View) && r.InForce(at) && !who.meets(r.Sets)
+	})
+}
+
+// allowed returns whom the rules for one operation allow.
+func (all ruleList) allowed() (who roleSets) {
+	if len(all) == 0 {
+		return nobody
+	}
+	for _, r := range all {
+		who = append(who, r.Sets...)
+	}
+	return who
+}
+
+// chargeComparison counts the work of comparing sets of roles with a number of others.
+func chargeComparison(r kv.Reader, others int, sets roleSets) {
+	const rolesPerUnit = 64
+	roles := len(sets)
+	for _, set := range sets {
+		roles += len(set)
+	}
+	kv.MeterOf(r).Charge(others * roles / rolesPerUnit)
+}

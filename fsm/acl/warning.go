@@ -1,0 +1,122 @@
+package acl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Warnings compare rules and not principals, so they also hold for those who get a role later.
+
+const (
+	// maxWarnedRoles is how many roles a warning names.
+	maxWarnedRoles = 5
+	// maxWarnedSets is the size of a policy beyond which a warning is not worked out.
+	maxWarnedSets = 64
+)
+
+// warnOfClause sets the warning for a clause that has been written or removed. before are the path's clauses
+// until then.
+func (c *changer) warnOfClause(p path.Path, before []tree.Clause, unique uint64) {
+	if !c.warns {
+		return
+	}
+	was, is := rulesAt(c.tx, p, before), rulesAt(c.tx, p, tree.Clauses(c.tx, p))
+	isChanged := func(r rule) bool { return r.at == p && r.Unique == unique }
+	var warnings []string
+	for _, r := range slices.Concat(was, is).where(isChanged) {
+		at := max(c.tx.Time, r.Start)
+		warnings = append(warnings, c.lossWarning(p, r.Operation, at, was, is))
+	}
+	for _, r := range is.where(isChanged) {
+		unmet := is.unmetBy(r.Sets, r.Operation, max(c.tx.Time, r.Start))
+		if len(unmet) > 0 {
+			warnings = append(warnings, fmt.Sprintf("this clause alone does not give %s, which also requires %s", r.Operation, c.describeRule(unmet[0])))
+		}
+	}
+	warnings = slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
+	c.warning = strings.Join(slices.Compact(warnings), "; ")
+}
+
+// lossWarning describes the first place at or below a path where somebody loses an operation, or returns "".
+func (c *changer) lossWarning(p path.Path, o command.Operation, at int64, was, is ruleList) string {
+	was, is = was.forOperation(o).inForce(at), is.forOperation(o).inForce(at)
+	inGeneral := fmt.Sprintf("this may take %s at or below %s away from some roles: acl simulate shows from whom", o, p)
+	if len(was.allowed()) > maxWarnedSets {
+		return inGeneral
+	}
+	if !was.allowed().meets(is.allowed()) {
+		return c.describeLoss(o, "on "+string(p), was.allowed(), is.allowed())
+	}
+	if tree.Find(c.tx, p).Kind == tree.Leaf {
+		return ""
+	}
+	was, is = was.inherited(), is.inherited()
+	if !was.allowed().meets(is.allowed()) {
+		return c.describeLoss(o, "below "+string(p), was.allowed(), is.allowed())
+	}
+	if len(was) > 0 || len(is) == 0 {
+		return ""
+	}
+	// The first clause that is inherited restricts those that stood alone.
+	below, isComplete := rulesBelow(c.tx, p, o)
+	required := is.allowed()
+	for _, r := range below {
+		chargeComparison(c.tx, 1, required)
+		if roleSets(r.Sets).meets(required) {
+			continue
+		}
+		if !c.caller().sees(r.at) {
+			return inGeneral
+		}
+		return c.describeLoss(o, "on "+string(r.at), r.Sets, required)
+	}
+	if !isComplete {
+		return inGeneral
+	}
+	return ""
+}
+
+func (c *changer) describeLoss(o command.Operation, where string, was, is roleSets) string {
+	missing := is[slices.IndexFunc(is, func(set []path.Path) bool { return !was.meetsSet(set) })]
+	losers := "everybody"
+	if len(was) > 0 {
+		nearest := slices.Clone(was[len(was)-1])
+		losers = c.listRoles(slices.DeleteFunc(nearest, func(role path.Path) bool { return slices.Contains(missing, role) }), " and ")
+	}
+	text := fmt.Sprintf("this takes %s %s away from %s", o, where, losers)
+	if len(missing) > 0 {
+		text += " (except holders of " + c.listRoles(missing, " or ") + ")"
+	}
+	return text
+}
+
+func (c *changer) describeRule(r rule) string {
+	if !c.caller().sees(r.at) {
+		return "meeting a clause for " + r.Operation.String() + " that is hidden from you"
+	}
+	text := fmt.Sprintf("meeting clause %d for %s on %s", r.Unique, r.Operation, r.at)
+	if len(r.Sets) == 1 && len(r.Sets[0]) > 0 {
+		text += " (" + c.listRoles(r.Sets[0], " or ") + ")"
+	}
+	return text
+}
+
+// listRoles names the first roles that the caller may View.
+func (c *changer) listRoles(roles []path.Path, conjunction string) string {
+	var names []string
+	who := c.caller()
+	for _, role := range roles {
+		if len(names) < maxWarnedRoles && who.knows(role) {
+			names = append(names, string(role))
+		}
+	}
+	if len(names) < len(roles) {
+		names = append(names, "other roles")
+	}
+	return strings.Join(names, conjunction)
+}
