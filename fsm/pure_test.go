@@ -138,7 +138,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
-const billingBase = base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
+const billingBase = base + "fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
 
 // billing returns billingBase with some of the packages in fsm/usage/internal.
 func billing(names ...string) string {
@@ -169,6 +169,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},
 	{"fsm/internal/userlimit/manage", base + "fsm/system fsm/tree fsm/identity fsm/acl", domainRule},
 	{"fsm/internal/history", base + "fsm/audit fsm/system fsm/policy fsm/tree fsm/identity fsm/acl fsm/bucket fsm/drive", "it reads the past of other domains, and none imports it"},
+	{"fsm/internal/admission", base + "fsm/system", "it only names the reasons of refusals"},
 	{"fsm/system", base, domainRule},
 	{"fsm/policy", "fsm/command", "it is the algebra of access; names and tables are in fsm/tree"},
 	{"fsm/tree", base + "fsm/policy", "it holds names; what they mean is said above it"},
@@ -179,7 +180,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/notify/notifytest", "proto/... fsm/...", "it records events in tests"},
 	{"fsm/ledger", base + "fsm/tree fsm/identity fsm/acl fsm/audit", "what a step of an op needs depends on what the steps before it made: the ledger asks acl, and knows of nobody else"},
 	{"fsm/project", base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
-	{"fsm/claim", base + "fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/usage", domainRule},
+	{"fsm/claim", base + "fsm/internal/admission fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/usage", domainRule},
 	{"fsm/usage/internal/schema", billing(), billingRule},
 	{"fsm/usage/internal/posting", billing("schema"), billingRule},
 	{"fsm/usage/internal/plan", billing("schema"), billingRule},
@@ -198,8 +199,8 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/usage/internal/report", billing("sale", "schema", "posting", "plan", "funds", "bill", "daily", "format4", "fill", "item", "convert", "settle", "meter"), billingRule},
 	{"fsm/usage", billingBase + "fsm/usage/internal/...", domainRule},
 	{"fsm/bucket", base + "fsm/tree fsm/identity fsm/acl", domainRule},
-	{"fsm/job", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
-	{"fsm/drive", base + "fsm/system fsm/bucket fsm/tree fsm/identity fsm/acl fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
+	{"fsm/job", base + "fsm/internal/admission fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
+	{"fsm/drive", base + "fsm/internal/admission fsm/system fsm/bucket fsm/tree fsm/identity fsm/acl fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
 	{"fsm/source", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/audit fsm/project", domainRule},
 	{"fsm/request", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/internal/explain", "it runs any command, and leaves their meaning to fsm/internal/explain"},
 	{"fsm/internal/explain", base + "fsm/unit fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage fsm/source", "it words commands with the queries of their domains"},

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
@@ -215,7 +216,8 @@ func (c *claim) setPrincipal(tx *command.Tx, p path.Path, action string) error {
 	who := project.PersonIn(tx, p, c.project, tx.Time)
 	switch {
 	case !who.Enters():
-		return fault.Denied.New("%s is no member of %s", p, c.project).With("path", string(p))
+		refusal := fault.Denied.New("%s is no member of %s", p, c.project).With("path", string(p))
+		return admission.Membership.Refuse(tx, c.project, refusal)
 	case action != "" && !who.May(tx, action, p):
 		return fault.Denied.New("%s may not do %s in %s", p, action, c.project).With("path", string(p))
 	}
@@ -316,8 +318,9 @@ func (c *claim) needLevels(tx *command.Tx) error {
 	c.levels = c.levels.Highest(project.Required(tx, c.project))
 	for _, p := range c.resources(tx) {
 		if has := project.Certified(tx, p, tx.Time); !has.Reaches(c.levels) {
-			return fault.Insufficient.New("%s is certified for %s, and the claim needs %s", p, has, c.levels).
+			refusal := fault.Insufficient.New("%s is certified for %s, and the claim needs %s", p, has, c.levels).
 				With("resource", string(p)).With("certified", has.String()).With("levels", c.levels.String())
+			return admission.Levels.Refuse(tx, c.project, refusal)
 		}
 	}
 	return nil

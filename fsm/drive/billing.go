@@ -8,6 +8,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -196,6 +197,11 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	if err != nil {
 		return err
 	}
+	if payer == "" && tx.Format >= admission.Format {
+		if err := d.checkBuyer(tx); err != nil {
+			return err
+		}
+	}
 	var funds usage.Funds
 	if payer != "" {
 		if _, funds.Asset, _, err = ledger.AccountAt(tx, payer); err != nil {
@@ -206,7 +212,8 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	}
 	payee, ok := plan.PaidTo(funds.Asset)
 	if holder := cmp.Or(payer, funds.Of); !ok || !plan.HasPrice(funds.Asset) {
-		return fault.Conflict.New("tier %s has no price in %s, which %s holds", d.tier, funds.Asset, holder).With("path", string(holder))
+		refusal := fault.Conflict.New("tier %s has no price in %s, which %s holds", d.tier, funds.Asset, holder).With("path", string(holder))
+		return admission.Funds.Refuse(tx, d.project, refusal)
 	}
 	d.report(tx)
 	t := &d.billing.term
@@ -222,8 +229,14 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	}
 	funds, someEndEarlier := funds.ValidUntil(until)
 	if someEndEarlier && funds.Available(tx, tx.Time).Cmp(t.held) < 0 {
-		return fault.Insufficient.New("%s has insufficient funds that are valid until %s: a term is prepaid only by allocations and payers that last to its end",
+		refusal := fault.Insufficient.New("%s has insufficient funds that are valid until %s: a term is prepaid only by allocations and payers that last to its end",
 			d.project, calendar.Format(until)).With("path", string(funds.Of))
+		return admission.Funds.Refuse(tx, d.project, refusal)
+	}
+	if tx.Format >= admission.Format {
+		if err := d.admitTerm(tx, &funds); err != nil {
+			return err
+		}
 	}
 	t.reserved.Name, funds.Payee = d.holdName(), payee.Path
 	return t.reserved.Reserve(tx, &funds, d.project, tierResource(d.tier), t.held, d.describeTerm(tx))
@@ -289,6 +302,9 @@ func (d *drive) endTerm(tx *command.Tx) error {
 	}
 	if rest, _ := t.held.Sub(t.paid); t.payer == "" {
 		t.reserved.Release(tx)
+		if tx.Format >= admission.Format {
+			d.termPurchase(tx, t.until).CountTerm(tx, t.from, t.asset, t.paid)
+		}
 	} else if !rest.IsZero() {
 		if err := ledger.Release(tx, d.holdName(), rest); err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/bucket"
 	"acquired/fsm/claim"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
@@ -138,8 +139,9 @@ func (d *drive) checkTier(r kv.Reader, now int64, tier string) error {
 		return fault.NotFound.New("no store has a tier %s", fault.Quote(tier)).With("tier", tier)
 	}
 	if has, needs := project.Certified(r, tierResource(tier), now), d.levels(r); !has.Reaches(needs) {
-		return fault.Insufficient.New("tier %s is certified for %s, and drive %s requires %s", tier, has, d.path, needs).
+		refusal := fault.Insufficient.New("tier %s is certified for %s, and drive %s requires %s", tier, has, d.path, needs).
 			With("tier", tier).With("certified", has.String()).With("levels", needs.String())
+		return admission.Levels.Refuse(r, d.project, refusal)
 	}
 	return nil
 }

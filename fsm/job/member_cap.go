@@ -4,6 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 )
 
@@ -27,6 +28,14 @@ func countUnfinished(tx *kv.Tx, _ kv.RawKey, before, after *tab) {
 	if t.usesFunds() {
 		t.purchase.AddUnfinished(tx, t.asset, change)
 	}
+}
+
+// admit checks a new bill. Membership was checked with the order, and security levels are for the worker to meet.
+func (b *bill) admit(tx *command.Tx) error {
+	if tx.Format < admission.Format || b.funds == nil {
+		return b.checkCap(tx)
+	}
+	return b.tab.purchase.Admit(tx, b.funds, b.tab.most)
 }
 
 // checkCap refuses the jobs of a bill if they exceed their submitter's cap.

@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
@@ -316,7 +317,8 @@ func (o *order) mayWorkFor(r kv.Reader, now int64) error {
 		return command.NotFound(o.project)
 	}
 	if who := project.PersonIn(r, o.who.currentPath(r), o.project, now); !o.who.operator && !who.Enters() {
-		return fault.Denied.New("%s is no member of %s", o.who.currentPath(r), o.project).With("path", string(o.project))
+		refusal := fault.Denied.New("%s is no member of %s", o.who.currentPath(r), o.project).With("path", string(o.project))
+		return admission.Membership.Refuse(r, o.project, refusal)
 	}
 	return nil
 }

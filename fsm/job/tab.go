@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -194,7 +195,11 @@ func charge(r kv.Reader, now int64, q *queue, o *order, j *record, bills []*bill
 	}
 	to, ok := plan.PaidTo(b.tab.asset)
 	if !ok || !plan.HasPrice(b.tab.asset) {
-		return nil, fault.Conflict.New("queue %s has no price in %s, which %s holds", q.path, b.tab.asset, cmp.Or(b.firstPayer(), b.tab.project)).With("path", string(q.path))
+		refusal := fault.Conflict.New("queue %s has no price in %s, which %s holds", q.path, b.tab.asset, cmp.Or(b.firstPayer(), b.tab.project)).With("path", string(q.path))
+		if o.payer != "" {
+			return nil, refusal
+		}
+		return nil, admission.Funds.Refuse(r, o.project, refusal)
 	}
 	b.tab.payee = to.Path
 	j.price = price{plan.ID, q.resource, b.tab.asset, usage.ClassOf(r, o.project, now)}
@@ -263,7 +268,7 @@ func billFor(r kv.Reader, now int64, q *queue, o *order) (*bill, error) {
 
 // open sets the money aside, and opens the tab.
 func (b *bill) open(tx *command.Tx) (err error) {
-	if err := b.checkCap(tx); err != nil {
+	if err := b.admit(tx); err != nil {
 		return err
 	}
 	b.tab.id = tx.NewID()

@@ -10,6 +10,8 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/plan"
 )
 
 // Purchase is what another domain pays for from holds instead of a bill: jobs, or a prepaid term.
@@ -25,6 +27,21 @@ type Purchase struct {
 }
 
 func (p *Purchase) internal() *funds.Purchase { return (*funds.Purchase)(p) }
+
+// Admit refuses a cost, in parts, that exceeds the cap of the purchase's person, the budget or the funds. A
+// revenue account that cannot receive is left for Reservation.Reserve to refuse.
+func (p *Purchase) Admit(tx *command.Tx, f *Funds, cost money.Amount) error {
+	from := *f.internal()
+	from.Payee = ""
+	amount := money.FromBig(funds.PartsToMinorUnits(cost.Big(), plan.Up))
+	return p.internal().Admit(tx, &from, cost, amount)
+}
+
+// CountTerm counts the price of a prepaid term, in minor units, against the cap of the purchase's person. Call
+// it again with what was paid when the term ends; that call needs no person.
+func (p *Purchase) CountTerm(tx *command.Tx, start int64, asset string, price money.Amount) {
+	meter.CountTerm(tx, p.internal(), start, asset, price)
+}
 
 // CheckMemberCap refuses jobs of the purchase that can cost more than its person's cap has left. most is
 // their maximum cost, in parts of the asset. counted says that AddUnfinished has been told of it already.

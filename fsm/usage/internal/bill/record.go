@@ -49,6 +49,8 @@ type Record struct {
 	// Person is the Born of the principal that the consumer named when the record was counted, or 0.
 	// It is only set if the plan has a sum.
 	Person uint64
+	// Prepaid says that the command that counted it also paid for it.
+	Prepaid bool
 }
 
 // Fields is its [kv.Layout].
@@ -61,7 +63,7 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	}
 	f = f.Int(&r.Counted, &r.Month).Uint32(&r.Version)
 	f = kv.List(f, &r.Quantities, 2*schema.MaxMetrics, schema.BigField).Text(&r.Region).Bool(&r.Paid)
-	unlinked := r.Item == 0 && r.Person == 0
+	unlinked := r.Item == 0 && r.Person == 0 && !r.Prepaid
 	unmarked := r.Origin == ImportOrigin{} && r.Slurm == SlurmMark{} && unlinked
 	if f.End(!r.Backdated && r.Fingerprint == [16]byte{} && r.Void.When == 0 && r.Part == 0 && unmarked) {
 		return f
@@ -82,7 +84,11 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	if f.End(unlinked) {
 		return f
 	}
-	return f.Uint32(&r.Item).Uint(&r.Person)
+	f = f.Uint32(&r.Item).Uint(&r.Person)
+	if f.End(!r.Prepaid) {
+		return f
+	}
+	return f.Bool(&r.Prepaid)
 }
 
 // RecordKey orders records by when the usage ended, and then as they came.

@@ -1,20 +1,20 @@
 package funds
 
 import (
-	"errors"
-
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
 // Admission is a request to spend a project's funds before the work is done.
 type Admission struct {
+	// Person is zero if the work is for the project as a whole.
 	Project, Person tree.Ref
 	Resource        path.Path
 	// Standing has the person's roles in the project.
@@ -25,39 +25,48 @@ type Admission struct {
 // levels. It does not reveal whether the project exists.
 func (a *Admission) CheckAccess(tx *command.Tx) error {
 	of := a.Project.Path
-	if a.Project.Born == 0 || !a.Standing.Enters() {
-		return a.refuse("membership", fault.Denied.New("%s is not a member of %s", a.Person.Path, of))
+	if a.Project.Born == 0 || !a.admitsPerson(tx) {
+		return admission.Membership.Refuse(tx, of, fault.Denied.New("%s is not a member of %s", a.Person.Path, of))
 	}
 	required, certified := project.Required(tx, of), project.Certified(tx, a.Resource, tx.Time)
 	if !certified.Reaches(required) {
-		return a.refuse("levels", fault.Denied.New("%s requires the security levels %s, and %s is certified for %s", of, required, a.Resource, certified))
+		return admission.Levels.Refuse(tx, of,
+			fault.Denied.New("%s requires the security levels %s, and %s is certified for %s", of, required, a.Resource, certified))
 	}
 	return nil
 }
 
+// admitsPerson also admits the project's administrators, such as the manager of its parent.
+func (a *Admission) admitsPerson(tx *command.Tx) bool {
+	if a.Person.Path == "" || a.Standing.Enters() {
+		return true
+	}
+	administers := acl.MayOne(tx, &command.Caller{Principal: a.Person.Path}, tx.Time, command.Admin)
+	return administers(a.Project.Path)
+}
+
 // CheckMoney refuses a cost, in parts, above the person's cap, and an amount that the funds cannot reserve.
 func (a *Admission) CheckMoney(tx *command.Tx, f *Funds, cost, amount money.Amount) error {
-	purchase := Purchase{Purpose: ledger.Purpose{Project: a.Project, Person: a.Person}}
-	if err := purchase.CheckMemberCap(tx, tx.Time, f.Asset, cost, false); err != nil {
-		return a.refuse("cap", err)
+	return a.purchase().Admit(tx, f, cost, amount)
+}
+
+// CheckCounted refuses a cost, in parts, that has just been added to the person's use and exceeds the cap.
+func (a *Admission) CheckCounted(tx *command.Tx, asset string, cost money.Amount) error {
+	return a.purchase().checkCap(tx, tx.Time, asset, cost, countedAsUsed)
+}
+
+func (a *Admission) purchase() *Purchase {
+	return &Purchase{Purpose: ledger.Purpose{Project: a.Project, Person: a.Person, Resource: a.Resource}}
+}
+
+// Admit is [Admission.CheckMoney] for a purchase whose domain has checked the access.
+func (p *Purchase) Admit(tx *command.Tx, f *Funds, cost, amount money.Amount) error {
+	if err := p.checkCap(tx, tx.Time, f.Asset, cost, notCounted); err != nil {
+		return err
 	}
-	isBlocked := !amount.IsZero() && !canReceive(tx, f.Payee)
+	isBlocked := !amount.IsZero() && f.hasBlockedPayee(tx)
 	if len(f.accounts()) > 0 && !isBlocked && f.Available(tx, tx.Time).Cmp(amount) >= 0 {
 		return nil
 	}
-	reason := "funds"
-	inAccounts, _ := f.inPayerAccounts(tx, tx.Time)
-	switch {
-	case len(f.accounts()) == 0:
-	case isBlocked || f.hasFrozenAccount(tx):
-		reason = "frozen"
-	case schema.AddAmounts(inAccounts, f.availableFromAllocations(tx, tx.Time)).Cmp(amount) >= 0:
-		reason = "budget"
-	}
-	return a.refuse(reason, f.Refusal(tx, a.Project.Path, a.Resource, amount, tx.Time))
-}
-
-func (a *Admission) refuse(reason string, err error) error {
-	refusal, _ := errors.AsType[*fault.Fault](err)
-	return refusal.With("reason", reason).With("project", string(a.Project.Path))
+	return f.Refusal(tx, p.Purpose.Project.Path, p.Purpose.Resource, amount, tx.Time)
 }

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -172,6 +173,22 @@ func (s *capStanding) left(except uint64) money.Amount {
 // CheckMemberCap refuses jobs of the purchase that can cost more than its person's cap has left. most is
 // their maximum cost, in parts of the asset. counted says that AddUnfinished has been told of it already.
 func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most money.Amount, counted bool) error {
+	if counted {
+		return p.checkCap(r, now, asset, most, countedAsUnfinished)
+	}
+	return p.checkCap(r, now, asset, most, notCounted)
+}
+
+// countedAs says which of a member's totals already includes the cost that is being checked.
+type countedAs int
+
+const (
+	notCounted countedAs = iota
+	countedAsUnfinished
+	countedAsUsed
+)
+
+func (p *Purchase) checkCap(r kv.Reader, now int64, asset string, most money.Amount, counted countedAs) error {
 	of := p.Purpose.Project
 	if of.Born == 0 {
 		return nil
@@ -187,18 +204,27 @@ func (p *Purchase) CheckMemberCap(r kv.Reader, now int64, asset string, most mon
 	s := c.standingOf(r, member, notify.Manager(r, of.Path))
 	// The parts are added up before they are rounded, so that many small jobs fit as well as one large job.
 	others := unfinishedCostOf(r, MemberKey{of.Born, member.Born}, asset).cost
-	if counted {
+	switch counted {
+	case countedAsUnfinished:
 		others = schema.Sub(others, most.Big())
+	case countedAsUsed:
+		before := schema.Sub(MemberUseAt(r, MemberKey{of.Born, member.Born}).Used, most.Big())
+		s.used = schema.ClampToAmount(PartsToMinorUnits(before, plan.Down))
 	}
 	s.unfinished = schema.ClampToAmount(PartsToMinorUnits(others, plan.Up))
 	needs := schema.SubOrZero(schema.ClampToAmount(PartsToMinorUnits(schema.Add(others, most.Big()), plan.Up)), s.unfinished)
 	if !s.limit.Limited || schema.AddAmounts(s.used, s.reserved(0), needs).Cmp(s.limit.Amount) <= 0 {
 		return nil
 	}
-	return fault.Insufficient.New("the cap of %s in %s is %s %s, of which %s is used and %s reserved by unfinished jobs: the job needs %s, and %s is left; the project's manager can raise the cap",
-		member.Path, of.Path, s.limit.Format(c.Scale), c.Asset, s.used.Format(c.Scale), s.reserved(0).Format(c.Scale),
+	subject := ": this purchase"
+	if p.Purpose.Kind == "jobs" {
+		subject = " by unfinished jobs: the job"
+	}
+	refusal := fault.Insufficient.New("the cap of %s in %s is %s %s, of which %s is used and %s reserved%s needs %s, and %s is left; the project's manager can raise the cap",
+		member.Path, of.Path, s.limit.Format(c.Scale), c.Asset, s.used.Format(c.Scale), s.reserved(0).Format(c.Scale), subject,
 		schema.ClampToAmount(PartsToMinorUnits(most.Big(), plan.Up)).Format(c.Scale), s.left(0).Format(c.Scale)).
 		With("path", string(of.Path)).With("project", string(of.Path)).With("member", string(member.Path)).With("cap", s.limit.Format(c.Scale))
+	return admission.Cap.Refuse(r, of.Path, refusal)
 }
 
 // RemoveCaps forgets what refers to a project, a principal or a resource that is being removed.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -17,6 +18,30 @@ import (
 // Refusal returns the error for a project that needs more for a resource than its funds have. The
 // detail "due" is the amount that is missing, and "path" the project that has the funds.
 func (f *Funds) Refusal(r kv.Reader, project, resource path.Path, needed money.Amount, now int64) error {
+	refusal := f.describeShortage(r, project, resource, needed, now)
+	if !admission.Applies(r) {
+		return refusal
+	}
+	return f.reasonOfShortage(r, needed, now).Refuse(r, project, refusal)
+}
+
+func (f *Funds) reasonOfShortage(r kv.Reader, needed money.Amount, now int64) admission.Reason {
+	if len(f.accounts()) == 0 {
+		return admission.Funds
+	}
+	if f.hasBlockedPayee(r) || f.hasFrozenAccount(r) {
+		return admission.Frozen
+	}
+	inAccounts, _ := f.inPayerAccounts(r, now)
+	withoutBudget := schema.AddAmounts(inAccounts, f.availableFromAllocations(r, now))
+	hasBudget := len(f.payer.Accounts) > 0 && f.payer.Most != money.Max
+	if hasBudget && withoutBudget.Cmp(needed) >= 0 {
+		return admission.Budget
+	}
+	return admission.Funds
+}
+
+func (f *Funds) describeShortage(r kv.Reader, project, resource path.Path, needed money.Amount, now int64) error {
 	if f.Asset == "" {
 		return fault.Insufficient.New("nobody pays for what %s uses of %s: %s", project, resource, f.shortage(r, needed, now)).
 			With("path", string(project)).With("project", string(project)).With("resource", string(resource))
@@ -51,7 +76,7 @@ func (f *Funds) shortage(r kv.Reader, needed money.Amount, now int64) string {
 		return "it has no allocation and no payer"
 	case len(f.accounts()) == 0:
 		return "it has no active allocation or payer"
-	case f.Payee != "" && !canReceive(r, f.Payee):
+	case f.hasBlockedPayee(r):
 		return "the revenue account of the plan is frozen or closed"
 	}
 	var reasons []string
@@ -84,6 +109,8 @@ func (f *Funds) shortage(r kv.Reader, needed money.Amount, now int64) string {
 func (f *Funds) hasFrozenAccount(r kv.Reader) bool {
 	return slices.ContainsFunc(f.accounts(), func(a project.Paying) bool { return ledger.IsFrozen(r, a.Path) })
 }
+
+func (f *Funds) hasBlockedPayee(r kv.Reader) bool { return f.Payee != "" && !canReceive(r, f.Payee) }
 
 func canReceive(r kv.Reader, account path.Path) bool {
 	_, _, _, err := ledger.AccountAt(r, account)

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -131,6 +132,9 @@ func (res *Reservation) Reserve(tx *command.Tx, f *Funds, project, resource path
 		return nil
 	}
 	res.Shrink(tx, got)
+	if tx.Format >= admission.Format && f.hasBlockedPayee(tx) {
+		err = admission.Frozen.Refuse(tx, project, err)
+	}
 	return cmp.Or(err, f.Refusal(tx, project, resource, amount, tx.Time))
 }
 

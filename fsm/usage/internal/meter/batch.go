@@ -26,6 +26,9 @@ type Batch struct {
 	open int64
 	// warning is about the record that was counted last.
 	warning string
+	// original is the record that the last duplicate repeats.
+	original bill.RecordKey
+	toPay    []recordToPay
 
 	// snapshots are of the bills whose changes BookCorrections handles: those of closed months and,
 	// with ListChanges, of open ones. With rewriteBills there are none, and closed bills change.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
@@ -19,7 +20,7 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 	batch := NewBatch(tx)
 	for _, fee := range fees {
 		fee.EndUnixNanos = tx.Time - tx.Time%schema.Millisecond
-		s, err := ParseRecord(fee, tx.Caller.Principal)
+		s, err := ParseRecord(tx, fee, tx.Caller.Principal)
 		if err != nil {
 			return err
 		}
@@ -32,7 +33,7 @@ func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
 		}
 		key, reason := SeenKeyOf(tree.Find(tx, s.Resource).Born, s.Source, s.ID), outcomeDuplicate
 		if _, taken := bill.RecordsSeen.Find(tx, key); !taken {
-			reason = batch.count(&s, key, CountOptions{})
+			reason = batch.count(&s, key, CountOptions{prepaid: tx.Format >= admission.Format})
 		}
 		if reason != "" {
 			return fault.Conflict.New("plan %s of %s cannot charge for the measure %s: %s", s.Plan, s.Resource, s.Measures[0].Name, reason)

@@ -44,6 +44,8 @@ type CountOptions struct {
 	// Derived records come from a connector or a file, and never correct a voided one.
 	Derived bool
 	origin  bill.ImportOrigin
+	// prepaid records are left for mustBePaid.
+	prepaid bool
 }
 
 // count counts a record that is new, or says why it cannot.
@@ -103,7 +105,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		Key: bill.RecordKey{End: s.End, ID: batch.tx.NewID()}, Seen: key,
 		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: n.Born, Series: of.ID,
 		Start: s.Start, Counted: batch.tx.Time, Version: version.ID.Version, Quantities: quantities, Region: s.Region, Paid: options.paid,
-		Origin: options.origin,
+		Origin: options.origin, Prepaid: options.prepaid,
 	}
 	switch {
 	case options.imported:
@@ -132,6 +134,9 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		}
 	}
 	batch.apply(of, version, &r)
+	if options.prepaid {
+		batch.toPay = append(batch.toPay, recordToPay{of, r})
+	}
 	return ""
 }
 

@@ -39,6 +39,7 @@ func (batch *Batch) findRenamed(s SubmittedRecord, resource uint64) *pb.UsageRes
 		was, ok := bill.RecordsSeen.Find(batch.tx, SeenKeyOf(resource, s.Source, s.ID))
 		// Other principals may have had that path before or after the caller.
 		if index := was.Key.ID.Index; ok && index >= tree.IndexOfBirth(caller.Born) && tree.NearestAsOf(batch.tx, former, index).Path != former {
+			batch.original = was.Key
 			return &pb.UsageResult{State: outcomeDuplicate, Differs: was.ContentHash != s.contentHash(), FirstIndex: index}
 		}
 	}
@@ -59,6 +60,7 @@ func (batch *Batch) findCopy(s *SubmittedRecord, key bill.SeenKey) *pb.UsageResu
 		}
 		first.Key, isVoid = p.record, bill.Records.Ref(batch.tx, p.record) == nil
 	}
+	batch.original = first.Key
 	result := &pb.UsageResult{State: outcomeDuplicate, FirstIndex: first.Key.ID.Index}
 	if isVoid {
 		result.Reason = "this record was voided: send it with a new id to count it again"

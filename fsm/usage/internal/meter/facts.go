@@ -9,6 +9,6 @@ import (
 var (
 	_ = facts.Ignore(facts.Traffic, Failures, voided, imports)
 	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, FailedCounts, Removals, SlurmResources)
-	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, recordCharges)
+	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, prepaidTerms, recordCharges)
 	_ = facts.Ignore(schema.ChargesReason, refundedItems)
 )

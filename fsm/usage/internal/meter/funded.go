@@ -1,6 +1,9 @@
 package meter
 
 import (
+	"slices"
+
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/schema"
@@ -8,33 +11,70 @@ import (
 	"acquired/proto/fault"
 )
 
-// mustBePaid settles the bills that changed, and refuses when the new usage is not paid in full. An older
+// mustBePaid admits the new usage, settles its bills, and refuses if it is not paid in full. An older
 // debt of other funds does not matter.
 func (batch *Batch) mustBePaid() error {
 	if batch.tx.Format < item.Format {
 		return batch.mustBePaidFormat4()
 	}
-	for _, key := range batch.Bills {
-		row, _ := bill.Table.Get(batch.tx, key)
-		if err := batch.mustPayChanges(settle.Open(batch.tx, &row), batch.counters[key]); err != nil {
+	if err := batch.admitRecords(); err != nil {
+		return err
+	}
+	// A repeated record, or one that raises no maximum, has not changed its bill.
+	bills := slices.Clone(batch.Bills)
+	records := make(map[schema.BillKey][]recordToPay)
+	for _, r := range batch.toPay {
+		key := schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: r.series.PlanKey()}
+		if !batch.billed[key] && records[key] == nil {
+			bills = append(bills, key)
+		}
+		records[key] = append(records[key], r)
+		batch.timelineOf(r.series) // for the refusal
+	}
+	for _, key := range bills {
+		row, exists := bill.Table.Get(batch.tx, key)
+		if !exists {
+			continue
+		}
+		if err := batch.mustPayChanges(settle.Open(batch.tx, &row), records[key]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (batch *Batch) mustPayChanges(b *item.Bill, counter *item.Counter) error {
+// repeatedItems returns the items of the records that an earlier command has counted, and whether one of
+// those records sets a level, which accrues in the last stretch.
+func repeatedItems(b *item.Bill, records []recordToPay) (keys map[item.Key]bool, setsLevel bool) {
+	keys = make(map[item.Key]bool)
+	for _, r := range records {
+		if !r.Prepaid {
+			keys[b.KeyOf(&r.Record)] = true
+			setsLevel = setsLevel || b.Versions[r.Version-1].IsRunning(r.Quantities)
+		}
+	}
+	return keys, setsLevel
+}
+
+func (batch *Batch) mustPayChanges(b *item.Bill, records []recordToPay) error {
 	of, resource := b.Row.ProjectPath, b.Row.ResourcePath
 	b.Trim()
+	counter := batch.counters[b.Key]
+	repeated, repeatsLevel := repeatedItems(b, records)
 	// A refusal describes the funds as they were before the settlement.
 	refusals := make(map[uint32]error)
 	for _, it := range b.Items {
-		if counter == nil || !counter.HasChanged(it) || refusals[it.Funds] != nil {
+		isRepeated := repeated[it.Key] || repeatsLevel && it.Key.Kind == item.Accrued && it.Key.Serial == uint32(len(b.Stretches)-1)
+		if isRepeated && schema.OrZero(it.WrittenOff).Sign() > 0 {
+			return fault.Conflict.New("a record was sent before without payment, and the debt of %s for its day was written off", of).With("reason", outcomeDuplicate)
+		}
+		isChanged := counter != nil && counter.HasChanged(it)
+		if !isRepeated && !isChanged || refusals[it.Funds] != nil {
 			continue
 		}
 		if !b.FundsOf(it).IsCharged() {
-			return fault.Insufficient.New("nobody pays for what %s uses of %s", of, resource).
-				With("project", string(of)).With("resource", string(resource))
+			refusal := fault.Insufficient.New("nobody pays for what %s uses of %s", of, resource).With("resource", string(resource))
+			return admission.Funds.Refuse(batch.tx, of, refusal)
 		}
 		valid := batch.timelines[b.Key.ProjectPlanKey].At(min(it.Time.Last, batch.tx.Time))
 		payee, _ := b.Versions.PaidTo(valid.Asset)

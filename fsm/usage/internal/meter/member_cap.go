@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -242,6 +243,9 @@ func RecountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
 	for _, u := range funds.MemberUsesIn(tx, caps.Project) {
 		u.Used = new(big.Int)
 		funds.MemberUses.Put(tx.Tx, u)
+	}
+	if tx.Format >= admission.Format {
+		recountTerms(tx, caps)
 	}
 	batch := NewBatch(tx)
 	var refunded schema.Tally[itemKey]

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -50,7 +51,8 @@ func maySubmit(_ kv.Reader, req *pb.SubmitUsageRequest) ([]command.Need, error) 
 
 func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse, error) {
 	batch := NewBatch(tx)
-	res, err := batch.submitLabelled(req.Label, req.Records, CountOptions{})
+	options := CountOptions{prepaid: req.OnlyIfFunded && tx.Format >= admission.Format}
+	res, err := batch.submitLabelled(req.Label, req.Records, options)
 	if err != nil {
 		return nil, err
 	}
@@ -61,17 +63,12 @@ func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse
 	return res, nil
 }
 
-// submitAll returns a result for each record. An invalid record is refused without failing the others.
+// submitAll returns a result for each record.
 func (batch *Batch) submitAll(records []*pb.UsageRecord, h CountOptions) (*pb.SubmitUsageResponse, error) {
 	res := &pb.SubmitUsageResponse{Index: batch.tx.Index}
 	batch.startBuffering(len(records), h)
-	for _, r := range records {
-		s, err := ParseRecord(r, batch.tx.Caller.Principal)
-		if f, ok := errors.AsType[*fault.Fault](err); ok {
-			res.Results = append(res.Results, &pb.UsageResult{State: OutcomeRefused, Reason: f.Message})
-			continue
-		}
-		result, err := batch.Submit(&s, h)
+	for i, r := range records {
+		result, err := batch.parseAndSubmit(r, i, h)
 		if err != nil {
 			return nil, err
 		}
@@ -79,6 +76,18 @@ func (batch *Batch) submitAll(records []*pb.UsageRecord, h CountOptions) (*pb.Su
 	}
 	batch.flush()
 	return res, nil
+}
+
+// parseAndSubmit refuses an invalid record without failing the others, unless they are prepaid.
+func (batch *Batch) parseAndSubmit(r *pb.UsageRecord, position int, options CountOptions) (*pb.UsageResult, error) {
+	if options.prepaid {
+		return batch.submitFunded(r, position, options)
+	}
+	s, err := ParseRecord(batch.tx, r, batch.tx.Caller.Principal)
+	if f, ok := errors.AsType[*fault.Fault](err); ok {
+		return &pb.UsageResult{State: OutcomeRefused, Reason: f.Message}, nil
+	}
+	return batch.Submit(&s, options)
 }
 
 // Submit counts a record, unless it was counted before. One that failed is tried again, and is kept
@@ -90,6 +99,7 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 	}
 	key := SeenKeyOf(n.Born, s.Source, s.ID)
 	if was, ok := bill.RecordsSeen.Find(batch.tx, key); ok {
+		batch.original = was.Key
 		result := &pb.UsageResult{State: outcomeDuplicate, Differs: was.ContentHash != s.contentHash(), FirstIndex: was.Key.ID.Index}
 		if batch.tx.Format >= 3 && !options.uncharged && !result.Differs && plan.IsUncharged(bill.AllSeries.Ref(batch.tx, was.Series).Plan) {
 			if options.imported {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/bill"
@@ -76,8 +77,11 @@ type SubmittedMeasure struct{ Name, Quantity string }
 
 func (m *SubmittedMeasure) fields(f kv.Fields) kv.Fields { return f.Text(&m.Name, &m.Quantity) }
 
+// anyPrecisionFormat truncates the times of a record to milliseconds, where earlier formats refuse it.
+const anyPrecisionFormat = 5
+
 // ParseRecord refuses a record that breaks a rule of its fields.
-func ParseRecord(req *pb.UsageRecord, caller path.Path) (s SubmittedRecord, err error) {
+func ParseRecord(tx *command.Tx, req *pb.UsageRecord, caller path.Path) (s SubmittedRecord, err error) {
 	s = SubmittedRecord{
 		Source: req.Source, ID: req.Id, Plan: req.Plan, Instance: req.Instance, Space: req.Space, Consumer: req.Consumer,
 		Region: req.Region, Start: req.StartUnixNanos, End: req.EndUnixNanos,
@@ -107,6 +111,10 @@ func ParseRecord(req *pb.UsageRecord, caller path.Path) (s SubmittedRecord, err 
 	}
 	if err := schema.CheckName("plan", s.Plan); err != nil {
 		return s, err
+	}
+	if tx.Format >= anyPrecisionFormat && s.Start >= 0 {
+		s.Start -= s.Start % schema.Millisecond
+		s.End -= s.End % schema.Millisecond
 	}
 	switch {
 	case s.End <= 0 || s.Start < 0:

@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"strings"
 
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/tree"
@@ -91,15 +92,15 @@ func (s *sale) recordKey() bill.SeenKey {
 }
 
 // record returns the sale's usage record with some measures, or refuses them.
-func (s *sale) record(r kv.Reader, measures []*pb.SaleMeasure) (meter.SubmittedRecord, error) {
+func (s *sale) record(tx *command.Tx, measures []*pb.SaleMeasure) (meter.SubmittedRecord, error) {
 	record := &pb.UsageRecord{
 		Source: meter.SaleSource, Id: s.id.String(), Project: string(s.project.Path), Resource: string(s.resource.Path), Plan: s.plan,
-		Instance: cmp.Or(s.action, s.resource.Path.Base()), Consumer: string(s.user.Current(r)), EndUnixNanos: s.started,
+		Instance: cmp.Or(s.action, s.resource.Path.Base()), Consumer: string(s.user.Current(tx)), EndUnixNanos: s.started,
 	}
 	for _, m := range measures {
 		record.Measures = append(record.Measures, &pb.UsageMeasure{Name: m.GetName(), Quantity: m.GetQuantity()})
 	}
-	return meter.ParseRecord(record, "")
+	return meter.ParseRecord(tx, record, "")
 }
 
 func (s *sale) describe(r kv.Reader) *pb.Sale {

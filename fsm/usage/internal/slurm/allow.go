@@ -164,7 +164,7 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 	batch := meter.NewBatch(tx)
 	for _, r := range records {
 		var result *pb.UsageResult
-		s, err := meter.ParseRecord(r, tx.Caller.Principal)
+		s, err := meter.ParseRecord(tx, r, tx.Caller.Principal)
 		if err == nil {
 			err = tx.Step(func() (err error) {
 				result, err = batch.Submit(&s, meter.CountOptions{IntoOpen: true, Derived: true})

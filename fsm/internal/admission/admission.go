@@ -1,0 +1,44 @@
+// Package admission names the reasons for which a payment in advance is refused. The check itself is
+// Admission in fsm/usage/internal/funds. Jobs, claims and drives check membership and security levels
+// even when they cost nothing, so they use these reasons too.
+package admission
+
+import (
+	"errors"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/proto/fault"
+)
+
+// Format is the first in which all payments in advance pass the same check.
+const Format = 5
+
+// Reason is the value of a refusal's detail "reason".
+type Reason string
+
+// The reasons, in the order in which they are checked.
+const (
+	Membership Reason = "membership"
+	Levels     Reason = "levels"
+	Cap        Reason = "cap"
+	Frozen     Reason = "frozen"
+	Budget     Reason = "budget"
+	Funds      Reason = "funds"
+)
+
+// Applies reports whether the cluster has reached Format. It leaves the work of earlier formats as it is.
+func Applies(r kv.Reader) (applies bool) {
+	kv.MeterOf(r).Uncounted(func() { applies = system.CurrentFormat(r) >= Format })
+	return applies
+}
+
+// Refuse adds the reason and the project that the caller named to a fault, from Format on.
+func (reason Reason) Refuse(r kv.Reader, project path.Path, err error) error {
+	refusal, isFault := errors.AsType[*fault.Fault](err)
+	if !isFault || !Applies(r) {
+		return err
+	}
+	return refusal.With("reason", string(reason)).With("project", string(project))
+}

@@ -1,0 +1,112 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// recordToPay is a counted record that the command must pay for. It is new if it is Prepaid.
+type recordToPay struct {
+	series *bill.Series
+	bill.Record
+}
+
+// addsUsage is false for a refund and for the stop of an instance, which a former member may need.
+func (r *recordToPay) addsUsage() bool {
+	return r.Prepaid && slices.ContainsFunc(r.Quantities, func(q *big.Int) bool { return q.Sign() > 0 })
+}
+
+// admitRecords checks the new records, which have been counted. Paying their bills checks the funds.
+func (batch *Batch) admitRecords() error {
+	type customer struct {
+		project, resource uint64
+		consumer          string
+	}
+	admitted := make(map[customer]bool)
+	for _, r := range batch.toPay {
+		key := customer{r.Project, r.series.Resource, r.series.Consumer}
+		if admitted[key] || !r.addsUsage() {
+			continue
+		}
+		admitted[key] = true
+		if err := batch.admissionOf(&r).CheckAccess(batch.tx); err != nil {
+			return err
+		}
+	}
+	if err := batch.checkCaps(); err != nil {
+		return err
+	}
+	return batch.checkDeferredCosts()
+}
+
+func (batch *Batch) admissionOf(r *recordToPay) *funds.Admission {
+	a := &funds.Admission{Project: tree.Ref{Path: r.series.ProjectPath, Born: r.Project}, Resource: r.series.ResourcePath}
+	person := batch.attribution.personOf(batch.tx, r.series, &r.Record)
+	if person.Born != 0 {
+		a.Person, a.Standing = person, project.PersonIn(batch.tx, person.Path, a.Project.Path, batch.tx.Time)
+	}
+	return a
+}
+
+// checkCaps compares the sum of each member's new records with her cap.
+func (batch *Batch) checkCaps() error {
+	var added schema.Tally[funds.MemberKey]
+	lastOf := make(map[funds.MemberKey]*recordToPay)
+	for _, r := range batch.toPay {
+		if !r.Prepaid || r.series.Consumer == "" {
+			continue
+		}
+		if charge, isCapped := cappedRecords.Get(batch.tx, r.Key); isCapped {
+			added.Add(charge.of, charge.cost)
+			lastOf[charge.of] = &r
+		}
+	}
+	for _, member := range added.Keys {
+		cost := added.Sums[member]
+		if cost.Sign() <= 0 {
+			continue
+		}
+		asset := funds.Caps.Ref(batch.tx, schema.NodeID(member.Project)).Asset
+		if err := batch.admissionOf(lastOf[member]).CheckCounted(batch.tx, asset, schema.ClampToAmount(cost)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkDeferredCosts refuses usage that may leave nothing to pay yet, if the project has no money at all.
+func (batch *Batch) checkDeferredCosts() error {
+	hasMoney := make(map[schema.ProjectPlanKey]bool)
+	for _, r := range batch.toPay {
+		key := r.series.PlanKey()
+		if hasMoney[key] || !r.addsUsage() {
+			continue
+		}
+		valid := batch.timelineOf(r.series).At(min(r.Key.End, batch.tx.Time))
+		hasMoney[key] = !valid.Available(batch.tx, batch.tx.Time).IsZero()
+		if !hasMoney[key] && batch.hasDeferredCost(&r, &valid) {
+			return valid.Refusal(batch.tx, r.series.ProjectPath, r.series.ResourcePath, money.Amount{Lo: 1}, batch.tx.Time)
+		}
+	}
+	return nil
+}
+
+// hasDeferredCost reports whether a record runs a gauge with a price, or costs a fraction of a minor unit.
+func (batch *Batch) hasDeferredCost(r *recordToPay, valid *funds.Funds) bool {
+	version := &batch.Versions(r.series.Resource, r.series.Plan)[r.Version-1]
+	for i, m := range version.ForClass(valid.Class).Metrics {
+		if m.IsContinuous() && r.Quantities[i].Sign() > 0 && !m.UnitPrice(valid.Asset).IsZero() {
+			return true
+		}
+	}
+	parts := batch.costIn(valid.Asset, r.series, version, &r.Record)
+	return parts.Sign() > 0 && funds.PartsToMinorUnits(parts, plan.Down).Sign() == 0
+}
