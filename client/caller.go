@@ -49,7 +49,7 @@ type renewal struct {
 func (c *caller) authorize(ctx context.Context, m api.Call) (_ context.Context, bearer string, err error) {
 	if token, ok := tokenOf(ctx); ok {
 		// It is not the caller's bearer, so a refusal renews nothing.
-		return metadata.AppendToOutgoingContext(ctx, headerAuthorization, "Bearer "+token), "", nil
+		return metadata.AppendToOutgoingContext(ctx, headerAuthorization, authorizationFor(token)), "", nil
 	}
 	if c.renew != nil && m.Open {
 		return ctx, "", nil // it may be the call that gives the credential
