@@ -406,7 +406,8 @@ func TestRecordsThatAreNot(t *testing.T) {
 	e.at("2026-03-10T14:00:00Z")
 	for _, test := range []struct{ text, want string }{
 		{"store 2026-03-01T10:00:00Z", "refused 0 measures: a record has 1 to 32"},
-		{"store 2026-03-01T10:00:00.0001Z calls=1", "refused start and end are whole milliseconds"},
+		{"store 2026-03-10T23:59:59.999999999Z calls=0 id=exact", "counted"}, // not rounded into tomorrow
+		{"store 2026-03-10T23:59:59.999Z calls=0 id=exact", "duplicate"},
 		{"store 2026-03-01T10:00:00Z calls=1,5", `refused measure calls is "1,5": it is a decimal number of at most 50 bytes`},
 		{"store 2026-03-01T10:00:00Z calls=1.5", "failed digits"},
 		{"store 2026-03-01T10:00:00Z calls=0.0 gib=-0", "counted"}, // as programs write whole numbers
