@@ -5,11 +5,13 @@ import (
 	"errors"
 	"time"
 
-	"acquired/fsm/acl"
+	"acquired/fsm"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -27,18 +29,23 @@ func (a *Authenticator) ServiceUser(ctx context.Context, v *command.Reading, res
 	return user, err
 }
 
+// checkService has the state machine refuse a caller without Meter on the resource. It is no call of the API.
+var checkService = command.DefineQuery(&command.Set{}, "identity.authenticate", needMeter,
+	func(*command.Reading, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+		return &pb.AuthenticateResponse{}, nil
+	})
+
+func needMeter(_ kv.Reader, req *pb.AuthenticateRequest) ([]command.Need, error) {
+	p, err := path.ParseBelow(tree.Resources, "resource", req.Resource)
+	return []command.Need{{Operation: command.Meter, Path: p}}, err
+}
+
 // meteredResource returns a resource on which the caller has Meter.
 func meteredResource(v *command.Reading, name string) (*tree.Node, error) {
-	if err := identity.Standing(v, &v.Caller, v.Time); err != nil {
+	if _, err := fsm.Ask(v, checkService, &pb.AuthenticateRequest{Resource: name}); err != nil {
 		return nil, err
 	}
-	p, err := path.ParseBelow(tree.Resources, "resource", name)
-	if err != nil {
-		return nil, err
-	}
-	if err := acl.Allow(v, &v.Caller, v.Time, []command.Need{{Operation: command.Meter, Path: p}}); err != nil {
-		return nil, err
-	}
+	p, _ := path.Parse(name) // needMeter has checked it
 	resource := tree.Find(v, p)
 	if resource == nil {
 		return nil, command.NotFound(p)
