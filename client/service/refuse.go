@@ -1,0 +1,59 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"acquired/proto/fault"
+)
+
+// Refuse answers an HTTP request with an error of Authenticate, Reserve or Finish:
+//
+//	400  the project is missing, or it or the idempotency key is malformed
+//	401  the user's credential is missing, wrong, expired or revoked
+//	402  the project's funds, its budget or the member's cap are too low, or an account is frozen
+//	403  the user may not use the service in this project, or has a read-only token
+//	409  the idempotency key has been used
+//	503  anything else
+//
+// A 503 is the service's problem, such as an outage or its own missing permission. Its cause goes
+// to the default logger of log/slog, and the user does not see it.
+func Refuse(w http.ResponseWriter, err error) {
+	refusal, _ := errors.AsType[*fault.Fault](err)
+	status := statusOf(refusal)
+	if status == http.StatusServiceUnavailable {
+		if !errors.Is(err, context.Canceled) {
+			slog.Error("cannot serve a request", "error", err)
+		}
+		http.Error(w, "the service is unavailable: try again later", status)
+		return
+	}
+	if status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	http.Error(w, refusal.Message, status)
+}
+
+// statusOf relies on the details, because the same kinds of fault can also be about the service.
+func statusOf(f *fault.Fault) int {
+	if f == nil {
+		return http.StatusServiceUnavailable
+	}
+	reason, field := f.Details["reason"], f.Details["field"]
+	switch {
+	case f.Kind == fault.Invalid && (field == "id" || field == "project"):
+		return http.StatusBadRequest
+	case f.Kind == fault.Denied && reason == "credential":
+		return http.StatusUnauthorized
+	case f.Kind == fault.Insufficient:
+		return http.StatusPaymentRequired
+	case f.Kind == fault.Denied && slices.Contains([]string{"read_only", "membership", "action", "levels"}, reason):
+		return http.StatusForbidden
+	case f.Kind == fault.Conflict && f.Details["id"] != "":
+		return http.StatusConflict
+	}
+	return http.StatusServiceUnavailable
+}

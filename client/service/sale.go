@@ -1,0 +1,186 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Measures are quantities by name, such as {"tokens": 4096}.
+type Measures map[string]int64
+
+func (m Measures) sorted() []*pb.SaleMeasure {
+	var list []*pb.SaleMeasure
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		list = append(list, &pb.SaleMeasure{Name: name, Quantity: strconv.FormatInt(m[name], 10)})
+	}
+	return list
+}
+
+// Order is a user's request for paid work.
+type Order struct {
+	// ID is the user's idempotency key, of at most 255 bytes. Orders of one user with the same ID
+	// are charged once. Empty starts a new sale.
+	ID string
+	// Authorization is the user's header of that name, with a token or an access key.
+	Authorization string
+	// Project pays. It is a path, or a name below /project. Empty means that of the access key.
+	Project string
+	// Plan has the prices. Empty means "basic".
+	Plan string
+	// Action must be allowed to the user in the project, such as "llm/Infer". Empty admits all members.
+	Action string
+	// AtMost is the most that the work can use. It is required.
+	AtMost Measures
+	// For is how long the money stays reserved, rounded up to seconds, and at most 7 days.
+	// Zero means 10 minutes.
+	For time.Duration
+}
+
+func (o Order) validate() error {
+	switch {
+	case !utf8.ValidString(o.ID):
+		return fault.Invalid.New("id %s is not valid UTF-8", fault.Quote(o.ID)).With("field", "id")
+	case !utf8.ValidString(o.Project):
+		return fault.Invalid.New("project %s is not valid UTF-8", fault.Quote(o.Project)).With("field", "project")
+	case o.For < 0:
+		return fault.Invalid.New("a reservation cannot last %s: the time must not be negative", o.For)
+	}
+	return nil
+}
+
+func (o Order) lifetimeSeconds() int64 {
+	seconds := int64(o.For / time.Second)
+	if o.For%time.Second > 0 {
+		seconds++
+	}
+	return seconds
+}
+
+// Sale is an order whose maximum cost is reserved. Its methods are safe for concurrent use.
+type Sale struct {
+	// ID names the sale, its receipt and its usage record.
+	ID string
+	// User and Project are paths.
+	User, Project string
+	// Expires is when the cluster releases the reservation.
+	Expires time.Time
+	// Repeated means that an earlier request with the same Order.ID made the reservation. That
+	// request may have crashed, or may still be running: only the first Finish succeeds. Refuse a
+	// repeated sale if your work has any effect before Finish, as a streamed answer does.
+	Repeated bool
+
+	usage pb.UsageClient
+	// detached has the values of Reserve's context, and is never cancelled.
+	detached context.Context
+
+	mu sync.Mutex
+	// finishID is the request id of a Finish that was or may have been applied. Reusing it tells
+	// this request's retries from the Finish of a duplicate.
+	finishID string
+}
+
+// Reserve authenticates the user, checks membership, action, security levels, member cap and funds,
+// and reserves the cost of order.AtMost. It returns a Conflict fault if the order's ID belongs to
+// a sale that has ended. Pass any error to [Refuse].
+func (s *Service) Reserve(ctx context.Context, order Order) (*Sale, error) {
+	if err := order.validate(); err != nil {
+		return nil, err
+	}
+	res, err := s.client.Usage.Reserve(ctx, &pb.ReserveRequest{
+		Id: order.ID, Authorization: validUTF8(order.Authorization), Resource: s.resource, Project: order.Project,
+		Plan: order.Plan, Action: order.Action, AtMost: order.AtMost.sorted(), LifetimeSeconds: order.lifetimeSeconds(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	if res.Sale.State != "reserved" {
+		return nil, alreadyEnded(res.Sale)
+	}
+	return &Sale{
+		ID: res.Sale.Id, User: res.Sale.User, Project: res.Sale.Project,
+		Expires: time.Unix(0, res.Sale.ExpiresUnixNanos), Repeated: res.Repeated,
+		usage: s.client.Usage, detached: context.WithoutCancel(ctx),
+	}, nil
+}
+
+func alreadyEnded(sale *pb.Sale) error {
+	return fault.Conflict.New("the idempotency key belongs to %s, which is already %s: use a new key", sale.Id, sale.State).
+		With("id", sale.Id).With("state", sale.State)
+}
+
+// Payment is the result of a finished sale.
+type Payment struct {
+	// ID is that of the sale, for [Service.Receipt].
+	ID string
+	// Cost is the price of the usage, such as "0.035". It can have fractions of a cent.
+	Cost string
+	// Paid is the amount taken from the reservation. The project's bill charges any remainder.
+	Paid string
+	// Asset is that of both amounts, such as "USD".
+	Asset string
+}
+
+// Finish charges for what the work used, and releases the rest of the reservation. Usage above the
+// maximum or after the expiry stays due on the project's bill.
+//
+// Give the user the result only if Finish succeeds. It returns a Conflict fault if another request
+// with the same Order.ID has finished the sale.
+//
+// It ignores the cancellation and deadline of ctx, so that a user cannot avoid paying by hanging up.
+// The client's Config.Timeout limits it. After an Unavailable fault, you can call it again with the
+// same measures.
+func (s *Sale) Finish(ctx context.Context, used Measures) (*Payment, error) {
+	if len(used) == 0 {
+		return nil, fault.Invalid.New("finishing %s requires at least one measure: use Release to charge nothing", s.ID)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isFirst := s.finishID == ""
+	if isFirst {
+		s.finishID = rand.Text()
+	}
+	ctx = client.WithRequestID(context.WithoutCancel(ctx), s.finishID)
+	res, err := s.usage.Finish(ctx, &pb.FinishRequest{Id: s.ID, Measures: used.sorted()})
+	if err != nil {
+		if isFirst && isRefusal(err) {
+			s.finishID = ""
+		}
+		return nil, err
+	}
+	if res.Repeated {
+		return nil, alreadyEnded(res.Sale)
+	}
+	return &Payment{ID: s.ID, Cost: res.Sale.Cost, Paid: res.Sale.Paid, Asset: res.Sale.Asset}, nil
+}
+
+func isRefusal(err error) bool {
+	return !errors.Is(err, fault.Unavailable) && fault.OutcomeOf(err) == fault.Definite
+}
+
+// Release cancels the reservation without a charge, even if the user has hung up. Defer it after
+// Reserve. You can ignore its error, because the reservation also expires.
+//
+// It does nothing after Finish, unless that was refused. It also does nothing for a repeated sale,
+// whose reservation the earlier request may still need.
+func (s *Sale) Release() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.Repeated || s.finishID != "" {
+		return nil
+	}
+	// The context may still carry the request id of Reserve.
+	ctx := client.WithRequestID(s.detached, rand.Text())
+	_, err := s.usage.Finish(ctx, &pb.FinishRequest{Id: s.ID})
+	return err
+}
