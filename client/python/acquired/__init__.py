@@ -25,10 +25,11 @@ from typing import Any, Iterator, Sequence
 
 from . import _files, types
 from ._messages import decode, encode_within_json
+from ._sale import Measures, Sale, refusal, sorted_measures
 from ._transport import Fault, Transport, is_outage
 from .services import Services
 
-__all__ = ["Client", "Fault", "login", "types"]
+__all__ = ["Client", "Fault", "Sale", "login", "refusal", "types"]
 
 # The seconds that wait gives the cluster to answer when its own timeout has run out.
 _LAST_LOOK = 2
@@ -102,6 +103,32 @@ class Client(Services):
         transfer = {"id": id, "debit": debit, "credit": credit, "amount": format(decimal.Decimal(amount), "f"), "description": description}
         self.call("ledger/transfer", transfers=[transfer])
         return id
+
+    def sale(
+        self,
+        resource: str,
+        *,
+        authorization: str | None,
+        at_most: Measures,
+        id: str | None = None,
+        project: str | None = None,
+        plan: str = "",
+        action: str = "",
+        lifetime_seconds: int = 0,
+    ) -> Sale:
+        """Authenticates the user of a paid service, and reserves the cost of at_most. The arguments are those of usage.reserve.
+
+        with cluster.sale("/resource/llm", authorization=header, at_most={"tokens": 4096}) as sale:
+            answer, tokens = infer(sale.user, prompt)
+            sale.finish({"tokens": tokens})
+
+        It raises a "conflict" Fault if id belongs to a sale that has ended. Pass any Fault to acquired.refusal.
+        """
+        response = self.usage.reserve(
+            id=id or "", authorization=authorization or "", resource=resource, project=project or "", plan=plan, action=action,
+            at_most=sorted_measures(at_most), lifetime_seconds=lifetime_seconds,
+        )
+        return Sale(self.usage, response)
 
     def submit(self, queue: str = "", *words: str | os.PathLike[str], **spec: object) -> str:
         """Submits a job and returns its id. Keyword arguments are fields of JobSpec:

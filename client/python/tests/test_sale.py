@@ -1,0 +1,79 @@
+"""Tests against the node of docs/connect/paid-service.md, as its service. $KEY is the user's. The script paid-service.txtar runs them."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import unittest
+from decimal import Decimal
+from typing import Any, Iterator
+
+import acquired
+
+
+class SaleTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = acquired.Client(timeout=120)
+        self.addCleanup(self.cluster.close)
+
+    def sale(self, **changes: Any) -> acquired.Sale:
+        order: dict[str, Any] = {"authorization": "Bearer " + os.environ["KEY"], "at_most": {"tokens": 100}, "id": self.id(), **changes}
+        return self.cluster.sale("/resource/llm", **order)
+
+    @contextlib.contextmanager
+    def refused(self, status: int, text: str = ".") -> Iterator[None]:
+        with self.assertRaises(acquired.Fault) as raised:
+            yield
+        got_status, got_text = acquired.refusal(raised.exception)
+        self.assertEqual(got_status, status, raised.exception)
+        self.assertRegex(got_text, text)
+
+    def test_finish_can_be_retried(self) -> None:
+        with self.sale() as sale:
+            paid = sale.finish({"tokens": 7})
+            self.assertEqual(sale.finish({"tokens": 7}), paid)
+        self.assertEqual((sale.user, sale.project, paid.paid), ("/user/bo", "/project/lab", Decimal("0.07")))
+        with self.refused(409, "already finished"):
+            self.sale()
+
+    def test_exception_releases(self) -> None:
+        with self.assertRaises(KeyError), self.sale():
+            raise KeyError
+        with self.refused(409, "already released"):
+            self.sale()
+
+    def test_refused_finish_releases(self) -> None:
+        with self.sale() as sale:
+            self.assertRaises(ValueError, sale.finish, {})
+            self.assertRaises(TypeError, sale.finish, {"tokens": 0.5})
+            self.assertRaises(acquired.Fault, sale.finish, {"tokens": -1})
+        with self.refused(409, "already released"):
+            self.sale()
+
+    def test_duplicates_get_one_answer(self) -> None:
+        with self.sale() as first:
+            with self.sale() as abandoned:
+                self.assertTrue(abandoned.repeated)
+            with self.sale() as duplicate:
+                self.assertEqual(duplicate.finish({"tokens": 7}).paid, Decimal("0.07"))
+            with self.refused(409, "already finished"):
+                first.finish({"tokens": 7})
+
+    def test_refusals(self) -> None:
+        with self.refused(400):
+            self.sale(id="x" * 256)
+        with self.refused(401):
+            self.sale(authorization=None)
+        with self.refused(402):
+            self.sale(at_most={"tokens": 10**6})
+        with self.refused(403):
+            self.sale(action="vm/Start")
+
+    def test_own_login_is_not_the_users_fault(self) -> None:
+        with acquired.Client(token="wrong") as self.cluster, self.assertLogs("acquired"):
+            with self.refused(503, "^the service is unavailable: try again later$"):
+                self.sale()
+
+
+if __name__ == "__main__":
+    unittest.main()
