@@ -37,6 +37,10 @@ var samples = []string{"cmd/acquired/books/swf/testdata/small.swf", "docs/exampl
 // TestDocumentScripts runs the commands of the documents, with real agents.
 func TestDocumentScripts(t *testing.T) {
 	needProgram(t)
+	checkout, err := filepath.Abs(repository)
+	if err != nil {
+		t.Fatal(err)
+	}
 	testscript.Run(t, testscript.Params{
 		Dir:                 documentScripts,
 		RequireExplicitExec: true,
@@ -52,6 +56,8 @@ func TestDocumentScripts(t *testing.T) {
 			env.Setenv("SMTP", "127.0.0.1:"+strconv.Itoa(port+5))
 			env.Setenv("MAILPIT", "127.0.0.1:"+strconv.Itoa(port+6))
 			env.Setenv("MINIO", "127.0.0.1:"+strconv.Itoa(port+7))
+			env.Setenv("SERVICE", "127.0.0.1:"+strconv.Itoa(port+8))
+			env.Setenv("CHECKOUT", checkout)
 			env.Values[scriptTest{}] = env.T()
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)
@@ -74,6 +80,8 @@ func TestDocumentScripts(t *testing.T) {
 			"browse":     browseScript,
 			"domains":    everyDomain,
 			"slurm":      startSlurm,
+			"blocks":     saveBlocks,
+			"go":         goCommand,
 			"expiring":   expiringCertificates,
 		},
 	})
