@@ -41,6 +41,7 @@ type options struct {
 	faults             []nemesis.Fault
 	dir                string
 	program, previous  string
+	service            string
 	overlay            string
 	// command repeats the run.
 	command string
@@ -83,7 +84,14 @@ func run() (status int, err error) {
 			return 0, fmt.Errorf("build the release to upgrade from: %w", err)
 		}
 	}
-	return testbed.Isolate(append(os.Args[1:], "-seed", strconv.FormatUint(o.seed, 10), "-dir", o.dir, "-program", o.program, "-previous", o.previous))
+	sells := slices.ContainsFunc(o.workloads, func(w workload.Workload) bool { return w.Name == workload.Sales })
+	if sells && o.service == "" {
+		o.service, err = testbed.BuildService(binaries, o.overlay)
+		if err != nil {
+			return 0, fmt.Errorf("build the paid service: %w", err)
+		}
+	}
+	return testbed.Isolate(append(os.Args[1:], "-seed", strconv.FormatUint(o.seed, 10), "-dir", o.dir, "-program", o.program, "-previous", o.previous, "-service", o.service))
 }
 
 func (o *options) upgrades() bool {
@@ -103,6 +111,7 @@ func parseFlags() (o *options, err error) {
 	flag.StringVar(&o.dir, "dir", "", "directory for the results (default: dist/jepsen/SEED)")
 	flag.StringVar(&o.program, "program", "", "binary to test (default: build the working tree); the clock fault requires the default")
 	flag.StringVar(&o.previous, "previous", "", "binary to upgrade from (default: build "+previousRelease+")")
+	flag.StringVar(&o.service, "service", "", "binary of the paid service (default: build client/examples/llm with short reservations)")
 	flag.StringVar(&o.overlay, "overlay", "", "Go overlay `file` to build the working tree with")
 	flag.Parse()
 	switch {

@@ -30,6 +30,8 @@ type Config struct {
 	Program string
 	// StandbyProgram, unless it is empty, runs one more node, which joins as a standby.
 	StandbyProgram string
+	// ServiceProgram is the result of BuildService, or empty if the run has no replicas.
+	ServiceProgram string
 	// SharedFiles gives the nodes one directory for folder stores, which no fault touches.
 	SharedFiles bool
 	// Dir gets the logs of the nodes.
@@ -73,11 +75,13 @@ type Cluster struct {
 	Nodes   []*Node
 	Network *Network
 
-	program     string
-	sharedFiles bool
-	scratch     string // in memory, and visible only in this mount namespace
-	now         func() time.Duration
-	crashed     func(error)
+	program        string
+	serviceProgram string
+	logDir         string
+	sharedFiles    bool
+	scratch        string // in memory, and visible only in this mount namespace
+	now            func() time.Duration
+	crashed        func(error)
 
 	mu          sync.Mutex
 	transitions []Transition
@@ -90,7 +94,7 @@ func Start(config Config) (*Cluster, error) {
 	}
 	c := &Cluster{
 		Network: newNetwork(config.Seed), program: config.Program, scratch: filepath.Join(config.Dir, "scratch"),
-		sharedFiles: config.SharedFiles, now: config.Now, crashed: config.Crashed,
+		serviceProgram: config.ServiceProgram, logDir: config.Dir, sharedFiles: config.SharedFiles, now: config.Now, crashed: config.Crashed,
 	}
 	if err := os.MkdirAll(c.scratch, 0o700); err != nil {
 		return nil, err

@@ -31,11 +31,15 @@ func (c *Cluster) DialAnonymous() (Conns, error) {
 
 // DialPrincipal issues a certificate to a principal, and connects with it.
 func (c *Cluster) DialPrincipal(ctx context.Context, principal string) (Conns, error) {
-	file := c.Path(strings.ReplaceAll(principal, "/", "-") + ".context")
+	file := c.contextOf(principal)
 	if _, err := c.Command(ctx, "identity", "certificate", principal, "--files", c.Path("cluster"), "--context-file", file); err != nil {
 		return nil, err
 	}
 	return c.dial(file, true)
+}
+
+func (c *Cluster) contextOf(principal string) string {
+	return c.Path(strings.ReplaceAll(principal, "/", "-") + ".context")
 }
 
 // Authority returns the name of the cluster and its CA certificate.

@@ -229,7 +229,7 @@ func TestModels(t *testing.T) {
 	histories := map[string][]step{
 		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(),
 		"claims": claimSteps(), "usage": usageSteps(), "jobs": jobSteps(), "requests": requestSteps(),
-		"notifications": notificationSteps(), "allocations": allocationSteps(), "drives": driveSteps(),
+		"notifications": notificationSteps(), "allocations": allocationSteps(), "drives": driveSteps(), "sales": salesSteps(),
 	}
 	for i, w := range All() {
 		if len(histories[w.Name]) == 0 {
