@@ -36,6 +36,13 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			use{ID: "more", Project: lab, Resource: slurm, Quantity: 14},
 			use{ID: "negative", Project: lab, Resource: slurm, Quantity: -27},
 		},
+		"an owed refund pays no share that a budget held back": {
+			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-a"}, Shares: []cents{56, 44}, Budget: 1782, Start: march},
+			use{ID: "voided", Project: lab, Resource: calls, Ago: 7, Quantity: 11, Peak: 24},
+			use{ID: "due", Project: lab, Resource: calls, Ago: day, Lasted: 2 * day, Quantity: 22},
+			freeze{"usd-a"},
+			void{ID: "voided"},
+		},
 		"rounding by days reopens no period that backdated funds have paid": {
 			setPayer{Project: solo, Accounts: []string{"usd-a"}, End: march + 7*day, Budget: unlimited},
 			wait{5 * day},

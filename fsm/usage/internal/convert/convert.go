@@ -149,7 +149,7 @@ func addRefunds(tx *command.Tx, b *item.Bill, old *format4.State) {
 		}
 	}
 	for _, account := range owed.Keys {
-		b.Refunds = append(b.Refunds, item.Refund{Account: account, Amount: owed.Sums[account]})
+		b.Refunds = append(b.Refunds, item.Refund{Account: account, Amount: owed.Sums[account], IsConverted: true})
 	}
 }
 

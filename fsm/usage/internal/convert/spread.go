@@ -44,10 +44,7 @@ func (d *division) spreadCovers() {
 		}
 	}
 	d.Price()
-	owed := d.Refunds
-	d.Refunds = nil // a payer that waits for a refund may have paid before
 	d.FindEligible()
-	d.Refunds = owed
 	for _, it := range d.Items {
 		if it.Key.Part != item.NoPart {
 			s := &parts[it.Key.Part]

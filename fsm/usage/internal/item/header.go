@@ -141,10 +141,12 @@ type Refund struct {
 	Account project.Paying
 	Amount  *big.Int
 	why     Explanation
+	// IsConverted says that it has been owed since before format 5.
+	IsConverted bool
 }
 
 func (r *Refund) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&r.Amount, f.With(r.Account.Fields, r.why.fields))
+	return schema.BigField(&r.Amount, f.With(r.Account.Fields, r.why.fields).Bool(&r.IsConverted))
 }
 
 // HasFreeFunds reports whether some usage of the bill is free, or has been.

@@ -2,6 +2,7 @@ package item
 
 import (
 	"cmp"
+	"maps"
 	"math/big"
 	"slices"
 
@@ -105,6 +106,7 @@ func (s *settlement) run() error {
 	if s.isProjectRemoved() {
 		s.WriteOff(reasonRemoved)
 	}
+	// An account is to get back what it was owed and has just paid, less what the items have taken.
 	changes := s.paymentChanges()
 	for _, a := range s.accounts {
 		s.released[a.Paying] = schema.Add(a.owed.Amount, a.collected())
@@ -142,12 +144,26 @@ func (b *Bill) isProjectRemoved() bool {
 	return !schema.IsSameNode(b.r, b.Row.ProjectPath, b.Key.Project)
 }
 
+// fill keeps back the converted refunds of accounts with shares. Format 4 could leave such an account with
+// both a refund and a debt, and the upgrade must change neither.
+func (s *settlement) fill() (result fill.Bill, left fill.Money) {
+	in := s.forFill()
+	in.Released = maps.Clone(in.Released)
+	for _, owed := range s.Refunds {
+		hasShare := func(of fill.Source) bool { return len(of.Shares) > 0 && slices.Contains(of.Accounts, owed.Account) }
+		if owed.IsConverted && slices.ContainsFunc(s.Sources, hasShare) {
+			in.Released[owed.Account] = schema.Sub(in.Released[owed.Account], owed.Amount)
+		}
+	}
+	return fill.Fill(in, s.money)
+}
+
 // fillAndCollect fills the bill, and collects each account's net difference. Only the ledger knows how
 // much an account can pay. So if one falls short, the bill is filled again with what it did pay.
 func (s *settlement) fillAndCollect() fill.Bill {
 	for {
 		kv.MeterOf(s.tx).Charge(workOfItem * len(s.Items))
-		result, left := fill.Fill(s.forFill(), s.money)
+		result, left := s.fill()
 		if s.collectAll(left.Free, result.Released) && s.captureAll(left.Holds) {
 			return result
 		}

@@ -155,12 +155,9 @@ func (b *Bill) backdatedSources(it *Item, today [][]datedSource) []datedSource {
 // mayPayConverted reports whether a backdated source may pay an item from before format 5 that it overlaps.
 func (b *Bill) mayPayConverted(s datedSource, it *Item) bool {
 	source, isInherited := &b.Sources[s.source], b.FundsOf(it).Inherited
-	isToSource := func(r Refund) bool { return slices.Contains(source.Accounts, r.Account) }
 	lastsUntilEnd := s.end == 0 || it.Time.Last < s.end
 	switch {
 	case b.IsDividing && !isInherited: // it is not known yet which days are due
-		return false
-	case len(source.Shares) > 0 && slices.ContainsFunc(b.Refunds, isToSource): // format 4 set no refund off against such a share
 		return false
 	case it.Key.Kind != Undivided:
 		return true

@@ -137,7 +137,7 @@ func (b *Bill) FallsShort() bool {
 			s.money.Free[a.Paying] = funds.AmountsOf(b.r, a.Paying, b.now).Reservable.Big()
 		}
 	}
-	result, _ := fill.Fill(b.forFill(), s.money)
+	result, _ := s.fill()
 	return slices.ContainsFunc(result.Items, func(it fill.Item) bool { return it.Due().Sign() > 0 })
 }
 
