@@ -43,6 +43,12 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			freeze{"usd-a"},
 			void{ID: "voided"},
 		},
+		"the backdated funds of a part come from one project": {
+			grant{ID: "own", Project: team, Asset: "USD", Amount: 1433, Start: march + 9*day, End: march + 12*day},
+			setLevel{ID: "running", Project: team, Ago: day, Level: 5},
+			wait{8 * day},
+			grant{ID: "above", Project: lab, Asset: "USD", Amount: 333, End: may},
+		},
 		"rounding by days reopens no period that backdated funds have paid": {
 			setPayer{Project: solo, Accounts: []string{"usd-a"}, End: march + 7*day, Budget: unlimited},
 			wait{5 * day},

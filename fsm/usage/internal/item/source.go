@@ -141,10 +141,14 @@ func (b *Bill) todaysSources() (byProject [][]datedSource) {
 
 // backdatedSources returns those of the nearest project that are valid for an item according to today's dates.
 func (b *Bill) backdatedSources(it *Item, today [][]datedSource) []datedSource {
+	whole := b.periodOf(it)
+	if it.Key.Part != NoPart { // format 4 chose one project for a whole part
+		part := b.Find(Key{Bill: b.Key, Part: it.Key.Part, Kind: Undivided}).Time
+		whole = schema.TimeRange{First: min(whole.First, part.First), Last: max(whole.Last, part.Last)}
+	}
 	for _, sources := range today {
-		valid := overlapping(sources, b.periodOf(it))
-		if len(valid) > 0 {
-			return slices.DeleteFunc(valid, func(s datedSource) bool {
+		if len(overlapping(sources, whole)) > 0 {
+			return slices.DeleteFunc(overlapping(sources, b.periodOf(it)), func(s datedSource) bool {
 				return b.Sources[s.source].Asset != b.FundsOf(it).Asset || it.Key.Part != NoPart && !b.mayPayConverted(s, it)
 			})
 		}
