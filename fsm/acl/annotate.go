@@ -46,6 +46,7 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 		written, err = c.applyRole(n.Path, header, content.Role, req.IfVersion)
 	default:
 		written, err = tree.PutText(c.tx, n.Path, tree.Text{Header: header, Tag: a.Tag, Text: a.GetText()}, req.IfVersion)
+		c.warnOfTag(a.Tag)
 	}
 	if err != nil {
 		return written, about(n.Path, a.Tag, a.Unique, err)

@@ -120,3 +120,14 @@ func (c *changer) listRoles(roles []path.Path, conjunction string) string {
 	}
 	return strings.Join(names, conjunction)
 }
+
+// tagWarningFormat introduces the warning of warnOfTag.
+const tagWarningFormat = 5
+
+// warnOfTag warns of Access Manager's other spelling for a login key. It is no alias, because loading an
+// export would then turn old notes into logins.
+func (c *changer) warnOfTag(tag string) {
+	if c.tx.Format >= tagWarningFormat && tag == "ssh-public-key" {
+		c.warning = "an ssh-public-key annotation allows no login: use the tag " + tree.TagSSHKey
+	}
+}
