@@ -187,7 +187,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/usage/internal/funds", billing("schema", "posting", "plan"), billingRule},
 	{"fsm/usage/internal/bill", billing("schema", "posting", "plan", "funds"), billingRule},
 	{"fsm/usage/internal/format4", billing("schema", "plan", "posting", "funds", "bill"), billingRule},
-	{"fsm/usage/internal/fill", "fsm/usage/internal/schema", "it decides who pays, and reads no state"},
+	{"fsm/usage/internal/fill", "fsm/money fsm/tree fsm/project fsm/usage/internal/schema", "it decides who pays, and without fsm/kv reads no state"},
 	{"fsm/usage/internal/item", billing("schema", "plan", "posting", "funds", "bill", "fill"), billingRule},
 	{"fsm/usage/internal/convert", billing("schema", "plan", "posting", "funds", "bill", "format4", "fill", "item"), billingRule},
 	{"fsm/usage/internal/settle", billing("schema", "plan", "posting", "funds", "bill", "format4", "item", "convert"), billingRule},

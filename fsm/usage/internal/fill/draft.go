@@ -1,7 +1,6 @@
 package fill
 
 import (
-	"maps"
 	"math/big"
 	"slices"
 
@@ -21,7 +20,7 @@ type draft struct {
 
 func newDraft(b Bill) *draft {
 	b.Items = slices.Clone(b.Items)
-	b.Released = maps.Clone(b.Released)
+	b.Released = b.Released.CopyFor(b.Sources)
 	d := &draft{Bill: b}
 	for _, source := range b.Sources {
 		d.assigned = append(d.assigned, Zeros(len(source.Shares)))

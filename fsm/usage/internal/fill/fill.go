@@ -1,7 +1,6 @@
 package fill
 
 import (
-	"maps"
 	"math/big"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 // Fill covers what is due of a trimmed bill, item by item. It returns the new bill, and the money that is
 // left. Filling the one with the other changes nothing.
 func Fill(b Bill, money Money) (filled Bill, left Money) {
-	money.Free = maps.Clone(money.Free)
+	money.Free = money.Free.CopyFor(b.Sources)
 	money.Holds = slices.Clone(money.Holds)
 	money.Budgets = slices.Clone(money.Budgets)
 	d := newDraft(b)

@@ -39,6 +39,17 @@ type Balances map[project.Paying]*big.Int
 // Of returns 0 for an account that is not listed.
 func (all Balances) Of(account project.Paying) *big.Int { return schema.OrZero(all[account]) }
 
+// CopyFor returns the amounts of the accounts of some sources.
+func (all Balances) CopyFor(sources []Source) Balances {
+	copied := make(Balances)
+	for _, source := range sources {
+		for _, account := range source.Accounts {
+			copied[account] = all[account]
+		}
+	}
+	return copied
+}
+
 // withdraw takes up to an amount from an account, and returns how much.
 func (all Balances) withdraw(account project.Paying, amount *big.Int) *big.Int {
 	taken := schema.Min(all.Of(account), amount)

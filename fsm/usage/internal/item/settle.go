@@ -2,7 +2,6 @@ package item
 
 import (
 	"cmp"
-	"maps"
 	"math/big"
 	"slices"
 
@@ -148,7 +147,7 @@ func (b *Bill) isProjectRemoved() bool {
 // both a refund and a debt, and the upgrade must change neither.
 func (s *settlement) fill() (result fill.Bill, left fill.Money) {
 	in := s.forFill()
-	in.Released = maps.Clone(in.Released)
+	in.Released = in.Released.CopyFor(s.Sources)
 	for _, owed := range s.Refunds {
 		hasShare := func(of fill.Source) bool { return len(of.Shares) > 0 && slices.Contains(of.Accounts, owed.Account) }
 		if owed.IsConverted && slices.ContainsFunc(s.Sources, hasShare) {
