@@ -15,6 +15,22 @@ func TestHistoriesSurviveTheUpgrade(t *testing.T) {
 	})
 }
 
+// fundedAtClosing sets the first payer at the moment at which March closes, after its last settlement.
+var fundedAtClosing = []step{
+	wait{31 * day},
+	use{ID: "free", Project: lab, Resource: calls, Ago: day, Quantity: 36},
+	wait{2 * day},
+	setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited, Start: march},
+}
+
+func TestFundsThatAreSetAsTheMonthCloses(t *testing.T) {
+	t.Parallel()
+	steps, failure := play(5, func(r *run) { r.takeAll(fundedAtClosing) })
+	if failure != "" {
+		t.Errorf("\n%s%s", describe(steps), failure)
+	}
+}
+
 func TestUpgradesThatOnceFailed(t *testing.T) {
 	t.Parallel()
 	for name, history := range map[string][]step{
@@ -49,6 +65,7 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			wait{8 * day},
 			grant{ID: "above", Project: lab, Asset: "USD", Amount: 333, End: may},
 		},
+		"a free bill that has closed stays free": fundedAtClosing,
 		"rounding by days reopens no period that backdated funds have paid": {
 			setPayer{Project: solo, Accounts: []string{"usd-a"}, End: march + 7*day, Budget: unlimited},
 			wait{5 * day},

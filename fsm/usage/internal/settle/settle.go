@@ -125,7 +125,11 @@ func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
 	if !item.HasHeader(tx, b.Key) {
 		return wasOverlookedFormat4(tx, b)
 	}
-	mayBecomeCharged := tx.Time <= schema.ClosesAt(tx, b.Key.Month) && item.HeaderOf(tx, b.Key).IsFree()
+	h, lastOpen := item.HeaderOf(tx, b.Key), schema.ClosesAt(tx, b.Key.Month)
+	if h.IsDividing || h.DividedUntil.End != 0 { // format 4 left a bill free from the moment at which it closed
+		lastOpen--
+	}
+	mayBecomeCharged := tx.Time <= lastOpen && h.IsFree()
 	return mayBecomeCharged || b.HasOldCredit(tx) && Open(tx, b).IsNegative()
 }
 
