@@ -306,7 +306,11 @@ func (s payDebts) predict(m *model) bool {
 	}
 	due := func(b *bill) cents { return total(b.itemsIn(from.asset), (*item).due) }
 	bills := filter(m.bills, func(b *bill) bool {
-		return isWithin(b.project.path, s.Project) && covered.covers(b.resource) && due(b) > 0
+		if !isWithin(b.project.path, s.Project) || !covered.covers(b.resource) {
+			return false
+		}
+		m.trim(b) // after a lower cost, one share can be due while the others have paid too much
+		return due(b) > 0
 	})
 	bills = sorted(bills, func(a, b *bill) int { return cmp.Compare(a.month, b.month) })
 	m.settle(bills...)
