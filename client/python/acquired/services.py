@@ -2676,7 +2676,9 @@ class IdentityService(Service):
         token: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.InspectResponse:
-        """Inspect reports whether a credential is currently valid, and its contents. Requires no permission."""
+        """Inspect reports whether a token is currently valid, and its contents. It accepts delegations, and
+        every bearer token that the API accepts. Requires no permission.
+        """
         return self._call(m.InspectResponse, "identity/inspect", {
             "token": token,
         }, timeout)
@@ -2847,7 +2849,8 @@ class IdentityService(Service):
         idempotency_key: str = "",
     ) -> m.CreateAccessKeyResponse:
         """CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin on
-        the principal, unless it is the caller.
+        the principal, unless it is the caller. A key for one service also requires View on its resource and
+        project.
 
         expires_unix_nanos: When it expires; 0 means never.
 
@@ -6279,7 +6282,8 @@ class UsageService(Service):
 
         records: At most 1000, of at most 100 resources.
 
-        only_if_funded: Pays immediately. If a bill cannot be paid in full, nothing is counted.
+        only_if_funded: Pays immediately, after checking each consumer's membership and cap, and the security
+        levels. Unless every record is paid, the call fails with the detail `reason`, and nothing is counted.
         """
         return self._call(m.SubmitUsageResponse, "usage/submit", {
             "records": records,

@@ -38,7 +38,9 @@ class Changed:
     mapped group.
     """
     warning: str = ""
-    """Says that the change takes access away, or does not give the access that it seems to."""
+    """Says that the change takes access away, or does not give the access that it seems to. For a clause,
+    it is only set if the request has no other change.
+    """
 
 
 @dc.dataclass
@@ -121,7 +123,9 @@ class Annotation:
     end_unix_nanos: int = 0
     """The log time at which it expires; 0 means never."""
     clause: t.Optional[Clause] = None
-    """With tag "clause"."""
+    """With tag "clause". Write it with tag "allow" to give its operation to its roles without taking it
+    from others: that widens the node's clauses, or adds one if none applies.
+    """
     role: t.Optional[RoleName] = None
     """With tag "applied-role": the path of the role."""
     text: t.Optional[str] = None
@@ -6619,7 +6623,9 @@ class UsageRecord:
     consumer: str = ""
     region: str = ""
     start_unix_nanos: int = 0
-    """Whole milliseconds. The month and the price are those of the end. Without a start it is the end."""
+    """Both times are truncated to the millisecond. The month and the price are those of the end. Without a
+    start it is the end.
+    """
     end_unix_nanos: int = 0
     measures: t.List[UsageMeasure] = dc.field(default_factory=builtins.list)
     """1 to 32, each name once."""
@@ -6637,7 +6643,9 @@ class SubmitUsageRequest:
     records: t.List[UsageRecord] = dc.field(default_factory=builtins.list)
     """At most 1000, of at most 100 resources."""
     only_if_funded: bool = False
-    """Pays immediately. If a bill cannot be paid in full, nothing is counted."""
+    """Pays immediately, after checking each consumer's membership and cap, and the security levels. Unless
+    every record is paid, the call fails with the detail `reason`, and nothing is counted.
+    """
     label: t.Optional[ImportLabel] = None
 
 

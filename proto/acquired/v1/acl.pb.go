@@ -146,7 +146,8 @@ type Changed struct {
 	// For a revoked role: the identity source that gave it, and will give it again while the user is
 	// in the mapped group.
 	GrantedBy string `protobuf:"bytes,3,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
-	// Says that the change takes access away, or does not give the access that it seems to.
+	// Says that the change takes access away, or does not give the access that it seems to. For a
+	// clause, it is only set if the request has no other change.
 	Warning       string `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -777,7 +778,8 @@ type isAnnotation_Content interface {
 }
 
 type Annotation_Clause struct {
-	// With tag "clause".
+	// With tag "clause". Write it with tag "allow" to give its operation to its roles without taking
+	// it from others: that widens the node's clauses, or adds one if none applies.
 	Clause *Clause `protobuf:"bytes,6,opt,name=clause,proto3,oneof"`
 }
 

@@ -83,8 +83,8 @@ type IdentityClient interface {
 	// is the path's credential provider. The token does not identify its bearer. Requires View and
 	// the requested operations on the path.
 	Delegate(ctx context.Context, in *DelegateRequest, opts ...grpc.CallOption) (*DelegateResponse, error)
-	// Inspect reports whether a credential is currently valid, and its contents. Requires no
-	// permission.
+	// Inspect reports whether a token is currently valid, and its contents. It accepts delegations, and
+	// every bearer token that the API accepts. Requires no permission.
 	Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error)
 	// Authenticate tells a service who its user is, from the latest state. It accepts every token and
 	// access key that the API accepts, and keys for this resource. It denies anything else with the
@@ -111,7 +111,8 @@ type IdentityClient interface {
 	// principal and on `/user`.
 	SetUnixName(ctx context.Context, in *SetUnixNameRequest, opts ...grpc.CallOption) (*SetUnixNameResponse, error)
 	// CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin
-	// on the principal, unless it is the caller.
+	// on the principal, unless it is the caller. A key for one service also requires View on its resource
+	// and project.
 	CreateAccessKey(ctx context.Context, in *CreateAccessKeyRequest, opts ...grpc.CallOption) (*CreateAccessKeyResponse, error)
 	// AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey.
 	AccessKeys(ctx context.Context, in *AccessKeysRequest, opts ...grpc.CallOption) (*AccessKeysResponse, error)
@@ -574,8 +575,8 @@ type IdentityServer interface {
 	// is the path's credential provider. The token does not identify its bearer. Requires View and
 	// the requested operations on the path.
 	Delegate(context.Context, *DelegateRequest) (*DelegateResponse, error)
-	// Inspect reports whether a credential is currently valid, and its contents. Requires no
-	// permission.
+	// Inspect reports whether a token is currently valid, and its contents. It accepts delegations, and
+	// every bearer token that the API accepts. Requires no permission.
 	Inspect(context.Context, *InspectRequest) (*InspectResponse, error)
 	// Authenticate tells a service who its user is, from the latest state. It accepts every token and
 	// access key that the API accepts, and keys for this resource. It denies anything else with the
@@ -602,7 +603,8 @@ type IdentityServer interface {
 	// principal and on `/user`.
 	SetUnixName(context.Context, *SetUnixNameRequest) (*SetUnixNameResponse, error)
 	// CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin
-	// on the principal, unless it is the caller.
+	// on the principal, unless it is the caller. A key for one service also requires View on its resource
+	// and project.
 	CreateAccessKey(context.Context, *CreateAccessKeyRequest) (*CreateAccessKeyResponse, error)
 	// AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey.
 	AccessKeys(context.Context, *AccessKeysRequest) (*AccessKeysResponse, error)

@@ -37,8 +37,8 @@ type UsageRecord struct {
 	Space    string `protobuf:"bytes,7,opt,name=space,proto3" json:"space,omitempty"`
 	Consumer string `protobuf:"bytes,8,opt,name=consumer,proto3" json:"consumer,omitempty"`
 	Region   string `protobuf:"bytes,9,opt,name=region,proto3" json:"region,omitempty"`
-	// Whole milliseconds. The month and the price are those of the end. Without a start it is the
-	// end.
+	// Both times are truncated to the millisecond. The month and the price are those of the end.
+	// Without a start it is the end.
 	StartUnixNanos int64 `protobuf:"varint,10,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	EndUnixNanos   int64 `protobuf:"varint,11,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// 1 to 32, each name once.
@@ -218,7 +218,8 @@ type SubmitUsageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most 1000, of at most 100 resources.
 	Records []*UsageRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
-	// Pays immediately. If a bill cannot be paid in full, nothing is counted.
+	// Pays immediately, after checking each consumer's membership and cap, and the security levels.
+	// Unless every record is paid, the call fails with the detail `reason`, and nothing is counted.
 	OnlyIfFunded  bool         `protobuf:"varint,2,opt,name=only_if_funded,json=onlyIfFunded,proto3" json:"only_if_funded,omitempty"`
 	Label         *ImportLabel `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
 	unknownFields protoimpl.UnknownFields
