@@ -37,7 +37,7 @@ var _ = facts.Watch(accessKeys, func(_ kv.Reader, k *AccessKey, s *facts.Set) {
 	o := s.Add(facts.At(k.Principal), "access key", k.ID).SeenBy(facts.Admins).Text("project", string(k.Project)).Time("expires", k.Expires)
 	o.Text("resource", string(k.service.Path))
 }).Omit(facts.InLine, "Created").
-	Omit(facts.Derived, "service.Born", "projectBorn").
+	Omit(facts.Derived, "projectBorn").
 	Omit(facts.Secret, "Seed")
 
 var _ = facts.Watch(keyPairs, func(_ kv.Reader, k *keyPair, s *facts.Set) {

@@ -122,6 +122,7 @@ var phrases = map[protoreflect.Name]string{
 	"SettleUsageRequest":      "pay the usage bills of {project}",
 	"SetUsageTermsRequest":    "set the terms for usage records",
 	"VoidUsageRequest":        "void usage records {ids} of {resource}",
+	"FinishRequest":           "finish {id}",
 	"StopUsageRequest":        "stop charging instance {instance} of {resource}",
 	"AllowRequest":            "report usage and resize the allowances of {resource}",
 	"PinUnixNamesRequest":     "give Unix names to the users of {resource}",
