@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"google.golang.org/protobuf/reflect/protoreflect"
-
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
 )
@@ -36,14 +34,3 @@ func do(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) error) 
 	return res.Results, nil
 }
 
-// stepWith gives the step that has the body.
-func stepWith(body identified) *pb.Step {
-	s := &pb.Step{}
-	for i := range stepOneof.Fields().Len() {
-		if f := stepOneof.Fields().Get(i); f.Message() == body.ProtoReflect().Descriptor() {
-			s.ProtoReflect().Set(f, protoreflect.ValueOfMessage(body.ProtoReflect()))
-			return s
-		}
-	}
-	panic("ledger: no step is a " + string(body.ProtoReflect().Descriptor().FullName()))
-}

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	pb "acquired/proto/acquired/v1"
@@ -60,6 +62,23 @@ func init() {
 
 // stepOneof is the field of a step that says what it is.
 var stepOneof = (*pb.Step)(nil).ProtoReflect().Descriptor().Oneofs().Get(0)
+
+// stepFields has the fields of stepOneof, by the type of their body.
+var stepFields = func() map[protoreflect.FullName]protoreflect.FieldDescriptor {
+	fields := make(map[protoreflect.FullName]protoreflect.FieldDescriptor)
+	for i := range stepOneof.Fields().Len() {
+		field := stepOneof.Fields().Get(i)
+		fields[field.Message().FullName()] = field
+	}
+	return fields
+}()
+
+// stepWith returns the step that has a body.
+func stepWith(body identified) *pb.Step {
+	step, message := &pb.Step{}, body.ProtoReflect()
+	step.ProtoReflect().Set(stepFields[message.Descriptor().FullName()], protoreflect.ValueOfMessage(message))
+	return step
+}
 
 // defineStep adds the kind of the steps whose body is an S.
 func defineStep[S identified](of stepOf[S]) {

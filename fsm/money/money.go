@@ -163,12 +163,18 @@ func (a Amount) Sub(b Amount) (difference Amount, ok bool) {
 
 // Big gives the amount for arithmetic beyond 128 bits.
 func (a Amount) Big() *big.Int {
+	if a.Hi == 0 {
+		return new(big.Int).SetUint64(a.Lo)
+	}
 	n := new(big.Int).SetUint64(a.Hi)
 	return n.Or(n.Lsh(n, 64), new(big.Int).SetUint64(a.Lo))
 }
 
 // FromBig is the inverse of Big, for what fits.
 func FromBig(n *big.Int) Amount {
+	if n.IsUint64() {
+		return Amount{Lo: n.Uint64()}
+	}
 	low := new(big.Int).And(n, new(big.Int).SetUint64(1<<64-1))
 	return Amount{Hi: new(big.Int).Rsh(n, 64).Uint64(), Lo: low.Uint64()}
 }
