@@ -33,4 +33,3 @@ func do(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) error) 
 	}
 	return res.Results, nil
 }
-
