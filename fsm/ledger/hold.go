@@ -104,7 +104,7 @@ func (l lapse) AppendKey(b []byte) []byte {
 
 var (
 	holds = kv.NewTable(&Schema, "ledger/hold", (*hold).fields,
-		func(h hold) kv.StringKey { return kv.StringKey(h.name) }, 0).Filtered()
+		func(h hold) kv.StringKey { return kv.StringKey(h.name) }, 0)
 
 	holdsByAccount = kv.NewIndex(&Schema, holds, "ledger/hold_by_account", func(h hold, add func(holdsOf)) {
 		add(holdsOf{h.debit, h.state == holdOpen})
