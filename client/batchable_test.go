@@ -243,6 +243,29 @@ func TestFaultsMatchTheContext(t *testing.T) {
 	})
 }
 
+func TestBatchedCallKeepsTheDetailsOfItsFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stale := fault.Unserved(fault.Definite, "cut off").With(detailStale, "node1")
+		n := newNetwork(t)
+		n.serve(t, "n1:1", &service{
+			read:    func(_ context.Context, r *pb.BatchRequest) (*pb.BatchResponse, error) { return refuse(r, 0, stale) },
+			balance: func(context.Context, *pb.BalanceRequest) (*pb.BalanceResponse, error) { return nil, stale },
+		})
+		c := n.client(t, "n1:1")
+		for _, which := range []string{"alone", "in a batch"} {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer synctest.Wait()
+			defer cancel()
+			go func() {
+				if _, err := c.Ledger.Balance(ctx, &pb.BalanceRequest{}); !isStale(err) {
+					t.Errorf("%s: got %#v, want the detail stale", which, err)
+				}
+			}()
+			synctest.Wait()
+		}
+	})
+}
+
 func TestAnswerOverTheLimitIsNoRefusal(t *testing.T) {
 	n := newNetwork(t)
 	n.serve(t, "n1:1", &service{transfer: func(ctx context.Context) (*pb.TransferResponse, error) {

@@ -210,7 +210,7 @@ func (q *queue) withdraw(c *call, reason string) {
 		q.remove(c)
 		c.settle(nil, fault.Unserved(fault.Definite, "%s; the call was waiting to be sent", reason))
 	case c.err != nil:
-		c.settle(nil, conclude(fault.Unavailable.New("%s; the last attempt: %v", reason, c.err), c.sent || c.open, 0))
+		c.settle(nil, conclude(afterLastAttempt(reason, c.err), c.sent || c.open, 0))
 	default:
 		c.settle(nil, conclude(fault.Unavailable.New("%s", reason), c.sent || c.open, 0))
 	}
