@@ -73,6 +73,7 @@ func (c Config) opener() (func(string) (*grpc.ClientConn, error), error) {
 // A node is the connection to one address.
 type node struct {
 	address string
+	added   time.Time
 	conn    *grpc.ClientConn
 	// anonymous shows no certificate. It is nil until a call with WithToken needs it.
 	anonymous atomic.Pointer[grpc.ClientConn]
@@ -84,7 +85,6 @@ type node struct {
 	learned bool
 	calls   int  // under way
 	down    bool // the last call failed for want of a connection, or the node was stale
-	stale   bool // the node at the end of the present connection has lost the cluster
 }
 
 // ready waits until the connection stands, or is known not to: then the call
@@ -106,6 +106,11 @@ func (n *node) ready(ctx context.Context) error {
 	}
 }
 
+func (n *node) close() error {
+	n.closeAnonymous()
+	return n.conn.Close()
+}
+
 // nodes are the addresses that a client knows, as a ring. One of them is
 // preferred: it is where calls begin, and go on when one has failed.
 type nodes struct {
@@ -115,6 +120,7 @@ type nodes struct {
 
 	mu        sync.Mutex
 	ring      []*node // those of the Config, then those learned, oldest first
+	draining  []*node // replaced by reconnect, with calls under way
 	preferred *node
 	leader    *node // where writes begin while its connection stands; nil is not known
 	closed    bool
@@ -185,15 +191,17 @@ func (s *nodes) release(n *node) {
 	if n.calls > 0 || s.closed {
 		return
 	}
-	// An address that is no member's may be a load balancer's, where a new connection reaches another node.
-	reconnect := n.stale && !s.isListed(n)
-	n.stale = false
+	if at := slices.Index(s.draining, n); at >= 0 {
+		s.draining = slices.Delete(s.draining, at, at+1)
+		_ = n.close()
+		return
+	}
 	// gRPC would try to connect for ever, though calls now go to another node. Thousands of clients
 	// would keep the node busy, and then take places there that they do not need.
-	if reconnect || hasState(n.anonymous.Load(), connectivity.TransientFailure) {
+	if hasState(n.anonymous.Load(), connectivity.TransientFailure) {
 		n.closeAnonymous()
 	}
-	if !reconnect && !hasState(n.conn, connectivity.TransientFailure) {
+	if !hasState(n.conn, connectivity.TransientFailure) {
 		return
 	}
 	if conn, err := s.open(n.address); err == nil {
@@ -249,6 +257,9 @@ func (s *nodes) failed(n *node, err error) {
 	if n == s.preferred {
 		s.preferred = s.next(n)
 	}
+	if isStale(err) {
+		s.reconnect(n)
+	}
 }
 
 // close ends all connections, and the calls on them.
@@ -262,9 +273,8 @@ func (s *nodes) close() error {
 	}
 	// Calls release their nodes as they end, so this must not hold the lock.
 	var errs []error
-	for _, n := range s.ring {
-		errs = append(errs, n.conn.Close())
-		n.closeAnonymous()
+	for _, n := range slices.Concat(s.ring, s.draining) {
+		errs = append(errs, n.close())
 	}
 	return errors.Join(errs...)
 }
@@ -312,8 +322,7 @@ func (s *nodes) makeRoom() error {
 		return fault.Exhausted.New("calls are under way to %d nodes beyond those configured: that is the limit", maxLearned)
 	}
 	// It has no calls that could wait for the lock.
-	_ = s.ring[idle].conn.Close()
-	s.ring[idle].closeAnonymous()
+	_ = s.ring[idle].close()
 	s.ring = slices.Delete(s.ring, idle, idle+1)
 	return nil
 }
@@ -323,7 +332,7 @@ func (s *nodes) add(n *node) error {
 	if err != nil {
 		return fault.Invalid.New("address %q: %v", n.address, err)
 	}
-	n.conn = conn
+	n.conn, n.added = conn, time.Now()
 	s.ring = append(s.ring, n)
 	return nil
 }

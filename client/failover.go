@@ -76,7 +76,7 @@ func (n *node) noteFailure(err error) {
 	connected := hasState(n.conn, connectivity.Ready) || hasState(n.anonymous.Load(), connectivity.Ready)
 	n.down = !connected
 	if isStale(err) {
-		n.down, n.stale = true, true
+		n.down = true
 		n.staleRefusals.Add(1)
 	}
 }

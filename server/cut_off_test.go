@@ -131,16 +131,22 @@ func TestClientsLeaveACutOffNode(t *testing.T) {
 			return listed.Dialer(ctx, servertest.Address(*backend.Load()))
 		}
 		clients := make(map[string]*client.Client)
-		for name, config := range map[string]client.Config{"list": listed, "alias": alias, "load balancer": balanced} {
+		for name, config := range map[string]client.Config{"list": listed, "alias": alias, "load balancer": balanced, "busy": balanced} {
 			clients[name] = cluster.DialConfig(config)
 			me, err := clients[name].Identity.Whoami(asRosa, &pb.WhoamiRequest{})
 			if me.GetPrincipal() != rosa {
 				t.Fatalf("%s: got %v, %v, want %s", name, me, err, rosa)
 			}
 		}
+		writer, service := cluster.DialConfig(balanced), cluster.DialConfig(alias)
 		watcher := cluster.DialConfig(listed)
 		request := &pb.WatchRequest{After: watcher.Index(), Under: "/user"}
 		watch, err := watcher.Acl.Watch(ctx, request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// A long call keeps the connection to the cut-off node in use.
+		long, err := clients["busy"].Acl.CheckStream(client.WithRead(ctx, client.Any))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,6 +172,20 @@ func TestClientsLeaveACutOffNode(t *testing.T) {
 			if _, err := c.Identity.Whoami(asRosa, &pb.WhoamiRequest{}); !errors.Is(err, fault.Unauthenticated) {
 				t.Errorf("%s: got %v for a removed user, want unauthenticated", name, err)
 			}
+		}
+		if _, err := writer.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: soldResource}); err != nil {
+			t.Errorf("a client that only writes: %v", err)
+		}
+		if _, err := service.Identity.Authenticate(ctx, &pb.AuthenticateRequest{Resource: soldResource}); deniedReason(err) != "credential" {
+			t.Errorf("a client that only authenticates: got %v, want a bad credential", err)
+		}
+		_ = long.Send(&pb.CheckManyRequest{Paths: []string{"/"}, Operations: []string{"View"}}) // Recv reports any error
+		if _, err := long.Recv(); err != nil {
+			t.Errorf("the long call: got %v, want it to continue", err)
+		}
+		_ = clients["busy"].Close()
+		if _, err := long.Recv(); !errors.Is(err, fault.Unavailable) {
+			t.Errorf("the long call of a closed client: got %v, want unavailable", err)
 		}
 	})
 }

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import http.server
 import json
 import socket
 import threading
 import unittest
-from typing import Mapping
+import urllib.parse
+from typing import Iterator, Mapping
 
 import acquired
 
@@ -16,33 +18,49 @@ LOST: tuple[str, Mapping[str, str], int] = ("lost", {}, 0)
 NO_LEADER = ("unavailable", {"outcome": "definite"}, 0)
 
 
+@contextlib.contextmanager
+def scripted(*answers: tuple[str, Mapping[str, str], int]) -> Iterator[str]:
+    """Yields the URL of a server that gives the answers in turn."""
+    left = list(answers)
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def log_request(self, code: object = "", size: object = "") -> None:
+            pass
+
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers["Content-Length"]))
+            kind, details, index = left.pop(0)
+            if kind == "lost":
+                return
+            self.send_response(503 if kind in ("unavailable", "proxy") else 400)
+            self.send_header("Acquired-Index", str(index))
+            self.end_headers()
+            if kind != "proxy":
+                self.wfile.write(json.dumps({"title": kind, "detail": kind, "details": details}).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield "http://127.0.0.1:%d" % server.server_port
+        finally:
+            server.shutdown()
+
+
 class OutcomeTest(unittest.TestCase):
     def result(self, call: str, *answers: tuple[str, Mapping[str, str], int]) -> tuple[str, str | None]:
         """Returns the kind and outcome of a call whose attempts get the answers. The last one must be final."""
-        left = list(answers)
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def log_request(self, code: object = "", size: object = "") -> None:
-                pass
-
-            def do_POST(self) -> None:
-                self.rfile.read(int(self.headers["Content-Length"]))
-                kind, details, index = left.pop(0)
-                if kind == "lost":
-                    return
-                self.send_response(503 if kind in ("unavailable", "proxy") else 400)
-                self.send_header("Acquired-Index", str(index))
-                self.end_headers()
-                if kind != "proxy":
-                    self.wfile.write(json.dumps({"title": kind, "detail": kind, "details": details}).encode())
-
-        with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-            with acquired.Client("http://127.0.0.1:%d" % server.server_port, token="token", timeout=120) as cluster:
-                with self.assertRaises(acquired.Fault) as raised:
-                    cluster.call(call)
-            server.shutdown()
+        with scripted(*answers) as url, acquired.Client(url, token="token", timeout=120) as cluster:
+            with self.assertRaises(acquired.Fault) as raised:
+                cluster.call(call)
         return raised.exception.kind, raised.exception.details.get("outcome")
+
+    def test_only_a_cut_off_node_is_left_for_a_learned_one(self) -> None:
+        stale = ("unavailable", {"outcome": "definite", "stale": "node1"}, 0)
+        for refusal, want in ((NO_LEADER, "stayed"), (stale, "moved")):
+            with scripted(refusal, ("stayed", {}, 0)) as url, scripted(("moved", {}, 0)) as member:
+                with acquired.Client(url, token="token", timeout=120) as cluster, self.assertRaisesRegex(acquired.Fault, want):
+                    cluster._transport._nodes._learned = [urllib.parse.urlsplit(member)]  # members are only learned over TLS
+                    cluster.call("acl/check")
 
     def test_doubt_outlasts_refusals_that_know_nothing_of_it(self) -> None:
         low_disk = ("unavailable", {"outcome": "definite", "low_disk": "node1"}, 0)

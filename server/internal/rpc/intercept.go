@@ -80,7 +80,12 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 	begin := time.Now()
 	m := s.methods[info.FullMethod]
 	var c *call.Info
-	defer func() { err = s.finishCall(stream.Context(), info.FullMethod, c, begin, err) }()
+	defer func() {
+		if c == nil || c.Node == "" { // a node would pass the mark on as if it were about itself
+			err = s.store.MarkIfCutOff(err)
+		}
+		err = s.finishCall(stream.Context(), info.FullMethod, c, begin, err)
+	}()
 	ctx, leave, err := s.admit(stream.Context(), m, info)
 	if err != nil {
 		return err

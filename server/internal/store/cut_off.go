@@ -14,7 +14,7 @@ const confirmTimeout = time.Second
 // CheckRecent refuses unless the state has every write that was acknowledged more than maxReadyAge
 // ago. That outlasts an election, and normally costs no message, because watchAge keeps asking.
 func (s *Store) CheckRecent(ctx context.Context) error {
-	limit := max(maxReadyAge, 5*s.config.Timing.Heartbeat, 5*s.config.Timing.Election)
+	limit := s.maxUnconfirmed()
 	if s.confirmedWithin(limit) {
 		return nil
 	}
@@ -31,6 +31,25 @@ func (s *Store) CheckRecent(ctx context.Context) error {
 	refusal := fault.Unserved(fault.Definite, "node %s cannot confirm that its permissions are at most %s old (%v): "+
 		`use another node, or the read level "any" to accept old permissions`, s.config.Node, limit, err)
 	return refusal.With("stale", s.config.Node)
+}
+
+// MarkIfCutOff adds the detail "stale" to an Unavailable fault of a node that has lost the cluster.
+// Without it, a client with one address for all nodes would wait here for an election.
+func (s *Store) MarkIfCutOff(err error) error {
+	f, ok := err.(*fault.Fault)
+	if !ok || f.Kind != fault.Unavailable {
+		return err
+	}
+	limit := s.maxUnconfirmed()
+	if time.Since(s.fresh.started) <= limit || s.confirmedWithin(limit) {
+		return err
+	}
+	return f.With("stale", s.config.Node)
+}
+
+// maxUnconfirmed is the time without a confirmation after which a node has lost the cluster.
+func (s *Store) maxUnconfirmed() time.Duration {
+	return max(maxReadyAge, 5*s.config.Timing.Heartbeat, 5*s.config.Timing.Election)
 }
 
 // confirmedWithin reports whether a quorum has confirmed the state so recently, and since the node started.

@@ -37,6 +37,8 @@ const incompleteFile = "incomplete"
 
 // freshness is how new the state of a node is.
 type freshness struct {
+	started time.Time
+
 	mu sync.Mutex
 	// holds is when the question was asked that the state has come to; zero is not
 	// since the start.
@@ -81,6 +83,7 @@ func (s *Store) whileUnconfirmed(replace func() error) error {
 
 // openAge finds out whether the node has a state to serve.
 func (s *Store) openAge() error {
+	s.fresh.started = time.Now()
 	s.fresh.replaced = make(chan struct{}, 1)
 	if s.machine.Position().Index == 0 {
 		s.fresh.incomplete = true
