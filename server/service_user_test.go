@@ -141,7 +141,12 @@ func (g *gateway) wantVerdict(what, header, want string) {
 	if errors.Is(fault.FromGRPC(err), fault.Unauthenticated) {
 		got["the API"] = "credential"
 	}
-	if token, isToken := strings.CutPrefix(header, "Bearer "); isToken {
+	scheme, token, _ := strings.Cut(header, " ")
+	if scheme == "Basic" {
+		key, _ := base64.StdEncoding.DecodeString(token)
+		token = string(key)
+	}
+	if scheme == "Basic" || scheme == "Bearer" {
 		shown, err := identity.Inspect(g.context(), &pb.InspectRequest{Token: token})
 		got["Inspect"] = verdict(shown.GetSubject(), shown.GetReadOnly(), err)
 		if err == nil && (!shown.Valid || shown.Delegated) {

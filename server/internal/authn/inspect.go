@@ -12,7 +12,7 @@ import (
 	"acquired/server/token"
 )
 
-// Inspect describes a delegation, or any bearer token that the API accepts. It also returns the index
+// Inspect describes a delegation, or any token or access key that the API accepts. It also returns the index
 // of the state that decided.
 func (a *Authenticator) Inspect(ctx context.Context, text string) (res *pb.InspectResponse, index uint64, err error) {
 	err = a.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
@@ -30,7 +30,7 @@ func (a *Authenticator) Inspect(ctx context.Context, text string) (res *pb.Inspe
 }
 
 func (a *Authenticator) inspect(ctx context.Context, v *command.Reading, text string) (res *pb.InspectResponse, newer bool, err error) {
-	caller, newer, err := a.verify(ctx, v, proof{token: text}, nil, time.Now())
+	caller, newer, err := a.verify(ctx, v, proof{token: text}.orAccessKey(), nil, time.Now())
 	if err != nil {
 		claims, invalid := a.VerifyCredential(v, text)
 		if invalid != nil || !claims.Delegated {

@@ -40,6 +40,15 @@ func parseAccessKey(text string) (proof, bool) {
 	return proof{keyID: id, secret: secret}, ok && len(id) == identity.AccessKeyDigits
 }
 
+// orAccessKey reads a token of the form ID:SECRET as an access key, which is how many SDKs send one to a service.
+func (p proof) orAccessKey() proof {
+	key, isKey := parseAccessKey(p.token)
+	if isKey && !p.isName() {
+		return key
+	}
+	return p
+}
+
 func (p proof) isName() bool {
 	return strings.HasPrefix(p.token, "/") || strings.HasPrefix(p.token, "am://")
 }

@@ -62,11 +62,7 @@ func (a *Authenticator) verifyUser(ctx context.Context, v *command.Reading, reso
 	if err != nil {
 		return command.Caller{}, err
 	}
-	key, isKey := parseAccessKey(p.token) // many SDKs can only send a key as a bearer token
-	if isKey && !p.isName() {
-		p = key
-	}
-	user, _, err := a.verify(ctx, v, p, resource, time.Now())
+	user, _, err := a.verify(ctx, v, p.orAccessKey(), resource, time.Now())
 	if err != nil {
 		return command.Caller{}, err
 	}
