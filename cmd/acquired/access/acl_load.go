@@ -218,6 +218,9 @@ Never use it in production. --demo=false turns it off.`,
 				if err != nil {
 					return nil, err
 				}
+				if principals > 0 {
+					warnOfLosses(ctx, c, cmd.ErrOrStderr(), plan, force)
+				}
 				done := describePlan(plan, notes, dryRun)
 				if dryRun || len(plan.Changes) == 0 && !cmd.Flags().Changed("demo") {
 					return done, nil
