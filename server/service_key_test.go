@@ -53,6 +53,9 @@ func TestServiceKeyOpensNothingElse(t *testing.T) {
 			t.Errorf("Inspect: got %v, want it invalid", shown)
 		}
 
+		blank := s.user.send(form, url.Values{"principal": {rosa}, "resource": {" "}, "once": {"BBCDEFGHIJKLMNOPQRSTUVWXYZ"}})
+		s.want("a form without a service", blank, 400, "")
+
 		// The project of an ordinary key is only a default.
 		s.check(g.reserve(bearerHeader(g.key(&pb.CreateAccessKeyRequest{Project: "/project/physics"})), "lab"))
 	})
