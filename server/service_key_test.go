@@ -53,6 +53,10 @@ func TestServiceKeyOpensNothingElse(t *testing.T) {
 			t.Errorf("Inspect: got %v, want it invalid", shown)
 		}
 
+		_, err := g.authenticate("Bearer "+key.Secret, soldResource)
+		if want := (answer{fault.Denied, "ID:SECRET"}); !want.is(err) {
+			t.Errorf("only the secret: got %v, want %v", err, want)
+		}
 		blank := s.user.send(form, url.Values{"principal": {rosa}, "resource": {" "}, "once": {"BBCDEFGHIJKLMNOPQRSTUVWXYZ"}})
 		s.want("a form without a service", blank, 400, "")
 

@@ -25,7 +25,10 @@ func Refuse(w http.ResponseWriter, err error) {
 	refusal, _ := errors.AsType[*fault.Fault](err)
 	status := statusOf(refusal)
 	if status == http.StatusServiceUnavailable {
-		if !errors.Is(err, context.Canceled) {
+		switch {
+		case errors.Is(err, fault.Unauthenticated):
+			slog.Error("the cluster refuses this service's own credential", "error", err)
+		case !errors.Is(err, context.Canceled):
 			slog.Error("cannot serve a request", "error", err)
 		}
 		http.Error(w, "the service is unavailable: try again later", status)

@@ -105,5 +105,6 @@ def refusal(fault: Fault) -> tuple[int, str]:
         return 403, str(fault)
     if fault.kind == "conflict" and fault.details.get("id"):
         return 409, str(fault)
-    logging.getLogger("acquired").error("cannot serve a request: %s", fault)
+    problem = "the cluster refuses this service's own credential" if fault.kind == "unauthenticated" else "cannot serve a request"
+    logging.getLogger("acquired").error("%s: %s", problem, fault)
     return 503, "the service is unavailable: try again later"

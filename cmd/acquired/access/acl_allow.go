@@ -62,7 +62,7 @@ func hintAllow(err error, to []string) error {
 	f, ok := errors.AsType[*fault.Fault](err)
 	switch {
 	case ok && f.Details["at"] != "":
-		return cli.WithHint(err, "require that clause's role with another --to, or first run acquired acl allow %s --op %s --to %s",
+		return cli.WithHint(err, "require that clause's role with another --to, or give %[2]s on ALL of %[1]s: acquired acl allow %[1]s --op %[2]s --to %[3]s",
 			f.Details["at"], f.Details["operation"], strings.Join(to, " --to "))
 	case ok && strings.HasPrefix(f.Message, "an annotation with tag"): // the refusal of earlier formats
 		return cli.WithHint(err, "acl allow requires cluster format 5: run acquired cluster upgrade")

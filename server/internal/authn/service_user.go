@@ -3,6 +3,7 @@ package authn
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"acquired/fsm"
@@ -62,7 +63,11 @@ func (a *Authenticator) verifyUser(ctx context.Context, v *command.Reading, reso
 	if err != nil {
 		return command.Caller{}, err
 	}
-	user, _, err := a.verify(ctx, v, p.orAccessKey(), resource, time.Now())
+	p = p.orAccessKey()
+	if p.keyID == "" && !p.isName() && !strings.Contains(p.token, ".") {
+		return command.Caller{}, fault.Unauthenticated.New("it is neither a token nor an access key in the form ID:SECRET")
+	}
+	user, _, err := a.verify(ctx, v, p, resource, time.Now())
 	if err != nil {
 		return command.Caller{}, err
 	}
