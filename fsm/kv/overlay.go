@@ -8,5 +8,5 @@ import "slices"
 // The view must stay open for as long.
 func (v *View) Overlay() *Tx {
 	base := v.v
-	return &Tx{base: base, roots: slices.Clone(base.roots), workspace: newWorkspace(len(base.roots)), work: v.work}
+	return &Tx{base: base, scans: new(scans), roots: slices.Clone(base.roots), workspace: newWorkspace(len(base.roots)), work: v.work}
 }

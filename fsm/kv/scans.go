@@ -5,12 +5,12 @@ import (
 	"iter"
 )
 
-// scans has the first pairs of the ranges that a transaction has scanned in the engine. A batch scans
-// the same few rows for each of its elements, and the engine takes several microseconds each time.
+// scans has the first pairs of the ranges that transactions have scanned in the engine. One command after
+// another scans the same few rows, and the engine takes several microseconds each time.
 //
 // Like recent, it holds bytes, so a transaction gets exactly what the engine would give.
 type scans struct {
-	ranges map[scanRange]*scanned
+	tables map[*table]map[scanRange]*scanned
 	bytes  int
 }
 
@@ -31,10 +31,10 @@ const (
 	maxScannedBytes = 4 << 20
 )
 
-// scan is Scan of the snapshot, which must be the same in every call.
-func (s *scans) scan(snapshot Snapshot, r scanRange) iter.Seq2[[]byte, []byte] {
+// scan is Scan of the snapshot, in which the table must not have changed since the last call of forget.
+func (s *scans) scan(snapshot Snapshot, t *table, r scanRange) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		known := s.find(r)
+		known := s.find(t, r)
 		// A nested scan of the same range may add pairs meanwhile.
 		seen := 0
 		for ; seen < len(known.pairs); seen++ {
@@ -59,15 +59,21 @@ func (s *scans) scan(snapshot Snapshot, r scanRange) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-func (s *scans) find(r scanRange) *scanned {
-	if known := s.ranges[r]; known != nil {
+func (s *scans) find(t *table, r scanRange) *scanned {
+	if known := s.tables[t][r]; known != nil {
 		return known
 	}
-	if s.ranges == nil || s.bytes >= maxScannedBytes {
-		*s = scans{ranges: make(map[scanRange]*scanned)}
+	if s.tables == nil || s.bytes >= maxScannedBytes {
+		*s = scans{tables: make(map[*table]map[scanRange]*scanned)}
+	}
+	if s.tables[t] == nil {
+		s.tables[t] = make(map[scanRange]*scanned)
 	}
 	known := new(scanned)
-	s.ranges[r] = known
+	s.tables[t][r] = known
 	s.bytes += pairBytes + len(r.from) + len(r.to)
 	return known
 }
+
+// forget drops the ranges of a table that has changed.
+func (s *scans) forget(t *table) { delete(s.tables, t) }

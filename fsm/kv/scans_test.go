@@ -37,7 +37,7 @@ func TestScansGiveWhatTheEngineGives(t *testing.T) {
 		compare := func(between func()) {
 			n := 1 + random.IntN(1+random.IntN(keys))
 			want := first(snapshot.Scan([]byte(r.from), []byte(r.to), r.backward), n, func() {})
-			if got := first(cache.scan(snapshot, r), n, between); !slices.Equal(got, want) {
+			if got := first(cache.scan(snapshot, nil, r), n, between); !slices.Equal(got, want) {
 				t.Fatalf("%+v: got %v, want %v", r, got, want)
 			}
 		}
