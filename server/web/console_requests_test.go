@@ -117,6 +117,21 @@ func TestOnePriceLeavesAnnouncedOnes(t *testing.T) {
 	})
 }
 
+func TestACorrectedPriceIsShownForItsMonth(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, must := startCentre(t), check(t)
+		c := cluster.Operator()
+		must(c.Claim.PutResource(t.Context(), &pb.PutResourceRequest{Path: "/resource/hpc"}))
+		must(c.Usage.PutPlan(t.Context(), &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+			Resource: "/resource/hpc", Name: "basic", Revenue: []string{pool}, WithoutPrice: "fail",
+			Metrics: []*pb.UsageMetric{{Name: "cpu", Unit: "hour", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "EUR", Amount: "1"}}}},
+		}}))
+		must(c.Usage.CorrectPrice(t.Context(), &pb.CorrectPriceRequest{Resource: "/resource/hpc", Name: "basic", Metric: "cpu", Price: "737", Reason: "a typo"}))
+		logIn(t, cluster, "/user/admin").get("/claims/hpc").want(t, 200, "737", "this month, then")
+	})
+}
+
 func TestPriceOfAPlanThatHasNotStarted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -208,6 +208,17 @@ func currentPlans(v *visit, resource string, now int64) (plans []*pb.UsagePlan, 
 	return plans, err
 }
 
+// CorrectedPrice returns the price that replaces a plan's ordinary one for the rest of this month, or "".
+func (claimsPage) CorrectedPrice(plan *pb.UsagePlan, metric *pb.UsageMetric, asset string) string {
+	month := at(max(time.Now().UnixNano(), plan.FromUnixNanos), "2006-01")
+	for _, corrected := range metric.CorrectedPrices {
+		if corrected.Month == month && corrected.Asset == asset && corrected.Class == "" {
+			return corrected.Amount
+		}
+	}
+	return ""
+}
+
 func (v *visit) failedUsage(resource string) fetchFunc[*pb.FailedUsage] {
 	return func(cursor string, limit uint32) ([]*pb.FailedUsage, string, error) {
 		res, err := v.usage.Failed(v.Context(), &pb.FailedUsageRequest{Resource: resource, Cursor: cursor, Limit: limit})

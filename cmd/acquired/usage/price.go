@@ -39,19 +39,35 @@ type price struct {
 	Asset    string `json:"asset"`
 	Unit     string `json:"unit"`
 	From     string `json:"from"`
+	// CorrectedAmount replaces Amount until the end of this month.
+	CorrectedAmount string `json:"corrected_amount,omitempty"`
+}
+
+func (p price) text() string {
+	if p.CorrectedAmount == "" {
+		return unit.Price(p.Amount, p.Asset, p.Unit)
+	}
+	return unit.Price(p.CorrectedAmount, p.Asset, p.Unit) + " this month, then " + unit.Amount(p.Amount, p.Asset)
 }
 
 func (l priceList) Table(w io.Writer) {
 	cli.Row(w, "RESOURCE", "PLAN", "METRIC", "PRICE", "CLASS", "FROM")
 	for _, p := range l.Prices {
-		cli.Row(w, p.Resource, p.Plan, p.Metric, unit.Price(p.Amount, p.Asset, p.Unit), cli.OrDash(p.Class), cli.OrDash(p.From))
+		cli.Row(w, p.Resource, p.Plan, p.Metric, p.text(), cli.OrDash(p.Class), cli.OrDash(p.From))
 	}
 }
 
 func (l *priceList) add(plan *pb.UsagePlan) {
+	month := time.Unix(0, max(time.Now().UnixNano(), plan.FromUnixNanos)).UTC().Format("2006-01")
 	for _, m := range plan.Metrics {
 		add := func(class, amount, asset string) {
-			l.Prices = append(l.Prices, price{plan.Resource, plan.Name, m.Name, class, amount, asset, m.Unit, cli.FormatNanos(plan.FromUnixNanos)})
+			row := price{plan.Resource, plan.Name, m.Name, class, amount, asset, m.Unit, cli.FormatNanos(plan.FromUnixNanos), ""}
+			for _, corrected := range m.CorrectedPrices {
+				if corrected.Month == month && corrected.Asset == asset && corrected.Class == class {
+					row.CorrectedAmount = corrected.Amount
+				}
+			}
+			l.Prices = append(l.Prices, row)
 		}
 		for _, p := range m.Prices {
 			add("", p.Amount, p.Asset)
