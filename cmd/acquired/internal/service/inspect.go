@@ -55,6 +55,11 @@ func (s *setup) inspectNames(ctx context.Context) error {
 		}
 	}
 	s.hasRole = role != nil
+	// The keys and role holders of a removed service must not be able to charge for a new one.
+	if s.resource == nil && (s.hasRole || s.workload != nil) && s.markOf(s.workload, pendingTag) == nil {
+		return cli.WithHint(fault.Exists.New("%s or %s is left from an earlier service of this name", s.Workload, s.Role),
+			"remove them with acquired acl rm, or choose another name")
+	}
 	return nil
 }
 
@@ -64,7 +69,10 @@ func (s *setup) isUnfinishedResource(node *pb.DescribeResponse) bool {
 }
 
 func (s *setup) inspectPlan(ctx context.Context) error {
-	if s.resource == nil {
+	if s.plan == nil && s.markOf(s.resource, serviceTag) == nil {
+		return cli.Usage("there is no service %s yet: --price, --metric and --revenue are required", s.Resource)
+	}
+	if s.plan == nil || s.resource == nil {
 		return nil
 	}
 	list, err := s.client.Usage.Plans(ctx, &pb.PlansRequest{Resource: s.Resource})
@@ -78,7 +86,7 @@ func (s *setup) inspectPlan(ctx context.Context) error {
 	}
 	if !s.hasPlan || s.isUnfinishedResource(s.resource) {
 		return cli.WithHint(fault.Exists.New("%s exists with another price, metric or revenue account", s.Resource),
-			"acquired price list %s shows its prices, and acquired price set changes one", s.Resource)
+			"acquired price set changes a price; for a further key, give only --context-file")
 	}
 	return nil
 }
@@ -95,12 +103,17 @@ func (s *setup) isWantedPlan(plan *pb.UsagePlan) bool {
 }
 
 func (s *setup) inspectRevenue(ctx context.Context) error {
+	if s.plan == nil {
+		return nil
+	}
 	asset := s.plan.Metrics[0].Prices[0].Asset
 	account, err := s.client.Ledger.Account(ctx, &pb.AccountRequest{Path: s.Revenue})
 	switch {
 	case errors.Is(err, fault.NotFound):
 		return cli.WithHint(fault.NotFound.New("there is no revenue account %s", s.Revenue),
 			"acquired ledger open-account %s --asset %s", s.Revenue, asset)
+	case errors.Is(err, fault.Denied):
+		return cli.WithHint(err, "choose a revenue account on which you have Read and Spend")
 	case err != nil:
 		return err
 	case account.Asset != asset:

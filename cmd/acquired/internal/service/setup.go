@@ -183,7 +183,7 @@ func (s *setup) createKey(ctx context.Context) error {
 
 // putPlan comes last, because a first price cannot be withdrawn.
 func (s *setup) putPlan(ctx context.Context) error {
-	if s.hasPlan {
+	if s.hasPlan || s.plan == nil {
 		return nil
 	}
 	_, err := s.client.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: s.plan})

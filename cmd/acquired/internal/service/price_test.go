@@ -1,0 +1,33 @@
+package service
+
+import "testing"
+
+func TestThePriceIsChargedAsItIsWritten(t *testing.T) {
+	t.Parallel()
+	const refused = 0
+	for _, test := range []struct {
+		unit        string
+		given, want uint64
+	}{
+		{"token", 0, 1},
+		{"word", 0, 1},
+		{"", 50, 50},
+		{"1,000 tokens", 0, 1000},
+		{"10k Tokens", 0, 10_000},
+		{"million tokens", 1e6, 1e6},
+		{"2 million tokens", 0, 2e6},
+		{"Mtok", 1e6, 1e6},
+		{"Mtok", 0, refused},
+		{"1000 words", 0, refused},
+		{"1.000 tokens", 0, refused},
+		{"million tokens", 1000, refused},
+		{"token", 1000, refused},
+		{"0 tokens", 0, refused},
+		{"99999999999 billion tokens", 0, refused},
+	} {
+		got, err := measuresPerUnit(test.unit, "tokens", test.given)
+		if got != test.want || (err != nil) != (test.want == refused) {
+			t.Errorf("per %q with --per %d: got %d, %v, want %d", test.unit, test.given, got, err, test.want)
+		}
+	}
+}
