@@ -29,7 +29,7 @@ func handler(llm *service.Service) http.HandlerFunc {
 		sale, err := llm.Reserve(r.Context(), service.Order{
 			ID:            r.Header.Get("Idempotency-Key"),
 			Authorization: r.Header.Get("Authorization"),
-			Project:       r.FormValue("project"),
+			Project:       r.URL.Query().Get("project"),
 			Action:        "llm/Infer",
 			AtMost:        service.Measures{"tokens": 4096},
 			For:           10 * time.Minute,
