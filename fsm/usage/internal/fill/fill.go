@@ -14,7 +14,7 @@ func Fill(b Bill, money Money) (filled Bill, left Money) {
 	money.Holds = slices.Clone(money.Holds)
 	money.Budgets = slices.Clone(money.Budgets)
 	d := newDraft(b)
-	d.Money = money
+	d.Money = money // only now, because the budgets have already counted the bill's payments
 	// Taking over releases money, which earlier items may need. Only allocations of a later rank
 	// receive it, so there is at most one further pass for each allocation.
 	for again := true; again; {
@@ -128,7 +128,7 @@ func (d *draft) payWithinBudget(it *Item, source, j int, amount *big.Int) {
 
 func (d *draft) limitToBudget(source int, amount *big.Int) *big.Int {
 	for _, b := range d.Budgets {
-		if b.Payer == &d.Sources[source] {
+		if b.Position == source {
 			return schema.Min(amount, schema.AtLeastZero(b.Left))
 		}
 	}

@@ -59,8 +59,10 @@ func (all Balances) withdraw(account project.Paying, amount *big.Int) *big.Int {
 
 // Budget is what a payer may still spend in the bill's month. Left can be negative.
 type Budget struct {
-	Payer *Source
-	Left  *big.Int
+	// Payer is the source at Position.
+	Payer    *Source
+	Position int
+	Left     *big.Int
 	// IsShared says that all payers of the project use it up, and not only this one's accounts.
 	IsShared bool
 }

@@ -31,7 +31,7 @@ func (b *Bill) findBudgets() (found fill.Budgets) {
 		if limit != money.Max {
 			budget := b.budgetOf(payer)
 			left := schema.Sub(limit.Big(), budget.UsedBy(b.r, payer.Accounts).Big())
-			found = append(found, fill.Budget{Payer: payer, Left: left, IsShared: !budget.HasSeparatePayers(b.r)})
+			found = append(found, fill.Budget{Payer: payer, Position: i, Left: left, IsShared: !budget.HasSeparatePayers(b.r)})
 		}
 	}
 	for _, change := range b.paymentChanges() {
