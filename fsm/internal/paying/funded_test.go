@@ -94,3 +94,24 @@ func TestFundedRecordsThatAddNoCostYet(t *testing.T) {
 	c.submitUnfunded(peak)
 	c.wantFunded("funds", "0.00", lower)
 }
+
+func TestFundedDuplicateThatWasWrittenOff(t *testing.T) {
+	c := newCourse(t)
+	unaffordable := c.record(student, "100")
+	c.submitUnfunded(unaffordable)
+	fsmtest.Must(c.Operator, usage.WriteOff, &pb.WriteOffRequest{Project: team, Resource: calls, MonthUnixNanos: march.nanos(), Reason: "hopeless"})
+	c.wantFunded("duplicate", "0.00", unaffordable)
+}
+
+func TestFundedRecordBelowACentNeedsSomeMoney(t *testing.T) {
+	c := newCourse(t)
+	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+		Resource: calls, Name: "cheap", WithoutPrice: "fail", Revenue: []string{accountPath(incomeIn("USD"))},
+		Metrics: []*pb.UsageMetric{{Name: "amount", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "0.001"}}}},
+	}})
+	first, second := c.record(student, "1"), c.record(student, "1")
+	first.Plan, second.Plan = "cheap", "cheap"
+	c.wantFunded("", "150.00", first)
+	c.withdraw(150 * dollar)
+	c.wantFunded("funds", "0.00", second)
+}
