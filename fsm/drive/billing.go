@@ -303,7 +303,7 @@ func (d *drive) endTerm(tx *command.Tx) error {
 	if rest, _ := t.held.Sub(t.paid); t.payer == "" {
 		t.reserved.Release(tx)
 		if tx.Format >= admission.Format {
-			d.termPurchase(tx, t.until).CountTerm(tx, t.from, t.asset, t.paid)
+			d.termPurchase(tx, t.until).ReleaseTerm(tx, t.from, rest)
 		}
 	} else if !rest.IsZero() {
 		if err := ledger.Release(tx, d.holdName(), rest); err != nil {

@@ -37,10 +37,14 @@ func (p *Purchase) Admit(tx *command.Tx, f *Funds, cost money.Amount) error {
 	return p.internal().Admit(tx, &from, cost, amount)
 }
 
-// CountTerm counts the price of a prepaid term, in minor units, against the cap of the purchase's person. Call
-// it again with what was paid when the term ends; that call needs no person.
+// CountTerm counts the price of a prepaid term, in minor units, against the cap of the purchase's person.
 func (p *Purchase) CountTerm(tx *command.Tx, start int64, asset string, price money.Amount) {
 	meter.CountTerm(tx, p.internal(), start, asset, price)
+}
+
+// ReleaseTerm takes back the part of a counted term that was not spent.
+func (p *Purchase) ReleaseTerm(tx *command.Tx, start int64, unspent money.Amount) {
+	meter.ReleaseTerm(tx, p.Name, start, unspent)
 }
 
 // CheckMemberCap refuses jobs of the purchase that can cost more than its person's cap has left. most is

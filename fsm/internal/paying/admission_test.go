@@ -242,3 +242,34 @@ func TestPrepaidTermCountsForTheCapUntilItIsReleased(t *testing.T) {
 	fsmtest.Must(c.Operator, drive.Remove, &pb.RemoveDriveRequest{Path: drivePath(team, "1")})
 	c.wantReason("", buy)
 }
+
+func TestPrepaidTermIsDeletedWithTheRecordsOfItsMonth(t *testing.T) {
+	c := newCourse(t)
+	wantRows := func(want int) {
+		t.Helper()
+		got := 0
+		c.View(func(v *command.Reading) {
+			for key := range v.Dump() {
+				if strings.HasPrefix(string(key), "usage/prepaid_term\x00") {
+					got++
+				}
+			}
+		})
+		if got != want {
+			t.Errorf("%d terms are stored, want %d", got, want)
+		}
+	}
+	fsmtest.Must(c.Operator, usage.SetTerms, termsWith(day))
+	c.setCap("125")
+	settings := &pb.DriveSettings{PaidUntilUnixNanos: (firstDay + 60*day).nanos()}
+	fsmtest.Must(c.student, drive.Change, &pb.ChangeDriveRequest{Path: drivePath(team, "1"), Settings: settings})
+	wantRows(1)
+	c.goTo(april + 10*day)
+	wantRows(0)
+
+	// The rest of the term still returns to the cap.
+	buy := func() error { return c.submitFunded(c.record(student, "3")) }
+	c.wantReason("cap", buy)
+	fsmtest.Must(c.Operator, drive.Remove, &pb.RemoveDriveRequest{Path: drivePath(team, "1")})
+	c.wantReason("", buy)
+}

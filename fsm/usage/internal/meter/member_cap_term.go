@@ -15,48 +15,54 @@ import (
 // prepaidTerm is a term that a person bought from a project's funds. Its whole price counts against her cap
 // from its start. It is kept for projects without caps too, because caps can start in the past.
 type prepaidTerm struct {
-	key   termKey
-	buyer tree.Ref
-	asset string
-	price money.Amount
+	key     termKey
+	project uint64
+	buyer   tree.Ref
+	asset   string
+	price   money.Amount
 }
 
 func (t *prepaidTerm) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&t.key.project).Int(&t.key.start).Text(&t.key.purchase).With(t.buyer.Fields).Text(&t.asset).Amount(&t.price)
+	return f.Uint(&t.project).Int(&t.key.start).Text(&t.key.purchase).With(t.buyer.Fields).Text(&t.asset).Amount(&t.price)
 }
 
+// termKey orders terms as they are deleted.
 type termKey struct {
-	project  uint64
 	start    int64
 	purchase string
 }
 
 // AppendKey implements kv.Key.
 func (k termKey) AppendKey(b []byte) []byte {
-	b = kv.AppendUint64Key(kv.AppendUint64Key(b, k.project), uint64(k.start))
-	return kv.StringKey(k.purchase).AppendKey(b)
+	return kv.StringKey(k.purchase).AppendKey(kv.AppendUint64Key(b, uint64(k.start)))
 }
 
-var prepaidTerms = kv.NewTable(&schema.Tables, "usage/prepaid_term", (*prepaidTerm).fields, func(t prepaidTerm) termKey { return t.key }, 0)
+var (
+	prepaidTerms   = kv.NewTable(&schema.Tables, "usage/prepaid_term", (*prepaidTerm).fields, func(t prepaidTerm) termKey { return t.key }, 0)
+	termsByProject = kv.NewIndex(&schema.Tables, prepaidTerms, "usage/prepaid_term_by_project", func(t prepaidTerm, add func(schema.NodeID)) {
+		add(schema.NodeID(t.project))
+	})
+)
 
-// CountTerm counts the price of a prepaid term against the cap of the purchase's person. A later call, which
-// needs no person, lowers the price.
+// CountTerm counts the price of a prepaid term against the cap of the purchase's person.
 func CountTerm(tx *command.Tx, p *funds.Purchase, start int64, asset string, price money.Amount) {
-	key := termKey{p.Purpose.Project.Born, start, p.Name}
-	t, exists := prepaidTerms.Get(tx, key)
-	if exists {
-		refundForCap(tx, p.Name, schema.SubOrZero(t.price, price))
-		t.price = price
-		prepaidTerms.Put(tx.Tx, t)
-		return
-	}
 	if p.Purpose.Person.Born == 0 {
 		return
 	}
-	t = prepaidTerm{key, p.Purpose.Person, asset, price}
+	t := prepaidTerm{termKey{start, p.Name}, p.Purpose.Project.Born, p.Purpose.Person, asset, price}
 	prepaidTerms.Put(tx.Tx, t)
-	if caps := capsCounting(tx, key.project, start); caps != nil {
+	if caps := capsCounting(tx, t.project, start); caps != nil {
 		t.charge(tx, caps)
+	}
+}
+
+// ReleaseTerm takes the unspent part of a term's price off its buyer's use.
+func ReleaseTerm(tx *command.Tx, purchase string, start int64, unspent money.Amount) {
+	refundForCap(tx, purchase, unspent)
+	t, isKept := prepaidTerms.Get(tx, termKey{start, purchase})
+	if isKept {
+		t.price = schema.SubOrZero(t.price, unspent)
+		prepaidTerms.Put(tx.Tx, t)
 	}
 }
 
@@ -71,8 +77,21 @@ func (t *prepaidTerm) charge(tx *command.Tx, caps *funds.ProjectCaps) {
 
 // recountTerms counts the terms that have started in a new period.
 func recountTerms(tx *command.Tx, caps *funds.ProjectCaps) {
-	from, until := termKey{project: caps.Project, start: caps.Start}, termKey{project: caps.Project + 1}
-	for _, t := range slices.Collect(prepaidTerms.Between(tx, from, until)) {
+	for _, t := range slices.Collect(termsByProject.Scan(tx, schema.NodeID(caps.Project), termKey{start: caps.Start}, false)) {
 		t.charge(tx, caps)
+	}
+}
+
+// deleteOldTerms deletes some of the terms from months in which caps can no longer start.
+func deleteOldTerms(tx *command.Tx) {
+	var old []termKey
+	for t := range prepaidTerms.All(tx) {
+		if len(old) == maxForgotten || schema.IsKept(tx, t.key.start, tx.Time) {
+			break
+		}
+		old = append(old, t.key)
+	}
+	for _, key := range old {
+		prepaidTerms.Delete(tx.Tx, key)
 	}
 }

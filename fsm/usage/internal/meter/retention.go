@@ -2,6 +2,7 @@ package meter
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 )
@@ -12,8 +13,11 @@ const maxForgotten = 1000
 // RecordTables hold the counted and the voided records.
 var RecordTables = [...]*kv.Table[bill.RecordKey, bill.Record]{bill.Records, voided}
 
-// DeleteExpiredRecords deletes some of the counted and voided records that are past their retention.
+// DeleteExpiredRecords deletes some of the counted and voided records, and prepaid terms, that are past their retention.
 func DeleteExpiredRecords(tx *command.Tx) {
+	if tx.Format >= admission.Format {
+		deleteOldTerms(tx)
+	}
 	for _, table := range RecordTables {
 		var old []bill.Record
 		for r := range table.All(tx) {
