@@ -34,7 +34,7 @@ func (p *Purchase) Admit(tx *command.Tx, f *Funds, cost money.Amount) error {
 	from := *f.internal()
 	from.Payee = ""
 	amount := money.FromBig(funds.PartsToMinorUnits(cost.Big(), plan.Up))
-	return p.internal().Admit(tx, &from, cost, amount)
+	return p.internal().Admit(tx, &from, from.Asset, cost, amount)
 }
 
 // CountTerm counts the price of a prepaid term, in minor units, against the cap of the purchase's person.

@@ -48,6 +48,7 @@ func (m *model) paySale(s *sale, r *record) {
 		from, isOwn := m.sourceOf(h, it.funds)
 		if parts[h] > 0 && isOwn && m.revenue(s.asset).isOpen() {
 			it.coverBy(from).paid[slices.Index(from.accounts(), h.account)] += parts[h]
+			it.settledCost = max(it.settledCost, it.covered())
 			m.capture(r.bill.subject, h, parts[h])
 		}
 		m.releaseHold(h, h.amount)

@@ -45,9 +45,9 @@ func (a *Admission) admitsPerson(tx *command.Tx) bool {
 	return administers(a.Project.Path)
 }
 
-// CheckMoney refuses a cost, in parts, above the person's cap, and an amount that the funds cannot reserve.
-func (a *Admission) CheckMoney(tx *command.Tx, f *Funds, cost, amount money.Amount) error {
-	return a.purchase().Admit(tx, f, cost, amount)
+// CheckMoney refuses a cost, in parts of an asset, above the person's cap, and an amount that the funds cannot reserve.
+func (a *Admission) CheckMoney(tx *command.Tx, f *Funds, asset string, cost, amount money.Amount) error {
+	return a.purchase().Admit(tx, f, asset, cost, amount)
 }
 
 // CheckCounted refuses a cost, in parts, that has just been added to the person's use and exceeds the cap.
@@ -60,8 +60,8 @@ func (a *Admission) purchase() *Purchase {
 }
 
 // Admit is [Admission.CheckMoney] for a purchase whose domain has checked the access.
-func (p *Purchase) Admit(tx *command.Tx, f *Funds, cost, amount money.Amount) error {
-	if err := p.checkCap(tx, tx.Time, f.Asset, cost, notCounted); err != nil {
+func (p *Purchase) Admit(tx *command.Tx, f *Funds, asset string, cost, amount money.Amount) error {
+	if err := p.checkCap(tx, tx.Time, asset, cost, notCounted); err != nil {
 		return err
 	}
 	isBlocked := !amount.IsZero() && f.hasBlockedPayee(tx)

@@ -44,7 +44,7 @@ func (k unfinishedKey) AppendKey(b []byte) []byte {
 	return kv.StringKey(k.asset).AppendKey(k.of.AppendKey(b))
 }
 
-// unfinishedCosts follows from the jobs as an index does, so the state hash leaves it out too.
+// unfinishedCosts follows from the jobs and open sales as an index does, so the state hash leaves it out too.
 var unfinishedCosts = kv.NewTable(&schema.Tables, "usage/unfinished_cost", (*unfinishedCost).fields,
 	func(u unfinishedCost) unfinishedKey { return u.key }, kv.Bookkeeping)
 

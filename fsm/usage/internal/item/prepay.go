@@ -41,16 +41,22 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 		payment.Paid[account] = schema.Add(payment.Paid[account], part.Big())
 		it.SetPayment(payment)
 
-		var routine *posting.Cause
-		routine.Post(tx, posting.Posting{
+		p := posting.Posting{
 			Kind: posting.Payment, UsageMonth: it.UsageMonth(), Project: tree.Ref{Path: row.ProjectPath, Born: row.Key.Project},
 			Resource: row.ResourcePath, Account: hold.Account, Asset: own.Asset, Amount: part.Big(), Step: step,
-		})
+		}
+		if p.UsageMonth != row.Key.Month {
+			p.Reason, p.Jobs = ReasonLate, []string{r.ID}
+		}
+		var routine *posting.Cause
+		routine.Post(tx, p)
 		return true
 	})
 	if paid.IsZero() {
 		return paid
 	}
+	// Trim must see a later void as a fall in the cost, which lowers a write-off before it refunds anything.
+	it.SettledCost = schema.Max(schema.OrZero(it.SettledCost), it.Covered())
 	items.Put(tx.Tx, it)
 	bill.Table.Put(tx.Tx, *row)
 	if len(h.Sources) > sourcesBefore {

@@ -24,6 +24,9 @@ const SaleSource = "sale"
 type Quote struct {
 	Funds funds.Funds
 	*bill.Cost
+	// CapParts is what the record would count against a cap. Caps may be in another asset than the funds.
+	CapParts *big.Int
+	CapAsset string
 }
 
 // Quote prices the record of a sale. It refuses one that could not be counted, or whose price would depend
@@ -53,7 +56,15 @@ func (batch *Batch) Quote(s *SubmittedRecord, of schema.ProjectPlanKey) (*Quote,
 	valid.Payee = payee.Path
 	month, _ := calendar.Month(s.End)
 	tariff := plan.Tariff{Asset: valid.Asset, Class: valid.Class}
-	return &Quote{valid, bill.CostOf(batch.tx, versions, of.Project, month, tariff, quantities)}, nil
+	cost := bill.CostOf(batch.tx, versions, of.Project, month, tariff, quantities)
+	quote := &Quote{Funds: valid, Cost: cost, CapParts: &cost.Parts, CapAsset: valid.Asset}
+	caps := capsCounting(batch.tx, of.Project, s.End)
+	if caps != nil && caps.Asset != valid.Asset && version.HasPrice(caps.Asset) {
+		tariff.Asset = caps.Asset
+		quote.CapAsset = caps.Asset
+		quote.CapParts = &bill.CostOf(batch.tx, versions, of.Project, month, tariff, quantities).Parts
+	}
+	return quote, nil
 }
 
 // sumsIn returns the record's quantity of each metric.

@@ -5,7 +5,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage/internal/bill"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -32,7 +31,7 @@ func IssueReceipt(tx *command.Tx, text string) (*pb.UsageReceiptResponse, error)
 	if s.state != finished {
 		return nil, fault.Conflict.New("%s is %s: only a finished sale has a receipt", id, stateNames[s.state]).With("id", text)
 	}
-	if _, isCounted := bill.RecordsSeen.Find(tx, s.recordKey()); !isCounted {
+	if !s.hasRecord(tx) || s.wasVoided(tx) {
 		return nil, fault.Conflict.New("%s has been voided, so it has no receipt", id).With("id", text)
 	}
 	lines := []ledger.ReceiptLine{

@@ -76,6 +76,9 @@ func reserve(tx *command.Tx, req *statev1.ReserveSale) (*pb.ReserveResponse, err
 		earlier.expireIfDue(tx)
 		return &pb.ReserveResponse{Index: tx.Index, Sale: earlier.describe(tx), Repeated: true}, nil
 	}
+	if s.hasRecord(tx) { // it has outlived its sale, or was submitted after a restore, and Finish could not count another
+		return nil, fault.Conflict.New("id %s already has a usage record, %s", fault.Quote(req.Id), s.id).With("id", req.Id)
+	}
 	if err := s.checkLimits(tx); err != nil {
 		return nil, err
 	}
@@ -125,7 +128,8 @@ func (s *sale) hold(tx *command.Tx, customer *funds.Admission, maximum *meter.Su
 		return err
 	}
 	s.reserved = schema.ClampToAmount(&quote.Most)
-	if err := customer.CheckMoney(tx, &quote.Funds, s.cost, s.reserved); err != nil {
+	s.capCost, s.capAsset = schema.ClampToAmount(quote.CapParts), quote.CapAsset
+	if err := customer.CheckMoney(tx, &quote.Funds, s.capAsset, s.capCost, s.reserved); err != nil {
 		return err
 	}
 	s.reservation.Name = "sale#" + tx.NewID().String()

@@ -35,8 +35,11 @@ type sale struct {
 	scale uint8
 	// reserved and paid are in minor units.
 	reserved, paid money.Amount
-	// cost is in parts. Until the sale is finished it is the maximum, which counts against the user's cap.
-	cost        money.Amount
+	// cost is in parts. Until the sale is finished it is the maximum.
+	cost money.Amount
+	// capCost, in parts of capAsset, counts against the user's cap while the sale is open.
+	capCost     money.Amount
+	capAsset    string
 	reservation funds.Reservation
 	used        []meter.SubmittedMeasure
 }
@@ -45,7 +48,7 @@ func (s *sale) fields(f kv.Fields) kv.Fields {
 	f = f.Array(s.id[:]).Uint8((*uint8)(&s.state)).With(s.user.Fields, s.project.Fields, s.resource.Fields)
 	f = f.Text(&s.plan, &s.action).Array(s.orderHash[:]).Int(&s.started, &s.expires)
 	f = f.Text(&s.asset).Uint8(&s.scale).Amount(&s.reserved).Amount(&s.paid).Amount(&s.cost)
-	f = f.With(s.reservation.Fields, s.reservation.ShareFields)
+	f = f.Amount(&s.capCost).Text(&s.capAsset).With(s.reservation.Fields, s.reservation.ShareFields)
 	return kv.List(f, &s.used, schema.MaxMeasures, func(m *meter.SubmittedMeasure, f kv.Fields) kv.Fields {
 		return f.Text(&m.Name, &m.Quantity)
 	})
@@ -89,6 +92,19 @@ func (s *sale) planKey() schema.ProjectPlanKey {
 
 func (s *sale) recordKey() bill.SeenKey {
 	return meter.SeenKeyOf(s.resource.Born, meter.SaleSource, s.id.String())
+}
+
+func (s *sale) hasRecord(r kv.Reader) bool {
+	_, isCounted := bill.RecordsSeen.Find(r, s.recordKey())
+	return isCounted
+}
+
+// wasVoided stays true if a corrected record has been submitted with the sale's id.
+func (s *sale) wasVoided(r kv.Reader) bool {
+	for range meter.VoidedByContent.WithPrefix(r, s.recordKey()) {
+		return true
+	}
+	return false
 }
 
 // record returns the sale's usage record with some measures, or refuses them.

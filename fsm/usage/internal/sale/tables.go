@@ -79,7 +79,7 @@ func (s *sale) close(tx *command.Tx) {
 
 func (s *sale) count(tx *command.Tx, change int64) {
 	purchase := funds.Purchase{Purpose: ledger.Purpose{Project: s.project, Person: s.user}}
-	purchase.AddUnfinished(tx.Tx, s.asset, new(big.Int).Mul(s.cost.Big(), big.NewInt(change)))
+	purchase.AddUnfinished(tx.Tx, s.capAsset, new(big.Int).Mul(s.capCost.Big(), big.NewInt(change)))
 	for _, node := range [...]uint64{everyone, s.user.Born} {
 		count := openCount{node, countOpen(tx, node) + change}
 		if count.sales == 0 {
