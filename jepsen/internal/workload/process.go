@@ -79,8 +79,8 @@ func (p *Process) Name() string {
 }
 
 // Invoke implements grpc.ClientConnInterface.
-func (p *Process) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
-	return p.As(operator).Invoke(ctx, method, request, response)
+func (p *Process) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	return p.As(operator).Invoke(ctx, method, request, response, options...)
 }
 
 // NewStream implements grpc.ClientConnInterface.
@@ -92,12 +92,15 @@ func (c *caller) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.Ca
 	return nil, errors.New("a history has no streams")
 }
 
-func (c *caller) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
+// latestRead is the option for a read that must not get a random level.
+type latestRead struct{ grpc.EmptyCallOption }
+
+func (c *caller) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
 	p := c.process
 	op := &history.Op{Workload: p.workload, Caller: c.name, Method: path.Base(method), Request: request.(proto.Message)}
 	if call, _ := api.Find(method); call.Read {
 		op.Read = client.Latest
-		if !p.pinned {
+		if !p.pinned && !slices.Contains(options, grpc.CallOption(latestRead{})) {
 			op.Read = freshness[p.IntN(len(freshness))]
 		}
 		if op.Read == client.Seen {

@@ -26,8 +26,8 @@ const (
 	soldAction     = "llm/Infer"
 	reservedTokens = 4096
 
-	// memberCap is just too low for three reservations.
-	memberCap = 3*reservedTokens - 1
+	// memberCap has room for two reservations until two tokens have been used, and then for one.
+	memberCap = 2*reservedTokens + 1
 )
 
 // buyer is a user with a project and an account of the same name, so the ledger shows the user's reservations.
@@ -51,6 +51,8 @@ type shop struct {
 
 	mu     sync.Mutex
 	orders []*order
+	// overCap describes the first reservation that exceeded what was left of the cap.
+	overCap error
 }
 
 // sales buys from the replicas, and kills them. Their HTTP answers have no log index, so the model checks

@@ -28,12 +28,15 @@ type period struct{ from, to time.Duration }
 
 // audit compares what the buyers saw with the cluster's books.
 func (s *shop) audit(ctx context.Context, p *Process) error {
-	// Even the shortest run has each scenario.
-	for _, scenario := range []func(context.Context, *Process){s.killDuringWork, s.killDuringFinish, s.buyTwice, s.exceedCap} {
+	// Even the shortest run has each scenario, and tries a cap that is partly used.
+	for _, scenario := range []func(context.Context, *Process){s.killDuringWork, s.killDuringFinish, s.buyTwice, s.exceedCap, s.exceedCap} {
 		scenario(ctx, p)
 	}
 	for _, replica := range s.replicas {
 		replica.Kill()
+	}
+	if s.overCap != nil {
+		return s.overCap
 	}
 	books, err := s.readBooks(client.WithRead(ctx, client.Latest), p)
 	if err != nil {

@@ -7,10 +7,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"acquired/jepsen/internal/testbed"
+	pb "acquired/proto/acquired/v1"
 )
 
 // order is what a buyer knows about the requests with one idempotency key.
@@ -160,10 +162,35 @@ func (s *shop) exceedCap(ctx context.Context, p *Process) {
 	if err != nil || len(p.load.backups) != restores {
 		return
 	}
+	before := readCappedBalance(ctx, p)
 	var purchases []*purchase
 	for i := range 3 {
 		purchases = append(purchases, s.reserve(ctx, p, s.newOrder(p, cappedBuyer, 1), s.replicas[i%2]))
 	}
-	readSalesAccounts(ctx, p)
+	after := readCappedBalance(ctx, p)
+	if slices.ContainsFunc(purchases, func(r *purchase) bool { return r != nil }) {
+		s.checkCap(number(before.GetDebitsPosted()), number(after.GetDebitsPending()))
+	}
 	complete(purchases...)
+}
+
+// readCappedBalance makes a latest read, and returns nil if it fails.
+func readCappedBalance(ctx context.Context, p *Process) *pb.BalanceResponse {
+	res, _ := pb.NewLedgerClient(p).Accounts(ctx, &pb.AccountsRequest{Under: salesAccounts}, latestRead{})
+	for _, a := range res.GetAccounts() {
+		if a.Path == cappedBuyer.account() {
+			return a.Balance
+		}
+	}
+	return nil
+}
+
+// checkCap takes what was paid before a reservation was admitted, and what was reserved after it. One read
+// cannot show a violation, because a sale that finishes after its expiry is charged whatever the cap.
+func (s *shop) checkCap(paid, reserved int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.overCap == nil && paid+reserved > memberCap {
+		s.overCap = fmt.Errorf("%s has reserved %d after paying %d, with a cap of %d", cappedBuyer.user(), reserved, paid, memberCap)
+	}
 }
