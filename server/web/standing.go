@@ -190,7 +190,7 @@ func viewAllocation(a *pb.ProjectAllocation, now time.Time) allocationView {
 	case isUsedUp(a):
 		view.Status, view.Forecast = "used up", "already used up"
 	case isZero(a.Left):
-		view.Forecast = "the rest is reserved for jobs"
+		view.Forecast = "the rest is reserved"
 	case a.RunsOutUnixNanos == 0:
 		view.Forecast = "no recent use"
 	case runsOut(a) == 0:
