@@ -222,3 +222,41 @@ func TestOneUserCannotTakeAllOpenSales(t *testing.T) {
 	s.wait(1)
 	s.reserve("", 1)
 }
+
+func TestAnOverrunThatExceedsTheFundsStopsSales(t *testing.T) {
+	s := newShop(t, "0.01")
+	s.finish(s.reserve("", 100), 0)
+	s.finish(s.reserve("", 100), 6000)
+	s.wantFunds("1.00", "0.00")
+	s.finish(s.reserve("", 0), 6000)
+	_, err := fsmtest.Do(s.cloud, usage.Reserve, s.order(bo, "", 100))
+	wantRefusal(t, err, fault.Insufficient, "0.00 is available")
+	s.verify()
+}
+
+func TestARefusalExplainsMoneyThatCannotBeUsed(t *testing.T) {
+	s := newShop(t, "0.01")
+	s.reserve("", 6000)
+	_, err := fsmtest.Do(s.cloud, usage.Reserve, s.order(bo, "", 5000))
+	wantRefusal(t, err, fault.Insufficient, "its allocations have 60.00 USD reserved for other work")
+	s.setFrozen("/account/cloud", true)
+	_, err = fsmtest.Do(s.cloud, usage.Reserve, s.order(bo, "", 1))
+	wantRefusal(t, err, fault.Insufficient, "/project/physics cannot pay for /resource/llm: the revenue account")
+}
+
+func TestAnAuditorCanFollowASale(t *testing.T) {
+	s := newShop(t, "0.01")
+	auditor := s.Principal("/user/auditor", "/role/auditor")
+	s.LocalClause("/", command.View, "/role/auditor")
+	s.Clause("/", command.Audit, "/role/auditor")
+	sale := s.finish(s.reserve("", 500), 100)
+	for name, about := range map[string]string{"usage.reserve": s.allocations()[0].Account, "usage.finish": physics} {
+		lines := ask(s.estate, auditor, ledger.Audit, &pb.AuditRequest{Account: about, All: true}).Lines
+		namesSale := func(l *pb.AuditLine) bool {
+			return l.Command == name && strings.Contains(l.What+l.Details, sale.Id+" to "+bo)
+		}
+		if !slices.ContainsFunc(lines, namesSale) {
+			t.Errorf("no line of %s about %s names the sale and its user", name, about)
+		}
+	}
+}

@@ -134,7 +134,11 @@ func (m *model) capture(of subject, h *hold, amount cents) {
 
 // available returns how much some funds can reserve.
 func (m *model) available(f funds) cents {
-	reservable := func(a *account) cents { return a.canSend(m.revenue(f.asset)) }
+	return m.availableFor(f, m.revenue(f.asset))
+}
+
+func (m *model) availableFor(f funds, payee *account) cents {
+	reservable := func(a *account) cents { return a.canSend(payee) }
 	allocated := total(f.allocations, func(a *allocation) cents { return reservable(a.account) })
 	if f.payer == nil {
 		return allocated

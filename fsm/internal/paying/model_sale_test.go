@@ -42,18 +42,22 @@ func (m *model) paySale(s *sale, r *record) {
 	for _, q := range it.quantities {
 		due += m.price(priceKey{s.sells, q.metric, it.funds.asset, it.class, q.month}).times(q.quantity, 1)
 	}
-	_, most := m.mostFor(s, r.amount)
+	f, most := m.mostFor(s, r.amount)
 	parts := s.split(s.openHolds(), max(0, min(most, due)))
 	for _, h := range s.openHolds() {
 		from, isOwn := m.sourceOf(h, it.funds)
 		if parts[h] > 0 && isOwn && m.revenue(s.asset).isOpen() {
 			it.coverBy(from).paid[slices.Index(from.accounts(), h.account)] += parts[h]
 			it.settledCost = max(it.settledCost, it.covered())
+			due -= parts[h]
 			m.capture(r.bill.subject, h, parts[h])
 		}
 		m.releaseHold(h, h.amount)
 	}
 	s.ended, s.completed = true, true
+	if due > m.availableFor(f, &account{}) { // whether or not the revenue account is frozen
+		m.settle(r.bill)
+	}
 }
 
 func (m *model) sourceOf(h *hold, f funds) (from source, isOwn bool) {

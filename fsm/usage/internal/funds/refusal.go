@@ -61,9 +61,26 @@ func (f *Funds) describeShortage(r kv.Reader, project, resource path.Path, neede
 	if owner != project {
 		why = string(owner) + " pays for it, and " + why
 	}
-	return fault.Insufficient.New("%s has insufficient funds for %s: it needs %s, and %s is available; %s",
-		project, resource, f.format(needed), available.Format(f.Scale), why).
-		With("path", string(owner)).With("project", string(project)).With("resource", string(resource)).With("due", due.Format(f.Scale))
+	refusal := fault.Insufficient.New("%s has insufficient funds for %s: it needs %s, and %s is available; %s",
+		project, resource, f.format(needed), available.Format(f.Scale), why)
+	if admission.Applies(r) {
+		reserved := f.reservedInAllocations(r, now)
+		switch {
+		case f.hasBlockedPayee(r):
+			refusal = fault.Insufficient.New("%s cannot pay for %s: %s", project, resource, why)
+		case !reserved.IsZero():
+			refusal.Message += "; its allocations have " + f.format(reserved) + " reserved for other work"
+		}
+	}
+	return refusal.With("path", string(owner)).With("project", string(project)).With("resource", string(resource)).With("due", due.Format(f.Scale))
+}
+
+// reservedInAllocations leaves out the payer's accounts, which other projects may share.
+func (f *Funds) reservedInAllocations(r kv.Reader, now int64) (sum money.Amount) {
+	for _, a := range f.allocations {
+		sum = schema.MinAmount(schema.AddAmounts(sum, AmountsOf(r, a.Account, now).Reserved), money.Max)
+	}
+	return sum
 }
 
 func (f *Funds) format(amount money.Amount) string { return amount.Format(f.Scale) + " " + f.Asset }

@@ -20,7 +20,7 @@ import (
 // Prepay pays up to an amount for the item of a record from a reservation, and releases the rest. Unlike a
 // settlement it reads no other item. So it pays only what the item is sure to cost, and leaves an odd minor
 // unit to the next settlement.
-func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Record, from *funds.Reservation, most *big.Int) money.Amount {
+func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Record, from *funds.Reservation, most *big.Int) (paid, stillDue money.Amount) {
 	h := HeaderOf(tx, row.Key)
 	it, _ := items.Get(tx, h.KeyOf(r))
 	own := &h.Funds[it.Funds]
@@ -28,7 +28,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 	due := schema.Sub(&cost.Least, schema.Add(it.Carried, it.Covered()))
 
 	sourcesBefore := len(h.Sources)
-	paid := from.PayBill(tx, row.Key.Month, schema.ClampToAmount(schema.Min(most, due)), func(hold *funds.Hold, part money.Amount) bool {
+	paid = from.PayBill(tx, row.Key.Month, schema.ClampToAmount(schema.Min(most, due)), func(hold *funds.Hold, part money.Amount) bool {
 		source, isValid := own.sourceOf(tx, hold)
 		step := row.NextStep()
 		if !isValid || ledger.CaptureDeliveredFinal(tx, step, hold.Name, row.Purpose(false), part) != nil {
@@ -52,8 +52,9 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 		routine.Post(tx, p)
 		return true
 	})
+	stillDue = schema.SubOrZero(schema.ClampToAmount(due), paid)
 	if paid.IsZero() {
-		return paid
+		return paid, stillDue
 	}
 	// Trim must see a later void as a fall in the cost, which lowers a write-off before it refunds anything.
 	it.SettledCost = schema.Max(schema.OrZero(it.SettledCost), it.Covered())
@@ -62,7 +63,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 	if len(h.Sources) > sourcesBefore {
 		headers.Put(tx.Tx, h)
 	}
-	return paid
+	return paid, stillDue
 }
 
 // sourceOf returns the allocation or payer of a hold. It is not among the funds if their dates have been

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	"acquired/proto/fault"
 )
 
@@ -102,9 +103,9 @@ func (s *SubmittedRecord) sumsIn(version *plan.Version) ([]bill.LineQuantity, er
 	return sums, nil
 }
 
-// CountSale counts the record of a sale for a person, pays up to an amount for it from a reservation, and
+// CountSale counts the record of a sale for a person, pays up to its quote for it from a reservation, and
 // releases the rest. If it returns an error, the command must be refused.
-func (batch *Batch) CountSale(s *SubmittedRecord, key bill.SeenKey, person tree.Ref, from *funds.Reservation, most *big.Int) (paid money.Amount, err error) {
+func (batch *Batch) CountSale(s *SubmittedRecord, key bill.SeenKey, person tree.Ref, from *funds.Reservation, quote *Quote) (paid money.Amount, err error) {
 	batch.attribution.assign(key, person)
 	if person.Find(batch.tx) == nil { // the cap of a namesake must not count it
 		batch.persons[key] = person
@@ -116,11 +117,16 @@ func (batch *Batch) CountSale(s *SubmittedRecord, key bill.SeenKey, person tree.
 	if reason != "" {
 		return paid, fault.Conflict.New("the usage of sale %s cannot be counted: %s", s.ID, reason)
 	}
-	if len(batch.Bills) == 0 || from.Held().IsZero() {
+	if len(batch.Bills) == 0 {
 		from.Release(batch.tx)
 		return paid, nil
 	}
 	row, _ := bill.Table.Get(batch.tx, batch.Bills[0])
 	record, _ := bill.RecordsSeen.Find(batch.tx, key)
-	return item.Prepay(batch.tx, &row, batch.Versions(key.Resource, s.Plan), &record, from, most), nil
+	paid, stillDue := item.Prepay(batch.tx, &row, batch.Versions(key.Resource, s.Plan), &record, from, &quote.Most)
+	// Until the hourly settlement, a project in debt could keep reserving the money that it owes.
+	if !stillDue.IsZero() && stillDue.Cmp(quote.Funds.Available(batch.tx, batch.tx.Time)) > 0 {
+		settle.One(batch.tx, &row)
+	}
+	return paid, nil
 }

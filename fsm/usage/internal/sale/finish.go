@@ -78,7 +78,8 @@ func (s *sale) charge(tx *command.Tx, measures []*pb.SaleMeasure) error {
 	if err := s.setCost(quote); err != nil {
 		return err
 	}
-	s.paid, err = batch.CountSale(&record, s.recordKey(), s.user, &s.reservation, &quote.Most)
+	tx.Note(command.NoteOn("finish "+s.id.String()+" to "+string(s.user.Current(tx))+" for", string(s.project.Path)))
+	s.paid, err = batch.CountSale(&record, s.recordKey(), s.user, &s.reservation, quote)
 	if err != nil {
 		return err
 	}

@@ -133,7 +133,8 @@ func (s *sale) hold(tx *command.Tx, customer *funds.Admission, maximum *meter.Su
 		return err
 	}
 	s.reservation.Name = "sale#" + tx.NewID().String()
-	description := "Reserved for " + s.id.String() + " by " + string(s.project.Path) + " on " + string(s.resource.Path)
+	description := "Reserved for " + s.id.String() + " to " + string(s.user.Path) + " until " + calendar.Format(s.expires) +
+		" by " + string(s.project.Path) + " on " + string(s.resource.Path)
 	return s.reservation.Reserve(tx, &quote.Funds, s.project.Path, s.resource.Path, s.reserved, description)
 }
 
