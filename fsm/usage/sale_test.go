@@ -113,6 +113,9 @@ func TestASaleFromReservationToRefund(t *testing.T) {
 	_, err = fsmtest.Do(s.bo, usage.Finish, &pb.FinishRequest{Id: s.reserve("two", 100).Id})
 	wantRefusal(t, err, fault.NotFound, "no sale")
 
+	if _, err := fsmtest.Ask(s.Operator, usage.Records, &pb.UsageRecordsRequest{Resource: llm, Id: sale.Id}); err != nil {
+		t.Errorf("the sale's record, without its source: %v", err)
+	}
 	fsmtest.Must(s.Operator, usage.Void, &pb.VoidUsageRequest{Resource: llm, Ids: []string{sale.Id}, Reason: "a wrong answer"})
 	s.finish(sale, 120) // a late repeat must not charge again
 	s.wait(2)

@@ -120,7 +120,11 @@ func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before b
 	}
 	return func(yield func(bill.Record) bool) {
 		key := SeenKeyOf(tree.Find(v, s.Resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
-		if r, ok := bill.RecordsSeen.Find(v, key); ok {
+		r, ok := bill.RecordsSeen.Find(v, key)
+		if !ok && req.Source == "" {
+			r, ok = bill.RecordsSeen.Find(v, SeenKeyOf(key.Resource, SaleSource, req.Id))
+		}
+		if ok {
 			yield(r)
 		}
 	}
