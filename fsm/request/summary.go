@@ -221,6 +221,14 @@ func phraseFor(m proto.Message) string {
 		if m.Amount == "" {
 			return "refund the whole cost of job {id}"
 		}
+	case *pb.RefundSlurmJobsRequest:
+		if len(m.Jobs) == 0 {
+			return "refund all Slurm jobs that ran between {from_unix_nanos} and {until_unix_nanos}"
+		}
+	case *pb.MoveSlurmJobsRequest:
+		if len(m.Jobs) == 0 {
+			return "move all Slurm jobs that ran between {from_unix_nanos} and {until_unix_nanos} to {to}"
+		}
 	case *pb.DestroyFileRequest:
 		if m.Id != "" {
 			return "destroy entry {id} in the trash of {path}"

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm/acl"
 	"acquired/fsm/claim"
 	"acquired/fsm/fsmtest"
@@ -75,7 +77,8 @@ func (e *estate) jobs(c *fsmtest.Client, queue *usage.Queue, req *pb.SlurmJobsRe
 		if res.Cursor == "" {
 			return strings.Join(listed, ", ")
 		}
-		req = &pb.SlurmJobsRequest{Project: req.Project, Resource: req.Resource, User: req.User, All: req.All, State: req.State, Job: req.Job, Limit: req.Limit, Cursor: res.Cursor}
+		req = proto.CloneOf(req)
+		req.Cursor = res.Cursor
 	}
 }
 

@@ -6644,6 +6644,10 @@ class UsageService(Service):
         job: str = "",
         limit: int = 0,
         cursor: str = "",
+        partition: str = "",
+        from_unix_nanos: int = 0,
+        until_unix_nanos: int = 0,
+        cluster: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.SlurmJobsResponse:
         """SlurmJobs lists waiting, running and finished Slurm jobs, of those whose project or resource the
@@ -6657,11 +6661,17 @@ class UsageService(Service):
 
         state: "waiting", "running", "finished" or "refunded".
 
-        job: A Slurm id. That of an array also matches its tasks while they wait or run.
+        job: A job or a whole array (12), a task (12_3), a component of a heterogeneous job (12+1), the
+        JobIDRaw of either, or one run (JOBID-SUBMITTIME).
 
         limit: At most 1000; 0 means 100.
 
         cursor: The cursor of the previous page.
+
+        from_unix_nanos: Only runs that overlap this period: they ended at or after from, and started before
+        until. 0 is no bound.
+
+        cluster: Slurm's ClusterName. Only jobs that have ended have one.
         """
         return self._call(m.SlurmJobsResponse, "usage/slurm-jobs", {
             "project": project,
@@ -6672,6 +6682,10 @@ class UsageService(Service):
             "job": job,
             "limit": limit,
             "cursor": cursor,
+            "partition": partition,
+            "from_unix_nanos": from_unix_nanos,
+            "until_unix_nanos": until_unix_nanos,
+            "cluster": cluster,
         }, timeout)
 
     def iter_slurm_jobs(
@@ -6684,6 +6698,10 @@ class UsageService(Service):
         state: str = "",
         job: str = "",
         limit: int = 0,
+        partition: str = "",
+        from_unix_nanos: int = 0,
+        until_unix_nanos: int = 0,
+        cluster: str = "",
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.SlurmJob]:
         """Yields the jobs of all pages of slurm_jobs().
@@ -6696,9 +6714,15 @@ class UsageService(Service):
 
         state: "waiting", "running", "finished" or "refunded".
 
-        job: A Slurm id. That of an array also matches its tasks while they wait or run.
+        job: A job or a whole array (12), a task (12_3), a component of a heterogeneous job (12+1), the
+        JobIDRaw of either, or one run (JOBID-SUBMITTIME).
 
         limit: At most 1000; 0 means 100.
+
+        from_unix_nanos: Only runs that overlap this period: they ended at or after from, and started before
+        until. 0 is no bound.
+
+        cluster: Slurm's ClusterName. Only jobs that have ended have one.
         """
         return self._pages(m.SlurmJob, "jobs", "usage/slurm-jobs", {
             "project": project,
@@ -6708,6 +6732,10 @@ class UsageService(Service):
             "state": state,
             "job": job,
             "limit": limit,
+            "partition": partition,
+            "from_unix_nanos": from_unix_nanos,
+            "until_unix_nanos": until_unix_nanos,
+            "cluster": cluster,
         }, timeout)
 
     def refund_slurm_jobs(
@@ -6718,6 +6746,13 @@ class UsageService(Service):
         jobs: t.Sequence[str] = (),
         reason: str = "",
         refund_to: str = "",
+        project: str = "",
+        user: str = "",
+        partition: str = "",
+        from_unix_nanos: int = 0,
+        until_unix_nanos: int = 0,
+        step_size: int = 0,
+        next_step: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -6728,13 +6763,19 @@ class UsageService(Service):
 
         cluster: Slurm's ClusterName. Required if several clusters of the resource have a job with the id.
 
-        jobs: 1 to 1000. A JobIDRaw names all runs of a job that have been charged, and JOBID-SUBMITTIME one
-        run.
+        jobs: At most 1000 ids, like job in SlurmJobsRequest.
 
         reason: For the job list and the audit log, 1 to 255 bytes.
 
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
+
+        project: Filters, as in SlurmJobsRequest. These and the following fields require format 5.
+
+        step_size: Works in steps of at most this many runs, up to 500. With 0, the call changes all runs or
+        none, and refuses too many as `exhausted`, with the detail `limit` set to `step`.
+
+        next_step: From the response of the previous step. Starting again without it is safe.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/refund-slurm-jobs", {
             "resource": resource,
@@ -6742,6 +6783,13 @@ class UsageService(Service):
             "jobs": jobs,
             "reason": reason,
             "refund_to": refund_to,
+            "project": project,
+            "user": user,
+            "partition": partition,
+            "from_unix_nanos": from_unix_nanos,
+            "until_unix_nanos": until_unix_nanos,
+            "step_size": step_size,
+            "next_step": next_step,
         }, timeout, idempotency_key)
 
     def move_slurm_jobs(
@@ -6753,6 +6801,13 @@ class UsageService(Service):
         to: str = "",
         reason: str = "",
         refund_to: str = "",
+        project: str = "",
+        user: str = "",
+        partition: str = "",
+        from_unix_nanos: int = 0,
+        until_unix_nanos: int = 0,
+        step_size: int = 0,
+        next_step: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -6767,6 +6822,8 @@ class UsageService(Service):
 
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
+
+        project: As in RefundSlurmJobsRequest.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/move-slurm-jobs", {
             "resource": resource,
@@ -6775,6 +6832,13 @@ class UsageService(Service):
             "to": to,
             "reason": reason,
             "refund_to": refund_to,
+            "project": project,
+            "user": user,
+            "partition": partition,
+            "from_unix_nanos": from_unix_nanos,
+            "until_unix_nanos": until_unix_nanos,
+            "step_size": step_size,
+            "next_step": next_step,
         }, timeout, idempotency_key)
 
     def withdraw_plan(

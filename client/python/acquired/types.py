@@ -6629,6 +6629,10 @@ class UsageRecord:
     end_unix_nanos: int = 0
     measures: t.List[UsageMeasure] = dc.field(default_factory=builtins.list)
     """1 to 32, each name once."""
+    slurm_task: str = ""
+    """For a source slurm/CLUSTER: sacct's JobID of an array task (12_3) or of a component of a
+    heterogeneous job (12+1). A duplicate adds it to a stored record that has none. Requires format 5.
+    """
 
 
 @dc.dataclass
@@ -7740,6 +7744,8 @@ class UsageImportsResponse:
     """Empty on the last page."""
     labels_accepted: bool = False
     """The cluster's format is 4 or later, so calls may have an ImportLabel."""
+    slurm_tasks_accepted: bool = False
+    """Records may have a slurm_task: the cluster is at format 5 or later."""
 
 
 @dc.dataclass
@@ -8097,11 +8103,21 @@ class SlurmJobsRequest:
     state: str = ""
     """"waiting", "running", "finished" or "refunded"."""
     job: str = ""
-    """A Slurm id. That of an array also matches its tasks while they wait or run."""
+    """A job or a whole array (12), a task (12_3), a component of a heterogeneous job (12+1), the JobIDRaw
+    of either, or one run (JOBID-SUBMITTIME).
+    """
     limit: int = 0
     """At most 1000; 0 means 100."""
     cursor: str = ""
     """The cursor of the previous page."""
+    partition: str = ""
+    from_unix_nanos: int = 0
+    """Only runs that overlap this period: they ended at or after from, and started before until. 0 is no
+    bound.
+    """
+    until_unix_nanos: int = 0
+    cluster: str = ""
+    """Slurm's ClusterName. Only jobs that have ended have one."""
 
 
 @dc.dataclass
@@ -8134,9 +8150,11 @@ class SlurmQueue:
 class SlurmJob:
     """SlurmJob is one run of a job, or the waiting tasks of an array."""
     id: str = ""
-    """As squeue shows it while the job is in the queue, and afterwards as sacct shows JobIDRaw."""
+    """As squeue and sacct show it, such as 12 or 12_3. A task whose record has no slurm_task has its
+    JobIDRaw.
+    """
     run: str = ""
-    """The id of the run's usage record: JOBID-SUBMITTIME."""
+    """The id of the run's usage record: JOBID-SUBMITTIME, with sacct's JobIDRaw."""
     resource: str = ""
     cluster: str = ""
     """Slurm's ClusterName, for a job that has ended."""
@@ -8172,18 +8190,33 @@ class SlurmJob:
 
 @dc.dataclass
 class RefundSlurmJobsRequest:
+    """RefundSlurmJobsRequest selects the runs that match all of its filters. It requires jobs, or both ends
+    of a period.
+    """
     resource: str = ""
     """Empty is the only resource that has Slurm jobs."""
     cluster: str = ""
     """Slurm's ClusterName. Required if several clusters of the resource have a job with the id."""
     jobs: t.List[str] = dc.field(default_factory=builtins.list)
-    """1 to 1000. A JobIDRaw names all runs of a job that have been charged, and JOBID-SUBMITTIME one run."""
+    """At most 1000 ids, like job in SlurmJobsRequest."""
     reason: str = ""
     """For the job list and the audit log, 1 to 255 bytes."""
     refund_to: str = ""
     """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
     revenue account.
     """
+    project: str = ""
+    """Filters, as in SlurmJobsRequest. These and the following fields require format 5."""
+    user: str = ""
+    partition: str = ""
+    from_unix_nanos: int = 0
+    until_unix_nanos: int = 0
+    step_size: int = 0
+    """Works in steps of at most this many runs, up to 500. With 0, the call changes all runs or none, and
+    refuses too many as `exhausted`, with the detail `limit` set to `step`.
+    """
+    next_step: str = ""
+    """From the response of the previous step. Starting again without it is safe."""
 
 
 @dc.dataclass
@@ -8200,6 +8233,14 @@ class MoveSlurmJobsRequest:
     """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
     revenue account.
     """
+    project: str = ""
+    """As in RefundSlurmJobsRequest."""
+    user: str = ""
+    partition: str = ""
+    from_unix_nanos: int = 0
+    until_unix_nanos: int = 0
+    step_size: int = 0
+    next_step: str = ""
 
 
 @dc.dataclass
@@ -8212,6 +8253,8 @@ class CorrectSlurmJobsResponse:
     changes: t.List[BillChange] = dc.field(default_factory=builtins.list)
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    next_step: str = ""
+    """Where the next step begins; empty after the last. A step may have no runs."""
 
 
 @dc.dataclass

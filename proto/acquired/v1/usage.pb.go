@@ -42,7 +42,10 @@ type UsageRecord struct {
 	StartUnixNanos int64 `protobuf:"varint,10,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	EndUnixNanos   int64 `protobuf:"varint,11,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// 1 to 32, each name once.
-	Measures      []*UsageMeasure `protobuf:"bytes,12,rep,name=measures,proto3" json:"measures,omitempty"`
+	Measures []*UsageMeasure `protobuf:"bytes,12,rep,name=measures,proto3" json:"measures,omitempty"`
+	// For a source slurm/CLUSTER: sacct's JobID of an array task (12_3) or of a component of a
+	// heterogeneous job (12+1). A duplicate adds it to a stored record that has none. Requires format 5.
+	SlurmTask     string `protobuf:"bytes,13,opt,name=slurm_task,json=slurmTask,proto3" json:"slurm_task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -159,6 +162,13 @@ func (x *UsageRecord) GetMeasures() []*UsageMeasure {
 		return x.Measures
 	}
 	return nil
+}
+
+func (x *UsageRecord) GetSlurmTask() string {
+	if x != nil {
+		return x.SlurmTask
+	}
+	return ""
 }
 
 type UsageMeasure struct {
@@ -2774,7 +2784,7 @@ var File_acquired_v1_usage_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_allowance.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\x1a\x1eacquired/v1/usage_member.proto\x1a\x1eacquired/v1/usage_import.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a\x1dacquired/v1/usage_queue.proto\x1a\x1cacquired/v1/usage_sale.proto\x1a!acquired/v1/usage_scheduler.proto\x1a!acquired/v1/usage_statement.proto\"\xec\x02\n" +
+	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_allowance.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\x1a\x1eacquired/v1/usage_member.proto\x1a\x1eacquired/v1/usage_import.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a\x1dacquired/v1/usage_queue.proto\x1a\x1cacquired/v1/usage_sale.proto\x1a!acquired/v1/usage_scheduler.proto\x1a!acquired/v1/usage_statement.proto\"\x91\x03\n" +
 	"\vUsageRecord\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -2788,7 +2798,9 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x10start_unix_nanos\x18\n" +
 	" \x01(\x03R\x0estartUnixNanos\x12$\n" +
 	"\x0eend_unix_nanos\x18\v \x01(\x03R\fendUnixNanos\x125\n" +
-	"\bmeasures\x18\f \x03(\v2\x19.acquired.v1.UsageMeasureR\bmeasures\">\n" +
+	"\bmeasures\x18\f \x03(\v2\x19.acquired.v1.UsageMeasureR\bmeasures\x12#\n" +
+	"\n" +
+	"slurm_task\x18\r \x01(\tB\x04\x80\xa6&\x01R\tslurmTask\">\n" +
 	"\fUsageMeasure\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bquantity\x18\x02 \x01(\tR\bquantity\"\x9e\x01\n" +

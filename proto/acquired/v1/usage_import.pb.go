@@ -155,8 +155,10 @@ type UsageImportsResponse struct {
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The cluster's format is 4 or later, so calls may have an ImportLabel.
 	LabelsAccepted bool `protobuf:"varint,3,opt,name=labels_accepted,json=labelsAccepted,proto3" json:"labels_accepted,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Records may have a slurm_task: the cluster is at format 5 or later.
+	SlurmTasksAccepted bool `protobuf:"varint,4,opt,name=slurm_tasks_accepted,json=slurmTasksAccepted,proto3" json:"slurm_tasks_accepted,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *UsageImportsResponse) Reset() {
@@ -206,6 +208,13 @@ func (x *UsageImportsResponse) GetCursor() string {
 func (x *UsageImportsResponse) GetLabelsAccepted() bool {
 	if x != nil {
 		return x.LabelsAccepted
+	}
+	return false
+}
+
+func (x *UsageImportsResponse) GetSlurmTasksAccepted() bool {
+	if x != nil {
+		return x.SlurmTasksAccepted
 	}
 	return false
 }
@@ -485,11 +494,12 @@ const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\x13UsageImportsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"\x8b\x01\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"\xc3\x01\n" +
 	"\x14UsageImportsResponse\x122\n" +
 	"\aimports\x18\x01 \x03(\v2\x18.acquired.v1.UsageImportR\aimports\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12'\n" +
-	"\x0flabels_accepted\x18\x03 \x01(\bR\x0elabelsAccepted\"\xa3\x01\n" +
+	"\x0flabels_accepted\x18\x03 \x01(\bR\x0elabelsAccepted\x126\n" +
+	"\x14slurm_tasks_accepted\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\x12slurmTasksAccepted\"\xa3\x01\n" +
 	"\vUsageImport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12\x0e\n" +

@@ -341,12 +341,20 @@ type SlurmJobsRequest struct {
 	All bool `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`
 	// "waiting", "running", "finished" or "refunded".
 	State string `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`
-	// A Slurm id. That of an array also matches its tasks while they wait or run.
+	// A job or a whole array (12), a task (12_3), a component of a heterogeneous job (12+1), the
+	// JobIDRaw of either, or one run (JOBID-SUBMITTIME).
 	Job string `protobuf:"bytes,6,opt,name=job,proto3" json:"job,omitempty"`
 	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The cursor of the previous page.
-	Cursor        string `protobuf:"bytes,8,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor    string `protobuf:"bytes,8,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Partition string `protobuf:"bytes,9,opt,name=partition,proto3" json:"partition,omitempty"`
+	// Only runs that overlap this period: they ended at or after from, and started before until.
+	// 0 is no bound.
+	FromUnixNanos  int64 `protobuf:"varint,10,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	UntilUnixNanos int64 `protobuf:"varint,11,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
+	// Slurm's ClusterName. Only jobs that have ended have one.
+	Cluster       string `protobuf:"bytes,12,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -433,6 +441,34 @@ func (x *SlurmJobsRequest) GetLimit() uint32 {
 func (x *SlurmJobsRequest) GetCursor() string {
 	if x != nil {
 		return x.Cursor
+	}
+	return ""
+}
+
+func (x *SlurmJobsRequest) GetPartition() string {
+	if x != nil {
+		return x.Partition
+	}
+	return ""
+}
+
+func (x *SlurmJobsRequest) GetFromUnixNanos() int64 {
+	if x != nil {
+		return x.FromUnixNanos
+	}
+	return 0
+}
+
+func (x *SlurmJobsRequest) GetUntilUnixNanos() int64 {
+	if x != nil {
+		return x.UntilUnixNanos
+	}
+	return 0
+}
+
+func (x *SlurmJobsRequest) GetCluster() string {
+	if x != nil {
+		return x.Cluster
 	}
 	return ""
 }
@@ -585,9 +621,9 @@ func (x *SlurmQueue) GetOmitted() uint64 {
 // SlurmJob is one run of a job, or the waiting tasks of an array.
 type SlurmJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As squeue shows it while the job is in the queue, and afterwards as sacct shows JobIDRaw.
+	// As squeue and sacct show it, such as 12 or 12_3. A task whose record has no slurm_task has its JobIDRaw.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The id of the run's usage record: JOBID-SUBMITTIME.
+	// The id of the run's usage record: JOBID-SUBMITTIME, with sacct's JobIDRaw.
 	Run      string `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
 	Resource string `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"`
 	// Slurm's ClusterName, for a job that has ended.
@@ -807,19 +843,32 @@ func (x *SlurmJob) GetAsset() string {
 	return ""
 }
 
+// RefundSlurmJobsRequest selects the runs that match all of its filters. It requires jobs, or both
+// ends of a period.
 type RefundSlurmJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty is the only resource that has Slurm jobs.
 	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// Slurm's ClusterName. Required if several clusters of the resource have a job with the id.
 	Cluster string `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// 1 to 1000. A JobIDRaw names all runs of a job that have been charged, and JOBID-SUBMITTIME one run.
+	// At most 1000 ids, like job in SlurmJobsRequest.
 	Jobs []string `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// For the job list and the audit log, 1 to 255 bytes.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
 	// revenue account.
-	RefundTo      string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
+	RefundTo string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
+	// Filters, as in SlurmJobsRequest. These and the following fields require format 5.
+	Project        string `protobuf:"bytes,6,opt,name=project,proto3" json:"project,omitempty"`
+	User           string `protobuf:"bytes,7,opt,name=user,proto3" json:"user,omitempty"`
+	Partition      string `protobuf:"bytes,8,opt,name=partition,proto3" json:"partition,omitempty"`
+	FromUnixNanos  int64  `protobuf:"varint,9,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	UntilUnixNanos int64  `protobuf:"varint,10,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
+	// Works in steps of at most this many runs, up to 500. With 0, the call changes all runs or none,
+	// and refuses too many as `exhausted`, with the detail `limit` set to `step`.
+	StepSize uint32 `protobuf:"varint,11,opt,name=step_size,json=stepSize,proto3" json:"step_size,omitempty"`
+	// From the response of the previous step. Starting again without it is safe.
+	NextStep      string `protobuf:"bytes,12,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -889,6 +938,55 @@ func (x *RefundSlurmJobsRequest) GetRefundTo() string {
 	return ""
 }
 
+func (x *RefundSlurmJobsRequest) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *RefundSlurmJobsRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *RefundSlurmJobsRequest) GetPartition() string {
+	if x != nil {
+		return x.Partition
+	}
+	return ""
+}
+
+func (x *RefundSlurmJobsRequest) GetFromUnixNanos() int64 {
+	if x != nil {
+		return x.FromUnixNanos
+	}
+	return 0
+}
+
+func (x *RefundSlurmJobsRequest) GetUntilUnixNanos() int64 {
+	if x != nil {
+		return x.UntilUnixNanos
+	}
+	return 0
+}
+
+func (x *RefundSlurmJobsRequest) GetStepSize() uint32 {
+	if x != nil {
+		return x.StepSize
+	}
+	return 0
+}
+
+func (x *RefundSlurmJobsRequest) GetNextStep() string {
+	if x != nil {
+		return x.NextStep
+	}
+	return ""
+}
+
 type MoveSlurmJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RefundSlurmJobsRequest.
@@ -901,9 +999,17 @@ type MoveSlurmJobsRequest struct {
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
 	// revenue account.
-	RefundTo      string `protobuf:"bytes,6,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RefundTo string `protobuf:"bytes,6,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
+	// As in RefundSlurmJobsRequest.
+	Project        string `protobuf:"bytes,7,opt,name=project,proto3" json:"project,omitempty"`
+	User           string `protobuf:"bytes,8,opt,name=user,proto3" json:"user,omitempty"`
+	Partition      string `protobuf:"bytes,9,opt,name=partition,proto3" json:"partition,omitempty"`
+	FromUnixNanos  int64  `protobuf:"varint,10,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
+	UntilUnixNanos int64  `protobuf:"varint,11,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
+	StepSize       uint32 `protobuf:"varint,12,opt,name=step_size,json=stepSize,proto3" json:"step_size,omitempty"`
+	NextStep       string `protobuf:"bytes,13,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MoveSlurmJobsRequest) Reset() {
@@ -978,6 +1084,55 @@ func (x *MoveSlurmJobsRequest) GetRefundTo() string {
 	return ""
 }
 
+func (x *MoveSlurmJobsRequest) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *MoveSlurmJobsRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *MoveSlurmJobsRequest) GetPartition() string {
+	if x != nil {
+		return x.Partition
+	}
+	return ""
+}
+
+func (x *MoveSlurmJobsRequest) GetFromUnixNanos() int64 {
+	if x != nil {
+		return x.FromUnixNanos
+	}
+	return 0
+}
+
+func (x *MoveSlurmJobsRequest) GetUntilUnixNanos() int64 {
+	if x != nil {
+		return x.UntilUnixNanos
+	}
+	return 0
+}
+
+func (x *MoveSlurmJobsRequest) GetStepSize() uint32 {
+	if x != nil {
+		return x.StepSize
+	}
+	return 0
+}
+
+func (x *MoveSlurmJobsRequest) GetNextStep() string {
+	if x != nil {
+		return x.NextStep
+	}
+	return ""
+}
+
 type CorrectSlurmJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -987,7 +1142,9 @@ type CorrectSlurmJobsResponse struct {
 	Unchanged []string      `protobuf:"bytes,3,rep,name=unchanged,proto3" json:"unchanged,omitempty"`
 	Changes   []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
+	// Where the next step begins; empty after the last. A step may have no runs.
+	NextStep      string `protobuf:"bytes,6,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1057,6 +1214,13 @@ func (x *CorrectSlurmJobsResponse) GetPostings() []*Recharge {
 	return nil
 }
 
+func (x *CorrectSlurmJobsResponse) GetNextStep() string {
+	if x != nil {
+		return x.NextStep
+	}
+	return ""
+}
+
 var File_acquired_v1_usage_queue_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_queue_proto_rawDesc = "" +
@@ -1089,7 +1253,7 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x12time_limit_seconds\x18\r \x01(\x04R\x10timeLimitSeconds\x12*\n" +
 	"\x11submit_unix_nanos\x18\x0e \x01(\x03R\x0fsubmitUnixNanos\x12(\n" +
 	"\x10start_unix_nanos\x18\x0f \x01(\x03R\x0estartUnixNanos\x12\x1a\n" +
-	"\bquantity\x18\x10 \x01(\x04R\bquantity\"\xc4\x01\n" +
+	"\bquantity\x18\x10 \x01(\x04R\bquantity\"\xce\x02\n" +
 	"\x10SlurmJobsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -1098,7 +1262,12 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x05state\x18\x05 \x01(\tR\x05state\x12\x10\n" +
 	"\x03job\x18\x06 \x01(\tR\x03job\x12\x14\n" +
 	"\x05limit\x18\a \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\b \x01(\tR\x06cursor\"\x9b\x01\n" +
+	"\x06cursor\x18\b \x01(\tR\x06cursor\x12\x1c\n" +
+	"\tpartition\x18\t \x01(\tR\tpartition\x12&\n" +
+	"\x0ffrom_unix_nanos\x18\n" +
+	" \x01(\x03R\rfromUnixNanos\x12(\n" +
+	"\x10until_unix_nanos\x18\v \x01(\x03R\x0euntilUnixNanos\x12\x18\n" +
+	"\acluster\x18\f \x01(\tR\acluster\"\x9b\x01\n" +
 	"\x11SlurmJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.acquired.v1.SlurmJobR\x04jobs\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n" +
@@ -1135,26 +1304,43 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x10start_unix_nanos\x18\x13 \x01(\x03R\x0estartUnixNanos\x12$\n" +
 	"\x0eend_unix_nanos\x18\x14 \x01(\x03R\fendUnixNanos\x12\x12\n" +
 	"\x04cost\x18\x15 \x01(\tR\x04cost\x12\x14\n" +
-	"\x05asset\x18\x16 \x01(\tR\x05asset\"\x97\x01\n" +
+	"\x05asset\x18\x16 \x01(\tR\x05asset\"\xef\x02\n" +
 	"\x16RefundSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
 	"\x04jobs\x18\x03 \x03(\tR\x04jobs\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
-	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xa5\x01\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\x12\x18\n" +
+	"\aproject\x18\x06 \x01(\tR\aproject\x12\x12\n" +
+	"\x04user\x18\a \x01(\tR\x04user\x12\x1c\n" +
+	"\tpartition\x18\b \x01(\tR\tpartition\x12&\n" +
+	"\x0ffrom_unix_nanos\x18\t \x01(\x03R\rfromUnixNanos\x12(\n" +
+	"\x10until_unix_nanos\x18\n" +
+	" \x01(\x03R\x0euntilUnixNanos\x12\x1b\n" +
+	"\tstep_size\x18\v \x01(\rR\bstepSize\x12\x1b\n" +
+	"\tnext_step\x18\f \x01(\tR\bnextStep\"\xfd\x02\n" +
 	"\x14MoveSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
 	"\x04jobs\x18\x03 \x03(\tR\x04jobs\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1b\n" +
-	"\trefund_to\x18\x06 \x01(\tR\brefundTo\"\xce\x01\n" +
+	"\trefund_to\x18\x06 \x01(\tR\brefundTo\x12\x18\n" +
+	"\aproject\x18\a \x01(\tR\aproject\x12\x12\n" +
+	"\x04user\x18\b \x01(\tR\x04user\x12\x1c\n" +
+	"\tpartition\x18\t \x01(\tR\tpartition\x12&\n" +
+	"\x0ffrom_unix_nanos\x18\n" +
+	" \x01(\x03R\rfromUnixNanos\x12(\n" +
+	"\x10until_unix_nanos\x18\v \x01(\x03R\x0euntilUnixNanos\x12\x1b\n" +
+	"\tstep_size\x18\f \x01(\rR\bstepSize\x12\x1b\n" +
+	"\tnext_step\x18\r \x01(\tR\bnextStep\"\xf1\x01\n" +
 	"\x18CorrectSlurmJobsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04runs\x18\x02 \x03(\tR\x04runs\x12\x1c\n" +
 	"\tunchanged\x18\x03 \x03(\tR\tunchanged\x121\n" +
 	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x127\n" +
-	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostingsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x12!\n" +
+	"\tnext_step\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bnextStepB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_queue_proto_rawDescOnce sync.Once

@@ -63,7 +63,8 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	}
 	f = f.Int(&r.Counted, &r.Month).Uint32(&r.Version)
 	f = kv.List(f, &r.Quantities, 2*schema.MaxMetrics, schema.BigField).Text(&r.Region).Bool(&r.Paid)
-	unlinked := r.Item == 0 && r.Person == 0 && !r.Prepaid
+	plainRun := r.Slurm.Task == "" && r.Slurm.Length == 0
+	unlinked := r.Item == 0 && r.Person == 0 && !r.Prepaid && plainRun
 	unmarked := r.Origin == ImportOrigin{} && r.Slurm == SlurmMark{} && unlinked
 	if f.End(!r.Backdated && r.Fingerprint == [16]byte{} && r.Void.When == 0 && r.Part == 0 && unmarked) {
 		return f
@@ -85,10 +86,14 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.Uint32(&r.Item).Uint(&r.Person)
-	if f.End(!r.Prepaid) {
+	if f.End(!r.Prepaid && plainRun) {
 		return f
 	}
-	return f.Bool(&r.Prepaid)
+	f = f.Bool(&r.Prepaid)
+	if f.End(plainRun) {
+		return f
+	}
+	return f.Text(&r.Slurm.Task).Uint32(&r.Slurm.Length)
 }
 
 // RecordKey orders records by when the usage ended, and then as they came.
@@ -149,6 +154,10 @@ type SlurmMark struct {
 	User    string
 	// Moved says that an administrator chose the record's project.
 	Moved bool
+	// Task is the id of an array task or of a component of a heterogeneous job, such as 12_3, and Length
+	// is the run's length class. Both are empty before format 5, and are stored at the record's end.
+	Task   string
+	Length uint32
 }
 
 func (m *SlurmMark) fields(f kv.Fields) kv.Fields {

@@ -105,7 +105,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		Key: bill.RecordKey{End: s.End, ID: batch.tx.NewID()}, Seen: key,
 		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: n.Born, Series: of.ID,
 		Start: s.Start, Counted: batch.tx.Time, Version: version.ID.Version, Quantities: quantities, Region: s.Region, Paid: options.paid,
-		Origin: options.origin, Prepaid: options.prepaid,
+		Origin: options.origin, Prepaid: options.prepaid, Slurm: bill.SlurmMark{Task: s.SlurmTask},
 	}
 	switch {
 	case options.imported:

@@ -22,10 +22,14 @@ type FailedRecord struct {
 // Fields is its [kv.Layout].
 func (r *FailedRecord) Fields(f kv.Fields) kv.Fields {
 	f = f.With(r.ID.Fields, r.Seen.Fields).Int(&r.When).Text(&r.Reason).With(r.Submitted.fields)
-	if f.End(r.ImportID == command.ID{}) {
+	if f.End(r.ImportID == command.ID{} && r.Submitted.SlurmTask == "") {
 		return f
 	}
-	return f.With(r.ImportID.Fields)
+	f = f.With(r.ImportID.Fields)
+	if f.End(r.Submitted.SlurmTask == "") {
+		return f
+	}
+	return f.Text(&r.Submitted.SlurmTask)
 }
 
 var (

@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"cmp"
 	"strconv"
 
 	"acquired/fsm/calendar"
@@ -77,6 +78,7 @@ func (batch *Batch) chargeHistory(s *SubmittedRecord, was bill.Record, importID 
 	if err := batch.uncount([]bill.Record{was}); err != nil {
 		return nil, err
 	}
+	s.SlurmTask = cmp.Or(was.Slurm.Task, s.SlurmTask)
 	var origin bill.ImportOrigin
 	if importID != (command.ID{}) {
 		origin = bill.ImportOrigin{ID: importID, WasHistory: true, History: was.Origin.ID}

@@ -197,6 +197,7 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 		before.Index = v.Index + 1
 	}
 	res, told := &pb.UsageImportsResponse{LabelsAccepted: system.CurrentFormat(v) >= 4}, acl.NamesFor(v, &v.Caller, v.Time)
+	res.SlurmTasksAccepted = system.CurrentFormat(v) >= SlurmSelectorFormat
 	for x := range importsByResource.Scan(v, schema.NodeID(resource.Born), before, true) {
 		if len(res.Imports) == most {
 			res.Cursor = schema.EncodeCursor(before.Fields)

@@ -1,8 +1,11 @@
 package meter
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -12,6 +15,9 @@ import (
 
 // The record of a Slurm job has the source slurm/CLUSTER and the id JOBID-SUBMITTIME. From format 4,
 // such records are indexed by user and by job id. Older ones are found by reading their resource's records.
+
+// SlurmSelectorFormat indexes runs by task, array and length, and lets corrections select them by filters.
+const SlurmSelectorFormat = 5
 
 // SlurmSourcePrefix precedes the cluster's name in the source of a Slurm job's record.
 const SlurmSourcePrefix = "slurm/"
@@ -42,10 +48,34 @@ func UserTerm(resource uint64, user string) SlurmTerm {
 	return SlurmTerm{resource, true, strings.ToLower(user)}
 }
 
+// JobTerm finds the runs of a job, a task or an array.
+func JobTerm(resource uint64, job string) SlurmTerm { return SlurmTerm{resource, false, job} }
+
+// Records are ordered by their end, so a run that overlaps a period can be anywhere after it. Long runs
+// are therefore indexed by a length class, which bounds how far after the period each class is searched.
+
+// LongestRuns has the greatest length of a run in each class. Class 0 is not indexed.
+var LongestRuns = [...]int64{calendar.Day / 4, calendar.Day, 4 * calendar.Day, 16 * calendar.Day, 64 * calendar.Day, schema.MaxTime}
+
+// LengthTerm finds the runs of a length class. No job id contains a hyphen.
+func LengthTerm(resource uint64, class int) SlurmTerm {
+	return JobTerm(resource, "-"+strconv.Itoa(class))
+}
+
 func slurmTerms(r bill.Record, add func(SlurmTerm)) {
-	if r.Slurm.Indexed {
-		add(UserTerm(r.Seen.Resource, r.Slurm.User))
-		add(SlurmTerm{r.Seen.Resource, false, SlurmJobOf(r.ID)})
+	if !r.Slurm.Indexed {
+		return
+	}
+	resource, job := r.Seen.Resource, SlurmJobOf(r.ID)
+	add(UserTerm(resource, r.Slurm.User))
+	add(JobTerm(resource, job))
+	for _, other := range [...]string{r.Slurm.Task, SlurmArrayOf(r.Slurm.Task)} {
+		if other != "" && other != job {
+			add(JobTerm(resource, other))
+		}
+	}
+	if r.Slurm.Length > 0 {
+		add(LengthTerm(resource, int(r.Slurm.Length)))
 	}
 }
 
@@ -54,10 +84,16 @@ type SlurmResource struct {
 	resource tree.Ref
 	// IndexedFrom is a time from which on the records of all Slurm jobs are indexed, by their end.
 	IndexedFrom int64
+	// LengthsFrom is the same for their length classes, or 0 if no record has one yet.
+	LengthsFrom int64
 }
 
 func (s *SlurmResource) fields(f kv.Fields) kv.Fields {
-	return f.With(s.resource.Fields).Int(&s.IndexedFrom)
+	f = f.With(s.resource.Fields).Int(&s.IndexedFrom)
+	if f.End(s.LengthsFrom == 0) {
+		return f
+	}
+	return f.Int(&s.LengthsFrom)
 }
 
 var (
@@ -88,22 +124,38 @@ func (batch *Batch) markSlurmRun(s *bill.Series, r *bill.Record) {
 		return
 	}
 	r.Slurm.Indexed, r.Slurm.User = true, s.Consumer
+	if batch.tx.Format >= SlurmSelectorFormat {
+		class, _ := slices.BinarySearch(LongestRuns[:], r.Key.End-r.Start)
+		r.Slurm.Length = uint32(class)
+	}
 	if batch.slurmResource == s.Resource {
 		return
 	}
 	batch.slurmResource = s.Resource
 	if SlurmResources.Ref(batch.tx, schema.NodeID(s.Resource)) == nil {
-		addSlurmResource(batch.tx, tree.Ref{Path: s.ResourcePath, Born: s.Resource})
+		resource := tree.Ref{Path: s.ResourcePath, Born: s.Resource}
+		SlurmResources.Insert(batch.tx.Tx, SlurmResource{resource: resource, IndexedFrom: afterAllRecords(batch.tx, s.Resource)})
+	}
+	if batch.tx.Format >= SlurmSelectorFormat {
+		startIndexingLengths(batch.tx, s.Resource)
 	}
 }
 
-func addSlurmResource(tx *command.Tx, resource tree.Ref) {
-	added := SlurmResource{resource: resource}
+func startIndexingLengths(tx *command.Tx, resource uint64) {
+	row, _ := SlurmResources.Get(tx, schema.NodeID(resource))
+	if row.LengthsFrom == 0 {
+		row.LengthsFrom = max(afterAllRecords(tx, resource), 1)
+		SlurmResources.Put(tx.Tx, row)
+	}
+}
+
+// afterAllRecords returns the first time after the ends of a resource's records, or 0 if it has none.
+func afterAllRecords(r kv.Reader, resource uint64) (after int64) {
 	for _, indexes := range []RecordIndexes{CountedIndexes, VoidedIndexes} {
-		for newest := range indexes.ByResource.Scan(tx, schema.NodeID(resource.Born), nil, true) {
-			added.IndexedFrom = max(added.IndexedFrom, newest.Key.End+1)
+		for newest := range indexes.ByResource.Scan(r, schema.NodeID(resource), nil, true) {
+			after = max(after, newest.Key.End+1)
 			break
 		}
 	}
-	SlurmResources.Insert(tx.Tx, added)
+	return after
 }

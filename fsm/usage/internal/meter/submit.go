@@ -97,6 +97,9 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 	if n == nil { // the caller is an operator
 		return nil, command.NotFound(s.Resource)
 	}
+	if s.SlurmTask != "" {
+		s = batch.matchSlurmTask(s, n.Born)
+	}
 	key := SeenKeyOf(n.Born, s.Source, s.ID)
 	if was, ok := bill.RecordsSeen.Find(batch.tx, key); ok {
 		batch.original = was.Key

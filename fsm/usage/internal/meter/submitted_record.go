@@ -25,6 +25,8 @@ type SubmittedRecord struct {
 	Plan, Instance, Space, Consumer, Region string
 	Start, End                              int64
 	Measures                                []SubmittedMeasure
+	// SlurmTask is not part of the content, so a record is the same with and without it.
+	SlurmTask string
 }
 
 func (s *SubmittedRecord) fields(f kv.Fields) kv.Fields {
@@ -64,7 +66,7 @@ func (s *SubmittedRecord) contentHash() uint64 {
 func (s *SubmittedRecord) Describe() *pb.UsageRecord {
 	r := &pb.UsageRecord{
 		Source: s.Source, Id: s.ID, Project: string(s.Project), Resource: string(s.Resource), Plan: s.Plan, Instance: s.Instance,
-		Space: s.Space, Consumer: s.Consumer, Region: s.Region, StartUnixNanos: s.Start, EndUnixNanos: s.End,
+		Space: s.Space, Consumer: s.Consumer, Region: s.Region, StartUnixNanos: s.Start, EndUnixNanos: s.End, SlurmTask: s.SlurmTask,
 	}
 	for _, m := range s.Measures {
 		r.Measures = append(r.Measures, &pb.UsageMeasure{Name: m.Name, Quantity: m.Quantity})
@@ -111,6 +113,11 @@ func ParseRecord(tx *command.Tx, req *pb.UsageRecord, caller path.Path) (s Submi
 	}
 	if err := schema.CheckName("plan", s.Plan); err != nil {
 		return s, err
+	}
+	if tx.Format >= SlurmSelectorFormat {
+		if err := s.setSlurmTask(req.SlurmTask); err != nil {
+			return s, err
+		}
 	}
 	if tx.Format >= anyPrecisionFormat && s.Start >= 0 {
 		s.Start -= s.Start % schema.Millisecond

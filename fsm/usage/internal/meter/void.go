@@ -120,7 +120,7 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason, refundTo string) (*
 		case tx.Time >= bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End):
 			return nil, fault.Conflict.New("record %s is too old to be voided: the records of %s are no longer kept",
 				fault.Quote(r.ID), schema.MonthName(r.Key.End))
-		case tx.Format >= 4 && wasVoidedFor(tx, r.Seen, reason):
+		case tx.Format >= 4 && WasVoidedFor(tx, r.Seen, reason):
 			return nil, fault.Conflict.New("record %s was already voided for this reason, and has been corrected since: to void the corrected record, give another reason",
 				fault.Quote(r.ID)).With("id", r.ID)
 		}
@@ -154,9 +154,9 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason, refundTo string) (*
 	return res, nil
 }
 
-// wasVoidedFor reports whether an earlier record with the same source and id was voided for the reason.
+// WasVoidedFor reports whether an earlier record with the same source and id was voided for the reason.
 // A corrected record may reuse the id, and a repeated request must not void it.
-func wasVoidedFor(r kv.Reader, key bill.SeenKey, reason string) bool {
+func WasVoidedFor(r kv.Reader, key bill.SeenKey, reason string) bool {
 	for earlier := range VoidedByContent.WithPrefix(r, key) {
 		if earlier.Void.Reason == reason {
 			return true

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -22,12 +21,12 @@ var (
 	// RefundSlurmJobs voids the records of Slurm jobs.
 	RefundSlurmJobs = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.refund_slurm_jobs", mayRefundSlurmJobs, refundSlurmJobs),
 		func(req *pb.RefundSlurmJobsRequest) *command.Note {
-			return schema.NoteAbout("refund "+describeSlurmJobs(req.Jobs)+": "+req.Reason, req.Resource)
+			return schema.NoteAbout("refund "+describeSlurmJobs(req)+": "+req.Reason, req.Resource)
 		}))
 	// MoveSlurmJobs charges Slurm jobs to another project.
 	MoveSlurmJobs = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.move_slurm_jobs", mayMoveSlurmJobs, moveSlurmJobs),
 		func(req *pb.MoveSlurmJobsRequest) *command.Note {
-			what := "move " + describeSlurmJobs(req.Jobs) + " to " + req.To
+			what := "move " + describeSlurmJobs(req) + " to " + req.To
 			if req.Reason != "" {
 				what += ": " + req.Reason
 			}
@@ -35,51 +34,74 @@ var (
 		}))
 )
 
-func describeSlurmJobs(jobs []string) string {
-	if len(jobs) == 1 {
-		return "Slurm job " + jobs[0]
-	}
-	return strconv.Itoa(len(jobs)) + " Slurm jobs"
+// correctionRequest is a request to refund or to move jobs.
+type correctionRequest interface {
+	filters
+	GetJobs() []string
+	GetStepSize() uint32
+	GetNextStep() string
 }
 
-// requeueGap is the longest time between the end of a run and the submission of the job's next run.
-// After a longer one, Slurm has given the id to another job.
-const requeueGap = calendar.Day
+// describeSlurmJobs words a selection for the audit log.
+func describeSlurmJobs(req correctionRequest) string {
+	jobs, filtered := req.GetJobs(), describeFilters(req)
+	switch {
+	case len(jobs) == 1:
+		return "Slurm job " + jobs[0] + filtered
+	case len(jobs) == 0 && filtered != "":
+		return "Slurm jobs" + filtered
+	}
+	return strconv.Itoa(len(jobs)) + " Slurm jobs" + filtered
+}
 
 func mayRefundSlurmJobs(r kv.Reader, req *pb.RefundSlurmJobsRequest) ([]command.Need, error) {
-	if err := cmp.Or(checkSlurmJobs(req.Cluster, req.Jobs), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
+	if err := cmp.Or(checkSlurmJobs(req), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
-	return adminOfSlurm(r, req.Resource)
+	return adminOfSlurm(r, req)
 }
 
 func mayMoveSlurmJobs(r kv.Reader, req *pb.MoveSlurmJobsRequest) ([]command.Need, error) {
 	to, err := schema.ParseProject(req.To)
-	if err = cmp.Or(err, checkSlurmJobs(req.Cluster, req.Jobs), schema.CheckLabel("reason", req.Reason, 0)); err != nil {
+	if err = cmp.Or(err, checkSlurmJobs(req), schema.CheckLabel("reason", req.Reason, 0)); err != nil {
 		return nil, err
 	}
-	needs, err := adminOfSlurm(r, req.Resource)
+	needs, err := adminOfSlurm(r, req)
 	return append(needs, command.Need{Operation: command.View, Path: to}), err
 }
 
-func checkSlurmJobs(cluster string, jobs []string) error {
-	if len(jobs) == 0 || len(jobs) > schema.MaxRecords {
+func checkSlurmJobs(req correctionRequest) error {
+	jobs := req.GetJobs()
+	switch {
+	case len(jobs) > schema.MaxRecords:
 		return fault.Invalid.New("%d jobs: a call names 1 to %d", len(jobs), schema.MaxRecords)
+	case len(jobs) == 0 && (req.GetFromUnixNanos() == 0 || req.GetUntilUnixNanos() == 0):
+		return fault.Invalid.New("name 1 to %d jobs, or a period with both from and until", schema.MaxRecords)
+	case req.GetStepSize() > maxStepRuns:
+		return fault.Invalid.New("a step of %d runs: at most %d are allowed", req.GetStepSize(), maxStepRuns)
+	case req.GetStepSize() == 0 && req.GetNextStep() != "":
+		return fault.Invalid.New("next_step requires a step_size")
 	}
 	for _, job := range jobs {
 		if err := schema.CheckLabel("job id", job, 1); err != nil {
 			return err
 		}
 	}
-	return schema.CheckLabel("cluster", cluster, 0)
+	_, badStep := schema.DecodeCursor(req.GetNextStep(), (*bill.RecordKey).Fields)
+	return cmp.Or(badStep, checkFilters(req))
 }
 
-func adminOfSlurm(r kv.Reader, resource string) ([]command.Need, error) {
-	resource, err := namedOrOnlySlurmResource(r, resource)
+func adminOfSlurm(r kv.Reader, req filters) ([]command.Need, error) {
+	resource, err := namedOrOnlySlurmResource(r, req.GetResource())
 	if err != nil {
 		return nil, err
 	}
-	return schema.NeedAdmin(resource)
+	needs, err := schema.NeedAdmin(resource)
+	in, _ := meter.ParseScope(req.GetProject(), "")
+	if in.Project != "" {
+		needs = append(needs, command.Need{Operation: command.View, Path: in.Project})
+	}
+	return needs, err
 }
 
 func namedOrOnlySlurmResource(r kv.Reader, resource string) (string, error) {
@@ -93,12 +115,16 @@ func namedOrOnlySlurmResource(r kv.Reader, resource string) (string, error) {
 }
 
 func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.CorrectSlurmJobsResponse, error) {
-	runs, err := findSlurmRuns(tx, req.Resource, req.Cluster, req.Jobs)
+	runs, next, err := findRuns(tx, req)
 	if err != nil {
 		return nil, err
 	}
-	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index}
-	charged := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 })
+	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index, NextStep: next}
+	charged := selectRuns(tx, res, runs, func(r *bill.Record) bool {
+		// A run that was corrected after its refund must not block a repeat for all the others.
+		isBulk := len(req.Jobs) == 0 || req.StepSize > 0
+		return r.Void.When == 0 && !(isBulk && meter.WasVoidedFor(tx, r.Seen, req.Reason))
+	})
 	if len(charged) > 0 {
 		voiding, err := meter.VoidRecords(tx, charged, req.Reason, req.RefundTo)
 		if err != nil {
@@ -116,18 +142,19 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	if to == nil {
 		return nil, command.NotFound(target)
 	}
-	runs, err := findSlurmRuns(tx, req.Resource, req.Cluster, req.Jobs)
+	runs, next, err := findRuns(tx, req)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(runs, func(r bill.Record) bool { return r.Void.When == 0 }) {
-		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", meter.SlurmJobOf(runs[0].ID))
+	hasAllRuns := len(req.Jobs) > 0 && req.StepSize == 0 && len(runs) > 0
+	if hasAllRuns && !slices.ContainsFunc(runs, func(r bill.Record) bool { return r.Void.When == 0 }) {
+		return nil, fault.Conflict.New("job %s was refunded, so there is no charge to move", shownID(&runs[0]))
 	}
 	cause, err := posting.NewCause(tx, cmp.Or(req.Reason, "the job was moved to another project"), req.RefundTo)
 	if err != nil {
 		return nil, err
 	}
-	res, batch := &pb.CorrectSlurmJobsResponse{Index: tx.Index}, meter.NewCorrection(tx, cause)
+	res, batch := &pb.CorrectSlurmJobsResponse{Index: tx.Index, NextStep: next}, meter.NewCorrection(tx, cause)
 	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.Born })
 	for i := range moving {
 		if err := batch.CheckMovable(&moving[i], to); err != nil {
@@ -158,6 +185,9 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 
 // selectRuns returns the runs that are to change, and names all in the response and the audit log.
 func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []bill.Record, changes func(*bill.Record) bool) (selected []bill.Record) {
+	if len(runs) == 0 {
+		return nil
+	}
 	for i := range runs {
 		if r := &runs[i]; changes(r) {
 			selected, res.Runs = append(selected, *r), append(res.Runs, r.ID)
@@ -169,114 +199,4 @@ func selectRuns(tx *command.Tx, res *pb.CorrectSlurmJobsResponse, runs []bill.Re
 	note.Details = strings.Join(res.Runs, ", ")
 	tx.Note(note)
 	return selected
-}
-
-// findSlurmRuns returns one record for each run of the jobs: the counted one, or else a voided one.
-func findSlurmRuns(tx *command.Tx, resourcePath, cluster string, jobs []string) (runs []bill.Record, err error) {
-	resourcePath, _ = namedOrOnlySlurmResource(tx, resourcePath)
-	resource, err := schema.FindResource(tx, resourcePath)
-	if err != nil {
-		return nil, err
-	}
-	search := &runSearch{tx: tx, resource: resource}
-	if cluster != "" {
-		search.source = meter.SlurmSourcePrefix + strings.ToLower(cluster)
-	}
-	search.readUnindexed()
-	met := make(map[bill.SeenKey]bool)
-	for _, job := range jobs {
-		found, err := search.runsOf(job)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range found {
-			if !met[r.Seen] {
-				met[r.Seen], runs = true, append(runs, r)
-			}
-		}
-	}
-	return runs, nil
-}
-
-// runSearch finds the runs of jobs on a resource.
-type runSearch struct {
-	tx       *command.Tx
-	resource *tree.Node
-	// source is empty if no cluster is named.
-	source string
-	// unindexed has the newest records from before format 4 by job id, and truncated says that there are more.
-	unindexed map[string][]bill.Record
-	truncated bool
-}
-
-func (s *runSearch) readUnindexed() {
-	s.unindexed = make(map[string][]bill.Record)
-	border := bill.RecordKey{End: slurmIndexedFrom(s.tx, s.resource.Born)}
-	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
-		looked := 0
-		for r := range indexes.ByResource.Scan(s.tx, schema.NodeID(s.resource.Born), border, true) {
-			looked++
-			if looked > schema.MaxReadPerPage/2 {
-				s.truncated = true
-				break
-			}
-			if job := meter.SlurmJobOf(r.ID); meter.IsSlurmSource(r.Source) && !r.Slurm.Indexed {
-				s.unindexed[job] = append(s.unindexed[job], r)
-			}
-		}
-	}
-}
-
-// runsOf returns the runs that a job id or the id of a run names. Counted records come first.
-func (s *runSearch) runsOf(name string) ([]bill.Record, error) {
-	job := meter.SlurmJobOf(name)
-	runs := slices.Clone(s.unindexed[job])
-	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
-		runs = slices.AppendSeq(runs, indexes.BySlurmTerm.Scan(s.tx, meter.SlurmTerm{Resource: s.resource.Born, IsUser: false, Name: job}, nil, false))
-	}
-	if key := meter.SeenKeyOf(s.resource.Born, s.source, name); s.truncated && name != job {
-		if r, ok := bill.RecordsSeen.Find(s.tx, key); ok {
-			runs = append(runs, r)
-		}
-		runs = slices.AppendSeq(runs, meter.VoidedByContent.WithPrefix(s.tx, key))
-	}
-	runs = slices.DeleteFunc(runs, func(r bill.Record) bool {
-		return r.Paid || s.source != "" && r.Source != s.source || name != job && r.ID != name
-	})
-	if len(runs) == 0 {
-		return nil, s.notFound(name)
-	}
-	slices.SortStableFunc(runs, func(a, b bill.Record) int { return a.Key.Compare(b.Key) })
-	if err := checkOneJob(name, runs); err != nil {
-		return nil, err
-	}
-	slices.SortStableFunc(runs, func(a, b bill.Record) int { return schema.CompareBool(a.Void.When != 0, b.Void.When != 0) })
-	return runs, nil
-}
-
-func (s *runSearch) notFound(name string) error {
-	advice := "it has not ended, was not charged, or its record is no longer kept"
-	switch {
-	case strings.ContainsAny(name, "_+"):
-		advice = "each task of an array has an id of its own, which sacct shows as JobIDRaw"
-	case s.truncated:
-		advice += ". For a job from before the upgrade to format 4, name its cluster and its run, which acquired slurm jobs lists"
-	}
-	return fault.NotFound.New("%s has no record of the Slurm job %s: %s", s.resource.Path, fault.Quote(name), advice).With("id", name)
-}
-
-// checkOneJob refuses runs, in the order of their ends, that belong to different jobs with the same id.
-func checkOneJob(name string, runs []bill.Record) error {
-	for i := 1; i < len(runs); i++ {
-		earlier, later := &runs[i-1], &runs[i]
-		if earlier.Source != later.Source {
-			return fault.Conflict.New("the clusters %s and %s both have a job %s: name the cluster",
-				strings.TrimPrefix(earlier.Source, meter.SlurmSourcePrefix), strings.TrimPrefix(later.Source, meter.SlurmSourcePrefix), name).With("id", name)
-		}
-		if earlier.ID != later.ID && cmp.Or(submitTime(later), later.Start) > earlier.Key.End+requeueGap {
-			return fault.Conflict.New("Slurm has used the id %s for several jobs: name a run instead, such as %s, which ended on %s, or %s, which ended on %s",
-				name, earlier.ID, calendar.Format(earlier.Key.End)[:10], later.ID, calendar.Format(later.Key.End)[:10]).With("id", name)
-		}
-	}
-	return nil
 }

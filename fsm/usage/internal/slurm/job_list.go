@@ -3,7 +3,6 @@ package slurm
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
@@ -26,9 +25,6 @@ const (
 	jobFinished = "finished"
 	jobRefunded = "refunded"
 )
-
-// maxMergedProjects is how many projects a list reads one by one. For more, it reads their resources.
-const maxMergedProjects = 200
 
 // SlurmJobs returns the query that lists Slurm jobs. queueOf returns the queue of the resource with a
 // birth number, or nil.
@@ -57,7 +53,7 @@ func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, err
 	_, badLimit := command.Lines(req.Limit)
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*jobCursor).fields)
 	in, badScope := meter.ParseScope(req.Project, req.Resource)
-	if err := cmp.Or(badLimit, badCursor, badScope, schema.CheckLabel("user", req.User, 0), schema.CheckLabel("job id", req.Job, 0)); err != nil {
+	if err := cmp.Or(badLimit, badCursor, badScope, checkFilters(req), schema.CheckLabel("job id", req.Job, 0)); err != nil {
 		return nil, err
 	}
 	if !slices.Contains([]string{"", jobWaiting, jobRunning, jobFinished, jobRefunded}, req.State) {
@@ -78,20 +74,17 @@ func maySeeSlurmJobs(_ kv.Reader, req *pb.SlurmJobsRequest) ([]command.Need, err
 
 // jobListing is one call of SlurmJobs.
 type jobListing struct {
-	v    *command.Reading
-	req  *pb.SlurmJobsRequest
-	res  *pb.SlurmJobsResponse
-	most int
-	in   meter.Scope
-	// resources are those that are listed.
-	resources []*tree.Node
+	v        *command.Reading
+	req      *pb.SlurmJobsRequest
+	res      *pb.SlurmJobsResponse
+	most     int
+	selector *selector
 
 	told  *acl.Names
 	reads *acl.History
 	// The maps save repeating work for each job.
 	readable map[tree.Ref]bool
 	prices   map[funds.AllowanceKey]queuePrice
-	series   map[bill.SeriesID]*bill.Series
 	plans    map[schema.ProjectPlanKey]plan.Versions
 	bills    map[schema.BillKey]settle.Reading
 }
@@ -99,36 +92,29 @@ type jobListing struct {
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
-		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice), series: make(map[bill.SeriesID]*bill.Series),
+		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice),
 		plans: make(map[schema.ProjectPlanKey]plan.Versions), bills: make(map[schema.BillKey]settle.Reading),
 	}
 	l.most, _ = command.Lines(req.Limit)
-	l.in, _ = meter.ParseScope(req.Project, req.Resource)
-	if err := l.in.CheckExists(v); err != nil {
-		return nil, err
+	var jobs []string
+	if req.Job != "" {
+		jobs = []string{req.Job}
 	}
-	if l.in.Resource != "" {
-		l.resources = []*tree.Node{tree.Find(v, l.in.Resource)}
-	} else {
-		l.resources = resourcesWithSlurm(v)
+	l.selector, err = newSelector(v, req, jobs)
+	if err != nil {
+		return nil, err
 	}
 	if !req.All && req.User == "" && req.Job == "" {
 		l.res.User, err = ownUnixName(v)
+		l.selector.user = l.res.User
 	}
 	return l, err
 }
 
-func (l *jobListing) wantsUser(user string) bool {
-	return l.res.User == "" || strings.EqualFold(l.res.User, user)
-}
-
 func (l *jobListing) wantsState(state string) bool { return l.req.State == "" || l.req.State == state }
 
-// shows reports whether the jobs of a project on a resource are asked for, and the caller may see them.
+// shows reports whether the caller may see the jobs of a project on a resource.
 func (l *jobListing) shows(project tree.Ref, resource *tree.Node) bool {
-	if l.in.Project != "" && (project.Path == "" || !l.in.Project.Covers(project.Path)) {
-		return false
-	}
 	return project.Born != 0 && l.mayRead(project) || l.mayRead(tree.Ref{Path: resource.Path, Born: resource.Born})
 }
 
@@ -157,7 +143,7 @@ func (l *jobListing) page(queueOf func(resource uint64) *Queue) *pb.SlurmJobsRes
 
 func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queuePlace) {
 	var jobs []queuedJob
-	for _, resource := range l.resources {
+	for _, resource := range l.selector.resources {
 		if funds.Connectors.Ref(l.v, schema.NodeID(resource.Born)) == nil {
 			continue
 		}
@@ -186,10 +172,10 @@ func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queue
 func (l *jobListing) addEnded(before bill.RecordKey) {
 	var streams []recordStream
 	if l.wantsState(jobFinished) {
-		streams = l.streams(meter.CountedIndexes)
+		streams = l.selector.streams(meter.CountedIndexes)
 	}
 	if l.wantsState(jobRefunded) {
-		streams = append(streams, l.streams(meter.VoidedIndexes)...)
+		streams = append(streams, l.selector.streams(meter.VoidedIndexes)...)
 	}
 	looked := 0
 	for r := range mergeStreams(streams, before) {
@@ -204,51 +190,13 @@ func (l *jobListing) addEnded(before bill.RecordKey) {
 	}
 }
 
-// streams chooses the index that has the fewest other records.
-func (l *jobListing) streams(indexes meter.RecordIndexes) (streams []recordStream) {
-	if l.req.Job == "" && l.res.User == "" && l.in.Project != "" {
-		streams = l.projectStreams(indexes)
-		if streams != nil {
-			return streams
-		}
-	}
-	for _, resource := range l.resources {
-		switch {
-		case l.req.Job != "":
-			streams = append(streams, termStream(l.v, indexes, meter.SlurmTerm{Resource: resource.Born, IsUser: false, Name: meter.SlurmJobOf(l.req.Job)}))
-		case l.res.User != "":
-			streams = append(streams, termStream(l.v, indexes, meter.UserTerm(resource.Born, l.res.User)))
-		default:
-			streams = append(streams, streamOf(l.v, indexes.ByResource, resource.Born))
-		}
-	}
-	return streams
-}
-
-// projectStreams returns nil if the project has too many subprojects.
-func (l *jobListing) projectStreams(indexes meter.RecordIndexes) []recordStream {
-	streams := []recordStream{streamOf(l.v, indexes.ByProject, tree.Find(l.v, l.in.Project).Born)}
-	for n := range tree.Descendants(l.v, l.in.Project, "") {
-		if len(streams) == maxMergedProjects {
-			return nil
-		}
-		streams = append(streams, streamOf(l.v, indexes.ByProject, n.Born))
-	}
-	return streams
-}
-
 // seriesIfWanted returns the series of a record that belongs in the list, or nil.
 func (l *jobListing) seriesIfWanted(r *bill.Record) *bill.Series {
-	at := slices.IndexFunc(l.resources, func(n *tree.Node) bool { return n.Born == r.Seen.Resource })
-	if job := l.req.Job; at < 0 || !meter.IsSlurmSource(r.Source) || job != "" && job != r.ID && job != meter.SlurmJobOf(r.ID) {
+	if !l.selector.matches(r) {
 		return nil
 	}
-	s := l.series[r.Series]
-	if s == nil {
-		s = bill.AllSeries.Ref(l.v, r.Series)
-		l.series[r.Series] = s
-	}
-	if !l.wantsUser(s.Consumer) || !l.shows(tree.Ref{Path: s.ProjectPath, Born: s.Project}, l.resources[at]) {
+	s := l.selector.seriesOf(r)
+	if !l.shows(tree.Ref{Path: s.ProjectPath, Born: s.Project}, l.selector.resourceOf(r)) {
 		return nil
 	}
 	return s

@@ -136,7 +136,7 @@ func (l *jobListing) queued(resource *tree.Node, queue *Queue, after queuePlace)
 	}
 	projects := make(map[string]tree.Ref)
 	for _, j := range queue.Jobs[first:] {
-		if !l.wantsQueued(j) {
+		if !l.wantsState(stateOfQueued(j)) || !l.selector.matchesQueued(j, l.v.Time) {
 			continue
 		}
 		project, known := projects[j.Project]
@@ -145,7 +145,7 @@ func (l *jobListing) queued(resource *tree.Node, queue *Queue, after queuePlace)
 			project = tree.RefAsOf(l.v, p, queue.Index)
 			projects[j.Project] = project
 		}
-		if !l.shows(project, resource) || l.hasEnded(resource, j) {
+		if !l.selector.matchesProject(project) || !l.shows(project, resource) || l.hasEnded(resource, j) {
 			continue
 		}
 		found = append(found, queuedJob{j, placeOf(resource.Born, j), resource, project})
@@ -161,17 +161,6 @@ func stateOfQueued(j *pb.QueuedJob) string {
 		return jobWaiting
 	}
 	return jobRunning
-}
-
-func (l *jobListing) wantsQueued(j *pb.QueuedJob) bool {
-	if !l.wantsUser(j.User) || !l.wantsState(stateOfQueued(j)) {
-		return false
-	}
-	job := l.req.Job
-	if job == "" || job == j.Id || job == j.Record || job == meter.SlurmJobOf(j.Record) {
-		return true
-	}
-	return strings.HasPrefix(j.Id, job+"_") || strings.HasPrefix(j.Id, job+"+")
 }
 
 // hasEnded reports whether a running job has been charged since the report.

@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -38,23 +39,102 @@ func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, bill.Record], born uin
 	}
 }
 
-// termStream has the records with a term, and then all of the resource that may predate the index.
-func termStream(r kv.Reader, x meter.RecordIndexes, term meter.SlurmTerm) recordStream {
-	border := bill.RecordKey{End: slurmIndexedFrom(r, term.Resource)}
+// maxMergedProjects is how many projects a selector reads one by one. For more, it reads their resources.
+const maxMergedProjects = 200
+
+// streams returns all records that can match, from the index that has the fewest others.
+func (s *selector) streams(indexes meter.RecordIndexes) (streams []recordStream) {
+	if len(s.jobs) > 0 {
+		for _, resource := range s.resources {
+			streams = append(streams, unindexedStream(s.r, indexes, resource.Born).ending(s.from, schema.MaxTime))
+			for _, job := range s.jobs {
+				streams = append(streams, s.jobStream(indexes, resource.Born, job))
+			}
+		}
+		return streams
+	}
+	// Beyond the border, only long runs can overlap the period, and all of them have a length class.
+	border := s.latestEnd(0)
+	for _, resource := range s.resources {
+		indexed, _ := meter.SlurmResources.Get(s.r, schema.NodeID(resource.Born))
+		border = max(border, cmp.Or(indexed.LengthsFrom, schema.MaxTime))
+	}
+	for _, stream := range s.ownerStreams(indexes) {
+		streams = append(streams, stream.ending(s.from, border))
+	}
+	for _, resource := range s.resources {
+		for class := 1; class < len(meter.LongestRuns); class++ {
+			long := termStream(s.r, indexes, meter.LengthTerm(resource.Born, class))
+			streams = append(streams, long.ending(border, s.latestEnd(class)))
+		}
+	}
+	return streams
+}
+
+// latestEnd returns a time before which all runs of a length class have ended that overlap the period.
+func (s *selector) latestEnd(class int) int64 {
+	return s.until + min(meter.LongestRuns[class], schema.MaxTime-s.until)
+}
+
+func (s *selector) jobStream(indexes meter.RecordIndexes, resource uint64, job string) recordStream {
+	return termStream(s.r, indexes, meter.JobTerm(resource, meter.SlurmJobOf(job))).ending(s.from, schema.MaxTime)
+}
+
+// ownerStreams returns the records of the user, or else of the project, or else of the resources.
+func (s *selector) ownerStreams(indexes meter.RecordIndexes) (streams []recordStream) {
+	if s.user == "" && s.project != "" {
+		streams = s.projectStreams(indexes)
+		if streams != nil {
+			return streams
+		}
+	}
+	for _, resource := range s.resources {
+		if s.user == "" {
+			streams = append(streams, streamOf(s.r, indexes.ByResource, resource.Born))
+		} else {
+			streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.Born, s.user)), unindexedStream(s.r, indexes, resource.Born))
+		}
+	}
+	return streams
+}
+
+// projectStreams returns nil if the project has too many subprojects.
+func (s *selector) projectStreams(indexes meter.RecordIndexes) (streams []recordStream) {
+	for n := range tree.Subtree(s.r, s.project, "") {
+		if len(streams) == maxMergedProjects {
+			return nil
+		}
+		streams = append(streams, streamOf(s.r, indexes.ByProject, n.Born))
+	}
+	return streams
+}
+
+func termStream(r kv.Reader, indexes meter.RecordIndexes, term meter.SlurmTerm) recordStream {
 	return func(before bill.RecordKey) iter.Seq[bill.Record] {
+		return indexes.BySlurmTerm.Scan(r, term, before, true)
+	}
+}
+
+// unindexedStream has the records of a resource that may predate the index of terms.
+func unindexedStream(r kv.Reader, indexes meter.RecordIndexes, resource uint64) recordStream {
+	return streamOf(r, indexes.ByResource, resource).ending(0, slurmIndexedFrom(r, resource))
+}
+
+// ending keeps the records that end at or after from, and before until.
+func (stream recordStream) ending(from, until int64) recordStream {
+	return func(before bill.RecordKey) iter.Seq[bill.Record] {
+		if before.End >= until {
+			before = bill.RecordKey{End: until}
+		}
 		return func(yield func(bill.Record) bool) {
-			for one := range x.BySlurmTerm.Scan(r, term, before, true) {
-				if one.Key.End < border.End {
-					break
-				}
-				if !yield(one) {
+			if from >= until {
+				return
+			}
+			for r := range stream(before) {
+				if r.Key.End < from || !yield(r) {
 					return
 				}
 			}
-			if border.Compare(before) < 0 {
-				before = border
-			}
-			x.ByResource.Scan(r, schema.NodeID(term.Resource), before, true)(yield)
 		}
 	}
 }
@@ -77,7 +157,7 @@ func (b *streamBuffer) fill(before bill.RecordKey) {
 	}
 }
 
-// mergeStreams returns the records of all streams before a key, the newest first.
+// mergeStreams returns the records of all streams before a key, each once and the newest first.
 func mergeStreams(streams []recordStream, before bill.RecordKey) iter.Seq[bill.Record] {
 	return func(yield func(bill.Record) bool) {
 		var buffers []*streamBuffer
@@ -93,9 +173,10 @@ func mergeStreams(streams []recordStream, before bill.RecordKey) iter.Seq[bill.R
 			}
 			newest := slices.MaxFunc(buffers, func(a, b *streamBuffer) int { return a.records[0].Key.Compare(b.records[0].Key) })
 			next := newest.records[0]
-			if !yield(next) {
+			if next.Key != before && !yield(next) {
 				return
 			}
+			before = next.Key
 			newest.records = newest.records[1:]
 			if len(newest.records) == 0 {
 				newest.fill(next.Key)

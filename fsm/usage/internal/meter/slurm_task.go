@@ -1,0 +1,99 @@
+package meter
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/proto/fault"
+)
+
+// A task of an array (12_3), like a component of a heterogeneous job (12+1), also has a raw id of its own.
+// The record's id has the raw one, unless it comes from an accounting file that lacks it.
+
+// SlurmArrayOf returns 12 for the task 12_3 or 12+1, and "" for any text that is not a task's id.
+func SlurmArrayOf(task string) string {
+	at := strings.IndexAny(task, "_+")
+	if at < 0 || !isSlurmNumber(task[:at]) || !isSlurmNumber(task[at+1:]) {
+		return ""
+	}
+	return task[:at]
+}
+
+func isSlurmNumber(text string) bool {
+	_, err := strconv.ParseUint(text, 10, 64)
+	return err == nil && len(text) <= 20
+}
+
+func (s *SubmittedRecord) setSlurmTask(task string) error {
+	switch {
+	case task == "":
+		job := SlurmJobOf(s.ID)
+		if IsSlurmSource(s.Source) && SlurmArrayOf(job) != "" {
+			s.SlurmTask = job
+		}
+	case !IsSlurmSource(s.Source):
+		return fault.Invalid.New("slurm_task requires a source that starts with %s", SlurmSourcePrefix)
+	case SlurmArrayOf(task) == "":
+		return fault.Invalid.New("slurm_task is %s: expected an id such as 12_3 or 12+1", fault.Quote(task))
+	default:
+		s.SlurmTask = task
+	}
+	return nil
+}
+
+// matchSlurmTask returns the record with the id under which its run is already stored, so that a task is
+// counted once whichever of its ids arrives first. Stored records of the run learn the task's id.
+func (batch *Batch) matchSlurmTask(s *SubmittedRecord, resource uint64) *SubmittedRecord {
+	if batch.nameStoredRun(SeenKeyOf(resource, s.Source, s.ID), s.SlurmTask) {
+		return s
+	}
+	other := *s
+	other.ID = batch.otherIDOfRun(s, resource)
+	if other.ID != "" && batch.nameStoredRun(SeenKeyOf(resource, s.Source, other.ID), s.SlurmTask) {
+		return &other
+	}
+	return s
+}
+
+// otherIDOfRun turns RAWID-SUBMITTIME into TASK-SUBMITTIME and back. It returns "" if the raw id is unknown.
+func (batch *Batch) otherIDOfRun(s *SubmittedRecord, resource uint64) string {
+	job, submitted, _ := strings.Cut(s.ID, "-")
+	if job != s.SlurmTask {
+		return s.SlurmTask + "-" + submitted
+	}
+	for _, indexes := range []RecordIndexes{CountedIndexes, VoidedIndexes} {
+		for r := range indexes.BySlurmTerm.Scan(batch.tx, JobTerm(resource, s.SlurmTask), nil, true) {
+			if r.Source == s.Source && r.ID == SlurmJobOf(r.ID)+"-"+submitted {
+				return r.ID
+			}
+		}
+	}
+	return ""
+}
+
+// nameStoredRun gives the task's id to the records of a run that have none. It reports whether the run
+// has any record, counted or voided.
+func (batch *Batch) nameStoredRun(key bill.SeenKey, task string) bool {
+	var stored []bill.Record
+	if batch.hasVoided(key.Resource) {
+		stored = slices.Collect(VoidedByContent.WithPrefix(batch.tx, key))
+	}
+	if counted, ok := bill.RecordsSeen.Find(batch.tx, key); ok {
+		stored = append(stored, counted)
+	}
+	for _, r := range stored {
+		if r.Slurm.Task != "" {
+			continue
+		}
+		r.Slurm.Task = task
+		batch.markSlurmRun(bill.AllSeries.Ref(batch.tx, r.Series), &r)
+		if r.Void.When == 0 {
+			bill.Records.Put(batch.tx.Tx, r)
+		} else {
+			voided.Put(batch.tx.Tx, r)
+		}
+	}
+	return len(stored) > 0
+}

@@ -1,0 +1,209 @@
+package slurm
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// filters are the fields by which requests to list, refund and move select jobs, besides their ids.
+type filters interface {
+	GetResource() string
+	GetCluster() string
+	GetProject() string
+	GetUser() string
+	GetPartition() string
+	GetFromUnixNanos() int64
+	GetUntilUnixNanos() int64
+}
+
+func checkFilters(req filters) error {
+	from, until := req.GetFromUnixNanos(), req.GetUntilUnixNanos()
+	switch {
+	case from < 0 || until < 0:
+		return fault.Invalid.New("from and until must be after 1970")
+	case until != 0 && until <= from:
+		return fault.Invalid.New("the period from %s until %s is empty: it must end after it starts", calendar.Format(from), calendar.Format(until))
+	}
+	_, badProject := meter.ParseScope(req.GetProject(), "")
+	return cmp.Or(badProject, schema.CheckLabel("cluster", req.GetCluster(), 0),
+		schema.CheckLabel("user", req.GetUser(), 0), schema.CheckLabel("partition", req.GetPartition(), 0))
+}
+
+// describeFilters returns the words that follow "jobs", with a leading space, or "".
+func describeFilters(req filters) (text string) {
+	if req.GetUser() != "" {
+		text += " of the user " + req.GetUser()
+	}
+	if req.GetProject() != "" {
+		text += " in " + req.GetProject()
+	}
+	if req.GetPartition() != "" {
+		text += " on the partition " + req.GetPartition()
+	}
+	if req.GetFromUnixNanos() != 0 {
+		text += " from " + calendar.Format(req.GetFromUnixNanos())
+	}
+	if req.GetUntilUnixNanos() != 0 {
+		text += " until " + calendar.Format(req.GetUntilUnixNanos())
+	}
+	return text
+}
+
+// selector decides which jobs a list, a refund or a move is about. An empty field matches every job.
+// Commands use it, so what it reads and matches can only change with a new format.
+type selector struct {
+	r                       kv.Reader
+	resources               []*tree.Node
+	project                 path.Path
+	source, user, partition string
+	// until is schema.MaxTime if the period has no end.
+	from, until int64
+	// jobs are sorted.
+	jobs []string
+
+	series map[bill.SeriesID]*bill.Series
+}
+
+// newSelector requires filters that have passed checkFilters.
+func newSelector(r kv.Reader, req filters, jobs []string) (*selector, error) {
+	in, _ := meter.ParseScope(req.GetProject(), req.GetResource())
+	if err := in.CheckExists(r); err != nil {
+		return nil, err
+	}
+	s := &selector{
+		r: r, project: in.Project, user: req.GetUser(), partition: req.GetPartition(),
+		from: req.GetFromUnixNanos(), until: cmp.Or(req.GetUntilUnixNanos(), schema.MaxTime),
+		jobs: slices.Compact(slices.Sorted(slices.Values(jobs))), series: make(map[bill.SeriesID]*bill.Series),
+	}
+	if req.GetCluster() != "" {
+		s.source = meter.SlurmSourcePrefix + strings.ToLower(req.GetCluster())
+	}
+	if in.Resource != "" {
+		s.resources = []*tree.Node{tree.Find(r, in.Resource)}
+	} else {
+		s.resources = resourcesWithSlurm(r)
+	}
+	return s, nil
+}
+
+// shownID returns the id by which its user knows the job of a record.
+func shownID(r *bill.Record) string { return cmp.Or(r.Slurm.Task, meter.SlurmJobOf(r.ID)) }
+
+// idsOf returns all ids that name a run. Some may be empty or equal.
+func idsOf(r *bill.Record) []string {
+	return []string{r.ID, meter.SlurmJobOf(r.ID), r.Slurm.Task, meter.SlurmArrayOf(r.Slurm.Task)}
+}
+
+func (s *selector) hasID(id string) bool {
+	_, found := slices.BinarySearch(s.jobs, id)
+	return found
+}
+
+// matches reports whether a counted or voided record is selected.
+func (s *selector) matches(r *bill.Record) bool {
+	switch {
+	case r.Key.End < s.from || r.Start >= s.until:
+		return false
+	case !meter.IsSlurmSource(r.Source) || s.source != "" && r.Source != s.source || s.resourceOf(r) == nil:
+		return false
+	case len(s.jobs) > 0 && !slices.ContainsFunc(idsOf(r), s.hasID):
+		return false
+	}
+	series := s.seriesOf(r)
+	project := tree.Ref{Path: series.ProjectPath, Born: series.Project}
+	return s.matchesUser(series.Consumer) && s.matchesPartition(series.Instance) && s.matchesProject(project)
+}
+
+// matchesQueued reports whether a job in the queue is selected, apart from its project.
+func (s *selector) matchesQueued(j *pb.QueuedJob, now int64) bool {
+	hasPeriod := s.from != 0 || s.until != schema.MaxTime
+	switch {
+	case s.source != "" || !s.matchesUser(j.User) || !s.matchesPartition(j.Partition):
+		return false
+	case hasPeriod && (j.StartUnixNanos == 0 || j.StartUnixNanos >= s.until || now < s.from):
+		return false
+	}
+	return len(s.jobs) == 0 || slices.ContainsFunc(s.jobs, func(id string) bool { return namesQueued(id, j) })
+}
+
+func (s *selector) matchesUser(user string) bool {
+	return s.user == "" || strings.EqualFold(s.user, user)
+}
+
+// matchesPartition accepts a list, because a job can wait in several partitions.
+func (s *selector) matchesPartition(partitions string) bool {
+	return s.partition == "" || slices.Contains(strings.Split(partitions, ","), s.partition)
+}
+
+// matchesProject does not take a removed project for the one that has its path now.
+func (s *selector) matchesProject(project tree.Ref) bool {
+	if s.project == "" {
+		return true
+	}
+	return project.Path != "" && s.project.Covers(project.Path) && schema.IsSameNode(s.r, project.Path, project.Born)
+}
+
+// resourceOf returns nil if the record's resource is not selected.
+func (s *selector) resourceOf(r *bill.Record) *tree.Node {
+	for _, resource := range s.resources {
+		if resource.Born == r.Seen.Resource {
+			return resource
+		}
+	}
+	return nil
+}
+
+func (s *selector) seriesOf(r *bill.Record) *bill.Series {
+	if s.series[r.Series] == nil {
+		s.series[r.Series] = bill.AllSeries.Ref(s.r, r.Series)
+	}
+	return s.series[r.Series]
+}
+
+// namesQueued reports whether an id names a job in the queue, its array, or one of its waiting tasks.
+func namesQueued(id string, j *pb.QueuedJob) bool {
+	if id == j.Id || id == j.Record || id == meter.SlurmJobOf(j.Record) {
+		return true
+	}
+	array, task, isTask := strings.Cut(id, "_")
+	if !isTask {
+		return strings.HasPrefix(j.Id, id+"_") || strings.HasPrefix(j.Id, id+"+")
+	}
+	waiting, isArray := strings.CutPrefix(j.Id, array+"_[")
+	return isArray && rangesContain(strings.TrimSuffix(waiting, "]"), task)
+}
+
+// rangesContain reports whether a task is in a list as squeue prints it, such as 1,4-20:2%5.
+func rangesContain(ranges, task string) bool {
+	wanted, err := strconv.ParseUint(task, 10, 64)
+	if err != nil {
+		return false
+	}
+	ranges, _, _ = strings.Cut(ranges, "%")
+	for part := range strings.SplitSeq(ranges, ",") {
+		bounds, strideText, _ := strings.Cut(part, ":")
+		firstText, lastText, _ := strings.Cut(bounds, "-")
+		first, badFirst := strconv.ParseUint(firstText, 10, 64)
+		last, badLast := strconv.ParseUint(cmp.Or(lastText, firstText), 10, 64)
+		stride, badStride := strconv.ParseUint(cmp.Or(strideText, "1"), 10, 64)
+		if cmp.Or(badFirst, badLast, badStride) != nil || stride == 0 { // a long list is abridged
+			continue
+		}
+		if first <= wanted && wanted <= last && (wanted-first)%stride == 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,102 @@
+package slurm
+
+import (
+	"cmp"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// Other writes wait for a correction, so one step has at most maxStepRuns runs on maxStepBills bills,
+// and reads at most schema.MaxReadPerPage records.
+const (
+	maxStepRuns  = 500
+	maxStepBills = 30
+)
+
+// findRuns returns one record for each run that a call is to correct, the oldest first: the counted
+// record, or else a voided one. next is where the following step begins, or empty.
+func findRuns(tx *command.Tx, req correctionRequest) (runs []bill.Record, next string, err error) {
+	if tx.Format < meter.SlurmSelectorFormat {
+		runs, err = findRunsFormat4(tx, req.GetResource(), req.GetCluster(), req.GetJobs())
+		return runs, "", err
+	}
+	s, err := newSelector(tx, req, req.GetJobs())
+	if err != nil {
+		return nil, "", err
+	}
+	if len(s.jobs) == 0 {
+		return readStep(s, req, append(s.streams(meter.CountedIndexes), s.streams(meter.VoidedIndexes)...))
+	}
+	named := findNamedJobs(s)
+	runs, next, err = readStep(s, req, named.streams())
+	if err != nil {
+		return nil, "", err
+	}
+	return runs, next, named.check(req, runs, next)
+}
+
+// readStep goes back in time. A moved run gets a later key, so no following step meets it again.
+func readStep(s *selector, req correctionRequest, streams []recordStream) (runs []bill.Record, next string, err error) {
+	before := bill.RecordKey{End: schema.MaxTime}
+	if req.GetNextStep() != "" {
+		before, _ = schema.DecodeCursor(req.GetNextStep(), (*bill.RecordKey).Fields)
+	}
+	room := stepRoom{runs: int(cmp.Or(req.GetStepSize(), maxStepRuns)), bills: make(map[schema.BillKey]bool)}
+	read := 0
+	for r := range mergeStreams(streams, before) {
+		read++
+		selected := !r.Paid && s.matches(&r) && standsForRun(s, &r)
+		// Jobs that are named one by one are all changed at once, whatever their runs and bills.
+		exempt := req.GetStepSize() == 0 && (s.hasID(r.ID) || s.hasID(meter.SlurmJobOf(r.ID)) || s.hasID(r.Slurm.Task))
+		if read > schema.MaxReadPerPage || selected && !exempt && !room.take(&r, s.seriesOf(&r)) {
+			next = schema.EncodeCursor(before.Fields)
+			break
+		}
+		if selected {
+			runs = append(runs, r)
+		}
+		before = r.Key
+	}
+	if next != "" && req.GetStepSize() == 0 {
+		return nil, "", fault.Exhausted.New("one call corrects at most %d runs on %d bills, and reads at most %d records: "+
+			"select fewer jobs, or work in steps with step_size", maxStepRuns, maxStepBills, schema.MaxReadPerPage).With("limit", "step")
+	}
+	slices.Reverse(runs)
+	return runs, next, nil
+}
+
+// standsForRun chooses one record of a run that has several, because it was voided and corrected.
+func standsForRun(s *selector, r *bill.Record) bool {
+	if r.Void.When == 0 {
+		return true
+	}
+	if _, corrected := bill.RecordsSeen.Find(s.r, r.Seen); corrected {
+		return false
+	}
+	for other := range meter.VoidedByContent.WithPrefix(s.r, r.Seen) {
+		if other.Key.ID.Index > r.Key.ID.Index {
+			return false
+		}
+	}
+	return true
+}
+
+// stepRoom is how many more runs a step can take, and the bills that it already has.
+type stepRoom struct {
+	runs  int
+	bills map[schema.BillKey]bool
+}
+
+// take reports whether the run still fits.
+func (room *stepRoom) take(r *bill.Record, s *bill.Series) bool {
+	room.runs--
+	if r.Void.When == 0 {
+		room.bills[schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}] = true
+	}
+	return room.runs >= 0 && len(room.bills) <= maxStepBills
+}
