@@ -7,9 +7,11 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
@@ -135,6 +137,39 @@ func TestManagerEditsProject(t *testing.T) {
 		manager.submit(form, "project", "p/lab", "manager", "manager", "members", "member, other,").want(t, 200, "Created /project/p/lab")
 		form = manager.get("/do/change-project?project=/project/p/lab")
 		manager.submit(form, "title", "Laboratory", "description", "Lasers", "manager", "other").want(t, 200, "<h1>Laboratory", "<strong>other</strong>\n<small>member</small></span> <span>manager")
+	})
+}
+
+func TestConsoleFindsSlurmJobs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const grid = "/resource/grid"
+		cluster, must := startCentre(t), check(t)
+		ctx, operator := t.Context(), cluster.Operator()
+		must(operator.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: grid}))
+		must(operator.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+			Resource: grid, Name: "basic", WithoutPrice: "free", Metrics: []*pb.UsageMetric{{Name: "billing", Function: "sum"}},
+		}}))
+		var records []*pb.UsageRecord
+		for id := range 1001 { // more than a page examines
+			records = append(records, &pb.UsageRecord{
+				Source: "slurm/grid", Id: strconv.Itoa(5000+id) + "-1", Project: "/project/p", Resource: grid, Plan: "basic", Instance: "batch",
+				Consumer: "member", EndUnixNanos: time.Now().UnixNano(), Measures: []*pb.UsageMeasure{{Name: "billing", Quantity: "1"}},
+			})
+		}
+		records[0].SlurmTask, records[0].Instance, records[0].Consumer = "70_3", "gpu", "manager"
+		must(operator.Usage.Submit(ctx, &pb.SubmitUsageRequest{Records: records[:1]}))
+		must(operator.Usage.Submit(ctx, &pb.SubmitUsageRequest{Records: records[1:]}))
+
+		member, today := logIn(t, cluster, "/user/member"), time.Now().UTC().Format(time.DateOnly)
+		for _, page := range []string{
+			"/search?q=70_3", "/search?q=70", "/jobs/?q=5000", "/jobs/?project=/project/p&q=manager", "/jobs/?all&partition=gpu&until=" + today,
+		} {
+			member.get(page).want(t, 200, "Slurm job 70_3")
+		}
+		member.get("/jobs/?from=2199-01-01").want(t, 200, "No Slurm jobs match")
+		member.get("/jobs/?from=soon").want(t, 400, "not a date")
+		logIn(t, cluster, "/user/other").get("/search?q=70_3").want(t, 200, "Nothing that you can see matches")
 	})
 }
 

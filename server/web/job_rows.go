@@ -63,6 +63,11 @@ func whySlurmJob(j *pb.SlurmJob) string {
 	return "Slurm's reason: " + j.SlurmReason + "."
 }
 
+// isSlurmID reports whether a text looks like 12, 12_3, 12+1, 12_[4-9%2] or the id of a run.
+func isSlurmID(text string) bool {
+	return text != "" && len(text) <= 255 && '0' <= text[0] && text[0] <= '9' && strings.Trim(text, "0123456789_+-[],:%") == ""
+}
+
 // slurmListing lists Slurm jobs, and collects notes about what the list may lack.
 type slurmListing struct {
 	v     *visit

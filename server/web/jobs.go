@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"al.essio.dev/pkg/shellescape"
 	"google.golang.org/protobuf/proto"
@@ -86,6 +87,8 @@ type jobsPage struct {
 	// State is a state or an outcome, and Text is part of a name, submitter or project.
 	State, Text string
 	States      []string
+	// Partition and the days From and Until filter only Slurm jobs.
+	Partition, From, Until string
 
 	// Title is that of the project, and Everybody asks for the Slurm jobs of all users.
 	Title     string
@@ -124,6 +127,7 @@ func jobs(v *visit) (err error) {
 	page := jobsPage{
 		Queue: query.Get("queue"), Project: query.Get("project"), Array: query.Get("array"), State: query.Get("state"), Text: v.searched(),
 		States: slices.Concat(jobStates, []string{"finished"}, jobOutcomes), Everybody: query.Has("all"),
+		Partition: strings.TrimSpace(query.Get("partition")), From: query.Get("from"), Until: query.Get("until"),
 	}
 	req, shown := &pb.JobsRequest{Queue: page.Queue, Project: page.Project, Array: page.Array}, "acquired job list"
 	switch {
@@ -174,17 +178,37 @@ func (p *jobsPage) addSlurm(v *visit, person string) error {
 	if p.State == "ready" {
 		listing.req.State = "waiting"
 	}
-	fetch := fetchFunc[*pb.SlurmJob](listing.fetch)
-	if p.Text != "" {
-		v.lookUp([]string{person})
-		login := v.known[person].GetLogin()
-		fetch = filtered(fetch, maxItems, func(j *pb.SlurmJob) bool {
-			return j.User == login || matches(p.Text, j.Id, j.User, j.Project, j.Account, j.Partition)
-		})
+	from, badFrom := parseDate(p.From, 0)
+	until, badUntil := parseDate(p.Until, 24*time.Hour)
+	if err := cmp.Or(badFrom, badUntil); err != nil {
+		return err
 	}
-	p.Slurm, err = scanList(v, "slurm_cursor", rows, maxJobFetches, fetch)
-	p.SlurmRows, p.SlurmNotes, p.HasSlurm = v.slurmRows(p.Slurm.Items), listing.notes, listing.connected || !p.Slurm.Empty || len(listing.notes) > 0
+	listing.req.Partition, listing.req.FromUnixNanos, listing.req.UntilUnixNanos = p.Partition, from, until
+	p.Slurm, err = scanList(v, "slurm_cursor", rows, maxJobFetches, listing.search(p.Text, person))
+	p.SlurmRows, p.SlurmNotes = v.slurmRows(p.Slurm.Items), listing.notes
+	p.HasSlurm = listing.connected || !p.Slurm.Empty || len(listing.notes) > 0 || p.Partition+p.From+p.Until != ""
 	return err
+}
+
+// search narrows the list to a text, which may name a person. The cluster looks up a person or an id
+// in an index. Any other text is searched for page by page.
+func (l *slurmListing) search(text, person string) fetchFunc[*pb.SlurmJob] {
+	if text == "" {
+		return l.fetch
+	}
+	l.v.lookUp([]string{person})
+	login := l.v.known[person].GetLogin()
+	switch {
+	case isSlurmID(text) && login == "":
+		l.req.Job = text
+		return l.fetch
+	case login != "" && l.req.All:
+		l.req.User, l.req.All = login, false
+		return l.fetch
+	}
+	return filtered(l.fetch, maxItems, func(j *pb.SlurmJob) bool {
+		return j.User == login || matches(text, j.Id, j.User, j.Project, j.Account, j.Partition)
+	})
 }
 
 // jobPage is one job.

@@ -91,6 +91,7 @@ func search(v *visit) error {
 		{"Projects", address("/projects/", "q", page.Text), searchProjects},
 		{"Accounts", address("/accounts/", "q", page.Text), searchAccounts},
 		{"Jobs", address("/jobs/", "q", page.Text), searchJobs},
+		{"Slurm jobs", address("/jobs/", "q", page.Text), searchSlurmJobs},
 		{"Files", "/files/", searchFiles},
 	}
 	page.Results = make([]results, len(kinds))
@@ -190,6 +191,20 @@ func searchJobs(v *visit, r *results, text string) error {
 			return err
 		}
 	}
+	return err
+}
+
+// searchSlurmJobs finds a job, an array or a task by its id.
+func searchSlurmJobs(v *visit, r *results, text string) error {
+	if !isSlurmID(text) {
+		return nil
+	}
+	listing := &slurmListing{v: v, req: &pb.SlurmJobsRequest{Job: text}}
+	found, more, err := listing.fetch("", searchRows)
+	for _, j := range found {
+		r.add(hit{Address: address("/jobs/", "q", j.Id), Name: "Slurm job " + j.Id, Detail: j.User + " " + j.Project, State: j.State})
+	}
+	r.Partial = more != "" || len(listing.notes) > 0
 	return err
 }
 
