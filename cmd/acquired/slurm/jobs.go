@@ -3,6 +3,7 @@ package slurm
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,13 +13,31 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
+	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
 
-const aboutJobIDs = `JOBID names all runs of a requeued job that have been charged, and JOBID-SUBMITTIME one run. Each task
-of an array has an id of its own, which sacct shows as JobIDRaw: the array's id names only the task that
-has it. Either all jobs are changed or none, and it is safe to repeat the command. It requires Admin on
-the resource.`
+const aboutJobIDs = `JOBID is a job or a whole array (12), a task (12_3), a component of a heterogeneous job (12+1), or one
+run of a requeued job (JOBIDRAW-SUBMITTIME). Without ids, --from and --until are required. A run must
+have ended, and match all flags. "acquired slurm jobs" with --all or --user previews the selection.
+
+Either all runs are changed or none, but a large array or period is corrected in steps. It is safe to
+repeat the command. It requires Admin on the resource.`
+
+// withSelector adds the flags by which jobs, refund and move all select jobs, unless flags has its own help.
+func withSelector(flags map[string]string) map[string]string {
+	all := map[string]string{
+		"resource":  "the jobs' resource, if several have Slurm jobs",
+		"cluster":   "only ended jobs with this ClusterName, if the resource has several",
+		"project":   "only jobs of this project and its subprojects",
+		"user":      "only jobs of this Unix user",
+		"partition": "only jobs in this partition",
+		"from":      "only jobs that ran at or after this time: " + cli.InstantForm + datehelp.Start,
+		"until":     "only jobs that ran before this time: " + cli.InstantForm + datehelp.End,
+	}
+	maps.Copy(all, flags)
+	return all
+}
 
 var (
 	listJobs = cli.Verb{
@@ -29,74 +48,52 @@ var (
 newest first. Until a job has ended, COST is the most that it can cost, and TIME is its time limit.
 You see the jobs of the projects that you may Read.`,
 		Example: "  acquired slurm jobs\n  acquired slurm jobs /project/physics --all --state waiting\n  acquired slurm jobs --job 4711",
-		Flags: map[string]string{
-			"resource": "only this cluster", "user": "the jobs of this Unix user instead of yours", "all": "the jobs of all users",
-			"state": "only jobs that are waiting, running, finished or refunded", "job": "only the job with this Slurm id, of any user",
-		},
+		Flags: withSelector(map[string]string{
+			"resource": "only jobs of this resource", "user": "the jobs of this Unix user instead of yours", "all": "the jobs of all users",
+			"state": "only jobs that are waiting, running, finished or refunded", "job": "only this job or array (12) or task (12_3), of any user",
+		}),
 		Print: printJobs,
 		Hint:  cli.HintVisible,
 	}
 	refundJobs = cli.Verb{
-		Method:  pb.Usage_RefundSlurmJobs_FullMethodName,
-		Use:     "refund JOBID... --reason TEXT",
-		Short:   "Refund Slurm jobs",
-		Long:    "refund returns the cost of jobs to the funds that paid. No connector or import charges them again.\n\n" + aboutJobIDs,
-		Example: "  acquired slurm refund 4711 --reason 'the file system hung'",
-		Flags: map[string]string{
-			"resource": "the jobs' resource, if several have Slurm jobs", "cluster": "the jobs' ClusterName, if the resource has several",
+		Method: pb.Usage_RefundSlurmJobs_FullMethodName,
+		Use:    "refund [JOBID...] --reason TEXT",
+		Short:  "Refund Slurm jobs",
+		Long:   "refund returns the cost of jobs to the funds that paid. No connector or import charges them again.\n\n" + aboutJobIDs,
+		Example: "  acquired slurm refund 4711 --reason 'the file system hung'\n" +
+			"  acquired slurm refund --partition gpu --from 2027-01-20T08:00:00Z --until 2027-01-20T11:00:00Z --reason 'a power cut'",
+		Flags: withSelector(map[string]string{
 			"reason":    "why, for the job list, the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
-		},
+		}),
 		Print: printCorrection("Refunded", "Already refunded"),
-		Hint:  cli.HintVisible,
 	}
 	moveJobs = cli.Verb{
 		Method:  pb.Usage_MoveSlurmJobs_FullMethodName,
-		Use:     "move JOBID... --to PROJECT",
+		Use:     "move [JOBID...] --to PROJECT",
 		Short:   "Charge Slurm jobs to another project",
 		Long:    "move refunds jobs, and charges them to the funds that another project had when they ran. What these\ncannot pay stays due.\n\n" + aboutJobIDs,
 		Example: "  acquired slurm move 4711 --to /project/chemistry --reason 'submitted to the wrong account'",
-		Flags: map[string]string{
-			"resource": "the jobs' resource, if several have Slurm jobs", "cluster": "the jobs' ClusterName, if the resource has several",
+		Flags: withSelector(map[string]string{
 			"to": "the project that pays instead", "reason": "why, for the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
-		},
+		}),
 		Print: printCorrection("Moved", "Already there, or refunded"),
-		Hint:  cli.HintVisible,
 	}
 )
 
 func jobCommands(g *cli.Globals) []*cobra.Command {
+	list := listJobs.Command(g)
+	cli.Check(list, func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && cmd.Flags().Changed("project") {
+			return cli.Usage("give PROJECT or --project, not both")
+		}
+		return nil
+	})
 	refund, move := &pb.RefundSlurmJobsRequest{}, &pb.MoveSlurmJobsRequest{}
-	return []*cobra.Command{listJobs.Command(g), withJobIDs(g, refundJobs, refund, &refund.Jobs), withJobIDs(g, moveJobs, move, &move.Jobs)}
-}
-
-// withJobIDs returns the command of a verb whose arguments fill a list, which cli.Verb cannot do.
-func withJobIDs(g *cli.Globals, verb cli.Verb, req proto.Message, jobs *[]string) *cobra.Command {
-	use := verb.Use
-	verb.Use = strings.Replace(use, " JOBID...", "", 1)
-	cmd := verb.With(g, req)
-	run := cmd.RunE
-	cmd.Use, cmd.Args = use, cli.Arguments(1, 1000, "1 to 1000 JOBIDs")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		*jobs = args
-		return run(cmd, nil)
-	}
-	return cmd
-}
-
-func printCorrection(changed, unchanged string) func(io.Writer, proto.Message) {
-	return func(w io.Writer, answer proto.Message) {
-		res := answer.(*pb.CorrectSlurmJobsResponse)
-		if len(res.Unchanged) > 0 {
-			fmt.Fprintf(w, "%s: %s\n", unchanged, cli.Printable(strings.Join(res.Unchanged, ", ")))
-		}
-		if len(res.Runs) > 0 {
-			fmt.Fprintf(w, "%s %s: %s\n", changed, cli.Count(len(res.Runs), "run"), cli.Printable(strings.Join(res.Runs, ", ")))
-			billchange.Print(w, res.Changes)
-			billchange.PrintPostings(w, res.Postings)
-		}
-	}
+	refunding := &correction{verb: refundJobs, req: refund, jobs: &refund.Jobs, stepSize: &refund.StepSize, nextStep: &refund.NextStep}
+	moving := &correction{verb: moveJobs, req: move, jobs: &move.Jobs, stepSize: &move.StepSize, nextStep: &move.NextStep}
+	return []*cobra.Command{list, refunding.command(g), moving.command(g)}
 }
 
 func printJobs(w io.Writer, answer proto.Message) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -73,16 +72,7 @@ func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest
 func (u *undone) add(step *pb.UndoImportResponse) {
 	u.Undone, u.Discarded, u.LeftAlone = u.Undone+step.Undone, u.Discarded+step.Discarded, step.LeftAlone
 	u.Postings = append(u.Postings, step.Postings...)
-	for _, c := range step.Changes {
-		at := slices.IndexFunc(u.Changes, func(was *pb.BillChange) bool {
-			return was.Project == c.Project && was.Plan == c.Plan && was.Month == c.Month && was.Asset == c.Asset && was.BilledIn == c.BilledIn
-		})
-		if at < 0 {
-			u.Changes = append(u.Changes, c)
-		} else {
-			billchange.Extend(u.Changes[at], c)
-		}
-	}
+	u.Changes = billchange.Merge(u.Changes, step.Changes)
 }
 
 func (u *undone) Table(w io.Writer) {

@@ -35,6 +35,8 @@ type importer struct {
 	open     int64
 	measures []string
 	digits   int
+	// sendTasks says that the cluster accepts the ids of Slurm's array tasks.
+	sendTasks bool
 
 	mu      sync.Mutex // guards the rest
 	notes   io.Writer
@@ -80,6 +82,7 @@ func (im *importer) chooseLabel(ctx context.Context, c *client.Client, file stri
 	if err != nil && !errors.Is(err, fault.Internal) { // which a node of an older release answers
 		return err
 	}
+	im.sendTasks = known.GetSlurmTasksAccepted()
 	if !known.GetLabelsAccepted() {
 		im.Warn("the cluster is not at format 4, so this import cannot be undone as a whole")
 		return nil
@@ -180,6 +183,9 @@ func (im *importer) admit(l *accounting.Line) bool {
 		return false
 	}
 	if l.Err == nil {
+		if im.sendTasks {
+			l.Record.SlurmTask = l.SlurmTask
+		}
 		l.Err = im.complete(l)
 		s.add(l.Account, l.Record)
 	}

@@ -5,11 +5,27 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"slices"
 	"strings"
 
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 )
+
+// Merge adds the changes of a step to those of the earlier steps, with one change for each bill.
+func Merge(changes, step []*pb.BillChange) []*pb.BillChange {
+	for _, c := range step {
+		at := slices.IndexFunc(changes, func(was *pb.BillChange) bool {
+			return was.Project == c.Project && was.Plan == c.Plan && was.Month == c.Month && was.Asset == c.Asset && was.BilledIn == c.BilledIn
+		})
+		if at < 0 {
+			changes = append(changes, c)
+		} else {
+			Extend(changes[at], c)
+		}
+	}
+	return changes
+}
 
 // Extend adds a later change of the same bill to a change.
 func Extend(change, later *pb.BillChange) {

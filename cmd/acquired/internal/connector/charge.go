@@ -33,7 +33,7 @@ const (
 )
 
 // sacctFields has no free text, such as the job's name, which could contain the separator.
-var sacctFields = []string{"jobidraw", "submit", "start", "end", "elapsedraw", "timelimitraw", "state", "account", "user", "partition", "qos", "alloctres"}
+var sacctFields = []string{"jobidraw", "submit", "start", "end", "elapsedraw", "timelimitraw", "state", "account", "user", "partition", "qos", "alloctres", "jobid"}
 
 // readRuns returns the rows of the runs that ended in a period. Without --state, sacct leaves out a job
 // whose owner held it while it ran; without --duplicates, the earlier runs of a requeued job.
@@ -107,6 +107,9 @@ func (r *round) charge(ctx context.Context, from, to time.Time) error {
 			records = append(records, record)
 		}
 	}
+	if err := r.omitTasksFormat4(ctx, records); err != nil {
+		return err
+	}
 	for batch := range slices.Chunk(records, batchSize) {
 		res, err := r.allow(ctx, &pb.AllowRequest{Records: batch})
 		if err != nil {
@@ -162,10 +165,12 @@ func (r *round) recordOf(row []string) *pb.UsageRecord {
 		key := associationKey{run.Account, run.User, run.Partition}
 		r.refunds[key] = add(r.refunds[key], max(0, unused))
 	}
-	if p := r.layout.chargedFor(run.Account); p != nil {
-		return run.Record(p.Path, r.Resource, r.Plan, factor)
-	}
 	record := run.Record(unknownAccounts, r.Resource, r.Plan, factor)
-	record.Space = run.Account
+	record.SlurmTask = run.Task
+	if p := r.layout.chargedFor(run.Account); p != nil {
+		record.Project = p.Path
+	} else {
+		record.Space = run.Account
+	}
 	return record
 }

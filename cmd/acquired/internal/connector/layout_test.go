@@ -148,7 +148,7 @@ func TestFormat3BlocksOnlyUsersWhoLoseNothing(t *testing.T) {
 
 func TestAnUnreadableRowIsKeptAsFailed(t *testing.T) {
 	r := &round{connector: &connector{}, database: &database{}, snapshot: &snapshot{}, cluster: "hpc"}
-	record := r.recordOf([]string{"7", "1000", "2000", "1500", "1", "1", "COMPLETED", "physics", "rosa", "main", "normal", "billing=1"})
+	record := r.recordOf([]string{"7", "1000", "2000", "1500", "1", "1", "COMPLETED", "physics", "rosa", "main", "normal", "billing=1", "7"})
 	if record.Project != unreadableRows || record.Id != "7-1000" || record.Space != "the job ends before it starts" {
 		t.Errorf("got %v", record)
 	}

@@ -34,6 +34,9 @@ type Run struct {
 	ID string
 	// Inexact, if not empty, says why the connector may know this run by another ID.
 	Inexact string
+	// Task is the JobID of an array task (12_3) or of a component of a heterogeneous job (12+1), or empty.
+	// Record leaves it out, because a cluster below format 5 refuses a record with a SlurmTask.
+	Task string
 
 	Cluster, Account, User, Partition, QOS string
 	// State is the first word of the state, such as CANCELLED.
@@ -94,6 +97,9 @@ func Parse(row Row, zone *time.Location) (Run, error) {
 		return r, err
 	}
 	r.setID(job, submits)
+	if isTask(row("jobid")) {
+		r.Task = row("jobid")
+	}
 	if r.Limit, err = parseLimit(row); err != nil {
 		return r, err
 	}
@@ -106,6 +112,13 @@ func Parse(row Row, zone *time.Location) (Run, error) {
 }
 
 func (r *Run) failedWithNode() bool { return r.State == "NODE_FAIL" || r.State == "BOOT_FAIL" }
+
+func isTask(jobID string) bool {
+	array, index, _ := strings.Cut(strings.Replace(jobID, "+", "_", 1), "_")
+	_, badArray := strconv.ParseUint(array, 10, 64)
+	_, badIndex := strconv.ParseUint(index, 10, 64)
+	return badArray == nil && badIndex == nil
+}
 
 func isUnset(value string) bool { return value == "None" || value == "Unknown" }
 

@@ -48,7 +48,9 @@ type Line struct {
 	Account string
 	// Inexact says why the Slurm connector may know the record by another id.
 	Inexact string
-	Err     error
+	// SlurmTask is for the field of that name in Record, if the cluster accepts it.
+	SlurmTask string
+	Err       error
 	// understood says that Err is not about the shape of the row.
 	understood bool
 	// byContent says that the id is a hash of the row, which identical rows share.

@@ -127,5 +127,5 @@ func (o *Options) convertSacct(r row) Line {
 	if err := run.FillBilling(o.MissingBilling); err != nil {
 		return Line{Err: fmt.Errorf("%w: add --missing-billing zero if the partition is free, or --missing-billing cpus to charge its CPUs", err), understood: true}
 	}
-	return Line{Record: run.Record("", "", "", o.UsageFactors[run.QOS]), Account: run.Account, Inexact: run.Inexact}
+	return Line{Record: run.Record("", "", "", o.UsageFactors[run.QOS]), Account: run.Account, Inexact: run.Inexact, SlurmTask: run.Task}
 }

@@ -1,0 +1,161 @@
+package slurm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/billchange"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// runsInAStep keeps the wait of other writes short.
+	runsInAStep = 300
+	// printedRuns is how many runs a table names. JSON has all.
+	printedRuns = 20
+	// checkedIDs is for how many ids the queue is searched after a correction.
+	checkedIDs = 10
+)
+
+// correctionRequest is a request to refund or to move jobs.
+type correctionRequest interface {
+	proto.Message
+	GetResource() string
+	GetProject() string
+	GetUser() string
+	GetPartition() string
+	GetFromUnixNanos() int64
+	GetUntilUnixNanos() int64
+}
+
+// correction is the command "refund" or "move".
+type correction struct {
+	verb cli.Verb
+	once cli.RequestFlag
+	req  correctionRequest
+	// These point into req.
+	jobs     *[]string
+	stepSize *uint32
+	nextStep *string
+}
+
+func (x *correction) command(g *cli.Globals) *cobra.Command {
+	verb := x.verb
+	verb.Use = strings.Replace(verb.Use, " [JOBID...]", "", 1) // a Verb cannot fill a list from arguments
+	cmd := verb.Fill(x.req.ProtoReflect(), func(cmd *cobra.Command) error { return x.run(cmd, g) })
+	x.once.Register(cmd.Flags())
+	fillAndRun := cmd.RunE
+	cmd.Use, cmd.Args = x.verb.Use, cli.Arguments(0, 1000, "at most 1000 JOBIDs")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		*x.jobs = args
+		return fillAndRun(cmd, nil)
+	}
+	return cmd
+}
+
+func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
+	if len(*x.jobs) == 0 && (x.req.GetFromUnixNanos() == 0 || x.req.GetUntilUnixNanos() == 0) {
+		return cli.HintHelp(cmd, cli.Usage("%s takes JOBIDs, or both --from and --until", cmd.CommandPath()))
+	}
+	var warning string
+	err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+		res := &pb.CorrectSlurmJobsResponse{}
+		err := c.Invoke(client.WithRequestID(ctx, x.once.Resolve()), x.verb.Method, x.req, res)
+		if exceeds(err, "step") {
+			res, err = x.inSteps(ctx, c)
+		} else {
+			err = x.once.Explain(cli.HintVisible(err))
+		}
+		if err != nil {
+			return nil, err
+		}
+		warning = x.warnOfQueued(ctx, c)
+		return cli.Answer{Message: res.ProtoReflect(), Print: x.verb.Print}, nil
+	})
+	cli.Warn(cmd, warning)
+	return err
+}
+
+func exceeds(err error, limit string) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Kind == fault.Exhausted && f.Details["limit"] == limit
+}
+
+// inSteps returns the sum of all steps.
+func (x *correction) inSteps(ctx context.Context, c *client.Client) (*pb.CorrectSlurmJobsResponse, error) {
+	total := &pb.CorrectSlurmJobsResponse{}
+	*x.stepSize = runsInAStep
+	for {
+		step := &pb.CorrectSlurmJobsResponse{}
+		err := c.Invoke(ctx, x.verb.Method, x.req, step)
+		if exceeds(err, "work") && *x.stepSize > 1 {
+			*x.stepSize /= 2
+			continue
+		}
+		if err != nil {
+			return nil, cli.WithHint(err, "earlier steps changed %s; it is safe to run the command again", cli.Count(len(total.Runs), "run"))
+		}
+		total.Index = step.Index
+		total.Runs = append(total.Runs, step.Runs...)
+		total.Unchanged = append(total.Unchanged, step.Unchanged...)
+		total.Changes = billchange.Merge(total.Changes, step.Changes)
+		total.Postings = append(total.Postings, step.Postings...)
+		if step.NextStep == "" {
+			return total, nil
+		}
+		*x.nextStep = step.NextStep
+	}
+}
+
+// warnOfQueued names a selected job that will still be charged, or returns "". It ignores errors,
+// because the correction has succeeded.
+func (x *correction) warnOfQueued(ctx context.Context, c *client.Client) string {
+	ids := *x.jobs
+	if len(ids) == 0 {
+		ids = []string{""}
+	}
+	for _, id := range ids[:min(len(ids), checkedIDs)] {
+		res, _ := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{
+			Job: id, Resource: x.req.GetResource(), Project: x.req.GetProject(), User: x.req.GetUser(), All: x.req.GetUser() == "",
+			Partition: x.req.GetPartition(), FromUnixNanos: x.req.GetFromUnixNanos(), UntilUnixNanos: x.req.GetUntilUnixNanos(), Limit: 1,
+		})
+		if slices.ContainsFunc(res.GetJobs(), func(j *pb.SlurmJob) bool { return j.EndUnixNanos == 0 }) {
+			return "some selected jobs, such as " + res.Jobs[0].Id + ", have not ended: repeat this command when they have"
+		}
+	}
+	return ""
+}
+
+func printCorrection(changed, unchanged string) func(io.Writer, proto.Message) {
+	return func(w io.Writer, answer proto.Message) {
+		res := answer.(*pb.CorrectSlurmJobsResponse)
+		if len(res.Runs)+len(res.Unchanged) == 0 {
+			fmt.Fprintln(w, "No ended job matches, so nothing was changed.")
+		}
+		if len(res.Unchanged) > 0 {
+			fmt.Fprintf(w, "%s: %s\n", unchanged, nameRuns(res.Unchanged))
+		}
+		if len(res.Runs) > 0 {
+			fmt.Fprintf(w, "%s %s: %s\n", changed, cli.Count(len(res.Runs), "run"), nameRuns(res.Runs))
+			billchange.Print(w, res.Changes)
+			billchange.PrintPostings(w, res.Postings)
+		}
+	}
+}
+
+func nameRuns(runs []string) string {
+	if len(runs) > printedRuns {
+		return fmt.Sprintf("%s and %d more", nameRuns(runs[:printedRuns]), len(runs)-printedRuns)
+	}
+	return cli.Printable(strings.Join(runs, ", "))
+}
