@@ -60,6 +60,7 @@ type service struct {
 	admit    func(context.Context, *pb.AdmitRequest) (*pb.AdmitResponse, error)
 	restore  func(grpc.ClientStreamingServer[pb.SnapshotChunk, pb.RestoreSnapshotResponse]) error
 	watch    func(*pb.WatchRequest, grpc.ServerStreamingServer[pb.WatchResponse]) error
+	audit    func(context.Context) (*pb.AuditResponse, error)
 	// inspect is nil in a service that does not know the call.
 	inspect func(context.Context) (*pb.InspectResponse, error)
 }
@@ -87,6 +88,13 @@ func (s *service) Transfer(ctx context.Context, r *pb.TransferRequest) (*pb.Tran
 		return s.UnimplementedLedgerServer.Transfer(ctx, r)
 	}
 	return s.transfer(ctx)
+}
+
+func (s *service) Audit(ctx context.Context, r *pb.AuditRequest) (*pb.AuditResponse, error) {
+	if s.audit == nil {
+		return s.UnimplementedLedgerServer.Audit(ctx, r)
+	}
+	return s.audit(ctx)
 }
 
 func (s *service) Admit(ctx context.Context, r *pb.AdmitRequest) (*pb.AdmitResponse, error) {
@@ -441,6 +449,67 @@ func TestHungNodeIsLeft(t *testing.T) {
 			t.Errorf("the next transfer took %s: it went to the halted node again", took)
 		}
 	})
+}
+
+func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
+	const query, never = 25 * time.Second, time.Hour
+	for name, test := range map[string]struct {
+		// The first node falls behind or halts after these times.
+		behind, halts, timeout, atMost time.Duration
+		want                           []string
+	}{
+		"healthy":      {never, never, time.Minute, query, []string{"n1"}},
+		"behind":       {0, never, time.Minute, firstAttempt, []string{"n1", "n2"}},
+		"falls behind": {10 * time.Second, never, time.Minute, 13 * time.Second, []string{"n1", "n2"}},
+		"halts":        {never, 10 * time.Second, time.Minute, 11 * time.Second, []string{"n1", "n2"}},
+		"times out":    {never, never, 20 * time.Second, 20 * time.Second, []string{"n1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, began := newNetwork(t), time.Now()
+				var asked record
+				n.serve(t, "n1:1", &service{
+					audit: func(ctx context.Context) (*pb.AuditResponse, error) {
+						asked.add("n1")
+						select {
+						case <-time.After(query):
+						case <-ctx.Done():
+						}
+						return &pb.AuditResponse{}, ctx.Err()
+					},
+					read: func(ctx context.Context, r *pb.BatchRequest) (*pb.BatchResponse, error) {
+						if time.Since(began) >= test.behind {
+							return silent(ctx, r)
+						}
+						return refuse(r, 0, fault.Invalid.New("no such query"))
+					},
+				})
+				n.serve(t, "n2:1", &service{audit: func(context.Context) (*pb.AuditResponse, error) {
+					asked.add("n2")
+					return &pb.AuditResponse{}, nil
+				}})
+				halted := make(chan struct{})
+				defer time.AfterFunc(test.halts, func() { close(halted) }).Stop()
+				c, err := newClient(n.configHalting(halted, "n1:1", "n2:1"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer c.Close()
+				ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
+				defer cancel()
+				_, err = c.Ledger.Audit(ctx, &pb.AuditRequest{})
+				if test.timeout < query {
+					wantFault(t, err, fault.Unavailable, fault.Definite)
+				} else if err != nil {
+					t.Error(err)
+				}
+				if took := time.Since(began); took > test.atMost+firstPause {
+					t.Errorf("the call took %s, want at most %s", took, test.atMost)
+				}
+				asked.want(t, test.want...)
+			})
+		})
+	}
 }
 
 // A call that may take as long as it likes does not wait for a dead node.

@@ -45,7 +45,8 @@
 // If a node is away, has no leader or is too slow, the client makes the call again at another
 // node, until its context ends. A write has the same request id each time, so the cluster
 // recognises it: it takes effect at most once, and the answer is that of the first time. Every
-// other refusal is final and is returned at once.
+// other refusal is final and is returned at once. A long query, such as a report, stays at its node
+// for as long as that serves other reads.
 //
 // Simultaneous writes and short reads are sent in batches. This does not change what they mean, and
 // a single call is not delayed. A call with its own token, gRPC metadata, call options or trace is

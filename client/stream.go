@@ -32,7 +32,7 @@ func (c *Client) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 	limited, cancel := c.limit(ctx)
 	defer cancel()
 	var opened grpc.ClientStream
-	err = c.retry(limited, "", true, func(_ context.Context, n *node) error {
+	err = c.retry(limited, "", hurried, func(_ context.Context, n *node) error {
 		var err error
 		opened, err = c.openStream(ctx, n, m, description, options)
 		return err
