@@ -461,7 +461,7 @@ func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
 		"healthy":      {never, never, time.Minute, query, []string{"n1"}},
 		"behind":       {0, never, time.Minute, firstAttempt, []string{"n1", "n2"}},
 		"falls behind": {10 * time.Second, never, time.Minute, 13 * time.Second, []string{"n1", "n2"}},
-		"halts":        {never, 10 * time.Second, time.Minute, 11 * time.Second, []string{"n1", "n2"}},
+		"halts":        {never, 10 * time.Second, time.Minute, 13 * time.Second, []string{"n1", "n2"}},
 		"times out":    {never, never, 20 * time.Second, 20 * time.Second, []string{"n1"}},
 	} {
 		t.Run(name, func(t *testing.T) {

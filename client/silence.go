@@ -26,14 +26,18 @@ type hearing struct {
 func silenceOf(limit time.Duration) time.Duration { return limit / 6 }
 
 // listen calls end, from another goroutine, if the node says nothing for so long
-// before ctx ends. The caller stops it.
-func (n *node) listen(ctx context.Context, silence time.Duration, end func()) (stop func() bool) {
+// before ctx ends. The caller stops it. A patient attempt allows more silence the longer
+// it has run, because more work would be lost.
+func (n *node) listen(ctx context.Context, p pace, silence time.Duration, end func()) (stop func() bool) {
 	begin, conn := time.Now(), n.connFor(ctx) // when the call has ended, the node may have another
 	return time.AfterFunc(silence/2, func() {
 		for ctx.Err() == nil {
 			last := begin
 			if heard := time.Unix(0, n.heard.Load()); heard.After(begin) {
 				last = heard
+			}
+			if p == patient {
+				silence = max(silence, min(last.Sub(begin), firstAttempt))
 			}
 			if time.Since(last) >= silence {
 				end()
