@@ -135,17 +135,26 @@ func longestList(req proto.Message) (name string, length int) {
 	return name, length
 }
 
+// askUnlessCancelled stops a query whose caller has left.
+func askUnlessCancelled(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+	counted := *v
+	counted.View = v.CountingWork()
+	finished := kv.MeterOf(counted.View).UnlessCancelled(v.Cancelled, func() { res, err = askWithinBudget(&counted, d, req) })
+	if !finished {
+		return nil, fault.Unserved(fault.Definite, "%s was stopped: the call was cancelled or timed out", d.Name)
+	}
+	return res, err
+}
+
 // askWithinBudget is ask for a query that may be too expensive. Queries change nothing, so they have
-// a budget in every format.
+// a budget in every format. The view must count its work.
 func askWithinBudget(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	isOperator := v.Caller.Operator || v.Caller.Principal == command.System
 	if d.Exhaustive && (isOperator || administersRoot(v, &v.Caller, v.Time)) {
 		return ask(v, d, req)
 	}
-	counted := *v
-	counted.View = v.CountingWork()
 	try := func(limit int64) bool {
-		return kv.MeterOf(counted.View).Within(limit, func() { res, err = ask(&counted, d, req) })
+		return kv.MeterOf(v.View).Within(limit, func() { res, err = ask(v, d, req) })
 	}
 	limit := int64(budget.Query)
 	if isOperator || d.Exhaustive {

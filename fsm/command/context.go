@@ -322,4 +322,6 @@ type Reading struct {
 	Commands map[string]*Definition
 	// Hooks are those of all domains, in order.
 	Hooks []Hooks
+	// Cancelled reports whether the caller has left, which stops a query. It may be nil.
+	Cancelled func() bool
 }

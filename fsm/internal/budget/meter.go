@@ -9,13 +9,16 @@ type Meter struct {
 	// interrupted is set while the stack unwinds to Within.
 	interrupted bool
 	charged     keySet
+	// cancelled is polled when used exceeds nextPoll, which is Unlimited outside UnlessCancelled.
+	cancelled func() bool
+	nextPoll  int64
 }
 
 // interruption is the value of the panic that leads back to Within.
 type interruption struct{}
 
 // NewMeter returns a meter without a limit.
-func NewMeter() *Meter { return &Meter{limit: Unlimited} }
+func NewMeter() *Meter { return &Meter{limit: Unlimited, nextPoll: Unlimited} }
 
 // Used returns all work that was counted.
 func (m *Meter) Used() int64 {
@@ -34,6 +37,9 @@ func (m *Meter) Charge(units int) {
 	if m.used > m.limit {
 		m.interrupted = true
 		panic(interruption{})
+	}
+	if m.used > m.nextPoll {
+		m.poll()
 	}
 }
 
@@ -77,10 +83,11 @@ func (m *Meter) Uncounted(do func()) {
 		do()
 		return
 	}
-	used, limit := m.used, m.limit
+	used, limit, nextPoll := m.used, m.limit, m.nextPoll
+	m.nextPoll = Unlimited
 	m.limit = Unlimited - 1 // not Unlimited, which would make a nested Within the outermost
 	do()
-	m.used, m.limit = used, limit
+	m.used, m.limit, m.nextPoll = used, limit, nextPoll
 }
 
 // A Key names a cached value: the stamp of the table that it derives from, and an id.

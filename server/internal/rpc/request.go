@@ -138,6 +138,7 @@ func (s *Server) QueryLocal(ctx context.Context, d *command.Definition, req prot
 	}
 	err = s.authn.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
 		v.Caller, index = call.Of(ctx).Caller, v.Index
+		v.Cancelled = func() bool { return ctx.Err() != nil }
 		res, err = askView(v, d, req)
 		return fault.KindOf(err) == fault.Unauthenticated && authn.NamesNewer(v, &v.Caller), err
 	})
