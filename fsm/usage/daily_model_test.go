@@ -22,13 +22,14 @@ import (
 
 // modelRun is a record that counts.
 type modelRun struct {
-	sent          *pb.UsageRecord
-	project, who  string
-	quantity      int
-	arrived       int64
-	isLate        bool
-	isHistory     bool
-	isPaid, moved bool
+	sent         *pb.UsageRecord
+	project, who string
+	quantity     int
+	// booked is when it arrived, or was last moved.
+	arrived, booked int64
+	isLate          bool
+	isHistory       bool
+	isPaid, moved   bool
 	// imports has the import that counted it, and the one that charged it afterwards.
 	imports []string
 }
@@ -80,6 +81,7 @@ func (m *dailyModel) count() {
 	run.sent = m.run(m.sent, consumer, run.project, run.quantity)
 	run.sent.EndUnixNanos -= m.draw.Int64N(10*24) * hour
 	run.arrived = m.Position().Time
+	run.booked = run.arrived
 	switch way := m.draw.IntN(5); {
 	case way == 0 && !m.isClosed(run.sent):
 		run.isPaid, run.sent.Source = true, "job"
@@ -122,7 +124,7 @@ func (m *dailyModel) correct(i int) {
 		run.project = map[string]string{physics: chemistry, chemistry: physics}[run.project]
 		job, _, _ := strings.Cut(run.sent.Id, "-")
 		m.move(job, run.project)
-		run.moved = true
+		run.moved, run.booked = true, m.Position().Time
 		run.isLate = m.Position().Format < 5 && !run.isHistory && m.isClosed(run.sent)
 	}
 }

@@ -243,7 +243,7 @@ func TestDailySumsHaveNoLogins(t *testing.T) {
 func TestVerifyFindsWrongDailySums(t *testing.T) {
 	t.Parallel()
 	for mistake, want := range map[string]string{
-		"lost":           "1 rows of daily sums are missing",
+		"lost":           "2 rows of daily sums are missing",
 		"another day":    "the daily sums of plan basic for bo in 2026-03 differ",
 		"another person": "the daily sums of plan basic for /user/ada in 2026-03 differ",
 	} {

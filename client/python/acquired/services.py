@@ -7358,6 +7358,7 @@ class UsageService(Service):
         limit: int = 0,
         cursor: str = "",
         at_unix_nanos: int = 0,
+        count: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.UsageReportResponse:
         """Report sums usage and its cost. Requires Read on the project or the resource; without either, on
@@ -7367,8 +7368,9 @@ class UsageService(Service):
         the one that begins at from.
 
         by: Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space,
-        consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
+        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space or
+        instance, or have a max or an interval. A max counts on the day on which it grew. "person" can
+        replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
 
         limit: At most 1000; 0 is 100.
 
@@ -7377,6 +7379,9 @@ class UsageService(Service):
         at_unix_nanos: By "period", a report is that of Cloud Foundry Abacus at this time; 0 is now. It has
         the "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
         as far as they can still be reported. A max is then the greatest of the period.
+
+        count: Also counts the records of each row. It cannot be combined with "space", "instance" or
+        "period".
         """
         return self._call(m.UsageReportResponse, "usage/report", {
             "project": project,
@@ -7387,6 +7392,7 @@ class UsageService(Service):
             "limit": limit,
             "cursor": cursor,
             "at_unix_nanos": at_unix_nanos,
+            "count": count,
         }, timeout)
 
     def iter_report(
@@ -7399,6 +7405,7 @@ class UsageService(Service):
         by: t.Sequence[str] = (),
         limit: int = 0,
         at_unix_nanos: int = 0,
+        count: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.UsageRow]:
         """Yields the rows of all pages of report().
@@ -7407,14 +7414,18 @@ class UsageService(Service):
         the one that begins at from.
 
         by: Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space,
-        consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
+        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space or
+        instance, or have a max or an interval. A max counts on the day on which it grew. "person" can
+        replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
 
         limit: At most 1000; 0 is 100.
 
         at_unix_nanos: By "period", a report is that of Cloud Foundry Abacus at this time; 0 is now. It has
         the "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
         as far as they can still be reported. A max is then the greatest of the period.
+
+        count: Also counts the records of each row. It cannot be combined with "space", "instance" or
+        "period".
         """
         return self._pages(m.UsageRow, "rows", "usage/report", {
             "project": project,
@@ -7424,6 +7435,7 @@ class UsageService(Service):
             "by": by,
             "limit": limit,
             "at_unix_nanos": at_unix_nanos,
+            "count": count,
         }, timeout)
 
     def by_department(

@@ -6830,8 +6830,9 @@ class UsageReportRequest:
     until_unix_nanos: int = 0
     by: t.List[str] = dc.field(default_factory=builtins.list)
     """Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-    "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space,
-    consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
+    "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space or
+    instance, or have a max or an interval. A max counts on the day on which it grew. "person" can
+    replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
     """
     limit: int = 0
     """At most 1000; 0 is 100."""
@@ -6842,6 +6843,8 @@ class UsageReportRequest:
     "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them, as far as
     they can still be reported. A max is then the greatest of the period.
     """
+    count: bool = False
+    """Also counts the records of each row. It cannot be combined with "space", "instance" or "period"."""
 
 
 @dc.dataclass
@@ -6873,6 +6876,10 @@ class UsageRow:
     period: str = ""
     department: str = ""
     """Only from ByDepartment: the department that the projects have today."""
+    records: int = 0
+    """Only with count: how many records the row's sums come from. Each run of a job is one record. It is 0
+    if the number is not known, as for records that expired before the upgrade to format 5.
+    """
 
 
 @dc.dataclass

@@ -24,8 +24,12 @@ var (
 both. --by chooses how rows are grouped. The table rounds amounts down to their asset's scale,
 and shows a smaller one as <0.01. JSON and CSV are exact.`,
 		Example: `  acquired usage report /project/physics --month 2027-01
-  acquired usage report --resource /resource/vm --by project,month --month 2027-01 --to 2027-06`,
-		Flags: map[string]string{"resource": "only usage of this resource and those below it"},
+  acquired usage report --resource /resource/vm --by project,month --month 2027-01 --to 2027-06
+  acquired usage report /project/physics --by person --count`,
+		Flags: map[string]string{
+			"resource": "only usage of this resource and those below it",
+			"count":    "also count the records of each row: one for each run of a job",
+		},
 		Print: printReport,
 		Hint:  cli.HintVisible,
 	}
@@ -114,6 +118,13 @@ var verbs = []cli.Verb{{
 	},
 }}
 
+func recordCount(r *pb.UsageRow) string {
+	if r.Records == 0 {
+		return ""
+	}
+	return fmt.Sprint(r.Records)
+}
+
 // printReport leaves out columns that are empty.
 func printReport(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.UsageReportResponse)
@@ -124,7 +135,7 @@ func printReport(w io.Writer, answer proto.Message) {
 		{"MONTH", (*pb.UsageRow).GetMonth}, {"DAY", (*pb.UsageRow).GetDay}, {"PROJECT", (*pb.UsageRow).GetProject}, {"RESOURCE", (*pb.UsageRow).GetResource},
 		{"PLAN", (*pb.UsageRow).GetPlan}, {"SPACE", (*pb.UsageRow).GetSpace}, {"CONSUMER", (*pb.UsageRow).GetConsumer},
 		{"INSTANCE", (*pb.UsageRow).GetInstance}, {"METRIC", (*pb.UsageRow).GetMetric}, {"QUANTITY", (*pb.UsageRow).GetQuantity},
-		{"UNIT", (*pb.UsageRow).GetUnit}, {"AMOUNT", (*pb.UsageRow).GetAmount}, {"ASSET", (*pb.UsageRow).GetAsset},
+		{"UNIT", (*pb.UsageRow).GetUnit}, {"AMOUNT", (*pb.UsageRow).GetAmount}, {"ASSET", (*pb.UsageRow).GetAsset}, {"RECORDS", recordCount},
 	}
 	table := make([][]string, len(list.Rows)+1)
 	for _, c := range columns {

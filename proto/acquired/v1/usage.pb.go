@@ -1353,7 +1353,8 @@ type UsageReportRequest struct {
 	UntilUnixNanos int64 `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	// Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
 	// "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by
-	// space, consumer or instance, or have a max or an interval. A max counts on the day on which it grew.
+	// space or instance, or have a max or an interval. A max counts on the day on which it grew.
+	// "person" can replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
 	By []string `protobuf:"bytes,5,rep,name=by,proto3" json:"by,omitempty"`
 	// At most 1000; 0 is 100.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1362,7 +1363,9 @@ type UsageReportRequest struct {
 	// By "period", a report is that of Cloud Foundry Abacus at this time; 0 is now. It has the
 	// "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
 	// as far as they can still be reported. A max is then the greatest of the period.
-	AtUnixNanos   int64 `protobuf:"varint,8,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
+	AtUnixNanos int64 `protobuf:"varint,8,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
+	// Also counts the records of each row. It cannot be combined with "space", "instance" or "period".
+	Count         bool `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1453,6 +1456,13 @@ func (x *UsageReportRequest) GetAtUnixNanos() int64 {
 	return 0
 }
 
+func (x *UsageReportRequest) GetCount() bool {
+	if x != nil {
+		return x.Count
+	}
+	return false
+}
+
 type UsageReportResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Rows  []*UsageRow            `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
@@ -1527,7 +1537,10 @@ type UsageRow struct {
 	Day        string `protobuf:"bytes,14,opt,name=day,proto3" json:"day,omitempty"`
 	Period     string `protobuf:"bytes,15,opt,name=period,proto3" json:"period,omitempty"`
 	// Only from ByDepartment: the department that the projects have today.
-	Department    string `protobuf:"bytes,16,opt,name=department,proto3" json:"department,omitempty"`
+	Department string `protobuf:"bytes,16,opt,name=department,proto3" json:"department,omitempty"`
+	// Only with count: how many records the row's sums come from. Each run of a job is one record. It is
+	// 0 if the number is not known, as for records that expired before the upgrade to format 5.
+	Records       uint64 `protobuf:"varint,17,opt,name=records,proto3" json:"records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1672,6 +1685,13 @@ func (x *UsageRow) GetDepartment() string {
 		return x.Department
 	}
 	return ""
+}
+
+func (x *UsageRow) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
 }
 
 type UsageByDepartmentRequest struct {
@@ -2886,7 +2906,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\tkeep_days\x18\x02 \x01(\rR\bkeepDays\x12\x1d\n" +
 	"\n" +
 	"open_month\x18\x03 \x01(\tR\topenMonth\x12*\n" +
-	"\x11closes_unix_nanos\x18\x04 \x01(\x03R\x0fclosesUnixNanos\"\xfe\x01\n" +
+	"\x11closes_unix_nanos\x18\x04 \x01(\x03R\x0fclosesUnixNanos\"\x94\x02\n" +
 	"\x12UsageReportRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12&\n" +
@@ -2895,10 +2915,11 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x02by\x18\x05 \x03(\tR\x02by\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06cursor\x18\a \x01(\tR\x06cursor\x12\"\n" +
-	"\rat_unix_nanos\x18\b \x01(\x03R\vatUnixNanos\"X\n" +
+	"\rat_unix_nanos\x18\b \x01(\x03R\vatUnixNanos\x12\x14\n" +
+	"\x05count\x18\t \x01(\bR\x05count\"X\n" +
 	"\x13UsageReportResponse\x12)\n" +
 	"\x04rows\x18\x01 \x03(\v2\x15.acquired.v1.UsageRowR\x04rows\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xec\x03\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x8c\x04\n" +
 	"\bUsageRow\x12\x1a\n" +
 	"\x05month\x18\x01 \x01(\tB\x04\x80\xa6&\x01R\x05month\x12\x1e\n" +
 	"\aproject\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\aproject\x12 \n" +
@@ -2920,7 +2941,8 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06period\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\x06period\x12$\n" +
 	"\n" +
 	"department\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\n" +
-	"department\"l\n" +
+	"department\x12\x1e\n" +
+	"\arecords\x18\x11 \x01(\x04B\x04\x80\xa6&\x01R\arecords\"l\n" +
 	"\x18UsageByDepartmentRequest\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x01 \x01(\x03R\rfromUnixNanos\x12(\n" +
 	"\x10until_unix_nanos\x18\x02 \x01(\x03R\x0euntilUnixNanos\"\xb7\x01\n" +

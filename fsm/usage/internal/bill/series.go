@@ -2,6 +2,7 @@ package bill
 
 import (
 	"crypto/sha256"
+	"strings"
 
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -25,6 +26,9 @@ func (s *Series) Fields(f kv.Fields) kv.Fields {
 func (s *Series) PlanKey() schema.ProjectPlanKey {
 	return schema.ProjectPlanKey{Project: s.Project, Resource: s.Resource, Plan: s.Plan}
 }
+
+// IsOfQueue reports whether the instance is a queue, as it is for jobs that are paid without a bill.
+func (s *Series) IsOfQueue() bool { return strings.HasPrefix(s.Instance, "/queue/") }
 
 // MovedTo returns the series in another project, without its id.
 func (s Series) MovedTo(to *tree.Node) *Series {

@@ -20,7 +20,7 @@ type Total struct {
 
 // Fields is its [kv.Layout].
 func (t *Total) Fields(f kv.Fields) kv.Fields {
-	f = f.Array(t.Key.Series[:]).Int(&t.Key.Month).Text(&t.Key.Metric).Uint32(&t.Key.Revision).Int(&t.Key.Late)
+	f = t.Key.Fields(f)
 	f = schema.BigField(&t.Quantity, f)
 	if f.End(t.Since == 0) {
 		return f
@@ -36,6 +36,11 @@ type TotalKey struct {
 	Revision uint32
 	// Late is the month in which the usage was if that was closed; 0 is this one.
 	Late int64
+}
+
+// Fields is its [kv.Layout].
+func (k *TotalKey) Fields(f kv.Fields) kv.Fields {
+	return f.Array(k.Series[:]).Int(&k.Month).Text(&k.Metric).Uint32(&k.Revision).Int(&k.Late)
 }
 
 // AppendKey implements kv.Key.

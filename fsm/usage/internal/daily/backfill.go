@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// maxBackfilled is how many records a step of the backfill reads.
+// maxBackfilled is how many records or totals a step of the backfill reads.
 const maxBackfilled = 1000
 
 // backfill is the progress of adding the records that were counted before Format.
@@ -16,12 +16,15 @@ type backfill struct {
 	// since is the id from which on records were added as they were counted.
 	since command.ID
 	// next is the key from which on the older records are not added yet.
-	next bill.RecordKey
-	done bool
+	next          bill.RecordKey
+	hasAllRecords bool
+	// Afterwards the totals are searched for exceptions, from nextTotal on.
+	nextTotal bill.TotalKey
+	done      bool
 }
 
 func (b *backfill) fields(f kv.Fields) kv.Fields {
-	return f.With(b.since.Fields, b.next.Fields).Bool(&b.done)
+	return f.With(b.since.Fields, b.next.Fields, b.nextTotal.Fields).Bool(&b.hasAllRecords).Bool(&b.done)
 }
 
 // isOld reports whether a record was counted before Format.
@@ -44,11 +47,14 @@ func (w *Writer) Start(tx *command.Tx, since command.ID) {
 
 func start(tx *command.Tx, since command.ID) {
 	if backfills.Ref(tx, theBackfill) == nil {
-		backfills.Insert(tx.Tx, backfill{since: since, done: !hasRecords(tx)})
+		backfills.Insert(tx.Tx, backfill{since: since, done: !hasUsage(tx)})
 	}
 }
 
-func hasRecords(r kv.Reader) bool {
+func hasUsage(r kv.Reader) bool {
+	for range bill.Totals.All(r) {
+		return true
+	}
 	for range bill.Records.All(r) {
 		return true
 	}
@@ -58,7 +64,7 @@ func hasRecords(r kv.Reader) bool {
 // Has reports whether a counted record has been added.
 func Has(r kv.Reader, key bill.RecordKey) bool {
 	b := backfills.Ref(r, theBackfill)
-	return b != nil && (b.done || !b.isOld(key.ID) || key.Compare(b.next) < 0)
+	return b != nil && (b.done || b.hasAllRecords || !b.isOld(key.ID) || key.Compare(b.next) < 0)
 }
 
 // IsBackfilling reports whether Backfill has work to do.
@@ -67,14 +73,25 @@ func IsBackfilling(r kv.Reader) bool {
 	if b != nil {
 		return !b.done
 	}
-	return system.CurrentFormat(r) >= Format && hasRecords(r)
+	return system.CurrentFormat(r) >= Format && hasUsage(r)
 }
 
-// Backfill calls add for some of the records that have not been added, and reports whether none is left.
-// It must run before the commands of its log entry.
-func Backfill(tx *command.Tx, add func(*bill.Record)) (done bool) {
+// Backfill calls add for some of the records that have not been added, and after the last one, check for
+// some totals. It reports whether none is left. It must run before the commands of its log entry.
+func Backfill(tx *command.Tx, add func(*bill.Record), check func(*bill.Total)) (done bool) {
 	start(tx, command.ID{Index: tx.Index})
 	b, _ := backfills.Get(tx, theBackfill)
+	if !b.hasAllRecords {
+		b.hasAllRecords = b.addRecords(tx, add)
+	}
+	if b.hasAllRecords {
+		b.done = b.checkTotals(tx, check)
+	}
+	backfills.Put(tx.Tx, b)
+	return b.done
+}
+
+func (b *backfill) addRecords(tx *command.Tx, add func(*bill.Record)) (done bool) {
 	var records []bill.Record
 	for r := range bill.Records.From(tx, b.next) {
 		records = append(records, r)
@@ -82,17 +99,33 @@ func Backfill(tx *command.Tx, add func(*bill.Record)) (done bool) {
 			break
 		}
 	}
-	b.done = true
 	for i := range records {
 		r := &records[i]
 		if i == maxBackfilled || tx.StepDone() {
-			b.next, b.done = r.Key, false
-			break
+			b.next = r.Key
+			return false
 		}
 		if b.isOld(r.Key.ID) {
 			add(r)
 		}
 	}
-	backfills.Put(tx.Tx, b)
-	return b.done
+	return true
+}
+
+func (b *backfill) checkTotals(tx *command.Tx, check func(*bill.Total)) (done bool) {
+	var totals []bill.Total
+	for t := range bill.Totals.From(tx, b.nextTotal) {
+		totals = append(totals, t)
+		if len(totals) > maxBackfilled {
+			break
+		}
+	}
+	for i := range totals {
+		if i == maxBackfilled || tx.StepDone() {
+			b.nextTotal = totals[i].Key
+			return false
+		}
+		check(&totals[i])
+	}
+	return true
 }

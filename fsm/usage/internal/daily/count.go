@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
@@ -14,18 +15,24 @@ import (
 // Writer changes the sums. Its zero value stores each change at once.
 type Writer struct {
 	// buffered has the rows that were changed since Buffer, and order the same rows as they were met.
-	buffered map[Key]*changedRow
+	buffered map[rowID]*changedRow
 	order    []*changedRow
+}
+
+type rowID struct {
+	table *kv.Table[Key, Row]
+	key   Key
 }
 
 type changedRow struct {
 	Row
+	table    *kv.Table[Key, Row]
 	isStored bool
 }
 
 // Buffer delays the writes until Flush, so that each row is read and written once. No change of the
 // transaction may be undone in between, unless the Writer is dropped.
-func (w *Writer) Buffer() { w.buffered = make(map[Key]*changedRow) }
+func (w *Writer) Buffer() { w.buffered = make(map[rowID]*changedRow) }
 
 // Flush stores the changed rows, and ends buffering.
 func (w *Writer) Flush(tx *command.Tx) {
@@ -42,37 +49,51 @@ func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *b
 	if !known {
 		consumer.Label = r.Key.ID
 		labels.Insert(tx.Tx, label{s.Consumer, consumer.Label})
+		labelsByID.Insert(tx.Tx, label{s.Consumer, consumer.Label})
 	}
-	row := w.read(tx, keyOf(s, r, consumer))
+	row := w.read(tx, rowID{Rows, keyOf(s, r, consumer)})
 	if len(row.days) == 0 {
 		storePerson(tx, person)
 	}
-	row.apply(version, r, false)
-	if w.buffered == nil {
-		row.store(tx)
+	w.change(tx, row, changeOf(version, r))
+	if s.IsOfQueue() && !r.Paid {
+		AddException(tx, s, r.BillMonth())
 	}
 }
 
 // Subtract takes a record that was added out of the sums.
 func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record) {
 	consumer, _ := findConsumer(tx, s, r)
-	row := w.read(tx, keyOf(s, r, consumer))
-	row.apply(version, r, true)
-	if w.buffered == nil {
-		row.store(tx)
+	row := w.read(tx, rowID{Rows, keyOf(s, r, consumer)})
+	c := changeOf(version, r)
+	c.subtract = true
+	w.change(tx, row, c)
+	if len(row.days) == 0 {
+		AddException(tx, s, r.BillMonth())
 	}
 }
 
-func (w *Writer) read(tx *command.Tx, key Key) *changedRow {
-	row := w.buffered[key]
+// change changes the row of a consumer, and that of its project.
+func (w *Writer) change(tx *command.Tx, ofConsumer *changedRow, c change) {
+	ofProject := w.read(tx, rowID{projectRows, ofConsumer.Key.withoutConsumer()})
+	for _, row := range [...]*changedRow{ofConsumer, ofProject} {
+		row.apply(c)
+		if w.buffered == nil {
+			row.store(tx)
+		}
+	}
+}
+
+func (w *Writer) read(tx *command.Tx, id rowID) *changedRow {
+	row := w.buffered[id]
 	if row != nil {
 		return row
 	}
-	row = new(changedRow)
-	row.Row, row.isStored = Rows.Get(tx, key)
-	row.Key = key
+	row = &changedRow{table: id.table}
+	row.Row, row.isStored = id.table.Get(tx, id.key)
+	row.Key = id.key
 	if w.buffered != nil {
-		w.buffered[key] = row
+		w.buffered[id] = row
 		w.order = append(w.order, row)
 	}
 	return row
@@ -81,11 +102,11 @@ func (w *Writer) read(tx *command.Tx, key Key) *changedRow {
 func (row *changedRow) store(tx *command.Tx) {
 	switch {
 	case len(row.days) == 0:
-		Rows.Delete(tx.Tx, row.Key)
+		row.table.Delete(tx.Tx, row.Key)
 	case row.isStored:
-		Rows.Put(tx.Tx, row.Row)
+		row.table.Put(tx.Tx, row.Row)
 	default:
-		Rows.Insert(tx.Tx, row.Row)
+		row.table.Insert(tx.Tx, row.Row)
 	}
 }
 
@@ -111,9 +132,9 @@ func keyOf(s *bill.Series, r *bill.Record, consumer Consumer) Key {
 	return key
 }
 
-// apply adds a record to the month and to its day, or subtracts it.
-func (row *Row) apply(version *plan.Version, r *bill.Record, subtract bool) {
-	quantities := make([]*big.Int, 0, schema.MaxMetrics)
+// changeOf returns the change that adds a record.
+func changeOf(version *plan.Version, r *bill.Record) change {
+	quantities := make([]*big.Int, 0, len(version.Metrics))
 	for i := range version.Metrics {
 		if version.Metrics[i].Function == plan.Sum {
 			quantities = append(quantities, r.Quantities[i])
@@ -123,7 +144,11 @@ func (row *Row) apply(version *plan.Version, r *bill.Record, subtract bool) {
 	if r.Month != 0 {
 		at = r.Counted
 	}
-	c := change{quantities, subtract}
+	return change{day: at / calendar.Day, quantities: quantities}
+}
+
+// apply changes the sums of the month and of one day.
+func (row *Row) apply(c change) {
 	row.total = row.total.appendChanged(make([]byte, 0, 32), c)
-	row.days = row.days.changed(at/calendar.Day, c)
+	row.days = row.days.changed(c.day, c)
 }

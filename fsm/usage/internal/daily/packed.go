@@ -18,6 +18,7 @@ type packedDays []byte
 
 // change is what one record does to a sum.
 type change struct {
+	day        int64
 	quantities []*big.Int
 	subtract   bool
 }
@@ -48,15 +49,17 @@ func (sum packedSum) appendChanged(b []byte, c change) packedSum {
 	return b
 }
 
-func (sum packedSum) unpack() Sum {
+// unpack reuses the numbers that into has.
+func (sum packedSum) unpack(into *Sum) {
 	records, size := binary.Uvarint(sum)
-	unpacked := Sum{Records: records}
-	for rest := sum[size:]; len(rest) > 0; {
-		n := new(big.Int)
-		rest = readQuantity(n, rest)
-		unpacked.Quantities = append(unpacked.Quantities, n)
+	count := 0
+	for rest := sum[size:]; len(rest) > 0; count++ {
+		if count == len(into.Quantities) {
+			into.Quantities = append(into.Quantities, new(big.Int))
+		}
+		rest = readQuantity(into.Quantities[count], rest)
 	}
-	return unpacked
+	into.Records, into.Quantities = records, into.Quantities[:count]
 }
 
 func appendQuantity(b []byte, n *big.Int) []byte {

@@ -30,7 +30,12 @@ func (k Key) AppendKey(b []byte) []byte {
 	return kv.AppendUint(kv.AppendUint(b, k.Label.Index), uint64(k.Label.Counter))
 }
 
-// Row has the sums of one consumer in one month.
+func (k Key) withoutConsumer() Key {
+	k.Consumer = Consumer{}
+	return k
+}
+
+// Row has the sums of one consumer, or of all, in one month.
 type Row struct {
 	Key   Key
 	total packedSum
@@ -52,6 +57,14 @@ func OfProject(r kv.Reader, project uint64, from, until int64) iter.Seq[Row] {
 	return Rows.Between(r, Key{BillKey: schema.FirstBillKey(project, from)}, Key{BillKey: schema.FirstBillKey(project, until)})
 }
 
+// projectRows has the sums of Rows over all consumers.
+var projectRows = kv.NewTable(&schema.Tables, "usage/daily_project", (*Row).Fields, func(row Row) Key { return row.Key }, 0).Filtered()
+
+// OfWholeProject is OfProject with the consumers added up.
+func OfWholeProject(r kv.Reader, project uint64, from, until int64) iter.Seq[Row] {
+	return projectRows.Between(r, Key{BillKey: schema.FirstBillKey(project, from)}, Key{BillKey: schema.FirstBillKey(project, until)})
+}
+
 // Sum is what some records add up to.
 type Sum struct {
 	Records uint64
@@ -69,16 +82,18 @@ func Metrics(version *plan.Version) (metrics []*plan.Metric) {
 	return metrics
 }
 
-// Total returns the sum of the month.
-func (row *Row) Total() Sum { return row.total.unpack() }
+// ReadTotal overwrites a sum with that of the month.
+func (row *Row) ReadTotal(into *Sum) { row.total.unpack(into) }
 
 // Days returns the start and the sum of each day that has records, newest first. A record belongs to the
-// day (UTC) on which its usage ended or, if it was late, on which it arrived.
+// day (UTC) on which its usage ended or, if it was late, on which it arrived. Each sum overwrites the last.
 func (row *Row) Days() iter.Seq2[int64, Sum] {
 	return func(yield func(int64, Sum) bool) {
+		var sum Sum
 		for days := row.days; len(days) > 0; {
-			day, sum, rest := days.cut()
-			if !yield(day*calendar.Day, sum.unpack()) {
+			day, packed, rest := days.cut()
+			packed.unpack(&sum)
+			if !yield(day*calendar.Day, sum) {
 				return
 			}
 			days = rest

@@ -11,7 +11,7 @@ import (
 )
 
 // Verifier computes the sums again from records. Its zero value has none.
-type Verifier struct{ rows map[Key]Row }
+type Verifier struct{ rows map[rowID]Row }
 
 // Add adds a counted record, unless it still waits for the backfill.
 func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *plan.Version, record *bill.Record) {
@@ -19,29 +19,39 @@ func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *plan.Version, recor
 		return
 	}
 	if v.rows == nil {
-		v.rows = make(map[Key]Row)
+		v.rows = make(map[rowID]Row)
 	}
 	consumer, _ := findConsumer(r, s, record)
 	key := keyOf(s, record, consumer)
-	row := v.rows[key]
-	row.apply(version, record, false)
-	v.rows[key] = row
+	for _, id := range [...]rowID{{Rows, key}, {projectRows, key.withoutConsumer()}} {
+		row := v.rows[id]
+		row.apply(changeOf(version, record))
+		v.rows[id] = row
+	}
 }
 
 // Compare reports the stored rows that differ, in the months whose records are kept. A finding names a
 // consumer as show returns it.
 func (v *Verifier) Compare(r kv.Reader, isKept func(resource uint64, month, late int64) bool, show func(string) string, report func(format string, args ...any)) {
-	for stored := range Rows.All(r) {
+	compare := func(table *kv.Table[Key, Row], stored *Row, unnamed string) {
 		key := stored.Key
-		want := v.rows[key]
-		delete(v.rows, key)
+		want := v.rows[rowID{table, key}]
+		delete(v.rows, rowID{table, key})
 		isSame := bytes.Equal(stored.total, want.total) && bytes.Equal(stored.days, want.days)
 		if isSame || !isKept(key.Resource, key.Month, key.Late) {
-			continue
+			return
 		}
-		has, wanted := stored.Total(), want.Total()
+		var has, wanted Sum
+		stored.ReadTotal(&has)
+		want.ReadTotal(&wanted)
 		report("the daily sums of plan %s for %s in %s differ from the records: they have %v in %d records, and the records have %v in %d",
-			key.Plan, cmp.Or(show(key.Name(r)), "no consumer"), schema.MonthName(key.Month), has.Quantities, has.Records, wanted.Quantities, wanted.Records)
+			key.Plan, cmp.Or(show(key.Name(r)), unnamed), schema.MonthName(key.Month), has.Quantities, has.Records, wanted.Quantities, wanted.Records)
+	}
+	for stored := range Rows.All(r) {
+		compare(Rows, &stored, "no consumer")
+	}
+	for stored := range projectRows.All(r) {
+		compare(projectRows, &stored, "all consumers")
 	}
 	if len(v.rows) > 0 {
 		report("%d rows of daily sums are missing", len(v.rows))

@@ -3,6 +3,7 @@ package meter
 import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -40,6 +41,7 @@ func (batch *Batch) saveClosed(s *bill.Series, month int64) {
 	key := seriesMonthKey{s.ID, month}
 	if batch.tx.Format >= 3 && month < batch.open && s.Consumer != "" && !batch.rewriteBills && !plan.IsUncharged(s.Plan) && closedSeries.Ref(batch.tx, key) == nil {
 		closedSeries.Put(batch.tx.Tx, seriesMonth{key, QuantitiesOf(batch.tx, s, month, batch.Versions(s.Resource, s.Plan), batch.tx.Time)})
+		daily.AddException(batch.tx, s, month)
 	}
 }
 

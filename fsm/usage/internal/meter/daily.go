@@ -83,7 +83,7 @@ func BackfillDailySums(tx *command.Tx) (done bool) {
 		return true
 	}
 	batch := NewBatch(tx)
-	return daily.Backfill(tx, func(r *bill.Record) {
+	add := func(r *bill.Record) {
 		s := bill.AllSeries.Ref(tx, r.Series)
 		if s == nil { // the record counted for no metric
 			return
@@ -95,7 +95,16 @@ func BackfillDailySums(tx *command.Tx) (done bool) {
 		if r.Person != 0 {
 			bill.Records.Put(tx.Tx, *r)
 		}
-	})
+	}
+	check := func(t *bill.Total) {
+		if t.Quantity.Sign() != 0 && closedSeries.Ref(tx, seriesMonthKey{t.Key.Series, t.Key.Month}) == nil {
+			return
+		}
+		if s := bill.AllSeries.Ref(tx, t.Key.Series); s != nil {
+			daily.AddException(tx, s, t.Key.Month)
+		}
+	}
+	return daily.Backfill(tx, add, check)
 }
 
 // personOfOldRecord returns the person of a record from before daily.Format. A cap or a payment may have

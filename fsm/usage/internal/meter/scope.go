@@ -77,34 +77,6 @@ func (s Scope) Series(r kv.Reader) iter.Seq[bill.Series] {
 	}
 }
 
-// Lines returns the lines in the scope, with those of one metric together.
-func (s Scope) Lines(r kv.Reader) iter.Seq[bill.Line] {
-	return func(yield func(bill.Line) bool) {
-		if s.Project == "" && s.Resource == "" {
-			bill.Lines.All(r)(yield)
-			return
-		}
-		for n := range tree.Subtree(r, cmp.Or(s.Project, s.Resource), "") {
-			if s.Project == "" {
-				for l := range bill.LinesByResource.Scan(r, schema.NodeID(n.Born), nil, false) {
-					if !yield(l) {
-						return
-					}
-				}
-				continue
-			}
-			for l := range bill.Lines.From(r, bill.LineKey{ProjectPlanKey: schema.ProjectPlanKey{Project: n.Born}, Month: schema.MaxTime}) {
-				if l.Key.Project != n.Born {
-					break
-				}
-				if (s.Resource == "" || s.Resource.Covers(l.ResourcePath)) && !yield(l) {
-					return
-				}
-			}
-		}
-	}
-}
-
 // Records returns the records of the project or resource itself, newest first, or the one that the request
 // names.
 func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -33,8 +34,15 @@ const (
 // columns are what a report can have rows by, in the order of a row.
 var columns = []string{"month", "day", "project", "resource", "plan", "space", "consumer", "instance", "metric", byPeriod}
 
-// labels are the columns that lines do not have.
-var labels = []string{"space", "consumer", "instance"}
+// Positions in columns.
+const (
+	monthColumn    = 0
+	dayColumn      = 1
+	projectColumn  = 2
+	spaceColumn    = 5
+	consumerColumn = 6
+	instanceColumn = 7
+)
 
 // row says which row something belongs to. Columns that the report does not have are empty.
 type row struct {
@@ -43,12 +51,12 @@ type row struct {
 	correction bool
 }
 
-func (r row) compare(other row) int {
+func (r *row) compare(other *row) int {
 	return cmp.Or(slices.Compare(r.of[:], other.of[:]), cmp.Compare(r.asset, other.asset), schema.CompareBool(r.correction, other.correction))
 }
 
 // cursor names the row that was given last. No name has a control character.
-func (r row) cursor() string {
+func (r *row) cursor() string {
 	text := strings.Join(append(r.of[:], r.asset), "\n")
 	if r.correction {
 		text += "\n"
@@ -65,14 +73,6 @@ func rowAfter(cursor string) (r row, err error) {
 	copy(r.of[:], parts)
 	r.asset, r.correction = parts[len(columns)], len(parts) == len(columns)+2
 	return r, nil
-}
-
-// sums are what a row adds up.
-type sums struct {
-	quantity, amount *big.Rat
-	// metric and unit are those of all that was added; mixed says that they differ.
-	metric, unit string
-	mixed        bool
 }
 
 // maySeeReport: the body asks for the right to Read the project or the resource.
@@ -92,8 +92,15 @@ func maySeeReport(_ kv.Reader, req *pb.UsageReportRequest) ([]command.Need, erro
 		}
 	}
 	for _, name := range req.By {
-		if !slices.Contains(columns, name) {
-			return nil, fault.Invalid.New("by %s: rows are by %s", fault.Quote(name), strings.Join(columns, ", "))
+		if name == byPerson {
+			if err := checkByPerson(req.By); err != nil {
+				return nil, err
+			}
+		} else if !slices.Contains(columns, name) {
+			return nil, fault.Invalid.New("by %s: rows are by %s, person", fault.Quote(name), strings.Join(columns, ", "))
+		}
+		if req.Count && (name == "space" || name == "instance" || name == byPeriod) {
+			return nil, fault.Invalid.New("a report by %s cannot count records: leave out one or the other", name)
 		}
 	}
 	return mayReadSome(req.Project, req.Resource)
@@ -112,6 +119,10 @@ func mayReadSome(of, resource string) ([]command.Need, error) {
 }
 
 func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResponse, error) {
+	b := newBuilder(v, req.By)
+	if (req.Count || b.isByPerson) && !b.hasSums {
+		return nil, fault.Conflict.New("a report by person or with counts requires format %d: run acquired cluster upgrade, and wait until it has added up the existing usage", daily.Format)
+	}
 	most, _ := command.Lines(req.Limit)
 	in, _ := meter.ParseScope(req.Project, req.Resource)
 	if err := in.CheckExists(v); err != nil {
@@ -121,50 +132,43 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 	if err != nil {
 		return nil, err
 	}
-	b := newBuilder(v, req.By)
-	reads, looked := acl.HistoryFor(v), 0
-	if slices.Contains(req.By, byPeriod) {
-		if err := b.addPeriods(in, reads, cmp.Or(req.AtUnixNanos, v.Time)); err != nil {
-			return nil, err
-		}
-	} else if slices.Contains(req.By, "day") {
-		if err := b.addDays(in, reads, from, until); err != nil {
-			return nil, err
-		}
-	} else if !slices.ContainsFunc(req.By, func(name string) bool { return slices.Contains(labels, name) }) {
-		for l := range in.Lines(v) {
-			if l.IsReadable(reads, l.Key.ProjectPlanKey) {
-				b.addLine(&l, from, until)
-			}
-		}
-	} else {
-		for s := range in.Series(v) {
-			looked++
-			if looked > maxSeries {
-				return nil, fault.Exhausted.New("a report by %s looks at %d series: ask about a project or a resource below", strings.Join(labels, ", "), maxSeries)
-			}
-			if s.IsReadable(reads, s.PlanKey()) {
-				b.add(&s, from, until)
-			}
-		}
+	b.size = most + 1
+	if req.Cursor != "" {
+		after, _ := rowAfter(req.Cursor)
+		b.after = &after
 	}
-	if len(b.rows) == 0 {
+	if slices.Contains(req.By, byPeriod) {
+		err = b.addPeriods(in, acl.HistoryFor(v), cmp.Or(req.AtUnixNanos, v.Time))
+	} else {
+		err = b.addMonths(in, from, until, req.Count)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(b.rows) == 0 && !b.hasEarlier {
 		if err := in.CheckReadable(v); err != nil {
 			return nil, err
 		}
 	}
-	return b.page(req.Cursor, most), nil
+	return b.page(most), nil
 }
 
 // builder adds up the rows of a report.
 type builder struct {
-	v      *command.Reading
-	by     []string
-	rows   map[row]*sums
-	order  []row
-	plans  map[schema.ProjectPlanKey]plan.Versions
-	assets map[schema.BillKey]string
-	months map[schema.BillKey]billedMonth
+	*sumReader
+	window
+	// by says which columns the report has.
+	by [10]bool
+	// isByPerson changes what the consumer's column has. persons caches its names.
+	isByPerson bool
+	persons    map[daily.Consumer]string
+	told       *acl.Names
+	// summed has the bills whose daily sums were added.
+	summed    map[schema.BillKey]bool
+	rates     map[rateKey]*rate
+	lineRates map[lineOfBill][]*rate
+	assets    map[schema.BillKey]string
+	months    map[schema.BillKey]billedMonth
 	// day and period are those of what is added, if the report has them.
 	day, period string
 	// last is the gauge of which all months were added.
@@ -176,15 +180,22 @@ type builder struct {
 }
 
 func newBuilder(v *command.Reading, by []string) *builder {
-	return &builder{
-		v: v, by: by, rows: make(map[row]*sums), plans: make(map[schema.ProjectPlanKey]plan.Versions),
+	b := &builder{
+		sumReader: newSumReader(v), window: window{rows: make(map[row]*sums)}, summed: make(map[schema.BillKey]bool),
+		isByPerson: slices.Contains(by, byPerson), persons: make(map[daily.Consumer]string), told: acl.NamesFor(v, &v.Caller, v.Time),
+		rates: make(map[rateKey]*rate), lineRates: make(map[lineOfBill][]*rate),
 		assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
 	}
+	for i, name := range columns {
+		b.by[i] = slices.Contains(by, name)
+	}
+	b.by[consumerColumn] = b.by[consumerColumn] || b.isByPerson
+	return b
 }
 
 // addLine adds a line, or all those of a gauge, which need not have a row for each month.
 func (b *builder) addLine(l *bill.Line, from, until int64) {
-	s := &bill.Series{SeriesNames: bill.SeriesNames{Project: l.Key.Project, Resource: l.Key.Resource, Plan: l.Key.Plan}, Paths: l.Paths}
+	s := seriesOfLine(l)
 	versions := b.versions(s)
 	if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function != plan.Gauge {
 		if from <= l.Key.Month && l.Key.Month < until {
@@ -207,15 +218,7 @@ func (b *builder) addLine(l *bill.Line, from, until int64) {
 	}
 }
 
-func (b *builder) versions(s *bill.Series) plan.Versions {
-	key := schema.ProjectPlanKey{Resource: s.Resource, Plan: s.Plan}
-	versions, ok := b.plans[key]
-	if !ok {
-		versions = plan.VersionsOf(b.v, s.Resource, s.Plan)
-		b.plans[key] = versions
-	}
-	return versions
-}
+func (b *builder) versions(s *bill.Series) plan.Versions { return b.versionsOf(s.PlanKey()) }
 
 // add adds what a series has in some months.
 func (b *builder) add(s *bill.Series, from, until int64) {
@@ -241,31 +244,27 @@ func (b *builder) add(s *bill.Series, from, until int64) {
 	}
 }
 
-// page returns the rows after the cursor.
-func (b *builder) page(cursor string, most int) *pb.UsageReportResponse {
-	slices.SortFunc(b.order, row.compare)
-	if cursor != "" {
-		after, _ := rowAfter(cursor)
-		i, found := slices.BinarySearchFunc(b.order, after, row.compare)
-		if found {
-			i++
-		}
-		b.order = b.order[i:]
-	}
-	res, told := &pb.UsageReportResponse{}, acl.NamesFor(b.v, &b.v.Caller, b.v.Time)
+// page returns the first rows of the window.
+func (b *builder) page(most int) *pb.UsageReportResponse {
+	slices.SortFunc(b.order, (*row).compare)
+	res := &pb.UsageReportResponse{}
 	for i, r := range b.order {
 		if i == most {
 			res.Cursor = b.order[i-1].cursor()
 			break
 		}
-		sum := b.rows[r]
+		sum := b.rows[*r]
+		sum.price()
 		one := &pb.UsageRow{
-			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
+			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: b.told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
 			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9],
-			Amount: schema.FormatDecimal(sum.amount), Asset: r.asset, Correction: r.correction,
+			Amount: schema.FormatDecimal(&sum.amount), Asset: r.asset, Correction: r.correction,
 		}
 		if !sum.mixed {
-			one.Quantity, one.Unit = schema.FormatDecimal(sum.quantity), sum.unit
+			one.Quantity, one.Unit = schema.FormatDecimal(&sum.quantity), sum.unit
+		}
+		if !sum.uncounted {
+			one.Records = sum.records
 		}
 		res.Rows = append(res.Rows, one)
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"iter"
 	"math/big"
 
 	"acquired/fsm/acl"
@@ -12,45 +13,60 @@ import (
 	"acquired/proto/fault"
 )
 
-// addDays adds what was used on each day. If the daily sums cannot answer, this is worked out of the
-// records, and the points of gauges.
-func (b *builder) addDays(in meter.Scope, reads *acl.History, from, until int64) error {
-	if summed := b.readDailySums(in, reads, from, until); summed != nil {
-		return b.addSummedDays(summed, in, reads, from, until)
+// addUnsummedDays works out the days that the daily sums lack, from records and the points of gauges.
+func (r *monthsReport) addUnsummedDays() error {
+	if !r.canUseSums() {
+		r.needsRecords, r.recordsFrom = true, 0
 	}
-	if !schema.IsKept(b.v, from, b.v.Time) {
-		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(from))
+	if r.needsRecords && !schema.IsKept(r.v, r.from, r.v.Time) {
+		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(r.from))
 	}
-	known, err := b.seriesOf(in, reads, func(s *bill.Series, versions plan.Versions, name string) {
-		b.addGaugeDays(s, versions, name, from, until)
+	known, err := r.seriesOf(r.unsummedSeries, r.reads, func(s *bill.Series, versions plan.Versions, name string) {
+		r.addGaugeDays(s, versions, name, r.from, r.until)
+	})
+	if err != nil || !r.needsRecords {
+		return err
+	}
+	d := &dailyBuilder{
+		builder:   r.builder,
+		from:      r.from,
+		until:     r.until,
+		greatest:  make(map[bill.TotalKey]*big.Int),
+		intervals: make(map[bill.TotalKey]*intervalDays),
+	}
+	err = visitRecords(r.unsummedRecords, func(record *bill.Record) {
+		if s := known[record.Series]; s != nil {
+			d.add(record, s)
+		}
 	})
 	if err != nil {
 		return err
 	}
-	d := &dailyBuilder{
-		builder:   b,
-		from:      from,
-		until:     until,
-		greatest:  make(map[bill.TotalKey]*big.Int),
-		intervals: make(map[bill.TotalKey]*intervalDays),
-	}
-	if err := b.records(in, 0, func(r *bill.Record) {
-		if s := known[r.Series]; s != nil {
-			d.add(r, s)
-		}
-	}); err != nil {
-		return err
-	}
 	for _, one := range d.order {
-		d.show(one, min(b.v.Time, schema.MaxTime-calendar.Day))
+		d.show(one, min(r.v.Time, schema.MaxTime-calendar.Day))
 	}
 	return nil
 }
 
-// seriesOf returns the series of the scope that the caller may see, and hands the gauges of each on.
-func (b *builder) seriesOf(in meter.Scope, reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
+// unsummedRecords returns at least the records that the report needs, in the order of their ends for each series.
+func (r *monthsReport) unsummedRecords(yield func(bill.Record) bool) {
+	if r.in.Project != "" || !r.canUseSums() {
+		r.in.AllRecords(r.v, r.recordsFrom)(yield)
+		return
+	}
+	for _, resource := range r.unsummed {
+		for record := range bill.RecordsByResource.Scan(r.v, schema.NodeID(resource), bill.RecordKey{End: r.recordsFrom}, false) {
+			if !yield(record) {
+				return
+			}
+		}
+	}
+}
+
+// seriesOf returns the series that the caller may see, and hands the gauges of each on.
+func (b *builder) seriesOf(all iter.Seq[bill.Series], reads *acl.History, add func(s *bill.Series, versions plan.Versions, gauge string)) (map[bill.SeriesID]*bill.Series, error) {
 	known := make(map[bill.SeriesID]*bill.Series)
-	for s := range in.Series(b.v) {
+	for s := range all {
 		if !s.IsReadable(reads, s.PlanKey()) {
 			continue
 		}
@@ -68,11 +84,10 @@ func (b *builder) seriesOf(in meter.Scope, reads *acl.History, add func(s *bill.
 	return known, nil
 }
 
-// records hands on the records that the scope may have, in the order of their ends for each node,
-// beginning with a time.
-func (b *builder) records(in meter.Scope, from int64, add func(*bill.Record)) error {
+// visitRecords calls add for each record, and fails if there are too many.
+func visitRecords(all iter.Seq[bill.Record], add func(*bill.Record)) error {
 	looked := 0
-	for r := range in.AllRecords(b.v, from) {
+	for r := range all {
 		looked++
 		if looked > schema.MaxRecordsRead {
 			return fault.Exhausted.New("a report by day or period looks at %d records: ask about a project or a resource below", schema.MaxRecordsRead)

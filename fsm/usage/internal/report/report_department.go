@@ -78,7 +78,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	if len(d.order) > maxDepartmentRows {
 		return nil, fault.Exhausted.New("the report has %d rows, and the limit is %d: ask for fewer months", len(d.order), maxDepartmentRows)
 	}
-	res := d.page("", maxDepartmentRows)
+	res := d.page(maxDepartmentRows)
 	for _, row := range res.Rows {
 		row.Department, row.Project = row.Project, ""
 	}
@@ -119,6 +119,7 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 	d.of, d.department, d.shortcut = of.Born, project.DepartmentOf(d.v, of), d.pool
 	d.tariffs = nil
 	clear(d.months)
+	clear(d.lineRates)
 }
 
 // pool takes a quantity of a bill with one tariff, to be priced later.
@@ -140,7 +141,7 @@ func (d *departmentReport) pricePools() {
 	for _, p := range d.pooled.Keys {
 		r := row{asset: p.Asset}
 		r.of[0], r.of[2], r.of[3] = schema.MonthName(p.month), p.department, string(p.ResourcePath)
-		d.addShare(r, p.plan, p.metric, pricedShare{p.Tariff, big.NewRat(1, 1)}, d.pooled.Sums[p])
+		d.sumsOf(&r).add(d.rateOf(p.plan, p.metric, p.Tariff), d.pooled.Sums[p])
 	}
 }
 
@@ -156,16 +157,12 @@ func (d *departmentReport) addPaidClaims(reads *acl.History) {
 			}
 			r := row{asset: e.Asset}
 			r.of[0], r.of[2], r.of[3] = schema.MonthName(month), project.DepartmentOf(d.v, e.Project), string(e.Resource)
-			sum := d.rows[r]
-			if sum == nil {
-				sum = &sums{quantity: new(big.Rat), amount: new(big.Rat)}
-				d.rows[r], d.order = sum, append(d.order, r)
-			}
+			sum := d.sumsOf(&r)
 			amount, _ := new(big.Rat).SetString(e.Amount.Format(ledger.ScaleOf(d.v, e.Asset)))
 			if e.Refund {
 				amount.Neg(amount)
 			}
-			sum.amount.Add(sum.amount, amount)
+			sum.amount.Add(&sum.amount, amount)
 			sum.mixed = true // an expense has no quantity
 		}
 	}

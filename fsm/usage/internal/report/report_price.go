@@ -2,7 +2,6 @@ package report
 
 import (
 	"math/big"
-	"slices"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/system"
@@ -19,37 +18,100 @@ type pricedShare struct {
 	fraction *big.Rat
 }
 
-// enter adds a quantity to its rows, one for each asset. late is the closed month that it corrects, or 0.
+// enter adds a quantity, unless the daily sums had it. late is the closed month that it corrects, or 0.
 func (b *builder) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
-	version, m := bill.PricedMetric(b.v, versions, s.Project, name, w.Revision, bill.UsageMonth(w.Month, late))
-	if b.shortcut != nil && late == 0 && n.Sign() != 0 && b.shortcut(s, version, m, w.Month, n) {
-		return
-	}
-	r := row{correction: late != 0}
-	r.of[2] = b.department
-	for i, value := range [...]string{
-		schema.MonthName(w.Month), b.day, string(s.ProjectPath), string(s.ResourcePath), s.Plan, s.Space, s.Consumer, s.Instance, name, b.period,
-	} {
-		if slices.Contains(b.by, columns[i]) {
-			r.of[i] = value
+	if b.shortcut != nil && late == 0 && n.Sign() != 0 {
+		version, priced := bill.PricedMetric(b.v, versions, s.Project, name, w.Revision, w.Month)
+		if b.shortcut(s, version, priced, w.Month, n) {
+			return
 		}
 	}
-	for _, share := range b.tariffs(s, m, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}) {
-		b.addShare(r, version, m, share, n)
+	_, m := versions.Revision(name, w.Revision)
+	if !b.isSummed(schema.BillKey{Month: w.Month, ProjectPlanKey: s.PlanKey()}, m) {
+		b.addQuantity(s, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}, n, m.Function == plan.Sum)
 	}
 }
 
-// addShare adds a share of a quantity to the row of its asset.
-func (b *builder) addShare(r row, version *plan.Version, m *plan.Metric, share pricedShare, n *big.Int) {
-	r.asset = share.Asset
-	sum := b.rows[r]
-	if sum == nil {
-		sum = &sums{new(big.Rat), new(big.Rat), m.Name, m.Unit, false}
-		b.rows[r], b.order = sum, append(b.order, r)
+// addQuantity adds a quantity to its rows, one for each asset. uncounted says that it is the sum of an
+// unknown number of records.
+func (b *builder) addQuantity(s *bill.Series, month int64, line bill.LineID, n *big.Int, uncounted bool) {
+	for _, rate := range b.ratesOf(s, month, line) {
+		r := b.rowOf(s, month, line, rate.asset)
+		sum := b.sumsOf(&r)
+		if sum != nil {
+			sum.add(rate, n)
+			sum.uncounted = sum.uncounted || uncounted
+		}
 	}
-	sum.mixed = sum.mixed || sum.metric != m.Name || sum.unit != m.Unit
-	sum.quantity.Add(sum.quantity, new(big.Rat).Mul(share.fraction, m.Units(n, version.Digits)))
-	sum.amount.Add(sum.amount, new(big.Rat).Mul(share.fraction, version.Price(m.ForClass(share.Class), r.asset, n)))
+}
+
+func (b *builder) rowOf(s *bill.Series, month int64, line bill.LineID, asset string) row {
+	r := row{asset: asset, correction: line.Late != 0}
+	r.of[projectColumn] = b.department
+	for i, value := range [...]string{
+		dayColumn: b.day, string(s.ProjectPath), string(s.ResourcePath), s.Plan, s.Space, s.Consumer, s.Instance, line.Metric, b.period,
+	} {
+		if b.by[i] {
+			r.of[i] = value
+		}
+	}
+	if b.isByPerson {
+		r.of[consumerColumn] = asReported(s.Consumer)
+	}
+	if b.by[monthColumn] {
+		r.of[monthColumn] = schema.MonthName(month)
+	}
+	return r
+}
+
+type lineOfBill struct {
+	bill schema.BillKey
+	bill.LineID
+}
+
+// ratesOf returns a rate for each tariff of a line.
+func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate {
+	key := lineOfBill{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, line}
+	rates, ok := b.lineRates[key]
+	if ok {
+		return rates
+	}
+	version, m := bill.PricedMetric(b.v, b.versions(s), s.Project, line.Metric, line.Revision, bill.UsageMonth(month, line.Late))
+	shares := b.tariffs(s, m, month, line)
+	for _, share := range shares {
+		rate := b.rateOf(version, m, share.Tariff)
+		if len(shares) > 1 {
+			rate = rate.times(share.fraction)
+		}
+		rates = append(rates, rate)
+	}
+	b.lineRates[key] = rates
+	return rates
+}
+
+// findOnlyTariffs notes the rates of a part's sums that are billed in one tariff. This is the usual case,
+// and saves ratesOf from evaluating each bill.
+func (b *builder) findOnlyTariffs(p *part) {
+	if len(p.lines) == 0 || system.CurrentFormat(b.v) < 4 || settle.IsConverting(b.v) {
+		return
+	}
+	tariffs := settle.OnlyTariffs(b.v, schema.FirstBillKey(p.project, p.from), schema.FirstBillKey(p.project, p.until))
+	for i := range p.lines {
+		key := &p.lines[i].Key
+		if key.Paid || key.Late != 0 || p.lines[i].Quantity.Sign() == 0 {
+			continue
+		}
+		versions := b.versionsOf(key.ProjectPlanKey)
+		version, m := bill.PricedMetric(b.v, versions, p.project, key.Metric, key.Revision, key.Month)
+		only, ok := tariffs[billOfLine(key)]
+		if plan.IsUncharged(key.Plan) {
+			only, ok = versions.OnlyTariff(m)
+		}
+		if ok && m.Function == plan.Sum {
+			line := bill.LineID{Metric: key.Metric, Revision: key.Revision}
+			b.lineRates[lineOfBill{billOfLine(key), line}] = []*rate{b.rateOf(version, m, only)}
+		}
+	}
 }
 
 // tariffs returns how a line is charged in a month, or could be. If the bill has it in several tariffs,

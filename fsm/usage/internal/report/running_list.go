@@ -41,13 +41,13 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	}
 	var found []entry
 	after, _ := rowAfter(req.Cursor)
-	b, told := &builder{v: v, plans: make(map[schema.ProjectPlanKey]plan.Versions)}, acl.NamesFor(v, &v.Caller, v.Time)
-	_, err := b.seriesOf(in, acl.HistoryFor(v), func(s *bill.Series, versions plan.Versions, name string) {
+	b, told := newBuilder(v, nil), acl.NamesFor(v, &v.Caller, v.Time)
+	_, err := b.seriesOf(in.Series(v), acl.HistoryFor(v), func(s *bill.Series, versions plan.Versions, name string) {
 		at := row{
 			of: [10]string{told.Of(s.ResourcePath), s.Instance, string(s.ProjectPath), s.Plan, s.Space, s.Consumer, name, base64.RawURLEncoding.EncodeToString(s.ID[:])},
 		}
 		p, ok := meter.RunningPoint(v, bill.PointKey{Series: s.ID, Metric: name, From: v.Time})
-		if !ok || at.compare(after) <= 0 {
+		if !ok || at.compare(&after) <= 0 {
 			return
 		}
 		version := versions.At(max(p.Key.From, v.Time))
@@ -65,7 +65,7 @@ func listRunning(v *command.Reading, req *pb.RunningUsageRequest) (*pb.RunningUs
 	if len(found) == 0 && req.Cursor == "" {
 		return res, in.CheckReadable(v)
 	}
-	slices.SortFunc(found, func(a, b entry) int { return a.compare(b.row) })
+	slices.SortFunc(found, func(a, b entry) int { return a.compare(&b.row) })
 	if len(found) > most {
 		found, res.Cursor = found[:most], found[most-1].cursor()
 	}

@@ -39,6 +39,7 @@ type statement struct {
 	v     *command.Reading
 	told  *acl.Names
 	reads *acl.History
+	sums  *sumReader
 	// It covers the months from month on and before end.
 	month, end      int64
 	withoutPayments bool
@@ -55,7 +56,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	top := cmp.Or(in.Project, tree.Projects)
 	s := &statement{
 		v: v, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v), assets: make(map[string]*assetStatement),
-		withoutPayments: req.WithoutPayments, known: req.Cursor != "",
+		withoutPayments: req.WithoutPayments, known: req.Cursor != "", sums: newSumReader(v),
 	}
 	if err := s.setMonths(req); err != nil {
 		return nil, err

@@ -2,55 +2,133 @@ package report
 
 import (
 	"math/big"
-	"strings"
+	"slices"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
-// addConsumers divides the lines of a project's bills among the consumers that its records name, in
-// proportion to their quantities. Shares are rounded down, and the rest belongs to no person.
-func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billRow) {
-	type consumerOfLine struct {
-		bill schema.BillKey
-		bill.LineID
-		consumer string
+// consumerUse has the quantity of each consumer, for the lines of a project's bills.
+type consumerUse struct {
+	lines  []lineOfBill
+	byLine map[lineOfBill]*schema.Tally[string]
+}
+
+func (u *consumerUse) of(key schema.BillKey, metric string, revision uint32) *schema.Tally[string] {
+	line := lineOfBill{key, bill.LineID{Metric: metric, Revision: revision}}
+	tally := u.byLine[line]
+	if tally == nil {
+		tally = new(schema.Tally[string])
+		u.byLine[line] = tally
+		u.lines = append(u.lines, line)
 	}
-	var used schema.Tally[consumerOfLine]
-	plans := make(map[schema.ProjectPlanKey]plan.Versions)
-	for one := range bill.SeriesByProject.Scan(s.v, schema.NodeID(born), nil, false) {
-		// The series of jobs have their queue as the instance. They are on no bill: see addExpenses.
-		if one.Consumer == "" || strings.HasPrefix(one.Instance, "/queue/") {
+	return tally
+}
+
+// addConsumers divides the lines of a project's bills among the consumers that its records name, in
+// proportion to their quantities.
+func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billRow) {
+	used := &consumerUse{byLine: make(map[lineOfBill]*schema.Tally[string])}
+	summed := s.summedBills(born, charged)
+	if len(summed) > 0 {
+		s.readSums(used, born, summed)
+	}
+	if len(summed) < len(charged) {
+		for one := range bill.SeriesByProject.Scan(s.v, schema.NodeID(born), nil, false) {
+			for month := s.month; month < s.end; _, month = calendar.Month(month) {
+				key := schema.BillKey{Month: month, ProjectPlanKey: one.PlanKey()}
+				if !summed[key] && charged[key] != nil {
+					s.readSeries(used, &one, key)
+				}
+			}
+		}
+	}
+	for _, line := range used.lines {
+		s.divideLine(line.LineID, charged[line.bill], used.byLine[line])
+	}
+}
+
+// summedBills returns the charged bills whose usage is exactly that of their daily sums.
+func (s *statement) summedBills(born uint64, charged map[schema.BillKey][]billRow) map[schema.BillKey]bool {
+	if !s.sums.hasSums {
+		return nil
+	}
+	lines := slices.Collect(linesOfProject(s.v, born).near(s.month, s.end))
+	unusable := s.sums.incompleteBills(lines, slices.Collect(daily.OfWholeProject(s.v, born, s.month, s.end)))
+	for _, l := range lines {
+		hasGauges := len(s.sums.versionsOf(l.Key.ProjectPlanKey).Gauges()) > 0
+		if hasGauges || l.Key.Paid || s.sums.metricOf(&l.Key).Function != plan.Sum {
+			unusable[billOfLine(&l.Key)] = true
+		}
+	}
+	summed := make(map[schema.BillKey]bool)
+	for _, l := range lines {
+		key := billOfLine(&l.Key)
+		if charged[key] != nil && !unusable[key] {
+			summed[key] = true
+		}
+	}
+	return summed
+}
+
+func (s *statement) readSums(used *consumerUse, born uint64, summed map[schema.BillKey]bool) {
+	for stored := range daily.OfProject(s.v, born, s.month, s.end) {
+		key := &stored.Key
+		if !summed[key.BillKey] || key.Late != 0 {
 			continue
 		}
-		for month := s.month; month < s.end; _, month = calendar.Month(month) {
-			key := schema.BillKey{Month: month, ProjectPlanKey: one.PlanKey()}
-			if charged[key] == nil {
-				continue
-			}
-			if plans[key.ProjectPlanKey] == nil {
-				plans[key.ProjectPlanKey] = plan.VersionsOf(s.v, key.Resource, key.Plan)
-			}
-			for _, q := range meter.QuantitiesOf(s.v, &one, month, plans[key.ProjectPlanKey], s.v.Time) {
-				used.Add(consumerOfLine{key, q.LineID, one.Consumer}, q.Quantity)
-			}
+		total := s.sums.totalOf(&stored)
+		for i, m := range s.sums.metricsOf(key) {
+			used.of(key.BillKey, m.Name, m.Revision).Add(s.sums.consumerName(key.Label), total.Quantities[i])
 		}
 	}
-	for _, of := range used.Keys {
-		whole := new(big.Int)
-		for _, row := range charged[of.bill] {
-			quantity, _ := row.own(of.LineID)
-			whole.Add(whole, quantity)
+	// An exception is taken out of the sums, and read by itself.
+	for e := range daily.Exceptions(s.v, born, s.month, s.end) {
+		one := bill.AllSeries.Ref(s.v, e.Series)
+		if one == nil || !summed[e.Bill] {
+			continue
 		}
-		for _, row := range charged[of.bill] {
-			if _, amount := row.own(of.LineID); whole.Sign() != 0 {
-				a, share := s.asset(row.Asset), new(big.Int).Mul(amount, used.Sums[of])
-				a.byPerson.Add(s.told.In(of.consumer), share.Quo(share, whole))
-				a.byPerson.Add("", schema.Sub(nil, share))
+		for t := range s.sums.totalsOf(e) {
+			if t.Key.Late == 0 {
+				used.of(e.Bill, t.Key.Metric, t.Key.Revision).Add(one.Consumer, schema.Sub(nil, t.Quantity))
 			}
+		}
+		s.readSeries(used, one, e.Bill)
+	}
+}
+
+func (s *statement) readSeries(used *consumerUse, one *bill.Series, key schema.BillKey) {
+	if one.Consumer == "" || one.IsOfQueue() { // jobs are on no bill: see addExpenses
+		return
+	}
+	for _, q := range meter.QuantitiesOf(s.v, one, key.Month, s.sums.versionsOf(key.ProjectPlanKey), s.v.Time) {
+		used.of(key, q.Metric, q.Revision).Add(one.Consumer, q.Quantity)
+	}
+}
+
+// divideLine rounds the shares down. The rest belongs to no person.
+func (s *statement) divideLine(line bill.LineID, rows []billRow, used *schema.Tally[string]) {
+	whole := new(big.Int)
+	for _, row := range rows {
+		quantity, _ := row.own(line)
+		whole.Add(whole, quantity)
+	}
+	if whole.Sign() == 0 {
+		return
+	}
+	share := new(big.Int)
+	for _, row := range rows {
+		_, amount := row.own(line)
+		byPerson := &s.asset(row.Asset).byPerson
+		for _, consumer := range used.Keys {
+			share.Mul(amount, used.Sums[consumer])
+			share.Quo(share, whole)
+			byPerson.Add(s.told.In(consumer), share)
+			byPerson.Add("", share.Neg(share))
 		}
 	}
 }

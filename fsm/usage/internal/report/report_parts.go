@@ -1,0 +1,209 @@
+package report
+
+import (
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// A report reads the lines of its months, and divides them into parts. It then adds only the parts that can
+// have rows on the page. Each comes from the cheapest source that has the report's columns: lines, daily
+// sums, or else the totals of series and the records.
+
+// part is the usage of one project. In a report by month or day, it has one month.
+type part struct {
+	project     uint64
+	from, until int64
+	// plans has a series without labels for each plan that is reported.
+	plans map[schema.ProjectPlanKey]*bill.Series
+	// lines has no gauges.
+	lines []bill.Line
+	// first and last bound the part's rows.
+	first, last rowPrefix
+}
+
+// monthsReport adds the usage of some months to a builder.
+type monthsReport struct {
+	*builder
+	in          meter.Scope
+	reads       *acl.History
+	from, until int64
+	count       bool
+
+	parts     []*part
+	partByKey map[schema.BillKey]*part
+	// grids and dayNames are caches for reading the daily sums.
+	grids    map[row]*grid
+	dayNames map[int64]string
+
+	// unsummed has the resources for which series must be read. If needsRecords is set, a report by day also
+	// reads their records from recordsFrom on.
+	unsummed     []uint64
+	needsRecords bool
+	recordsFrom  int64
+}
+
+func (b *builder) addMonths(in meter.Scope, from, until int64, count bool) error {
+	r := &monthsReport{
+		builder: b, in: in, reads: acl.HistoryFor(b.v), from: from, until: until, count: count, recordsFrom: from,
+		partByKey: make(map[schema.BillKey]*part), grids: make(map[row]*grid), dayNames: make(map[int64]string),
+	}
+	for _, scan := range scansOf(b.v, in) {
+		r.readLines(scan)
+	}
+	slices.SortStableFunc(r.parts, func(p, q *part) int { return slices.Compare(p.first[:], q.first[:]) })
+	for _, p := range r.parts {
+		if b.overlaps(p.first, p.last) {
+			r.addPart(p)
+		}
+	}
+	if b.by[dayColumn] {
+		return r.addUnsummedDays()
+	}
+	return r.addUnsummedSeries()
+}
+
+// hasLineColumns reports whether lines have all columns of the report.
+func (r *monthsReport) hasLineColumns() bool {
+	return !r.by[dayColumn] && !r.by[consumerColumn] && !r.by[spaceColumn] && !r.by[instanceColumn]
+}
+
+func (r *monthsReport) canUseSums() bool {
+	return r.hasSums && !r.by[spaceColumn] && !r.by[instanceColumn]
+}
+
+func (r *monthsReport) readLines(scan lineScan) {
+	s, isWanted := new(bill.Series), false
+	for l := range scan.near(r.from, r.until) {
+		if l.Key.ProjectPlanKey != s.PlanKey() {
+			s = seriesOfLine(&l)
+			isWanted = (r.in.Resource == "" || r.in.Resource.Covers(l.ResourcePath)) && l.IsReadable(r.reads, s.PlanKey())
+		}
+		switch {
+		case !isWanted:
+		case r.metricOf(&l.Key).Function == plan.Gauge:
+			r.readGauge(s, &l)
+		case r.from <= l.Key.Month && l.Key.Month < r.until:
+			p := r.partFor(s, l.Key.Month, l.Key.Late != 0)
+			p.lines = append(p.lines, l)
+		}
+	}
+}
+
+func (r *monthsReport) readGauge(s *bill.Series, l *bill.Line) {
+	if r.hasLineColumns() {
+		r.addLine(l, r.from, r.until)
+		return
+	}
+	r.needSeries(s.Resource)
+	if !r.by[dayColumn] {
+		return
+	}
+	// A late record of a gauge has a day for its sums even if they are 0, but then it has no line.
+	for month := max(r.from, 0); month < r.until && month <= r.v.Time; _, month = calendar.Month(month) {
+		r.partFor(s, month, true)
+	}
+}
+
+// partFor returns the part that has a plan's usage of a month.
+func (r *monthsReport) partFor(s *bill.Series, month int64, isLate bool) *part {
+	from, until := max(r.from, 0), r.until
+	if r.by[monthColumn] || r.by[dayColumn] {
+		from, until = calendar.Month(month)
+	}
+	key := schema.FirstBillKey(s.Project, from)
+	p := r.partByKey[key]
+	if p == nil {
+		p = &part{project: s.Project, from: from, until: until, plans: make(map[schema.ProjectPlanKey]*bill.Series)}
+		p.first, p.last = r.prefixAt(s, from), r.prefixAt(s, until-1)
+		r.partByKey[key] = p
+		r.parts = append(r.parts, p)
+	}
+	p.plans[s.PlanKey()] = s
+	if isLate && r.by[dayColumn] { // it counts on the day of its arrival, which may be in another month
+		p.first[dayColumn], p.last[dayColumn] = "", r.dayName(schema.MaxTime)
+	}
+	return p
+}
+
+func (r *monthsReport) prefixAt(s *bill.Series, at int64) (prefix rowPrefix) {
+	day := r.dayName(at)
+	for i, value := range (rowPrefix{day[:len("2006-01")], day, string(s.ProjectPath)}) {
+		if r.by[i] {
+			prefix[i] = value
+		}
+	}
+	return prefix
+}
+
+func (r *monthsReport) dayName(at int64) string {
+	name, ok := r.dayNames[at]
+	if !ok {
+		name = schema.DayName(at)
+		r.dayNames[at] = name
+	}
+	return name
+}
+
+func (r *monthsReport) addPart(p *part) {
+	r.findOnlyTariffs(p)
+	if r.canUseSums() && (r.count || !r.hasLineColumns()) {
+		r.addSums(p)
+	}
+	for i := range p.lines {
+		l := &p.lines[i]
+		switch {
+		case r.isSummed(billOfLine(&l.Key), r.metricOf(&l.Key)):
+		case r.hasLineColumns():
+			r.addLine(l, r.from, r.until)
+		default:
+			r.needSeries(l.Key.Resource)
+			r.needsRecords = true
+			r.recordsFrom = min(r.recordsFrom, bill.UsageMonth(l.Key.Month, l.Key.Late))
+		}
+	}
+}
+
+func (r *monthsReport) needSeries(resource uint64) {
+	i, found := slices.BinarySearch(r.unsummed, resource)
+	if !found {
+		r.unsummed = slices.Insert(r.unsummed, i, resource)
+	}
+}
+
+// unsummedSeries returns at least the series of the scope that belong to unsummed resources.
+func (r *monthsReport) unsummedSeries(yield func(bill.Series) bool) {
+	readsAll := r.in.Project != "" || !r.canUseSums()
+	if readsAll && len(r.unsummed) > 0 {
+		r.in.Series(r.v)(yield)
+		return
+	}
+	for _, resource := range r.unsummed {
+		for s := range bill.SeriesByResource.Scan(r.v, schema.NodeID(resource), nil, false) {
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+func (r *monthsReport) addUnsummedSeries() error {
+	looked := 0
+	for s := range r.unsummedSeries {
+		looked++
+		if looked > maxSeries {
+			return fault.Exhausted.New("a report by space, consumer or instance looks at %d series: ask about a project or a resource below", maxSeries)
+		}
+		_, isUnsummed := slices.BinarySearch(r.unsummed, s.Resource)
+		if isUnsummed && s.IsReadable(r.reads, s.PlanKey()) {
+			r.add(&s, r.from, r.until)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package report
+
+import (
+	"math/big"
+
+	"acquired/fsm/money"
+	"acquired/fsm/usage/internal/plan"
+)
+
+// Exact fractions are slow. So a row adds up the quantities of each rate as integers, and is priced only
+// if it is shown.
+
+// rate converts a stored quantity of a metric.
+type rate struct {
+	metric, unit, asset string
+	// units and cost are those of a quantity of 1.
+	units, cost *big.Rat
+}
+
+type rateKey struct {
+	version       *plan.Version
+	metric, asset string
+	price         money.Amount
+}
+
+// rateOf returns the same pointer for the same metric and price.
+func (b *builder) rateOf(version *plan.Version, m *plan.Metric, tariff plan.Tariff) *rate {
+	m = m.ForClass(tariff.Class)
+	key := rateKey{version, m.Name, tariff.Asset, m.UnitPrice(tariff.Asset)}
+	found := b.rates[key]
+	if found == nil {
+		one := big.NewInt(1)
+		found = &rate{m.Name, m.Unit, tariff.Asset, m.Units(one, version.Digits), version.Price(m, tariff.Asset, one)}
+		b.rates[key] = found
+	}
+	return found
+}
+
+// times returns the rate for a fraction of each quantity.
+func (r rate) times(fraction *big.Rat) *rate {
+	r.units = new(big.Rat).Mul(r.units, fraction)
+	r.cost = new(big.Rat).Mul(r.cost, fraction)
+	return &r
+}
+
+// maxUnpriced keeps the search for a rate short.
+const maxUnpriced = 32
+
+// sums are what a row adds up.
+type sums struct {
+	// quantity and amount do not include what is unpriced.
+	quantity, amount big.Rat
+	unpriced         []ratedQuantity
+	// metric and unit are those of all that was added; mixed says that they differ.
+	metric, unit string
+	mixed        bool
+	// uncounted says that some records are missing from records.
+	records   uint64
+	uncounted bool
+}
+
+type ratedQuantity struct {
+	rate     *rate
+	quantity *big.Int
+}
+
+func (s *sums) add(r *rate, n *big.Int) {
+	for _, known := range s.unpriced {
+		if known.rate == r {
+			known.quantity.Add(known.quantity, n)
+			return
+		}
+	}
+	if s.metric == "" {
+		s.metric, s.unit = r.metric, r.unit
+	}
+	s.mixed = s.mixed || s.metric != r.metric || s.unit != r.unit
+	if len(s.unpriced) == maxUnpriced {
+		s.price()
+	}
+	s.unpriced = append(s.unpriced, ratedQuantity{r, new(big.Int).Set(n)})
+}
+
+// price brings quantity and amount up to date.
+func (s *sums) price() {
+	var n, product big.Rat
+	for _, one := range s.unpriced {
+		n.SetInt(one.quantity)
+		s.quantity.Add(&s.quantity, product.Mul(&n, one.rate.units))
+		s.amount.Add(&s.amount, product.Mul(&n, one.rate.cost))
+	}
+	s.unpriced = s.unpriced[:0]
+}
