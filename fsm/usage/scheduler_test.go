@@ -144,3 +144,56 @@ func TestTheRosterSaysWhoMayUseACluster(t *testing.T) {
 		t.Error("a project that requires levels may use a resource that is not certified")
 	}
 }
+
+func TestEnforcingReportsTheModeOfTheConnector(t *testing.T) {
+	t.Parallel()
+	e := withCluster(funded(t))
+	enforce := &pb.EnforceProjectRequest{Project: physics, Cluster: "hpc", MembersOnly: true}
+	wantText(t, "without a connector", fsmtest.Must(e.Operator, usage.EnforceProject, enforce).ConnectorMode, "none")
+	wantText(t, "the project's mode", e.inRoster(physics).Binding.GetMode(), "members")
+	req := allowRequest()
+	req.Cluster = "hpc"
+	for _, req.Mode = range []string{"enforce", "observe", "", "members"} { // an older connector sends none
+		fsmtest.Must(e.Operator, usage.Allow, req)
+		wantText(t, "the connector's mode", fsmtest.Must(e.Operator, usage.EnforceProject, enforce).ConnectorMode, req.Mode)
+	}
+	req.Mode = "watch"
+	if _, err := fsmtest.Do(e.Operator, usage.Allow, req); !errors.Is(err, fault.Invalid) {
+		t.Errorf("an unknown mode: got %v, want a refusal", err)
+	}
+	enforce.Off = true
+	if _, err := fsmtest.Do(e.Operator, usage.EnforceProject, enforce); !errors.Is(err, fault.Invalid) {
+		t.Errorf("two modes at once: got %v, want a refusal", err)
+	}
+}
+
+func TestTheAccountsOfAllClusters(t *testing.T) {
+	t.Parallel()
+	e := connected(t)
+	e.project("/project/zoo")
+	req := allowRequest()
+	req.Aliases = []*pb.ProjectAliases{{Project: physics, Names: []string{"new", "old"}}}
+	fsmtest.Must(e.Operator, usage.Allow, req)
+	fsmtest.Must(e.Operator, usage.BindAccount, &pb.BindAccountRequest{Project: physics, Account: "p1", Cluster: "gpu"})
+	fsmtest.Must(e.Operator, usage.BindAccount, &pb.BindAccountRequest{Project: "/project/zoo", Account: "z1"})
+	list := func(c *fsmtest.Client) string {
+		var rows []string
+		for req := (&pb.SchedulerAccountsRequest{Cluster: "*", Limit: 1}); ; {
+			res, err := fsmtest.Ask(c, usage.SchedulerAccounts, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, a := range res.Accounts {
+				rows = append(rows, fmt.Sprint(a.Cluster, ":", a.Account, a.FormerAccounts))
+			}
+			if res.Cursor == "" {
+				return strings.Join(rows, " ")
+			}
+			req.Cursor = res.Cursor
+		}
+	}
+	wantText(t, "the operator's list", list(e.Operator), "gpu:p1[] hpc:new[old] hpc:z1[]")
+	wantText(t, "a stranger's list", list(e.cloud), "")
+	e.join("/project/zoo", "/workload/cloud")
+	wantText(t, "a member's list", list(e.cloud), "hpc:z1[]")
+}

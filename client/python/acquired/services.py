@@ -7886,6 +7886,7 @@ class UsageService(Service):
         restored: t.Optional[int] = None,
         cluster: str = "",
         members: t.Sequence[m.MemberRunning] = (),
+        mode: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AllowResponse:
@@ -7910,6 +7911,9 @@ class UsageService(Service):
         refused.
 
         members: At most 1000.
+
+        mode: The most that the connector does for any project: a mode as in AccountBinding. Empty if
+        unknown.
         """
         return self._call(m.AllowResponse, "usage/allow", {
             "resource": resource,
@@ -7924,6 +7928,7 @@ class UsageService(Service):
             "restored": restored,
             "cluster": cluster,
             "members": members,
+            "mode": mode,
         }, timeout, idempotency_key)
 
     def drop_allowances(
@@ -7971,6 +7976,7 @@ class UsageService(Service):
         project: str = "",
         cluster: str = "",
         off: bool = False,
+        members_only: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.EnforceProjectResponse:
@@ -7979,11 +7985,15 @@ class UsageService(Service):
         cluster: As in BindAccountRequest.
 
         off: Only charges the project's jobs, and puts back what the connector changed in Slurm.
+
+        members_only: Manages the project's account and members, but sets no limit, so its jobs never wait
+        for funds. It cannot be combined with off.
         """
         return self._call(m.EnforceProjectResponse, "usage/enforce-project", {
             "project": project,
             "cluster": cluster,
             "off": off,
+            "members_only": members_only,
         }, timeout, idempotency_key)
 
     def scheduler_accounts(
@@ -7996,7 +8006,8 @@ class UsageService(Service):
     ) -> m.SchedulerAccountsResponse:
         """SchedulerAccounts lists the Slurm accounts of the projects that the caller may Read.
 
-        cluster: As in BindAccountRequest.
+        cluster: As in BindAccountRequest, or "*" for all clusters. A page has all accounts of its last
+        project, even if they exceed the limit.
 
         limit: At most 1000; 0 means 100.
 
@@ -8017,7 +8028,8 @@ class UsageService(Service):
     ) -> t.Iterator[m.SchedulerAccount]:
         """Yields the accounts of all pages of scheduler_accounts().
 
-        cluster: As in BindAccountRequest.
+        cluster: As in BindAccountRequest, or "*" for all clusters. A page has all accounts of its last
+        project, even if they exceed the limit.
 
         limit: At most 1000; 0 means 100.
         """

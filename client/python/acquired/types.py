@@ -6710,6 +6710,8 @@ class AllowRequest:
     """The scheduler's name for its cluster. The first one binds the resource, and another is refused."""
     members: t.List[MemberRunning] = dc.field(default_factory=builtins.list)
     """At most 1000."""
+    mode: str = ""
+    """The most that the connector does for any project: a mode as in AccountBinding. Empty if unknown."""
 
 
 @dc.dataclass
@@ -7140,6 +7142,8 @@ class RosterResponse:
     position: t.Optional[ConnectorPosition] = None
     restored: t.Optional[int] = None
     """The index at which a backup was last restored, or 0. Absent below format 4."""
+    mode_accepted: bool = False
+    """Whether AllowRequest may have a mode, which requires format 5."""
 
 
 @dc.dataclass
@@ -8346,8 +8350,9 @@ class AccountBinding:
     account: str = ""
     """The project's account. Empty if the connector names it."""
     mode: str = ""
-    """"enforce" if the connector sets the limits and members of the project and those below it, and
-    "observe" if it only charges their jobs. Empty follows the project above, or the connector's --top.
+    """"enforce" if the connector sets the limits and members of the project and those below it, "members"
+    if it sets their members but no limits, and "observe" if it only charges their jobs. Empty follows
+    the project above, or the connector's --top.
     """
 
 
@@ -8373,18 +8378,28 @@ class EnforceProjectRequest:
     """As in BindAccountRequest."""
     off: bool = False
     """Only charges the project's jobs, and puts back what the connector changed in Slurm."""
+    members_only: bool = False
+    """Manages the project's account and members, but sets no limit, so its jobs never wait for funds. It
+    cannot be combined with off.
+    """
 
 
 @dc.dataclass
 class EnforceProjectResponse:
     index: int = 0
     cluster: str = ""
+    connector_mode: str = ""
+    """The mode of the cluster's last connector, as in AllowRequest, or "none" if it has no connector. Empty
+    if unknown, and below format 5.
+    """
 
 
 @dc.dataclass
 class SchedulerAccountsRequest:
     cluster: str = ""
-    """As in BindAccountRequest."""
+    """As in BindAccountRequest, or "*" for all clusters. A page has all accounts of its last project, even
+    if they exceed the limit.
+    """
     limit: int = 0
     """At most 1000; 0 means 100."""
     cursor: str = ""
@@ -8409,6 +8424,11 @@ class SchedulerAccount:
     """As in AccountBinding."""
     managed: bool = False
     """The connector manages the account's limit and users."""
+    former_accounts: t.List[str] = dc.field(default_factory=builtins.list)
+    """The project's earlier accounts, whose jobs are still charged to it."""
+    cluster: str = ""
+    """Only in a list of all clusters: the cluster, and those of its resources that the caller may View."""
+    resources: t.List[str] = dc.field(default_factory=builtins.list)
 
 
 @dc.dataclass

@@ -499,7 +499,9 @@ type AllowRequest struct {
 	// The scheduler's name for its cluster. The first one binds the resource, and another is refused.
 	Cluster string `protobuf:"bytes,11,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// At most 1000.
-	Members       []*MemberRunning `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
+	Members []*MemberRunning `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
+	// The most that the connector does for any project: a mode as in AccountBinding. Empty if unknown.
+	Mode          string `protobuf:"bytes,20,opt,name=mode,proto3" json:"mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -616,6 +618,13 @@ func (x *AllowRequest) GetMembers() []*MemberRunning {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *AllowRequest) GetMode() string {
+	if x != nil {
+		return x.Mode
+	}
+	return ""
 }
 
 type AllowResponse struct {
@@ -2840,7 +2849,7 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\x06reason\x12\x1e\n" +
 	"\adiffers\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\adiffers\x12%\n" +
 	"\vfirst_index\x18\x04 \x01(\x04B\x04\x80\xa6&\x01R\n" +
-	"firstIndex\"\xe9\x03\n" +
+	"firstIndex\"\xfd\x03\n" +
 	"\fAllowRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\tR\x04plan\x12\x18\n" +
@@ -2854,7 +2863,8 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\brestored\x18\n" +
 	" \x01(\x04H\x00R\brestored\x88\x01\x01\x12\x18\n" +
 	"\acluster\x18\v \x01(\tR\acluster\x124\n" +
-	"\amembers\x18\f \x03(\v2\x1a.acquired.v1.MemberRunningR\amembersB\v\n" +
+	"\amembers\x18\f \x03(\v2\x1a.acquired.v1.MemberRunningR\amembers\x12\x12\n" +
+	"\x04mode\x18\x14 \x01(\tR\x04modeB\v\n" +
 	"\t_restored\"\x96\x01\n" +
 	"\rAllowResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x122\n" +

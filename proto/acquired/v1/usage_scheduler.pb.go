@@ -26,8 +26,9 @@ type AccountBinding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The project's account. Empty if the connector names it.
 	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// "enforce" if the connector sets the limits and members of the project and those below it, and
-	// "observe" if it only charges their jobs. Empty follows the project above, or the connector's --top.
+	// "enforce" if the connector sets the limits and members of the project and those below it,
+	// "members" if it sets their members but no limits, and "observe" if it only charges their jobs.
+	// Empty follows the project above, or the connector's --top.
 	Mode          string `protobuf:"bytes,2,opt,name=mode,proto3" json:"mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -197,7 +198,10 @@ type EnforceProjectRequest struct {
 	// As in BindAccountRequest.
 	Cluster string `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// Only charges the project's jobs, and puts back what the connector changed in Slurm.
-	Off           bool `protobuf:"varint,3,opt,name=off,proto3" json:"off,omitempty"`
+	Off bool `protobuf:"varint,3,opt,name=off,proto3" json:"off,omitempty"`
+	// Manages the project's account and members, but sets no limit, so its jobs never wait for funds.
+	// It cannot be combined with off.
+	MembersOnly   bool `protobuf:"varint,4,opt,name=members_only,json=membersOnly,proto3" json:"members_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -253,10 +257,20 @@ func (x *EnforceProjectRequest) GetOff() bool {
 	return false
 }
 
+func (x *EnforceProjectRequest) GetMembersOnly() bool {
+	if x != nil {
+		return x.MembersOnly
+	}
+	return false
+}
+
 type EnforceProjectResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Cluster       string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Cluster string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The mode of the cluster's last connector, as in AllowRequest, or "none" if it has no connector.
+	// Empty if unknown, and below format 5.
+	ConnectorMode string `protobuf:"bytes,3,opt,name=connector_mode,json=connectorMode,proto3" json:"connector_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -305,9 +319,17 @@ func (x *EnforceProjectResponse) GetCluster() string {
 	return ""
 }
 
+func (x *EnforceProjectResponse) GetConnectorMode() string {
+	if x != nil {
+		return x.ConnectorMode
+	}
+	return ""
+}
+
 type SchedulerAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in BindAccountRequest.
+	// As in BindAccountRequest, or "*" for all clusters. A page has all accounts of its last project,
+	// even if they exceed the limit.
 	Cluster string `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -431,7 +453,12 @@ type SchedulerAccount struct {
 	// As in AccountBinding.
 	Mode string `protobuf:"bytes,4,opt,name=mode,proto3" json:"mode,omitempty"`
 	// The connector manages the account's limit and users.
-	Managed       bool `protobuf:"varint,5,opt,name=managed,proto3" json:"managed,omitempty"`
+	Managed bool `protobuf:"varint,5,opt,name=managed,proto3" json:"managed,omitempty"`
+	// The project's earlier accounts, whose jobs are still charged to it.
+	FormerAccounts []string `protobuf:"bytes,6,rep,name=former_accounts,json=formerAccounts,proto3" json:"former_accounts,omitempty"`
+	// Only in a list of all clusters: the cluster, and those of its resources that the caller may View.
+	Cluster       string   `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Resources     []string `protobuf:"bytes,8,rep,name=resources,proto3" json:"resources,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -499,6 +526,27 @@ func (x *SchedulerAccount) GetManaged() bool {
 		return x.Managed
 	}
 	return false
+}
+
+func (x *SchedulerAccount) GetFormerAccounts() []string {
+	if x != nil {
+		return x.FormerAccounts
+	}
+	return nil
+}
+
+func (x *SchedulerAccount) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+func (x *SchedulerAccount) GetResources() []string {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
 }
 
 // SavedAssociation has the settings that a Slurm association had before the connector changed them.
@@ -1010,7 +1058,7 @@ var File_acquired_v1_usage_scheduler_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_scheduler_proto_rawDesc = "" +
 	"\n" +
-	"!acquired/v1/usage_scheduler.proto\x12\vacquired.v1\">\n" +
+	"!acquired/v1/usage_scheduler.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\">\n" +
 	"\x0eAccountBinding\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04mode\x18\x02 \x01(\tR\x04mode\"b\n" +
@@ -1020,27 +1068,32 @@ const file_acquired_v1_usage_scheduler_proto_rawDesc = "" +
 	"\acluster\x18\x03 \x01(\tR\acluster\"E\n" +
 	"\x13BindAccountResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\tR\acluster\"]\n" +
+	"\acluster\x18\x02 \x01(\tR\acluster\"\x80\x01\n" +
 	"\x15EnforceProjectRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x10\n" +
-	"\x03off\x18\x03 \x01(\bR\x03off\"H\n" +
+	"\x03off\x18\x03 \x01(\bR\x03off\x12!\n" +
+	"\fmembers_only\x18\x04 \x01(\bR\vmembersOnly\"u\n" +
 	"\x16EnforceProjectResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\tR\acluster\"b\n" +
+	"\acluster\x18\x02 \x01(\tR\acluster\x12+\n" +
+	"\x0econnector_mode\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\rconnectorMode\"b\n" +
 	"\x18SchedulerAccountsRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"n\n" +
 	"\x19SchedulerAccountsResponse\x129\n" +
 	"\baccounts\x18\x01 \x03(\v2\x1d.acquired.v1.SchedulerAccountR\baccounts\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x8f\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x82\x02\n" +
 	"\x10SchedulerAccount\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x19\n" +
 	"\bbound_by\x18\x03 \x01(\tR\aboundBy\x12\x12\n" +
 	"\x04mode\x18\x04 \x01(\tR\x04mode\x12\x18\n" +
-	"\amanaged\x18\x05 \x01(\bR\amanaged\"\xc3\x01\n" +
+	"\amanaged\x18\x05 \x01(\bR\amanaged\x12-\n" +
+	"\x0fformer_accounts\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\x0eformerAccounts\x12\x1e\n" +
+	"\acluster\x18\a \x01(\tB\x04\x80\xa6&\x01R\acluster\x12\"\n" +
+	"\tresources\x18\b \x03(\tB\x04\x80\xa6&\x01R\tresources\"\xc3\x01\n" +
 	"\x10SavedAssociation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x1c\n" +
@@ -1125,6 +1178,7 @@ func file_acquired_v1_usage_scheduler_proto_init() {
 	if File_acquired_v1_usage_scheduler_proto != nil {
 		return
 	}
+	file_acquired_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

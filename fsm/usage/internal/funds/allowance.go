@@ -87,10 +87,16 @@ type Connector struct {
 	Name, Plan, Measure string
 	// Seen is the log time of its last call. The others are its position.
 	Seen, Since, Until, Rescanned int64
+	// Mode is that of its last call: see AllowRequest.
+	Mode string
 }
 
 func (c *Connector) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&c.Resource).Text(&c.Name, &c.Plan, &c.Measure).Int(&c.Seen, &c.Since, &c.Until, &c.Rescanned)
+	f = f.Uint(&c.Resource).Text(&c.Name, &c.Plan, &c.Measure).Int(&c.Seen, &c.Since, &c.Until, &c.Rescanned)
+	if f.End(c.Mode == "") {
+		return f
+	}
+	return f.Text(&c.Mode)
 }
 
 var (

@@ -45,6 +45,9 @@ func mayAllow(_ kv.Reader, req *pb.AllowRequest) ([]command.Need, error) {
 	if err = cmp.Or(err, schema.CheckLabel("connector", req.Connector, 1)); err != nil {
 		return nil, err
 	}
+	if !slices.Contains([]string{"", modeEnforce, modeMembers, modeObserve}, req.Mode) {
+		return nil, fault.Invalid.New("mode %s: expected enforce, members or observe", fault.Quote(req.Mode))
+	}
 	if max(len(req.Records), len(req.Sizes), len(req.Aliases)) > schema.MaxRecords {
 		return nil, fault.Invalid.New("%d records, %d sizes and %d aliases: a call has at most %d of each",
 			len(req.Records), len(req.Sizes), len(req.Aliases), schema.MaxRecords)
@@ -151,6 +154,9 @@ func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error 
 			With("path", string(resource.Path)).With("connector", c.Name)
 	}
 	c.Resource, c.Name, c.Plan, c.Measure, c.Seen = resource.Born, req.Connector, req.Plan, req.Measure, tx.Time
+	if tx.Format >= connectorModeFormat {
+		c.Mode = req.Mode
+	}
 	if p := req.Position; p != nil {
 		c.Since, c.Until, c.Rescanned = p.SinceUnixNanos, p.UntilUnixNanos, p.RescannedUnixNanos
 	}

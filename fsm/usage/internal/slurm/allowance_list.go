@@ -59,7 +59,9 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		Connector: c.Name,
 		Position:  &pb.ConnectorPosition{SinceUnixNanos: c.Since, UntilUnixNanos: c.Until, RescannedUnixNanos: c.Rescanned},
 	}
-	if system.CurrentFormat(v) >= 4 {
+	format := system.CurrentFormat(v)
+	res.ModeAccepted = format >= connectorModeFormat
+	if format >= 4 {
 		last, _ := system.LastRestore(v)
 		res.Restored = &last.Index
 	}

@@ -5,10 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
@@ -24,8 +22,6 @@ var (
 	// EnforceProject says whether the connector changes Slurm for a project.
 	EnforceProject = command.Since(4, command.Audited(
 		command.Define(&schema.Commands, "usage.enforce_project", mayEnforceProject, enforceProject), noteEnforcing))
-	// SchedulerAccounts lists the accounts that projects have on a Slurm cluster.
-	SchedulerAccounts = command.DefineQuery(&schema.Commands, "usage.scheduler_accounts", maySeeSchedulerAccounts, listSchedulerAccounts)
 )
 
 const (
@@ -34,6 +30,16 @@ const (
 	// maxBindings is on how many clusters a project can have a binding.
 	maxBindings = 100
 )
+
+// The modes of a project or of a connector: see AccountBinding.
+const (
+	modeEnforce = "enforce"
+	modeMembers = "members"
+	modeObserve = "observe"
+)
+
+// connectorModeFormat is the first format that stores the mode of a connector.
+const connectorModeFormat = 5
 
 type bindingKey struct {
 	project uint64
@@ -198,12 +204,18 @@ func giveBack(tx *command.Tx, b Binding, chosen func(account string) bool) {
 }
 
 func mayEnforceProject(r kv.Reader, req *pb.EnforceProjectRequest) ([]command.Need, error) {
+	if req.Off && req.MembersOnly {
+		return nil, fault.Invalid.New("off and members-only cannot be combined: choose one")
+	}
 	return mayChangeBinding(r, req.Project, req.Cluster)
 }
 
 func noteEnforcing(req *pb.EnforceProjectRequest) *command.Note {
 	if req.Off {
 		return schema.NoteAbout("stop enforcing the funds and members of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
+	}
+	if req.MembersOnly {
+		return schema.NoteAbout("enforce the members, but not the funds, of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
 	}
 	return schema.NoteAbout("enforce the funds and members of "+req.Project+" in Slurm"+onCluster(req.Cluster), req.Project)
 }
@@ -213,57 +225,32 @@ func enforceProject(tx *command.Tx, req *pb.EnforceProjectRequest) (*pb.EnforceP
 	if err != nil {
 		return nil, err
 	}
-	b.Mode = "enforce"
-	if req.Off {
-		b.Mode = "observe"
+	switch {
+	case req.Off:
+		b.Mode = modeObserve
+	case req.MembersOnly:
+		b.Mode = modeMembers
+	default:
+		b.Mode = modeEnforce
 	}
 	Bindings.Put(tx.Tx, b)
-	return &pb.EnforceProjectResponse{Index: tx.Index, Cluster: b.Cluster}, nil
-}
-
-func maySeeSchedulerAccounts(_ kv.Reader, req *pb.SchedulerAccountsRequest) ([]command.Need, error) {
-	if _, err := schema.ParseProject(req.Cursor); err != nil && req.Cursor != "" {
-		return nil, command.BadCursor(req.Cursor)
-	}
-	needs, _ := command.Public(nil, req)
-	_, err := command.Lines(req.Limit)
-	return needs, cmp.Or(err, schema.CheckLabel("cluster", req.Cluster, 0))
-}
-
-func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest) (*pb.SchedulerAccountsResponse, error) {
-	cluster := chooseCluster(v, req.Cluster)
-	if cluster == "" {
-		return nil, errNoCluster()
-	}
-	most, _ := command.Lines(req.Limit)
-	resources, reads := resourcesOf(v, cluster), acl.MayOne(v, &v.Caller, v.Time, command.Read)
-	res := &pb.SchedulerAccountsResponse{}
-	for n := range tree.Descendants(v, tree.Projects, path.Path(req.Cursor)) {
-		if n.Kind != tree.Kept || !reads(n.Path) {
-			continue
-		}
-		b, _ := Bindings.Get(v, bindingKey{n.Born, cluster})
-		shown := &pb.SchedulerAccount{Project: string(n.Path), Account: b.Account, Mode: b.Mode}
-		if b.Account != "" {
-			shown.BoundBy = "administrator"
-		}
-		for _, resource := range resources {
-			if a, _ := allAliases.Get(v, funds.AllowanceKey{Project: n.Born, Resource: resource.Born}); shown.Account == "" && a.current() != "" {
-				shown.Account, shown.BoundBy = a.current(), "connector"
-			}
-			saved, _ := savedAssociations.Get(v, associationKey{resource: resource.Born, account: shown.Account})
-			shown.Managed = shown.Managed || saved.managed
-		}
-		if shown.Account == "" && shown.Mode == "" {
-			continue
-		}
-		if len(res.Accounts) == most {
-			res.Cursor = res.Accounts[most-1].Project
-			break
-		}
-		res.Accounts = append(res.Accounts, shown)
+	res := &pb.EnforceProjectResponse{Index: tx.Index, Cluster: b.Cluster}
+	if tx.Format >= connectorModeFormat {
+		res.ConnectorMode = connectorMode(tx, b.Cluster)
 	}
 	return res, nil
+}
+
+// connectorMode returns the mode of the connector that last called for a cluster, or "none".
+func connectorMode(r kv.Reader, cluster string) string {
+	last := funds.Connector{Mode: "none"}
+	for _, resource := range resourcesOf(r, cluster) {
+		c, ok := funds.Connectors.Get(r, schema.NodeID(resource.Born))
+		if ok && c.Seen >= last.Seen {
+			last = c
+		}
+	}
+	return last.Mode
 }
 
 // describeAccess adds to a project of the roster whether, and under which account, it may use the resource.
