@@ -38,9 +38,10 @@ func importCommand(g *cli.Globals) *cobra.Command {
 		Long: `import turns the jobs of an accounting file into usage records. The file may be compressed with gzip,
 and "-" is standard input. It is safe to import a file again: each job is counted once.
 
-An account belongs to the project of the same name ("physics.lab" is /project/physics/lab), or to the
-project that has it as its annotation slurm-account. Skipped and refused lines are listed on standard
-error. The exit status is 1 if a line was refused, failed, or differs from the record counted earlier.
+An account belongs to the project that "slurm accounts" lists for it. Any other belongs to the project of
+the same name ("physics.lab" is /project/physics/lab), or to the one that has it as its annotation
+slurm-account. Skipped and refused lines are listed on standard error.
+The exit status is 1 if a line was refused, failed, or differs from the record counted earlier.
 
 To take an import back as a whole, see "acquired usage imports undo".`,
 		Example: `  acquired usage import jobs.txt --format sacct --resource /resource/hpc --plan basic --time-zone Europe/Berlin --dry-run

@@ -29,8 +29,7 @@ const maxCalls = 3
 // importer sends the records of an accounting file.
 type importer struct {
 	*importFlags
-	// projects has the projects of each account name, in lower case.
-	projects map[string][]string
+	projects *projectFinder
 	// open is the start of the oldest month that takes records.
 	open     int64
 	measures []string
@@ -70,7 +69,8 @@ func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 		open, _ := time.Parse("2006-01", terms.OpenMonth)
 		im.open = open.UnixNano()
 	}
-	return im.loadProjects(ctx, c)
+	im.projects, err = newProjectFinder(ctx, c, im.importFlags)
+	return err
 }
 
 // chooseLabel names the import, so that it can be undone. A cluster below format 4 takes no name.
@@ -92,45 +92,6 @@ func (im *importer) chooseLabel(ctx context.Context, c *client.Client, file stri
 		File: fmt.Sprintf("%.60s", cli.Printable(strings.ToValidUTF8(filepath.Base(file), "?"))), ReplaceVoided: im.replaceVoided,
 	}
 	return nil
-}
-
-// loadProjects names accounts as the Slurm connector does.
-func (im *importer) loadProjects(ctx context.Context, c *client.Client) (err error) {
-	im.projects = make(map[string][]string)
-	annotated := make(map[string][]string)
-	req := &pb.ExportRequest{Path: "/project"}
-	for page, err := range client.Pages(ctx, c.Acl.Export, req) {
-		if err != nil {
-			return err
-		}
-		for _, n := range page.Nodes {
-			name, isProject := strings.CutPrefix(n.Node.Path, "/project/")
-			if !isProject {
-				continue
-			}
-			name = strings.ToLower(strings.ReplaceAll(name, "/", "."))
-			im.projects[name] = append(im.projects[name], n.Node.Path)
-			for _, a := range n.Annotations {
-				if name := strings.ToLower(a.GetText()); a.Tag == "slurm-account" {
-					annotated[name] = append(annotated[name], n.Node.Path)
-				}
-			}
-		}
-	}
-	for name, projects := range annotated { // whoever may annotate a project must not take another's usage
-		im.projects[name] = slices.Compact(slices.Sorted(slices.Values(append(projects, im.projects[name]...))))
-	}
-	for name, text := range im.accounts {
-		project, err := cli.ParsePath(text)
-		if err != nil {
-			return err
-		}
-		im.projects[strings.ToLower(name)] = []string{project}
-	}
-	if im.project != "" {
-		im.project, err = cli.ParsePath(im.project)
-	}
-	return err
 }
 
 func (im *importer) run(ctx context.Context, c *client.Client, in io.Reader) error {
@@ -198,18 +159,15 @@ func (im *importer) admit(l *accounting.Line) bool {
 
 // complete gives a record its project, resource and plan, or returns why it must not be sent.
 func (im *importer) complete(l *accounting.Line) error {
-	r, projects := l.Record, im.projects[strings.ToLower(l.Account)]
+	r, projects := l.Record, im.projects.find(l)
 	r.Resource, r.Plan = im.resource, im.plan
 	switch {
 	case len(projects) > 1:
 		return fmt.Errorf("the account %q could be %s: choose with --account", l.Account, strings.Join(projects, " or "))
-	case len(projects) == 1:
-		r.Project = projects[0]
-	case im.project == "":
+	case len(projects) == 0:
 		return fmt.Errorf("the account %q has no project: create one, or use --account or --project", l.Account)
-	default:
-		r.Project = im.project
 	}
+	r.Project = projects[0]
 	switch {
 	case r.EndUnixNanos < im.open:
 		return errors.New("its month is closed: use --history, with --charge to bill it")

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/accountmap"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -53,6 +54,34 @@ func fieldColumn(f *pb.ProjectFieldDefinition) string { return "field " + f.Name
 func projectPath(r row) string {
 	name, _ := pathBelow("/project", "project", r.cells["project"])
 	return name
+}
+
+// resolveAccounts puts the project's path into each row that names a project by its Slurm account. A
+// project of that very name comes first.
+func (p *planner) resolveAccounts(ctx context.Context, rows []row) error {
+	accounts, err := accountmap.Read(ctx, p.client, accountmap.AllClusters)
+	if err != nil {
+		return err
+	}
+	for _, r := range rows {
+		owners := accounts.Projects(accountmap.AllClusters, r.cells["project"])
+		if len(owners) == 0 || projectPath(r) == "" {
+			continue
+		}
+		namesake, err := p.find(ctx, projectPath(r))
+		if err != nil {
+			return err
+		}
+		if namesake != nil {
+			continue
+		}
+		if len(owners) > 1 {
+			return fault.Invalid.New("%s, line %d: the Slurm account %s could be %s: write the project's path",
+				r.file, r.line, r.cells["project"], strings.Join(owners, " or "))
+		}
+		r.cells["project"] = owners[0]
+	}
+	return nil
 }
 
 // find returns nil if the project neither exists nor is created by a row.

@@ -1,0 +1,97 @@
+package usage
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/accountmap"
+	"acquired/cmd/acquired/usage/accounting"
+	pb "acquired/proto/acquired/v1"
+)
+
+// projectFinder finds the projects of the accounts in a file. Its keys are in lower case.
+type projectFinder struct {
+	resource string
+	// chosen has the projects of --account, and fallback is that of --project.
+	chosen   map[string]string
+	fallback string
+	slurm    *accountmap.Map
+	// named has the projects by their default accounts and their annotations.
+	named map[string][]string
+}
+
+func newProjectFinder(ctx context.Context, c *client.Client, flags *importFlags) (f *projectFinder, err error) {
+	f = &projectFinder{resource: flags.resource, chosen: make(map[string]string)}
+	for account, project := range flags.accounts {
+		f.chosen[strings.ToLower(account)], err = cli.ParsePath(project)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if flags.project != "" {
+		f.fallback, err = cli.ParsePath(flags.project)
+		if err != nil {
+			return nil, err
+		}
+	}
+	f.named, err = readProjectNames(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	f.slurm, err = accountmap.Read(ctx, c, accountmap.AllClusters)
+	return f, err
+}
+
+// readProjectNames gives an annotation no precedence over a path, because whoever may annotate a project
+// must not take another's usage.
+func readProjectNames(ctx context.Context, c *client.Client) (map[string][]string, error) {
+	named := make(map[string][]string)
+	for page, err := range client.Pages(ctx, c.Acl.Export, &pb.ExportRequest{Path: "/project"}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, n := range page.Nodes {
+			project := n.Node.Path
+			if !strings.HasPrefix(project, "/project/") {
+				continue
+			}
+			name := accountmap.DefaultAccount(project)
+			named[name] = append(named[name], project)
+			for _, a := range n.Annotations {
+				if a.Tag == accountmap.Tag {
+					name := strings.ToLower(a.GetText())
+					named[name] = append(named[name], project)
+				}
+			}
+		}
+	}
+	for name, projects := range named {
+		slices.Sort(projects)
+		named[name] = slices.Compact(projects)
+	}
+	return named, nil
+}
+
+// find returns the project of a line, or several if its account is ambiguous.
+func (f *projectFinder) find(l *accounting.Line) []string {
+	account := strings.ToLower(l.Account)
+	_, clusterOfFile, _ := strings.Cut(l.Record.Source, "/")
+	cluster := f.slurm.ClusterFor(clusterOfFile, f.resource)
+	bound := f.slurm.Projects(cluster, account)
+	switch {
+	case f.chosen[account] != "":
+		return []string{f.chosen[account]}
+	case len(bound) > 0:
+		return bound
+	case len(f.named[account]) > 0:
+		return f.named[account]
+	case f.fallback != "":
+		return []string{f.fallback}
+	case cluster == "" && clusterOfFile == "": // such as a table of bookings that are billed by Slurm account
+		return f.slurm.Projects(accountmap.AllClusters, account)
+	}
+	return nil
+}
