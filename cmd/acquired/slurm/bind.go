@@ -1,11 +1,13 @@
 package slurm
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 )
@@ -46,12 +48,25 @@ its name and annotations. It requires Admin on the cluster's resource.`,
 	Short:  "Limit a project's account to its funds and members",
 	Long: `enforce lets the connector manage the accounts of a project and its subprojects, wherever they are in
 Slurm's tree. Without it, the connector manages the accounts below its --top, and only charges the others.
-It requires Admin on the cluster's resource.`,
-	Example:  "  acquired slurm enforce /project/physics\n  acquired slurm enforce /project/physics --off",
-	Flags:    map[string]string{"cluster": clusterHelp, "off": "only charge the jobs, and put back the settings that the connector changed"},
-	Says:     "The connector of {cluster} enforces {project} from its next round",
-	SaysWith: map[string]string{"off": "The connector of {cluster} only charges {project} from its next round"},
-	Hint:     cli.HintVisible,
+It requires Admin on the cluster's resource, and takes effect in the connector's next round.
+
+With --members-only, the project needs no funds: its members can submit, and only Slurm's own limits
+and fair share apply. If it has funds, its jobs are still charged, and can run up a debt.`,
+	Example: `  acquired slurm enforce /project/physics
+  acquired slurm enforce /project/teaching --members-only
+  acquired slurm enforce /project/physics --off`,
+	Flags: map[string]string{
+		"cluster":      clusterHelp,
+		"off":          "only charge the jobs, and put back the settings that the connector changed",
+		"members-only": "manage the account and its members, but set no limit: its jobs never wait for funds",
+	},
+	Says: "Told the connector of {cluster} to enforce the funds and members of {project}",
+	SaysWith: map[string]string{
+		"off":          "Told the connector of {cluster} only to charge {project}",
+		"members_only": "Told the connector of {cluster} to enforce the members of {project}, but no funds",
+	},
+	Warning: warnOfConnectorMode,
+	Hint:    cli.HintVisible,
 }, {
 	Method: pb.Usage_ConfirmHeld_FullMethodName,
 	Use:    "confirm RESOURCE",
@@ -72,3 +87,19 @@ See them first with "slurm plan". It requires Admin on the resource.`,
 	},
 	Hint: cli.HintVisible,
 }}
+
+// warnOfConnectorMode says why "slurm enforce" will not have its effect yet.
+func warnOfConnectorMode(_ context.Context, _ *client.Client, request, answer proto.Message) string {
+	req, res := request.(*pb.EnforceProjectRequest), answer.(*pb.EnforceProjectResponse)
+	switch {
+	case res.ConnectorMode == "observe":
+		return "the connector only observes, so nothing changes in Slurm yet: run it without --observe, once acquired slurm check finds no error"
+	case req.Off:
+		return ""
+	case res.ConnectorMode == "none":
+		return "the cluster " + res.Cluster + " has no connector, so nothing changes in Slurm until you start acquired slurm run"
+	case res.ConnectorMode == "members" && !req.MembersOnly:
+		return "the connector runs with --members-only, so it does not limit jobs to the project's funds"
+	}
+	return ""
+}

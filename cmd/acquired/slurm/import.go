@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/endflag"
 	pb "acquired/proto/acquired/v1"
@@ -26,6 +27,7 @@ type importer struct {
 	client                    *client.Client
 	cluster                   string
 	beforeFormat4             bool
+	existing                  *accountmap.Map
 	// bound has the project of each account that has one, and boundTo the reverse.
 	bound, boundTo map[string]string
 	// managed has the accounts whose limits are the connector's, and so are no balances.
@@ -62,11 +64,13 @@ func importCommand(g *cli.Globals) *cobra.Command {
 		Short: "Create projects and members from Slurm's accounts and users",
 		Long: `import creates a project for each account of the Slurm cluster, nested as the accounts are, and a
 principal for each Unix name that has none yet. It binds each account to its project, which requires
-Admin on the cluster's resource. An account's first coordinator becomes the manager. Running it again adds
-what is missing. It removes nothing, and does not change Slurm.
+Admin on the cluster's resource. An account's own coordinators become the manager and deputies of its new
+project. Coordinators that it inherits from an account above do not.
+Running it again adds what is missing. It removes nothing, and does not change Slurm.
 
 BALANCE is what an account has left of its GrpTRESMins=billing limit, less the balances below it. With
---allocations, its project gets that as an allocation, once, at the plan's price and rounded down.`,
+--allocations, its project gets that as an allocation, once, at the plan's price and rounded down.
+Other limits are not imported: "slurm check" lists them.`,
 		Example: `  acquired slurm import --into /project --dry-run
   acquired slurm import --users /user/uni --manager /user/uni/ada
   acquired slurm import --allocations /resource/hpc --end 2040-12-31`,
@@ -139,11 +143,17 @@ func (im *importer) run(ctx context.Context) error {
 	if err := im.readExisting(ctx); err != nil {
 		return err
 	}
-	balances, belowTop := ownBalances(accounts), make(map[string]bool)
+	balances, belowTop := connector.OwnBalances(accounts), make(map[string]bool)
 	paths := map[string]string{"root": im.into, im.top: im.into}
 	for _, a := range accounts {
 		name := a.Name
 		if paths[name] != "" {
+			continue
+		}
+		owners := im.existing.Projects(cluster, name)
+		if len(owners) > 0 && im.bound[name] == "" { // a former account, whose jobs its project still pays for
+			paths[name] = owners[0]
+			im.Accounts = append(im.Accounts, importedAccount{Account: name, Project: owners[0]})
 			continue
 		}
 		paths[name] = cmp.Or(im.bound[name], paths[a.Parent]+"/"+strings.TrimPrefix(name, a.Parent+"."))
@@ -166,17 +176,13 @@ func (im *importer) run(ctx context.Context) error {
 
 // readExisting reads the accounts and Unix names that are already taken, and the price of balances.
 func (im *importer) readExisting(ctx context.Context) error {
-	req := &pb.SchedulerAccountsRequest{Cluster: im.cluster, Limit: 1000}
-	for page, err := range client.Pages(ctx, im.client.Usage.SchedulerAccounts, req) {
-		if isBeforeFormat4(err) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		for _, a := range page.Accounts {
-			im.bound[a.Account], im.boundTo[a.Project], im.managed[a.Account] = a.Project, a.Account, a.Managed
-		}
+	existing, err := accountmap.Read(ctx, im.client, im.cluster)
+	if err != nil {
+		return err
+	}
+	im.existing = existing
+	for _, a := range existing.Accounts {
+		im.bound[a.Account], im.boundTo[a.Project], im.managed[a.Account] = a.Project, a.Account, a.Managed
 	}
 	for page, err := range client.Pages(ctx, im.client.Identity.Principals, &pb.PrincipalsRequest{Limit: 1000}) {
 		if err != nil {
@@ -213,7 +219,7 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	}
 	has := im.boundTo[result.Project]
 	for _, annotation := range node.GetAnnotations() {
-		if annotation.Tag == connector.AccountTag && has == "" {
+		if annotation.Tag == accountmap.Tag && has == "" {
 			has = strings.ToLower(annotation.GetText())
 		}
 	}
@@ -224,13 +230,12 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	if err == nil {
 		members, err = im.readMembers(ctx, result.Project)
 	} else {
-		err = im.createProject(ctx, result.Project, a.Coordinator)
-		result.Created = err == nil
+		err = im.createProject(ctx, result, a.Coordinators)
 	}
-	if err != nil {
+	if err != nil && !result.Created {
 		return err
 	}
-	var failures []error
+	failures := []error{err}
 	for _, user := range a.Users {
 		principal, err := im.principalOf(user)
 		if err == nil && !members[principal] {
@@ -251,30 +256,54 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	return errors.Join(failures...)
 }
 
-func (im *importer) createProject(ctx context.Context, project, coordinator string) (err error) {
-	manager := im.manager
-	if coordinator != "" {
-		if manager, err = im.principalOf(coordinator); err != nil {
+// createProject makes the first coordinator the manager, and the others deputies.
+func (im *importer) createProject(ctx context.Context, result *importedAccount, coordinators []string) error {
+	var leaders []string
+	for _, user := range coordinators {
+		principal, err := im.principalOf(user)
+		if err != nil {
+			return err
+		}
+		leaders = append(leaders, principal)
+	}
+	if len(leaders) == 0 {
+		leaders = append(leaders, im.manager)
+	}
+	for _, principal := range leaders {
+		if err := im.ensurePrincipal(ctx, principal); err != nil {
 			return err
 		}
 	}
-	if err = im.ensurePrincipal(ctx, manager); err == nil && !im.DryRun {
-		_, err = im.client.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: manager})
+	if im.DryRun {
+		result.Created = true
+		return nil
 	}
-	return err
+	_, err := im.client.Project.Create(ctx, &pb.CreateProjectRequest{Path: result.Project, Manager: leaders[0]})
+	if err != nil {
+		return err
+	}
+	result.Created = true
+	var failures []error
+	for _, deputy := range leaders[1:] {
+		_, err := im.client.Project.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: result.Project, Principal: deputy, Deputy: new(true)})
+		if err != nil && !accountmap.IsBeforeFormat4(err) {
+			failures = append(failures, fmt.Errorf("the coordinator %s did not become a deputy: %w", deputy, err))
+		}
+	}
+	return errors.Join(failures...)
 }
 
 func (im *importer) bind(ctx context.Context, project, account string) error {
 	_, err := im.client.Usage.BindAccount(ctx, &pb.BindAccountRequest{Project: project, Account: account, Cluster: im.cluster})
-	if !isBeforeFormat4(err) {
+	if !accountmap.IsBeforeFormat4(err) {
 		return err
 	}
 	im.beforeFormat4 = true
-	if connector.DefaultAccount(project) == account {
+	if accountmap.DefaultAccount(project) == account {
 		return nil
 	}
 	// Connectors of that format go by the annotation.
-	annotation := &pb.Annotation{Tag: connector.AccountTag, Content: &pb.Annotation_Text{Text: account}}
+	annotation := &pb.Annotation{Tag: accountmap.Tag, Content: &pb.Annotation_Text{Text: account}}
 	return im.change(ctx, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: project, Annotation: annotation}}})
 }
 

@@ -25,26 +25,6 @@ type balanceGrants struct {
 	scale int
 }
 
-// ownBalances returns, in billing minutes, what each account with a limit has for itself: the balances of
-// the accounts below it are part of its own. A limit that only caps such accounts is no balance.
-func ownBalances(accounts []connector.Account) map[string]int64 {
-	below, spends := make(map[string]int64), make(map[string]bool)
-	own := make(map[string]int64)
-	for _, a := range slices.Backward(accounts) {
-		spends[a.Name] = spends[a.Name] || len(a.Users) > 0
-		if a.Balance < 0 {
-			below[a.Parent] += below[a.Name]
-			spends[a.Parent] = spends[a.Parent] || spends[a.Name]
-			continue
-		}
-		below[a.Parent] += a.Balance
-		if spends[a.Name] {
-			own[a.Name] = max(0, a.Balance-below[a.Name])
-		}
-	}
-	return own
-}
-
 func (b *balanceGrants) checkFlags() (err error) {
 	if b.resource == "" && b.end == 0 && b.from == "" {
 		return nil

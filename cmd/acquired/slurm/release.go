@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/connector"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -69,7 +69,7 @@ func putSettingsBack(cmd *cobra.Command, g *cli.Globals, resource string, forget
 	defer c.Close()
 	err = connector.Release(cmd.Context(), c, resource, forget, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 	switch {
-	case isBeforeFormat4(err):
+	case accountmap.IsBeforeFormat4(err):
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster is not upgraded, so it has saved no settings: clear the connector's limits in Slurm by hand")
 	case !forget && (errors.Is(err, connector.ErrNotHere) || errors.Is(err, fault.Denied)):
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: Slurm's settings are not put back: %v\n", err)
@@ -77,10 +77,4 @@ func putSettingsBack(cmd *cobra.Command, g *cli.Globals, resource string, forget
 		return err
 	}
 	return nil
-}
-
-// isBeforeFormat4 reports whether a call failed because the cluster, or the node, does not have it yet.
-func isBeforeFormat4(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && (f.Details["needs_format"] != "" || f.Kind == fault.Internal && strings.Contains(f.Message, "older release"))
 }

@@ -75,6 +75,7 @@ func addRoundFlags(flags *pflag.FlagSet, config *connector.Config) {
 	flags.StringVar(&config.Plan, "plan", defaultPlan, "the plan, which must charge only for the measure billing")
 	flags.StringVar(&config.Top, "top", defaultTop, "the Slurm account below which new accounts are created, and those of projects are enforced")
 	flags.StringVar(&config.Users, "users", defaultUsers, "only members below this directory are added to Slurm")
+	flags.BoolVar(&config.MembersOnly, "members-only", false, "manage accounts and members, but set no limits: no job waits for funds")
 	flags.UintVar(&config.Ahead, "ahead", 10, "percentage of a project's remaining funds to reserve, so that new jobs start at once")
 	flags.IntVar(&config.MaxBlocks, "max-blocks", 20, "how many users a round blocks without confirmation; more than half of all users always require it")
 	flags.IntVar(&config.MaxCancels, "max-cancels", 20, "how many waiting jobs a round cancels without confirmation")

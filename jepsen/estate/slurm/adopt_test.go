@@ -62,8 +62,8 @@ func adoptAndRelease(t *testing.T, _ *estate.Server) {
 			"music": "/project/arts/music",
 		},
 		principals: map[string]string{"games": "/user/games", "man": "/user/man", "lp": "/user/lp", "uucp": "/user/uucp"},
-		members:    setOf("physics games", "physics man", "optics lp", "optics games", "chem games", "chem lp", "music lp"),
-		managers:   setOf("physics games", "optics games"), // a coordinator is also one of the accounts below
+		members:    setOf("physics games", "physics man", "optics lp", "chem games", "chem lp", "music lp"),
+		managers:   setOf("physics games"),
 		disabled:   setOf(), observed: setOf(),
 	}
 	for _, line := range handMade {

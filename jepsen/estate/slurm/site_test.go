@@ -89,7 +89,9 @@ func siteSettings(t *testing.T, _ *estate.Server) {
 			b.sacctmgr(remedy)
 		}
 	}
-	wantContains(t, b.do("slurm check"), "is ready")
+	findings = b.do("slurm check")
+	wantContains(t, findings, "is ready")
+	wantEqual(t, "a QOS still has a finding", strings.Contains(findings, "QOS"), false)
 
 	b.do("identity create /user/man")
 	b.do("project member add /project/site /user/man")

@@ -27,7 +27,7 @@ func DefaultAccount(project string) string {
 
 type key struct{ cluster, account string }
 
-// Map has the Slurm accounts of the projects that the caller may see. It ignores the case of clusters and accounts.
+// Map has the Slurm accounts of the projects that the caller may Read. It ignores the case of clusters and accounts.
 type Map struct {
 	// Accounts are those that were read, by project.
 	Accounts []*pb.SchedulerAccount

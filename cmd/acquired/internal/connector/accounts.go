@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // unset is the value of a limit that Slurm does not have, and the value that clears one.
@@ -238,58 +236,4 @@ func readShares(ctx context.Context, withUsers []string) (map[associationKey]sha
 		}
 	}
 	return shares, nil
-}
-
-// Account is a Slurm account as "slurm import" needs it.
-type Account struct {
-	Name, Parent string
-	// Coordinator is the first of its coordinators, or empty.
-	Coordinator string
-	// Users are those who may submit jobs, sorted by name.
-	Users []string
-	// Balance is what is left of its billing limit, in billing minutes. It is -1 if it has none.
-	Balance int64
-}
-
-// ListAccounts returns the name and the accounts of this host's cluster, parents before their children.
-func ListAccounts(ctx context.Context) (cluster string, list []Account, err error) {
-	config, err := readConfig(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	var (
-		all    accounts
-		shares map[associationKey]share
-		rows   [][]string
-		reads  errgroup.Group
-	)
-	reads.Go(func() (err error) { all, err = readAccounts(ctx, config.cluster()); return err })
-	reads.Go(func() (err error) { shares, err = readShares(ctx, nil); return err })
-	reads.Go(func() (err error) {
-		rows, err = readTable(ctx, 2, "sacctmgr", "-nP", "show", "accounts", "WithCoord", "format=Account,Coordinators")
-		return err
-	})
-	if err := reads.Wait(); err != nil {
-		return "", nil, err
-	}
-	coordinators := make(map[string]string)
-	for _, row := range rows {
-		coordinators[row[0]], _, _ = strings.Cut(row[1], ",")
-	}
-	names := slices.Sorted(maps.Keys(all))
-	slices.SortStableFunc(names, func(a, b string) int { return len(all.lineage(a)) - len(all.lineage(b)) })
-	for _, name := range names {
-		a := Account{Name: name, Parent: all[name].parent, Coordinator: coordinators[name], Balance: unset}
-		if limit := all[name].billing; limit != unset {
-			a.Balance = max(0, limit-shares[all[name].key].used)
-		}
-		for _, user := range all[name].userAssociations() {
-			if !user.cannotSubmit() {
-				a.Users = append(a.Users, user.userName)
-			}
-		}
-		a.Users = slices.Compact(a.Users)
-		list = append(list, a)
-	}
-	return config.cluster(), list, nil
 }

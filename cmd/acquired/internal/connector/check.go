@@ -15,6 +15,8 @@ import (
 type Report struct {
 	Cluster  string    `json:"cluster"`
 	Findings []Finding `json:"findings" csv:"rows"`
+	// Limits are the site's limits in minutes.
+	Limits []Limit `json:"limits"`
 }
 
 // Finding is a problem in Slurm's configuration.
@@ -29,66 +31,112 @@ func (r *Report) add(level, problem, fix string) {
 	r.Findings = append(r.Findings, Finding{level, problem, fix})
 }
 
-// Check reads the configuration of the running Slurm, and reports what would hinder a connector.
-func Check(ctx context.Context) (*Report, error) {
+// HasErrors reports whether a finding must be fixed before the connector runs.
+func (r *Report) HasErrors() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Level == "error" })
+}
+
+// Check reads the configuration of the running Slurm, and reports what would hinder a connector. With
+// membersOnly, it leaves out what only matters for limiting jobs to funds.
+func Check(ctx context.Context, membersOnly bool) (*Report, error) {
 	config, err := readConfig(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r := &Report{Cluster: config.cluster(), Findings: []Finding{}}
-	r.checkConfig(config)
 	partitions, err := readPartitions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range partitions {
-		r.checkPartition(p)
+	r := &Report{Cluster: config.cluster(), Findings: []Finding{}, Limits: []Limit{}}
+	r.checkConfig(config)
+	if membersOnly {
+		r.checkEnforcesLimits(config)
+	} else {
+		r.checkFundsConfig(config, partitions)
 	}
 	if config["AccountingStorageType"] != slurmdbd {
 		return r, nil
 	}
-	if f, err := checkOperator(ctx, config); err != nil {
+	notOperator, err := checkOperator(ctx, config)
+	if err != nil {
 		return nil, err
-	} else if f != nil {
-		r.Findings = append(r.Findings, *f)
 	}
 	qualities, err := readQOS(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, name := range slices.Sorted(maps.Keys(qualities)) {
-		r.checkQOS(name, qualities[name])
+		if !membersOnly {
+			r.checkQOS(name, qualities[name])
+		}
 		r.checkBlocking(name, qualities, partitions)
 	}
-	return r, err
+	if notOperator != nil { // Slurm may hide limits from this user
+		r.Findings = append(r.Findings, *notOperator)
+		return r, nil
+	}
+	limits, err := readSiteLimits(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	r.Limits = limits.describe(membersOnly)
+	for _, p := range partitions {
+		r.checkWeights(p, limits.dependOnWeights)
+	}
+	return r, nil
 }
 
-const slurmdbd = "accounting_storage/slurmdbd"
+const (
+	slurmdbd          = "accounting_storage/slurmdbd"
+	multifactor       = "priority/multifactor"
+	limitsNotEnforced = "AccountingStorageEnforce lacks limits, so Slurm would start the jobs of former members"
+)
 
 func (r *Report) checkConfig(c slurmConfig) {
+	if parseVersion(c["SLURM_VERSION"]) != testedVersion {
+		r.add("warning", "the connector is not tested with Slurm "+c["SLURM_VERSION"]+", only with "+testedVersion.String(),
+			"start with acquired slurm run --observe, compare its charges with sacct, and then enforce one project first")
+	}
 	if c["AccountingStorageType"] != slurmdbd {
 		r.add("error", "Slurm does not use slurmdbd, so it has no accounts", "set in slurm.conf: AccountingStorageType="+slurmdbd)
 	}
+	if c.enforces("nojobs") {
+		r.add("error", "Slurm records no jobs, so none can be charged", "remove nojobs from AccountingStorageEnforce in slurm.conf")
+	}
+	if c["PriorityType"] != multifactor {
+		r.add("error", "only the multifactor priority plugin counts usage against limits", "set in slurm.conf: PriorityType="+multifactor)
+	}
+}
+
+func (r *Report) checkEnforcesLimits(c slurmConfig) {
+	if !c.enforces("limits") {
+		r.add("error", limitsNotEnforced, "add limits to AccountingStorageEnforce in slurm.conf")
+	}
+}
+
+// checkFundsConfig checks what limiting jobs to funds requires of slurm.conf.
+func (r *Report) checkFundsConfig(c slurmConfig, partitions []partition) {
 	if !c.enforces("safe") {
 		options := []string{"associations", "limits", "safe"}
 		options = append(options, slices.DeleteFunc([]string{"qos", "wckeys", "nosteps"}, func(o string) bool { return !c.enforces(o) })...)
 		r.add("error", "AccountingStorageEnforce lacks safe, so Slurm would start jobs that cannot be paid, and kill them halfway",
 			"set in slurm.conf: AccountingStorageEnforce="+strings.Join(options, ","))
 	}
-	if c.enforces("nojobs") {
-		r.add("error", "Slurm records no jobs, so none can be charged", "remove nojobs from AccountingStorageEnforce in slurm.conf")
-	}
-	if c["PriorityType"] != "priority/multifactor" {
-		r.add("error", "only the multifactor priority plugin counts usage against limits", "set in slurm.conf: PriorityType=priority/multifactor")
-	}
 	if overtime := c["OverTimeLimit"]; overtime != "0 min" {
 		r.add("warning", "OverTimeLimit is "+overtime+", and no money is reserved for that time: jobs can overdraw a project", "set in slurm.conf: OverTimeLimit=0")
 	}
+	for _, p := range partitions {
+		name := p["PartitionName"]
+		if p["DefaultTime"] == "NONE" || p["DefaultTime"] == "UNLIMITED" {
+			r.add("error", "partition "+name+" has no DefaultTime, so a job without --time would wait for ever",
+				"add to PartitionName="+name+" in slurm.conf: DefaultTime=1:00:00")
+		}
+	}
 }
 
-func (r *Report) checkPartition(p partition) {
-	name := p["PartitionName"]
-	if p["DefaultTime"] == "NONE" || p["DefaultTime"] == "UNLIMITED" {
-		r.add("error", "partition "+name+" has no DefaultTime, so a job without --time would wait for ever",
-			"add to PartitionName="+name+" in slurm.conf: DefaultTime=1:00:00")
-	}
+// checkWeights advises other weights only while nothing depends on them. Scaling the limits along would not
+// do, because Slurm cannot scale the usage that it has counted, nor the billing of past jobs.
+func (r *Report) checkWeights(p partition, inUse bool) {
 	var scaled []string
 	hasFractions := false
 	for weight := range strings.SplitSeq(p["TRESBillingWeights"], ",") {
@@ -99,16 +147,21 @@ func (r *Report) checkPartition(p partition) {
 			scaled = append(scaled, resource+"="+strconv.FormatFloat(n*100, 'f', -1, 32)+value[len(number):])
 		}
 	}
-	if hasFractions {
-		r.add("warning", "partition "+name+" has billing weights with fractions, and Slurm rounds a job's billing down: 1.75 counts as 1",
-			`multiply the weights of all partitions by 100, here: TRESBillingWeights="`+strings.Join(scaled, ",")+`"`)
+	if !hasFractions {
+		return
 	}
+	fix := `only before acquired slurm init, which sets the price by them, multiply the weights of all partitions by 100, here: TRESBillingWeights="` +
+		strings.Join(scaled, ",") + `"`
+	if inUse {
+		fix = "keep the weights: billing limits or past jobs are counted in them, so other weights would change what balances are worth"
+	}
+	r.add("warning", "partition "+p["PartitionName"]+" has billing weights with fractions, and Slurm rounds a job's billing down: 1.75 counts as 1", fix)
 }
 
 func (r *Report) checkQOS(name string, q qos) {
 	if q.hasLimit {
 		r.add("warning", "QOS "+name+" has a billing limit, which Slurm applies instead of the account's: its jobs can overdraw a project",
-			"run: sacctmgr modify qos "+name+" set GrpTRESMins=billing=-1")
+			"keep the limit until you have granted what is left of it as an allocation, and enforce the project; then clear it")
 	}
 	if strings.Contains(q.flags, "DenyOnLimit") {
 		r.add("error", "QOS "+name+" has the flag DenyOnLimit, so sbatch refuses jobs that a project can pay, before the connector can raise its limit",

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/accountmap"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -62,7 +63,9 @@ type round struct {
 	// dryRun changes nothing, in Slurm or in the cluster. releasing only puts settings back.
 	dryRun, releasing bool
 	// format3 means that the cluster is not upgraded yet.
-	format3  bool
+	format3 bool
+	// mode is the most that the round does for any project.
+	mode     string
 	cluster  string
 	saved    *savedSettings
 	names    *unixNames
@@ -155,10 +158,13 @@ func (r *round) read(ctx context.Context) (slurmConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.cluster = config.cluster()
+	r.cluster, r.mode = config.cluster(), r.chooseMode(config)
 	roster, err := r.readProjects(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if r.format3 && r.MembersOnly {
+		return nil, fault.Invalid.New("--members-only requires format 4 or later: run acquired cluster upgrade")
 	}
 	if !r.dryRun { // first, so that no other connector outdates what is read from here on
 		if _, err := r.allow(ctx, &pb.AllowRequest{}); err != nil {
@@ -179,6 +185,19 @@ func (r *round) read(ctx context.Context) (slurmConfig, error) {
 	}
 	r.setPosition(roster.Position)
 	return config, nil
+}
+
+// chooseMode falls back to observing if a billing limit would make Slurm kill running jobs.
+func (c *connector) chooseMode(config slurmConfig) string {
+	switch {
+	case c.Observe:
+		return modeObserve
+	case c.MembersOnly:
+		return modeMembers
+	case !config.enforces("safe"):
+		return modeObserve
+	}
+	return modeEnforce
 }
 
 // readProjects reads the roster, and the Unix names that its members could have.
@@ -205,10 +224,13 @@ func (r *round) layOut(ctx context.Context, roster *pb.RosterResponse, config sl
 	r.dropPlanned()
 	r.layout = newLayout(roster.Projects, site{
 		accounts: r.accounts, saved: r.saved, inPartitions: accountsOfPartitions(r.partitions), top: r.Top,
-		observing: r.Observe || !config.enforces("safe"), format3: r.format3,
+		observing: r.mode == modeObserve, membersOnly: r.MembersOnly, format3: r.format3,
 	})
 	if !r.Observe && r.layout.observing {
 		r.layout.problem("AccountingStorageEnforce lacks safe, so a limit would kill running jobs: the connector only charges")
+	}
+	if r.mode == modeMembers && !config.enforces("limits") {
+		r.layout.problem(limitsNotEnforced)
 	}
 	if !r.dryRun {
 		if err := r.storeNames(ctx, roster.Projects); err != nil {
@@ -291,7 +313,7 @@ func (r *round) noticeRestore(ctx context.Context, page *pb.RosterResponse) erro
 
 func (r *round) readRoster(ctx context.Context) (*pb.RosterResponse, error) {
 	all := &pb.RosterResponse{}
-	req := &pb.RosterRequest{Resource: r.Resource, Plan: r.Plan, Measure: Measure, Tag: AccountTag, Cluster: r.cluster, Limit: 1000}
+	req := &pb.RosterRequest{Resource: r.Resource, Plan: r.Plan, Measure: Measure, Tag: accountmap.Tag, Cluster: r.cluster, Limit: 1000}
 	for page, err := range client.Pages(ctx, r.client.Usage.Roster, req) {
 		if err != nil {
 			return nil, err
@@ -328,6 +350,9 @@ func (r *round) allow(ctx context.Context, req *pb.AllowRequest) (*pb.AllowRespo
 	req.Resource, req.Plan, req.Measure, req.Connector, req.Replaces, req.Position = r.Resource, r.Plan, Measure, r.name, r.replaces, r.position
 	if req.Restored = r.firstPage.Restored; req.Restored != nil {
 		req.Cluster = r.cluster
+	}
+	if r.firstPage.ModeAccepted {
+		req.Mode = r.mode
 	}
 	sent := time.Now()
 	if r.database != nil && sent.Sub(r.renewed) > lease {

@@ -67,7 +67,7 @@ func (r *round) pendingAt(j *job, p *project, g *gate) *pendingJob {
 		case a.key.user != "" && r.layout.wishFor(a) == wantBlocked:
 			return nil
 		case !known:
-		case ofSite.headroom() < j.cost:
+		case ofSite.headroom() < j.costWithin(ofSite.headroom()):
 			r.layout.problem("jobs of %s wait for the site's own GrpTRESMins=billing=%d of %s, and not for money", p.Path, ofSite.limit, a.key)
 			return nil
 		case a.key != g.key:

@@ -14,6 +14,9 @@ var closed = &project{}
 
 // placeGates returns the payer of each gate.
 func (l *layout) placeGates() map[associationKey]*project {
+	if l.membersOnly {
+		return nil
+	}
 	if l.format3 {
 		return l.placeGatesFormat3()
 	}
@@ -30,7 +33,7 @@ type gatePlacer struct {
 	gates    map[associationKey]*project
 }
 
-// subtree says who pays for an account and for all that are below it. A nil payer is not enforced.
+// subtree says who pays for an account and for all that are below it. A nil payer is not limited.
 type subtree struct {
 	own, all *project
 	mixed    bool
@@ -39,7 +42,7 @@ type subtree struct {
 func (g *gatePlacer) survey(name string, inherited *project) subtree {
 	s := subtree{own: inherited}
 	switch p := g.owners[name]; {
-	case p != nil && p.enforced:
+	case p != nil && p.limited:
 		s.own = p.root
 	case p != nil:
 		s.own = nil
@@ -87,6 +90,9 @@ func (l *layout) staysBlocked(user *association) bool {
 
 // capGates returns the associations of each member who has a cap, in all accounts that the project pays for.
 func (l *layout) capGates(p *project) map[member][]*association {
+	if !p.limited {
+		return nil
+	}
 	gates := make(map[member][]*association)
 	for key, m := range p.members {
 		if m.CapLeft == nil {
@@ -120,7 +126,7 @@ func (l *layout) accountsWithUserLimits(gates map[associationKey]*project) []str
 		}
 	}
 	for _, p := range l.projects {
-		if !p.enforced {
+		if !p.limited {
 			continue
 		}
 		hasCaps := len(l.capGates(p)) > 0

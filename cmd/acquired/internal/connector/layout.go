@@ -9,11 +9,9 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 
+	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/lazyregexp"
 )
-
-// AccountTag is the annotation that gives a project another account name than its default one.
-const AccountTag = "slurm-account"
 
 // maxAliases is how many account names of a project the cluster stores.
 const maxAliases = 8
@@ -24,10 +22,12 @@ var validAccount = lazyregexp.New(`^[a-z0-9_][a-z0-9_.-]{0,41}$`)
 // IsValidAccount reports whether the connector supports an account name.
 func IsValidAccount(name string) bool { return validAccount().MatchString(name) }
 
-// DefaultAccount returns "physics.lab" for /project/Physics/lab.
-func DefaultAccount(project string) string {
-	return strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(project, "/project/"), "/", "."))
-}
+// The modes of a project or of the connector: see pb.AccountBinding.
+const (
+	modeEnforce = "enforce"
+	modeMembers = "members"
+	modeObserve = "observe"
+)
 
 // project is a project with its place in Slurm.
 type project struct {
@@ -38,8 +38,9 @@ type project struct {
 	root *project
 	// account is empty if the project has none on this cluster.
 	account string
-	// enforced reports whether the connector manages the account's limit and users.
-	enforced bool
+	// enforced reports whether the connector manages the account's users, and limited whether it also
+	// sets billing limits.
+	enforced, limited bool
 	// members has the Unix users of an enforced project, by their names in lower case.
 	members map[string]member
 	// undecided has the names that may or may not be those of members.
@@ -55,6 +56,8 @@ type site struct {
 	top          string
 	// observing means that no account is added or managed.
 	observing bool
+	// membersOnly means that no account gets a billing limit.
+	membersOnly bool
 	// format3 means that the cluster cannot save settings yet: see format3.go.
 	format3 bool
 }
@@ -118,8 +121,9 @@ func (l *layout) assignNames() {
 		}
 	}
 	for _, p := range byAge {
-		name := cmp.Or(strings.ToLower(p.Annotation), p.account, DefaultAccount(p.Path))
-		if name == p.account || p.Binding.GetAccount() != "" || p.account == "" && (p.Barred != "" || p.FundedElsewhere) {
+		name := cmp.Or(strings.ToLower(p.Annotation), p.account, accountmap.DefaultAccount(p.Path))
+		hasNoAccess := p.Barred != "" || p.FundedElsewhere && l.needsFunds(p)
+		if name == p.account || p.Binding.GetAccount() != "" || p.account == "" && hasNoAccess {
 			continue
 		}
 		if obstacle := l.obstacleTo(p, name); obstacle != "" {
@@ -142,9 +146,9 @@ func (l *layout) obstacleTo(p *project, name string) string {
 	bind := "an administrator can run: acquired slurm bind " + p.Path + " " + name
 	switch {
 	case !validAccount().MatchString(name) || name == "root" || name == l.top:
-		return "annotate it with a " + AccountTag + " of up to 42 characters a-z, 0-9 and _.-"
+		return "annotate it with a " + accountmap.Tag + " of up to 42 characters a-z, 0-9 and _.-"
 	case l.owners[name] != nil:
-		return "it belongs to " + l.owners[name].Path + "; annotate the project with another " + AccountTag
+		return "it belongs to " + l.owners[name].Path + "; annotate the project with another " + accountmap.Tag
 	case (l.accounts[name] != nil || l.inPartitions[name]) && !slices.Contains(p.Aliases, name):
 		return "Slurm already knows that name; " + bind
 	case l.accounts[p.account] != nil && (l.accounts[p.account].restricted || l.inPartitions[p.account]):
@@ -163,6 +167,12 @@ func (p *project) mode() string {
 	return ""
 }
 
+// hasEnforcingMode reports whether an administrator has told the connector to manage the project.
+func (p *project) hasEnforcingMode() bool { return p.mode() == modeEnforce || p.mode() == modeMembers }
+
+// needsFunds reports whether the jobs of a project wait for funds once it is enforced.
+func (l *layout) needsFunds(p *project) bool { return !l.membersOnly && p.mode() != modeMembers }
+
 // place decides whether a project is enforced, and plans its account if that is missing. An account
 // is never moved, because it would lose what it inherits.
 func (l *layout) place(p *project) {
@@ -174,12 +184,13 @@ func (l *layout) place(p *project) {
 	switch {
 	case l.observing:
 	case p.mode() != "":
-		p.enforced = p.mode() == "enforce"
+		p.enforced = p.hasEnforcingMode()
 	case existing != nil:
 		p.enforced = l.belowTop(p.account)
 	default:
 		p.enforced = parentIsEnforced
 	}
+	p.limited = p.enforced && l.needsFunds(p)
 	switch {
 	case existing != nil:
 	case !p.enforced:
@@ -234,7 +245,7 @@ func (l *layout) chargedFor(account string) *project {
 		return p
 	}
 	for _, name := range l.accounts.lineage(account) {
-		if p := cmp.Or(l.owners[name], l.former[name]); p != nil && (l.belowTop(name) || p.mode() == "enforce") {
+		if p := cmp.Or(l.owners[name], l.former[name]); p != nil && (l.belowTop(name) || p.hasEnforcingMode()) {
 			return p
 		}
 	}
@@ -243,7 +254,7 @@ func (l *layout) chargedFor(account string) *project {
 
 // isOrphan reports whether the connector managed an account for a project that no longer has it.
 func (l *layout) isOrphan(account string) bool {
-	if l.owners[account] != nil || l.former[account].mode() == "observe" {
+	if l.owners[account] != nil || l.former[account].mode() == modeObserve {
 		return false
 	}
 	return l.saved.isManaged(account) || l.format3 && l.belowTop(account)

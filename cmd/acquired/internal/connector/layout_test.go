@@ -85,7 +85,8 @@ func TestGates(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		accounts []string
-		// projects has names below /project, with a $ for funds of their own and a ? if they are only observed.
+		// projects has names below /project, with a $ for funds of their own, a ? if they are only observed,
+		// a ~ if only their members are enforced, and a ! if all is.
 		projects, want string
 		format3        bool
 	}{
@@ -94,6 +95,9 @@ func TestGates(t *testing.T) {
 		{name: "a paying child", accounts: []string{"a<top:u,v", "b<a:u", "c<a:v"}, projects: "a$ a/b$ a/c", want: "u in a:a v in a:a b:b c:a"},
 		{name: "an observed child", accounts: []string{"a<top:u", "b<a:v"}, projects: "a$ a/b?", want: "u in a:a"},
 		{name: "a child that is not below its payer", accounts: []string{"a<top:u", "b<top:v"}, projects: "a$ a/b", want: "a:a b:a"},
+		{name: "members only", accounts: []string{"a<top:u", "b<a:v"}, projects: "a~ a/b$"},
+		{name: "a child with members only", accounts: []string{"a<top:u", "b<a:v"}, projects: "a$ a/b~", want: "u in a:a"},
+		{name: "an enforced child below members only", accounts: []string{"a<top:u", "b<a:v"}, projects: "a~ a/b$!", want: "b:b"},
 		{name: "a removed project", accounts: []string{"gone<top:u", "byhand<top:v"}, want: "gone:"},
 		{name: "format 3", accounts: []string{"a<top:u", "b<a:u", "c<top:v"}, projects: "a$ a/b$", want: "a:a c:", format3: true},
 	} {
@@ -102,13 +106,15 @@ func TestGates(t *testing.T) {
 		s.saved.setManaged("gone", true)
 		var roster []*pb.RosterProject
 		for spec := range strings.FieldsSeq(test.projects) {
-			p := &pb.RosterProject{Path: "/project/" + strings.TrimRight(spec, "$?")}
+			p := &pb.RosterProject{Path: "/project/" + strings.TrimRight(spec, "$?~!")}
 			p.Aliases = []string{path.Base(p.Path)}
-			if strings.HasSuffix(spec, "$") {
+			if strings.Contains(spec, "$") {
 				p.Payer = p.Path
 			}
-			if strings.HasSuffix(spec, "?") {
-				p.Binding = &pb.AccountBinding{Mode: "observe"}
+			for mark, mode := range map[string]string{"?": modeObserve, "~": modeMembers, "!": modeEnforce} {
+				if strings.HasSuffix(spec, mark) {
+					p.Binding = &pb.AccountBinding{Mode: mode}
+				}
 			}
 			roster = append(roster, p)
 		}
@@ -151,5 +157,24 @@ func TestAnUnreadableRowIsKeptAsFailed(t *testing.T) {
 	record := r.recordOf([]string{"7", "1000", "2000", "1500", "1", "1", "COMPLETED", "physics", "rosa", "main", "normal", "billing=1", "7"})
 	if record.Project != unreadableRows || record.Id != "7-1000" || record.Space != "the job ends before it starts" {
 		t.Errorf("got %v", record)
+	}
+}
+
+func TestMembersOnlyNeedsNoFundsForTheCluster(t *testing.T) {
+	for _, wholeSite := range []bool{false, true} {
+		s := siteOf()
+		s.membersOnly = wholeSite
+		binding := &pb.AccountBinding{Mode: modeMembers}
+		if wholeSite {
+			binding = nil
+		}
+		l := newLayout([]*pb.RosterProject{
+			{Path: "/project/archive", Binding: binding, FundedElsewhere: true},
+			{Path: "/project/secret", Binding: binding, Barred: "levels"},
+		}, s)
+		accounts, gates := slices.Sorted(maps.Keys(l.owners)), l.placeGates()
+		if !slices.Equal(accounts, []string{"archive"}) || len(gates) > 0 {
+			t.Errorf("whole site %t: got the accounts %q and the gates %v, want archive and none", wholeSite, accounts, gates)
+		}
 	}
 }

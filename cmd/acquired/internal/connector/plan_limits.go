@@ -22,6 +22,7 @@ type lastLimit struct {
 // reserved, and Keep delays a release until a later round has seen the lower limit.
 func (r *round) planLimits(ctx context.Context, c *changes) error {
 	limited := r.keepBillingLimits()
+	r.reportIgnoredCaps()
 	ranges := r.sizeCaps()
 	sizings, err := r.resizeAllowances(ctx)
 	if err != nil {
@@ -76,6 +77,15 @@ func (r *round) planLimits(ctx context.Context, c *changes) error {
 	return nil
 }
 
+func (r *round) reportIgnoredCaps() {
+	hasCap := func(m *pb.RosterMember) bool { return m.CapLeft != nil }
+	for _, p := range r.layout.projects {
+		if p.enforced && !p.limited && slices.ContainsFunc(p.Details, hasCap) {
+			r.layout.problem("the member caps of %s do not limit Slurm jobs, because of --members-only", p.Path)
+		}
+	}
+}
+
 // keepBillingLimits saves the limits of the gates, and returns these.
 func (r *round) keepBillingLimits() map[associationKey]bool {
 	limited := make(map[associationKey]bool, len(r.gates))
@@ -101,7 +111,7 @@ func (r *round) keepBillingLimits() map[associationKey]bool {
 // the site's billing limit. Any other limit of the site stays in force.
 func (r *round) isBank(key associationKey) bool {
 	p := r.layout.owners[key.account]
-	return key.user == "" && p != nil && p.enforced && p.root == p && (p.Allowance != nil || r.gates[key] == p)
+	return key.user == "" && p != nil && p.limited && p.root == p && (p.Allowance != nil || r.gates[key] == p)
 }
 
 // siteLimit returns the billing limit of the site that binds an association, or unset.

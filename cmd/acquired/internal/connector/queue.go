@@ -36,8 +36,34 @@ type job struct {
 	allTasks, tasks int64
 	// cost is the most that each task can cost, in billing seconds.
 	cost int64
+	// cheaper has the lower costs of a job that lists several QOS, the highest first.
+	cheaper []int64
 	// shortOf is set by the round: see QueuedJob.
 	shortOf string
+}
+
+// setCosts prices the job in each QOS of a list. Since Slurm 24.11, a pending job can have several.
+func (j *job) setCosts(billing int64, list string, qualities map[string]qos) {
+	var costs []int64
+	for name := range strings.SplitSeq(list, ",") {
+		costs = append(costs, maxCost(billing, j.limit, qualities[strings.ToLower(name)].usageFactor))
+	}
+	slices.Sort(costs)
+	slices.Reverse(costs)
+	j.cost, j.cheaper = costs[0], costs[1:]
+}
+
+// costWithin returns the cost in the most expensive QOS that fits an amount, or the full cost if none does.
+func (j *job) costWithin(amount int64) int64 {
+	if j.cost <= amount {
+		return j.cost
+	}
+	for _, cost := range j.cheaper {
+		if cost <= amount {
+			return cost
+		}
+	}
+	return j.cost
 }
 
 func (j *job) pending() bool { return j.state == "PENDING" }
@@ -58,9 +84,13 @@ func (j *job) ended() bool {
 
 // readQueue returns the jobs by priority, including those that ended recently.
 func readQueue(ctx context.Context, d *database) ([]job, error) {
+	wholeNodeField, wholeNodeValues, err := readWholeNodeField(ctx)
+	if err != nil {
+		return nil, err
+	}
 	fields := []string{
 		"JobID", "JobArrayID", "ArrayTaskID", "Account", "UserName", "Partition", "State", "QOS", "SubmitTime", "StartTime", "EndTime",
-		"TimeLimit", "tres-alloc", "OverSubscribe", "NumNodes", "Reason",
+		"TimeLimit", "tres-alloc", wholeNodeField, "NumNodes", "Reason",
 	}
 	rows, err := readTable(ctx, len(fields), "squeue", "--all", "--local", "--noheader", "--states=all", "--sort=-p,i",
 		"--Format="+strings.Join(fields, ":|,")+":|")
@@ -86,14 +116,14 @@ func readQueue(ctx context.Context, d *database) ([]job, error) {
 		j.limit, _ = sacct.Seconds(field("TimeLimit"))        // 0 if UNLIMITED
 		j.resources, _ = sacct.ParseTRES(field("tres-alloc")) // only shown
 		billing := min(max(0, billingIn(field("tres-alloc"))), maxQuantity)
-		if j.pending() && field("OverSubscribe") == "NO" { // it will get whole nodes, but squeue has what it asked for
+		if j.pending() && slices.Contains(wholeNodeValues, field(wholeNodeField)) { // it will get whole nodes, but squeue has what it asked for
 			ofNode, err := nodeBilling()
 			if err != nil {
 				return nil, err
 			}
 			billing = max(billing, wholeNodeBilling(ofNode, field("Partition"), field("NumNodes")))
 		}
-		j.cost = maxCost(billing, j.limit, d.qos[field("QOS")].usageFactor)
+		j.setCosts(billing, field("QOS"), d.qos)
 		jobs[i] = j
 	}
 	return jobs, nil

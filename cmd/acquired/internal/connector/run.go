@@ -34,6 +34,8 @@ type Config struct {
 	MissingBilling string
 	// Observe only charges jobs. Once returns after one round.
 	Observe, Once bool
+	// MembersOnly manages accounts and members, but limits no project to its funds.
+	MembersOnly bool
 	// Metrics is the address at which to serve metrics, or empty.
 	Metrics string
 }

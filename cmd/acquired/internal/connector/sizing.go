@@ -52,10 +52,12 @@ type pendingJob struct {
 	wanted, funded int64
 	// elsewhere is the least headroom of the other limits that bind the job.
 	elsewhere int64
+	// taskCost is the cost of a task in the QOS that the funds allow.
+	taskCost int64
 }
 
 // minuteCost returns the cost of a task in whole minutes, as Slurm counts it.
-func (j *pendingJob) minuteCost() int64 { return max(60, (j.cost+59)/60*60) }
+func (j *pendingJob) minuteCost() int64 { return max(60, (j.taskCost+59)/60*60) }
 
 // sizing is the decision for one payer.
 type sizing struct {
@@ -91,12 +93,13 @@ func newSizing(project string, d *demand, state *pb.AllowanceState, aheadPercent
 // only keep the money from other clusters.
 func (s *sizing) fundPending(free int64) {
 	for _, j := range s.pending {
+		j.taskCost = j.costWithin((free - s.queued) / 60 * 60)
 		j.funded = min(j.wanted, (free-s.queued)/j.minuteCost())
 		need := j.funded * j.minuteCost()
 		s.queued, j.gate.queued = s.queued+need, j.gate.queued+need
 		isRefused := j.reason == limitReason && j.elsewhere >= j.gate.share.headroom()
 		switch {
-		case j.cost == 0:
+		case j.taskCost == 0:
 			j.funded, j.gate.hasFreeJob = j.wanted, true
 			if isRefused && need > 0 {
 				j.gate.refused = append(j.gate.refused, j)

@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"math/big"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -143,6 +144,31 @@ func TestCountTasks(t *testing.T) {
 	for ids, want := range map[string]int64{"N/A": 1, "7": 1, "1-30": 30, "1-30%4": 4, "1-9:2,20%100": 6} {
 		if _, got := countTasks(ids); got != want {
 			t.Errorf("%s: got %d, want %d", ids, got, want)
+		}
+	}
+}
+
+func TestAJobWithSeveralQOSGetsTheBestThatItsFundsAllow(t *testing.T) {
+	qualities := map[string]qos{"high": {usageFactor: big.NewRat(4, 1)}, "low": {usageFactor: big.NewRat(1, 2)}, "free": {usageFactor: new(big.Rat)}}
+	for _, test := range []struct {
+		list                     string
+		funds, reserved, waiting uint64
+	}{
+		{"low,high", 9000, 2400, 0},
+		{"high,low", 2400, 2400, 0},
+		{"high,normal,low", 2399, 600, 0},
+		{"high,low", 300, 300, 0},
+		{"high,low", 299, 0, 2400},
+		{"high,free", 0, 0, 0},
+		{"high", 2399, 0, 2400},
+	} {
+		j := &job{limit: 600, reason: limitReason}
+		j.setCosts(1, test.list, qualities)
+		g := &gate{}
+		d := &demand{gates: []*gate{g}, pending: []*pendingJob{{job: j, gate: g, wanted: 1, elsewhere: maxQuantity}}}
+		size := newSizing("", d, &pb.AllowanceState{Funds: test.funds}, 0).size
+		if size.Want != test.reserved || size.Waiting != test.waiting {
+			t.Errorf("got %d reserved and %d waiting, want %+v", size.Want, size.Waiting, test)
 		}
 	}
 }

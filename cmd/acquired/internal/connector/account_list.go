@@ -1,0 +1,108 @@
+package connector
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Account is a Slurm account as "slurm import" needs it.
+type Account struct {
+	Name, Parent string
+	// Coordinators are its own, without those of the accounts above it. The likeliest manager is first.
+	Coordinators []string
+	// Users are those who may submit jobs, sorted by name.
+	Users []string
+	// Balance is what is left of its billing limit, in billing minutes. It is -1 if it has none.
+	Balance int64
+}
+
+// ListAccounts returns the name and the accounts of this host's cluster, parents before their children.
+func ListAccounts(ctx context.Context) (cluster string, list []Account, err error) {
+	config, err := readConfig(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	var (
+		all    accounts
+		shares map[associationKey]share
+		rows   [][]string
+		reads  errgroup.Group
+	)
+	reads.Go(func() (err error) { all, err = readAccounts(ctx, config.cluster()); return err })
+	reads.Go(func() (err error) { shares, err = readShares(ctx, nil); return err })
+	reads.Go(func() (err error) {
+		rows, err = readTable(ctx, 2, "sacctmgr", "-nP", "show", "accounts", "WithCoord", "format=Account,Coordinators")
+		return err
+	})
+	if err := reads.Wait(); err != nil {
+		return "", nil, err
+	}
+	coordinators := make(map[string][]string)
+	for _, row := range rows {
+		if row[1] != "" {
+			coordinators[row[0]] = strings.Split(row[1], ",")
+		}
+	}
+	names := slices.Sorted(maps.Keys(all))
+	slices.SortStableFunc(names, func(a, b string) int { return len(all.lineage(a)) - len(all.lineage(b)) })
+	for _, name := range names {
+		a := Account{Name: name, Parent: all[name].parent, Balance: unset}
+		if limit := all[name].billing; limit != unset {
+			a.Balance = max(0, limit-shares[all[name].key].used)
+		}
+		for _, user := range all[name].userAssociations() {
+			if !user.cannotSubmit() {
+				a.Users = append(a.Users, user.userName)
+			}
+		}
+		a.Users = slices.Compact(a.Users)
+		a.Coordinators = ownCoordinators(coordinators[name], coordinators[a.Parent], a.Users)
+		list = append(list, a)
+	}
+	return config.cluster(), list, nil
+}
+
+// ownCoordinators takes the inherited coordinators out of an account's list. Slurm 22.05 lists someone twice
+// who coordinates both the account and one above it. Such people come last, and the account's users first.
+func ownCoordinators(listed, inherited, users []string) []string {
+	var using, others, alsoAbove []string
+	for i, name := range listed {
+		isRepeated := slices.Contains(listed[:i], name)
+		switch {
+		case slices.Contains(inherited, name):
+			if isRepeated && !slices.Contains(alsoAbove, name) {
+				alsoAbove = append(alsoAbove, name)
+			}
+		case isRepeated:
+		case slices.Contains(users, name):
+			using = append(using, name)
+		default:
+			others = append(others, name)
+		}
+	}
+	return slices.Concat(using, others, alsoAbove)
+}
+
+// OwnBalances returns, in billing minutes, what each account with a limit has for itself: the balances of
+// the accounts below it are part of its own. A limit that only caps such accounts is no balance.
+func OwnBalances(accounts []Account) map[string]int64 {
+	below, spends := make(map[string]int64), make(map[string]bool)
+	own := make(map[string]int64)
+	for _, a := range slices.Backward(accounts) {
+		spends[a.Name] = spends[a.Name] || len(a.Users) > 0
+		if a.Balance < 0 {
+			below[a.Parent] += below[a.Name]
+			spends[a.Parent] = spends[a.Parent] || spends[a.Name]
+			continue
+		}
+		below[a.Parent] += a.Balance
+		if spends[a.Name] {
+			own[a.Name] = max(0, a.Balance-below[a.Name])
+		}
+	}
+	return own
+}
