@@ -317,6 +317,14 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
 			reassign{Bill: billName{lab, slurm, march}},
 		},
+		"an ended payer does not get the budget that its account has for another resource": {
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: 10 * dollar},
+			wait{day},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Resources: scope{slurm}, Budget: 200 * dollar, KeepOthers: true},
+			wait{2 * day},
+			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited, KeepOthers: true},
+			use{ID: "late", Project: lab, Resource: calls, Ago: day, Quantity: 34},
+		},
 		"a new price settles a line whose items cancel out": {
 			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
 			use{ID: "negative", Project: lab, Resource: calls, Ago: day, Quantity: -5, Peak: 6},

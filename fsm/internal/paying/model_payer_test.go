@@ -186,9 +186,10 @@ func (m *model) budgetLeft(p *payer, b *bill) cents {
 		return unlimited
 	}
 	budget := m.latestBudget(p)
-	for _, present := range p.owner.payersFor(b.resource) {
-		if present.includes(m.now) && present.hasSameAccounts(p) {
-			budget = present.budget
+	for _, one := range p.owner.payersFor(b.resource) {
+		hasPaid := one.start < one.end && one.end <= m.now
+		if one.hasSameAccounts(p) && (one.includes(m.now) || hasPaid && p.owner.hasSeveralPayersAtOnce(b.month)) {
+			budget = one.budget
 		}
 	}
 	if budget == unlimited {

@@ -107,10 +107,20 @@ func (k BudgetKey) HasSeparatePayers(r kv.Reader) bool {
 }
 
 // LatestBudget is project.LatestBudget for accounts that may have another budget for other resources.
-func LatestBudget(r kv.Reader, of, resource path.Path, accounts []project.Paying, now int64) (budget money.Amount, ok bool) {
-	owner, payer, _ := project.PayerOf(r, of, resource, now)
-	if owner == of && slices.Equal(payer.Accounts, accounts) {
-		return payer.Most, true
+func (k BudgetKey) LatestBudget(r kv.Reader, resource path.Path, accounts []project.Paying, now int64) (budget money.Amount, ok bool) {
+	// Besides now, look at the last moment before each change of payers.
+	moments := []int64{now}
+	if k.HasSeparatePayers(r) {
+		for _, payer := range project.OwnPayers(r, k.Payer) {
+			moments = append(moments, min(payer.From-1, now), min(payer.Until-1, now))
+		}
+		slices.Sort(moments)
 	}
-	return project.LatestBudget(r, of, accounts, now)
+	for _, at := range slices.Backward(slices.Compact(moments)) {
+		owner, payer, _ := project.PayerOf(r, k.Payer, resource, at)
+		if owner == k.Payer && slices.Equal(payer.Accounts, accounts) {
+			return payer.Most, true
+		}
+	}
+	return project.LatestBudget(r, k.Payer, accounts, now)
 }

@@ -24,12 +24,12 @@ func (b *Bill) findBudgets() (found fill.Budgets) {
 		if payer.Kind != fill.Payer {
 			continue
 		}
-		limit, isKnown := funds.LatestBudget(b.r, payer.Of.Path, b.Row.ResourcePath, payer.Accounts, b.now)
+		budget := b.budgetOf(payer)
+		limit, isKnown := budget.LatestBudget(b.r, b.Row.ResourcePath, payer.Accounts, b.now)
 		if !isKnown {
 			limit = payer.Budget
 		}
 		if limit != money.Max {
-			budget := b.budgetOf(payer)
 			left := schema.Sub(limit.Big(), budget.UsedBy(b.r, payer.Accounts).Big())
 			found = append(found, fill.Budget{Payer: payer, Position: i, Left: left, IsShared: !budget.HasSeparatePayers(b.r)})
 		}
