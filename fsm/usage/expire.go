@@ -52,11 +52,11 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 // Callers need not wait for that, so all is true:
 // what is more than an entry bears is done with the next.
 func Expire(tx *command.Tx) (all bool) {
-	sale.Expire(tx)
 	isConverted := convert.Continue(tx)
 	if tx.Format >= 4 { // a renewal must be there before a bill looks for its funds
 		admin.ExpireAllocations(tx)
 	}
+	sale.Expire(tx)
 	var late []bill.Scheduled
 	for d := range bill.SettlementQueue.All(tx) {
 		if d.When > tx.Time || len(late) == bill.MaxSettledPerEntry {

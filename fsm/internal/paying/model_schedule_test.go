@@ -145,7 +145,7 @@ func (m *model) settleAll() {
 	}
 }
 
-// advance does what has become due by a time: first for sales and allocations, then bills, jobs and drives.
+// advance does what has become due by a time: first for allocations, then sales, bills, jobs and drives.
 func (m *model) advance(to hours) {
 	dues := make(map[*allocation]hours)
 	for _, a := range m.allocations {
@@ -156,7 +156,6 @@ func (m *model) advance(to hours) {
 	if to == to.month() {
 		m.expiries[from.month()] = closingOf(from) + m.retention
 	}
-	m.expireSales()
 	reviewed := make(map[*group]bool)
 	for _, a := range sorted(m.allocations, func(a, b *allocation) int { return cmp.Compare(dues[a], dues[b]) }) {
 		if dues[a] <= to && !reviewed[a.owner] {
@@ -164,6 +163,7 @@ func (m *model) advance(to hours) {
 			m.reviewAllocations(a.owner)
 		}
 	}
+	m.expireSales()
 	bills := filter(m.bills, func(b *bill) bool { return b.next != 0 && b.next <= to })
 	m.settle(sorted(bills, func(a, b *bill) int { return cmp.Compare(a.next, b.next) })...)
 	m.firstOpenFile = m.firstOpenMonth()
