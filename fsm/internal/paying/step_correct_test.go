@@ -110,6 +110,21 @@ func (s void) apply(c *centre, m *model) error {
 	})
 }
 
+// remove voids a record, and counts the others of that moment again. It returns the bills whose gauges that touches.
+func (m *model) remove(r *record) []*bill {
+	p := r.bill.project
+	others := filter(m.recordsOf(p, r.bill.resource), func(other *record) bool { return other != r && other.last == r.last })
+	changed := m.changeLevels(p, r.last, func() {
+		for _, one := range append(others, r) {
+			one.voided = true
+		}
+	})
+	for _, other := range others {
+		changed = append(changed, m.changeLevels(p, r.last, func() { other.voided = false })...)
+	}
+	return changed
+}
+
 func (s void) predict(m *model) bool {
 	r := s.record(m)
 	accepted := m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
@@ -117,7 +132,7 @@ func (s void) predict(m *model) bool {
 		if r.amount != 0 {
 			changed = append(changed, r.bill)
 		}
-		changed = append(changed, m.changeLevels(r.bill.project, r.last, func() { r.voided = true })...)
+		changed = append(changed, m.remove(r)...)
 		m.settleChanged(append(changed, m.recount(r.bill.project, r.bill.resource)...))
 	})
 	return accepted && !(r.bill.project.removed && m.levelAt(r.bill.project, m.now) > 0)
