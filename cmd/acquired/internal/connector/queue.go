@@ -46,7 +46,11 @@ type job struct {
 func (j *job) setCosts(billing int64, list string, qualities map[string]qos) {
 	var costs []int64
 	for name := range strings.SplitSeq(list, ",") {
-		costs = append(costs, maxCost(billing, j.limit, qualities[strings.ToLower(name)].usageFactor))
+		quality, known := qualities[name]
+		if !known { // a list is as the user typed it
+			quality = qualities[strings.ToLower(name)]
+		}
+		costs = append(costs, maxCost(billing, j.limit, quality.usageFactor))
 	}
 	slices.Sort(costs)
 	slices.Reverse(costs)
@@ -88,6 +92,15 @@ func readQueue(ctx context.Context, d *database) ([]job, error) {
 	if err != nil {
 		return nil, err
 	}
+	jobs, err := readJobs(ctx, d, wholeNodeField, wholeNodeValues)
+	if err != nil && strings.Contains(err.Error(), "Invalid job format specification: Exclusive") {
+		return readJobs(ctx, d, "OverSubscribe", nil) // sizing.widen then finds what whole nodes cost
+	}
+	return jobs, err
+}
+
+// readJobs runs squeue. A pending job gets whole nodes if wholeNodeField has one of wholeNodeValues.
+func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNodeValues []string) ([]job, error) {
 	fields := []string{
 		"JobID", "JobArrayID", "ArrayTaskID", "Account", "UserName", "Partition", "State", "QOS", "SubmitTime", "StartTime", "EndTime",
 		"TimeLimit", "tres-alloc", wholeNodeField, "NumNodes", "Reason",

@@ -149,17 +149,17 @@ func TestCountTasks(t *testing.T) {
 }
 
 func TestAJobWithSeveralQOSGetsTheBestThatItsFundsAllow(t *testing.T) {
-	qualities := map[string]qos{"high": {usageFactor: big.NewRat(4, 1)}, "low": {usageFactor: big.NewRat(1, 2)}, "free": {usageFactor: new(big.Rat)}}
+	qualities := map[string]qos{"high": {usageFactor: big.NewRat(4, 1)}, "low": {usageFactor: big.NewRat(1, 2)}, "Free": {usageFactor: new(big.Rat)}}
 	for _, test := range []struct {
 		list                     string
 		funds, reserved, waiting uint64
 	}{
-		{"low,high", 9000, 2400, 0},
+		{"low,HIGH", 9000, 2400, 0},
 		{"high,low", 2400, 2400, 0},
 		{"high,normal,low", 2399, 600, 0},
 		{"high,low", 300, 300, 0},
 		{"high,low", 299, 0, 2400},
-		{"high,free", 0, 0, 0},
+		{"high,Free", 0, 0, 0},
 		{"high", 2399, 0, 2400},
 	} {
 		j := &job{limit: 600, reason: limitReason}
