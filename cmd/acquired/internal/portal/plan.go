@@ -123,7 +123,7 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	if err := p.findPeople(ctx, slices.Concat(projects, members)); err != nil {
 		return nil, err
 	}
-	if err := p.resolveAccounts(ctx, slices.Concat(projects, members, allocations)); err != nil {
+	if err := p.resolveAccounts(ctx, projects, slices.Concat(members, allocations)); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(projects, func(a, b row) int { // parents first

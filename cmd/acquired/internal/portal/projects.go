@@ -57,18 +57,22 @@ func projectPath(r row) string {
 }
 
 // resolveAccounts puts the project's path into each row that names a project by its Slurm account. A
-// project of that very name comes first.
-func (p *planner) resolveAccounts(ctx context.Context, rows []row) error {
+// project of that very name comes first, even if a row has yet to create it.
+func (p *planner) resolveAccounts(ctx context.Context, projects, others []row) error {
 	accounts, err := accountmap.Read(ctx, p.client, accountmap.AllClusters)
 	if err != nil {
 		return err
 	}
-	for _, r := range rows {
+	listed := listedProjects(projects, accounts)
+	for _, r := range slices.Concat(projects, others) {
 		owners := accounts.Projects(accountmap.AllClusters, r.cells["project"])
-		if len(owners) == 0 || projectPath(r) == "" {
+		if len(owners) == 0 || projectPath(r) == "" || listed[projectPath(r)] {
 			continue
 		}
 		namesake, err := p.find(ctx, projectPath(r))
+		if errors.Is(err, fault.Denied) { // planning reports it for the row
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -82,6 +86,24 @@ func (p *planner) resolveAccounts(ctx context.Context, rows []row) error {
 		r.cells["project"] = owners[0]
 	}
 	return nil
+}
+
+// listedProjects returns the paths of the rows of --projects that do not stand for a Slurm account. An account
+// that a manager could choose does not count, or they could take the allocations of a project that is about to be created.
+func listedProjects(rows []row, accounts *accountmap.Map) map[string]bool {
+	assigned := make(map[string]bool)
+	for _, a := range accounts.Accounts {
+		if a.BoundBy == "administrator" || a.Account == accountmap.DefaultAccount(a.Project) {
+			assigned[a.Account] = true
+		}
+	}
+	listed := make(map[string]bool)
+	for _, r := range rows {
+		if !assigned[strings.ToLower(r.cells["project"])] {
+			listed[projectPath(r)] = true
+		}
+	}
+	return listed
 }
 
 // find returns nil if the project neither exists nor is created by a row.
