@@ -81,10 +81,11 @@ func (f *projectFinder) find(l *accounting.Line) []string {
 	_, clusterOfFile, _ := strings.Cut(l.Record.Source, "/")
 	cluster := f.slurm.ClusterFor(clusterOfFile, f.resource)
 	bound := f.slurm.Projects(cluster, account)
+	isOtherCluster := clusterOfFile != "" && clusterOfFile != cluster // such as the one that the resource's has replaced
 	switch {
 	case f.chosen[account] != "":
 		return []string{f.chosen[account]}
-	case len(bound) > 0:
+	case len(bound) > 0 && !isOtherCluster:
 		return bound
 	case len(f.named[account]) > 0:
 		return f.named[account]
@@ -93,5 +94,5 @@ func (f *projectFinder) find(l *accounting.Line) []string {
 	case cluster == "" && clusterOfFile == "": // such as a table of bookings that are billed by Slurm account
 		return f.slurm.Projects(accountmap.AllClusters, account)
 	}
-	return nil
+	return bound
 }
