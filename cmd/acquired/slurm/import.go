@@ -25,6 +25,7 @@ type importer struct {
 	into, users, manager, top string
 	grants                    balanceGrants
 	client                    *client.Client
+	warnings                  io.Writer
 	cluster                   string
 	beforeFormat4             bool
 	existing                  *accountmap.Map
@@ -76,6 +77,7 @@ Other limits are not imported: "slurm check" lists them.`,
   acquired slurm import --allocations /resource/hpc --end 2040-12-31`,
 		Args: cli.Arguments(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			im.warnings = cmd.ErrOrStderr()
 			if im.users, err = parseUsers(im.users); err != nil {
 				return err
 			}
@@ -230,12 +232,13 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	if err == nil {
 		members, err = im.readMembers(ctx, result.Project)
 	} else {
-		err = im.createProject(ctx, result, a.Coordinators)
+		err = im.createProject(ctx, result.Project, a.Coordinators)
+		result.Created = err == nil
 	}
-	if err != nil && !result.Created {
+	if err != nil {
 		return err
 	}
-	failures := []error{err}
+	var failures []error
 	for _, user := range a.Users {
 		principal, err := im.principalOf(user)
 		if err == nil && !members[principal] {
@@ -257,40 +260,42 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 }
 
 // createProject makes the first coordinator the manager, and the others deputies.
-func (im *importer) createProject(ctx context.Context, result *importedAccount, coordinators []string) error {
-	var leaders []string
-	for _, user := range coordinators {
-		principal, err := im.principalOf(user)
+func (im *importer) createProject(ctx context.Context, project string, coordinators []string) (err error) {
+	manager := im.manager
+	var deputies []string
+	if len(coordinators) > 0 {
+		deputies = coordinators[1:]
+		manager, err = im.principalOf(coordinators[0])
 		if err != nil {
 			return err
 		}
-		leaders = append(leaders, principal)
 	}
-	if len(leaders) == 0 {
-		leaders = append(leaders, im.manager)
+	err = im.ensurePrincipal(ctx, manager)
+	if err == nil && !im.DryRun {
+		_, err = im.client.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: manager})
 	}
-	for _, principal := range leaders {
-		if err := im.ensurePrincipal(ctx, principal); err != nil {
-			return err
-		}
-	}
-	if im.DryRun {
-		result.Created = true
-		return nil
-	}
-	_, err := im.client.Project.Create(ctx, &pb.CreateProjectRequest{Path: result.Project, Manager: leaders[0]})
 	if err != nil {
 		return err
 	}
-	result.Created = true
-	var failures []error
-	for _, deputy := range leaders[1:] {
-		_, err := im.client.Project.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: result.Project, Principal: deputy, Deputy: new(true)})
-		if err != nil && !accountmap.IsBeforeFormat4(err) {
-			failures = append(failures, fmt.Errorf("the coordinator %s did not become a deputy: %w", deputy, err))
+	for _, user := range deputies {
+		if err := im.addDeputy(ctx, project, user); err != nil {
+			fmt.Fprintf(im.warnings, "warning: the coordinator %s does not become a deputy of %s: %v\n", cli.Printable(user), project, err)
 		}
 	}
-	return errors.Join(failures...)
+	return nil
+}
+
+func (im *importer) addDeputy(ctx context.Context, project, user string) error {
+	principal, err := im.principalOf(user)
+	if err != nil {
+		return err
+	}
+	err = im.ensurePrincipal(ctx, principal)
+	if err != nil || im.DryRun {
+		return err
+	}
+	_, err = im.client.Project.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: project, Principal: principal, Deputy: new(true)})
+	return err
 }
 
 func (im *importer) bind(ctx context.Context, project, account string) error {
