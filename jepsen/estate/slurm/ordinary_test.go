@@ -18,14 +18,16 @@ func fairShare(t *testing.T, _ *estate.Server) {
 	b := newBank(t, slurm, "fair")
 	for _, line := range []string{
 		"add account science", "add account optics,chem parent=science", "add account laser parent=optics", "add account dye parent=chem",
-		"add user games,lp account=science", "add user man,news account=optics",
-		"add coordinator account=science,chem names=games", "add coordinator account=optics names=lp,man",
+		"add user games,lp account=science", "add user mail account=root", "add user man,news account=optics",
+		"add coordinator account=science,chem names=games", "add coordinator account=optics names=lp,mail,man",
 	} {
 		b.sacctmgr(line)
 	}
 	b.checkListsLimits()
 
-	b.do("slurm import")
+	b.do("identity create /user/mail")
+	b.do("identity set-unix-name /user/mail postmaster")
+	wantContains(t, b.do("slurm import"), "the coordinator mail does not become a deputy")
 	for project, want := range map[string]string{
 		"science": "/user/games []", "science/chem": "/user/games []", "science/optics": "/user/man [/user/lp]",
 		"science/optics/laser": "/workload/slurm-import []", "science/chem/dye": "/workload/slurm-import []",
@@ -104,13 +106,18 @@ func membersOnly(t *testing.T, slurm *estate.Server) {
 	c.kill()
 
 	b.do("slurm bind /project/open open-second")
-	b.do("project create /project/open-first --manager /user/games")
-	file := filepath.Join(t.TempDir(), "jobs.csv")
+	file := filepath.Join(t.TempDir(), "import.csv")
+	if err := os.WriteFile(file, []byte("project,manager\nopen-first,games\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.do("project import --projects " + file)
+	b.do("project show /project/open-first")
 	if err := os.WriteFile(file, fmt.Appendf(nil, "Group,End,Use\nopen-first,%d,60\n", time.Now().Unix()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	const flags = " --format table --plan basic --map account=Group,end=End --measure billing=Use --dry-run --resource " + resource
 	wantContains(t, b.do("usage import "+file+flags), "/project/open ")
+	wantContains(t, b.fail("usage import "+file+flags+" --cluster retired"), "could be /project/open or /project/open-first") // by annotation or by name
 }
 
 // slurm2605 gives the installed Slurm the version of 26.05, and its fields OverSubscribe and Exclusive.
@@ -121,7 +128,7 @@ func slurm2605(t *testing.T, slurm *estate.Server) {
 	findings, _ := check.CombinedOutput()
 	wantContains(t, string(findings), "not tested with Slurm 26.05.3")
 
-	b.connect("", "PATH="+wrap(t, "squeue", `PATH=${PATH#*:}
+	c := b.connect("", "PATH="+wrap(t, "squeue", `PATH=${PATH#*:}
 case "$*" in
 --version) echo slurm 26.05.3 ;;
 *Exclusive*) squeue $(echo "$*" | sed s/Exclusive/OverSubscribe/) | sed 's/|NO|/|NODE|/; s/|OK|/|NO|/' ;;
@@ -134,4 +141,13 @@ exit`))
 		listed := b.do("slurm jobs --all --state waiting -o json")
 		return differs("job "+whole+" costs a whole node in "+listed, strings.Contains(listed, `"6144.00"`), true)
 	})
+	c.kill()
+
+	// The installed squeue refuses the field Exclusive.
+	round := b.command(b.runLine("--once"))
+	round.Env = append(round.Env, "PATH="+wrap(t, "squeue", `[ "$1" = --version ] && exec echo slurm 26.05.3`))
+	output, err := round.CombinedOutput()
+	if err != nil {
+		t.Errorf("a round without the field Exclusive: %v\n%s", err, output)
+	}
 }
