@@ -512,6 +512,48 @@ func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
 	}
 }
 
+// A node refuses reads for a moment when it is busy, or during an election.
+func TestLongQuerySurvivesBriefRefusals(t *testing.T) {
+	for name, test := range map[string]struct{ query, refuses time.Duration }{
+		"within the first attempt": {firstAttempt - firstPause, time.Hour},
+		"longer":                   {20 * time.Second, 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, began := newNetwork(t), time.Now()
+				var asked record
+				n.serve(t, "n1:1", &service{
+					audit: func(ctx context.Context) (*pb.AuditResponse, error) {
+						asked.add("n1")
+						select {
+						case <-time.After(test.query):
+						case <-ctx.Done():
+						}
+						return &pb.AuditResponse{}, ctx.Err()
+					},
+					read: func(_ context.Context, r *pb.BatchRequest) (*pb.BatchResponse, error) {
+						if time.Since(began) < test.refuses {
+							return nil, fault.Unserved(fault.Definite, "busy")
+						}
+						return refuse(r, 0, fault.Invalid.New("no such query"))
+					},
+				})
+				c, err := newClient(n.config("n1:1"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer c.Close()
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				if _, err := c.Ledger.Audit(ctx, &pb.AuditRequest{}); err != nil {
+					t.Error(err)
+				}
+				asked.want(t, "n1")
+			})
+		})
+	}
+}
+
 // A call that may take as long as it likes does not wait for a dead node.
 func TestHaltedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

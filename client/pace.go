@@ -66,6 +66,14 @@ func (c *Client) servesReads(ctx context.Context, n *node, within time.Duration)
 	if err != nil {
 		return false
 	}
-	_, err = c.send(ctx, n, m, &pb.BatchRequest{Calls: []*pb.BatchCall{{}}}, new(pb.BatchResponse))
-	return !errors.Is(err, fault.Unavailable)
+	for {
+		_, err = c.send(ctx, n, m, &pb.BatchRequest{Calls: []*pb.BatchCall{{}}}, new(pb.BatchResponse))
+		if !errors.Is(err, fault.Unavailable) {
+			return true
+		}
+		// The node may only be busy, or between two leaders.
+		if !c.pause(ctx, within/4) {
+			return false
+		}
+	}
 }
