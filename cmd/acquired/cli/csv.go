@@ -147,7 +147,7 @@ func fieldsOf(name string, v reflect.Value) (all []named) {
 		switch {
 		case tag == "" && field.Anonymous:
 			all = append(all, fieldsOf(name, v.Field(i))...)
-		case tag == "-", !field.IsExported():
+		case tag == "-", field.Tag.Get("csv") == "-", !field.IsExported():
 		default:
 			all = append(all, fieldsOf(within(name, tag), v.Field(i))...)
 		}

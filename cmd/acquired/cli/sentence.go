@@ -105,6 +105,11 @@ func (v Verb) result(cmd *cobra.Command, request, response protoreflect.Message)
 			v.Says = template
 		}
 	}
+	for name, listed := range v.JSONWith {
+		if request.Has(fieldOf(request, name)) {
+			answer.JSON = listed
+		}
+	}
 	switch {
 	case v.Says != "":
 		return Say(answer, "%s", Expand(v.Says, response, request))

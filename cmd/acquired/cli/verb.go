@@ -44,6 +44,8 @@ type Verb struct {
 	// Shows and Print say what the table is, and JSON what JSON has: see Answer.
 	Shows, JSON string
 	Print       func(w io.Writer, answer proto.Message)
+	// JSONWith replaces JSON if the request has the named field. At most one may be set.
+	JSONWith map[string]string
 	// WholeSeconds leaves fractions of a second out of the table and the sentence. JSON keeps them.
 	WholeSeconds bool
 	// Warning is called after the call has succeeded, and returns a warning or "". nil has none.

@@ -18,6 +18,7 @@ counts for the department that it has today. Prepaid storage counts as it is use
 also includes claims that were paid with claim place --pay, in the month of the payment.`,
 		Example: "  acquired usage departments --month 2027-01 --to 2027-12 -o csv",
 		Shows:   "month department resource amount asset",
+		JSON:    rowFields,
 	}.With(g, req)
 	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
 	return cmd

@@ -40,7 +40,7 @@ type price struct {
 	Unit     string `json:"unit"`
 	From     string `json:"from"`
 	// CorrectedAmount replaces Amount until the end of this month.
-	CorrectedAmount string `json:"corrected_amount,omitempty"`
+	CorrectedAmount string `json:"corrected_amount,omitempty" csv:"-"`
 }
 
 func (p price) text() string {

@@ -30,8 +30,10 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 			"resource": "only usage of this resource and those below it",
 			"count":    "also count the records of each row: one for each run of a job",
 		},
-		Print: printReport,
-		Hint:  cli.HintVisible,
+		JSON:     rowFields,
+		JSONWith: map[string]string{"count": rowFields + " records"},
+		Print:    printReport,
+		Hint:     cli.HintVisible,
 	}
 	bills = cli.Verb{
 		Method: pb.Usage_Bills_FullMethodName,
@@ -117,6 +119,9 @@ var verbs = []cli.Verb{{
 		return nil
 	},
 }}
+
+// rowFields are the fields of a report without counts, in JSON and CSV.
+const rowFields = "month project resource plan space consumer instance metric quantity unit amount asset correction day period department"
 
 func recordCount(r *pb.UsageRow) string {
 	if r.Records == 0 {
