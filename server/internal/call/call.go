@@ -53,6 +53,9 @@ type Info struct {
 	Fingerprint string
 	Consistency consistency
 	Seen        uint64
+	// IsWaiting reports whether the caller still wants an answer, which it may after the node's own
+	// timeout. It is nil for calls that did not come through the API.
+	IsWaiting func() bool
 }
 
 type callKey struct{}

@@ -103,6 +103,7 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 			return err
 		}
 		defer leaveShare()
+		c.IsWaiting = func() bool { return stream.Context().Err() == nil }
 		s.tellMembers(ctx, c)
 		authenticated.memory, authenticated.principal = s.requestMemory, string(c.Caller.Principal)
 	}

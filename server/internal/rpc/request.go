@@ -138,11 +138,21 @@ func (s *Server) QueryLocal(ctx context.Context, d *command.Definition, req prot
 	}
 	err = s.authn.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
 		v.Caller, index = call.Of(ctx).Caller, v.Index
-		v.Cancelled = func() bool { return ctx.Err() != nil }
+		v.Cancelled = func() bool { return isAbandoned(ctx) }
 		res, err = askView(v, d, req)
 		return fault.KindOf(err) == fault.Unauthenticated && authn.NamesNewer(v, &v.Caller), err
 	})
 	return res, index, err
+}
+
+// isAbandoned reports whether nobody waits for a query any more. The node's own timeout is no reason to
+// stop one, because a large verification could then never finish.
+func isAbandoned(ctx context.Context) bool {
+	if ctx.Err() == nil {
+		return false
+	}
+	isWaiting := call.Of(ctx).IsWaiting
+	return isWaiting == nil || !isWaiting()
 }
 
 // askView is fsm.Ask, for which what panics is internal: nothing was changed, and a caller
