@@ -95,12 +95,12 @@ func (e *estate) correct(by *pb.SlurmJobsRequest, to string, steps int) (changed
 	for range steps {
 		if to == "" {
 			res, err = fsmtest.Do(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{
-				Jobs: strings.Fields(by.Job), Cluster: by.Cluster, Project: by.Project, User: by.User, Partition: by.Partition, Resource: hpc,
+				Jobs: strings.Fields(by.Job), Cluster: by.Cluster, Project: by.Project, User: by.User, Partition: by.Partition, Resource: hpc, WholeArrays: true,
 				FromUnixNanos: by.FromUnixNanos, UntilUnixNanos: by.UntilUnixNanos, StepSize: by.Limit, NextStep: res.NextStep, Reason: "an outage",
 			})
 		} else {
 			res, err = fsmtest.Do(e.Operator, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{
-				Jobs: strings.Fields(by.Job), Cluster: by.Cluster, Project: by.Project, User: by.User, Partition: by.Partition, Resource: hpc,
+				Jobs: strings.Fields(by.Job), Cluster: by.Cluster, Project: by.Project, User: by.User, Partition: by.Partition, Resource: hpc, WholeArrays: true,
 				FromUnixNanos: by.FromUnixNanos, UntilUnixNanos: by.UntilUnixNanos, StepSize: by.Limit, NextStep: res.NextStep, To: to,
 			})
 		}
@@ -223,6 +223,21 @@ func TestATaskIsCountedOnceUnderEitherID(t *testing.T) {
 	e.verify()
 }
 
+func TestARawIDNamesOneTask(t *testing.T) {
+	t.Parallel()
+	e := slurmInLateMarch(t, 5)
+	last := taskRun(2, "2_2", 0, 0, 2)
+	e.connect(taskRun(3, "2_1", 0, 0, 1), last)
+	listed, err := fsmtest.Ask(e.Operator, usage.SlurmJobs(func(uint64) *usage.Queue { return nil }), &pb.SlurmJobsRequest{Job: "3"})
+	if err != nil || len(listed.Jobs) != 1 {
+		t.Fatalf("got %v and %v, want one job", listed, err)
+	}
+	wantText(t, "the id", listed.Jobs[0].Id, "3")
+	wantText(t, "the moved runs", sortedText(e.move("2", chemistry).Runs), last.Id)
+	refunded, err := e.refund("2")
+	wantText(t, "the refunded runs", fmt.Sprint(refunded.GetRuns(), err), "["+last.Id+"] <nil>")
+}
+
 func TestALargeArrayIsRefundedInSteps(t *testing.T) {
 	t.Parallel()
 	e := slurmInLateMarch(t, 5)
@@ -232,7 +247,7 @@ func TestALargeArrayIsRefundedInSteps(t *testing.T) {
 	}
 	e.connect(tasks[:1000]...)
 	e.connect(tasks[1000:]...)
-	_, err := e.refund("7")
+	_, err := e.correct(&pb.SlurmJobsRequest{Job: "7"}, "", 1)
 	wantFault(t, err, fault.Exhausted, "step_size")
 	_, err = e.correct(&pb.SlurmJobsRequest{Job: "7 9999", Limit: 300}, "", 1)
 	wantFault(t, err, fault.NotFound, "9999")
@@ -254,7 +269,7 @@ func TestAnOutageIsRefundedWithoutReadingLaterJobs(t *testing.T) {
 	for batch := range 11 {
 		var later []*pb.UsageRecord
 		for i := range 1000 {
-			later = append(later, taskRun(100+batch*1000+i, "", 20, 20, 21))
+			later = append(later, taskRun(100+batch*1000+i, fmt.Sprint("100_", batch*1000+i), 20, 20, 21))
 		}
 		e.connect(later...)
 	}
@@ -267,6 +282,8 @@ func TestAnOutageIsRefundedWithoutReadingLaterJobs(t *testing.T) {
 	wantText(t, "a repeat after a run was corrected", fmt.Sprint(len(refunded), err), "0 <nil>")
 	_, err = e.correct(&pb.SlurmJobsRequest{Partition: "big", FromUnixNanos: marchHour(1), UntilUnixNanos: marchHour(30)}, "", 1)
 	wantFault(t, err, fault.Exhausted, "10000 records")
+	one, err := e.refund("100")
+	wantText(t, "the task that has the id of a large array", fmt.Sprint(len(one.GetRuns()), err), "1 <nil>")
 }
 
 func TestAStepCorrectsFewBills(t *testing.T) {

@@ -1,6 +1,7 @@
 package usage_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -72,7 +73,7 @@ func (e *estate) jobs(c *fsmtest.Client, queue *usage.Queue, req *pb.SlurmJobsRe
 			e.t.Fatalf("%v: %v", req, err)
 		}
 		for _, j := range res.Jobs {
-			listed = append(listed, j.Id+" "+j.State+" "+j.Cost)
+			listed = append(listed, cmp.Or(j.Task, j.Id)+" "+j.State+" "+j.Cost)
 		}
 		if res.Cursor == "" {
 			return strings.Join(listed, ", ")

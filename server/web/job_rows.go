@@ -119,7 +119,7 @@ func (v *visit) slurmRows(jobs []*pb.SlurmJob) (rows []jobRow) {
 	for _, j := range jobs {
 		ended := j.State == "finished" || j.State == "refunded"
 		rows = append(rows, jobRow{
-			Name: "Slurm job " + j.Id, State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(users[j.User]),
+			Name: "Slurm job " + cmp.Or(j.Task, j.Id), State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(users[j.User]),
 			Where: strings.TrimSpace(path.Base(j.Resource) + " " + j.Partition), Why: whySlurmJob(j),
 			Cost: j.Cost, Asset: j.Asset, AtMost: !ended, Submitted: cmp.Or(j.SubmitUnixNanos, j.StartUnixNanos), ended: ended,
 		})

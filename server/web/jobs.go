@@ -207,7 +207,7 @@ func (l *slurmListing) search(text, person string) fetchFunc[*pb.SlurmJob] {
 		return l.fetch
 	}
 	return filtered(l.fetch, maxItems, func(j *pb.SlurmJob) bool {
-		return j.User == login || matches(text, j.Id, j.User, j.Project, j.Account, j.Partition)
+		return j.User == login || matches(text, j.Id, j.Task, j.User, j.Project, j.Account, j.Partition)
 	})
 }
 

@@ -202,7 +202,8 @@ func searchSlurmJobs(v *visit, r *results, text string) error {
 	listing := &slurmListing{v: v, req: &pb.SlurmJobsRequest{Job: text}}
 	found, more, err := listing.fetch("", searchRows)
 	for _, j := range found {
-		r.add(hit{Address: address("/jobs/", "q", j.Id), Name: "Slurm job " + j.Id, Detail: j.User + " " + j.Project, State: j.State})
+		id := cmp.Or(j.Task, j.Id)
+		r.add(hit{Address: address("/jobs/", "q", id), Name: "Slurm job " + id, Detail: j.User + " " + j.Project, State: j.State})
 	}
 	r.Partial = more != "" || len(listing.notes) > 0
 	return err

@@ -6753,6 +6753,7 @@ class UsageService(Service):
         until_unix_nanos: int = 0,
         step_size: int = 0,
         next_step: str = "",
+        whole_arrays: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -6763,7 +6764,8 @@ class UsageService(Service):
 
         cluster: Slurm's ClusterName. Required if several clusters of the resource have a job with the id.
 
-        jobs: At most 1000 ids, like job in SlurmJobsRequest.
+        jobs: At most 1000. A JobIDRaw or a task (12_3, 12+1) names all its runs that have been charged, and
+        JOBID-SUBMITTIME one run. See also whole_arrays.
 
         reason: For the job list and the audit log, 1 to 255 bytes.
 
@@ -6776,6 +6778,9 @@ class UsageService(Service):
         none, and refuses too many as `exhausted`, with the detail `limit` set to `step`.
 
         next_step: From the response of the previous step. Starting again without it is safe.
+
+        whole_arrays: The id of an array or a heterogeneous job names all its tasks, and not only the one
+        with that JobIDRaw.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/refund-slurm-jobs", {
             "resource": resource,
@@ -6790,6 +6795,7 @@ class UsageService(Service):
             "until_unix_nanos": until_unix_nanos,
             "step_size": step_size,
             "next_step": next_step,
+            "whole_arrays": whole_arrays,
         }, timeout, idempotency_key)
 
     def move_slurm_jobs(
@@ -6808,6 +6814,7 @@ class UsageService(Service):
         until_unix_nanos: int = 0,
         step_size: int = 0,
         next_step: str = "",
+        whole_arrays: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -6839,6 +6846,7 @@ class UsageService(Service):
             "until_unix_nanos": until_unix_nanos,
             "step_size": step_size,
             "next_step": next_step,
+            "whole_arrays": whole_arrays,
         }, timeout, idempotency_key)
 
     def withdraw_plan(

@@ -8141,6 +8141,10 @@ class SlurmJobsResponse:
     """The Unix name whose jobs are listed; empty for all users."""
     queues: t.List[SlurmQueue] = dc.field(default_factory=builtins.list)
     """One for each resource with a connector. Later pages repeat only those that are not current."""
+    filters_accepted: bool = False
+    """Refunds and moves may have filters and whole_arrays: the cluster is at format 5 or later. Only set if
+    the request has from_unix_nanos. A node of an older release ignores these fields.
+    """
 
 
 @dc.dataclass
@@ -8161,9 +8165,7 @@ class SlurmQueue:
 class SlurmJob:
     """SlurmJob is one run of a job, or the waiting tasks of an array."""
     id: str = ""
-    """As squeue and sacct show it, such as 12 or 12_3. A task whose record has no slurm_task has its
-    JobIDRaw.
-    """
+    """As squeue shows it while the job is in the queue, and afterwards as sacct shows JobIDRaw."""
     run: str = ""
     """The id of the run's usage record: JOBID-SUBMITTIME, with sacct's JobIDRaw."""
     resource: str = ""
@@ -8197,6 +8199,10 @@ class SlurmJob:
     down, also if it was refunded. Empty if nobody is charged.
     """
     asset: str = ""
+    task: str = ""
+    """For an array task (12_3) or a component of a heterogeneous job (12+1) that has ended: sacct's JobID,
+    if it was reported.
+    """
 
 
 @dc.dataclass
@@ -8209,7 +8215,9 @@ class RefundSlurmJobsRequest:
     cluster: str = ""
     """Slurm's ClusterName. Required if several clusters of the resource have a job with the id."""
     jobs: t.List[str] = dc.field(default_factory=builtins.list)
-    """At most 1000 ids, like job in SlurmJobsRequest."""
+    """At most 1000. A JobIDRaw or a task (12_3, 12+1) names all its runs that have been charged, and
+    JOBID-SUBMITTIME one run. See also whole_arrays.
+    """
     reason: str = ""
     """For the job list and the audit log, 1 to 255 bytes."""
     refund_to: str = ""
@@ -8228,6 +8236,10 @@ class RefundSlurmJobsRequest:
     """
     next_step: str = ""
     """From the response of the previous step. Starting again without it is safe."""
+    whole_arrays: bool = False
+    """The id of an array or a heterogeneous job names all its tasks, and not only the one with that
+    JobIDRaw.
+    """
 
 
 @dc.dataclass
@@ -8252,6 +8264,7 @@ class MoveSlurmJobsRequest:
     until_unix_nanos: int = 0
     step_size: int = 0
     next_step: str = ""
+    whole_arrays: bool = False
 
 
 @dc.dataclass

@@ -482,9 +482,12 @@ type SlurmJobsResponse struct {
 	// The Unix name whose jobs are listed; empty for all users.
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// One for each resource with a connector. Later pages repeat only those that are not current.
-	Queues        []*SlurmQueue `protobuf:"bytes,4,rep,name=queues,proto3" json:"queues,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Queues []*SlurmQueue `protobuf:"bytes,4,rep,name=queues,proto3" json:"queues,omitempty"`
+	// Refunds and moves may have filters and whole_arrays: the cluster is at format 5 or later. Only set
+	// if the request has from_unix_nanos. A node of an older release ignores these fields.
+	FiltersAccepted bool `protobuf:"varint,5,opt,name=filters_accepted,json=filtersAccepted,proto3" json:"filters_accepted,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SlurmJobsResponse) Reset() {
@@ -543,6 +546,13 @@ func (x *SlurmJobsResponse) GetQueues() []*SlurmQueue {
 		return x.Queues
 	}
 	return nil
+}
+
+func (x *SlurmJobsResponse) GetFiltersAccepted() bool {
+	if x != nil {
+		return x.FiltersAccepted
+	}
+	return false
 }
 
 // SlurmQueue says how far the waiting and running jobs of a resource can be trusted.
@@ -621,7 +631,7 @@ func (x *SlurmQueue) GetOmitted() uint64 {
 // SlurmJob is one run of a job, or the waiting tasks of an array.
 type SlurmJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As squeue and sacct show it, such as 12 or 12_3. A task whose record has no slurm_task has its JobIDRaw.
+	// As squeue shows it while the job is in the queue, and afterwards as sacct shows JobIDRaw.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The id of the run's usage record: JOBID-SUBMITTIME, with sacct's JobIDRaw.
 	Run      string `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
@@ -653,8 +663,11 @@ type SlurmJob struct {
 	EndUnixNanos     int64  `protobuf:"varint,20,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// Until the job has ended, the most that it can cost, for each task. Afterwards its price, rounded
 	// down, also if it was refunded. Empty if nobody is charged.
-	Cost          string `protobuf:"bytes,21,opt,name=cost,proto3" json:"cost,omitempty"`
-	Asset         string `protobuf:"bytes,22,opt,name=asset,proto3" json:"asset,omitempty"`
+	Cost  string `protobuf:"bytes,21,opt,name=cost,proto3" json:"cost,omitempty"`
+	Asset string `protobuf:"bytes,22,opt,name=asset,proto3" json:"asset,omitempty"`
+	// For an array task (12_3) or a component of a heterogeneous job (12+1) that has ended: sacct's
+	// JobID, if it was reported.
+	Task          string `protobuf:"bytes,23,opt,name=task,proto3" json:"task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -843,6 +856,13 @@ func (x *SlurmJob) GetAsset() string {
 	return ""
 }
 
+func (x *SlurmJob) GetTask() string {
+	if x != nil {
+		return x.Task
+	}
+	return ""
+}
+
 // RefundSlurmJobsRequest selects the runs that match all of its filters. It requires jobs, or both
 // ends of a period.
 type RefundSlurmJobsRequest struct {
@@ -851,7 +871,8 @@ type RefundSlurmJobsRequest struct {
 	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// Slurm's ClusterName. Required if several clusters of the resource have a job with the id.
 	Cluster string `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// At most 1000 ids, like job in SlurmJobsRequest.
+	// At most 1000. A JobIDRaw or a task (12_3, 12+1) names all its runs that have been charged, and
+	// JOBID-SUBMITTIME one run. See also whole_arrays.
 	Jobs []string `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// For the job list and the audit log, 1 to 255 bytes.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -868,7 +889,9 @@ type RefundSlurmJobsRequest struct {
 	// and refuses too many as `exhausted`, with the detail `limit` set to `step`.
 	StepSize uint32 `protobuf:"varint,11,opt,name=step_size,json=stepSize,proto3" json:"step_size,omitempty"`
 	// From the response of the previous step. Starting again without it is safe.
-	NextStep      string `protobuf:"bytes,12,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
+	NextStep string `protobuf:"bytes,12,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
+	// The id of an array or a heterogeneous job names all its tasks, and not only the one with that JobIDRaw.
+	WholeArrays   bool `protobuf:"varint,13,opt,name=whole_arrays,json=wholeArrays,proto3" json:"whole_arrays,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -987,6 +1010,13 @@ func (x *RefundSlurmJobsRequest) GetNextStep() string {
 	return ""
 }
 
+func (x *RefundSlurmJobsRequest) GetWholeArrays() bool {
+	if x != nil {
+		return x.WholeArrays
+	}
+	return false
+}
+
 type MoveSlurmJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RefundSlurmJobsRequest.
@@ -1008,6 +1038,7 @@ type MoveSlurmJobsRequest struct {
 	UntilUnixNanos int64  `protobuf:"varint,11,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	StepSize       uint32 `protobuf:"varint,12,opt,name=step_size,json=stepSize,proto3" json:"step_size,omitempty"`
 	NextStep       string `protobuf:"bytes,13,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
+	WholeArrays    bool   `protobuf:"varint,14,opt,name=whole_arrays,json=wholeArrays,proto3" json:"whole_arrays,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1131,6 +1162,13 @@ func (x *MoveSlurmJobsRequest) GetNextStep() string {
 		return x.NextStep
 	}
 	return ""
+}
+
+func (x *MoveSlurmJobsRequest) GetWholeArrays() bool {
+	if x != nil {
+		return x.WholeArrays
+	}
+	return false
 }
 
 type CorrectSlurmJobsResponse struct {
@@ -1267,18 +1305,19 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x0ffrom_unix_nanos\x18\n" +
 	" \x01(\x03R\rfromUnixNanos\x12(\n" +
 	"\x10until_unix_nanos\x18\v \x01(\x03R\x0euntilUnixNanos\x12\x18\n" +
-	"\acluster\x18\f \x01(\tR\acluster\"\x9b\x01\n" +
+	"\acluster\x18\f \x01(\tR\acluster\"\xcc\x01\n" +
 	"\x11SlurmJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.acquired.v1.SlurmJobR\x04jobs\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12/\n" +
-	"\x06queues\x18\x04 \x03(\v2\x17.acquired.v1.SlurmQueueR\x06queues\"\x80\x01\n" +
+	"\x06queues\x18\x04 \x03(\v2\x17.acquired.v1.SlurmQueueR\x06queues\x12/\n" +
+	"\x10filters_accepted\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\x0ffiltersAccepted\"\x80\x01\n" +
 	"\n" +
 	"SlurmQueue\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12&\n" +
 	"\x0fread_unix_nanos\x18\x03 \x01(\x03R\rreadUnixNanos\x12\x18\n" +
-	"\aomitted\x18\x04 \x01(\x04R\aomitted\"\x8c\x05\n" +
+	"\aomitted\x18\x04 \x01(\x04R\aomitted\"\xa6\x05\n" +
 	"\bSlurmJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12\x1a\n" +
@@ -1304,7 +1343,8 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x10start_unix_nanos\x18\x13 \x01(\x03R\x0estartUnixNanos\x12$\n" +
 	"\x0eend_unix_nanos\x18\x14 \x01(\x03R\fendUnixNanos\x12\x12\n" +
 	"\x04cost\x18\x15 \x01(\tR\x04cost\x12\x14\n" +
-	"\x05asset\x18\x16 \x01(\tR\x05asset\"\xef\x02\n" +
+	"\x05asset\x18\x16 \x01(\tR\x05asset\x12\x18\n" +
+	"\x04task\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x04task\"\x92\x03\n" +
 	"\x16RefundSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -1318,7 +1358,8 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x10until_unix_nanos\x18\n" +
 	" \x01(\x03R\x0euntilUnixNanos\x12\x1b\n" +
 	"\tstep_size\x18\v \x01(\rR\bstepSize\x12\x1b\n" +
-	"\tnext_step\x18\f \x01(\tR\bnextStep\"\xfd\x02\n" +
+	"\tnext_step\x18\f \x01(\tR\bnextStep\x12!\n" +
+	"\fwhole_arrays\x18\r \x01(\bR\vwholeArrays\"\xa0\x03\n" +
 	"\x14MoveSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -1333,7 +1374,8 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	" \x01(\x03R\rfromUnixNanos\x12(\n" +
 	"\x10until_unix_nanos\x18\v \x01(\x03R\x0euntilUnixNanos\x12\x1b\n" +
 	"\tstep_size\x18\f \x01(\rR\bstepSize\x12\x1b\n" +
-	"\tnext_step\x18\r \x01(\tR\bnextStep\"\xf1\x01\n" +
+	"\tnext_step\x18\r \x01(\tR\bnextStep\x12!\n" +
+	"\fwhole_arrays\x18\x0e \x01(\bR\vwholeArrays\"\xf1\x01\n" +
 	"\x18CorrectSlurmJobsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04runs\x18\x02 \x03(\tR\x04runs\x12\x1c\n" +

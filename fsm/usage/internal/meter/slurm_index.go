@@ -48,8 +48,12 @@ func UserTerm(resource uint64, user string) SlurmTerm {
 	return SlurmTerm{resource, true, strings.ToLower(user)}
 }
 
-// JobTerm finds the runs of a job, a task or an array.
+// JobTerm finds the runs of a job or a task.
 func JobTerm(resource uint64, job string) SlurmTerm { return SlurmTerm{resource, false, job} }
+
+// ArrayTerm finds the runs of all tasks of an array. It differs from the JobTerm of the task that has
+// the array's id as its raw id, so that task is found without reading the others.
+func ArrayTerm(resource uint64, array string) SlurmTerm { return JobTerm(resource, array+"_") }
 
 // Records are ordered by their end, so a run that overlaps a period can be anywhere after it. Long runs
 // are therefore indexed by a length class, which bounds how far after the period each class is searched.
@@ -69,9 +73,10 @@ func slurmTerms(r bill.Record, add func(SlurmTerm)) {
 	resource, job := r.Seen.Resource, SlurmJobOf(r.ID)
 	add(UserTerm(resource, r.Slurm.User))
 	add(JobTerm(resource, job))
-	for _, other := range [...]string{r.Slurm.Task, SlurmArrayOf(r.Slurm.Task)} {
-		if other != "" && other != job {
-			add(JobTerm(resource, other))
+	if r.Slurm.Task != "" {
+		add(ArrayTerm(resource, SlurmArrayOf(r.Slurm.Task)))
+		if r.Slurm.Task != job {
+			add(JobTerm(resource, r.Slurm.Task))
 		}
 	}
 	if r.Slurm.Length > 0 {

@@ -38,6 +38,7 @@ var (
 type correctionRequest interface {
 	filters
 	GetJobs() []string
+	GetWholeArrays() bool
 	GetStepSize() uint32
 	GetNextStep() string
 }

@@ -18,7 +18,8 @@ import (
 // describeEnded returns the job of a counted or voided record.
 func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob {
 	shown := &pb.SlurmJob{
-		Id: shownID(r), Run: r.ID, Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.Source, meter.SlurmSourcePrefix),
+		Id: meter.SlurmJobOf(r.ID), Task: r.Slurm.Task, Run: r.ID,
+		Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.Source, meter.SlurmSourcePrefix),
 		Project: string(s.ProjectPath), User: s.Consumer, Partition: s.Instance, State: jobFinished,
 		SubmitUnixNanos: submitTime(r), StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
 	}

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
@@ -104,6 +105,8 @@ func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing,
 	if err != nil {
 		return nil, err
 	}
+	l.selector.wholeArrays = true
+	l.res.FiltersAccepted = req.FromUnixNanos != 0 && system.CurrentFormat(v) >= meter.SlurmSelectorFormat
 	if !req.All && req.User == "" && req.Job == "" {
 		l.res.User, err = ownUnixName(v)
 		l.selector.user = l.res.User

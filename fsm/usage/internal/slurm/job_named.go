@@ -71,7 +71,8 @@ func (n *namedJobs) streams() []recordStream {
 		return slices.Values(slices.DeleteFunc(slices.Clone(n.unindexed), func(r bill.Record) bool { return r.Key.Compare(before) >= 0 }))
 	}}
 	for _, job := range n.jobs {
-		streams = append(streams, n.jobStream(meter.CountedIndexes, n.resource.Born, job), n.jobStream(meter.VoidedIndexes, n.resource.Born, job))
+		streams = append(streams, n.jobStreams(meter.CountedIndexes, n.resource.Born, job)...)
+		streams = append(streams, n.jobStreams(meter.VoidedIndexes, n.resource.Born, job)...)
 	}
 	return streams
 }
@@ -80,7 +81,7 @@ func (n *namedJobs) streams() []recordStream {
 func (n *namedJobs) check(req correctionRequest, step []bill.Record, next string) error {
 	byID := make(map[string][]bill.Record)
 	for _, r := range slices.Concat(step, n.unindexed) {
-		for _, id := range idsOf(&r) {
+		for _, id := range n.idsOf(&r) {
 			if n.hasID(id) {
 				byID[id] = append(byID[id], r)
 			}
@@ -115,18 +116,19 @@ func (n *namedJobs) appendSample(runs []bill.Record, id string) (_ []bill.Record
 			if read > most {
 				return false
 			}
-			if slices.Contains(idsOf(&r), id) && n.matches(&r) {
+			if slices.Contains(n.idsOf(&r), id) && n.matches(&r) {
 				runs = append(runs, r)
 			}
 		}
 		return true
 	}
-	term := meter.JobTerm(n.resource.Born, meter.SlurmJobOf(id))
 	complete = true
-	for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
-		if !readAll(indexes.BySlurmTerm.Scan(n.r, term, bill.RecordKey{End: n.from}, false)) {
-			readAll(indexes.BySlurmTerm.Scan(n.r, term, nil, true))
-			complete = false
+	for _, term := range n.termsOf(n.resource.Born, id) {
+		for _, indexes := range []meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes} {
+			if !readAll(indexes.BySlurmTerm.Scan(n.r, term, bill.RecordKey{End: n.from}, false)) {
+				readAll(indexes.BySlurmTerm.Scan(n.r, term, nil, true))
+				complete = false
+			}
 		}
 	}
 	return runs, complete

@@ -72,6 +72,8 @@ type selector struct {
 	from, until int64
 	// jobs are sorted.
 	jobs []string
+	// wholeArrays says that the id of an array names all its ended tasks.
+	wholeArrays bool
 
 	series map[bill.SeriesID]*bill.Series
 }
@@ -102,8 +104,21 @@ func newSelector(r kv.Reader, req filters, jobs []string) (*selector, error) {
 func shownID(r *bill.Record) string { return cmp.Or(r.Slurm.Task, meter.SlurmJobOf(r.ID)) }
 
 // idsOf returns all ids that name a run. Some may be empty or equal.
-func idsOf(r *bill.Record) []string {
-	return []string{r.ID, meter.SlurmJobOf(r.ID), r.Slurm.Task, meter.SlurmArrayOf(r.Slurm.Task)}
+func (s *selector) idsOf(r *bill.Record) []string {
+	var array string
+	if s.wholeArrays {
+		array = meter.SlurmArrayOf(r.Slurm.Task)
+	}
+	return []string{r.ID, meter.SlurmJobOf(r.ID), r.Slurm.Task, array}
+}
+
+// termsOf returns the terms under which the runs that an id names are indexed.
+func (s *selector) termsOf(resource uint64, id string) []meter.SlurmTerm {
+	terms := []meter.SlurmTerm{meter.JobTerm(resource, meter.SlurmJobOf(id))}
+	if s.wholeArrays {
+		terms = append(terms, meter.ArrayTerm(resource, id))
+	}
+	return terms
 }
 
 func (s *selector) hasID(id string) bool {
@@ -118,7 +133,7 @@ func (s *selector) matches(r *bill.Record) bool {
 		return false
 	case !meter.IsSlurmSource(r.Source) || s.source != "" && r.Source != s.source || s.resourceOf(r) == nil:
 		return false
-	case len(s.jobs) > 0 && !slices.ContainsFunc(idsOf(r), s.hasID):
+	case len(s.jobs) > 0 && !slices.ContainsFunc(s.idsOf(r), s.hasID):
 		return false
 	}
 	series := s.seriesOf(r)

@@ -29,6 +29,7 @@ func findRuns(tx *command.Tx, req correctionRequest) (runs []bill.Record, next s
 	if err != nil {
 		return nil, "", err
 	}
+	s.wholeArrays = req.GetWholeArrays()
 	if len(s.jobs) == 0 {
 		return readStep(s, req, append(s.streams(meter.CountedIndexes), s.streams(meter.VoidedIndexes)...))
 	}

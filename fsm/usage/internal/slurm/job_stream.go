@@ -48,7 +48,7 @@ func (s *selector) streams(indexes meter.RecordIndexes) (streams []recordStream)
 		for _, resource := range s.resources {
 			streams = append(streams, unindexedStream(s.r, indexes, resource.Born).ending(s.from, schema.MaxTime))
 			for _, job := range s.jobs {
-				streams = append(streams, s.jobStream(indexes, resource.Born, job))
+				streams = append(streams, s.jobStreams(indexes, resource.Born, job)...)
 			}
 		}
 		return streams
@@ -76,8 +76,11 @@ func (s *selector) latestEnd(class int) int64 {
 	return s.until + min(meter.LongestRuns[class], schema.MaxTime-s.until)
 }
 
-func (s *selector) jobStream(indexes meter.RecordIndexes, resource uint64, job string) recordStream {
-	return termStream(s.r, indexes, meter.JobTerm(resource, meter.SlurmJobOf(job))).ending(s.from, schema.MaxTime)
+func (s *selector) jobStreams(indexes meter.RecordIndexes, resource uint64, job string) (streams []recordStream) {
+	for _, term := range s.termsOf(resource, job) {
+		streams = append(streams, termStream(s.r, indexes, term).ending(s.from, schema.MaxTime))
+	}
+	return streams
 }
 
 // ownerStreams returns the records of the user, or else of the project, or else of the resources.
