@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -91,8 +92,12 @@ func jobCommands(g *cli.Globals) []*cobra.Command {
 		return nil
 	})
 	refund, move := &pb.RefundSlurmJobsRequest{}, &pb.MoveSlurmJobsRequest{}
-	refunding := &correction{verb: refundJobs, req: refund, jobs: &refund.Jobs, stepSize: &refund.StepSize, nextStep: &refund.NextStep}
-	moving := &correction{verb: moveJobs, req: move, jobs: &move.Jobs, stepSize: &move.StepSize, nextStep: &move.NextStep}
+	refunding := &correction{
+		verb: refundJobs, req: refund, jobs: &refund.Jobs, stepSize: &refund.StepSize, nextStep: &refund.NextStep, wholeArrays: &refund.WholeArrays,
+	}
+	moving := &correction{
+		verb: moveJobs, req: move, jobs: &move.Jobs, stepSize: &move.StepSize, nextStep: &move.NextStep, wholeArrays: &move.WholeArrays,
+	}
 	return []*cobra.Command{list, refunding.command(g), moving.command(g)}
 }
 
@@ -111,7 +116,7 @@ func printJobs(w io.Writer, answer proto.Message) {
 		if j.StartUnixNanos != 0 {
 			started = cli.FormatNanos(j.StartUnixNanos)
 		}
-		row(j.Resource, j.Id, j.User, j.Account, j.Project, sizeOf(j), started, timeOf(j), j.State, costOf(j), noteOf(j))
+		row(j.Resource, cmp.Or(j.Task, j.Id), j.User, j.Account, j.Project, sizeOf(j), started, timeOf(j), j.State, costOf(j), noteOf(j))
 	}
 	if len(res.Jobs) == 0 && res.User != "" {
 		fmt.Fprintf(w, "No jobs of the user %s are known. --all lists those of everybody in your projects.\n", cli.Printable(res.User))

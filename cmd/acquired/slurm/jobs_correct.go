@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -40,13 +41,15 @@ type correctionRequest interface {
 
 // correction is the command "refund" or "move".
 type correction struct {
-	verb cli.Verb
-	once cli.RequestFlag
-	req  correctionRequest
+	verb   cli.Verb
+	once   cli.RequestFlag
+	req    correctionRequest
+	rawIDs bool
 	// These point into req.
-	jobs     *[]string
-	stepSize *uint32
-	nextStep *string
+	jobs        *[]string
+	stepSize    *uint32
+	nextStep    *string
+	wholeArrays *bool
 }
 
 func (x *correction) command(g *cli.Globals) *cobra.Command {
@@ -54,6 +57,7 @@ func (x *correction) command(g *cli.Globals) *cobra.Command {
 	verb.Use = strings.Replace(verb.Use, " [JOBID...]", "", 1) // a Verb cannot fill a list from arguments
 	cmd := verb.Fill(x.req.ProtoReflect(), func(cmd *cobra.Command) error { return x.run(cmd, g) })
 	x.once.Register(cmd.Flags())
+	cmd.Flags().BoolVar(&x.rawIDs, "raw-ids", false, "the ids are sacct's JobIDRaw: that of an array names only the task that has it")
 	fillAndRun := cmd.RunE
 	cmd.Use, cmd.Args = x.verb.Use, cli.Arguments(0, 1000, "at most 1000 JOBIDs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -69,6 +73,9 @@ func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
 	}
 	var warning string
 	err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+		if err := x.adaptToFormat(ctx, c); err != nil {
+			return nil, err
+		}
 		res := &pb.CorrectSlurmJobsResponse{}
 		err := c.Invoke(client.WithRequestID(ctx, x.once.Resolve()), x.verb.Method, x.req, res)
 		if exceeds(err, "step") {
@@ -84,6 +91,24 @@ func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
 	})
 	cli.Warn(cmd, warning)
 	return err
+}
+
+// adaptToFormat asks for whole arrays if the cluster knows them, and otherwise refuses filters: a node
+// of an older release would ignore these, and change runs that they exclude.
+func (x *correction) adaptToFormat(ctx context.Context, c *client.Client) error {
+	res, err := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{All: true, State: "refunded", FromUnixNanos: time.Now().UnixNano(), Limit: 1})
+	f, isFault := errors.AsType[*fault.Fault](err)
+	needsUpgrade := isFault && f.Details["needs_format"] != ""
+	hasPeriod := x.req.GetFromUnixNanos() != 0 || x.req.GetUntilUnixNanos() != 0
+	switch {
+	case err != nil && !needsUpgrade:
+		return err
+	case res.GetFiltersAccepted():
+		*x.wholeArrays = !x.rawIDs
+	case hasPeriod || x.req.GetProject()+x.req.GetUser()+x.req.GetPartition() != "":
+		return fault.Conflict.New("--project, --user, --partition, --from and --until require format 5: upgrade every node, then run acquired cluster upgrade")
+	}
+	return nil
 }
 
 func exceeds(err error, limit string) bool {
