@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/project"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -236,6 +237,20 @@ func TestARawIDNamesOneTask(t *testing.T) {
 	wantText(t, "the moved runs", sortedText(e.move("2", chemistry).Runs), last.Id)
 	refunded, err := e.refund("2")
 	wantText(t, "the refunded runs", fmt.Sprint(refunded.GetRuns(), err), "["+last.Id+"] <nil>")
+}
+
+func TestSelectorKeepsTheJobsOfARemovedSubproject(t *testing.T) {
+	t.Parallel()
+	e := slurmInLateMarch(t, 5)
+	r := taskRun(1, "", 0, 0, 1)
+	r.Project = physics + "/lab"
+	e.project(r.Project)
+	e.connect(r)
+	e.wait(2)
+	fsmtest.Must(e.Operator, project.Remove, &pb.RemoveProjectRequest{Path: r.Project})
+	e.project(r.Project)
+	wantText(t, "the parent's jobs", e.jobs(e.Operator, nil, &pb.SlurmJobsRequest{Project: physics, User: "bo"}), "1 finished 1.00")
+	wantText(t, "the new project's jobs", e.jobs(e.Operator, nil, &pb.SlurmJobsRequest{Project: r.Project, User: "bo"}), "")
 }
 
 func TestALargeArrayIsRefundedInSteps(t *testing.T) {

@@ -167,7 +167,15 @@ func (s *selector) matchesProject(project tree.Ref) bool {
 	if s.project == "" {
 		return true
 	}
-	return project.Path != "" && s.project.Covers(project.Path) && schema.IsSameNode(s.r, project.Path, project.Born)
+	if project.Path == "" || !s.project.Covers(project.Path) {
+		return false
+	}
+	if schema.IsSameNode(s.r, project.Path, project.Born) {
+		return true
+	}
+	// Only the indexes of users and ids lead to the jobs of a removed subproject.
+	isIndexed := s.user != "" || len(s.jobs) > 0
+	return isIndexed && project.Born > tree.Find(s.r, s.project).Born
 }
 
 // resourceOf returns nil if the record's resource is not selected.
