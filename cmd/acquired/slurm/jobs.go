@@ -18,7 +18,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-const aboutJobIDs = `JOBID is a job or a whole array (12), a task (12_3), a component of a heterogeneous job (12+1), or one
+const aboutJobIDs = `JOBID is a job or, with --whole-arrays, a whole array (12).
+It can also be a task (12_3), a component of a heterogeneous job (12+1), or one
 run of a requeued job (JOBIDRAW-SUBMITTIME). Without ids, --from and --until are required. A run must
 have ended, and match all flags. "acquired slurm jobs" with --all or --user previews the selection.
 

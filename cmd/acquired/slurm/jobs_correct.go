@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,10 +42,9 @@ type correctionRequest interface {
 
 // correction is the command "refund" or "move".
 type correction struct {
-	verb   cli.Verb
-	once   cli.RequestFlag
-	req    correctionRequest
-	rawIDs bool
+	verb cli.Verb
+	once cli.RequestFlag
+	req  correctionRequest
 	// These point into req.
 	jobs        *[]string
 	stepSize    *uint32
@@ -57,7 +57,7 @@ func (x *correction) command(g *cli.Globals) *cobra.Command {
 	verb.Use = strings.Replace(verb.Use, " [JOBID...]", "", 1) // a Verb cannot fill a list from arguments
 	cmd := verb.Fill(x.req.ProtoReflect(), func(cmd *cobra.Command) error { return x.run(cmd, g) })
 	x.once.Register(cmd.Flags())
-	cmd.Flags().BoolVar(&x.rawIDs, "raw-ids", false, "the ids are sacct's JobIDRaw: that of an array names only the task that has it")
+	cmd.Flags().BoolVar(x.wholeArrays, "whole-arrays", false, "the id of an array names all its tasks, and not only the one with that JobIDRaw")
 	fillAndRun := cmd.RunE
 	cmd.Use, cmd.Args = x.verb.Use, cli.Arguments(0, 1000, "at most 1000 JOBIDs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -73,7 +73,7 @@ func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
 	}
 	var warning string
 	err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-		if err := x.adaptToFormat(ctx, c); err != nil {
+		if err := x.checkFormat(ctx, c); err != nil {
 			return nil, err
 		}
 		res := &pb.CorrectSlurmJobsResponse{}
@@ -86,16 +86,16 @@ func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
 		if err != nil {
 			return nil, err
 		}
-		warning = x.warnOfQueued(ctx, c)
+		warning = x.warnOfRest(ctx, c)
 		return cli.Answer{Message: res.ProtoReflect(), Print: x.verb.Print}, nil
 	})
 	cli.Warn(cmd, warning)
 	return err
 }
 
-// adaptToFormat asks for whole arrays if the cluster knows them, and otherwise refuses filters: a node
+// checkFormat refuses filters that the cluster does not know: a node
 // of an older release would ignore these, and change runs that they exclude.
-func (x *correction) adaptToFormat(ctx context.Context, c *client.Client) error {
+func (x *correction) checkFormat(ctx context.Context, c *client.Client) error {
 	res, err := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{All: true, State: "refunded", FromUnixNanos: time.Now().UnixNano(), Limit: 1})
 	f, isFault := errors.AsType[*fault.Fault](err)
 	needsUpgrade := isFault && f.Details["needs_format"] != ""
@@ -104,9 +104,9 @@ func (x *correction) adaptToFormat(ctx context.Context, c *client.Client) error 
 	case err != nil && !needsUpgrade:
 		return err
 	case res.GetFiltersAccepted():
-		*x.wholeArrays = !x.rawIDs
-	case hasPeriod || x.req.GetProject()+x.req.GetUser()+x.req.GetPartition() != "":
-		return fault.Conflict.New("--project, --user, --partition, --from and --until require format 5: upgrade every node, then run acquired cluster upgrade")
+		return nil
+	case hasPeriod || *x.wholeArrays || x.req.GetProject()+x.req.GetUser()+x.req.GetPartition() != "":
+		return fault.Conflict.New("--whole-arrays, --project, --user, --partition, --from and --until require format 5: upgrade every node, then run acquired cluster upgrade")
 	}
 	return nil
 }
@@ -142,9 +142,9 @@ func (x *correction) inSteps(ctx context.Context, c *client.Client) (*pb.Correct
 	}
 }
 
-// warnOfQueued names a selected job that will still be charged, or returns "". It ignores errors,
+// warnOfRest names an array or a selected job that may still be charged, or returns "". It ignores errors,
 // because the correction has succeeded.
-func (x *correction) warnOfQueued(ctx context.Context, c *client.Client) string {
+func (x *correction) warnOfRest(ctx context.Context, c *client.Client) string {
 	ids := *x.jobs
 	if len(ids) == 0 {
 		ids = []string{""}
@@ -152,8 +152,15 @@ func (x *correction) warnOfQueued(ctx context.Context, c *client.Client) string 
 	for _, id := range ids[:min(len(ids), checkedIDs)] {
 		res, _ := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{
 			Job: id, Resource: x.req.GetResource(), Project: x.req.GetProject(), User: x.req.GetUser(), All: x.req.GetUser() == "",
-			Partition: x.req.GetPartition(), FromUnixNanos: x.req.GetFromUnixNanos(), UntilUnixNanos: x.req.GetUntilUnixNanos(), Limit: 1,
+			Partition: x.req.GetPartition(), FromUnixNanos: x.req.GetFromUnixNanos(), UntilUnixNanos: x.req.GetUntilUnixNanos(), Limit: 2,
 		})
+		isOtherTask := func(j *pb.SlurmJob) bool {
+			name := cmp.Or(j.Task, j.Id)
+			return j.Id != id && (strings.HasPrefix(name, id+"_") || strings.HasPrefix(name, id+"+"))
+		}
+		if !*x.wholeArrays && slices.ContainsFunc(res.GetJobs(), isOtherTask) {
+			return "job " + id + " has other tasks, which were not changed: add --whole-arrays to include them"
+		}
 		if slices.ContainsFunc(res.GetJobs(), func(j *pb.SlurmJob) bool { return j.EndUnixNanos == 0 }) {
 			return "some selected jobs, such as " + res.Jobs[0].Id + ", have not ended: repeat this command when they have"
 		}
