@@ -97,7 +97,7 @@ func newWorld(t *testing.T) *world {
 			t.Fatal(err)
 		}
 	}
-	for _, program := range []string{"check", "watch", "worker", "testdata/outlive"} {
+	for _, program := range []string{"check", "charge", "watch", "worker", "testdata/outlive"} {
 		write(filepath.Join("programs", filepath.Base(program), "main.go"), contentOf(t, filepath.Join(program, "main.go")))
 	}
 	write("programs/go.mod", fmt.Appendf(nil, "module outside\n\ngo 1.26.0\n\nrequire acquired v0.0.0\n\nreplace acquired => %s\n", checkout))
@@ -129,6 +129,7 @@ func TestExamples(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.check()
+	w.charge()
 	w.watch()
 	w.worker()
 	if output, err := w.run("outlive", "/user/ada"); err != nil {
@@ -165,6 +166,37 @@ func (w *world) check() {
 		response.Body.Close()
 		if got := response.Status + ": " + string(body); err != nil || got != test.want {
 			t.Errorf("%q asks for %s: %q, %v; want %q", test.user, test.path, got, err, test.want)
+		}
+	}
+}
+
+func (w *world) charge() {
+	t := w.t
+	for _, command := range []string{
+		"ledger create-asset USD --scale 2", "ledger open-account /account/bank --asset USD --overdraft unlimited",
+		"ledger open-account /account/lab --asset USD", "ledger open-account /account/centre --asset USD",
+		"ledger transfer /account/bank /account/lab 10.00",
+	} {
+		w.acquired(command)
+	}
+	for _, test := range []struct {
+		args []string
+		// says is in the output, left what the payer has then.
+		says, left string
+		fails      bool
+	}{
+		{[]string{"job-1", "4.00", "echo", "working"}, "working\njob-1: 4.00 USD charged\n", "6.00", false},
+		{[]string{"job-1", "4.00", "echo", "working"}, "job-1 was settled before: 4.00 USD charged\n", "6.00", false},
+		{[]string{"job-2", "5.00", "false"}, "exit status 1", "6.00", true},
+		{[]string{"job-3", "6.01", "echo", "working"}, "/account/lab cannot pay", "6.00", true},
+	} {
+		args := append([]string{test.args[0], "/account/lab", "/account/centre"}, test.args[1:]...)
+		output, err := w.run("charge", args...)
+		if !strings.Contains(output, test.says) || (err != nil) != test.fails || test.fails && strings.Contains(output, "working") {
+			t.Errorf("charge %v: %v, %q; want %q", args, err, output, test.says)
+		}
+		if balance := w.acquired("ledger balance /account/lab -o json"); !strings.Contains(balance, `"available": "`+test.left+`"`) {
+			t.Errorf("after charge %v there is %s, want %s available", args, balance, test.left)
 		}
 	}
 }
