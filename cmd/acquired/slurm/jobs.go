@@ -18,10 +18,10 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-const aboutJobIDs = `JOBID is a job or, with --whole-arrays, a whole array (12).
-It can also be a task (12_3), a component of a heterogeneous job (12+1), or one
-run of a requeued job (JOBIDRAW-SUBMITTIME). Without ids, --from and --until are required. A run must
-have ended, and match all flags. "acquired slurm jobs" with --all or --user previews the selection.
+const aboutJobIDs = `JOBID is a job (12), a task (12_3), a component of a heterogeneous job (12+1), or one run of a
+requeued job (JOBIDRAW-SUBMITTIME). Without ids, --from and --until are required. A run must have
+ended, and match all flags. "acquired slurm jobs" with --all or --user previews the selection. It
+always lists all tasks of an array: to change them all, add --whole-arrays.
 
 Either all runs are changed or none, but a large array or period is corrected in steps. It is safe to
 repeat the command. It requires Admin on the resource.`
@@ -54,8 +54,9 @@ You see the jobs of the projects that you may Read.`,
 			"resource": "only jobs of this resource", "user": "the jobs of this Unix user instead of yours", "all": "the jobs of all users",
 			"state": "only jobs that are waiting, running, finished or refunded", "job": "only this job or array (12) or task (12_3), of any user",
 		}),
-		Print: printJobs,
-		Hint:  cli.HintVisible,
+		Print:   printJobs,
+		Warning: warnOfIgnoredFilters,
+		Hint:    cli.HintVisible,
 	}
 	refundJobs = cli.Verb{
 		Method: pb.Usage_RefundSlurmJobs_FullMethodName,

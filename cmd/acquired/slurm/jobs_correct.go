@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -93,24 +92,6 @@ func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
 	return err
 }
 
-// checkFormat refuses filters that the cluster does not know: a node
-// of an older release would ignore these, and change runs that they exclude.
-func (x *correction) checkFormat(ctx context.Context, c *client.Client) error {
-	res, err := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{All: true, State: "refunded", FromUnixNanos: time.Now().UnixNano(), Limit: 1})
-	f, isFault := errors.AsType[*fault.Fault](err)
-	needsUpgrade := isFault && f.Details["needs_format"] != ""
-	hasPeriod := x.req.GetFromUnixNanos() != 0 || x.req.GetUntilUnixNanos() != 0
-	switch {
-	case err != nil && !needsUpgrade:
-		return err
-	case res.GetFiltersAccepted():
-		return nil
-	case hasPeriod || *x.wholeArrays || x.req.GetProject()+x.req.GetUser()+x.req.GetPartition() != "":
-		return fault.Conflict.New("--whole-arrays, --project, --user, --partition, --from and --until require format 5: upgrade every node, then run acquired cluster upgrade")
-	}
-	return nil
-}
-
 func exceeds(err error, limit string) bool {
 	f, ok := errors.AsType[*fault.Fault](err)
 	return ok && f.Kind == fault.Exhausted && f.Details["limit"] == limit
@@ -152,7 +133,7 @@ func (x *correction) warnOfRest(ctx context.Context, c *client.Client) string {
 	for _, id := range ids[:min(len(ids), checkedIDs)] {
 		res, _ := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{
 			Job: id, Resource: x.req.GetResource(), Project: x.req.GetProject(), User: x.req.GetUser(), All: x.req.GetUser() == "",
-			Partition: x.req.GetPartition(), FromUnixNanos: x.req.GetFromUnixNanos(), UntilUnixNanos: x.req.GetUntilUnixNanos(), Limit: 2,
+			Partition: x.req.GetPartition(), FromUnixNanos: x.req.GetFromUnixNanos(), UntilUnixNanos: x.req.GetUntilUnixNanos(), Limit: 100,
 		})
 		isOtherTask := func(j *pb.SlurmJob) bool {
 			name := cmp.Or(j.Task, j.Id)
