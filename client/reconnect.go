@@ -8,7 +8,7 @@ import (
 // minConnectionAge limits how often a client reconnects while no node has a quorum.
 const minConnectionAge = 3 * time.Second
 
-// reconnect gives new calls a new connection to the address of a node that has lost the cluster. An
+// reconnect opens a new connection to the address of a node that has lost the cluster. An
 // address that is no member's may be a load balancer's or a DNS name, which then leads to another node.
 // Calls under way keep the old connection, and the last of them closes it. mu is held, and so is the node.
 func (s *nodes) reconnect(old *node) {

@@ -3,7 +3,7 @@
 //
 //	charge job-17 /account/physics /account/centre 12.50 make results
 //
-// The id of the job is also that of the reservation. Run again with the same id, for example
+// The reservation uses the job's id. Run again with the same id, for example
 // after a crash, it never charges twice.
 //
 // Use this only for plain ledger accounts. To charge a project, see ../llm: no statement shows a

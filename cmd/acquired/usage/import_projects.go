@@ -15,7 +15,7 @@ import (
 // projectFinder finds the projects of the accounts in a file. Its keys are in lower case.
 type projectFinder struct {
 	resource string
-	// chosen has the projects of --account, and fallback is that of --project.
+	// chosen comes from --account, and fallback from --project.
 	chosen   map[string]string
 	fallback string
 	slurm    *accountmap.Map
@@ -45,7 +45,7 @@ func newProjectFinder(ctx context.Context, c *client.Client, flags *importFlags)
 	return f, err
 }
 
-// readProjectNames gives an annotation no precedence over a path, because whoever may annotate a project
+// readProjectNames treats annotations and paths equally, because a user who may annotate a project
 // must not take another's usage.
 func readProjectNames(ctx context.Context, c *client.Client) (map[string][]string, error) {
 	named := make(map[string][]string)

@@ -96,7 +96,7 @@ func (m *Map) Projects(cluster, account string) []string {
 }
 
 // ClusterFor returns the cluster whose accounts apply to a job: the one that it names, if that has accounts,
-// or else that of its resource. It returns "" if there is none.
+// or else its resource's cluster. It returns "" if there is none.
 func (m *Map) ClusterFor(named, resource string) string {
 	if m.clusters[strings.ToLower(named)] {
 		return named

@@ -37,7 +37,7 @@ func (r *Report) HasErrors() bool {
 }
 
 // Check reads the configuration of the running Slurm, and reports what would hinder a connector. With
-// membersOnly, it leaves out what only matters for limiting jobs to funds.
+// membersOnly, it skips the checks that only matter for limiting jobs to funds.
 func Check(ctx context.Context, membersOnly bool) (*Report, error) {
 	config, err := readConfig(ctx)
 	if err != nil {

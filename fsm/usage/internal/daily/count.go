@@ -73,7 +73,7 @@ func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *plan.Version,
 	}
 }
 
-// change changes the row of a consumer, and that of its project.
+// change updates a consumer's row and its project's row.
 func (w *Writer) change(tx *command.Tx, ofConsumer *changedRow, c change) {
 	ofProject := w.read(tx, rowID{projectRows, ofConsumer.Key.withoutConsumer()})
 	for _, row := range [...]*changedRow{ofConsumer, ofProject} {
