@@ -46,6 +46,9 @@ type correctionRequest interface {
 // describeSlurmJobs words a selection for the audit log.
 func describeSlurmJobs(req correctionRequest) string {
 	jobs, filtered := req.GetJobs(), describeFilters(req)
+	if req.GetWholeArrays() {
+		filtered = " with all tasks" + filtered
+	}
 	switch {
 	case len(jobs) == 1:
 		return "Slurm job " + jobs[0] + filtered

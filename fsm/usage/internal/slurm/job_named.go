@@ -143,6 +143,8 @@ func (n *namedJobs) notFound(req filters, id string) error {
 		advice += ". A task that was reported without sacct's JobID is known only by its JobIDRaw"
 	case n.truncated:
 		advice += ". For a job from before the upgrade to format 4, name its cluster and its run, which acquired slurm jobs lists"
+	case !n.wholeArrays:
+		advice += ". If it is an array, add --whole-arrays"
 	}
 	return fault.NotFound.New("%s has no record of the Slurm job %s%s: %s", n.resource.Path, fault.Quote(id), describeFilters(req), advice).With("id", id)
 }
