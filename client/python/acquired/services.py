@@ -7970,7 +7970,8 @@ class UsageService(Service):
 
         account: Up to 42 characters a-z, 0-9 and _.-. Empty takes the project's account away.
 
-        cluster: Slurm's ClusterName. Empty is the only cluster that has a connector.
+        cluster: Slurm's ClusterName. Empty is the only cluster that has a connector, or else the only one
+        that is known.
         """
         return self._call(m.BindAccountResponse, "usage/bind-account", {
             "project": project,
@@ -8078,18 +8079,23 @@ class UsageService(Service):
         resource: str = "",
         limit: int = 0,
         cursor: str = "",
+        cluster: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.SavedAssociationsResponse:
-        """SavedAssociations lists them. Requires Meter on the resource.
+        """SavedAssociations lists them. Requires Meter on the resource. For a cluster, Admin will do too.
 
         limit: At most 1000; 0 means 100.
 
         cursor: The cursor of the previous page.
+
+        cluster: Instead of the resource: Slurm's ClusterName. The response then has only the associations,
+        and none if the cluster has no connector.
         """
         return self._call(m.SavedAssociationsResponse, "usage/saved-associations", {
             "resource": resource,
             "limit": limit,
             "cursor": cursor,
+            "cluster": cluster,
         }, timeout)
 
     def iter_saved_associations(
@@ -8097,15 +8103,20 @@ class UsageService(Service):
         *,
         resource: str = "",
         limit: int = 0,
+        cluster: str = "",
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.SavedAssociation]:
         """Yields the associations of all pages of saved_associations().
 
         limit: At most 1000; 0 means 100.
+
+        cluster: Instead of the resource: Slurm's ClusterName. The response then has only the associations,
+        and none if the cluster has no connector.
         """
         return self._pages(m.SavedAssociation, "associations", "usage/saved-associations", {
             "resource": resource,
             "limit": limit,
+            "cluster": cluster,
         }, timeout)
 
     def confirm_held(

@@ -8375,7 +8375,9 @@ class BindAccountRequest:
     account: str = ""
     """Up to 42 characters a-z, 0-9 and _.-. Empty takes the project's account away."""
     cluster: str = ""
-    """Slurm's ClusterName. Empty is the only cluster that has a connector."""
+    """Slurm's ClusterName. Empty is the only cluster that has a connector, or else the only one that is
+    known.
+    """
 
 
 @dc.dataclass
@@ -8442,6 +8444,8 @@ class SchedulerAccount:
     cluster: str = ""
     """Only in a list of all clusters: the cluster, and those of its resources that the caller may View."""
     resources: t.List[str] = dc.field(default_factory=builtins.list)
+    connector_mode: str = ""
+    """As in EnforceProjectResponse. The connector does no more than this, whatever the project's mode."""
 
 
 @dc.dataclass
@@ -8493,6 +8497,10 @@ class SavedAssociationsRequest:
     """At most 1000; 0 means 100."""
     cursor: str = ""
     """The cursor of the previous page."""
+    cluster: str = ""
+    """Instead of the resource: Slurm's ClusterName. The response then has only the associations, and none
+    if the cluster has no connector.
+    """
 
 
 @dc.dataclass

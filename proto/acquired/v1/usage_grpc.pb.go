@@ -220,7 +220,7 @@ type UsageClient interface {
 	SchedulerAccounts(ctx context.Context, in *SchedulerAccountsRequest, opts ...grpc.CallOption) (*SchedulerAccountsResponse, error)
 	// SaveAssociations stores the settings that a connector is about to change. Requires Meter on the resource.
 	SaveAssociations(ctx context.Context, in *SaveAssociationsRequest, opts ...grpc.CallOption) (*SaveAssociationsResponse, error)
-	// SavedAssociations lists them. Requires Meter on the resource.
+	// SavedAssociations lists them. Requires Meter on the resource. For a cluster, Admin will do too.
 	SavedAssociations(ctx context.Context, in *SavedAssociationsRequest, opts ...grpc.CallOption) (*SavedAssociationsResponse, error)
 	// ConfirmHeld lets a connector block the users and cancel the jobs that it has held back. Requires
 	// Admin on the resource.
@@ -935,7 +935,7 @@ type UsageServer interface {
 	SchedulerAccounts(context.Context, *SchedulerAccountsRequest) (*SchedulerAccountsResponse, error)
 	// SaveAssociations stores the settings that a connector is about to change. Requires Meter on the resource.
 	SaveAssociations(context.Context, *SaveAssociationsRequest) (*SaveAssociationsResponse, error)
-	// SavedAssociations lists them. Requires Meter on the resource.
+	// SavedAssociations lists them. Requires Meter on the resource. For a cluster, Admin will do too.
 	SavedAssociations(context.Context, *SavedAssociationsRequest) (*SavedAssociationsResponse, error)
 	// ConfirmHeld lets a connector block the users and cancel the jobs that it has held back. Requires
 	// Admin on the resource.

@@ -83,7 +83,7 @@ type BindAccountRequest struct {
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	// Up to 42 characters a-z, 0-9 and _.-. Empty takes the project's account away.
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// Slurm's ClusterName. Empty is the only cluster that has a connector.
+	// Slurm's ClusterName. Empty is the only cluster that has a connector, or else the only one that is known.
 	Cluster       string `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -457,8 +457,10 @@ type SchedulerAccount struct {
 	// The project's earlier accounts, whose jobs are still charged to it.
 	FormerAccounts []string `protobuf:"bytes,6,rep,name=former_accounts,json=formerAccounts,proto3" json:"former_accounts,omitempty"`
 	// Only in a list of all clusters: the cluster, and those of its resources that the caller may View.
-	Cluster       string   `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Resources     []string `protobuf:"bytes,8,rep,name=resources,proto3" json:"resources,omitempty"`
+	Cluster   string   `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Resources []string `protobuf:"bytes,8,rep,name=resources,proto3" json:"resources,omitempty"`
+	// As in EnforceProjectResponse. The connector does no more than this, whatever the project's mode.
+	ConnectorMode string `protobuf:"bytes,9,opt,name=connector_mode,json=connectorMode,proto3" json:"connector_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -547,6 +549,13 @@ func (x *SchedulerAccount) GetResources() []string {
 		return x.Resources
 	}
 	return nil
+}
+
+func (x *SchedulerAccount) GetConnectorMode() string {
+	if x != nil {
+		return x.ConnectorMode
+	}
+	return ""
 }
 
 // SavedAssociation has the settings that a Slurm association had before the connector changed them.
@@ -814,7 +823,10 @@ type SavedAssociationsRequest struct {
 	// At most 1000; 0 means 100.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The cursor of the previous page.
-	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Instead of the resource: Slurm's ClusterName. The response then has only the associations, and none
+	// if the cluster has no connector.
+	Cluster       string `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -866,6 +878,13 @@ func (x *SavedAssociationsRequest) GetLimit() uint32 {
 func (x *SavedAssociationsRequest) GetCursor() string {
 	if x != nil {
 		return x.Cursor
+	}
+	return ""
+}
+
+func (x *SavedAssociationsRequest) GetCluster() string {
+	if x != nil {
+		return x.Cluster
 	}
 	return ""
 }
@@ -1084,7 +1103,7 @@ const file_acquired_v1_usage_scheduler_proto_rawDesc = "" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"n\n" +
 	"\x19SchedulerAccountsResponse\x129\n" +
 	"\baccounts\x18\x01 \x03(\v2\x1d.acquired.v1.SchedulerAccountR\baccounts\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x82\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xaf\x02\n" +
 	"\x10SchedulerAccount\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x19\n" +
@@ -1093,7 +1112,8 @@ const file_acquired_v1_usage_scheduler_proto_rawDesc = "" +
 	"\amanaged\x18\x05 \x01(\bR\amanaged\x12-\n" +
 	"\x0fformer_accounts\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\x0eformerAccounts\x12\x1e\n" +
 	"\acluster\x18\a \x01(\tB\x04\x80\xa6&\x01R\acluster\x12\"\n" +
-	"\tresources\x18\b \x03(\tB\x04\x80\xa6&\x01R\tresources\"\xc3\x01\n" +
+	"\tresources\x18\b \x03(\tB\x04\x80\xa6&\x01R\tresources\x12+\n" +
+	"\x0econnector_mode\x18\t \x01(\tB\x04\x80\xa6&\x01R\rconnectorMode\"\xc3\x01\n" +
 	"\x10SavedAssociation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x1c\n" +
@@ -1112,11 +1132,12 @@ const file_acquired_v1_usage_scheduler_proto_rawDesc = "" +
 	"disconnect\x18\x04 \x01(\bR\n" +
 	"disconnect\"0\n" +
 	"\x18SaveAssociationsResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"d\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"~\n" +
 	"\x18SavedAssociationsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"\xc2\x01\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x18\n" +
+	"\acluster\x18\x04 \x01(\tR\acluster\"\xc2\x01\n" +
 	"\x19SavedAssociationsResponse\x12A\n" +
 	"\fassociations\x18\x01 \x03(\v2\x1d.acquired.v1.SavedAssociationR\fassociations\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x18\n" +
