@@ -7901,6 +7901,8 @@ class MemberCapsResponse:
     """An amount or "unlimited". Empty if the project has no caps."""
     asset: str = ""
     start_unix_nanos: int = 0
+    counting: bool = False
+    """Some usage since the start is still being counted, so the members may have used more."""
 
 
 @dc.dataclass

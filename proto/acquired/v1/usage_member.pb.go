@@ -630,8 +630,10 @@ type MemberCapsResponse struct {
 	DefaultCap     string `protobuf:"bytes,3,opt,name=default_cap,json=defaultCap,proto3" json:"default_cap,omitempty"`
 	Asset          string `protobuf:"bytes,4,opt,name=asset,proto3" json:"asset,omitempty"`
 	StartUnixNanos int64  `protobuf:"varint,5,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Some usage since the start is still being counted, so the members may have used more.
+	Counting      bool `protobuf:"varint,6,opt,name=counting,proto3" json:"counting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberCapsResponse) Reset() {
@@ -697,6 +699,13 @@ func (x *MemberCapsResponse) GetStartUnixNanos() int64 {
 		return x.StartUnixNanos
 	}
 	return 0
+}
+
+func (x *MemberCapsResponse) GetCounting() bool {
+	if x != nil {
+		return x.Counting
+	}
+	return false
 }
 
 type MemberCap struct {
@@ -842,14 +851,15 @@ const file_acquired_v1_usage_member_proto_rawDesc = "" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xbf\x01\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xdb\x01\n" +
 	"\x12MemberCapsResponse\x120\n" +
 	"\amembers\x18\x01 \x03(\v2\x16.acquired.v1.MemberCapR\amembers\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1f\n" +
 	"\vdefault_cap\x18\x03 \x01(\tR\n" +
 	"defaultCap\x12\x14\n" +
 	"\x05asset\x18\x04 \x01(\tR\x05asset\x12(\n" +
-	"\x10start_unix_nanos\x18\x05 \x01(\x03R\x0estartUnixNanos\"\xa3\x01\n" +
+	"\x10start_unix_nanos\x18\x05 \x01(\x03R\x0estartUnixNanos\x12\x1a\n" +
+	"\bcounting\x18\x06 \x01(\bR\bcounting\"\xa3\x01\n" +
 	"\tMemberCap\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x10\n" +
 	"\x03cap\x18\x02 \x01(\tR\x03cap\x12\x12\n" +
