@@ -1,0 +1,46 @@
+package kv
+
+import (
+	"slices"
+	"sync"
+)
+
+// maxKept is how many values a version keeps. A further one replaces the oldest.
+const maxKept = 4
+
+// keptValues are what queries have derived from one version.
+type keptValues struct {
+	mu     sync.Mutex
+	values []keptValue
+}
+
+type keptValue struct {
+	key   string
+	value any
+}
+
+// Keep holds a value in memory for a later view of the same version, so it cannot be out of date. It may be
+// dropped at any time. The caller must not use the value afterwards.
+func (v *View) Keep(key string, value any) {
+	kept := &v.v.kept
+	kept.mu.Lock()
+	defer kept.mu.Unlock()
+	if len(kept.values) == maxKept {
+		kept.values = slices.Delete(kept.values, 0, 1)
+	}
+	kept.values = append(kept.values, keptValue{key, value})
+}
+
+// Take removes and returns a value that was passed to Keep, or returns nil.
+func (v *View) Take(key string) any {
+	kept := &v.v.kept
+	kept.mu.Lock()
+	defer kept.mu.Unlock()
+	for i, one := range kept.values {
+		if one.key == key {
+			kept.values = slices.Delete(kept.values, i, i+1)
+			return one.value
+		}
+	}
+	return nil
+}
