@@ -325,6 +325,16 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited, KeepOthers: true},
 			use{ID: "late", Project: lab, Resource: calls, Ago: day, Quantity: 34},
 		},
+		"the odd cent of a sale does not reopen a credited day": {
+			grant{ID: "early", Project: solo, Asset: "USD", Amount: 200 * dollar, Start: march, End: may},
+			use{ID: "before", Project: solo, Resource: slurm, Ago: 7, Quantity: 3},
+			grant{ID: "late", Project: solo, Asset: "USD", Amount: 200 * dollar, Start: march, End: april},
+			use{ID: "credited", Project: solo, Resource: slurm, Quantity: 32},
+			credit{Bill: billName{solo, slurm, march}, Asset: "USD", Amount: 150},
+			reserveSale{ID: "sale", Project: solo, Resource: slurm, AtMost: 6, For: hour},
+			unsettled{finishSale{ID: "sale", Used: 6}},
+			payDebts{Project: solo, Allocation: "late/0"},
+		},
 		"a new price settles a line whose items cancel out": {
 			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited},
 			use{ID: "negative", Project: lab, Resource: calls, Ago: day, Quantity: -5, Peak: 6},

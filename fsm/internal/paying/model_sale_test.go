@@ -54,6 +54,7 @@ func (m *model) paySale(s *sale, r *record) {
 		}
 		m.releaseHold(h, h.amount)
 	}
+	r.bill.setCosts() // the payment may have closed an item, which rounding does not reopen
 	s.ended, s.completed = true, true
 	if due > m.availableFor(f, &account{}) { // whether or not the revenue account is frozen
 		m.settle(r.bill)
