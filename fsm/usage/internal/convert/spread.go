@@ -128,11 +128,11 @@ func (s *spreading) spread(part *format4.FundedPart) {
 // placeRest places what the coverage did not list. What exceeds the part's cost stays on its first item,
 // for the next settlement to release.
 func (s *spreading) placeRest() {
-	covers := []cover{{kind: bill.Credited}, {kind: bill.WrittenOff}}
-	for _, p := range s.rest.Payments {
-		covers = append(covers, cover{bill.Paid, p.Source})
-	}
 	for range 2 { // the second time, days that were left due have room too
+		covers := []cover{{kind: bill.Credited}, {kind: bill.WrittenOff}}
+		for _, p := range s.rest.Payments {
+			covers = append(covers, cover{bill.Paid, p.Source})
+		}
 		for _, c := range covers {
 			s.place(c, s.unplaced(c))
 		}
@@ -160,17 +160,49 @@ func (s *spreading) unplaced(c cover) *big.Int {
 
 // place puts an amount on the first slots with room. A payment prefers those that its source may pay.
 func (s *spreading) place(c cover, amount *big.Int) {
-	for _, anywhere := range []bool{c.kind != bill.Paid, true} {
-		for i := range s.slots {
-			to := &s.slots[i]
-			part := schema.Min(amount, to.room)
-			if part.Sign() > 0 && (anywhere || slices.Contains(to.item.Eligible, c.source)) {
-				to.item.Covers.Add(s.take(c, part))
-				to.room = schema.Sub(to.room, part)
-				amount = schema.Sub(amount, part)
-			}
+	if c.kind == bill.Paid {
+		mayPay := func(it *item.Item) bool { return slices.Contains(it.Eligible, c.source) }
+		amount = s.fillSlots(c, amount, mayPay)
+		amount = s.replaceOwedShares(c, amount, mayPay)
+	}
+	s.fillSlots(c, amount, func(*item.Item) bool { return true })
+}
+
+// fillSlots returns what is left of the amount.
+func (s *spreading) fillSlots(c cover, amount *big.Int, accepts func(*item.Item) bool) *big.Int {
+	for i := range s.slots {
+		to := &s.slots[i]
+		part := schema.Min(amount, to.room)
+		if part.Sign() > 0 && accepts(to.item) {
+			to.item.Covers.Add(s.take(c, part))
+			to.room = schema.Sub(to.room, part)
+			amount = schema.Sub(amount, part)
 		}
 	}
+	return amount
+}
+
+// replaceOwedShares puts a payment of backdated funds where the unpaid shares of another source have taken
+// its room. These return to the rest. It returns what is left of the amount.
+func (s *spreading) replaceOwedShares(c cover, amount *big.Int, accepts func(*item.Item) bool) *big.Int {
+	for _, it := range s.items {
+		for _, p := range it.Payments {
+			part := schema.Min(amount, p.Owed.Sum())
+			if part.Sign() == 0 || p.Source == c.source || !accepts(it) {
+				continue
+			}
+			kept, rest := it.PaymentBy(p.Source, len(p.Paid)), s.rest.PaymentBy(p.Source, len(p.Paid))
+			for j, share := range p.Owed.Apportion(part) {
+				kept.Owed[j] = schema.Sub(kept.Owed[j], share)
+				rest.Owed[j] = schema.Add(rest.Owed[j], share)
+			}
+			it.SetPayment(kept)
+			s.rest.SetPayment(rest)
+			it.Covers.Add(s.take(c, part))
+			amount = schema.Sub(amount, part)
+		}
+	}
+	return amount
 }
 
 // take removes an amount of a cover from the rest. Each account has paid its earliest days, and owes the others.
