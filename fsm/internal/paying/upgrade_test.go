@@ -31,6 +31,33 @@ func TestFundsThatAreSetAsTheMonthCloses(t *testing.T) {
 	}
 }
 
+// refundOwedWithinBudget leaves a gauge unpaid at format 4, because a refund that is owed uses up the budget.
+var refundOwedWithinBudget = []step{
+	setPayer{Project: lab, Accounts: []string{"usd-a", "usd-b"}, Budget: 20 * dollar, Start: march},
+	use{ID: "voided", Project: lab, Resource: calls, Quantity: 21},
+	setLevel{ID: "due", Project: lab, Ago: day, Level: 5},
+	freeze{"usd-a"},
+	void{ID: "voided"},
+}
+
+func TestAConvertedRefundFreesItsBudgetOncePaid(t *testing.T) {
+	t.Parallel()
+	steps, failure := play(4, func(r *run) {
+		r.takeAll(refundOwedWithinBudget)
+		r.take(upgrade{})
+		gauge := debtKey{lab, machine, "USD", false}
+		before := r.centre.debts(r.model.now)[gauge]
+		r.take(unfreeze{"usd-a"})
+		after := r.centre.debts(r.model.now)[gauge]
+		if before == 0 || after != 0 {
+			r.Fatalf("%s is due while the refund is owed, and %s after it is paid", before, after)
+		}
+	})
+	if failure != "" {
+		t.Errorf("\n%s%s", describe(steps), failure)
+	}
+}
+
 func TestUpgradesThatOnceFailed(t *testing.T) {
 	t.Parallel()
 	for name, history := range map[string][]step{
@@ -58,6 +85,17 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			use{ID: "due", Project: lab, Resource: calls, Ago: day, Lasted: 2 * day, Quantity: 22},
 			freeze{"usd-a"},
 			void{ID: "voided"},
+		},
+		"an owed refund frees no budget": refundOwedWithinBudget,
+		"an unpaid share does not take the days that a backdated grant has paid": {
+			grant{ID: "first", Project: lab, Asset: "USD", Amount: 20738, Start: march, End: may},
+			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{56, 44}, Budget: 9117, Start: march},
+			wait{20 * day},
+			use{ID: "long", Project: lab, Resource: calls, Lasted: 8 * day, Quantity: 38},
+			use{ID: "before", Project: lab, Resource: calls, Ago: 3 * day, Quantity: 25},
+			use{ID: "within", Project: lab, Resource: calls, Ago: 7, Quantity: 35},
+			use{ID: "due", Project: lab, Resource: calls, Ago: 3 * day, Quantity: 7, Peak: 11},
+			grant{ID: "backdated", Project: lab, Asset: "USD", Amount: 17412, Start: march + 23*day + 16, End: may},
 		},
 		"the backdated funds of a part come from one project": {
 			grant{ID: "own", Project: team, Asset: "USD", Amount: 1433, Start: march + 9*day, End: march + 12*day},

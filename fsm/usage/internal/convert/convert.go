@@ -138,14 +138,14 @@ func namedSource(r kv.Reader, account project.Paying, asset string) fill.Source 
 	return source
 }
 
-// addRefunds keeps the refunds that are owed. From format 5 they no longer count against a budget.
+// addRefunds keeps the refunds that are owed.
 func addRefunds(tx *command.Tx, b *item.Bill, old *format4.State) {
 	var owed schema.Tally[project.Paying]
 	for _, refund := range old.Refunds {
 		owed.Add(refund.Account, refund.Amount)
 		b.AddSource(namedSource(tx, refund.Account, refund.Asset))
 		if refund.Of.Find(tx) != nil {
-			funds.BudgetAt(refund.Of.Path, b.Key.Month, refund.Asset).Unspend(tx, schema.ClampToAmount(refund.Amount))
+			b.BudgetedRefunds = append(b.BudgetedRefunds, item.BudgetedRefund(refund))
 		}
 	}
 	for _, account := range owed.Keys {

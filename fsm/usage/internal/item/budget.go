@@ -1,10 +1,13 @@
 package item
 
 import (
+	"math/big"
 	"slices"
 
+	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
@@ -71,4 +74,35 @@ func (s *settlement) updateBudgets(changes []paymentChange) {
 			s.budgetOf(by.payer).SpendFrom(s.tx, by.account, schema.ClampToAmount(amount))
 		}
 	}
+}
+
+// BudgetedRefund has been owed since format 4, which counted a refund against the budget until it was paid.
+// It goes on counting, or the upgrade would free that budget and so move money.
+type BudgetedRefund struct {
+	bill.PaidBy
+	Asset  string
+	Amount *big.Int
+}
+
+func (r *BudgetedRefund) fields(f kv.Fields) kv.Fields {
+	return schema.BigField(&r.Amount, f.With(r.PaidBy.Fields).Text(&r.Asset))
+}
+
+// releaseBudgetedRefunds stops counting them as far as they are no longer owed.
+func (s *settlement) releaseBudgetedRefunds() {
+	var kept []BudgetedRefund
+	var counted schema.Tally[project.Paying]
+	for _, refund := range s.BudgetedRefunds {
+		stillOwed := schema.Min(refund.Amount, schema.Sub(s.released[refund.Account], counted.Total(refund.Account)))
+		counted.Add(refund.Account, stillOwed)
+		if refund.Of.Find(s.tx) != nil {
+			freed := schema.ClampToAmount(schema.Sub(refund.Amount, stillOwed))
+			funds.BudgetAt(refund.Of.Path, s.Key.Month, refund.Asset).Unspend(s.tx, freed)
+		}
+		if stillOwed.Sign() > 0 {
+			refund.Amount = stillOwed
+			kept = append(kept, refund)
+		}
+	}
+	s.BudgetedRefunds = kept
 }

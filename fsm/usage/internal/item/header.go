@@ -26,6 +26,8 @@ type Header struct {
 	Sources []fill.Source
 	// Refunds are payments that cover nothing, and could not be returned yet.
 	Refunds []Refund
+	// BudgetedRefunds are the parts of the Refunds that still count against a budget.
+	BudgetedRefunds []BudgetedRefund
 
 	// Stretches divide the time in which gauges and intervals accrue. They are decided up to Sealed.
 	Stretches []Stretch
@@ -54,6 +56,7 @@ func (h *Header) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.With(h.Key.Fields), &h.Funds, schema.MaxStored, (*Funds).fields)
 	f = kv.List(f, &h.Sources, schema.MaxStored, sourceFields)
 	f = kv.List(f, &h.Refunds, schema.MaxStored, (*Refund).fields)
+	f = kv.List(f, &h.BudgetedRefunds, schema.MaxStored, (*BudgetedRefund).fields)
 	f = kv.List(f, &h.Stretches, schema.MaxStored, (*Stretch).fields).Int(&h.Sealed, &h.Known)
 	f = kv.List(f.Bool(&h.IsClosed), &h.ClosedCharges, schema.MaxStored, chargeFields)
 	f = kv.List(f, &h.Cuts, schema.MaxStored, func(at *int64, f kv.Fields) kv.Fields { return f.Int(at) })

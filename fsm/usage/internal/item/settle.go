@@ -118,6 +118,7 @@ func (s *settlement) run() error {
 	refusal := s.payRefunds()
 
 	s.HasChanged = s.HasChanged || len(changes)+len(s.Refunded) > 0
+	s.releaseBudgetedRefunds()
 	s.updateBudgets(changes)
 	for _, a := range s.accounts {
 		s.updateAllocation(a)

@@ -63,6 +63,9 @@ func AllPayments(v *command.Reading) iter.Seq[bill.Payment] {
 			if item.HasHeader(v, row.Key) {
 				payments = item.Load(v, &row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time).Payments()
 			}
+			for _, refund := range item.HeaderOf(v, row.Key).BudgetedRefunds { // the payments above count it for its account
+				payments = append(payments, bill.Payment{Bill: row.Key, PaidBy: bill.PaidBy{Of: refund.Of}, Asset: refund.Asset, Amount: refund.Amount})
+			}
 			for _, p := range payments {
 				if !yield(p) {
 					return
