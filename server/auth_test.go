@@ -261,6 +261,7 @@ func claimAccess() map[string]access {
 		pb.Claim_Claims_FullMethodName:         {request: fixed(&pb.ClaimsRequest{})},
 		pb.Claim_Limits_FullMethodName:         nothing(&pb.LimitsRequest{Project: "/project/none"}),
 		pb.Claim_Room_FullMethodName:           nothing(&pb.RoomRequest{Project: "/project/none", Items: items}),
+		pb.Claim_ExportProjects_FullMethodName: nothing(&pb.ExportProjectsRequest{Under: "/project/none"}),
 		pb.Claim_Fitting_FullMethodName:        nothing(&pb.FittingRequest{Project: "/project/none"}),
 		pb.Claim_Verify_FullMethodName:         {request: fixed(&pb.VerifyClaimsRequest{}), operation: "Read", path: "/project"},
 		pb.Project_SetLevels_FullMethodName: {

@@ -14,6 +14,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -142,12 +143,16 @@ func listLimits(v *command.Reading, req *pb.LimitsRequest) (*pb.LimitsResponse, 
 	most, _ := command.Lines(req.Limit)
 	after, _ := numberAfter(req.Cursor)
 	res, told := &pb.LimitsResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
+	sizeOf := usage.ReportedSizes(v)
 	for l := range limitsAt(v, at, after) {
 		if len(res.Limits) == most {
 			res.Cursor = strconv.FormatUint(after, 10)
 			break
 		}
-		res.Limits = append(res.Limits, l.describe(v, told))
+		shown := l.describe(v, told)
+		resource := resources.Ref(v, number(l.resource)).path
+		shown.Reported = sizeOf(l.name, resource, UnitOf(v, resource))
+		res.Limits = append(res.Limits, shown)
 		if after = l.resource; p == "" {
 			after = l.project
 		}

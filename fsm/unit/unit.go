@@ -44,6 +44,19 @@ func sizeRatio(rank, inRank int) *big.Rat {
 	return new(big.Rat).SetFrac(new(big.Int).Lsh(one, uint(10*rank)), new(big.Int).Lsh(one, uint(10*inRank)))
 }
 
+// Ratio returns how many of u make one of another unit, or nil if they count different things.
+func (u Unit) Ratio(other Unit) *big.Rat {
+	own, isSize := sizeRank(string(u))
+	rank, otherIsSize := sizeRank(string(other))
+	switch {
+	case isSize && otherIsSize:
+		return sizeRatio(rank, own)
+	case sameName(string(other), string(u)):
+		return big.NewRat(1, 1)
+	}
+	return nil
+}
+
 // Check refuses a unit that could not be told from the number before it.
 func (u Unit) Check() error {
 	isLetter := func(r rune) bool { return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' }

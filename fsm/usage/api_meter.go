@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/unit"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
@@ -17,6 +18,13 @@ import (
 func Backlog(r kv.Reader) (failed, due int64) {
 	return meter.Backlog(r)
 }
+
+// SizeFunc returns the sum of the latest reported sizes at and below a project and a resource, given
+// the resource's unit. It returns nil if none was ever reported.
+type SizeFunc func(project, resource path.Path, in unit.Unit) *pb.ReportedSize
+
+// ReportedSizes returns a SizeFunc for one query. Its calls share a cache and a limit of work.
+func ReportedSizes(v *command.Reading) SizeFunc { return meter.NewSizes(v).Of }
 
 // Charge counts one-time fees for another domain, and pays their bills from the projects' funds. If
 // it returns an error, the command must be refused. The plans may only have sums, because nothing

@@ -21,6 +21,7 @@ READS = {
     "bucket/lent",
     "claim/resources",
     "claim/limits",
+    "claim/export-projects",
     "claim/claims",
     "claim/room",
     "claim/fitting",

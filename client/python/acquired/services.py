@@ -1238,6 +1238,28 @@ class ClaimService(Service):
             "limit": limit,
         }, timeout)
 
+    def export_projects(
+        self,
+        *,
+        under: str = "",
+        resource: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.ExportProjectsResponse:
+        """ExportProjects lists projects with their members' Unix names and their quotas, all at one moment. It
+        has no pages, and fails rather than leave anything out. Requires View on the paths in the request,
+        Read on every project at and below `under`, and View on their members and on the resources of their
+        quotas.
+
+        under: A project, including its subprojects. Empty means /project.
+
+        resource: Only the quotas for this resource and those below it. Projects without one are still
+        listed.
+        """
+        return self._call(m.ExportProjectsResponse, "claim/export-projects", {
+            "under": under,
+            "resource": resource,
+        }, timeout)
+
     def claims(
         self,
         *,

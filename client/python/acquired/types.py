@@ -1116,11 +1116,27 @@ class ClaimLimit:
     each_principal: str = ""
     largest: str = ""
     used: int = 0
-    """Current use."""
+    """What claims hold. Only this decides whether another claim fits."""
     principals: t.List[PrincipalLimit] = dc.field(default_factory=builtins.list)
     """Principals with their own quota."""
     unit: str = ""
     """The unit of the resource."""
+    reported: t.Optional[ReportedSize] = None
+    """Unset if no size was ever reported."""
+
+
+@dc.dataclass
+class ReportedSize:
+    """ReportedSize is the sum of the latest sizes that usage records gave for the instances under a quota,
+    including those of subprojects and subresources. A size is the only measure of a gauge, named after
+    the resource's unit or, if that is a multiple of a byte, after any such multiple: "bytes" or "kib".
+    """
+    size: int = 0
+    """In the unit of the resource, rounded up, and at most 2^62. It can exceed the quota."""
+    time_unix_nanos: int = 0
+    """The time of the oldest size in the sum that is not 0, or of the newest if all are."""
+    incomplete: bool = False
+    """There were too many instances to read, so the true size may be larger."""
 
 
 @dc.dataclass
@@ -1219,6 +1235,54 @@ class VerifyClaimsResponse:
     counters: int = 0
     findings: t.List[str] = dc.field(default_factory=builtins.list)
     """At most 100."""
+
+
+@dc.dataclass
+class ExportProjectsRequest:
+    under: str = ""
+    """A project, including its subprojects. Empty means /project."""
+    resource: str = ""
+    """Only the quotas for this resource and those below it. Projects without one are still listed."""
+
+
+@dc.dataclass
+class ExportProjectsResponse:
+    projects: t.List[ExportedProject] = dc.field(default_factory=builtins.list)
+    """In the order of their paths."""
+
+
+@dc.dataclass
+class ExportedProject:
+    path: str = ""
+    id: str = ""
+    """Never changes, and is never given to another project, even after a restore."""
+    unix_names: t.List[str] = dc.field(default_factory=builtins.list)
+    """The sorted Unix names of the members who are not disabled, including the manager. Members of parent
+    projects and subprojects are not members.
+    """
+    without_unix_name: t.List[str] = dc.field(default_factory=builtins.list)
+    """The paths of the members who are not disabled, but have no Unix name."""
+    quotas: t.List[ExportedQuota] = dc.field(default_factory=builtins.list)
+    """One for each resource for which the project has a total, or a default from each_project."""
+
+
+@dc.dataclass
+class ExportedQuota:
+    resource: str = ""
+    unit: str = ""
+    """The unit of the resource."""
+    total: str = ""
+    """The project's total, or else its default: a number or "unlimited"."""
+    effective: str = ""
+    """The lowest total that applies, counting those of parent projects and resources: a number or
+    "unlimited".
+    """
+    effective_bytes: str = ""
+    """The same in bytes. Empty if the unit is not a size."""
+    used: int = 0
+    """What claims hold."""
+    reported: t.Optional[ReportedSize] = None
+    """Unset if no size was ever reported."""
 
 
 @dc.dataclass

@@ -144,12 +144,19 @@ func (e *Explainer) setQuota(c *pb.SetLimitRequest) string {
 	if err == nil && total < now.Used {
 		e.warn("the project already uses " + counts.Round(now.Used) + ", which is more than this quota")
 	}
+	if err == nil && total < now.Reported.GetSize() {
+		e.warn("the project's reported size is " + counts.Round(now.Reported.Size) + ", which is more than this quota")
+	}
 	if err != nil || c.EachProject+c.EachPrincipal+c.Largest != "" {
 		return ""
 	}
 	wish := "for a quota of " + counts.Format(total) + " of " + resource.Base() + " for " + e.title(c.Project)
 	if e.isOpen() && now.Total != "" {
-		wish += " (" + counts.Round(now.Used) + " of " + counts.FormatLimit(now.Total) + " used)"
+		wish += " (" + counts.Round(now.Used) + " of " + counts.FormatLimit(now.Total) + " used"
+		if now.Reported != nil {
+			wish += " by claims, " + counts.Round(now.Reported.Size) + " reported"
+		}
+		wish += ")"
 	}
 	return wish
 }

@@ -1426,12 +1426,14 @@ type ClaimLimit struct {
 	EachProject   string                 `protobuf:"bytes,4,opt,name=each_project,json=eachProject,proto3" json:"each_project,omitempty"`
 	EachPrincipal string                 `protobuf:"bytes,5,opt,name=each_principal,json=eachPrincipal,proto3" json:"each_principal,omitempty"`
 	Largest       string                 `protobuf:"bytes,6,opt,name=largest,proto3" json:"largest,omitempty"`
-	// Current use.
+	// What claims hold. Only this decides whether another claim fits.
 	Used uint64 `protobuf:"varint,7,opt,name=used,proto3" json:"used,omitempty"`
 	// Principals with their own quota.
 	Principals []*PrincipalLimit `protobuf:"bytes,8,rep,name=principals,proto3" json:"principals,omitempty"`
 	// The unit of the resource.
-	Unit          string `protobuf:"bytes,9,opt,name=unit,proto3" json:"unit,omitempty"`
+	Unit string `protobuf:"bytes,9,opt,name=unit,proto3" json:"unit,omitempty"`
+	// Unset if no size was ever reported.
+	Reported      *ReportedSize `protobuf:"bytes,10,opt,name=reported,proto3" json:"reported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1529,6 +1531,79 @@ func (x *ClaimLimit) GetUnit() string {
 	return ""
 }
 
+func (x *ClaimLimit) GetReported() *ReportedSize {
+	if x != nil {
+		return x.Reported
+	}
+	return nil
+}
+
+// ReportedSize is the sum of the latest sizes that usage records gave for the instances under a quota,
+// including those of subprojects and subresources. A size is the only measure of a gauge, named after
+// the resource's unit or, if that is a multiple of a byte, after any such multiple: "bytes" or "kib".
+type ReportedSize struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the unit of the resource, rounded up, and at most 2^62. It can exceed the quota.
+	Size uint64 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
+	// The time of the oldest size in the sum that is not 0, or of the newest if all are.
+	TimeUnixNanos int64 `protobuf:"varint,2,opt,name=time_unix_nanos,json=timeUnixNanos,proto3" json:"time_unix_nanos,omitempty"`
+	// There were too many instances to read, so the true size may be larger.
+	Incomplete    bool `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportedSize) Reset() {
+	*x = ReportedSize{}
+	mi := &file_acquired_v1_claim_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportedSize) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportedSize) ProtoMessage() {}
+
+func (x *ReportedSize) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_claim_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportedSize.ProtoReflect.Descriptor instead.
+func (*ReportedSize) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ReportedSize) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *ReportedSize) GetTimeUnixNanos() int64 {
+	if x != nil {
+		return x.TimeUnixNanos
+	}
+	return 0
+}
+
+func (x *ReportedSize) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
 type PrincipalLimit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -1540,7 +1615,7 @@ type PrincipalLimit struct {
 
 func (x *PrincipalLimit) Reset() {
 	*x = PrincipalLimit{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[22]
+	mi := &file_acquired_v1_claim_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1627,7 @@ func (x *PrincipalLimit) String() string {
 func (*PrincipalLimit) ProtoMessage() {}
 
 func (x *PrincipalLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[22]
+	mi := &file_acquired_v1_claim_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1640,7 @@ func (x *PrincipalLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrincipalLimit.ProtoReflect.Descriptor instead.
 func (*PrincipalLimit) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PrincipalLimit) GetPrincipal() string {
@@ -1614,7 +1689,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[23]
+	mi := &file_acquired_v1_claim_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1626,7 +1701,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[23]
+	mi := &file_acquired_v1_claim_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1639,7 +1714,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ClaimsRequest) GetId() string {
@@ -1709,7 +1784,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[24]
+	mi := &file_acquired_v1_claim_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +1796,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[24]
+	mi := &file_acquired_v1_claim_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +1809,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClaimsResponse) GetClaims() []*PlacedClaim {
@@ -1763,7 +1838,7 @@ type RoomRequest struct {
 
 func (x *RoomRequest) Reset() {
 	*x = RoomRequest{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[25]
+	mi := &file_acquired_v1_claim_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1775,7 +1850,7 @@ func (x *RoomRequest) String() string {
 func (*RoomRequest) ProtoMessage() {}
 
 func (x *RoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[25]
+	mi := &file_acquired_v1_claim_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1788,7 +1863,7 @@ func (x *RoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomRequest.ProtoReflect.Descriptor instead.
 func (*RoomRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RoomRequest) GetProject() string {
@@ -1826,7 +1901,7 @@ type RoomResponse struct {
 
 func (x *RoomResponse) Reset() {
 	*x = RoomResponse{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[26]
+	mi := &file_acquired_v1_claim_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1913,7 @@ func (x *RoomResponse) String() string {
 func (*RoomResponse) ProtoMessage() {}
 
 func (x *RoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[26]
+	mi := &file_acquired_v1_claim_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1926,7 @@ func (x *RoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomResponse.ProtoReflect.Descriptor instead.
 func (*RoomResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RoomResponse) GetRoom() int64 {
@@ -1893,7 +1968,7 @@ type FittingRequest struct {
 
 func (x *FittingRequest) Reset() {
 	*x = FittingRequest{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[27]
+	mi := &file_acquired_v1_claim_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +1980,7 @@ func (x *FittingRequest) String() string {
 func (*FittingRequest) ProtoMessage() {}
 
 func (x *FittingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[27]
+	mi := &file_acquired_v1_claim_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +1993,7 @@ func (x *FittingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FittingRequest.ProtoReflect.Descriptor instead.
 func (*FittingRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FittingRequest) GetUnder() string {
@@ -1974,7 +2049,7 @@ type FittingResponse struct {
 
 func (x *FittingResponse) Reset() {
 	*x = FittingResponse{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[28]
+	mi := &file_acquired_v1_claim_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2061,7 @@ func (x *FittingResponse) String() string {
 func (*FittingResponse) ProtoMessage() {}
 
 func (x *FittingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[28]
+	mi := &file_acquired_v1_claim_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2074,7 @@ func (x *FittingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FittingResponse.ProtoReflect.Descriptor instead.
 func (*FittingResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FittingResponse) GetResources() []*FittingResource {
@@ -2029,7 +2104,7 @@ type FittingResource struct {
 
 func (x *FittingResource) Reset() {
 	*x = FittingResource{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[29]
+	mi := &file_acquired_v1_claim_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2041,7 +2116,7 @@ func (x *FittingResource) String() string {
 func (*FittingResource) ProtoMessage() {}
 
 func (x *FittingResource) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[29]
+	mi := &file_acquired_v1_claim_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2054,7 +2129,7 @@ func (x *FittingResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FittingResource.ProtoReflect.Descriptor instead.
 func (*FittingResource) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FittingResource) GetPath() string {
@@ -2086,7 +2161,7 @@ type VerifyClaimsRequest struct {
 
 func (x *VerifyClaimsRequest) Reset() {
 	*x = VerifyClaimsRequest{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[30]
+	mi := &file_acquired_v1_claim_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2098,7 +2173,7 @@ func (x *VerifyClaimsRequest) String() string {
 func (*VerifyClaimsRequest) ProtoMessage() {}
 
 func (x *VerifyClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[30]
+	mi := &file_acquired_v1_claim_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2111,7 +2186,7 @@ func (x *VerifyClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyClaimsRequest.ProtoReflect.Descriptor instead.
 func (*VerifyClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{31}
 }
 
 type VerifyClaimsResponse struct {
@@ -2127,7 +2202,7 @@ type VerifyClaimsResponse struct {
 
 func (x *VerifyClaimsResponse) Reset() {
 	*x = VerifyClaimsResponse{}
-	mi := &file_acquired_v1_claim_proto_msgTypes[31]
+	mi := &file_acquired_v1_claim_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2214,7 @@ func (x *VerifyClaimsResponse) String() string {
 func (*VerifyClaimsResponse) ProtoMessage() {}
 
 func (x *VerifyClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_claim_proto_msgTypes[31]
+	mi := &file_acquired_v1_claim_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2227,7 @@ func (x *VerifyClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyClaimsResponse.ProtoReflect.Descriptor instead.
 func (*VerifyClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *VerifyClaimsResponse) GetIndex() uint64 {
@@ -2179,6 +2254,284 @@ func (x *VerifyClaimsResponse) GetCounters() uint64 {
 func (x *VerifyClaimsResponse) GetFindings() []string {
 	if x != nil {
 		return x.Findings
+	}
+	return nil
+}
+
+type ExportProjectsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A project, including its subprojects. Empty means /project.
+	Under string `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
+	// Only the quotas for this resource and those below it. Projects without one are still listed.
+	Resource      string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportProjectsRequest) Reset() {
+	*x = ExportProjectsRequest{}
+	mi := &file_acquired_v1_claim_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportProjectsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportProjectsRequest) ProtoMessage() {}
+
+func (x *ExportProjectsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_claim_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportProjectsRequest.ProtoReflect.Descriptor instead.
+func (*ExportProjectsRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ExportProjectsRequest) GetUnder() string {
+	if x != nil {
+		return x.Under
+	}
+	return ""
+}
+
+func (x *ExportProjectsRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+type ExportProjectsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the order of their paths.
+	Projects      []*ExportedProject `protobuf:"bytes,1,rep,name=projects,proto3" json:"projects,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportProjectsResponse) Reset() {
+	*x = ExportProjectsResponse{}
+	mi := &file_acquired_v1_claim_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportProjectsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportProjectsResponse) ProtoMessage() {}
+
+func (x *ExportProjectsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_claim_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportProjectsResponse.ProtoReflect.Descriptor instead.
+func (*ExportProjectsResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ExportProjectsResponse) GetProjects() []*ExportedProject {
+	if x != nil {
+		return x.Projects
+	}
+	return nil
+}
+
+type ExportedProject struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// Never changes, and is never given to another project, even after a restore.
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	// The sorted Unix names of the members who are not disabled, including the manager. Members of parent
+	// projects and subprojects are not members.
+	UnixNames []string `protobuf:"bytes,3,rep,name=unix_names,json=unixNames,proto3" json:"unix_names,omitempty"`
+	// The paths of the members who are not disabled, but have no Unix name.
+	WithoutUnixName []string `protobuf:"bytes,4,rep,name=without_unix_name,json=withoutUnixName,proto3" json:"without_unix_name,omitempty"`
+	// One for each resource for which the project has a total, or a default from each_project.
+	Quotas        []*ExportedQuota `protobuf:"bytes,5,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedProject) Reset() {
+	*x = ExportedProject{}
+	mi := &file_acquired_v1_claim_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedProject) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedProject) ProtoMessage() {}
+
+func (x *ExportedProject) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_claim_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedProject.ProtoReflect.Descriptor instead.
+func (*ExportedProject) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ExportedProject) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *ExportedProject) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ExportedProject) GetUnixNames() []string {
+	if x != nil {
+		return x.UnixNames
+	}
+	return nil
+}
+
+func (x *ExportedProject) GetWithoutUnixName() []string {
+	if x != nil {
+		return x.WithoutUnixName
+	}
+	return nil
+}
+
+func (x *ExportedProject) GetQuotas() []*ExportedQuota {
+	if x != nil {
+		return x.Quotas
+	}
+	return nil
+}
+
+type ExportedQuota struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	// The unit of the resource.
+	Unit string `protobuf:"bytes,2,opt,name=unit,proto3" json:"unit,omitempty"`
+	// The project's total, or else its default: a number or "unlimited".
+	Total string `protobuf:"bytes,3,opt,name=total,proto3" json:"total,omitempty"`
+	// The lowest total that applies, counting those of parent projects and resources: a number or "unlimited".
+	Effective string `protobuf:"bytes,4,opt,name=effective,proto3" json:"effective,omitempty"`
+	// The same in bytes. Empty if the unit is not a size.
+	EffectiveBytes string `protobuf:"bytes,5,opt,name=effective_bytes,json=effectiveBytes,proto3" json:"effective_bytes,omitempty"`
+	// What claims hold.
+	Used uint64 `protobuf:"varint,6,opt,name=used,proto3" json:"used,omitempty"`
+	// Unset if no size was ever reported.
+	Reported      *ReportedSize `protobuf:"bytes,7,opt,name=reported,proto3" json:"reported,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedQuota) Reset() {
+	*x = ExportedQuota{}
+	mi := &file_acquired_v1_claim_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedQuota) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedQuota) ProtoMessage() {}
+
+func (x *ExportedQuota) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_claim_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedQuota.ProtoReflect.Descriptor instead.
+func (*ExportedQuota) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_claim_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *ExportedQuota) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *ExportedQuota) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *ExportedQuota) GetTotal() string {
+	if x != nil {
+		return x.Total
+	}
+	return ""
+}
+
+func (x *ExportedQuota) GetEffective() string {
+	if x != nil {
+		return x.Effective
+	}
+	return ""
+}
+
+func (x *ExportedQuota) GetEffectiveBytes() string {
+	if x != nil {
+		return x.EffectiveBytes
+	}
+	return ""
+}
+
+func (x *ExportedQuota) GetUsed() uint64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *ExportedQuota) GetReported() *ReportedSize {
+	if x != nil {
+		return x.Reported
 	}
 	return nil
 }
@@ -2288,7 +2641,7 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"Y\n" +
 	"\x0eLimitsResponse\x12/\n" +
 	"\x06limits\x18\x01 \x03(\v2\x17.acquired.v1.ClaimLimitR\x06limits\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xa7\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xe4\x02\n" +
 	"\n" +
 	"ClaimLimit\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
@@ -2301,7 +2654,15 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\n" +
 	"principals\x18\b \x03(\v2\x1b.acquired.v1.PrincipalLimitR\n" +
 	"principals\x12\x18\n" +
-	"\x04unit\x18\t \x01(\tB\x04\x80\xa6&\x01R\x04unit\"X\n" +
+	"\x04unit\x18\t \x01(\tB\x04\x80\xa6&\x01R\x04unit\x12;\n" +
+	"\breported\x18\n" +
+	" \x01(\v2\x19.acquired.v1.ReportedSizeB\x04\x80\xa6&\x01R\breported\"p\n" +
+	"\fReportedSize\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x04R\x04size\x12&\n" +
+	"\x0ftime_unix_nanos\x18\x02 \x01(\x03R\rtimeUnixNanos\x12$\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\n" +
+	"incomplete\"X\n" +
 	"\x0ePrincipalLimit\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\tR\x05total\x12\x12\n" +
@@ -2345,7 +2706,27 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06claims\x18\x02 \x01(\x04R\x06claims\x12\x1a\n" +
 	"\bcounters\x18\x03 \x01(\x04R\bcounters\x12\x1a\n" +
-	"\bfindings\x18\x04 \x03(\tR\bfindings2\xff\a\n" +
+	"\bfindings\x18\x04 \x03(\tR\bfindings\"I\n" +
+	"\x15ExportProjectsRequest\x12\x14\n" +
+	"\x05under\x18\x01 \x01(\tR\x05under\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\"R\n" +
+	"\x16ExportProjectsResponse\x128\n" +
+	"\bprojects\x18\x01 \x03(\v2\x1c.acquired.v1.ExportedProjectR\bprojects\"\xb4\x01\n" +
+	"\x0fExportedProject\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
+	"\n" +
+	"unix_names\x18\x03 \x03(\tR\tunixNames\x12*\n" +
+	"\x11without_unix_name\x18\x04 \x03(\tR\x0fwithoutUnixName\x122\n" +
+	"\x06quotas\x18\x05 \x03(\v2\x1a.acquired.v1.ExportedQuotaR\x06quotas\"\xed\x01\n" +
+	"\rExportedQuota\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
+	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\tR\x05total\x12\x1c\n" +
+	"\teffective\x18\x04 \x01(\tR\teffective\x12'\n" +
+	"\x0feffective_bytes\x18\x05 \x01(\tR\x0eeffectiveBytes\x12\x12\n" +
+	"\x04used\x18\x06 \x01(\x04R\x04used\x12;\n" +
+	"\breported\x18\a \x01(\v2\x19.acquired.v1.ReportedSizeB\x04\x80\xa6&\x01R\breported2\xdf\b\n" +
 	"\x05Claim\x12P\n" +
 	"\vPutResource\x12\x1f.acquired.v1.PutResourceRequest\x1a .acquired.v1.PutResourceResponse\x12Y\n" +
 	"\x0eRemoveResource\x12\".acquired.v1.RemoveResourceRequest\x1a#.acquired.v1.RemoveResourceResponse\x12G\n" +
@@ -2355,7 +2736,8 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x04Keep\x12\x1e.acquired.v1.KeepClaimsRequest\x1a\x1f.acquired.v1.KeepClaimsResponse\x12P\n" +
 	"\aRelease\x12!.acquired.v1.ReleaseClaimsRequest\x1a\".acquired.v1.ReleaseClaimsResponse\x12O\n" +
 	"\tResources\x12\x1d.acquired.v1.ResourcesRequest\x1a\x1e.acquired.v1.ResourcesResponse\"\x03\x90\x02\x01\x12F\n" +
-	"\x06Limits\x12\x1a.acquired.v1.LimitsRequest\x1a\x1b.acquired.v1.LimitsResponse\"\x03\x90\x02\x01\x12F\n" +
+	"\x06Limits\x12\x1a.acquired.v1.LimitsRequest\x1a\x1b.acquired.v1.LimitsResponse\"\x03\x90\x02\x01\x12^\n" +
+	"\x0eExportProjects\x12\".acquired.v1.ExportProjectsRequest\x1a#.acquired.v1.ExportProjectsResponse\"\x03\x90\x02\x01\x12F\n" +
 	"\x06Claims\x12\x1a.acquired.v1.ClaimsRequest\x1a\x1b.acquired.v1.ClaimsResponse\"\x03\x90\x02\x01\x12F\n" +
 	"\x04Room\x12\x18.acquired.v1.RoomRequest\x1a\x19.acquired.v1.RoomResponse\"\t\xfa\xa5&\x02(\x01\x90\x02\x01\x12I\n" +
 	"\aFitting\x12\x1b.acquired.v1.FittingRequest\x1a\x1c.acquired.v1.FittingResponse\"\x03\x90\x02\x01\x12X\n" +
@@ -2373,7 +2755,7 @@ func file_acquired_v1_claim_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_claim_proto_rawDescData
 }
 
-var file_acquired_v1_claim_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_acquired_v1_claim_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_acquired_v1_claim_proto_goTypes = []any{
 	(*PutResourceRequest)(nil),     // 0: acquired.v1.PutResourceRequest
 	(*PutResourceResponse)(nil),    // 1: acquired.v1.PutResourceResponse
@@ -2397,67 +2779,78 @@ var file_acquired_v1_claim_proto_goTypes = []any{
 	(*LimitsRequest)(nil),          // 19: acquired.v1.LimitsRequest
 	(*LimitsResponse)(nil),         // 20: acquired.v1.LimitsResponse
 	(*ClaimLimit)(nil),             // 21: acquired.v1.ClaimLimit
-	(*PrincipalLimit)(nil),         // 22: acquired.v1.PrincipalLimit
-	(*ClaimsRequest)(nil),          // 23: acquired.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),         // 24: acquired.v1.ClaimsResponse
-	(*RoomRequest)(nil),            // 25: acquired.v1.RoomRequest
-	(*RoomResponse)(nil),           // 26: acquired.v1.RoomResponse
-	(*FittingRequest)(nil),         // 27: acquired.v1.FittingRequest
-	(*FittingResponse)(nil),        // 28: acquired.v1.FittingResponse
-	(*FittingResource)(nil),        // 29: acquired.v1.FittingResource
-	(*VerifyClaimsRequest)(nil),    // 30: acquired.v1.VerifyClaimsRequest
-	(*VerifyClaimsResponse)(nil),   // 31: acquired.v1.VerifyClaimsResponse
-	(*ClaimItem)(nil),              // 32: acquired.v1.ClaimItem
-	(*Step)(nil),                   // 33: acquired.v1.Step
+	(*ReportedSize)(nil),           // 22: acquired.v1.ReportedSize
+	(*PrincipalLimit)(nil),         // 23: acquired.v1.PrincipalLimit
+	(*ClaimsRequest)(nil),          // 24: acquired.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),         // 25: acquired.v1.ClaimsResponse
+	(*RoomRequest)(nil),            // 26: acquired.v1.RoomRequest
+	(*RoomResponse)(nil),           // 27: acquired.v1.RoomResponse
+	(*FittingRequest)(nil),         // 28: acquired.v1.FittingRequest
+	(*FittingResponse)(nil),        // 29: acquired.v1.FittingResponse
+	(*FittingResource)(nil),        // 30: acquired.v1.FittingResource
+	(*VerifyClaimsRequest)(nil),    // 31: acquired.v1.VerifyClaimsRequest
+	(*VerifyClaimsResponse)(nil),   // 32: acquired.v1.VerifyClaimsResponse
+	(*ExportProjectsRequest)(nil),  // 33: acquired.v1.ExportProjectsRequest
+	(*ExportProjectsResponse)(nil), // 34: acquired.v1.ExportProjectsResponse
+	(*ExportedProject)(nil),        // 35: acquired.v1.ExportedProject
+	(*ExportedQuota)(nil),          // 36: acquired.v1.ExportedQuota
+	(*ClaimItem)(nil),              // 37: acquired.v1.ClaimItem
+	(*Step)(nil),                   // 38: acquired.v1.Step
 }
 var file_acquired_v1_claim_proto_depIdxs = []int32{
-	32, // 0: acquired.v1.PutResourceRequest.parts:type_name -> acquired.v1.ClaimItem
-	32, // 1: acquired.v1.PlaceClaimsRequest.items:type_name -> acquired.v1.ClaimItem
-	33, // 2: acquired.v1.PlaceClaimsRequest.pay:type_name -> acquired.v1.Step
+	37, // 0: acquired.v1.PutResourceRequest.parts:type_name -> acquired.v1.ClaimItem
+	37, // 1: acquired.v1.PlaceClaimsRequest.items:type_name -> acquired.v1.ClaimItem
+	38, // 2: acquired.v1.PlaceClaimsRequest.pay:type_name -> acquired.v1.Step
 	8,  // 3: acquired.v1.PlaceClaimsResponse.claims:type_name -> acquired.v1.PlacedClaim
 	9,  // 4: acquired.v1.PlaceClaimsResponse.bound:type_name -> acquired.v1.ClaimBound
-	32, // 5: acquired.v1.PlacedClaim.items:type_name -> acquired.v1.ClaimItem
-	32, // 6: acquired.v1.ChangeClaimRequest.items:type_name -> acquired.v1.ClaimItem
+	37, // 5: acquired.v1.PlacedClaim.items:type_name -> acquired.v1.ClaimItem
+	37, // 6: acquired.v1.ChangeClaimRequest.items:type_name -> acquired.v1.ClaimItem
 	8,  // 7: acquired.v1.ChangeClaimResponse.claim:type_name -> acquired.v1.PlacedClaim
 	18, // 8: acquired.v1.ResourcesResponse.resources:type_name -> acquired.v1.ClaimResource
-	32, // 9: acquired.v1.ClaimResource.parts:type_name -> acquired.v1.ClaimItem
+	37, // 9: acquired.v1.ClaimResource.parts:type_name -> acquired.v1.ClaimItem
 	21, // 10: acquired.v1.LimitsResponse.limits:type_name -> acquired.v1.ClaimLimit
-	22, // 11: acquired.v1.ClaimLimit.principals:type_name -> acquired.v1.PrincipalLimit
-	8,  // 12: acquired.v1.ClaimsResponse.claims:type_name -> acquired.v1.PlacedClaim
-	32, // 13: acquired.v1.RoomRequest.items:type_name -> acquired.v1.ClaimItem
-	9,  // 14: acquired.v1.RoomResponse.bound:type_name -> acquired.v1.ClaimBound
-	29, // 15: acquired.v1.FittingResponse.resources:type_name -> acquired.v1.FittingResource
-	0,  // 16: acquired.v1.Claim.PutResource:input_type -> acquired.v1.PutResourceRequest
-	2,  // 17: acquired.v1.Claim.RemoveResource:input_type -> acquired.v1.RemoveResourceRequest
-	4,  // 18: acquired.v1.Claim.SetLimit:input_type -> acquired.v1.SetLimitRequest
-	6,  // 19: acquired.v1.Claim.Place:input_type -> acquired.v1.PlaceClaimsRequest
-	10, // 20: acquired.v1.Claim.Change:input_type -> acquired.v1.ChangeClaimRequest
-	12, // 21: acquired.v1.Claim.Keep:input_type -> acquired.v1.KeepClaimsRequest
-	14, // 22: acquired.v1.Claim.Release:input_type -> acquired.v1.ReleaseClaimsRequest
-	16, // 23: acquired.v1.Claim.Resources:input_type -> acquired.v1.ResourcesRequest
-	19, // 24: acquired.v1.Claim.Limits:input_type -> acquired.v1.LimitsRequest
-	23, // 25: acquired.v1.Claim.Claims:input_type -> acquired.v1.ClaimsRequest
-	25, // 26: acquired.v1.Claim.Room:input_type -> acquired.v1.RoomRequest
-	27, // 27: acquired.v1.Claim.Fitting:input_type -> acquired.v1.FittingRequest
-	30, // 28: acquired.v1.Claim.Verify:input_type -> acquired.v1.VerifyClaimsRequest
-	1,  // 29: acquired.v1.Claim.PutResource:output_type -> acquired.v1.PutResourceResponse
-	3,  // 30: acquired.v1.Claim.RemoveResource:output_type -> acquired.v1.RemoveResourceResponse
-	5,  // 31: acquired.v1.Claim.SetLimit:output_type -> acquired.v1.SetLimitResponse
-	7,  // 32: acquired.v1.Claim.Place:output_type -> acquired.v1.PlaceClaimsResponse
-	11, // 33: acquired.v1.Claim.Change:output_type -> acquired.v1.ChangeClaimResponse
-	13, // 34: acquired.v1.Claim.Keep:output_type -> acquired.v1.KeepClaimsResponse
-	15, // 35: acquired.v1.Claim.Release:output_type -> acquired.v1.ReleaseClaimsResponse
-	17, // 36: acquired.v1.Claim.Resources:output_type -> acquired.v1.ResourcesResponse
-	20, // 37: acquired.v1.Claim.Limits:output_type -> acquired.v1.LimitsResponse
-	24, // 38: acquired.v1.Claim.Claims:output_type -> acquired.v1.ClaimsResponse
-	26, // 39: acquired.v1.Claim.Room:output_type -> acquired.v1.RoomResponse
-	28, // 40: acquired.v1.Claim.Fitting:output_type -> acquired.v1.FittingResponse
-	31, // 41: acquired.v1.Claim.Verify:output_type -> acquired.v1.VerifyClaimsResponse
-	29, // [29:42] is the sub-list for method output_type
-	16, // [16:29] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	23, // 11: acquired.v1.ClaimLimit.principals:type_name -> acquired.v1.PrincipalLimit
+	22, // 12: acquired.v1.ClaimLimit.reported:type_name -> acquired.v1.ReportedSize
+	8,  // 13: acquired.v1.ClaimsResponse.claims:type_name -> acquired.v1.PlacedClaim
+	37, // 14: acquired.v1.RoomRequest.items:type_name -> acquired.v1.ClaimItem
+	9,  // 15: acquired.v1.RoomResponse.bound:type_name -> acquired.v1.ClaimBound
+	30, // 16: acquired.v1.FittingResponse.resources:type_name -> acquired.v1.FittingResource
+	35, // 17: acquired.v1.ExportProjectsResponse.projects:type_name -> acquired.v1.ExportedProject
+	36, // 18: acquired.v1.ExportedProject.quotas:type_name -> acquired.v1.ExportedQuota
+	22, // 19: acquired.v1.ExportedQuota.reported:type_name -> acquired.v1.ReportedSize
+	0,  // 20: acquired.v1.Claim.PutResource:input_type -> acquired.v1.PutResourceRequest
+	2,  // 21: acquired.v1.Claim.RemoveResource:input_type -> acquired.v1.RemoveResourceRequest
+	4,  // 22: acquired.v1.Claim.SetLimit:input_type -> acquired.v1.SetLimitRequest
+	6,  // 23: acquired.v1.Claim.Place:input_type -> acquired.v1.PlaceClaimsRequest
+	10, // 24: acquired.v1.Claim.Change:input_type -> acquired.v1.ChangeClaimRequest
+	12, // 25: acquired.v1.Claim.Keep:input_type -> acquired.v1.KeepClaimsRequest
+	14, // 26: acquired.v1.Claim.Release:input_type -> acquired.v1.ReleaseClaimsRequest
+	16, // 27: acquired.v1.Claim.Resources:input_type -> acquired.v1.ResourcesRequest
+	19, // 28: acquired.v1.Claim.Limits:input_type -> acquired.v1.LimitsRequest
+	33, // 29: acquired.v1.Claim.ExportProjects:input_type -> acquired.v1.ExportProjectsRequest
+	24, // 30: acquired.v1.Claim.Claims:input_type -> acquired.v1.ClaimsRequest
+	26, // 31: acquired.v1.Claim.Room:input_type -> acquired.v1.RoomRequest
+	28, // 32: acquired.v1.Claim.Fitting:input_type -> acquired.v1.FittingRequest
+	31, // 33: acquired.v1.Claim.Verify:input_type -> acquired.v1.VerifyClaimsRequest
+	1,  // 34: acquired.v1.Claim.PutResource:output_type -> acquired.v1.PutResourceResponse
+	3,  // 35: acquired.v1.Claim.RemoveResource:output_type -> acquired.v1.RemoveResourceResponse
+	5,  // 36: acquired.v1.Claim.SetLimit:output_type -> acquired.v1.SetLimitResponse
+	7,  // 37: acquired.v1.Claim.Place:output_type -> acquired.v1.PlaceClaimsResponse
+	11, // 38: acquired.v1.Claim.Change:output_type -> acquired.v1.ChangeClaimResponse
+	13, // 39: acquired.v1.Claim.Keep:output_type -> acquired.v1.KeepClaimsResponse
+	15, // 40: acquired.v1.Claim.Release:output_type -> acquired.v1.ReleaseClaimsResponse
+	17, // 41: acquired.v1.Claim.Resources:output_type -> acquired.v1.ResourcesResponse
+	20, // 42: acquired.v1.Claim.Limits:output_type -> acquired.v1.LimitsResponse
+	34, // 43: acquired.v1.Claim.ExportProjects:output_type -> acquired.v1.ExportProjectsResponse
+	25, // 44: acquired.v1.Claim.Claims:output_type -> acquired.v1.ClaimsResponse
+	27, // 45: acquired.v1.Claim.Room:output_type -> acquired.v1.RoomResponse
+	29, // 46: acquired.v1.Claim.Fitting:output_type -> acquired.v1.FittingResponse
+	32, // 47: acquired.v1.Claim.Verify:output_type -> acquired.v1.VerifyClaimsResponse
+	34, // [34:48] is the sub-list for method output_type
+	20, // [20:34] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_claim_proto_init() }
@@ -2476,7 +2869,7 @@ func file_acquired_v1_claim_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_claim_proto_rawDesc), len(file_acquired_v1_claim_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

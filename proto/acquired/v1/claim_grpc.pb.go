@@ -28,6 +28,7 @@ const (
 	Claim_Release_FullMethodName        = "/acquired.v1.Claim/Release"
 	Claim_Resources_FullMethodName      = "/acquired.v1.Claim/Resources"
 	Claim_Limits_FullMethodName         = "/acquired.v1.Claim/Limits"
+	Claim_ExportProjects_FullMethodName = "/acquired.v1.Claim/ExportProjects"
 	Claim_Claims_FullMethodName         = "/acquired.v1.Claim/Claims"
 	Claim_Room_FullMethodName           = "/acquired.v1.Claim/Room"
 	Claim_Fitting_FullMethodName        = "/acquired.v1.Claim/Fitting"
@@ -76,6 +77,11 @@ type ClaimClient interface {
 	// Limits lists the quotas of a project or a resource, with current use. Requires Read on the
 	// project or the resource.
 	Limits(ctx context.Context, in *LimitsRequest, opts ...grpc.CallOption) (*LimitsResponse, error)
+	// ExportProjects lists projects with their members' Unix names and their quotas, all at one moment.
+	// It has no pages, and fails rather than leave anything out. Requires View on the paths in the
+	// request, Read on every project at and below `under`, and View on their members and on the resources
+	// of their quotas.
+	ExportProjects(ctx context.Context, in *ExportProjectsRequest, opts ...grpc.CallOption) (*ExportProjectsResponse, error)
 	// Claims lists claims. Requires View on the paths in the request.
 	Claims(ctx context.Context, in *ClaimsRequest, opts ...grpc.CallOption) (*ClaimsResponse, error)
 	// Room reports how many more claims would fit, and how large one may be. Requires Read on the
@@ -187,6 +193,16 @@ func (c *claimClient) Limits(ctx context.Context, in *LimitsRequest, opts ...grp
 	return out, nil
 }
 
+func (c *claimClient) ExportProjects(ctx context.Context, in *ExportProjectsRequest, opts ...grpc.CallOption) (*ExportProjectsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExportProjectsResponse)
+	err := c.cc.Invoke(ctx, Claim_ExportProjects_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *claimClient) Claims(ctx context.Context, in *ClaimsRequest, opts ...grpc.CallOption) (*ClaimsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ClaimsResponse)
@@ -269,6 +285,11 @@ type ClaimServer interface {
 	// Limits lists the quotas of a project or a resource, with current use. Requires Read on the
 	// project or the resource.
 	Limits(context.Context, *LimitsRequest) (*LimitsResponse, error)
+	// ExportProjects lists projects with their members' Unix names and their quotas, all at one moment.
+	// It has no pages, and fails rather than leave anything out. Requires View on the paths in the
+	// request, Read on every project at and below `under`, and View on their members and on the resources
+	// of their quotas.
+	ExportProjects(context.Context, *ExportProjectsRequest) (*ExportProjectsResponse, error)
 	// Claims lists claims. Requires View on the paths in the request.
 	Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error)
 	// Room reports how many more claims would fit, and how large one may be. Requires Read on the
@@ -316,6 +337,9 @@ func (UnimplementedClaimServer) Resources(context.Context, *ResourcesRequest) (*
 }
 func (UnimplementedClaimServer) Limits(context.Context, *LimitsRequest) (*LimitsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Limits not implemented")
+}
+func (UnimplementedClaimServer) ExportProjects(context.Context, *ExportProjectsRequest) (*ExportProjectsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExportProjects not implemented")
 }
 func (UnimplementedClaimServer) Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Claims not implemented")
@@ -512,6 +536,24 @@ func _Claim_Limits_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Claim_ExportProjects_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExportProjectsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClaimServer).ExportProjects(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Claim_ExportProjects_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClaimServer).ExportProjects(ctx, req.(*ExportProjectsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Claim_Claims_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ClaimsRequest)
 	if err := dec(in); err != nil {
@@ -626,6 +668,10 @@ var Claim_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Limits",
 			Handler:    _Claim_Limits_Handler,
+		},
+		{
+			MethodName: "ExportProjects",
+			Handler:    _Claim_ExportProjects_Handler,
 		},
 		{
 			MethodName: "Claims",
