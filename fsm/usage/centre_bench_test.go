@@ -143,6 +143,7 @@ func BenchmarkCentre(b *testing.B) {
 		{"year by person", "", year, []string{"person"}},
 		{"year by month and project", "", year, []string{"month", "project"}},
 		{"year by project and consumer", "", year, []string{"project", "consumer"}},
+		{"year by instance", "", year, []string{"instance"}},
 		{"month by day", "", month, []string{"day"}},
 		{"busy month by day and consumer", centreProject(busyProject), month, []string{"day", "consumer"}},
 		{"wide year by consumer", centreProject(wideProject), year, []string{"consumer"}},

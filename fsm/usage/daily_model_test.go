@@ -79,12 +79,14 @@ func (m *dailyModel) count() {
 	}
 	m.sent++
 	run.sent = m.run(m.sent, consumer, run.project, run.quantity)
+	run.sent.Instance, run.sent.Space = fmt.Sprint("partition", m.sent%3), []string{"", "long"}[m.sent/3%2]
 	run.sent.EndUnixNanos -= m.draw.Int64N(10*24) * hour
 	run.arrived = m.Position().Time
 	run.booked = run.arrived
 	switch way := m.draw.IntN(5); {
 	case way == 0 && !m.isClosed(run.sent):
 		run.isPaid, run.sent.Source = true, "job"
+		run.sent.Instance, run.sent.Space = "/queue/a", ""
 		fsmtest.Must(m.Operator, recordPaid, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{run.sent}})
 	case way <= 2:
 		m.load(run, m.draw.IntN(3) == 0)

@@ -88,7 +88,7 @@ func (e *estate) dailySums() map[personDay]recordsAndQuantity {
 	return sums
 }
 
-// daysOfSpring returns the report by day from March to June.
+// daysOfSpring returns the report by day from March to June, with the rows of further columns added up.
 func (e *estate) daysOfSpring(project string, by ...string) (lines []string) {
 	e.t.Helper()
 	rows, err := e.report(e.Operator, &pb.UsageReportRequest{
@@ -98,16 +98,30 @@ func (e *estate) daysOfSpring(project string, by ...string) (lines []string) {
 	if err != nil {
 		e.t.Fatalf("the report by day: %v", err)
 	}
+	type day struct{ name, asset string }
+	type figures struct{ quantity, amount big.Rat }
+	sums := make(map[day]*figures)
 	for _, r := range rows {
-		lines = append(lines, fmt.Sprintln(r.Month, r.Day, r.Project, r.Plan, r.Metric, r.Quantity, r.Amount, r.Asset, r.Correction))
+		key := day{strings.Join([]string{r.Month, r.Day, r.Project, r.Plan, r.Metric}, " "), fmt.Sprint(r.Asset, " ", r.Correction)}
+		if sums[key] == nil {
+			sums[key] = new(figures)
+		}
+		quantity, _ := new(big.Rat).SetString(r.Quantity)
+		amount, _ := new(big.Rat).SetString(r.Amount)
+		sums[key].quantity.Add(&sums[key].quantity, quantity)
+		sums[key].amount.Add(&sums[key].amount, amount)
 	}
+	for key, sum := range sums {
+		lines = append(lines, fmt.Sprintln(key.name, schema.FormatDecimal(&sum.quantity), schema.FormatDecimal(&sum.amount), key.asset))
+	}
+	slices.Sort(lines)
 	return lines
 }
 
-// wantDaysToOutliveRecords compares the report from the sums with one by space, which reads the records.
+// wantDaysToOutliveRecords compares the report from the sums with one by space and consumer, which reads the records.
 func (e *estate) wantDaysToOutliveRecords() {
 	e.t.Helper()
-	want := e.daysOfSpring("", "space")
+	want := e.daysOfSpring("", "space", "consumer")
 	if diff := cmp.Diff(want, e.daysOfSpring("")); diff != "" || len(want) == 0 {
 		e.t.Fatalf("the %d days (-records +sums):\n%s", len(want), diff)
 	}

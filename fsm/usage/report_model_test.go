@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/fsm"
+	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/usage"
 	"acquired/fsm/usage/internal/plan"
@@ -25,10 +27,11 @@ type reportModel struct {
 	// cents is the price of a unit in each month whose price was corrected. In the others it is 100.
 	cents map[string]int
 	// ever has the runs in each state that they have had, because a report keeps the rows of voided usage.
-	ever []modelRun
+	ever       []modelRun
+	hasExpired bool
 }
 
-var modelColumns = []string{"month", "day", "project", "plan", "consumer"}
+var modelColumns = []string{"month", "day", "project", "plan", "space", "consumer", "instance"}
 
 func (m *reportModel) correctPrice() {
 	month := schema.MonthName(m.runs[m.draw.IntN(len(m.runs))].sent.EndUnixNanos)
@@ -53,7 +56,7 @@ func (run *modelRun) rowOf(req *pb.UsageReportRequest) string {
 	if run.isHistory {
 		name += plan.UnchargedSuffix
 	}
-	values := []string{schema.MonthName(billed), time.Unix(0, day).UTC().Format(time.DateOnly), run.project, name, run.sent.Consumer}
+	values := []string{schema.MonthName(billed), time.Unix(0, day).UTC().Format(time.DateOnly), run.project, name, run.sent.Space, run.sent.Consumer, run.sent.Instance}
 	for i, column := range modelColumns {
 		if !slices.Contains(req.By, column) {
 			values[i] = ""
@@ -99,13 +102,32 @@ func (m *reportModel) checkRandomReport() {
 		Limit: 1 + m.draw.Uint32N(12), Count: m.Position().Format >= 5 && m.draw.IntN(3) > 0,
 		By: slices.DeleteFunc(slices.Clone(modelColumns), func(string) bool { return m.draw.IntN(2) == 0 }),
 	}
-	rows, err := m.report(m.Operator, req)
+	if slices.Contains(req.By, "consumer") && (req.Count || m.hasExpired) { // no sum has both a consumer and a place
+		req.By = slices.DeleteFunc(req.By, func(column string) bool { return column == "space" || column == "instance" })
+	}
+	rows, err := m.fetchPages(req)
 	var got []string
 	for _, r := range rows {
-		got = append(got, fmt.Sprintln(r.Month, r.Day, r.Project, r.Plan, r.Consumer, r.Correction, r.Quantity, r.Amount, r.Records))
+		got = append(got, fmt.Sprintln(r.Month, r.Day, r.Project, r.Plan, r.Space, r.Consumer, r.Instance, r.Correction, r.Quantity, r.Amount, r.Records))
 	}
 	if diff := cmp.Diff(m.expected(req), got); diff != "" || err != nil {
 		m.t.Fatalf("%v: %v (-want +got):\n%s", req, err, diff)
+	}
+}
+
+// fetchPages changes its session at random, so that only some pages find the rows that the last one left.
+func (m *reportModel) fetchPages(req *pb.UsageReportRequest) (rows []*pb.UsageRow, err error) {
+	for {
+		var res *pb.UsageReportResponse
+		m.View(func(v *command.Reading) {
+			v.Caller = command.Caller{Principal: command.System, Session: fmt.Sprint(m.draw.IntN(2))}
+			res, err = fsm.Ask(v, usage.Report, req)
+		})
+		rows = append(rows, res.GetRows()...)
+		if res.GetCursor() == "" {
+			return rows, err
+		}
+		req.Cursor = res.Cursor
 	}
 }
 
@@ -147,6 +169,7 @@ func TestReportsAgainstModel(t *testing.T) {
 			}
 			m.verify()
 			m.expireRecords()
+			m.hasExpired = true
 			for range 20 {
 				m.checkRandomReport()
 			}

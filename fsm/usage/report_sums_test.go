@@ -45,12 +45,12 @@ func (e *estate) submitRuns(runs, users int) {
 func TestWorkDoesNotGrowWithJobs(t *testing.T) {
 	t.Parallel()
 	few, many := withSlurm(newEstate(t)), withSlurm(newEstate(t))
-	few.submitRuns(5, 5)
-	many.submitRuns(500, 5)
+	few.submitRuns(70, 5) // the first 64 instances have sums of their own
+	many.submitRuns(700, 5)
 	compare := func(query *command.Definition, req proto.Message) {
 		less, more := few.workOf(query, req), many.workOf(query, req)
 		if more > less*11/10 {
-			t.Errorf("%s %v takes %d units with 5 jobs, and %d with 500", query.Name, req, less, more)
+			t.Errorf("%s %v takes %d units with 70 jobs, and %d with 700", query.Name, req, less, more)
 		}
 	}
 	for _, by := range [][]string{{"project"}, {"consumer"}, {"day"}, {"day", "consumer"}} {

@@ -14,7 +14,11 @@ func (f *verifier) verifyItems() {
 			continue
 		}
 		b := item.Load(f.v, &row, plan.VersionsOf(f.v, row.Key.Resource, row.Key.Plan), f.v.Time)
-		for _, finding := range b.Verify() {
+		findings := b.Verify()
+		if item.HasWrongSharedTariff(f.v, row.Key) {
+			findings = append(findings, "reports use another tariff than its items")
+		}
+		for _, finding := range findings {
 			f.addFinding("the bill of %s for plan %s of %s in %s: %s", row.ProjectPath, row.Key.Plan, row.ResourcePath, schema.MonthName(row.Key.Month), finding)
 		}
 	}

@@ -4,9 +4,11 @@ package usage
 import (
 	"cmp"
 	"context"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -30,7 +32,9 @@ func Command(g *cli.Globals) *cobra.Command {
 
 func reportCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.UsageReportRequest{}
-	cmd := report.With(g, req)
+	verb := report
+	verb.Print = func(w io.Writer, answer proto.Message) { printReport(w, answer, req.By) }
+	cmd := verb.With(g, req)
 	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
 	by := cmd.Flags().StringSlice("by", []string{"resource", "metric"}, "group rows by month, day, project, resource, plan, space, consumer, person, instance, metric")
 	format, at := ownFormat, cmd.Flags().String("at", "", "with --format abacus: the time of the report, "+cli.InstantForm+datehelp.Instant+" (default: now)")

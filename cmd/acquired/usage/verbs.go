@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -32,7 +33,6 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 		},
 		JSON:     rowFields,
 		JSONWith: map[string]string{"count": rowFields + " records"},
-		Print:    printReport,
 		Hint:     cli.HintVisible,
 	}
 	bills = cli.Verb{
@@ -131,14 +131,18 @@ func recordCount(r *pb.UsageRow) string {
 }
 
 // printReport leaves out columns that are empty.
-func printReport(w io.Writer, answer proto.Message) {
+func printReport(w io.Writer, answer proto.Message, by []string) {
+	consumer := "CONSUMER"
+	if slices.Contains(by, "person") {
+		consumer = "PERSON"
+	}
 	list := answer.(*pb.UsageReportResponse)
 	columns := []struct {
 		name string
 		of   func(*pb.UsageRow) string
 	}{
 		{"MONTH", (*pb.UsageRow).GetMonth}, {"DAY", (*pb.UsageRow).GetDay}, {"PROJECT", (*pb.UsageRow).GetProject}, {"RESOURCE", (*pb.UsageRow).GetResource},
-		{"PLAN", (*pb.UsageRow).GetPlan}, {"SPACE", (*pb.UsageRow).GetSpace}, {"CONSUMER", (*pb.UsageRow).GetConsumer},
+		{"PLAN", (*pb.UsageRow).GetPlan}, {"SPACE", (*pb.UsageRow).GetSpace}, {consumer, (*pb.UsageRow).GetConsumer},
 		{"INSTANCE", (*pb.UsageRow).GetInstance}, {"METRIC", (*pb.UsageRow).GetMetric}, {"QUANTITY", (*pb.UsageRow).GetQuantity},
 		{"UNIT", (*pb.UsageRow).GetUnit}, {"AMOUNT", (*pb.UsageRow).GetAmount}, {"ASSET", (*pb.UsageRow).GetAsset}, {"RECORDS", recordCount},
 	}

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// maxBackfilled is how many records or totals a step of the backfill reads.
+// maxBackfilled is how many records, totals or lines a step of the backfill reads.
 const maxBackfilled = 1000
 
 // backfill is the progress of adding the records that were counted before Format.
@@ -19,12 +19,16 @@ type backfill struct {
 	next          bill.RecordKey
 	hasAllRecords bool
 	// Afterwards the totals are searched for exceptions, from nextTotal on.
-	nextTotal bill.TotalKey
-	done      bool
+	nextTotal    bill.TotalKey
+	hasAllTotals bool
+	// Finally the lines are compared with the sums, from nextLine on.
+	nextLine kv.RawKey
+	done     bool
 }
 
 func (b *backfill) fields(f kv.Fields) kv.Fields {
-	return f.With(b.since.Fields, b.next.Fields, b.nextTotal.Fields).Bool(&b.hasAllRecords).Bool(&b.done)
+	f = f.With(b.since.Fields, b.next.Fields, b.nextTotal.Fields).Text((*string)(&b.nextLine))
+	return f.Bool(&b.hasAllRecords).Bool(&b.hasAllTotals).Bool(&b.done)
 }
 
 // isOld reports whether a record was counted before Format.
@@ -84,8 +88,11 @@ func Backfill(tx *command.Tx, add func(*bill.Record), check func(*bill.Total)) (
 	if !b.hasAllRecords {
 		b.hasAllRecords = b.addRecords(tx, add)
 	}
-	if b.hasAllRecords {
-		b.done = b.checkTotals(tx, check)
+	if b.hasAllRecords && !b.hasAllTotals {
+		b.hasAllTotals = b.checkTotals(tx, check)
+	}
+	if b.hasAllTotals {
+		b.done = b.findIncompleteBills(tx)
 	}
 	backfills.Put(tx.Tx, b)
 	return b.done
@@ -126,6 +133,21 @@ func (b *backfill) checkTotals(tx *command.Tx, check func(*bill.Total)) (done bo
 			return false
 		}
 		check(&totals[i])
+	}
+	return true
+}
+
+func (b *backfill) findIncompleteBills(tx *command.Tx) (done bool) {
+	checked := 0
+	for key, l := range bill.Lines.FromRaw(tx, b.nextLine) {
+		if checked == maxBackfilled || tx.StepDone() {
+			b.nextLine = key
+			return false
+		}
+		checked++
+		if differsFromSums(tx, &l) {
+			incompleteBills.Put(tx.Tx, billOf(&l))
+		}
 	}
 	return true
 }

@@ -1,6 +1,8 @@
 package daily
 
 import (
+	"math"
+
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -14,15 +16,25 @@ type Consumer struct {
 	Person uint64
 	// Label stands for the name as the record has it.
 	Label command.ID
+	// IsEarly says that the name came from an import, and had not yet matched anybody: see Names.FirstPerson.
+	IsEarly bool
 }
 
 // label numbers the name of a consumer, with the id of the first record that named it.
 type label struct {
 	name string
 	id   command.ID
+	// Records without a person are early if they ended or were counted before earlyUntil. It is 0 unless
+	// an import introduced the name before its user existed, and unmatched until first is known.
+	earlyUntil int64
+	first      uint64
 }
 
-func (l *label) fields(f kv.Fields) kv.Fields { return f.Text(&l.name).With(l.id.Fields) }
+const unmatched = math.MaxInt64
+
+func (l *label) fields(f kv.Fields) kv.Fields {
+	return l.id.Fields(f.Text(&l.name)).Int(&l.earlyUntil).Uint(&l.first)
+}
 
 var (
 	// persons has a path for each Born, without which the tree cannot find a node.
@@ -42,23 +54,8 @@ func (c Consumer) Name(r kv.Reader) string {
 	if c.Person != 0 {
 		return string(Person(r, c.Person).Current(r))
 	}
-	return LabelName(r, c.Label)
-}
-
-// LabelName returns a consumer as its records name it.
-func LabelName(r kv.Reader, id command.ID) string {
-	l, _ := labelsByID.Get(r, id)
+	l, _ := labelsByID.Get(r, c.Label)
 	return l.name
-}
-
-// ReadLabels adds the names of the oldest labels to a map, until that has a size.
-func ReadLabels(r kv.Reader, names map[command.ID]string, size int) {
-	for l := range labelsByID.All(r) {
-		if len(names) >= size {
-			return
-		}
-		names[l.id] = l.name
-	}
 }
 
 // Person returns a reference to the person of a record or a row.
@@ -73,11 +70,43 @@ func storePerson(tx *command.Tx, person tree.Ref) {
 	}
 }
 
-// findConsumer returns the consumer of a record. It reports false if that needs a new label.
-func findConsumer(r kv.Reader, s *bill.Series, record *bill.Record) (Consumer, bool) {
+// findConsumer returns the consumer of a record that was added.
+func findConsumer(r kv.Reader, s *bill.Series, record *bill.Record) Consumer {
+	l, _ := labels.Get(r, kv.StringKey(s.Consumer))
+	return l.consumerOf(record)
+}
+
+func (l *label) consumerOf(r *bill.Record) Consumer {
+	return Consumer{Person: r.Person, Label: l.id, IsEarly: r.Person == 0 && min(r.Key.End, r.Counted) < l.earlyUntil}
+}
+
+// storeConsumer returns the consumer of a new record, and brings its label up to date.
+func (w *Writer) storeConsumer(tx *command.Tx, s *bill.Series, r *bill.Record) Consumer {
 	if s.Consumer == "" {
-		return Consumer{Person: record.Person}, true
+		return Consumer{Person: r.Person}
 	}
-	l, ok := labels.Get(r, kv.StringKey(s.Consumer))
-	return Consumer{record.Person, l.id}, ok
+	l := w.labels[s.Consumer]
+	if l == nil {
+		l = labels.Ref(tx, kv.StringKey(s.Consumer))
+	}
+	switch {
+	case l == nil:
+		l = &label{name: s.Consumer, id: r.Key.ID}
+		if w.IsImporting && r.Person == 0 && !IsBackfilling(tx) { // the backfill may find a former holder's records
+			l.earlyUntil = unmatched
+		}
+		l.store(tx)
+	case l.earlyUntil == unmatched && r.Person != 0:
+		l = &label{name: l.name, id: l.id, earlyUntil: tx.Time + 1, first: r.Person}
+		l.store(tx)
+	}
+	if w.labels != nil {
+		w.labels[s.Consumer] = l
+	}
+	return l.consumerOf(r)
+}
+
+func (l *label) store(tx *command.Tx) {
+	labels.Put(tx.Tx, *l)
+	labelsByID.Put(tx.Tx, *l)
 }

@@ -14,9 +14,13 @@ import (
 
 // Writer changes the sums. Its zero value stores each change at once.
 type Writer struct {
+	// IsImporting says that the records are history, whose users may not have been created yet.
+	IsImporting bool
 	// buffered has the rows that were changed since Buffer, and order the same rows as they were met.
 	buffered map[rowID]*changedRow
 	order    []*changedRow
+	// labels caches their table while rows are buffered.
+	labels map[string]*label
 }
 
 type rowID struct {
@@ -32,30 +36,34 @@ type changedRow struct {
 
 // Buffer delays the writes until Flush, so that each row is read and written once. No change of the
 // transaction may be undone in between, unless the Writer is dropped.
-func (w *Writer) Buffer() { w.buffered = make(map[rowID]*changedRow) }
+func (w *Writer) Buffer() {
+	w.buffered = make(map[rowID]*changedRow)
+	w.labels = make(map[string]*label)
+}
 
 // Flush stores the changed rows, and ends buffering.
 func (w *Writer) Flush(tx *command.Tx) {
 	for _, row := range w.order {
 		row.store(tx)
 	}
-	*w = Writer{}
+	*w = Writer{IsImporting: w.IsImporting}
 }
 
 // Add sets the person of a record, and adds the record to the sums. The caller stores it.
 func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record, person tree.Ref) {
 	r.Person = person.Born
-	consumer, known := findConsumer(tx, s, r)
-	if !known {
-		consumer.Label = r.Key.ID
-		labels.Insert(tx.Tx, label{s.Consumer, consumer.Label})
-		labelsByID.Insert(tx.Tx, label{s.Consumer, consumer.Label})
-	}
-	row := w.read(tx, rowID{Rows, keyOf(s, r, consumer)})
+	consumer := w.storeConsumer(tx, s, r)
+	row := w.read(tx, rowID{Rows, Key{Group: groupOf(s, r), Consumer: consumer}})
 	if len(row.days) == 0 {
 		storePerson(tx, person)
 	}
-	w.change(tx, row, changeOf(version, r))
+	ofPlace := w.read(tx, rowID{placeRows, Key{Group: row.Key.Group, Place: storePlace(tx, s)}})
+	if len(ofPlace.days) == 0 {
+		storeUsedPlan(tx, s)
+	}
+	c := changeOf(version, r)
+	w.change(tx, row, c)
+	w.change(tx, ofPlace, c)
 	if s.IsOfQueue() && !r.Paid {
 		AddException(tx, s, r.BillMonth())
 	}
@@ -63,24 +71,30 @@ func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *b
 
 // Subtract takes a record that was added out of the sums.
 func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record) {
-	consumer, _ := findConsumer(tx, s, r)
-	row := w.read(tx, rowID{Rows, keyOf(s, r, consumer)})
 	c := changeOf(version, r)
 	c.subtract = true
-	w.change(tx, row, c)
-	if len(row.days) == 0 {
+	isEmptied := false
+	for _, id := range rowsOf(tx, s, r) {
+		row := w.read(tx, id)
+		w.change(tx, row, c)
+		isEmptied = isEmptied || len(row.days) == 0
+	}
+	if isEmptied {
 		AddException(tx, s, r.BillMonth())
 	}
 }
 
-// change updates a consumer's row and its project's row.
-func (w *Writer) change(tx *command.Tx, ofConsumer *changedRow, c change) {
-	ofProject := w.read(tx, rowID{projectRows, ofConsumer.Key.withoutConsumer()})
-	for _, row := range [...]*changedRow{ofConsumer, ofProject} {
-		row.apply(c)
-		if w.buffered == nil {
-			row.store(tx)
-		}
+// rowsOf returns the rows to which a record was added.
+func rowsOf(r kv.Reader, s *bill.Series, record *bill.Record) [2]rowID {
+	group := groupOf(s, record)
+	place, _ := findPlace(r, s)
+	return [...]rowID{{Rows, Key{Group: group, Consumer: findConsumer(r, s, record)}}, {placeRows, Key{Group: group, Place: place}}}
+}
+
+func (w *Writer) change(tx *command.Tx, row *changedRow, c change) {
+	row.apply(c)
+	if w.buffered == nil {
+		row.store(tx)
 	}
 }
 
@@ -121,15 +135,12 @@ func HasSums(version *plan.Version) bool {
 	return false
 }
 
-func keyOf(s *bill.Series, r *bill.Record, consumer Consumer) Key {
-	key := Key{
-		BillKey: schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()},
-		Version: r.Version, Paid: r.Paid, Consumer: consumer,
-	}
+func groupOf(s *bill.Series, r *bill.Record) Group {
+	group := Group{BillKey: schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}, Version: r.Version, Paid: r.Paid}
 	if r.Month != 0 {
-		key.Late, _ = calendar.Month(r.Key.End)
+		group.Late, _ = calendar.Month(r.Key.End)
 	}
-	return key
+	return group
 }
 
 // changeOf returns the change that adds a record.
@@ -149,6 +160,6 @@ func changeOf(version *plan.Version, r *bill.Record) change {
 
 // apply changes the sums of the month and of one day.
 func (row *Row) apply(c change) {
-	row.total = row.total.appendChanged(make([]byte, 0, 32), c)
+	row.Total = row.Total.appendChanged(make([]byte, 0, 32), c)
 	row.days = row.days.changed(c.day, c)
 }

@@ -1,8 +1,9 @@
 // Package daily keeps sums of usage by day and by person. They stay after the records have expired.
 //
 // A Row has what one consumer used of one plan in one project and month: a sum for the month, and one
-// for each day. A second table has the same sums over all consumers. So counting a record writes two rows,
-// and a yearly report reads twelve for each project or member, however many jobs there were.
+// for each day. A second table has the same usage by place, such as a partition. So counting a record writes
+// two rows, and a yearly report reads twelve for each place or member of a project, however many jobs there were.
+// The tables are ordered by month, so that one scan reads all projects.
 //
 // The sums count records and add up the metrics whose function is sum. They have no amounts, because
 // prices can be corrected. Maxima, gauges and intervals belong to an instance, and cannot be added up

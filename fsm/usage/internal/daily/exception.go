@@ -12,7 +12,7 @@ import (
 // Exception names a series whose own totals must be read for a month, in addition to the sums. There are
 // three reasons:
 //
-//   - Its records were voided or moved. A report still lists the consumer, with a quantity of 0.
+//   - Its records were voided or moved. A report still lists the consumer or place, with a quantity of 0.
 //   - It was corrected after the month had closed. A statement divides the bill as it did before.
 //   - It is billed with a queue as its instance. A statement attributes that to nobody.
 //
@@ -25,18 +25,22 @@ type Exception struct {
 func (e *Exception) fields(f kv.Fields) kv.Fields { return e.Bill.Fields(f).Array(e.Series[:]) }
 
 // AppendKey implements kv.Key.
-func (e Exception) AppendKey(b []byte) []byte { return e.Series.AppendKey(e.Bill.AppendKey(b)) }
+func (e Exception) AppendKey(b []byte) []byte {
+	return e.Series.AppendKey(schema.MonthFirstKey(e.Bill).AppendKey(b))
+}
 
 var exceptions = kv.NewTable(&schema.Tables, "usage/daily_exception", (*Exception).fields, func(e Exception) Exception { return e }, 0)
 
 // AddException stores an exception, from Format on.
 func AddException(tx *command.Tx, s *bill.Series, month int64) {
 	if tx.Format >= Format {
+		storeUsedPlan(tx, s)
 		exceptions.Put(tx.Tx, Exception{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, s.ID})
 	}
 }
 
-// Exceptions returns those of a project from one month until before another.
-func Exceptions(r kv.Reader, project uint64, from, until int64) iter.Seq[Exception] {
-	return exceptions.Between(r, Exception{Bill: schema.FirstBillKey(project, from)}, Exception{Bill: schema.FirstBillKey(project, until)})
+// Exceptions returns those of a span.
+func Exceptions(r kv.Reader, span schema.Span) iter.Seq[Exception] {
+	from, until := span.Bounds()
+	return exceptions.Between(r, Exception{Bill: schema.BillKey(from)}, Exception{Bill: schema.BillKey(until)})
 }

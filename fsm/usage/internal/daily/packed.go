@@ -9,9 +9,9 @@ import (
 // A row keeps its sums encoded, so that counting a record decodes only the day that it changes, and a
 // report by month decodes no day. Stored rows are shared, so a change makes a copy.
 
-// packedSum is the number of records, followed by the quantities. Each has its length in bytes, which is
+// PackedSum is the number of records, followed by the quantities. Each has its length in bytes, which is
 // negative if the quantity is, and then its absolute value. A sum of no records is empty.
-type packedSum []byte
+type PackedSum []byte
 
 // packedDays has for each day, newest first, its number since 1970, the length of its sum, and the sum.
 type packedDays []byte
@@ -24,7 +24,7 @@ type change struct {
 }
 
 // appendChanged appends the sum as it is after a change.
-func (sum packedSum) appendChanged(b []byte, c change) packedSum {
+func (sum PackedSum) appendChanged(b []byte, c change) PackedSum {
 	records, size := binary.Uvarint(sum)
 	if c.subtract {
 		records--
@@ -49,8 +49,15 @@ func (sum packedSum) appendChanged(b []byte, c change) packedSum {
 	return b
 }
 
+// Quantity sets n to the quantity of the metric at a position in Metrics, and returns n.
+func (sum PackedSum) Quantity(n *big.Int, metric int) *big.Int {
+	var tally Tally
+	tally.Add(sum, metric)
+	return tally.Quantity(n)
+}
+
 // unpack reuses the numbers that into has.
-func (sum packedSum) unpack(into *Sum) {
+func (sum PackedSum) unpack(into *Sum) {
 	records, size := binary.Uvarint(sum)
 	count := 0
 	for rest := sum[size:]; len(rest) > 0; count++ {
@@ -82,16 +89,16 @@ func readQuantity(n *big.Int, b []byte) (rest []byte) {
 }
 
 // cut splits off the first day.
-func (days packedDays) cut() (day int64, sum packedSum, rest packedDays) {
+func (days packedDays) cut() (day int64, sum PackedSum, rest packedDays) {
 	day, size := binary.Varint(days)
 	days = days[size:]
 	length, size := binary.Uvarint(days)
 	days = days[size:]
-	return day, packedSum(days[:length]), days[length:]
+	return day, PackedSum(days[:length]), days[length:]
 }
 
 // split returns the sum of a day, which may be empty, and the days around it.
-func (days packedDays) split(day int64) (newer packedDays, sum packedSum, older packedDays) {
+func (days packedDays) split(day int64) (newer packedDays, sum PackedSum, older packedDays) {
 	for older = days; len(older) > 0; {
 		next, nextSum, rest := older.cut()
 		if next == day {

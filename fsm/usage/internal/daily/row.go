@@ -2,6 +2,7 @@ package daily
 
 import (
 	"iter"
+	"math"
 	"math/big"
 
 	"acquired/fsm/calendar"
@@ -10,8 +11,8 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Key names a row. Its month is the one in which the usage is billed.
-type Key struct {
+// Group is what rows with the same metrics and prices share. Its month is the one in which the usage is billed.
+type Group struct {
 	schema.BillKey
 	// Version is that of the plan, and says which metrics the quantities belong to.
 	Version uint32
@@ -19,50 +20,69 @@ type Key struct {
 	Late int64
 	// Paid says that the usage is paid without a bill.
 	Paid bool
+}
+
+// Key names a row. It has either a place or a consumer, depending on the table.
+type Key struct {
+	Group
+	// Place is a position in Places.
+	Place uint32
 	Consumer
 }
 
 // AppendKey implements kv.Key. Only the order of the bills matters, so the rest has a short encoding.
 func (k Key) AppendKey(b []byte) []byte {
-	b = kv.AppendUint(k.BillKey.AppendKey(b), uint64(k.Version))
+	b = kv.AppendUint(schema.MonthFirstKey(k.BillKey).AppendKey(b), uint64(k.Version))
 	b = kv.AppendBool(kv.AppendInt(b, k.Late), k.Paid)
-	b = kv.AppendUint(b, k.Person)
-	return kv.AppendUint(kv.AppendUint(b, k.Label.Index), uint64(k.Label.Counter))
+	b = kv.AppendUint(kv.AppendUint(b, uint64(k.Place)), k.Person)
+	b = kv.AppendUint(kv.AppendUint(b, k.Label.Index), uint64(k.Label.Counter))
+	return kv.AppendBool(b, k.IsEarly)
 }
 
-func (k Key) withoutConsumer() Key {
-	k.Consumer = Consumer{}
-	return k
-}
+// firstKey returns the key at which the rows of a bill begin.
+func firstKey(of schema.MonthFirstKey) Key { return Key{Group: Group{BillKey: schema.BillKey(of)}} }
 
-// Row has the sums of one consumer, or of all, in one month.
+// Row has the sums of one consumer or one place in one month.
 type Row struct {
 	Key   Key
-	total packedSum
+	Total PackedSum
 	days  packedDays
 }
 
-// Fields is its [kv.Layout].
+// Fields is its [kv.Layout]. The decoder in scan.go must agree with it.
 func (row *Row) Fields(f kv.Fields) kv.Fields {
 	k := &row.Key
-	f = k.BillKey.Fields(f).Uint32(&k.Version).Int(&k.Late).Bool(&k.Paid).Uint(&k.Person)
-	return k.Label.Fields(f).Bytes((*[]byte)(&row.total)).Bytes((*[]byte)(&row.days))
+	f = k.BillKey.Fields(f).Uint32(&k.Version).Int(&k.Late).Bool(&k.Paid)
+	f = f.Uint32(&k.Place).Uint(&k.Person, &k.Label.Index).Uint32(&k.Label.Counter).Bool(&k.IsEarly)
+	return f.Bytes((*[]byte)(&row.Total)).Bytes((*[]byte)(&row.days))
 }
 
-// Rows has the sums, ordered by project and month.
+// Rows has the sums of each consumer, ordered by month and project.
 var Rows = kv.NewTable(&schema.Tables, "usage/daily", (*Row).Fields, func(row Row) Key { return row.Key }, 0).Filtered()
 
-// OfProject returns a project's rows from one month until before another.
+// placeRows has the same usage as Rows, by place.
+var placeRows = kv.NewTable(&schema.Tables, "usage/daily_by_place", (*Row).Fields, func(row Row) Key { return row.Key }, 0).Filtered()
+
+// OfProject returns the rows of a project's consumers from one month until before another.
 func OfProject(r kv.Reader, project uint64, from, until int64) iter.Seq[Row] {
-	return Rows.Between(r, Key{BillKey: schema.FirstBillKey(project, from)}, Key{BillKey: schema.FirstBillKey(project, until)})
+	return func(yield func(Row) bool) {
+		for month := firstMonthFrom(r, from); month < until; month = firstMonthFrom(r, month+1) {
+			first, end := schema.Span{Month: month, First: project, Last: project}.Bounds()
+			for row := range Rows.Between(r, firstKey(first), firstKey(end)) {
+				if !yield(row) {
+					return
+				}
+			}
+		}
+	}
 }
 
-// projectRows has the sums of Rows over all consumers.
-var projectRows = kv.NewTable(&schema.Tables, "usage/daily_project", (*Row).Fields, func(row Row) Key { return row.Key }, 0).Filtered()
-
-// OfWholeProject is OfProject with the consumers added up.
-func OfWholeProject(r kv.Reader, project uint64, from, until int64) iter.Seq[Row] {
-	return projectRows.Between(r, Key{BillKey: schema.FirstBillKey(project, from)}, Key{BillKey: schema.FirstBillKey(project, until)})
+// firstMonthFrom returns the first month with rows that begins at a time or later, or math.MaxInt64.
+func firstMonthFrom(r kv.Reader, at int64) int64 {
+	for row := range Rows.From(r, firstKey(schema.MonthFirstKey{Month: at})) {
+		return row.Key.Month
+	}
+	return math.MaxInt64
 }
 
 // Sum is what some records add up to.
@@ -82,17 +102,12 @@ func Metrics(version *plan.Version) (metrics []*plan.Metric) {
 	return metrics
 }
 
-// ReadTotal overwrites a sum with that of the month.
-func (row *Row) ReadTotal(into *Sum) { row.total.unpack(into) }
-
-// Days returns the start and the sum of each day that has records, newest first. A record belongs to the
-// day (UTC) on which its usage ended or, if it was late, on which it arrived. Each sum overwrites the last.
-func (row *Row) Days() iter.Seq2[int64, Sum] {
-	return func(yield func(int64, Sum) bool) {
-		var sum Sum
+// PackedDays returns the start and the sum of each day that has records, newest first. A record belongs to the
+// day (UTC) on which its usage ended or, if it was late, on which it arrived.
+func (row *Row) PackedDays() iter.Seq2[int64, PackedSum] {
+	return func(yield func(int64, PackedSum) bool) {
 		for days := row.days; len(days) > 0; {
-			day, packed, rest := days.cut()
-			packed.unpack(&sum)
+			day, sum, rest := days.cut()
 			if !yield(day*calendar.Day, sum) {
 				return
 			}
@@ -100,3 +115,19 @@ func (row *Row) Days() iter.Seq2[int64, Sum] {
 		}
 	}
 }
+
+// Days is PackedDays with the sums decoded. Each overwrites the last.
+func (row *Row) Days() iter.Seq2[int64, Sum] {
+	return func(yield func(int64, Sum) bool) {
+		var sum Sum
+		for day, packed := range row.PackedDays() {
+			packed.unpack(&sum)
+			if !yield(day, sum) {
+				return
+			}
+		}
+	}
+}
+
+// ReadTotal overwrites a sum with that of the month.
+func (row *Row) ReadTotal(into *Sum) { row.Total.unpack(into) }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 
 	"acquired/fsm/kv"
+	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -21,9 +22,7 @@ func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *plan.Version, recor
 	if v.rows == nil {
 		v.rows = make(map[rowID]Row)
 	}
-	consumer, _ := findConsumer(r, s, record)
-	key := keyOf(s, record, consumer)
-	for _, id := range [...]rowID{{Rows, key}, {projectRows, key.withoutConsumer()}} {
+	for _, id := range rowsOf(r, s, record) {
 		row := v.rows[id]
 		row.apply(changeOf(version, record))
 		v.rows[id] = row
@@ -37,7 +36,7 @@ func (v *Verifier) Compare(r kv.Reader, isKept func(resource uint64, month, late
 		key := stored.Key
 		want := v.rows[rowID{table, key}]
 		delete(v.rows, rowID{table, key})
-		isSame := bytes.Equal(stored.total, want.total) && bytes.Equal(stored.days, want.days)
+		isSame := bytes.Equal(stored.Total, want.Total) && bytes.Equal(stored.days, want.days)
 		if isSame || !isKept(key.Resource, key.Month, key.Late) {
 			return
 		}
@@ -50,10 +49,23 @@ func (v *Verifier) Compare(r kv.Reader, isKept func(resource uint64, month, late
 	for stored := range Rows.All(r) {
 		compare(Rows, &stored, "no consumer")
 	}
-	for stored := range projectRows.All(r) {
-		compare(projectRows, &stored, "all consumers")
+	for stored := range placeRows.All(r) {
+		compare(placeRows, &stored, "all consumers")
 	}
 	if len(v.rows) > 0 {
 		report("%d rows of daily sums are missing", len(v.rows))
+	}
+	if system.CurrentFormat(r) >= Format && !IsBackfilling(r) {
+		compareLines(r, report)
+	}
+}
+
+// compareLines also covers the months whose records have expired.
+func compareLines(r kv.Reader, report func(format string, args ...any)) {
+	for l := range bill.Lines.All(r) {
+		if differsFromSums(r, &l) && !IsIncomplete(r, billOf(&l)) {
+			report("the daily sums of metric %s of plan %s in %s differ from the line of %s",
+				l.Key.Metric, l.Key.Plan, schema.MonthName(l.Key.Month), l.ProjectPath)
+		}
 	}
 }

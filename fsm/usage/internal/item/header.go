@@ -167,13 +167,8 @@ func (h Header) IsFree() bool { return len(h.Funds) > 0 && !h.WasCharged() }
 
 // OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
 func (h *Header) OnlyTariff() (only plan.Tariff, ok bool) {
-	_, end := calendar.Month(h.Key.Month)
-	if len(h.Funds) == 0 || len(h.Stretches) > 0 && h.Sealed < end {
-		return only, false
-	}
-	only = h.Funds[0].Tariff
-	differs := func(own Funds) bool { return !own.IsCharged() || own.Tariff != only }
-	return only, !slices.ContainsFunc(h.Funds, differs)
+	shared, _ := h.sharedTariff()
+	return shared.Tariff, shared.Asset != ""
 }
 
 // HeadersBetween returns the headers of the bills from one key until before another.

@@ -100,7 +100,7 @@ func (k Key) AppendKey(b []byte) []byte {
 
 var items = kv.NewTable(&schema.Tables, "usage/item", (*Item).fields, func(it Item) Key { return it.Key }, 0).Filtered()
 
-var _ = facts.Ignore(schema.ChargesReason, items, headers, raises, lastRaises, allTotals)
+var _ = facts.Ignore(schema.ChargesReason, items, headers, sharedTariffs, raises, lastRaises, allTotals)
 
 func itemsOf(r kv.Reader, key schema.BillKey) iter.Seq[Item] {
 	return items.Between(r, Key{Bill: key}, Key{Bill: key, Part: NoPart, Kind: math.MaxUint8})

@@ -153,6 +153,7 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 	batch.markSlurmRun(s, r)
 	batch.addToDailySums(s, version, r)
 	bill.Records.Insert(batch.tx.Tx, *r)
+	noteIfOldest(batch.tx, r)
 	batch.countForCap(s, version, r)
 
 	month, _ := calendar.Month(r.Key.End)

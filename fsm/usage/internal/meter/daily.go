@@ -48,6 +48,11 @@ func (a *attribution) personOf(tx *command.Tx, s *bill.Series, r *bill.Record) t
 	return person
 }
 
+// PresentHolder returns the principal that has a path or a Unix name now, or a zero Ref.
+func PresentHolder(v *command.Reading, consumer string) tree.Ref {
+	return consumerOf(v, consumer, command.ID{Index: v.Index})
+}
+
 // addToDailySums also sets the record's person, so it must be called before the record is stored.
 func (batch *Batch) addToDailySums(s *bill.Series, version *plan.Version, r *bill.Record) {
 	if batch.tx.Format < daily.Format {

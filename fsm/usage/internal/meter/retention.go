@@ -19,6 +19,10 @@ func DeleteExpiredRecords(tx *command.Tx) {
 		deleteOldTerms(tx)
 	}
 	for _, table := range RecordTables {
+		hasNote := table == bill.Records && tx.Format >= oldestRecordFormat
+		if hasNote && isOldestKept(tx) {
+			continue
+		}
 		var old []bill.Record
 		for r := range table.All(tx) {
 			if tx.Time < bill.RecordKeptUntil(tx, r.Seen.Resource, r.Key.End) || len(old) == maxForgotten {
@@ -35,6 +39,9 @@ func DeleteExpiredRecords(tx *command.Tx) {
 			if r.Fingerprint != [16]byte{} {
 				fingerprints.Delete(tx.Tx, bill.SeenKey{Resource: r.Seen.Resource, Hash: r.Fingerprint})
 			}
+		}
+		if hasNote && oldestRecord.Ref(tx, theOldest) != nil {
+			findOldest(tx)
 		}
 	}
 }

@@ -72,8 +72,10 @@ func skipFrom(key bill.LineKey, until int64) bill.LineKey {
 }
 
 // seriesOfLine returns a series without labels.
-func seriesOfLine(l *bill.Line) *bill.Series {
-	return &bill.Series{SeriesNames: bill.SeriesNames{Project: l.Key.Project, Resource: l.Key.Resource, Plan: l.Key.Plan}, Paths: l.Paths}
+func seriesOfLine(l *bill.Line) *bill.Series { return seriesOfPlan(l.Key.ProjectPlanKey, l.Paths) }
+
+func seriesOfPlan(key schema.ProjectPlanKey, paths schema.Paths) *bill.Series {
+	return &bill.Series{SeriesNames: bill.SeriesNames{Project: key.Project, Resource: key.Resource, Plan: key.Plan}, Paths: paths}
 }
 
 func billOfLine(key *bill.LineKey) schema.BillKey {

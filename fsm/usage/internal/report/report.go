@@ -11,10 +11,10 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -52,7 +52,12 @@ type row struct {
 }
 
 func (r *row) compare(other *row) int {
-	return cmp.Or(slices.Compare(r.of[:], other.of[:]), cmp.Compare(r.asset, other.asset), schema.CompareBool(r.correction, other.correction))
+	for i := range r.of {
+		if r.of[i] != other.of[i] {
+			return strings.Compare(r.of[i], other.of[i])
+		}
+	}
+	return cmp.Or(strings.Compare(r.asset, other.asset), schema.CompareBool(r.correction, other.correction))
 }
 
 // cursor names the row that was given last. No name has a control character.
@@ -99,7 +104,7 @@ func maySeeReport(_ kv.Reader, req *pb.UsageReportRequest) ([]command.Need, erro
 		} else if !slices.Contains(columns, name) {
 			return nil, fault.Invalid.New("by %s: rows are by %s, person", fault.Quote(name), strings.Join(columns, ", "))
 		}
-		if req.Count && (name == "space" || name == "instance" || name == byPeriod) {
+		if req.Count && name == byPeriod {
 			return nil, fault.Invalid.New("a report by %s cannot count records: leave out one or the other", name)
 		}
 	}
@@ -119,38 +124,47 @@ func mayReadSome(of, resource string) ([]command.Need, error) {
 }
 
 func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResponse, error) {
+	size, _ := command.Lines(req.Limit)
+	rows, ok := takeRows(v, req, size)
+	if ok {
+		return rows.page(v, req, size), nil
+	}
 	b := newBuilder(v, req.By)
+	b.size = readAhead + 1
+	if b.by[monthColumn] { // a page reads only its own months
+		b.size = size + 1
+	}
+	if err := b.addRequested(req); err != nil {
+		return nil, err
+	}
+	return b.sorted().page(v, req, size), nil
+}
+
+func (b *builder) addRequested(req *pb.UsageReportRequest) error {
 	if (req.Count || b.isByPerson) && !b.hasSums {
-		return nil, fault.Conflict.New("a report by person or with counts requires format %d: run acquired cluster upgrade, and wait until it has added up the existing usage", daily.Format)
+		return fault.Conflict.New("a report by person or with counts requires format %d: run acquired cluster upgrade, and wait until it has added up the existing usage", daily.Format)
 	}
-	most, _ := command.Lines(req.Limit)
 	in, _ := meter.ParseScope(req.Project, req.Resource)
-	if err := in.CheckExists(v); err != nil {
-		return nil, err
+	if err := in.CheckExists(b.v); err != nil {
+		return err
 	}
-	from, until, err := meter.MonthsOf(req, v.Time)
+	from, until, err := meter.MonthsOf(req, b.v.Time)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	b.size = most + 1
 	if req.Cursor != "" {
 		after, _ := rowAfter(req.Cursor)
 		b.after = &after
 	}
 	if slices.Contains(req.By, byPeriod) {
-		err = b.addPeriods(in, acl.HistoryFor(v), cmp.Or(req.AtUnixNanos, v.Time))
+		err = b.addPeriods(in, acl.HistoryFor(b.v), cmp.Or(req.AtUnixNanos, b.v.Time))
 	} else {
 		err = b.addMonths(in, from, until, req.Count)
 	}
-	if err != nil {
-		return nil, err
+	if err == nil && len(b.rows) == 0 && !b.hasEarlier {
+		return in.CheckReadable(b.v)
 	}
-	if len(b.rows) == 0 && !b.hasEarlier {
-		if err := in.CheckReadable(v); err != nil {
-			return nil, err
-		}
-	}
-	return b.page(most), nil
+	return err
 }
 
 // builder adds up the rows of a report.
@@ -159,16 +173,17 @@ type builder struct {
 	window
 	// by says which columns the report has.
 	by [10]bool
-	// isByPerson changes what the consumer's column has. persons caches its names.
+	// isByPerson changes what the consumer's column has.
 	isByPerson bool
-	persons    map[daily.Consumer]string
 	told       *acl.Names
-	// summed has the bills whose daily sums were added.
-	summed    map[schema.BillKey]bool
-	rates     map[rateKey]*rate
-	lineRates map[lineOfBill][]*rate
-	assets    map[schema.BillKey]string
-	months    map[schema.BillKey]billedMonth
+	// usesSums says that sums come from the daily sums, except for the incomplete bills.
+	usesSums   bool
+	incomplete map[schema.BillKey]bool
+	rates      map[rateKey]*rate
+	lineRates  map[lineOfBill][]*rate
+	assets     map[schema.BillKey]string
+	months     map[schema.BillKey]billedMonth
+	timelines  map[schema.ProjectPlanKey]funds.Timeline
 	// day and period are those of what is added, if the report has them.
 	day, period string
 	// last is the gauge of which all months were added.
@@ -181,10 +196,11 @@ type builder struct {
 
 func newBuilder(v *command.Reading, by []string) *builder {
 	b := &builder{
-		sumReader: newSumReader(v), window: window{rows: make(map[row]*sums)}, summed: make(map[schema.BillKey]bool),
-		isByPerson: slices.Contains(by, byPerson), persons: make(map[daily.Consumer]string), told: acl.NamesFor(v, &v.Caller, v.Time),
+		sumReader: newSumReader(v), window: window{rows: make(map[row]*sums)}, incomplete: make(map[schema.BillKey]bool),
+		isByPerson: slices.Contains(by, byPerson), told: acl.NamesFor(v, &v.Caller, v.Time),
 		rates: make(map[rateKey]*rate), lineRates: make(map[lineOfBill][]*rate),
 		assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
+		timelines: make(map[schema.ProjectPlanKey]funds.Timeline),
 	}
 	for i, name := range columns {
 		b.by[i] = slices.Contains(by, name)
@@ -242,31 +258,4 @@ func (b *builder) add(s *bill.Series, from, until int64) {
 			}
 		}
 	}
-}
-
-// page returns the first rows of the window.
-func (b *builder) page(most int) *pb.UsageReportResponse {
-	slices.SortFunc(b.order, (*row).compare)
-	res := &pb.UsageReportResponse{}
-	for i, r := range b.order {
-		if i == most {
-			res.Cursor = b.order[i-1].cursor()
-			break
-		}
-		sum := b.rows[*r]
-		sum.price()
-		one := &pb.UsageRow{
-			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: b.told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
-			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9],
-			Amount: schema.FormatDecimal(&sum.amount), Asset: r.asset, Correction: r.correction,
-		}
-		if !sum.mixed {
-			one.Quantity, one.Unit = schema.FormatDecimal(&sum.quantity), sum.unit
-		}
-		if !sum.uncounted {
-			one.Records = sum.records
-		}
-		res.Rows = append(res.Rows, one)
-	}
-	return res
 }

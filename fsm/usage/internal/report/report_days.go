@@ -15,7 +15,7 @@ import (
 
 // addUnsummedDays works out the days that the daily sums lack, from records and the points of gauges.
 func (r *monthsReport) addUnsummedDays() error {
-	if !r.canUseSums() {
+	if !r.usesSums {
 		r.needsRecords, r.recordsFrom = true, 0
 	}
 	if r.needsRecords && !schema.IsKept(r.v, r.from, r.v.Time) {
@@ -50,7 +50,7 @@ func (r *monthsReport) addUnsummedDays() error {
 
 // unsummedRecords returns at least the records that the report needs, in the order of their ends for each series.
 func (r *monthsReport) unsummedRecords(yield func(bill.Record) bool) {
-	if r.in.Project != "" || !r.canUseSums() {
+	if r.in.Project != "" || !r.usesSums {
 		r.in.AllRecords(r.v, r.recordsFrom)(yield)
 		return
 	}

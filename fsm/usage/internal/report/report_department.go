@@ -78,7 +78,7 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	if len(d.order) > maxDepartmentRows {
 		return nil, fault.Exhausted.New("the report has %d rows, and the limit is %d: ask for fewer months", len(d.order), maxDepartmentRows)
 	}
-	res := d.page(maxDepartmentRows)
+	res := describeRows(v, d.sorted().rows)
 	for _, row := range res.Rows {
 		row.Department, row.Project = row.Project, ""
 	}
@@ -119,6 +119,7 @@ func (d *departmentReport) turnTo(of tree.Ref) {
 	d.of, d.department, d.shortcut = of.Born, project.DepartmentOf(d.v, of), d.pool
 	d.tariffs = nil
 	clear(d.months)
+	clear(d.timelines)
 	clear(d.lineRates)
 }
 
@@ -162,7 +163,7 @@ func (d *departmentReport) addPaidClaims(reads *acl.History) {
 			if e.Refund {
 				amount.Neg(amount)
 			}
-			sum.amount.Add(&sum.amount, amount)
+			sum.amount.addProduct(bigOne, amount)
 			sum.mixed = true // an expense has no quantity
 		}
 	}

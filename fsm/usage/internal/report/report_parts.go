@@ -12,16 +12,14 @@ import (
 	"acquired/proto/fault"
 )
 
-// A report reads the lines of its months, and divides them into parts. It then adds only the parts that can
-// have rows on the page. Each comes from the cheapest source that has the report's columns: lines, daily
-// sums, or else the totals of series and the records.
+// A report first adds the daily sums. If these may lack some usage, it reads the other lines of its months,
+// and divides them into parts. It then adds only the parts that can have rows on the page: from their lines
+// if these have the report's columns, or else from the totals of series and the records.
 
 // part is the usage of one project. In a report by month or day, it has one month.
 type part struct {
 	project     uint64
 	from, until int64
-	// plans has a series without labels for each plan that is reported.
-	plans map[schema.ProjectPlanKey]*bill.Series
 	// lines has no gauges.
 	lines []bill.Line
 	// first and last bound the part's rows.
@@ -38,9 +36,12 @@ type monthsReport struct {
 
 	parts     []*part
 	partByKey map[schema.BillKey]*part
-	// grids and dayNames are caches for reading the daily sums.
-	grids    map[row]*grid
-	dayNames map[int64]string
+	dayNames  map[int64]string
+
+	sumScope
+	grids
+	// sharedTariffs are those of the span whose sums are being added.
+	sharedTariffs map[schema.ProjectPlanKey]plan.Tariff
 
 	// unsummed has the resources for which series must be read. If needsRecords is set, a report by day also
 	// reads their records from recordsFrom on.
@@ -52,7 +53,15 @@ type monthsReport struct {
 func (b *builder) addMonths(in meter.Scope, from, until int64, count bool) error {
 	r := &monthsReport{
 		builder: b, in: in, reads: acl.HistoryFor(b.v), from: from, until: until, count: count, recordsFrom: from,
-		partByKey: make(map[schema.BillKey]*part), grids: make(map[row]*grid), dayNames: make(map[int64]string),
+		partByKey: make(map[schema.BillKey]*part), dayNames: make(map[int64]string),
+		grids: newGrids(), sharedTariffs: make(map[schema.ProjectPlanKey]plan.Tariff),
+	}
+	b.usesSums = b.hasSums && !(b.isByPlace() && b.by[consumerColumn])
+	if b.usesSums {
+		r.addSums()
+	}
+	if !r.mayLackUsage() {
+		return nil
 	}
 	for _, scan := range scansOf(b.v, in) {
 		r.readLines(scan)
@@ -71,11 +80,7 @@ func (b *builder) addMonths(in meter.Scope, from, until int64, count bool) error
 
 // hasLineColumns reports whether lines have all columns of the report.
 func (r *monthsReport) hasLineColumns() bool {
-	return !r.by[dayColumn] && !r.by[consumerColumn] && !r.by[spaceColumn] && !r.by[instanceColumn]
-}
-
-func (r *monthsReport) canUseSums() bool {
-	return r.hasSums && !r.by[spaceColumn] && !r.by[instanceColumn]
+	return !r.by[dayColumn] && !r.by[consumerColumn] && !r.isByPlace()
 }
 
 func (r *monthsReport) readLines(scan lineScan) {
@@ -86,7 +91,7 @@ func (r *monthsReport) readLines(scan lineScan) {
 			isWanted = (r.in.Resource == "" || r.in.Resource.Covers(l.ResourcePath)) && l.IsReadable(r.reads, s.PlanKey())
 		}
 		switch {
-		case !isWanted:
+		case !isWanted || r.isSummed(billOfLine(&l.Key), r.metricOf(&l.Key)):
 		case r.metricOf(&l.Key).Function == plan.Gauge:
 			r.readGauge(s, &l)
 		case r.from <= l.Key.Month && l.Key.Month < r.until:
@@ -102,13 +107,6 @@ func (r *monthsReport) readGauge(s *bill.Series, l *bill.Line) {
 		return
 	}
 	r.needSeries(s.Resource)
-	if !r.by[dayColumn] {
-		return
-	}
-	// A late record of a gauge has a day for its sums even if they are 0, but then it has no line.
-	for month := max(r.from, 0); month < r.until && month <= r.v.Time; _, month = calendar.Month(month) {
-		r.partFor(s, month, true)
-	}
 }
 
 // partFor returns the part that has a plan's usage of a month.
@@ -120,12 +118,11 @@ func (r *monthsReport) partFor(s *bill.Series, month int64, isLate bool) *part {
 	key := schema.FirstBillKey(s.Project, from)
 	p := r.partByKey[key]
 	if p == nil {
-		p = &part{project: s.Project, from: from, until: until, plans: make(map[schema.ProjectPlanKey]*bill.Series)}
+		p = &part{project: s.Project, from: from, until: until}
 		p.first, p.last = r.prefixAt(s, from), r.prefixAt(s, until-1)
 		r.partByKey[key] = p
 		r.parts = append(r.parts, p)
 	}
-	p.plans[s.PlanKey()] = s
 	if isLate && r.by[dayColumn] { // it counts on the day of its arrival, which may be in another month
 		p.first[dayColumn], p.last[dayColumn] = "", r.dayName(schema.MaxTime)
 	}
@@ -153,20 +150,15 @@ func (r *monthsReport) dayName(at int64) string {
 
 func (r *monthsReport) addPart(p *part) {
 	r.findOnlyTariffs(p)
-	if r.canUseSums() && (r.count || !r.hasLineColumns()) {
-		r.addSums(p)
-	}
 	for i := range p.lines {
 		l := &p.lines[i]
-		switch {
-		case r.isSummed(billOfLine(&l.Key), r.metricOf(&l.Key)):
-		case r.hasLineColumns():
+		if r.hasLineColumns() {
 			r.addLine(l, r.from, r.until)
-		default:
-			r.needSeries(l.Key.Resource)
-			r.needsRecords = true
-			r.recordsFrom = min(r.recordsFrom, bill.UsageMonth(l.Key.Month, l.Key.Late))
+			continue
 		}
+		r.needSeries(l.Key.Resource)
+		r.needsRecords = true
+		r.recordsFrom = min(r.recordsFrom, bill.UsageMonth(l.Key.Month, l.Key.Late))
 	}
 }
 
@@ -179,7 +171,7 @@ func (r *monthsReport) needSeries(resource uint64) {
 
 // unsummedSeries returns at least the series of the scope that belong to unsummed resources.
 func (r *monthsReport) unsummedSeries(yield func(bill.Series) bool) {
-	readsAll := r.in.Project != "" || !r.canUseSums()
+	readsAll := r.in.Project != "" || !r.usesSums
 	if readsAll && len(r.unsummed) > 0 {
 		r.in.Series(r.v)(yield)
 		return

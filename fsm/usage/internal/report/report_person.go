@@ -3,7 +3,9 @@ package report
 import (
 	"slices"
 
+	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/proto/fault"
 )
 
@@ -22,26 +24,30 @@ func checkByPerson(by []string) error {
 // nameOf returns the consumer's column for a row of the daily sums.
 func (b *builder) nameOf(c daily.Consumer) string {
 	if !b.isByPerson {
-		return b.consumerName(c.Label)
+		return b.names.Label(c)
 	}
-	name, ok := b.persons[c]
-	if !ok {
-		name = b.personName(c)
-		b.persons[c] = name
-	}
-	return name
-}
-
-func (b *builder) personName(c daily.Consumer) string {
-	person := daily.Person(b.v, c.Person)
-	if person.Born == 0 || !b.told.Known(person.Current(b.v)) {
-		return asReported(b.consumerName(c.Label))
-	}
+	person := b.personOf(c)
 	n := person.Find(b.v)
-	if n == nil {
+	switch {
+	case n != nil && b.told.Known(n.Path):
+		return string(n.Path)
+	case n == nil && person.Born != 0 && b.told.Known(person.Path):
 		return string(person.Path) + " (removed)"
 	}
-	return string(n.Path)
+	return asReported(b.names.Label(c))
+}
+
+// personOf gives history that was imported before its user existed to the first person who was counted under
+// its name. Until there is one, it belongs to the present holder of the name.
+func (b *builder) personOf(c daily.Consumer) tree.Ref {
+	if !c.IsEarly {
+		return b.names.Person(c.Person)
+	}
+	first := b.names.FirstPerson(c)
+	if first != 0 {
+		return b.names.Person(first)
+	}
+	return meter.PresentHolder(b.v, b.names.Label(c))
 }
 
 // asReported marks a consumer without a known person, because the name may be somebody else's by now.

@@ -156,14 +156,25 @@ func (b *builder) billed(s *bill.Series, month int64) billedMonth {
 	if ok {
 		return found
 	}
-	if of, ok := bill.Table.Get(b.v, key); ok {
-		found.charges = settle.Summarize(b.v, &of).Charges
+	if !plan.IsUncharged(s.Plan) {
+		if of, ok := bill.Table.Get(b.v, key); ok {
+			found.charges = settle.Summarize(b.v, &of).Charges
+		}
 	}
 	if schema.IsSameNode(b.v, s.ProjectPath, s.Project) {
 		_, end := calendar.Month(month)
-		valid := funds.TimelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s)).At(min(b.v.Time, end-1))
+		valid := b.timelineOf(s).At(min(b.v.Time, end-1))
 		found.usual = plan.Tariff{Asset: valid.Asset, Class: valid.Class}
 	}
 	b.months[key] = found
 	return found
+}
+
+func (b *builder) timelineOf(s *bill.Series) funds.Timeline {
+	timeline, ok := b.timelines[s.PlanKey()]
+	if !ok {
+		timeline = funds.TimelineOf(b.v, s.ProjectPath, s.ResourcePath, b.versions(s))
+		b.timelines[s.PlanKey()] = timeline
+	}
+	return timeline
 }

@@ -37,9 +37,9 @@ func (b *builder) rateOf(version *plan.Version, m *plan.Metric, tariff plan.Tari
 }
 
 // times returns the rate for a fraction of each quantity.
-func (r rate) times(fraction *big.Rat) *rate {
-	r.units = new(big.Rat).Mul(r.units, fraction)
-	r.cost = new(big.Rat).Mul(r.cost, fraction)
+func (r rate) times(share *big.Rat) *rate {
+	r.units = new(big.Rat).Mul(r.units, share)
+	r.cost = new(big.Rat).Mul(r.cost, share)
 	return &r
 }
 
@@ -49,7 +49,7 @@ const maxUnpriced = 32
 // sums are what a row adds up.
 type sums struct {
 	// quantity and amount do not include what is unpriced.
-	quantity, amount big.Rat
+	quantity, amount fraction
 	unpriced         []ratedQuantity
 	// metric and unit are those of all that was added; mixed says that they differ.
 	metric, unit string
@@ -83,11 +83,9 @@ func (s *sums) add(r *rate, n *big.Int) {
 
 // price brings quantity and amount up to date.
 func (s *sums) price() {
-	var n, product big.Rat
 	for _, one := range s.unpriced {
-		n.SetInt(one.quantity)
-		s.quantity.Add(&s.quantity, product.Mul(&n, one.rate.units))
-		s.amount.Add(&s.amount, product.Mul(&n, one.rate.cost))
+		s.quantity.addProduct(one.quantity, one.rate.units)
+		s.amount.addProduct(one.quantity, one.rate.cost)
 	}
 	s.unpriced = s.unpriced[:0]
 }

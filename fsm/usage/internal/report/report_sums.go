@@ -4,146 +4,183 @@ import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
-// grid has the rows that differ only in day and consumer, so that they are found without comparing names.
-type grid struct {
-	template row
-	cells    map[cell]*sums
-}
-
-type cell struct {
-	day      int64
-	consumer daily.Consumer
-}
-
-// target says where one of the quantities of a stored row is added, and at which rate.
-type target struct {
-	quantity int
-	grid     *grid
-	rate     *rate
-	// counts is set in one target for each grid, so that a record with several metrics counts once.
-	counts bool
-}
-
-// addSums adds the daily sums of a part, for the bills whose sums are complete.
-func (r *monthsReport) addSums(p *part) {
-	whole := slices.Collect(daily.OfWholeProject(r.v, p.project, p.from, p.until))
-	r.markSummed(p, whole)
-	rows := slices.Values(whole)
-	if r.by[consumerColumn] {
-		rows = daily.OfProject(r.v, p.project, p.from, p.until)
-	}
-	var previous daily.Key
-	var targets []target
-	for stored := range rows {
-		previous.Consumer = stored.Key.Consumer
-		if stored.Key != previous {
-			previous = stored.Key
-			targets = r.targetsOf(p, &previous)
-		}
-		if !r.by[dayColumn] {
-			r.addSum(targets, cell{0, stored.Key.Consumer}, r.totalOf(&stored))
+// addSums adds the daily sums, month by month.
+func (r *monthsReport) addSums() {
+	r.findScope()
+	for month := max(r.from, 0); month < r.until; _, month = calendar.Month(month) {
+		if r.by[monthColumn] && len(r.readable) > 0 && !r.overlapsMonth(schema.MonthName(month)) {
 			continue
 		}
-		for day, sum := range stored.Days() {
-			r.addSum(targets, cell{day, stored.Key.Consumer}, &sum)
+		for _, span := range r.spans {
+			span.Month = month
+			r.addSpan(span)
+		}
+		if r.by[monthColumn] || r.by[dayColumn] { // which lets the window exclude later months
+			r.flushGrids()
+		}
+	}
+	r.flushGrids()
+}
+
+func (r *monthsReport) addSpan(span schema.Span) {
+	for key := range daily.IncompleteBills(r.v, span) {
+		r.incomplete[key] = true
+	}
+	clear(r.sharedTariffs)
+	for shared := range item.SharedTariffs(r.v, span) {
+		r.sharedTariffs[shared.Bill.ProjectPlanKey] = shared.Tariff
+	}
+	read := daily.ByPlace
+	if r.by[consumerColumn] {
+		read = daily.ByConsumer
+	}
+	var group daily.Group
+	var targets []target
+	for stored := range read(r.v.View, span) {
+		if stored.Key.Group != group || r.cellCount >= maxCells {
+			group = stored.Key.Group
+			targets = r.appendTargets(targets[:0], &group)
+		}
+		for i := range targets {
+			r.addStored(&targets[i], stored)
 		}
 	}
 	if !r.by[dayColumn] && !r.isByPerson {
-		r.addVoided(p)
+		r.addVoided(span)
 	}
 }
 
-// markSummed notes the bills of a part whose daily sums can be used.
-func (r *monthsReport) markSummed(p *part, whole []daily.Row) {
-	unusable := r.incompleteBills(p.lines, whole)
-	for i := range whole {
-		key := &whole[i].Key
-		// The sums of a gauge's late record have no row if they are 0, except in a report by day.
-		mayLackRow := key.Late != 0 && !r.by[dayColumn] && len(r.versionsOf(key.ProjectPlanKey).Gauges()) > 0
-		if mayLackRow || p.plans[key.ProjectPlanKey] == nil {
-			unusable[key.BillKey] = true
-		}
-		r.summed[key.BillKey] = !unusable[key.BillKey]
+func (b *builder) isByPlace() bool { return b.by[spaceColumn] || b.by[instanceColumn] }
+
+// hasPlacesOf reports false if the report is by place, and the sums of a resource do not keep its places apart.
+func (b *builder) hasPlacesOf(resource uint64) bool {
+	if !b.isByPlace() {
+		return true
 	}
-	for i := range p.lines {
-		key := billOfLine(&p.lines[i].Key)
-		r.summed[key] = !unusable[key]
-	}
+	_, hasAll := daily.Places(b.v, resource)
+	return hasAll
 }
 
-// isSummed reports whether a metric of a bill has been added from the daily sums.
+// isSummed reports whether a metric of a bill comes from the daily sums.
 func (b *builder) isSummed(key schema.BillKey, m *plan.Metric) bool {
-	return m.Function == plan.Sum && b.summed[key]
+	return m.Function == plan.Sum && b.usesSumsOf(key)
 }
 
-func (r *monthsReport) targetsOf(p *part, key *daily.Key) (targets []target) {
-	if !r.summed[key.BillKey] {
-		return nil
+func (b *builder) usesSumsOf(key schema.BillKey) bool {
+	return b.usesSums && !b.incomplete[key] && b.hasPlacesOf(key.Resource)
+}
+
+// target says where one of the quantities of a stored row is added.
+type target struct {
+	metric int
+	grid   *grid
+	// skipsZero is for a gauge's late record. Its sums have no row if they are 0, except in a report by day.
+	skipsZero bool
+}
+
+// appendTargets appends none if the rows of a group do not belong on the page. Earlier targets become invalid.
+func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []target {
+	if r.cellCount >= maxCells {
+		r.flushGrids()
 	}
-	s := p.plans[key.ProjectPlanKey]
-	for i, m := range r.metricsOf(key) {
-		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: key.Late}
-		for _, rate := range r.ratesOf(s, key.Month, line) {
-			template := r.rowOf(s, key.Month, line, rate.asset)
-			g := r.grids[template]
-			if g == nil {
-				g = &grid{template, make(map[cell]*sums)}
-				r.grids[template] = g
-			}
-			isFirst := !slices.ContainsFunc(targets, func(t target) bool { return t.grid == g })
-			targets = append(targets, target{i, g, rate, isFirst && r.count})
+	s := r.readable[group.ProjectPlanKey]
+	if s == nil || !r.usesSumsOf(group.BillKey) || !r.mayBeOnPage(s, group) {
+		return targets
+	}
+	versions := r.versions(s)
+	skipsZero := group.Late != 0 && !r.by[dayColumn] && len(versions.Gauges()) > 0
+	for i, m := range daily.Metrics(&versions[group.Version-1]) {
+		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: group.Late}
+		for _, rate := range r.ratesOfGroup(s, group, line) {
+			template := r.rowOf(s, group.Month, line, rate.asset)
+			isCounted := slices.ContainsFunc(targets, func(t target) bool { return t.grid.template == template })
+			g := r.gridFor(gridKey{template, rate, group.Resource, r.count && !isCounted})
+			targets = append(targets, target{i, g, skipsZero})
 		}
 	}
 	return targets
 }
 
-func (r *monthsReport) addSum(targets []target, at cell, stored *daily.Sum) {
-	for _, t := range targets {
-		sum := r.sumsAt(t.grid, at)
-		if sum == nil {
-			continue
-		}
-		sum.add(t.rate, stored.Quantities[t.quantity])
-		if t.counts {
-			sum.records += stored.Records
-		}
+func (r *monthsReport) mayBeOnPage(s *bill.Series, group *daily.Group) bool {
+	if group.Late != 0 || r.after == nil && r.window.last == nil { // late usage has days of other months
+		return true
 	}
+	_, end := calendar.Month(group.Month)
+	return r.overlaps(r.prefixAt(s, group.Month), r.prefixAt(s, end-1))
 }
 
-// sumsAt returns nil for a row that cannot be on the page.
-func (r *monthsReport) sumsAt(g *grid, at cell) *sums {
-	sum := g.cells[at]
-	if sum != nil {
-		return sum
+// ratesOfGroup is ratesOf, but does not evaluate a bill that has one tariff.
+func (r *monthsReport) ratesOfGroup(s *bill.Series, group *daily.Group, line bill.LineID) []*rate {
+	versions := r.versions(s)
+	version, m := bill.PricedMetric(r.v, versions, s.Project, line.Metric, line.Revision, group.Month)
+	tariff, isKnown := r.sharedTariffs[group.ProjectPlanKey]
+	switch {
+	case plan.IsUncharged(group.Plan):
+		tariff, isKnown = versions.OnlyTariff(m)
+	case isKnown && tariff.Asset == "":
+		tariff.Asset, isKnown = assetOfFreeUsage(versions)
 	}
-	named := g.template
-	named.of[consumerColumn] = r.nameOf(at.consumer)
-	if r.by[dayColumn] {
-		named.of[dayColumn] = r.dayName(at.day)
+	if !isKnown || group.Paid || group.Late != 0 {
+		return r.ratesOf(s, group.Month, line)
 	}
-	sum = r.sumsOf(&named)
-	if sum != nil {
-		g.cells[at] = sum
+	return []*rate{r.rateOf(version, m, tariff)}
+}
+
+// assetOfFreeUsage returns the asset in which a bill shows free usage, unless that depends on its lines.
+func assetOfFreeUsage(versions plan.Versions) (string, bool) {
+	var assets []string
+	for i := range versions {
+		for _, m := range versions[i].Metrics {
+			first := ""
+			if len(m.Prices) > 0 {
+				first = m.Prices[0].Asset
+			}
+			assets = append(assets, first)
+		}
 	}
-	return sum
+	assets = slices.Compact(assets)
+	return assets[0], len(assets) == 1
 }
 
 // addVoided adds rows with a quantity of 0 for usage whose records have all been voided or moved.
-func (r *monthsReport) addVoided(p *part) {
-	for e := range daily.Exceptions(r.v, p.project, p.from, p.until) {
-		if !r.summed[e.Bill] {
-			continue
+func (r *monthsReport) addVoided(span schema.Span) {
+	var previous schema.BillKey
+	for e := range daily.Exceptions(r.v, span) {
+		switch {
+		case r.readable[e.Bill.ProjectPlanKey] == nil || !r.usesSumsOf(e.Bill):
+		case !r.hasLineColumns():
+			r.addVoidedSeries(e)
+		case e.Bill != previous:
+			r.addVoidedLines(e.Bill)
 		}
-		s := bill.AllSeries.Ref(r.v, e.Series)
-		for t := range r.totalsOf(e) {
+		previous = e.Bill
+	}
+}
+
+func (r *monthsReport) addVoidedSeries(e daily.Exception) {
+	s := bill.AllSeries.Ref(r.v, e.Series)
+	for t := range r.totalsOf(e) {
+		if t.Quantity.Sign() == 0 {
 			line := bill.LineID{Metric: t.Key.Metric, Revision: t.Key.Revision, Late: t.Key.Late}
 			r.addQuantity(s, e.Bill.Month, line, new(big.Int), false)
+		}
+	}
+}
+
+func (r *monthsReport) addVoidedLines(key schema.BillKey) {
+	_, end := calendar.Month(key.Month)
+	for l := range linesOfProject(r.v, key.Project).near(key.Month, end) {
+		if billOfLine(&l.Key) == key && l.Quantity.Sign() == 0 && r.metricOf(&l.Key).Function == plan.Sum {
+			line := bill.LineID{Metric: l.Key.Metric, Revision: l.Key.Revision, Late: l.Key.Late}
+			r.addQuantity(seriesOfLine(&l), key.Month, line, l.Quantity, false)
 		}
 	}
 }

@@ -4,11 +4,16 @@ import (
 	"slices"
 )
 
-// window keeps the rows that may be on one page, and drops all others before they are priced.
+type summedRow struct {
+	row
+	sums
+}
+
+// window keeps the rows that may be on the next pages, and drops all others before they are priced.
 type window struct {
 	rows  map[row]*sums
-	order []*row
-	// size is one more than the page has, which shows whether another page follows. 0 is no limit.
+	order []*summedRow
+	// size is one more than the pages have, which shows whether another page follows. 0 is no limit.
 	size int
 	// Only rows behind after, and up to last, can be on the page. Either may be nil.
 	after, last *row
@@ -29,22 +34,36 @@ func (w *window) sumsOf(r *row) *sums {
 	if sum != nil {
 		return sum
 	}
-	sum = new(sums)
-	w.rows[*r] = sum
-	w.order = append(w.order, new(*r))
+	added := &summedRow{row: *r}
+	w.rows[*r] = &added.sums
+	w.order = append(w.order, added)
 	if len(w.order) == w.size || len(w.order) == 2*w.size {
-		w.trim()
+		w.sortAndTrim()
 	}
-	return sum
+	return &added.sums
 }
 
-func (w *window) trim() {
-	slices.SortFunc(w.order, (*row).compare)
-	for _, r := range w.order[w.size:] {
-		delete(w.rows, *r)
+func (w *window) sortAndTrim() {
+	slices.SortFunc(w.order, func(a, b *summedRow) int { return a.compare(&b.row) })
+	if w.size == 0 || len(w.order) < w.size {
+		return
 	}
-	w.order = w.order[:w.size]
-	w.last = w.order[w.size-1]
+	for _, r := range w.order[w.size:] {
+		delete(w.rows, r.row)
+	}
+	w.order = slices.Delete(w.order, w.size, len(w.order))
+	w.last = &w.order[w.size-1].row
+}
+
+func (w *window) sorted() sortedRows {
+	w.sortAndTrim()
+	return sortedRows{rows: w.order, isCut: w.last != nil}
+}
+
+// overlapsMonth is overlaps for all rows of a month.
+func (w *window) overlapsMonth(name string) bool {
+	const afterAllDays = "~"
+	return w.overlaps(rowPrefix{name}, rowPrefix{name, afterAllDays})
 }
 
 // rowPrefix is the month, day and project of a row.

@@ -34,8 +34,8 @@ func (u *consumerUse) of(key schema.BillKey, metric string, revision uint32) *sc
 func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billRow) {
 	used := &consumerUse{byLine: make(map[lineOfBill]*schema.Tally[string])}
 	summed := s.summedBills(born, charged)
-	if len(summed) > 0 {
-		s.readSums(used, born, summed)
+	for month := s.month; month < s.end && len(summed) > 0; _, month = calendar.Month(month) {
+		s.readSums(used, schema.Span{Month: month, First: born, Last: born}, summed)
 	}
 	if len(summed) < len(charged) {
 		for one := range bill.SeriesByProject.Scan(s.v, schema.NodeID(born), nil, false) {
@@ -58,7 +58,7 @@ func (s *statement) summedBills(born uint64, charged map[schema.BillKey][]billRo
 		return nil
 	}
 	lines := slices.Collect(linesOfProject(s.v, born).near(s.month, s.end))
-	unusable := s.sums.incompleteBills(lines, slices.Collect(daily.OfWholeProject(s.v, born, s.month, s.end)))
+	unusable := make(map[schema.BillKey]bool)
 	for _, l := range lines {
 		hasGauges := len(s.sums.versionsOf(l.Key.ProjectPlanKey).Gauges()) > 0
 		if hasGauges || l.Key.Paid || s.sums.metricOf(&l.Key).Function != plan.Sum {
@@ -68,26 +68,33 @@ func (s *statement) summedBills(born uint64, charged map[schema.BillKey][]billRo
 	summed := make(map[schema.BillKey]bool)
 	for _, l := range lines {
 		key := billOfLine(&l.Key)
-		if charged[key] != nil && !unusable[key] {
+		if charged[key] != nil && !unusable[key] && !daily.IsIncomplete(s.v, key) {
 			summed[key] = true
 		}
 	}
 	return summed
 }
 
-func (s *statement) readSums(used *consumerUse, born uint64, summed map[schema.BillKey]bool) {
-	for stored := range daily.OfProject(s.v, born, s.month, s.end) {
-		key := &stored.Key
-		if !summed[key.BillKey] || key.Late != 0 {
+func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[schema.BillKey]bool) {
+	var group daily.Group
+	var tallies []*schema.Tally[string]
+	quantity := new(big.Int)
+	for stored := range daily.ByConsumer(s.v.View, span) {
+		if stored.Key.Late != 0 || !summed[stored.Key.BillKey] {
 			continue
 		}
-		total := s.sums.totalOf(&stored)
-		for i, m := range s.sums.metricsOf(key) {
-			used.of(key.BillKey, m.Name, m.Revision).Add(s.sums.consumerName(key.Label), total.Quantities[i])
+		if stored.Key.Group != group {
+			group, tallies = stored.Key.Group, nil
+			for _, m := range daily.Metrics(&s.sums.versionsOf(group.ProjectPlanKey)[group.Version-1]) {
+				tallies = append(tallies, used.of(group.BillKey, m.Name, m.Revision))
+			}
+		}
+		for i, tally := range tallies {
+			tally.Add(s.sums.names.Label(stored.Key.Consumer), stored.Total.Quantity(quantity, i))
 		}
 	}
 	// An exception is taken out of the sums, and read by itself.
-	for e := range daily.Exceptions(s.v, born, s.month, s.end) {
+	for e := range daily.Exceptions(s.v, span) {
 		one := bill.AllSeries.Ref(s.v, e.Series)
 		if one == nil || !summed[e.Bill] {
 			continue

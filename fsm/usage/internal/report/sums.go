@@ -15,16 +15,15 @@ import (
 type sumReader struct {
 	v *command.Reading
 	// hasSums is false until the upgrade has added all records to the sums.
-	hasSums   bool
-	plans     map[schema.ProjectPlanKey]plan.Versions
-	consumers map[command.ID]string
-	total     daily.Sum
+	hasSums bool
+	plans   map[schema.ProjectPlanKey]plan.Versions
+	names   *daily.Names
 }
 
 func newSumReader(v *command.Reading) *sumReader {
 	return &sumReader{
 		v: v, hasSums: system.CurrentFormat(v) >= daily.Format && !daily.IsBackfilling(v),
-		plans: make(map[schema.ProjectPlanKey]plan.Versions), consumers: make(map[command.ID]string),
+		plans: make(map[schema.ProjectPlanKey]plan.Versions), names: daily.NewNames(v),
 	}
 }
 
@@ -41,54 +40,6 @@ func (r *sumReader) versionsOf(key schema.ProjectPlanKey) plan.Versions {
 func (r *sumReader) metricOf(key *bill.LineKey) *plan.Metric {
 	_, m := r.versionsOf(key.ProjectPlanKey).Revision(key.Metric, key.Revision)
 	return m
-}
-
-// metricsOf returns the metrics that the quantities of a row belong to.
-func (r *sumReader) metricsOf(key *daily.Key) []*plan.Metric {
-	return daily.Metrics(&r.versionsOf(key.ProjectPlanKey)[key.Version-1])
-}
-
-// A query that has looked up manyLabels names reads up to maxScannedLabels at once, which is cheaper.
-const manyLabels, maxScannedLabels = 200, 10_000
-
-func (r *sumReader) consumerName(label command.ID) string {
-	name, ok := r.consumers[label]
-	if ok {
-		return name
-	}
-	name = daily.LabelName(r.v, label)
-	r.consumers[label] = name
-	if len(r.consumers) == manyLabels {
-		daily.ReadLabels(r.v, r.consumers, maxScannedLabels)
-	}
-	return name
-}
-
-// totalOf returns the sum of a row's month. It is valid until the next call.
-func (r *sumReader) totalOf(stored *daily.Row) *daily.Sum {
-	stored.ReadTotal(&r.total)
-	return &r.total
-}
-
-// incompleteBills compares a project's lines with its sums over all consumers. The sums lack the records
-// that expired before the upgrade.
-func (r *sumReader) incompleteBills(lines []bill.Line, whole []daily.Row) map[schema.BillKey]bool {
-	var summed schema.Tally[bill.LineKey]
-	for i := range whole {
-		key, total := &whole[i].Key, r.totalOf(&whole[i])
-		for j, m := range r.metricsOf(key) {
-			line := bill.LineKey{ProjectPlanKey: key.ProjectPlanKey, Metric: m.Name, Month: key.Month, Revision: m.Revision, Late: key.Late, Paid: key.Paid}
-			summed.Add(line, total.Quantities[j])
-		}
-	}
-	incomplete := make(map[schema.BillKey]bool)
-	for i := range lines {
-		l := &lines[i]
-		if schema.ValueOrZero(summed.Sums, l.Key).Cmp(l.Quantity) != 0 && r.metricOf(&l.Key).Function == plan.Sum {
-			incomplete[billOfLine(&l.Key)] = true
-		}
-	}
-	return incomplete
 }
 
 // totalsOf returns the totals of the series and month of an exception.

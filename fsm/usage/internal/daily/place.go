@@ -1,0 +1,60 @@
+package daily
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// maxPlaces is how many places of a resource have sums of their own. It is enough for the partitions of a
+// cluster, and keeps a cloud from having a row for each machine. All further places share one number.
+const maxPlaces = 64
+
+// Place is the instance and the space of a record.
+type Place struct{ Instance, Space string }
+
+func (p *Place) fields(f kv.Fields) kv.Fields { return f.Text(&p.Instance, &p.Space) }
+
+// placeList numbers the places of a resource by position. It has one more than maxPlaces if some share a number.
+type placeList struct {
+	resource uint64
+	places   []Place
+}
+
+func (l *placeList) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Uint(&l.resource), &l.places, maxPlaces+1, (*Place).fields)
+}
+
+var placeLists = kv.NewTable(&schema.Tables, "usage/daily_places", (*placeList).fields,
+	func(l placeList) schema.NodeID { return schema.NodeID(l.resource) }, kv.Resident)
+
+// Places returns the places of a resource by number, or false if it has too many.
+func Places(r kv.Reader, resource uint64) ([]Place, bool) {
+	l, _ := placeLists.Get(r, schema.NodeID(resource))
+	return l.places, len(l.places) <= maxPlaces
+}
+
+// findPlace returns the number of a series' place. It reports false if that has yet to be stored.
+func findPlace(r kv.Reader, s *bill.Series) (uint32, bool) {
+	places, hasAll := Places(r, s.Resource)
+	i := slices.Index(places, Place{s.Instance, s.Space})
+	switch {
+	case i >= 0:
+		return uint32(i), true
+	case hasAll:
+		return uint32(len(places)), false
+	}
+	return maxPlaces, true
+}
+
+func storePlace(tx *command.Tx, s *bill.Series) uint32 {
+	number, known := findPlace(tx, s)
+	if !known {
+		places, _ := Places(tx, s.Resource)
+		placeLists.Put(tx.Tx, placeList{s.Resource, append(slices.Clip(places), Place{s.Instance, s.Space})})
+	}
+	return number
+}

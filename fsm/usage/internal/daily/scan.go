@@ -1,0 +1,83 @@
+package daily
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// ByConsumer returns the rows of each consumer in a span. Each row overwrites the last.
+func ByConsumer(v *kv.View, span schema.Span) iter.Seq[*Row] { return scan(v, Rows, span) }
+
+// ByPlace is ByConsumer for the rows of each place, which are far fewer.
+func ByPlace(v *kv.View, span schema.Span) iter.Seq[*Row] { return scan(v, placeRows, span) }
+
+// scan reads what Row.Fields has written, without allocating: a yearly report reads 100,000 rows.
+func scan(v *kv.View, table *kv.Table[Key, Row], span schema.Span) iter.Seq[*Row] {
+	return func(yield func(*Row) bool) {
+		var row Row
+		var encodedGroup []byte
+		from, until := span.Bounds()
+		for encoded := range kv.EncodedBetween(v, table, firstKey(from), firstKey(until)) {
+			d := decoder{encoded, len(encodedGroup)}
+			if encodedGroup == nil || !bytes.HasPrefix(encoded, encodedGroup) {
+				d.position = 0
+				d.readGroup(&row.Key.Group)
+				encodedGroup = append(encodedGroup[:0], encoded[:d.position]...)
+			}
+			d.readRest(&row)
+			if !yield(&row) {
+				return
+			}
+		}
+	}
+}
+
+type decoder struct {
+	encoded  []byte
+	position int
+}
+
+func (d *decoder) readGroup(g *Group) {
+	g.Month = d.signed()
+	g.Project = d.unsigned()
+	g.Resource = d.unsigned()
+	plan := d.bytes()
+	if g.Plan != string(plan) {
+		g.Plan = string(plan)
+	}
+	g.Version = uint32(d.unsigned())
+	g.Late = d.signed()
+	g.Paid = d.unsigned() == 1
+}
+
+func (d *decoder) readRest(row *Row) {
+	row.Key.Place = uint32(d.unsigned())
+	row.Key.Person = d.unsigned()
+	row.Key.Label.Index = d.unsigned()
+	row.Key.Label.Counter = uint32(d.unsigned())
+	row.Key.IsEarly = d.unsigned() == 1
+	row.Total = d.bytes()
+	row.days = d.bytes()
+}
+
+func (d *decoder) unsigned() uint64 {
+	n, size := binary.Uvarint(d.encoded[d.position:])
+	d.position += size
+	return n
+}
+
+func (d *decoder) signed() int64 {
+	n, size := binary.Varint(d.encoded[d.position:])
+	d.position += size
+	return n
+}
+
+func (d *decoder) bytes() []byte {
+	length := int(d.unsigned())
+	d.position += length
+	return d.encoded[d.position-length : d.position]
+}

@@ -1,0 +1,66 @@
+package item
+
+import (
+	"iter"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// SharedTariff is the tariff of all usage of a bill. It has no asset if that usage is free. It follows from
+// the header, and saves a report from decoding thousands of those.
+type SharedTariff struct {
+	Bill schema.BillKey
+	plan.Tariff
+}
+
+func (t *SharedTariff) fields(f kv.Fields) kv.Fields {
+	return t.Bill.Fields(f).Text(&t.Asset, &t.Class)
+}
+
+var sharedTariffs = kv.NewTable(&schema.Tables, "usage/item_tariff", (*SharedTariff).fields,
+	func(t SharedTariff) schema.MonthFirstKey { return schema.MonthFirstKey(t.Bill) }, 0).Filtered()
+
+func init() { headers.OnChange(updateSharedTariff) }
+
+func updateSharedTariff(tx *kv.Tx, _ kv.RawKey, before, after *Header) {
+	old, _ := before.sharedTariff()
+	current, isShared := after.sharedTariff()
+	switch {
+	case current == old:
+	case isShared:
+		sharedTariffs.Put(tx, current)
+	default:
+		sharedTariffs.Delete(tx, schema.MonthFirstKey(old.Bill))
+	}
+}
+
+// sharedTariff returns the zero value if the header is nil, or its usage may have several tariffs.
+func (h *Header) sharedTariff() (SharedTariff, bool) {
+	if h == nil || len(h.Funds) == 0 {
+		return SharedTariff{}, false
+	}
+	_, end := calendar.Month(h.Key.Month)
+	isAccruing := len(h.Stretches) > 0 && h.Sealed < end
+	first := h.Funds[0].Tariff
+	if isAccruing || slices.ContainsFunc(h.Funds, func(own Funds) bool { return own.Tariff != first }) {
+		return SharedTariff{}, false
+	}
+	return SharedTariff{h.Key, first}, true
+}
+
+// SharedTariffs leaves out the bills that may have several tariffs.
+func SharedTariffs(r kv.Reader, span schema.Span) iter.Seq[SharedTariff] {
+	from, until := span.Bounds()
+	return sharedTariffs.Between(r, from, until)
+}
+
+// HasWrongSharedTariff reports whether the stored tariff of a bill disagrees with its header.
+func HasWrongSharedTariff(r kv.Reader, key schema.BillKey) bool {
+	stored, _ := sharedTariffs.Get(r, schema.MonthFirstKey(key))
+	want, _ := headers.Ref(r, key).sharedTariff()
+	return stored != want
+}

@@ -1,0 +1,150 @@
+package report
+
+import (
+	"math/big"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/daily"
+)
+
+// Many stored sums belong to one row of a report. Grids add them up by numbers, so that names are looked up
+// and compared only once for each row.
+
+// maxCells bounds the memory of a report's grids. They are emptied when they reach it.
+const maxCells = 50_000
+
+type gridKey struct {
+	template row
+	rate     *rate
+	resource uint64
+	// counts is set for only one of the metrics in a row, so that a record counts once.
+	counts bool
+}
+
+// grid has the quantities at one rate, for rows that differ only in day, consumer and place.
+type grid struct {
+	gridKey
+	cells     []cell
+	positions map[cellKey]int
+}
+
+// cellKey has 0 for a column that the report lacks.
+type cellKey struct {
+	day int32
+	// owner is the number of a place, or a position in grids.consumerList.
+	owner uint32
+}
+
+type cell struct {
+	cellKey
+	daily.Tally
+}
+
+// grids are those of one report.
+type grids struct {
+	gridList  []*grid
+	gridByKey map[gridKey]*grid
+	cellCount int
+
+	consumerList      []daily.Consumer
+	consumerPositions map[daily.Consumer]uint32
+}
+
+func newGrids() grids {
+	return grids{gridByKey: make(map[gridKey]*grid), consumerPositions: make(map[daily.Consumer]uint32)}
+}
+
+func (all *grids) gridFor(key gridKey) *grid {
+	g := all.gridByKey[key]
+	if g == nil {
+		g = &grid{gridKey: key, positions: make(map[cellKey]int)}
+		all.gridByKey[key] = g
+		all.gridList = append(all.gridList, g)
+	}
+	return g
+}
+
+func (all *grids) positionOf(c daily.Consumer) uint32 {
+	position, ok := all.consumerPositions[c]
+	if !ok {
+		position = uint32(len(all.consumerList))
+		all.consumerPositions[c] = position
+		all.consumerList = append(all.consumerList, c)
+	}
+	return position
+}
+
+func (all *grids) cellAt(g *grid, key cellKey) *cell {
+	position, ok := g.positions[key]
+	if !ok {
+		position = len(g.cells)
+		g.positions[key] = position
+		g.cells = append(g.cells, cell{cellKey: key})
+		all.cellCount++
+	}
+	return &g.cells[position]
+}
+
+func (r *monthsReport) addStored(t *target, stored *daily.Row) {
+	if t.skipsZero && stored.Total.Quantity(new(big.Int), t.metric).Sign() == 0 {
+		return
+	}
+	var key cellKey
+	switch {
+	case r.by[consumerColumn]:
+		key.owner = r.positionOf(stored.Key.Consumer)
+	case r.isByPlace():
+		key.owner = stored.Key.Place
+	}
+	if !r.by[dayColumn] {
+		r.cellAt(t.grid, key).Add(stored.Total, t.metric)
+		return
+	}
+	for day, sum := range stored.PackedDays() {
+		r.cellAt(t.grid, cellKey{int32(day / calendar.Day), key.owner}).Add(sum, t.metric)
+	}
+}
+
+// flushGrids moves the cells to the rows of the report.
+func (r *monthsReport) flushGrids() {
+	names := make([]string, len(r.consumerList))
+	for i, c := range r.consumerList {
+		names[i] = r.nameOf(c)
+	}
+	quantity := new(big.Int)
+	for _, g := range r.gridList {
+		for _, c := range g.cells {
+			named := r.rowOfCell(g, c.cellKey, names)
+			sum := r.sumsOf(&named)
+			if sum == nil {
+				continue
+			}
+			sum.add(g.rate, c.Quantity(quantity))
+			if g.counts {
+				sum.records += c.Records
+			}
+		}
+	}
+	r.grids = newGrids()
+}
+
+func (r *monthsReport) rowOfCell(g *grid, key cellKey, consumerNames []string) row {
+	named := g.template
+	if r.by[dayColumn] {
+		named.of[dayColumn] = r.dayName(int64(key.day) * calendar.Day)
+	}
+	if r.by[consumerColumn] {
+		named.of[consumerColumn] = consumerNames[key.owner]
+	}
+	if !r.isByPlace() {
+		return named
+	}
+	places, _ := daily.Places(r.v, g.resource)
+	if r.by[spaceColumn] {
+		named.of[spaceColumn] = places[key.owner].Space
+	}
+	if r.by[instanceColumn] {
+		named.of[instanceColumn] = places[key.owner].Instance
+	}
+	return named
+}

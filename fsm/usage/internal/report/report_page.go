@@ -1,0 +1,68 @@
+package report
+
+import (
+	"fmt"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+)
+
+// The first page of a report by person must read the sums of everybody. So it adds up the rows of later
+// pages too, and leaves them with the version of the state. If the next page finds another version, or is
+// asked of another node, it computes its rows from the cursor.
+
+// readAhead is how many rows are added up at once.
+const readAhead = 10_000
+
+// sortedRows are consecutive rows of a report.
+type sortedRows struct {
+	rows []*summedRow
+	// isCut says that the report may have further rows.
+	isCut bool
+}
+
+// pageKey has everything but the state that the rows after a cursor depend on.
+func pageKey(v *command.Reading, req *pb.UsageReportRequest, cursor string) string {
+	return fmt.Sprintf("report %#v %d %q %q %q %d %d %d %t %q", v.Caller, v.Time,
+		req.Project, req.Resource, req.By, req.FromUnixNanos, req.UntilUnixNanos, req.AtUnixNanos, req.Count, cursor)
+}
+
+// takeRows returns what the previous page has left, if that is enough for a page of a size.
+func takeRows(v *command.Reading, req *pb.UsageReportRequest, size int) (sortedRows, bool) {
+	kept, ok := v.Take(pageKey(v, req, req.Cursor)).(sortedRows)
+	return kept, ok && (!kept.isCut || len(kept.rows) > size)
+}
+
+// page returns the first rows, and keeps the others.
+func (s sortedRows) page(v *command.Reading, req *pb.UsageReportRequest, size int) *pb.UsageReportResponse {
+	res := describeRows(v, s.rows[:min(size, len(s.rows))])
+	if len(s.rows) > size {
+		res.Cursor = s.rows[size-1].cursor()
+		v.Keep(pageKey(v, req, res.Cursor), sortedRows{s.rows[size:], s.isCut})
+	}
+	return res
+}
+
+func describeRows(v *command.Reading, rows []*summedRow) *pb.UsageReportResponse {
+	told := acl.NamesFor(v, &v.Caller, v.Time)
+	res := &pb.UsageReportResponse{}
+	var printer decimalPrinter
+	for _, r := range rows {
+		r.price()
+		one := &pb.UsageRow{
+			Month: r.of[0], Day: r.of[1], Project: r.of[2], Resource: told.Of(path.Path(r.of[3])), Plan: r.of[4], Space: r.of[5],
+			Consumer: r.of[6], Instance: r.of[7], Metric: r.of[8], Period: r.of[9],
+			Amount: printer.format(&r.amount), Asset: r.asset, Correction: r.correction,
+		}
+		if !r.mixed {
+			one.Quantity, one.Unit = printer.format(&r.quantity), r.unit
+		}
+		if !r.uncounted {
+			one.Records = r.records
+		}
+		res.Rows = append(res.Rows, one)
+	}
+	return res
+}

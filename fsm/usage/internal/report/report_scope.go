@@ -1,0 +1,97 @@
+package report
+
+import (
+	"math"
+	"slices"
+
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// maxSpans is how many projects are read one by one. With more, scanning the projects in between is faster.
+const maxSpans = 16
+
+// sumScope says which daily sums belong to a report.
+type sumScope struct {
+	// projects and resources have the Borns of the nodes that the request names and of those below, in order.
+	projects, resources []uint64
+	// spans cover the projects, and have no month.
+	spans []schema.Span
+	// readable has a series without labels for each plan in the scope that the caller may Read.
+	readable map[schema.ProjectPlanKey]*bill.Series
+}
+
+func (r *monthsReport) findScope() {
+	r.projects = r.bornsBelow(r.in.Project)
+	r.resources = r.bornsBelow(r.in.Resource)
+	r.spans = spansOver(r.projects)
+	r.readable = make(map[schema.ProjectPlanKey]*bill.Series)
+	for _, span := range r.spans {
+		for used := range daily.UsedPlans(r.v, span) {
+			if r.isInScope(&used) && used.IsReadable(r.reads, used.Key) {
+				r.readable[used.Key] = seriesOfPlan(used.Key, used.Paths)
+			}
+		}
+	}
+}
+
+func (r *monthsReport) bornsBelow(top path.Path) (borns []uint64) {
+	if top == "" {
+		return nil
+	}
+	for n := range tree.Subtree(r.v, top, "") {
+		borns = append(borns, n.Born)
+	}
+	slices.Sort(borns)
+	return borns
+}
+
+func spansOver(projects []uint64) (spans []schema.Span) {
+	switch {
+	case len(projects) == 0:
+		return []schema.Span{{Last: math.MaxUint64 - 1}}
+	case len(projects) > maxSpans:
+		return []schema.Span{{First: projects[0], Last: projects[len(projects)-1]}}
+	}
+	for _, born := range projects {
+		spans = append(spans, schema.Span{First: born, Last: born})
+	}
+	return spans
+}
+
+// isInScope agrees with scansOf: a project's report also has removed resources.
+func (r *monthsReport) isInScope(used *daily.UsedPlan) bool {
+	if r.in.Project == "" {
+		return r.mayHaveResource(used.Key.Resource)
+	}
+	_, hasProject := slices.BinarySearch(r.projects, used.Key.Project)
+	return hasProject && (r.in.Resource == "" || r.in.Resource.Covers(used.ResourcePath))
+}
+
+func (r *monthsReport) mayHaveResource(born uint64) bool {
+	_, isBelow := slices.BinarySearch(r.resources, born)
+	return isBelow || r.in.Resource == "" || r.in.Project != ""
+}
+
+// mayLackUsage reports false if the daily sums are certain to have all usage of the report.
+func (r *monthsReport) mayLackUsage() bool {
+	hasFewProjects := len(r.projects) > 0 && len(r.projects) <= maxSpans // their lines are fewer than all plans
+	if !r.usesSums || len(r.incomplete) > 0 || hasFewProjects {
+		return true
+	}
+	for version := range plan.Table.All(r.v) {
+		resource := version.ID.Resource
+		isSummed := len(daily.Metrics(&version)) == len(version.Metrics) && r.hasPlacesOf(resource)
+		if isSummed || !r.mayHaveResource(resource) {
+			continue
+		}
+		for range bill.LinesByResource.Scan(r.v, schema.NodeID(resource), nil, false) {
+			return true
+		}
+	}
+	return false
+}
