@@ -40,6 +40,10 @@ const (
 	maxIndex = 1 << 42
 )
 
+// keptChangesFormat is the first format in which the audit line of a restore lists how the result differs
+// from the backup. The lines of the commands that made those changes are dropped.
+const keptChangesFormat = 5
+
 // Restore turns the state of a backup, which no machine has open, into the next state of a cluster.
 // It calls the restore hook of every domain. From format 4 it also moves the log index and all
 // counters past every number that may have been used, and records the restore. The cluster must apply
@@ -76,6 +80,9 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 		system.SetOrigin(tx, origin)
 		raiseCounters(tx, r)
 	}
+	if format >= keptChangesFormat {
+		tx.RecordChanges()
+	}
 	for _, d := range Domains {
 		if d.Restore != nil {
 			d.Restore(tx, r)
@@ -83,6 +90,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 	}
 	if format >= 4 {
 		audit.End(tx, nil)
+		tx.Configuring = false
 		system.RecordRestore(tx, r.Record)
 		tx.CountWork()
 		expire(tx) // log time has moved on, and no query may see what has lapsed since the backup
