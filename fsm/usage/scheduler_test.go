@@ -3,11 +3,14 @@ package usage_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/claim"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -100,6 +103,93 @@ func TestARestoreKeepsWhatDescribesSlurm(t *testing.T) {
 	e.wantSaved("physics/bob:1 physics/rosa:1")
 	binding := e.inRoster(physics).Binding
 	wantText(t, "the binding", binding.GetAccount()+" "+binding.GetMode(), "phys01 enforce")
+
+	var kept []string
+	for _, line := range e.auditLinesOf("cluster.restore", physics) {
+		for _, change := range line.Changes {
+			kept = append(kept, audit.Sentence(change))
+		}
+	}
+	wantText(t, "the audit log", strings.Join(kept, "; "), "add Slurm account on hpc of /project/physics: account phys01, mode enforce")
+}
+
+// auditLinesOf returns the lines that a command wrote about a path, the oldest first.
+func (e *estate) auditLinesOf(command, about string) []*pb.AuditLine {
+	e.t.Helper()
+	lines := ask(e, e.Operator, ledger.Audit, &pb.AuditRequest{Account: about, All: true}).Lines
+	return slices.DeleteFunc(slices.Clone(lines), func(l *pb.AuditLine) bool { return l.Command != command })
+}
+
+// wantAccounts lists the accounts without naming their cluster.
+func (e *estate) wantAccounts(want string) {
+	e.t.Helper()
+	var rows []string
+	for _, a := range ask(e, e.Operator, usage.SchedulerAccounts, &pb.SchedulerAccountsRequest{}).Accounts {
+		rows = append(rows, a.Account+":"+a.ConnectorMode)
+	}
+	wantText(e.t, "the accounts", strings.Join(rows, " "), want)
+}
+
+func TestTheModeOfTheConnectorIsShownAndAudited(t *testing.T) {
+	t.Parallel()
+	e := connected(t)
+	req := allowRequest()
+	req.Cluster = "hpc"
+	req.Aliases = []*pb.ProjectAliases{{Project: physics, Names: []string{"physics"}}}
+	for _, req.Mode = range []string{"observe", "members", "members", "enforce"} {
+		fsmtest.Must(e.Operator, usage.Allow, req)
+		e.wantAccounts("physics:" + req.Mode)
+	}
+	var got []string
+	for _, line := range e.auditLinesOf("usage.allow", hpc) {
+		got = append(got, strings.TrimPrefix(line.What, "the Slurm connector of "+hpc+" "))
+	}
+	wantText(t, "the audit log", strings.Join(got, "; "), "only observes; enforces members, but no funds; enforces funds and members")
+}
+
+func TestTheOnlyClusterNeedsNoName(t *testing.T) {
+	t.Parallel()
+	e := withCluster(funded(t))
+	e.project("/project/zoo")
+	enforce := &pb.EnforceProjectRequest{Project: "/project/zoo"}
+	fsmtest.Must(e.Operator, usage.BindAccount, &pb.BindAccountRequest{Project: "/project/zoo", Account: "z1", Cluster: "hpc"})
+	e.wantAccounts("z1:none")
+	wantText(t, "before the first round", fsmtest.Must(e.Operator, usage.EnforceProject, enforce).Cluster, "hpc")
+
+	req := allowRequest()
+	req.Cluster, req.Mode = "hpc", "enforce"
+	req.Aliases = []*pb.ProjectAliases{{Project: physics, Names: []string{"named"}}}
+	fsmtest.Must(e.Operator, usage.Allow, req)
+	fsmtest.Must(e.Operator, usage.SaveAssociations, &pb.SaveAssociationsRequest{Resource: hpc, Connector: "a", Disconnect: true})
+	e.wantAccounts("named:none z1:none")
+	wantText(t, "after a release", fsmtest.Must(e.Operator, usage.EnforceProject, enforce).Cluster, "hpc")
+
+	fsmtest.Must(e.Operator, usage.BindAccount, &pb.BindAccountRequest{Project: physics, Account: "p1", Cluster: "gpu"})
+	if _, err := fsmtest.Do(e.Operator, usage.EnforceProject, enforce); !errors.Is(err, fault.Invalid) {
+		t.Errorf("two clusters without a connector: got %v, want a refusal", err)
+	}
+	req.Cluster = "gpu"
+	fsmtest.Must(e.Operator, usage.Allow, req)
+	e.wantAccounts("p1:enforce")
+}
+
+func TestTheSavedSettingsOfACluster(t *testing.T) {
+	t.Parallel()
+	e := connected(t)
+	e.saveAssociations(blockedUser("ada", ""), blockedUser("bob", ""))
+	req := &pb.SavedAssociationsRequest{Cluster: "HPC", Limit: 1}
+	for _, want := range []string{"ada", "bob"} {
+		res := ask(e, e.Operator, usage.SavedAssociations, req)
+		wantText(t, "the user", res.Associations[0].User, want)
+		req.Cursor = res.Cursor
+	}
+	if _, err := fsmtest.Ask(e.Principal("/user/stranger"), usage.SavedAssociations, req); !errors.Is(err, fault.Denied) {
+		t.Errorf("a stranger: got %v, want a denial", err)
+	}
+	req.Cluster = "gpu"
+	if got := ask(e, e.Operator, usage.SavedAssociations, req).Associations; len(got) > 0 {
+		t.Errorf("another cluster: got %v, want nothing", got)
+	}
 }
 
 func TestOnlyAnAdministratorBindsAnAccount(t *testing.T) {

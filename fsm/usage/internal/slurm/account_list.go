@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
@@ -35,10 +36,15 @@ type listedCluster struct {
 	resources []*tree.Node
 	// visible has the paths of the resources that the caller may View.
 	visible []string
+	// connectorMode is empty if unknown.
+	connectorMode string
 }
 
 func readListedCluster(v *command.Reading, name string) listedCluster {
 	c := listedCluster{name: name, resources: resourcesOf(v, name)}
+	if system.CurrentFormat(v) >= connectorModeFormat {
+		c.connectorMode = connectorMode(v, name)
+	}
 	sees := acl.MayOne(v, &v.Caller, v.Time, command.View)
 	for _, resource := range c.resources {
 		if sees(resource.Path) {
@@ -48,7 +54,7 @@ func readListedCluster(v *command.Reading, name string) listedCluster {
 	return c
 }
 
-// clusterNames returns the clusters that have a connector or a binding, in order.
+// clusterNames returns the clusters that have a resource or a binding, in order.
 func clusterNames(r kv.Reader) (names []string) {
 	for c := range boundClusters.All(r) {
 		names = append(names, c.name)
@@ -62,7 +68,11 @@ func clusterNames(r kv.Reader) (names []string) {
 
 func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest) (*pb.SchedulerAccountsResponse, error) {
 	var clusters []listedCluster
-	switch chosen := chooseCluster(v, req.Cluster); chosen {
+	chosen := chooseCluster(v, req.Cluster)
+	if chosen == "" {
+		chosen = onlyKnownCluster(v)
+	}
+	switch chosen {
 	case "":
 		return nil, errNoCluster()
 	case allClusters:
@@ -100,7 +110,7 @@ func listSchedulerAccounts(v *command.Reading, req *pb.SchedulerAccountsRequest)
 
 func (c *listedCluster) describeAccount(r kv.Reader, project *tree.Node) *pb.SchedulerAccount {
 	b, _ := Bindings.Get(r, bindingKey{project.Born, c.name})
-	shown := &pb.SchedulerAccount{Project: string(project.Path), Account: b.Account, Mode: b.Mode}
+	shown := &pb.SchedulerAccount{Project: string(project.Path), Account: b.Account, Mode: b.Mode, ConnectorMode: c.connectorMode}
 	if b.Account != "" {
 		shown.BoundBy = "administrator"
 	}

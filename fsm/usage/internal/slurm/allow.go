@@ -155,7 +155,7 @@ func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error 
 	}
 	c.Resource, c.Name, c.Plan, c.Measure, c.Seen = resource.Born, req.Connector, req.Plan, req.Measure, tx.Time
 	if tx.Format >= connectorModeFormat {
-		c.Mode = req.Mode
+		setConnectorMode(tx, &c, req)
 	}
 	if p := req.Position; p != nil {
 		c.Since, c.Until, c.Rescanned = p.SinceUnixNanos, p.UntilUnixNanos, p.RescannedUnixNanos

@@ -81,22 +81,25 @@ func bindingsOf(r kv.Reader, project uint64) []Binding {
 }
 
 // findBinding returns the binding that a request changes, which may be new.
-func findBinding(r kv.Reader, project, named string) (Binding, error) {
-	n, err := schema.FindProject(r, project)
+func findBinding(tx *command.Tx, project, named string) (Binding, error) {
+	n, err := schema.FindProject(tx, project)
 	if err != nil {
 		return Binding{}, err
 	}
-	cluster := chooseCluster(r, named)
+	cluster := chooseCluster(tx, named)
+	if cluster == "" && tx.Format >= knownClusterFormat {
+		cluster = onlyKnownCluster(tx) // it has no resource, so the rule has required Admin on all
+	}
 	if cluster == "" {
 		return Binding{}, errNoCluster()
 	}
-	if b, ok := Bindings.Get(r, bindingKey{n.Born, cluster}); ok {
+	if b, ok := Bindings.Get(tx, bindingKey{n.Born, cluster}); ok {
 		return b, nil
 	}
-	if len(bindingsOf(r, n.Born)) == maxBindings {
+	if len(bindingsOf(tx, n.Born)) == maxBindings {
 		return Binding{}, fault.Exhausted.New("%s has accounts on %d clusters, which is the limit", n.Path, maxBindings)
 	}
-	return Binding{Project: tree.RefTo(r, n.Path), Cluster: cluster}, nil
+	return Binding{Project: tree.RefTo(tx, n.Path), Cluster: cluster}, nil
 }
 
 func mayChangeBinding(r kv.Reader, project, cluster string) ([]command.Need, error) {
@@ -241,12 +244,31 @@ func enforceProject(tx *command.Tx, req *pb.EnforceProjectRequest) (*pb.EnforceP
 	return res, nil
 }
 
+// connectorModeTexts complete "the Slurm connector of /resource/hpc".
+var connectorModeTexts = map[string]string{
+	modeEnforce: "enforces funds and members",
+	modeMembers: "enforces members, but no funds",
+	modeObserve: "only observes",
+	"":          "is of an older release, which does not report its mode",
+}
+
+// setConnectorMode audits a change of mode, because it overrides what administrators have set for projects.
+func setConnectorMode(tx *command.Tx, c *funds.Connector, req *pb.AllowRequest) {
+	isReleasing := req.Cluster == "" && req.Mode == ""
+	if c.Mode != req.Mode && !isReleasing {
+		note := schema.NoteAbout("the Slurm connector of "+req.Resource+" "+connectorModeTexts[req.Mode], req.Resource)
+		note.Details = "connector " + req.Connector
+		tx.Note(note)
+	}
+	c.Mode = req.Mode
+}
+
 // connectorMode returns the mode of the connector that last called for a cluster, or "none".
 func connectorMode(r kv.Reader, cluster string) string {
 	last := funds.Connector{Mode: "none"}
 	for _, resource := range resourcesOf(r, cluster) {
 		c, ok := funds.Connectors.Get(r, schema.NodeID(resource.Born))
-		if ok && c.Seen >= last.Seen {
+		if ok && c.Name != "" && c.Seen >= last.Seen {
 			last = c
 		}
 	}

@@ -17,9 +17,22 @@ import (
 type boundCluster struct {
 	resource tree.Ref
 	name     string
+	// released means that another cluster may take the resource. Until one does, the accounts that
+	// the connector named are still this cluster's.
+	released bool
 }
 
-func (c *boundCluster) fields(f kv.Fields) kv.Fields { return f.With(c.resource.Fields).Text(&c.name) }
+// knownClusterFormat is the first format that remembers a released cluster, and in which a command
+// need not name a cluster that has no connector.
+const knownClusterFormat = 5
+
+func (c *boundCluster) fields(f kv.Fields) kv.Fields {
+	f = f.With(c.resource.Fields).Text(&c.name)
+	if f.End(!c.released) {
+		return f
+	}
+	return f.Bool(&c.released)
+}
 
 var boundClusters = kv.NewTable(&schema.Tables, "usage/bound_cluster", (*boundCluster).fields,
 	func(c boundCluster) schema.NodeID { return schema.NodeID(c.resource.Born) }, 0)
@@ -32,29 +45,53 @@ func bindCluster(tx *command.Tx, resource *tree.Node, cluster string) error {
 	if err := schema.CheckLabel("cluster", cluster, 1); err != nil {
 		return err
 	}
-	if boundClusters.Ref(tx, schema.NodeID(resource.Born)) == nil {
-		boundClusters.Put(tx.Tx, boundCluster{tree.RefTo(tx, resource.Path), strings.ToLower(cluster)})
+	bound := boundClusters.Ref(tx, schema.NodeID(resource.Born))
+	if bound == nil || bound.released {
+		boundClusters.Put(tx.Tx, boundCluster{resource: tree.RefTo(tx, resource.Path), name: strings.ToLower(cluster)})
 	}
 	return checkCluster(tx, resource, cluster)
 }
 
+// releaseCluster frees a resource for another cluster.
+func releaseCluster(tx *command.Tx, resource *tree.Node) {
+	if tx.Format < knownClusterFormat {
+		boundClusters.Delete(tx.Tx, schema.NodeID(resource.Born))
+		return
+	}
+	bound, ok := boundClusters.Get(tx, schema.NodeID(resource.Born))
+	if ok {
+		bound.released = true
+		boundClusters.Put(tx.Tx, bound)
+	}
+}
+
 func checkCluster(r kv.Reader, resource *tree.Node, cluster string) error {
 	bound, ok := boundClusters.Get(r, schema.NodeID(resource.Born))
-	if !ok || cluster == "" || bound.name == strings.ToLower(cluster) {
+	if !ok || bound.released || cluster == "" || bound.name == strings.ToLower(cluster) {
 		return nil
 	}
 	return fault.Invalid.New("%s belongs to the Slurm cluster %s, and this is %s: give each cluster its own resource, or first run acquired slurm release",
 		resource.Path, bound.name, fault.Quote(cluster)).With("path", string(resource.Path))
 }
 
-// resourcesOf returns the resources of a cluster, which is normally one.
-func resourcesOf(r kv.Reader, cluster string) (resources []*tree.Node) {
+// resourcesOf returns the resources of a cluster, which is normally one. Those that it has released count
+// only until it has another.
+func resourcesOf(r kv.Reader, cluster string) []*tree.Node {
+	var connected, released []*tree.Node
 	for c := range boundClusters.All(r) {
-		if n := c.resource.Find(r); n != nil && c.name == cluster {
-			resources = append(resources, n)
+		n := c.resource.Find(r)
+		switch {
+		case n == nil || c.name != cluster:
+		case c.released:
+			released = append(released, n)
+		default:
+			connected = append(connected, n)
 		}
 	}
-	return resources
+	if len(connected) == 0 {
+		return released
+	}
+	return connected
 }
 
 // chooseCluster returns the cluster that a request names, or else the only one. It is empty if there is no such one.
@@ -63,13 +100,30 @@ func chooseCluster(r kv.Reader, named string) string {
 		return strings.ToLower(named)
 	}
 	var only string
+	anyReleased := false
 	for c := range boundClusters.All(r) {
+		if c.released {
+			anyReleased = true
+			continue
+		}
 		if only != "" && c.name != only {
 			return ""
 		}
 		only = c.name
 	}
+	if only == "" && anyReleased {
+		return onlyKnownCluster(r)
+	}
 	return only
+}
+
+// onlyKnownCluster returns "" unless all resources and bindings belong to one cluster.
+func onlyKnownCluster(r kv.Reader) string {
+	names := clusterNames(r)
+	if len(names) != 1 {
+		return ""
+	}
+	return names[0]
 }
 
 func errNoCluster() error {

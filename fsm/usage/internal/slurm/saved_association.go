@@ -2,11 +2,15 @@ package slurm
 
 import (
 	"cmp"
+	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -175,7 +179,7 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 	case req.Disconnect && count > 0:
 		return nil, errSettingsLeft(resource.Path, count)
 	case req.Disconnect:
-		boundClusters.Delete(tx.Tx, schema.NodeID(resource.Born))
+		releaseCluster(tx, resource)
 		c.Name = ""
 		c.Seen = 0
 		funds.Connectors.Put(tx.Tx, c)
@@ -202,22 +206,64 @@ func notifyHeld(tx *command.Tx, resource path.Path) {
 
 func maySeeSaved(_ kv.Reader, req *pb.SavedAssociationsRequest) ([]command.Need, error) {
 	needs, err := mayMeter(req.Resource)
+	switch {
+	case req.Cluster != "" && req.Resource != "":
+		return nil, fault.Invalid.New("resource and cluster cannot be combined: choose one")
+	case req.Cluster != "": // listSavedOfCluster authorizes
+		needs, _ = command.Public(nil, req)
+		err = schema.CheckLabel("cluster", req.Cluster, 1)
+	}
 	_, badLimit := command.Lines(req.Limit)
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*associationKey).fields)
 	return needs, cmp.Or(err, badLimit, badCursor)
 }
 
 func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
+	if req.Cluster != "" {
+		return listSavedOfCluster(v, req)
+	}
 	resource, err := schema.FindResource(v, req.Resource)
 	if err != nil {
 		return nil, err
 	}
 	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
+	res := &pb.SavedAssociationsResponse{Connector: c.Name, Plan: c.Plan}
 	bound, _ := boundClusters.Get(v, schema.NodeID(resource.Born))
-	res := &pb.SavedAssociationsResponse{Cluster: bound.name, Connector: c.Name, Plan: c.Plan}
+	if !bound.released {
+		res.Cluster = bound.name
+	}
+	appendSaved(v, resource, req, res)
+	return res, nil
+}
+
+func listSavedOfCluster(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
+	if system.CurrentFormat(v) < 4 {
+		return nil, fault.Invalid.New("a connector saves no settings before acquired cluster upgrade")
+	}
+	meters := acl.MayOne(v, &v.Caller, v.Time, command.Meter)
+	administers := acl.MayOne(v, &v.Caller, v.Time, command.Admin)
+	res := &pb.SavedAssociationsResponse{}
+	for _, resource := range resourcesOf(v, strings.ToLower(req.Cluster)) {
+		if !meters(resource.Path) && !administers(resource.Path) {
+			return nil, fault.Denied.New("the saved settings of the Slurm cluster %s require Meter or Admin on its resource", fault.Quote(req.Cluster))
+		}
+		if res.Cursor == "" {
+			appendSaved(v, resource, req, res)
+		}
+	}
+	return res, nil
+}
+
+// appendSaved adds the associations of a resource to a page, from the request's cursor on.
+func appendSaved(v *command.Reading, resource *tree.Node, req *pb.SavedAssociationsRequest, res *pb.SavedAssociationsResponse) {
 	most, _ := command.Lines(req.Limit)
 	from, _ := schema.DecodeCursor(req.Cursor, (*associationKey).fields)
-	from.resource = resource.Born
+	if from.resource > resource.Born {
+		return
+	}
+	if from.resource < resource.Born {
+		from = associationKey{resource: resource.Born}
+	}
 	for s := range savedAssociations.Between(v, from, associationKey{resource: resource.Born + 1}) {
 		if len(res.Associations) == most {
 			res.Cursor = schema.EncodeCursor(s.key.fields)
@@ -229,7 +275,6 @@ func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedA
 		}
 		res.Associations = append(res.Associations, shown)
 	}
-	return res, nil
 }
 
 func mayConfirmHeld(_ kv.Reader, req *pb.ConfirmHeldRequest) ([]command.Need, error) {
