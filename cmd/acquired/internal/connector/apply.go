@@ -20,6 +20,9 @@ const (
 	// accountsOfAUser is to how many accounts one change adds a user. Slurm 22.05 renumbers its whole tree for
 	// each, and hundreds of those in one transaction can stall MariaDB for minutes.
 	accountsOfAUser = 5
+	// associationsInAnAddition keeps a change that adds users well within toolTimeout. One that timed out
+	// would be tried again in every round.
+	associationsInAnAddition = 40
 )
 
 // A toolCall is one command of Slurm, which makes some changes.
@@ -143,7 +146,8 @@ func (r *round) memberCalls(changes []*Change) (calls []*toolCall) {
 	isFirst := func(label string) bool { return strings.HasPrefix(label, defaultAccount+" ") }
 	firsts := slices.DeleteFunc(slices.Clone(labels), func(label string) bool { return !isFirst(label) })
 	for _, label := range slices.Concat(firsts, slices.DeleteFunc(labels, isFirst)) {
-		for users := range slices.Chunk(together[label], namesInAChange) {
+		accountsOfEach := len(together[label][0])
+		for users := range slices.Chunk(together[label], associationsInAnAddition/accountsOfEach) {
 			g := slices.Concat(users...)
 			args := []string{"add", "user", "name=" + list(g, userOf), "account=" + list(g, accountOf), "cluster=" + r.cluster}
 			if isFirst(label) {

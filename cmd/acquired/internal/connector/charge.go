@@ -55,6 +55,9 @@ func (r *round) chargeRecent(ctx context.Context) error {
 	// Slurm's clock may be a little behind this round's later reads, so the last period is open-ended.
 	r.recent = later(time.Unix(0, r.position.UntilUnixNanos).Add(-overlap), time.Unix(0, r.position.SinceUnixNanos))
 	maps.DeleteFunc(r.reported, func(_ string, was reported) bool { return was.end < r.recent.UnixNano() })
+	for i := range r.jobs {
+		r.lastEnd[r.jobs[i].id] = 0
+	}
 	for from := r.recent; from.Before(r.at.Add(overlap)); from = from.Add(window) {
 		to := from.Add(window)
 		if err := r.charge(ctx, from, to); err != nil {
@@ -110,6 +113,7 @@ func (r *round) charge(ctx context.Context, from, to time.Time) error {
 	if err := r.omitTasksFormat4(ctx, records); err != nil {
 		return err
 	}
+	rememberFrom := later(r.recent, r.at.Add(-window)) // with --since, a round can charge years
 	for batch := range slices.Chunk(records, batchSize) {
 		res, err := r.allow(ctx, &pb.AllowRequest{Records: batch})
 		if err != nil {
@@ -117,7 +121,7 @@ func (r *round) charge(ctx context.Context, from, to time.Time) error {
 		}
 		for i, result := range res.Results {
 			record := batch[i]
-			if record.EndUnixNanos >= r.recent.UnixNano() {
+			if record.EndUnixNanos >= rememberFrom.UnixNano() {
 				r.reported[record.Id] = reported{record.Project, record.EndUnixNanos}
 			}
 			r.metrics.records.WithLabelValues(result.State).Inc()
@@ -157,7 +161,8 @@ func (r *round) recordOf(row []string) *pb.UsageRecord {
 		r.layout.problem("Slurm records no billing for jobs of the partition %s, so they are free: set its TRESBillingWeights, or choose with --missing-billing", run.Partition)
 	}
 	factor := r.qos[run.QOS].usageFactor
-	if !run.End.Before(r.recent) && run.State != "RESIZING" {
+	_, inSnapshot := r.lastEnd[row[0]]
+	if inSnapshot && !run.End.Before(r.recent) && run.State != "RESIZING" {
 		r.lastEnd[row[0]] = max(r.lastEnd[row[0]], run.End.Unix())
 	}
 	if run.End.After(r.at.Add(-2 * time.Second)) { // slurmctld may have counted its whole time
