@@ -101,11 +101,16 @@ func (s *importSummary) Rows() [][]string {
 
 func (s *importSummary) Table(w io.Writer) {
 	rows := s.Rows()
+	rows[len(rows)-1][0] = "total read"
 	cli.Row(w, cli.Described(rows[0], strings.ToUpper)...)
 	for _, row := range rows[1:] {
 		cli.Row(w, cli.Described(row, func(cell string) string { return cli.OrDash(cli.Printable(cell)) })...)
 	}
 	fmt.Fprintln(w)
+	uncounted := s.Totals[len(s.Totals)-1].Records - s.Counted
+	if uncounted > 0 && !s.DryRun {
+		fmt.Fprintf(w, "The table includes %s that this import read but did not count\n", cli.Count(uncounted, "record"))
+	}
 	if s.Import != "" {
 		fmt.Fprintf(w, "To undo this import: acquired usage imports undo %s %s --reason TEXT\n", s.resource, s.Import)
 	}

@@ -26,6 +26,9 @@ import (
 // maxCalls is how many batches are in flight, which bounds the importer's memory.
 const maxCalls = 3
 
+// smallHeapLines is the number of lines after which the hashes of a table without ids are most of the heap.
+const smallHeapLines = 1_000_000
+
 // importer sends the records of an accounting file.
 type importer struct {
 	*importFlags
@@ -106,6 +109,9 @@ func (im *importer) run(ctx context.Context, c *client.Client, in io.Reader) err
 		batch = nil
 	}
 	err := accounting.Read(in, im.Options, func(l accounting.Line) error {
+		if im.summary.Lines == smallHeapLines {
+			debug.SetGCPercent(100)
+		}
 		if im.admit(&l) {
 			batch = append(batch, l)
 		}
@@ -205,10 +211,21 @@ func (im *importer) sendBatch(ctx context.Context, c *client.Client, batch []acc
 			s.Differing++
 		}
 		if result.Differs || result.Reason != "" {
-			im.note(batch[i].Number, result.State, cmp.Or(explain(result.Reason), "it differs from the record that was counted under the id "+batch[i].Record.Id+", which stands"))
+			im.note(batch[i].Number, result.State, cmp.Or(explainImported(result.Reason), "it differs from the record that was counted under the id "+batch[i].Record.Id+", which stands"))
 		}
 	}
 	return nil
+}
+
+// explainImported replaces advice that is meant for a caller who chooses its records' ids.
+func explainImported(reason string) string {
+	switch {
+	case strings.HasPrefix(reason, "this record was voided"):
+		return "this job was refunded or voided, and the line is unchanged: correct it and add --replace-voided, or count it under a new id with acquired usage submit"
+	case strings.HasPrefix(reason, "this job was refunded"):
+		return reason + ": its line has changed, so an administrator can count it with --replace-voided"
+	}
+	return explain(reason)
 }
 
 func (im *importer) note(line int, state, reason string) {
