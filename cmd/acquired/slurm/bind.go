@@ -12,16 +12,19 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-const clusterHelp = "Slurm's ClusterName (default: the only cluster that has had a connector)"
+const clusterHelp = "Slurm's ClusterName (default: the only cluster)"
 
 // controlVerbs decide what the connector manages.
 var controlVerbs = []cli.Verb{{
-	Method:  pb.Usage_SchedulerAccounts_FullMethodName,
-	Use:     "accounts",
-	Short:   "List the Slurm accounts of projects",
+	Method: pb.Usage_SchedulerAccounts_FullMethodName,
+	Use:    "accounts",
+	Short:  "List the Slurm accounts of projects",
+	Long: `accounts lists each project's account. MODE is what "slurm enforce" has set for the project itself.
+CONNECTOR is the most that the connector did for any project in its last round: enforce, members (it runs
+with --members-only), observe, or none if the cluster has no connector.`,
 	Example: "  acquired slurm accounts",
 	Flags:   map[string]string{"cluster": clusterHelp},
-	Shows:   "project account bound_by mode managed",
+	Shows:   "project account bound_by mode managed connector=connector_mode",
 }, {
 	Method: pb.Usage_BindAccount_FullMethodName,
 	Use:    "bind PROJECT ACCOUNT",

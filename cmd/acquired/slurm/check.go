@@ -1,6 +1,7 @@
 package slurm
 
 import (
+	"context"
 	"fmt"
 	"io"
 
@@ -17,14 +18,22 @@ func checkCommand(g *cli.Globals) *cobra.Command {
 		Use:   "check",
 		Short: "Check that Slurm is configured for the connector",
 		Long: `check reads the configuration of the running Slurm, and prints each problem with its fix. It changes
-nothing, and does not contact acquired. It exits with status 1 if there is an error.
+nothing, and works before acquired is set up. It exits with status 1 if there is an error.
 
 It also lists each limit in minutes of an account, a user or a QOS, and says what adopting the cluster
-does with it.`,
+does with it. If there are billing limits, it asks acquired which of them a connector has set. That
+requires Admin or Meter on the cluster's resource; without an answer, it warns.`,
 		Example: "  acquired slurm check",
 		Args:    cli.Arguments(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			report, err := connector.Check(cmd.Context(), membersOnly)
+			report, err := connector.Check(cmd.Context(), membersOnly, func(ctx context.Context, cluster string) (connector.OriginalLimits, error) {
+				c, err := g.Connect(ctx)
+				if err != nil {
+					return connector.OriginalLimits{}, err
+				}
+				defer c.Close()
+				return connector.ReadOriginalLimits(ctx, c, cluster)
+			})
 			if err != nil {
 				return err
 			}

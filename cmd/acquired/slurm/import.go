@@ -137,7 +137,7 @@ func (im *importer) Table(w io.Writer) {
 }
 
 func (im *importer) run(ctx context.Context) error {
-	cluster, accounts, err := connector.ListAccounts(ctx)
+	cluster, accounts, err := connector.ListAccounts(ctx, im.readOriginals)
 	if err != nil {
 		return err
 	}
@@ -174,6 +174,16 @@ func (im *importer) run(ctx context.Context) error {
 		im.Accounts = append(im.Accounts, result)
 	}
 	return nil
+}
+
+// readOriginals does without them if the cluster is too old to answer, or the caller may not ask.
+func (im *importer) readOriginals(ctx context.Context, cluster string) (connector.OriginalLimits, error) {
+	originals, err := connector.ReadOriginalLimits(ctx, im.client, cluster)
+	if errors.Is(err, fault.Invalid) || errors.Is(err, fault.Denied) || accountmap.IsBeforeFormat4(err) {
+		fmt.Fprintf(im.warnings, "warning: cannot read the limits that a connector has replaced, so the balance of an account above an enforced one may be wrong: %v\n", err)
+		return originals, nil
+	}
+	return originals, err
 }
 
 // readExisting reads the accounts and Unix names that are already taken, and the price of balances.

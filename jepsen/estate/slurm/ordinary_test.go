@@ -120,6 +120,20 @@ func membersOnly(t *testing.T, slurm *estate.Server) {
 	wantContains(t, b.fail("usage import "+file+flags+" --cluster retired"), "could be /project/open or /project/open-first") // by annotation or by name
 }
 
+// facultyBalance enforces a lab, whose new limit must not change the balance of its faculty.
+func facultyBalance(t *testing.T, _ *estate.Server) {
+	b := newBank(t, estate.StartSlurm(t), "labs")
+	b.sacctmgr("add account faculty GrpTRESMins=billing=100000")
+	b.sacctmgr("add account lab parent=faculty GrpTRESMins=billing=30000")
+	b.sacctmgr("add user games account=faculty,lab")
+	wantContains(t, b.do("slurm import"), "70000 min")
+
+	b.do("allocation grant /project/faculty/lab 100 --end 2200-01-01 --from " + pool)
+	b.do("slurm enforce /project/faculty/lab")
+	b.connect("").awaitLog("30000 -> ")
+	wantContains(t, b.do("slurm import --dry-run"), "70000 min")
+}
+
 // slurm2605 gives the installed Slurm the version of 26.05, and its fields OverSubscribe and Exclusive.
 func slurm2605(t *testing.T, slurm *estate.Server) {
 	b := newFundedBank(t, slurm, "newer", 100)

@@ -31,7 +31,7 @@ func TestConnector(t *testing.T) {
 		"13 odd jobs": oddJobs, "14 check, import and watch": checkImportAndWatch, "15 least privilege": leastPrivilege,
 		"16 projects change": projectsChange, "17 backup restored": backupRestored, "18 adopt and release": adoptAndRelease,
 		"19 many leave": manyLeave, "20 names": names, "21 site settings": siteSettings, "22 member cap": memberCap,
-		"23 fair share": fairShare, "24 members only": membersOnly, "25 Slurm 26.05": slurm2605,
+		"23 fair share": fairShare, "24 members only": membersOnly, "25 Slurm 26.05": slurm2605, "26 faculty balance": facultyBalance,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, shared) }) })
 	}

@@ -16,12 +16,12 @@ type Account struct {
 	Coordinators []string
 	// Users are those who may submit jobs, sorted by name.
 	Users []string
-	// Balance is what is left of its billing limit, in billing minutes. It is -1 if it has none.
+	// Balance is what is left of the site's billing limit, in billing minutes. It is -1 if it has none.
 	Balance int64
 }
 
 // ListAccounts returns the name and the accounts of this host's cluster, parents before their children.
-func ListAccounts(ctx context.Context) (cluster string, list []Account, err error) {
+func ListAccounts(ctx context.Context, readOriginals OriginalsReader) (cluster string, list []Account, err error) {
 	config, err := readConfig(ctx)
 	if err != nil {
 		return "", nil, err
@@ -41,6 +41,11 @@ func ListAccounts(ctx context.Context) (cluster string, list []Account, err erro
 	if err := reads.Wait(); err != nil {
 		return "", nil, err
 	}
+	// A connector saves a limit before it sets it, so what is read last covers all that Slurm had.
+	originals, err := readOriginals(ctx, config.cluster())
+	if err != nil {
+		return "", nil, err
+	}
 	coordinators := make(map[string][]string)
 	for _, row := range rows {
 		if row[1] != "" {
@@ -51,7 +56,11 @@ func ListAccounts(ctx context.Context) (cluster string, list []Account, err erro
 	slices.SortStableFunc(names, func(a, b string) int { return len(all.lineage(a)) - len(all.lineage(b)) })
 	for _, name := range names {
 		a := Account{Name: name, Parent: all[name].parent, Balance: unset}
-		if limit := all[name].billing; limit != unset {
+		limit, replaced := originals.billing(all[name].key)
+		if !replaced {
+			limit = all[name].billing
+		}
+		if limit != unset {
 			a.Balance = max(0, limit-shares[all[name].key].used)
 		}
 		for _, user := range all[name].userAssociations() {

@@ -15,7 +15,7 @@ import (
 type Report struct {
 	Cluster  string    `json:"cluster"`
 	Findings []Finding `json:"findings" csv:"rows"`
-	// Limits are the site's limits in minutes.
+	// Limits are those in minutes, of the site and of a connector.
 	Limits []Limit `json:"limits"`
 }
 
@@ -37,8 +37,9 @@ func (r *Report) HasErrors() bool {
 }
 
 // Check reads the configuration of the running Slurm, and reports what would hinder a connector. With
-// membersOnly, it skips the checks that only matter for limiting jobs to funds.
-func Check(ctx context.Context, membersOnly bool) (*Report, error) {
+// membersOnly, it skips the checks that only matter for limiting jobs to funds. If readOriginals fails,
+// that is only a warning.
+func Check(ctx context.Context, membersOnly bool, readOriginals OriginalsReader) (*Report, error) {
 	config, err := readConfig(ctx)
 	if err != nil {
 		return nil, err
@@ -75,11 +76,15 @@ func Check(ctx context.Context, membersOnly bool) (*Report, error) {
 		r.Findings = append(r.Findings, *notOperator)
 		return r, nil
 	}
-	limits, err := readSiteLimits(ctx, config)
+	limits, err := readSiteLimits(ctx, config, readOriginals)
 	if err != nil {
 		return nil, err
 	}
 	r.Limits = limits.describe(membersOnly)
+	if limits.originalsErr != nil {
+		r.add("warning", "cannot ask acquired whether a connector has set some of the billing limits: "+limits.originalsErr.Error(),
+			"if a connector has run here, grant and clear none of them before you have repeated the check with an administrator's context")
+	}
 	for _, p := range partitions {
 		r.checkWeights(p, limits.dependOnWeights)
 	}

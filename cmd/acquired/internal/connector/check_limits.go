@@ -21,16 +21,18 @@ type Limit struct {
 
 // The outcomes of a Limit.
 const (
-	outcomeAllocation  = "becomes an allocation with slurm import --allocations, less the balances below it; enforcing the project replaces the limit"
+	outcomeAllocation  = "becomes an allocation, once, with slurm import --allocations, less the balances below it; enforcing the project replaces the limit"
 	outcomeCeiling     = "is not imported, because the account has no users of its own; stays in force until its project's funds replace it"
 	outcomeNotImported = "is not imported, and stays in force beside the project's funds; if it is a balance, grant what is left before you enforce the project"
 	outcomeOverrides   = "is not imported, and stays in force instead of the project's funds, until you clear it"
 	outcomeStays       = "stays in force, unchanged"
+	outcomeConnector   = "is set by the connector, from a project's funds or a member's cap; it is no balance, so neither grant nor clear it"
+	outcomeSaved       = "is saved while the connector sets that limit, and comes back with slurm enforce --off or slurm release"
 )
 
 // The fields of sacctmgr that limit minutes, and the others that can limit billing.
 var (
-	associationMinutes = []string{"GrpTRESMins", "GrpTRESRunMins", "MaxTRESMins", "GrpWall"}
+	associationMinutes = []string{"GrpTRESMins", "GrpTRESRunMins", "MaxTRESMins", "GrpWall", "MaxWall"}
 	associationCounts  = []string{"GrpTRES", "MaxTRES", "MaxTRESPerNode"}
 	qosMinutes         = slices.Concat(associationMinutes, []string{"MaxTRESRunMinsPerUser", "MaxTRESRunMinsPerAccount"})
 	qosCounts          = slices.Concat(associationCounts, []string{"MaxTRESPerUser", "MaxTRESPerAccount", "MinTRES"})
@@ -58,6 +60,11 @@ type minuteLimit struct {
 	field, value string
 }
 
+// isBilling reports whether it is the kind of limit that a connector sets.
+func (l minuteLimit) isBilling() bool {
+	return l.holder.qos == "" && l.field == "GrpTRESMins" && strings.HasPrefix(l.value, "billing=")
+}
+
 // siteLimits are the limits that a Slurm cluster has.
 type siteLimits struct {
 	minutes []minuteLimit
@@ -67,9 +74,12 @@ type siteLimits struct {
 	balances map[string]int64
 	// dependOnWeights means that Slurm has limits or usage in units of billing.
 	dependOnWeights bool
+	// originals is empty if originalsErr is set.
+	originals    OriginalLimits
+	originalsErr error
 }
 
-func readSiteLimits(ctx context.Context, config slurmConfig) (*siteLimits, error) {
+func readSiteLimits(ctx context.Context, config slurmConfig, readOriginals OriginalsReader) (*siteLimits, error) {
 	s := &siteLimits{left: make(map[limitHolder]map[string]int64)}
 	fields := slices.Concat([]string{"Account", "User", "Partition"}, associationMinutes, associationCounts)
 	rows, err := readTable(ctx, len(fields), "sacctmgr", "-nP", "show", "associations", "WOPLimits", "cluster="+config.cluster(), "format="+strings.Join(fields, ","))
@@ -77,7 +87,7 @@ func readSiteLimits(ctx context.Context, config slurmConfig) (*siteLimits, error
 		return nil, err
 	}
 	for _, row := range rows {
-		s.add(limitHolder{associationKey: associationKey{row[0], row[1], row[2]}}, associationMinutes, row[3:])
+		s.add(limitHolder{associationKey: associationKey{row[0], strings.ToLower(row[1]), row[2]}}, associationMinutes, row[3:])
 	}
 	fields = slices.Concat([]string{"Name"}, qosMinutes, qosCounts)
 	rows, err = readTable(ctx, len(fields), "sacctmgr", "-nP", "show", "qos", "format="+strings.Join(fields, ","))
@@ -87,10 +97,13 @@ func readSiteLimits(ctx context.Context, config slurmConfig) (*siteLimits, error
 	for _, row := range rows {
 		s.add(limitHolder{qos: row[0]}, qosMinutes, row[1:])
 	}
+	if slices.ContainsFunc(s.minutes, minuteLimit.isBilling) {
+		s.originals, s.originalsErr = readOriginals(ctx, config.cluster())
+	}
 	if config["PriorityType"] != multifactor {
 		return s, nil
 	}
-	_, accounts, err := ListAccounts(ctx)
+	_, accounts, err := ListAccounts(ctx, func(context.Context, string) (OriginalLimits, error) { return s.originals, nil })
 	if err != nil {
 		return nil, err
 	}
@@ -146,6 +159,12 @@ func (s *siteLimits) describe(membersOnly bool) []Limit {
 	limits := []Limit{}
 	for _, l := range s.minutes {
 		shown := Limit{Holder: l.holder.String(), Setting: l.field + "=" + l.value, Outcome: outcomeStays}
+		_, replaced := s.originals.billing(l.holder.associationKey)
+		if replaced && l.isBilling() {
+			shown.Outcome = outcomeConnector
+			limits = append(limits, shown)
+			continue
+		}
 		if !membersOnly {
 			shown.Outcome = s.outcomeOf(l)
 		}
@@ -156,6 +175,13 @@ func (s *siteLimits) describe(membersOnly bool) []Limit {
 		}
 		limits = append(limits, shown)
 	}
+	for _, key := range s.originals.saved.keys() {
+		minutes, _ := s.originals.billing(key)
+		if minutes != unset {
+			holder := limitHolder{associationKey: key}
+			limits = append(limits, Limit{Holder: holder.String(), Setting: setBilling(showLimit(minutes)), Outcome: outcomeSaved})
+		}
+	}
 	slices.SortStableFunc(limits, func(a, b Limit) int { return strings.Compare(a.Outcome, b.Outcome) })
 	return limits
 }
@@ -165,6 +191,8 @@ func (s *siteLimits) outcomeOf(l minuteLimit) string {
 	_, isBalance := s.balances[l.holder.account]
 	switch {
 	case !accumulates || l.holder.user != "" || l.holder.account == "root":
+		return outcomeStays
+	case s.originals.saved.isManaged(l.holder.account): // its adoption is over
 		return outcomeStays
 	case !strings.HasPrefix(l.value, "billing="):
 		return outcomeNotImported

@@ -80,7 +80,7 @@ type round struct {
 
 	// recent is the time from which this round has read the runs that ended.
 	recent time.Time
-	// lastEnd has the end of each job's latest run among these, by job id.
+	// lastEnd has the end of the latest run among these for each job of the snapshot, by job id.
 	lastEnd map[string]int64
 	// refunds has gate.refund for the association of each job.
 	refunds map[associationKey]int64
@@ -214,7 +214,7 @@ func (r *round) readProjects(ctx context.Context) (*pb.RosterResponse, error) {
 // readOriginals must follow readProjects, or an account that was unbound in between would look like an orphan.
 func (r *round) readOriginals(ctx context.Context) (err error) {
 	if !r.format3 {
-		r.saved, err = readSaved(ctx, r.client, r.Resource)
+		r.saved, err = readSaved(ctx, r.client, &pb.SavedAssociationsRequest{Resource: r.Resource})
 	}
 	return err
 }

@@ -21,7 +21,7 @@ var ErrNotHere = errors.New("this host does not have Slurm's commands")
 // and users that they added stay. It frees the resource for another cluster.
 // With forget, it drops the saved settings instead.
 func Release(ctx context.Context, cluster *client.Client, resource string, forget bool, log *slog.Logger) error {
-	saved, err := readSaved(ctx, cluster, resource)
+	saved, err := readSaved(ctx, cluster, &pb.SavedAssociationsRequest{Resource: resource})
 	if err != nil || saved.cluster == "" {
 		return err
 	}
@@ -37,7 +37,7 @@ func Release(ctx context.Context, cluster *client.Client, resource string, forge
 	if err := r.takeOver(ctx, saved.connector); err != nil {
 		return err
 	}
-	if r.saved, err = readSaved(ctx, cluster, resource); err != nil {
+	if r.saved, err = readSaved(ctx, cluster, &pb.SavedAssociationsRequest{Resource: resource}); err != nil {
 		return err
 	}
 	if !forget && len(r.saved.originals) > 0 {

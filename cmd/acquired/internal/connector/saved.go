@@ -45,9 +45,9 @@ func newSavedSettings() *savedSettings {
 	return &savedSettings{originals: make(map[associationKey]*original), unsaved: make(map[associationKey]bool)}
 }
 
-func readSaved(ctx context.Context, c *client.Client, resource string) (*savedSettings, error) {
+func readSaved(ctx context.Context, c *client.Client, req *pb.SavedAssociationsRequest) (*savedSettings, error) {
 	s := newSavedSettings()
-	req := &pb.SavedAssociationsRequest{Resource: resource, Limit: 1000}
+	req.Limit = 1000
 	for page, err := range client.Pages(client.WithRead(ctx, client.Latest), c.Usage.SavedAssociations, req) {
 		if err != nil {
 			return nil, err
