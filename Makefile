@@ -156,10 +156,16 @@ fuzz: ## fuzz each target for FUZZTIME
 	sh .ci/fuzz $(FUZZTIME)
 
 ### Benchmarks
-.PHONY: bench bench-etcd-postgres bench-plots bench-file-transfers bench-restart
+.PHONY: bench bench-centre bench-etcd-postgres bench-plots bench-file-transfers bench-restart
 
 bench: ## benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
+
+CENTRE ?= dist/centre
+JOBS ?= 5000000
+bench-centre: build ## every page and everyday task on a centre with five million jobs; needs postgresql: CENTRE JOBS PHASES TASKS PROFILES
+	go test -count 1 -timeout 4h -v -run '^TestLargeCentre$$/($(PHASES))' ./jepsen/internal/centre -args -program $(CURDIR)/bin/acquired \
+		-data $(abspath $(CENTRE)) -jobs $(JOBS) -tasks '$(TASKS)' -profiles '$(abspath $(PROFILES))'
 
 bench-etcd-postgres: build ## the program beside etcd, which it builds, and Debian's postgresql
 	go -C jepsen/versus build -o ../../bin/etcd go.etcd.io/etcd/server/v3

@@ -1,0 +1,142 @@
+package centre_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"acquired/jepsen/internal/centre"
+	pb "acquired/proto/acquired/v1"
+)
+
+// corrections run in this order, as the admin. Each group has a name, by which it can run without the others.
+var corrections = []struct {
+	name  string
+	lines []string
+}{
+	{"cap", []string{
+		"project cap set BUSY 90000000 --start YEAR-01",
+		"project cap set WIDE 900000 --start YEAR-15",
+	}},
+	{"grant", []string{
+		"allocation grant BUSY 90000000 --from POOL --start MONTH-05 --end +2d --renews none",
+		"usage reassign BUSY --resource HPC --month MONTH --apply --reason late",
+		"allocation grant WIDE 90000000 --from POOL --start MONTH-05 --end +2d --renews none",
+		"usage reassign WIDE --resource HPC --month MONTH --apply --reason late",
+	}},
+	{"job", []string{
+		"slurm move JOB --to LAB",
+		"slurm refund JOB --reason fault",
+	}},
+	{"array", []string{
+		"slurm move ARRAY --whole-arrays --to LAB",
+		"slurm refund ARRAY --whole-arrays --reason fault",
+	}},
+	{"outage", []string{"slurm refund --from MONTH-20T08:00:00Z --until MONTH-21T08:00:00Z --reason outage"}},
+	{"credit", []string{"usage credit BUSY 1 --resource HPC --month MONTH --reason goodwill"}},
+	{"price", []string{
+		"price correct HPC basic --metric billing --price 0.9 --month MONTH --to THISMONTH --apply --reason typo",
+	}},
+	{"import", []string{
+		"usage import DIR/sacct.txt --format sacct --resource HPC --plan basic --history --charge",
+		"usage imports undo HPC IMPORT --reason wrong",
+	}},
+	{"month", []string{
+		"project create /project/unfunded --manager /user/admin",
+		"slurm move --project BUSY --from MONTH-01 --until THISMONTH-01 --to /project/unfunded",
+		"usage write-off /project/unfunded --resource HPC --month MONTH --reason ended",
+		"usage write-off /project/unfunded --resource HPC --month MONTH --reason renewed --undo",
+		"allocation grant /project/unfunded 90000000 --from POOL --start MONTH-01 --end +30d",
+		"slurm refund --project /project/unfunded --from MONTH-01 --until THISMONTH-01 --reason fault",
+	}},
+}
+
+func (b *benchmark) measureCorrections(t *testing.T) {
+	s := b.full()
+	s.writeImportFile(t)
+	for _, group := range corrections {
+		for _, line := range group.lines {
+			if strings.Contains(line, "IMPORT") {
+				line = strings.ReplaceAll(line, "IMPORT", s.importName(t))
+			}
+			b.measureBesideWriter(t, group.name+": "+line, admin, line)
+		}
+	}
+}
+
+// writeImportFile writes another busy month as the output of sacct.
+func (s *site) writeImportFile(t *testing.T) {
+	var file bytes.Buffer
+	fmt.Fprintln(&file, "JobIDRaw|Cluster|Account|User|Partition|State|Submit|Start|End|AllocTRES")
+	interval := 27 * 24 * time.Hour / time.Duration(s.BusyJobs())
+	for i := range s.BusyJobs() {
+		j := s.newJob(centre.Busy, s.BusyMonth().Add(time.Duration(i+1)*interval))
+		fmt.Fprintf(&file, "%d|%s|%s|%s|%s|COMPLETED|%d|%d|%d|billing=400,cpu=4\n",
+			j.ID, centre.Cluster, centre.Account(j.Project), centre.Login(j.User), j.Partition, j.Submit, j.Start, j.End)
+	}
+	check(t, os.WriteFile(s.expand("DIR/sacct.txt"), file.Bytes(), 0o600))
+}
+
+// importName returns the name of the only import, or "" if there is none.
+func (s *site) importName(t *testing.T) string {
+	res, err := s.clients[operator].Usage.Imports(t.Context(), &pb.UsageImportsRequest{Resource: centre.Resource})
+	check(t, err)
+	if len(res.Imports) == 0 {
+		return ""
+	}
+	return res.Imports[0].Name
+}
+
+// measureBesideWriter runs a command once, and prints the longest wait of another client's writes.
+func (b *benchmark) measureBesideWriter(t *testing.T, name string, r role, line string) {
+	if !b.selected.MatchString(name) {
+		return
+	}
+	s := b.full()
+	if *profilesFlag != "" {
+		defer s.startProfile(t, name)()
+	}
+	cmd := s.command(t, r, line)
+	running, finish := context.WithCancel(t.Context())
+	var commandErr error
+	began := time.Now()
+	go func() {
+		defer finish()
+		_, commandErr = outputOf(cmd)
+	}()
+	wait, cpu := s.keepWriting(t, running)
+	if commandErr != nil {
+		t.Errorf("%s: %v", name, commandErr)
+		return
+	}
+	b.printFigure(wait > maxWriteWait, "%7.1f ms longest wait (most CPU in a wait %6.1f) in %5.1f s | %s",
+		milliseconds(wait), milliseconds(cpu), time.Since(began).Seconds(), name)
+}
+
+// keepWriting makes transfers until the command has finished, and so have the steps that it left to the
+// node: the log then has no other entries. On a busy machine, the node's CPU time says more than the wait.
+func (s *site) keepWriting(t *testing.T, running context.Context) (longestWait, mostCPU time.Duration) {
+	const quietWrites = 10
+	pace := time.NewTicker(5 * time.Millisecond)
+	defer pace.Stop()
+	var lastIndex uint64
+	for quiet := 0; quiet < quietWrites; quiet++ {
+		<-pace.C
+		transfer := &pb.Transfer{Id: rand.Text(), Debit: centre.Pool, Credit: centre.Revenue, Amount: "0.01"}
+		began, cpuBefore := time.Now(), s.cpuTime()
+		res, err := s.clients[operator].Ledger.Transfer(t.Context(), &pb.TransferRequest{Transfers: []*pb.Transfer{transfer}})
+		check(t, err)
+		longestWait = max(longestWait, time.Since(began))
+		mostCPU = max(mostCPU, s.cpuTime()-cpuBefore)
+		if running.Err() == nil || res.Index != lastIndex+1 {
+			quiet = 0
+		}
+		lastIndex = res.Index
+	}
+	return longestWait, mostCPU
+}

@@ -1,0 +1,178 @@
+package centre_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+type benchmark struct {
+	// sites has the full centre and, optionally, its tenth.
+	sites    []*site
+	selected *regexp.Regexp
+	// timed is false if tasks only have to succeed.
+	timed           bool
+	figures, misses int
+}
+
+func (b *benchmark) full() *site { return b.sites[0] }
+
+// printFigure prints a line of the results.
+func (b *benchmark) printFigure(missed bool, format string, args ...any) {
+	if !b.timed {
+		return
+	}
+	b.figures++
+	verdict := "ok  "
+	if missed {
+		verdict = "MISS"
+		b.misses++
+	}
+	fmt.Println(verdict, fmt.Sprintf(format, args...))
+}
+
+func (b *benchmark) runPhase(t *testing.T, name string, phase func(*testing.T)) {
+	t.Run(name, func(t *testing.T) {
+		for _, s := range b.sites {
+			s.waitUntilIdle()
+		}
+		phase(t)
+		b.printPeakMemory(t)
+	})
+}
+
+func (b *benchmark) printPeakMemory(t *testing.T) {
+	process, err := procfs.NewProc(b.full().node.PID())
+	check(t, err)
+	status, err := process.NewStatus()
+	check(t, err)
+	b.printFigure(status.VmHWM > maxResident, "%7d MB peak RSS since the node started", status.VmHWM/megabyte)
+}
+
+// A task does something at a site, and returns the size of the answer in bytes.
+type task func(s *site) (size int, err error)
+
+// samples are the node's CPU times for the runs of a task.
+type samples []time.Duration
+
+func (s samples) median() time.Duration { return slices.Sorted(slices.Values(s))[len(s)/2] }
+
+// needsMoreRuns repeats cheap tasks most, because a garbage collection can double their time.
+func (s samples) needsMoreRuns() bool {
+	var total time.Duration
+	for _, sample := range s {
+		total += sample
+	}
+	switch len(s) {
+	case 1:
+		return total < 2*time.Second
+	case 3:
+		return total < 50*time.Millisecond
+	}
+	return len(s) < 5
+}
+
+// measure prints the CPU time that a task takes at each of the sites, of which the first is the full one.
+func (b *benchmark) measure(t *testing.T, name string, sites []*site, do task) {
+	if !b.selected.MatchString(name) {
+		return
+	}
+	times := make([]samples, len(sites))
+	sizes := make([]int, len(sites))
+	for times[0].needsMoreRuns() {
+		for i, s := range sites {
+			before := s.cpuTime()
+			size, err := do(s)
+			if err != nil {
+				t.Errorf("%s, with %d jobs: %v", name, s.Jobs, err)
+				return
+			}
+			times[i] = append(times[i], s.cpuTime()-before)
+			sizes[i] = size
+		}
+		if !b.timed {
+			return
+		}
+	}
+	full := times[0].median()
+	missed := full >= maxCPU
+	figures := fmt.Sprintf("%7.1f ms CPU (first %6.1f) %5d kB", milliseconds(full), milliseconds(times[0][0]), sizes[0]/1000)
+	if len(sites) > 1 {
+		tenth := times[1].median()
+		growth := float64(full) / float64(tenth)
+		missed = missed || growth > maxGrowth
+		figures += fmt.Sprintf(" | tenth %6.1f ms %5d kB %4.1fx", milliseconds(tenth), sizes[1]/1000, growth)
+	}
+	b.printFigure(missed, "%s | %s", figures, name)
+
+	if *profilesFlag != "" {
+		defer b.full().startProfile(t, name)()
+		for began := time.Now(); time.Since(began) < profileTime; {
+			_, err := do(b.full())
+			check(t, err)
+		}
+	}
+}
+
+func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
+
+// cpuTime returns the CPU time that the node has used, or 0 if it has exited. /proc only has steps of 10 ms.
+func (s *site) cpuTime() time.Duration {
+	clock := int32(^s.node.PID()<<3 | 2) // what clock_getcpuclockid(3) returns
+	var used unix.Timespec
+	_ = unix.ClockGettime(clock, &used)
+	return time.Duration(used.Nano())
+}
+
+// waitUntilIdle waits for the work that follows a start or many writes, which would count as a task's.
+func (s *site) waitUntilIdle() {
+	const interval = 500 * time.Millisecond
+	for {
+		before := s.cpuTime()
+		time.Sleep(interval)
+		if s.cpuTime()-before < interval/50 {
+			return
+		}
+	}
+}
+
+const profileTime = 5 * time.Second
+
+var punctuation = regexp.MustCompile(`\W+`)
+
+// startProfile profiles the node for profileTime. The result waits for the profile, and saves it.
+func (s *site) startProfile(t *testing.T, name string) (save func()) {
+	stream, err := s.clients[operator].Cluster.Debug(t.Context(), &pb.DebugRequest{ProfileSeconds: uint32(profileTime.Seconds())})
+	check(t, err)
+	files := make(map[string][]byte)
+	for files["heap.pprof"] == nil { // the last file before the profile starts
+		part, err := stream.Recv()
+		check(t, err)
+		files[part.File] = part.Data
+	}
+	return func() {
+		for {
+			part, err := stream.Recv()
+			if errors.Is(err, io.EOF) {
+				break
+			}
+			check(t, err)
+			files[part.File] = append(files[part.File], part.Data...)
+		}
+		file := fmt.Sprintf("%.200s.pprof", strings.Trim(punctuation.ReplaceAllString(name, "-"), "-"))
+		check(t, os.MkdirAll(*profilesFlag, 0o755))
+		check(t, os.WriteFile(filepath.Join(*profilesFlag, file), files["processor.pprof"], 0o644))
+	}
+}
