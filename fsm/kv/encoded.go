@@ -11,7 +11,7 @@ func EncodedBetween[K Key, V any](v *View, t *Table[K, V], from, to K) iter.Seq[
 func (v *View) encoded(from, to []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		v.work.Charge(costStoredSeek)
-		for key, value := range v.v.snapshot.Scan(from, to, false) {
+		for key, value := range v.stored().Scan(from, to, false) {
 			chargeStoredRow(v.work, key, value)
 			if !yield(value) {
 				return

@@ -216,6 +216,11 @@ func TestReadsFindDamage(t *testing.T) {
 			for range s.Scan(nil, everything, false) {
 			}
 		},
+		"get in a session": func(s kv.Snapshot) { s.(*snapshot).Session().Get([]byte("b")) },
+		"scan in a session": func(s kv.Snapshot) {
+			for range s.(*snapshot).Session().Scan([]byte("a"), everything, false) {
+			}
+		},
 		"backward": func(s kv.Snapshot) {
 			for range s.Scan(nil, everything, true) {
 			}

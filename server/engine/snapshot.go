@@ -48,15 +48,20 @@ func (s *snapshot) Scan(from, to []byte, backward bool) iter.Seq2[[]byte, []byte
 			s.engine.fail("scan", err)
 		}
 		defer s.closeIterator(it)
-		first, next := it.First, it.Next
-		if backward {
-			first, next = it.Last, it.Prev
-		}
-		for ok := first(); ok; ok = next() {
-			value, err := it.ValueAndErr()
-			if err != nil || !yield(it.Key(), value) {
-				return
-			}
+		yieldPairs(it, backward, yield)
+	}
+}
+
+// yieldPairs stops at an error, which the iterator keeps.
+func yieldPairs(it *pebble.Iterator, backward bool, yield func(key, value []byte) bool) {
+	first, next := it.First, it.Next
+	if backward {
+		first, next = it.Last, it.Prev
+	}
+	for ok := first(); ok; ok = next() {
+		value, err := it.ValueAndErr()
+		if err != nil || !yield(it.Key(), value) {
+			return
 		}
 	}
 }
