@@ -52,6 +52,7 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 			return nil, oldNodeError()
 		}
 		whole.Month, whole.Provisional = page.Month, whole.Provisional || page.Provisional
+		whole.ReadsAll = whole.ReadsAll || page.ReadsAll
 		whole.Rows = append(whole.Rows, page.Rows...)
 		if page.Cursor == "" {
 			break

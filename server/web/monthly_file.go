@@ -34,6 +34,9 @@ func rechargesSuffix(ctx context.Context, v *visit, project string, res *pb.Rech
 	if res.Provisional {
 		suffix = "-provisional"
 	}
+	if res.ReadsAll {
+		return suffix, nil
+	}
 	fetched, _ := time.Parse(monthLayout, res.Month)
 	for page, err := range statement.Pages(ctx, v.usage, project, fetched, false) {
 		if err != nil {

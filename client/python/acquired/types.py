@@ -7731,6 +7731,10 @@ class RechargesResponse:
     rows: t.List[Recharge] = dc.field(default_factory=builtins.list)
     cursor: str = ""
     """Where the next page begins; empty when there is none. A page may be empty."""
+    reads_all: bool = False
+    """Only on the first page: the caller may Read every project that was asked for, so none is left out. If
+    it is not set, the `incomplete` of Statement says whether a hidden project has charges.
+    """
 
 
 @dc.dataclass

@@ -59,16 +59,10 @@ It covers a project and its subprojects or, without one, all projects, and requi
 			if err != nil {
 				return nil, cli.HintVisible(err)
 			}
-			// Only the statement tells whether projects are hidden from the caller.
-			fetched, _ := time.Parse("2006-01", res.Month)
-			for page, err := range statement.Pages(ctx, c.Usage, project, fetched, !req.Final) {
-				if err != nil {
-					return nil, err
-				}
-				if err := covered.check(page); err != nil {
-					return nil, err
-				}
+			if err := covered.checkRecharges(ctx, c, req, res); err != nil {
+				return nil, err
 			}
+			res.ReadsAll = false // a final file is the same whoever fetches it
 			covered.warn(cmd)
 			if req.Account != "" && len(res.Rows) == 0 {
 				cli.Warn(cmd, explainNoRows(ctx, c, req.Account))
@@ -86,6 +80,23 @@ It covers a project and its subprojects or, without one, all projects, and requi
 		})
 	}
 	return cmd
+}
+
+// checkRecharges reads the statement if projects may be hidden, because only it tells whether they have charges.
+func (c *coverage) checkRecharges(ctx context.Context, cluster *client.Client, req *pb.RechargesRequest, res *pb.RechargesResponse) error {
+	if res.ReadsAll {
+		return nil
+	}
+	month, _ := time.Parse("2006-01", res.Month)
+	for page, err := range statement.Pages(ctx, cluster.Usage, req.Project, month, !req.Final) {
+		if err != nil {
+			return err
+		}
+		if err := c.check(page); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // explainNoRows says why --account may have matched nothing.

@@ -1104,7 +1104,10 @@ type RechargesResponse struct {
 	Provisional bool        `protobuf:"varint,2,opt,name=provisional,proto3" json:"provisional,omitempty"`
 	Rows        []*Recharge `protobuf:"bytes,3,rep,name=rows,proto3" json:"rows,omitempty"`
 	// Where the next page begins; empty when there is none. A page may be empty.
-	Cursor        string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Only on the first page: the caller may Read every project that was asked for, so none is left out.
+	// If it is not set, the `incomplete` of Statement says whether a hidden project has charges.
+	ReadsAll      bool `protobuf:"varint,5,opt,name=reads_all,json=readsAll,proto3" json:"reads_all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1165,6 +1168,13 @@ func (x *RechargesResponse) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *RechargesResponse) GetReadsAll() bool {
+	if x != nil {
+		return x.ReadsAll
+	}
+	return false
 }
 
 // Recharge is what one account paid for one project's use of one resource in a month, less refunds.
@@ -1557,12 +1567,13 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\aaccount\x18\x06 \x01(\tR\aaccount\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\a \x01(\tR\n" +
-	"allocation\"\x8e\x01\n" +
+	"allocation\"\xb1\x01\n" +
 	"\x11RechargesResponse\x12\x14\n" +
 	"\x05month\x18\x01 \x01(\tR\x05month\x12 \n" +
 	"\vprovisional\x18\x02 \x01(\bR\vprovisional\x12)\n" +
 	"\x04rows\x18\x03 \x03(\v2\x15.acquired.v1.RechargeR\x04rows\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xf1\x03\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12!\n" +
+	"\treads_all\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\breadsAll\"\xf1\x03\n" +
 	"\bRecharge\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1b\n" +
 	"\tcost_code\x18\x02 \x01(\tR\bcostCode\x12\x18\n" +

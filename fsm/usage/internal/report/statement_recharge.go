@@ -76,15 +76,36 @@ func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesR
 	if err != nil && !readsRemovedProject(v, in.Project, month) {
 		return nil, err
 	}
-	if req.Final {
-		return listFile(v, req, in.Project, month)
+	list := listPaidAndDue
+	switch {
+	case req.Final:
+		list = listFile
+	case req.By != "":
+		list = listSpending
 	}
-	if req.By != "" {
-		return listSpending(v, req, in.Project, month)
+	res, err := list(v, req, in.Project, month)
+	if err != nil {
+		return nil, err
 	}
+	res.ReadsAll = req.Cursor == "" && readsWholeStatement(v, cmp.Or(in.Project, tree.Projects), month)
+	return res, nil
+}
+
+// readsWholeStatement reports whether the month has a statement, and the caller may read all its projects.
+func readsWholeStatement(v *command.Reading, top path.Path, month int64) bool {
+	reads := acl.HistoryFor(v)
+	for _, of := range statementProjects(v, top, month, month+1, projectCursor{}) {
+		if !reads.Reads(of) {
+			return false
+		}
+	}
+	return month <= v.Time
+}
+
+func listPaidAndDue(v *command.Reading, req *pb.RechargesRequest, scope path.Path, month int64) (*pb.RechargesResponse, error) {
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}
-	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(in.Project, tree.Projects)
+	told, reads, top := acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v), cmp.Or(scope, tree.Projects)
 	looked := 0
 	for at, of := range statementProjects(v, top, month, month+1, after) {
 		looked++
