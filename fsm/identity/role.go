@@ -27,7 +27,7 @@ type applied struct {
 }
 
 func (a *applied) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.Path(&a.path), &a.all, tree.MaxAnnotations, (*AppliedRole).fields)
+	return kv.List(f.Path(&a.path), &a.all, tree.MaxAppliedRoles, (*AppliedRole).fields)
 }
 
 var roles = kv.NewHashed(&Schema, "identity/role", (*applied).fields,
@@ -58,6 +58,9 @@ func AppliedTo(r kv.Reader, role path.Path) func(yield func(path.Path) bool) {
 	}
 }
 
+// manyRolesFormat raises the limit of applied roles to tree.MaxAppliedRoles.
+const manyRolesFormat = 5
+
 // Apply writes an applied role. A role is applied to a node once.
 func Apply(tx *command.Tx, p path.Path, role AppliedRole, ifVersion int64) (tree.Header, error) {
 	of, _ := roles.Get(tx, p)
@@ -69,7 +72,11 @@ func Apply(tx *command.Tx, p path.Path, role AppliedRole, ifVersion int64) (tree
 	if role.Unique != 0 && slices.ContainsFunc(of.all, func(o AppliedRole) bool { return o.Unique == role.Unique && o.Role != role.Role && !o.Ended(tx.Time) }) {
 		return tree.Header{}, fault.Conflict.New("number %d on %s is another role; remove that one first", role.Unique, p)
 	}
-	all, at, err := tree.Place(of.all, role, roleHeader, compareRoles, ifVersion, tx.Time)
+	limit := tree.MaxAppliedRoles
+	if tx.Format < manyRolesFormat {
+		limit = tree.MaxAnnotations
+	}
+	all, at, err := tree.PlaceUpTo(limit, of.all, role, roleHeader, compareRoles, ifVersion, tx.Time)
 	if err != nil {
 		return tree.Header{}, err
 	}

@@ -51,7 +51,7 @@ func (a *annotation) fields(f kv.Fields) kv.Fields { return f.Text(&a.tag, &a.te
 
 func (l *link) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&l.directory).Text(&l.kind, &l.id, &l.source).With(l.principal.Fields).Int(&l.disabledAt)
-	f = kv.List(f, &l.grants, 2*tree.MaxAnnotations, (*tree.Ref).Fields)
+	f = kv.List(f, &l.grants, 2*tree.MaxAppliedRoles, (*tree.Ref).Fields)
 	f = kv.List(f, &l.texts, 2*tree.MaxAnnotations, (*annotation).fields)
 	if f.End(l.known.isZero()) {
 		return f

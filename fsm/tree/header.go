@@ -42,9 +42,11 @@ func (h Header) Boundary(now int64) (at int64, ok bool) {
 const (
 	// MaxUnique is the largest integer that JavaScript tells from its neighbours.
 	MaxUnique = 1<<53 - 1
-	// MaxAnnotations is how many of one kind a node has: clauses, applied roles, or
-	// others.
+	// MaxAnnotations is how many of one kind a node has: clauses, others, or
+	// applied roles before format 5.
 	MaxAnnotations = 256
+	// MaxAppliedRoles is how many roles a node has. The manager of a project has two for it.
+	MaxAppliedRoles = 2048
 )
 
 // AnyVersion is what must be there for a write that takes whatever there is.

@@ -10,6 +10,11 @@ import (
 // out those that have ended. The lists are ordered by compare, which compares
 // the unique last; header gives the header of an annotation.
 func Place[A any](all []A, one A, header func(*A) *Header, compare func(a, b *A) int, ifVersion, now int64) (list []A, at int, err error) {
+	return PlaceUpTo(MaxAnnotations, all, one, header, compare, ifVersion, now)
+}
+
+// PlaceUpTo is Place for a list with another limit than MaxAnnotations.
+func PlaceUpTo[A any](limit int, all []A, one A, header func(*A) *Header, compare func(a, b *A) int, ifVersion, now int64) (list []A, at int, err error) {
 	list = live(all, header, now)
 	h := header(&one)
 	if h.Unique == 0 {
@@ -32,7 +37,7 @@ func Place[A any](all []A, one A, header func(*A) *Header, compare func(a, b *A)
 		list[at] = one
 		return list, at, nil
 	}
-	if len(list) >= MaxAnnotations {
+	if len(list) >= limit {
 		return nil, 0, fault.Exhausted.New("the node has %d annotations of this kind, which is the most", len(list))
 	}
 	return slices.Insert(list, at, one), at, nil

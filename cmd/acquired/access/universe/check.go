@@ -11,6 +11,7 @@ import (
 // Limits of what hangs on a node, which are those of the tree.
 const (
 	maxAnnotations = 256
+	maxRoles       = 2048
 	maxSets        = 32
 	maxSetRoles    = 256
 	maxTag         = 64
@@ -30,8 +31,10 @@ func (n *Node) check(parent bool) error {
 		return err
 	}
 	switch {
-	case len(n.Roles) > maxAnnotations, len(n.Clauses) > maxAnnotations, len(n.Annotations) > maxAnnotations:
-		return fault.Invalid.New("a node has at most %d roles, clauses and annotations each", maxAnnotations)
+	case len(n.Roles) > maxRoles:
+		return fault.Invalid.New("a node has at most %d roles", maxRoles)
+	case len(n.Clauses) > maxAnnotations, len(n.Annotations) > maxAnnotations:
+		return fault.Invalid.New("a node has at most %d clauses and annotations each", maxAnnotations)
 	}
 	if err := n.checkRoles(); err != nil {
 		return err

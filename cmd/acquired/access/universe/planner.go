@@ -314,7 +314,7 @@ func (p *planner) unannotate(at path.Path, it *item) {
 // dropLater keeps roles that are taken off a node until clauses ask for others, if the
 // node has room for both.
 func (p *planner) dropLater(items int) {
-	if items > maxAnnotations {
+	if items > maxAnnotations { // the limit of roles before format 5
 		return
 	}
 	isRole := func(change *pb.Change) bool { return change.GetUnannotate().GetTag() == tagRole }
