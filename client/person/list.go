@@ -15,8 +15,11 @@ import (
 	"acquired/proto/fault"
 )
 
-// MaxList is how many people a list may have. One call adds them all, or none.
+// MaxList is how many people one call can add in every cluster. It adds them all, or none.
 const MaxList = 1000
+
+// maxEntries is how many people a list may have. A cluster accepts that many from format 5.
+const maxEntries = 2000
 
 // An Entry is one person of a list.
 type Entry struct {
@@ -51,8 +54,8 @@ func ParseList(text string) (list List, err error) {
 		return List{}, err
 	case len(list.Entries) == 0:
 		return List{}, fault.Invalid.New("the list names nobody")
-	case len(list.Entries) > MaxList:
-		return List{}, fault.Invalid.New("the list has %d people, and the limit is %d: split it", len(list.Entries), MaxList)
+	case len(list.Entries) > maxEntries:
+		return List{}, fault.Invalid.New("the list has %d people, and the limit is %d: split it", len(list.Entries), maxEntries)
 	}
 	for _, e := range list.Entries {
 		if len(e.Name) > MaxName || len(e.Address) > MaxName {

@@ -31,7 +31,7 @@ func TestParseList(t *testing.T) {
 		"login,name\n,\n,,x":             "error: line 3 has 3 columns",
 		"login,grade\nada,1\n,2":         "error: line 3 has no login",
 		"login,name\nada,\"Ada\nbo,Bo\n": "error: not valid CSV",
-		strings.Repeat("a\n", 1001):      "error: 1001 people",
+		strings.Repeat("a\n", 2001):      "error: 2001 people",
 	} {
 		list, err := person.ParseList(text)
 		var got []string

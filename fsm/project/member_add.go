@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -17,13 +18,29 @@ import (
 // AddMembers adds and invites many people at once, such as a class.
 var AddMembers = command.Since(4, command.Audited(command.Define(&Commands, "project.add_members", mayAddMembers, addMembers), noteAddMembers))
 
-func mayAddMembers(_ kv.Reader, req *pb.AddMembersRequest) ([]command.Need, error) {
+// From largeClassFormat on, one call adds up to maxClass people.
+const (
+	largeClassFormat = 5
+	maxClass         = 2000
+)
+
+func classLimit(r kv.Reader) int {
+	var format uint32
+	kv.MeterOf(r).Uncounted(func() { format = system.CurrentFormat(r) }) // format 4 did not read it
+	if format < largeClassFormat {
+		return MaxNamed
+	}
+	return maxClass
+}
+
+func mayAddMembers(r kv.Reader, req *pb.AddMembersRequest) ([]command.Need, error) {
 	needs, err := administers(req.Project)
 	if err != nil {
 		return nil, err
 	}
-	if n := len(req.Members); n < 1 || n > MaxNamed {
-		return nil, fault.Invalid.New("%d people: one call adds 1 to %d", n, MaxNamed)
+	limit := classLimit(r)
+	if n := len(req.Members); n < 1 || n > limit {
+		return nil, fault.Invalid.New("%d people: one call adds 1 to %d", n, limit)
 	}
 	named := make(map[string]bool)
 	for _, one := range req.Members {
