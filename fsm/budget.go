@@ -159,7 +159,10 @@ func askWithinBudget(v *command.Reading, d *command.Definition, req proto.Messag
 		return kv.MeterOf(v.View).Within(limit, func() { res, err = ask(v, d, req) })
 	}
 	limit := int64(budget.Query)
-	if isOperator || d.Exhaustive {
+	switch {
+	case d.Exhaustive:
+		limit = budget.Verification
+	case isOperator:
 		limit = budget.AdminQuery
 	}
 	finished := try(limit)

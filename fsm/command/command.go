@@ -199,7 +199,7 @@ func DefineQuery[Req, Res proto.Message](set *Set, name string, rule Rule[Req], 
 }
 
 // Exhaustive marks a query that must read everything, such as a verification. It has no limit of work
-// for operators and administrators of the root, and the larger limit for others. It returns the query.
+// for operators and administrators of the root, and a large one for others. It returns the query.
 func Exhaustive[Req, Res proto.Message](q Query[Req, Res]) Query[Req, Res] {
 	q.Definition.Exhaustive = true
 	return q

@@ -25,7 +25,7 @@ const (
 	MaxResources = schema.MaxResources
 	// MaxMeasures is how many measures a record has.
 	MaxMeasures = schema.MaxMeasures
-	// MaxFailed is how many failed records are kept of a resource, MaxAllFailed how many of all.
+	// MaxFailed is how many failed records are kept of a resource before format 5, MaxAllFailed how many of all.
 	MaxFailed    = schema.MaxFailed
 	MaxAllFailed = schema.MaxAllFailed
 	// MaxName is how long the name of a plan, a metric or a measure is, in bytes.

@@ -12,7 +12,6 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
-	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -38,8 +37,6 @@ func TestAConnectorChargesManyLargeBills(t *testing.T) {
 		batch.Records = append(batch.Records, e.record("hpc 2026-03-25T11:00:00Z billing=1 project="+p))
 	}
 	fsmtest.Must(e.cloud, usage.Allow, batch)
-	for range 10 {
-		fsmtest.Must(e.Cluster, system.Tick, &statev1.TickRequest{})
-	}
+	e.finishInShortSteps()
 	e.wantBalance("/account/cloud", "50200.00")
 }

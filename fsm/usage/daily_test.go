@@ -191,18 +191,19 @@ func TestBackfillAddsEachRecordOnce(t *testing.T) {
 	}
 	e.Apply(submit(5000), fsmtest.Command(e.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: 5}), submit(5001))
 	e.wantSummedRecords(1)
-	if _, err := e.refund("999", "1000"); err != nil { // the last that was added, and the next
+	if _, err := e.refund("299", "300"); err != nil { // the last that was added, and the next
 		t.Fatal(err)
 	}
-	e.wantSummedRecords(1000)
+	e.wantSummedRecords(300)
 	wantText(t, "the days meanwhile", e.daysOfSpring(physics)[0], "2026-03 2026-03-02 /project/physics basic billing 3000 3000 USD false\n")
 	halfway := e.Save()
 	e.move("2999", chemistry)
-	e.wantSummedRecords(2001)
-	e.wait(2)
+	e.wantSummedRecords(601)
+	e.finishInShortSteps()
 	e.wantSummedRecords(3000)
 	e.Restore(halfway)
 	e.expireRecords()
+	e.finishInShortSteps()
 	e.wantSummedRecords(3000)
 }
 

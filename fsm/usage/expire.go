@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/sale"
+	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 )
 
@@ -21,7 +22,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 	for range bill.Repricings.All(r) {
 		return now + 1, true
 	}
-	if daily.IsBackfilling(r) {
+	if daily.IsBackfilling(r) || meter.IsAnyRecounting(r) {
 		return now + 1, true
 	}
 	for d := range bill.SettlementQueue.All(r) {
@@ -68,7 +69,7 @@ func Expire(tx *command.Tx) (all bool) {
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.settle", ""
 	}
 	for _, d := range late {
-		if tx.StepDone() {
+		if schema.StepDone(tx) {
 			break
 		}
 		b, _ := bill.Table.Get(tx, d.Bill)
@@ -79,7 +80,11 @@ func Expire(tx *command.Tx) (all bool) {
 	}
 	closeFiles(tx)
 	openFiles(tx)
+	if tx.Format >= schema.ShortStepFormat && schema.StepDone(tx) {
+		return true
+	}
 	meter.ContinueRepricing(tx)
+	meter.ContinueRecount(tx)
 	if meter.BackfillDailySums(tx) && isConverted { // no record is deleted before it is in the sums and the items
 		meter.DeleteExpiredRecords(tx)
 	}

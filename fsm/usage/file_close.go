@@ -36,7 +36,7 @@ func closeFiles(tx *command.Tx) {
 		return
 	}
 	files := loadOrStartFiles(tx)
-	for !tx.StepDone() && mayCloseFile(tx, files.FirstOpen) {
+	for !schema.StepDone(tx) && mayCloseFile(tx, files.FirstOpen) {
 		if files.Closing.Began == 0 {
 			files.Closing.Began = tx.Time
 		}
@@ -76,7 +76,7 @@ func settleForClosing(tx *command.Tx, month int64, closing *posting.Closing) (do
 			settle.One(tx, &b)
 		}
 		closing.When, closing.Bill = d.When, d.Bill
-		if tx.StepDone() {
+		if schema.StepDone(tx) {
 			break
 		}
 	}

@@ -62,7 +62,7 @@ func openFiles(tx *command.Tx) {
 			postings = append(postings, openingPostingOf(tx, id, charge))
 		}
 		read++
-		if read == maxOpenedPerEntry || tx.StepDone() {
+		if read == maxOpenedPerEntry || schema.StepDone(tx) {
 			next = id
 			break
 		}

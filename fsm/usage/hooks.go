@@ -111,6 +111,7 @@ func onRemove(tx *command.Tx, p path.Path) {
 	}
 	if tree.IsProject(p) {
 		of := tree.RefTo(tx, p)
+		meter.ForgetRecount(tx, of.Born)
 		project.RetireFields(tx, of, hasLines(tx, of))
 		retireProject(tx, p)
 	}

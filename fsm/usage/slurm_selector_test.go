@@ -295,7 +295,7 @@ func TestAnOutageIsRefundedWithoutReadingLaterJobs(t *testing.T) {
 	fsmtest.Must(e.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{taskRun(1, "", 0, 0, 1)}})
 	refunded, err = e.correct(outage, "", 1)
 	wantText(t, "a repeat after a run was corrected", fmt.Sprint(len(refunded), err), "0 <nil>")
-	_, err = e.correct(&pb.SlurmJobsRequest{Partition: "big", FromUnixNanos: marchHour(1), UntilUnixNanos: marchHour(30)}, "", 1)
+	_, err = e.correct(&pb.SlurmJobsRequest{Job: "100", Partition: "big"}, "", 1)
 	wantFault(t, err, fault.Exhausted, "10000 records")
 	one, err := e.refund("100")
 	wantText(t, "the task that has the id of a large array", fmt.Sprint(len(one.GetRuns()), err), "1 <nil>")

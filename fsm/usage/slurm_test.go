@@ -117,12 +117,16 @@ func TestSlurmJobsFindsAMemberAmongMoreRecordsThanAPageReads(t *testing.T) {
 	t.Parallel()
 	e := withSlurm(estateAt(t, 3))
 	e.connect(e.run(1, "bo", physics, 1))
+	var unindexed string
 	for batch := range 11 {
 		var others []*pb.UsageRecord
 		for i := range 1000 {
 			others = append(others, e.run(100+batch*1000+i, "cy", physics, 0))
 		}
 		e.connect(others...)
+		if batch == 4 {
+			unindexed = others[900].Id
+		}
 	}
 	e.Upgrade()
 	e.connect(e.run(2, "bo", physics, 2))
@@ -131,11 +135,16 @@ func TestSlurmJobsFindsAMemberAmongMoreRecordsThanAPageReads(t *testing.T) {
 		t.Fatalf("got %v, %v, want a short page with a cursor, and an unknown queue", first, err)
 	}
 	wantText(t, "her jobs", e.jobs(e.Operator, nil, &pb.SlurmJobsRequest{User: "bo"}), "2 finished 2.00, 1 finished 1.00")
-	_, err = e.refund("1")
+	_, err = e.refund("5000") // neither indexed yet nor among the newest
 	wantFault(t, err, fault.NotFound, "name its cluster and its run")
 	run := fmt.Sprint("1-", instant("2026-03-02T00:00:00Z").Unix()-60)
-	fsmtest.Must(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Jobs: []string{run, "11099"}, Cluster: "HPC", Reason: "a hang"})
-	wantText(t, "the refunded jobs", e.jobs(e.Operator, nil, &pb.SlurmJobsRequest{State: "refunded"}), "11099 refunded 0.00, 1 refunded 1.00")
+	fsmtest.Must(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Jobs: []string{run, unindexed, "11099"}, Cluster: "HPC", Reason: "a hang"})
+	wantText(t, "the refunded jobs", e.jobs(e.Operator, nil, &pb.SlurmJobsRequest{State: "refunded"}), "11099 refunded 0.00, 5000 refunded 0.00, 1 refunded 1.00")
+
+	e.finishInShortSteps()
+	e.wantOnePage(e.Operator, &pb.SlurmJobsRequest{User: "bo"}, "2 1")
+	e.wantOnePage(e.Operator, &pb.SlurmJobsRequest{All: true, Partition: "big"}, "")
+	e.wantOnePage(e.Operator, &pb.SlurmJobsRequest{Job: "5001"}, "5001")
 }
 
 func TestRefundTakesAllRunsOfOneJob(t *testing.T) {

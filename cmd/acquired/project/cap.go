@@ -1,11 +1,13 @@
 package project
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
@@ -41,6 +43,7 @@ unfinished jobs can cost; Slurm jobs count once they run.`,
 	Example:      "  acquired project cap list /project/course\n  acquired project cap list /project/course -o csv",
 	Flags:        map[string]string{"member": "only this member"},
 	Print:        printCaps,
+	Warning:      warnIfCounting,
 	WholeSeconds: true,
 	Hint:         cli.HintVisible,
 }, {
@@ -54,6 +57,13 @@ unfinished jobs can cost; Slurm jobs count once they run.`,
 	SaysWith: map[string]string{"member": "Removed the exception for {member} in {project}"},
 	Hint:     cli.HintVisible,
 }}
+
+func warnIfCounting(_ context.Context, _ *client.Client, _, answer proto.Message) string {
+	if answer.(*pb.MemberCapsResponse).Counting {
+		return "earlier usage is still being counted, so the members may have used more: look again in a minute"
+	}
+	return ""
+}
 
 func printCaps(w io.Writer, answer proto.Message) {
 	res := answer.(*pb.MemberCapsResponse)

@@ -22,8 +22,11 @@ var listImports = cli.Verb{
 	Hint:    cli.HintVisible,
 }
 
+// undoneInAStep keeps the wait of other writes short, even if each record is on another bill.
+const undoneInAStep = 200
+
 func importsCommand(g *cli.Globals) *cobra.Command {
-	req := &pb.UndoImportRequest{Limit: maxRecords}
+	req := &pb.UndoImportRequest{Limit: undoneInAStep}
 	undo := cli.Verb{
 		Method: pb.Usage_UndoImport_FullMethodName,
 		Use:    "undo RESOURCE NAME --reason TEXT",

@@ -249,7 +249,7 @@ func TestWhoseExhaustiveQueriesHaveNoLimit(t *testing.T) {
 	w := newWorld(t, kv.NewMemory())
 	endless := command.Exhaustive(command.DefineQuery(new(command.Set), "test.verify", command.Public,
 		func(v *command.Reading, _ *pb.CheckRequest) (*pb.CheckResponse, error) {
-			kv.MeterOf(v).Charge(budget.AdminQuery + 1)
+			kv.MeterOf(v).Charge(budget.Verification + 1)
 			return &pb.CheckResponse{}, nil
 		}))
 	if _, err := ask(w, member, endless, &pb.CheckRequest{}); !isOverBudget(err) {

@@ -74,6 +74,9 @@ func (m *Meter) Within(limit int64, do func()) (finished bool) {
 // start of Within, so each step makes progress.
 func (m *Meter) StepDone() bool { return m != nil && m.used-m.start >= Step }
 
+// BillingStepDone is StepDone for a BillingStep.
+func (m *Meter) BillingStepDone() bool { return m != nil && m.used-m.start >= BillingStep }
+
 // HalfUsed reports whether half of the limit is used. A list then ends its page.
 func (m *Meter) HalfUsed() bool { return m != nil && m.used-m.start >= m.limit-m.used }
 

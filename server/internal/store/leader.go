@@ -11,6 +11,7 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/command"
 	"acquired/fsm/system"
+	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/clock"
@@ -97,12 +98,42 @@ func (s *Store) lead(ctx context.Context) {
 		}
 		s.RemoveExpelledNodes(ctx)
 		s.promoteNonvoters(ctx)
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !s.awaitRound(ctx, ticker.C) {
 			return
 		}
 	}
+}
+
+// stepPause leaves the log to other writes between two steps of background work.
+const stepPause = 50 * time.Millisecond
+
+// awaitRound continues background work until the leader's next round. It returns false if ctx ends first.
+func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
+	for {
+		var step <-chan time.Time
+		if s.hasBillingBacklog() {
+			step = time.After(stepPause)
+		}
+		select {
+		case <-step:
+			s.tick(ctx)
+		case <-round:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// shortStepFormat makes the steps of billing so short that one in each round is too few.
+const shortStepFormat = 5
+
+// hasBillingBacklog reports whether the last log entry has left work on bills or records to the next.
+func (s *Store) hasBillingBacklog() bool {
+	view := s.machine.View(command.Caller{})
+	defer view.Close()
+	at, ok := usage.Due(view, view.Time)
+	return ok && at <= view.Time+1 && system.CurrentFormat(view) >= shortStepFormat
 }
 
 func (s *Store) tick(ctx context.Context) {

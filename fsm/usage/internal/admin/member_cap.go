@@ -115,7 +115,7 @@ func setMemberCap(tx *command.Tx, req *pb.SetMemberCapRequest) (*pb.SetMemberCap
 	funds.Caps.Put(tx.Tx, caps)
 	if start := cmp.Or(req.StartUnixNanos, caps.Start); !exist || start != caps.Start {
 		caps.Start = start
-		if err := meter.RecountCaps(tx, &caps); err != nil {
+		if err := meter.RecountCaps(tx, &caps, of.Path); err != nil {
 			return nil, err
 		}
 	}
@@ -191,6 +191,7 @@ func removeMemberCap(tx *command.Tx, req *pb.RemoveMemberCapRequest) (*pb.Remove
 	}
 	if req.Member == "" {
 		funds.DropCaps(tx, of.Born)
+		meter.ForgetRecount(tx, of.Born)
 		return &pb.RemoveMemberCapResponse{Index: tx.Index}, nil
 	}
 	p, _ := identity.ParsePrincipal(req.Member)
@@ -225,6 +226,7 @@ func listMemberCaps(v *command.Reading, req *pb.MemberCapsRequest) (*pb.MemberCa
 		return &pb.MemberCapsResponse{}, err
 	}
 	res := &pb.MemberCapsResponse{DefaultCap: caps.Standard.Format(caps.Scale), Asset: caps.Asset, StartUnixNanos: caps.Start}
+	res.Counting = meter.IsRecounting(v, of.Born)
 	managers := notify.Manager(v, of.Path)
 	if only != "" {
 		res.Members = append(res.Members, caps.Describe(v, only, managers))

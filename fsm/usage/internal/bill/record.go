@@ -63,7 +63,7 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	}
 	f = f.Int(&r.Counted, &r.Month).Uint32(&r.Version)
 	f = kv.List(f, &r.Quantities, 2*schema.MaxMetrics, schema.BigField).Text(&r.Region).Bool(&r.Paid)
-	plainRun := r.Slurm.Task == "" && r.Slurm.Length == 0
+	plainRun := r.Slurm.Task == "" && !r.Slurm.Grouped
 	unlinked := r.Item == 0 && r.Person == 0 && !r.Prepaid && plainRun
 	unmarked := r.Origin == ImportOrigin{} && r.Slurm == SlurmMark{} && unlinked
 	if f.End(!r.Backdated && r.Fingerprint == [16]byte{} && r.Void.When == 0 && r.Part == 0 && unmarked) {
@@ -93,7 +93,7 @@ func (r *Record) Fields(f kv.Fields) kv.Fields {
 	if f.End(plainRun) {
 		return f
 	}
-	return f.Text(&r.Slurm.Task).Uint32(&r.Slurm.Length)
+	return f.Text(&r.Slurm.Task, &r.Slurm.Partition).Bool(&r.Slurm.Grouped)
 }
 
 // RecordKey orders records by when the usage ended, and then as they came.
@@ -154,10 +154,14 @@ type SlurmMark struct {
 	User    string
 	// Moved says that an administrator chose the record's project.
 	Moved bool
-	// Task is the id of an array task or of a component of a heterogeneous job, such as 12_3, and Length
-	// is the run's length class. Both are empty before format 5, and are stored at the record's end.
-	Task   string
-	Length uint32
+
+	// The rest is empty before format 5, and is stored at the record's end.
+
+	// Task is the id of an array task or of a component of a heterogeneous job, such as 12_3.
+	Task      string
+	Partition string
+	// Grouped says that the run is indexed by its group and, if it is long, by its start.
+	Grouped bool
 }
 
 func (m *SlurmMark) fields(f kv.Fields) kv.Fields {

@@ -41,7 +41,7 @@ func IsUnderWay(r kv.Reader) bool {
 	return hasBills
 }
 
-// Continue converts and divides the next bills, and reports whether none is left. It leaves most of a step
+// Continue converts and divides the next bills, and reports whether none is left. It leaves half of a step
 // to settlements.
 func Continue(tx *command.Tx) (finished bool) {
 	if tx.Format < item.Format || isFinished(tx) {
@@ -49,7 +49,7 @@ func Continue(tx *command.Tx) (finished bool) {
 	}
 	p, _ := progresses.Get(tx, 0)
 	work := kv.MeterOf(tx)
-	for enough := work.Used() + budget.Step/4; work.Used() < enough; {
+	for enough := work.Used() + budget.BillingStep/2; work.Used() < enough; {
 		row, found := firstBill(tx, p.next)
 		if !found {
 			p.isFinished = true

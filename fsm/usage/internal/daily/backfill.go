@@ -8,8 +8,8 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// maxBackfilled is how many records, totals or lines a step of the backfill reads.
-const maxBackfilled = 1000
+// maxBackfilled is how many records, totals or lines a step of the backfill reads. That is about a budget.BillingStep.
+const maxBackfilled = 300
 
 // backfill is the progress of adding the records that were counted before Format.
 type backfill struct {
@@ -140,7 +140,7 @@ func (b *backfill) checkTotals(tx *command.Tx, check func(*bill.Total)) (done bo
 func (b *backfill) findIncompleteBills(tx *command.Tx) (done bool) {
 	checked := 0
 	for key, l := range bill.Lines.FromRaw(tx, b.nextLine) {
-		if checked == maxBackfilled || tx.StepDone() {
+		if checked == maxBackfilled || schema.StepDone(tx) {
 			b.nextLine = key
 			return false
 		}

@@ -73,6 +73,18 @@ func ClassAt(r kv.Reader, of path.Path, when int64) string {
 	return t.classAt(when)
 }
 
+// LastClassChange returns the last time before another at which a project's class may have changed, or 0.
+func LastClassChange(r kv.Reader, of path.Path, before int64) (last int64) {
+	for ; tree.IsProject(of); of = of.Parent() {
+		for _, period := range classesOf(r, tree.RefTo(r, of).Born) {
+			if period.From < before {
+				last = max(last, period.From)
+			}
+		}
+	}
+	return last
+}
+
 // ClassesBelow returns the classes of a project and its subprojects, which all spend its allowance.
 func ClassesBelow(r kv.Reader, top path.Path, now int64) []string {
 	found := []string{ClassAt(r, top, now)}

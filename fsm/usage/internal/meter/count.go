@@ -150,6 +150,7 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 	if batch.hasItems(s) && !r.Paid {
 		batch.joinItems(s, version, r)
 	}
+	noteSource(batch.tx, r)
 	batch.markSlurmRun(s, r)
 	batch.addToDailySums(s, version, r)
 	bill.Records.Insert(batch.tx.Tx, *r)

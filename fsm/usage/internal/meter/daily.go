@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
@@ -82,13 +83,19 @@ func (batch *Batch) subtractFromDailySums(r *bill.Record) {
 	batch.sums.Subtract(batch.tx, s, version, r)
 }
 
-// BackfillDailySums adds some records of earlier formats to the sums, and reports whether none is left.
+// isBackfilled reports whether the sums and the indexes have all counted records.
+func isBackfilled(r kv.Reader) bool {
+	return system.CurrentFormat(r) >= daily.Format && !daily.IsBackfilling(r)
+}
+
+// BackfillDailySums adds some records of earlier formats to the sums and the indexes, and reports whether none is left.
 func BackfillDailySums(tx *command.Tx) (done bool) {
 	if tx.Format < daily.Format || !daily.IsBackfilling(tx) {
 		return true
 	}
 	batch := NewBatch(tx)
 	add := func(r *bill.Record) {
+		noteSource(tx, r)
 		s := bill.AllSeries.Ref(tx, r.Series)
 		if s == nil { // the record counted for no metric
 			return
@@ -97,7 +104,8 @@ func BackfillDailySums(tx *command.Tx) (done bool) {
 		if daily.HasSums(version) {
 			batch.sums.Add(tx, s, version, r, personOfOldRecord(tx, s, r))
 		}
-		if r.Person != 0 {
+		batch.markSlurmRun(s, r)
+		if r.Person != 0 || r.Slurm.Grouped {
 			bill.Records.Put(tx.Tx, *r)
 		}
 	}

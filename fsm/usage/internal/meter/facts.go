@@ -8,7 +8,7 @@ import (
 // The audit log leaves out these tables.
 var (
 	_ = facts.Ignore(facts.Traffic, Failures, voided, imports)
-	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, FailedCounts, oldestRecord, Removals, SlurmResources)
-	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, prepaidTerms, recordCharges)
+	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, FailedCounts, oldestRecord, Removals, SlurmResources, allSources)
+	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, prepaidTerms, recordCharges, capSums, capBacklogs)
 	_ = facts.Ignore(schema.ChargesReason, refundedItems)
 )

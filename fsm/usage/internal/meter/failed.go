@@ -56,13 +56,23 @@ func (c *FailedCount) fields(f kv.Fields) kv.Fields { return f.Uint(&c.resource)
 var FailedCounts = kv.NewTable(&schema.Tables, "usage/failed_count", (*FailedCount).fields,
 	func(c FailedCount) schema.NodeID { return schema.NodeID(c.resource) }, 0)
 
+// From manyFailedFormat on, a resource keeps maxFailed records, which is two months of a large cluster.
+const (
+	manyFailedFormat = 5
+	maxFailed        = 500_000
+)
+
 // countFailed counts more or fewer failed records, and refuses more than are kept.
 func countFailed(tx *command.Tx, resource uint64, more int64) error {
+	ofResource := int64(maxFailed)
+	if tx.Format < manyFailedFormat {
+		ofResource = schema.MaxFailed
+	}
 	for _, one := range [...]struct {
 		of   uint64
 		most int64
 		what string
-	}{{resource, schema.MaxFailed, "the resource"}, {0, schema.MaxAllFailed, "all resources"}} {
+	}{{resource, ofResource, "the resource"}, {0, schema.MaxAllFailed, "all resources"}} {
 		c, _ := FailedCounts.Get(tx, schema.NodeID(one.of))
 		c.N += more
 		if more > 0 && c.N > one.most {

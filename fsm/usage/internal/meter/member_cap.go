@@ -7,7 +7,6 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -17,14 +16,10 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
-	"acquired/proto/fault"
 )
 
 // This file keeps MemberUse.Used up to date. Each charge that it adds is stored, so that a void or a
 // refund takes back the same amount from the same member, whatever names and prices have become.
-
-// maxRecounted is how many records are read when the caps of a project start in the past.
-const maxRecounted = 5000
 
 // capCharge is what something added to a member's use, in parts.
 type capCharge struct {
@@ -165,7 +160,7 @@ func (batch *Batch) costIn(asset string, s *bill.Series, version *plan.Version, 
 // uncountForCap takes back what a record that has been deleted added to its consumer's use.
 func (batch *Batch) uncountForCap(r *bill.Record) {
 	charge, ok := takeCappedRecord(batch.tx, r)
-	if !ok {
+	if batch.uncountFromCapSums(r) || !ok {
 		return
 	}
 	batch.persons[r.Seen] = charge.person
@@ -222,68 +217,5 @@ func refundForCap(tx *command.Tx, purchase string, amount money.Amount) {
 	if c, ok := cappedPurchases.Get(tx, kv.StringKey(purchase)); ok && c.isCurrent(tx) {
 		parts := new(big.Int).Mul(amount.Big(), schema.Pow10(9))
 		c.add(tx, parts.Neg(parts))
-	}
-}
-
-// RecountCaps starts a new period, and counts the records that the project has since its start.
-func RecountCaps(tx *command.Tx, caps *funds.ProjectCaps) error {
-	if caps.Start < tx.Time && !schema.IsKept(tx, caps.Start, tx.Time) {
-		return fault.Conflict.New("the caps cannot start in %s: the records of that month are no longer kept", schema.MonthName(caps.Start))
-	}
-	var list []bill.Record
-	for r := range bill.RecordsByProject.Scan(tx, schema.NodeID(caps.Project), bill.RecordKey{End: caps.Start}, false) {
-		if len(list) == maxRecounted {
-			return fault.Exhausted.New("the project has more than %d records since %s, which is the most that can be counted afterwards: choose a later start",
-				maxRecounted, calendar.Format(caps.Start))
-		}
-		list = append(list, r)
-	}
-	caps.Period = tx.NewID()
-	funds.Caps.Put(tx.Tx, *caps)
-	for _, u := range funds.MemberUsesIn(tx, caps.Project) {
-		u.Used = new(big.Int)
-		funds.MemberUses.Put(tx.Tx, u)
-	}
-	if tx.Format >= admission.Format {
-		recountTerms(tx, caps)
-	}
-	batch := NewBatch(tx)
-	var refunded schema.Tally[itemKey]
-	for _, r := range list {
-		s := bill.AllSeries.Ref(tx, r.Series)
-		switch {
-		case s == nil || s.Consumer == "" || plan.IsUncharged(s.Plan):
-		case r.Paid:
-			recountPaid(tx, caps, s, &r, &refunded)
-		default:
-			member := consumerOf(tx, s.Consumer, r.Key.ID)
-			if earlier, ok := cappedRecords.Get(tx, r.Key); ok {
-				member = earlier.person
-			}
-			batch.chargeRecord(caps, member, s, &batch.Versions(s.Resource, s.Plan)[r.Version-1], &r)
-		}
-	}
-	for _, item := range refunded.Keys {
-		row, _ := refundedItems.Get(tx, item)
-		refundForCap(tx, item.purchase, wholeUnits(row.unmatched))
-	}
-	return nil
-}
-
-// recountPaid counts a run of a job, and lists the items whose refunds must be taken off afterwards.
-func recountPaid(tx *command.Tx, caps *funds.ProjectCaps, s *bill.Series, r *bill.Record, refunded *schema.Tally[itemKey]) {
-	charge, ok := recordCharges.Get(tx, r.Seen)
-	if !ok {
-		return
-	}
-	person := consumerOf(tx, s.Consumer, r.Key.ID)
-	if paid := funds.CapturesOf(tx, charge.Item.Purchase); len(paid) > 0 {
-		person = paid[0].Purpose.Person // it follows renames
-	}
-	chargePurchase(tx, caps, person.Find(tx), &charge.PaidCharge)
-	for _, row := range charge.Item.refunds(tx) {
-		if !row.unmatched.IsZero() {
-			refunded.Add(row.key, new(big.Int))
-		}
 	}
 }

@@ -14,7 +14,11 @@ import (
 )
 
 // snapshotWork is what a step may spend on snapshots of bills. Adjusting them takes the rest of the step.
-const snapshotWork = budget.Step / 6
+const (
+	snapshotWork = budget.Step / 6
+	// shortSnapshotWork is for the later steps, from schema.ShortStepFormat on.
+	shortSnapshotWork = budget.BillingStep / 4
+)
 
 // CheckNotRepricing returns a fault while a price of the resource is being corrected.
 func CheckNotRepricing(r kv.Reader, resource *tree.Node) error {
@@ -38,7 +42,7 @@ func startRepricing(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPri
 	if tx.Format >= item.Format {
 		job.Reason = req.Reason
 	}
-	changes, finished := repriceNextProjects(&job, batch)
+	changes, finished := repriceNextProjects(&job, batch, snapshotWork)
 	if finished {
 		_ = batch.SettleChanged() // one closed account must not keep all projects from the right price
 	}
@@ -47,18 +51,22 @@ func startRepricing(tx *command.Tx, req *pb.CorrectPriceRequest) (*pb.CorrectPri
 
 // ContinueRepricing makes one step of one correction.
 func ContinueRepricing(tx *command.Tx) {
+	work := int64(snapshotWork)
+	if tx.Format >= schema.ShortStepFormat {
+		work = shortSnapshotWork
+	}
 	for job := range bill.Repricings.All(tx) {
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "usage.correct_price", ""
-		repriceNextProjects(&job, NewBatch(tx))
+		repriceNextProjects(&job, NewBatch(tx), work)
 		return
 	}
 }
 
 // repriceNextProjects gives the next projects the new price, and adjusts their bills.
-func repriceNextProjects(j *bill.Repricing, batch *Batch) (changes []*pb.BillChange, finished bool) {
+func repriceNextProjects(j *bill.Repricing, batch *Batch, work int64) (changes []*pb.BillChange, finished bool) {
 	batch.cause = &posting.Cause{Reason: j.Reason}
 	meter := kv.MeterOf(batch.tx)
-	enough := meter.Used() + snapshotWork
+	enough := meter.Used() + work
 	finished = true
 	var project uint64
 	for l := range j.Lines(batch.tx) {

@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // maxForgotten is how many counted records an entry deletes, and how many voided ones.
@@ -31,6 +32,9 @@ func DeleteExpiredRecords(tx *command.Tx) {
 			old = append(old, r)
 		}
 		for _, r := range old {
+			if tx.Format >= schema.ShortStepFormat && schema.StepDone(tx) {
+				return
+			}
 			table.Delete(tx.Tx, r.Key)
 			takeCappedRecord(tx, &r)
 			if r.Paid && r.Void.When == 0 && tx.Format >= 4 {

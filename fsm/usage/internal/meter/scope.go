@@ -3,6 +3,7 @@ package meter
 import (
 	"cmp"
 	"iter"
+	"slices"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
@@ -80,15 +81,15 @@ func (s Scope) Series(r kv.Reader) iter.Seq[bill.Series] {
 // Records returns the records of the project or resource itself, newest first, or the one that the request
 // names.
 func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
-	byProject, byResource := bill.RecordsByProject, bill.RecordsByResource
+	indexes := CountedIndexes
 	if req.Voided {
-		byProject, byResource = voidedByProject, voidedByResource
+		indexes = VoidedIndexes
 	}
-	if req.Id == "" || req.Voided {
-		if s.Project != "" {
-			return byProject.Scan(v, schema.NodeID(tree.Find(v, s.Project).Born), before, true)
-		}
-		return byResource.Scan(v, schema.NodeID(tree.Find(v, s.Resource).Born), before, true)
+	if req.Id != "" && req.Voided {
+		return s.voidedRecords(v, req, before)
+	}
+	if req.Id == "" {
+		return s.recordsBefore(v, indexes, before)
 	}
 	return func(yield func(bill.Record) bool) {
 		key := SeenKeyOf(tree.Find(v, s.Resource).Born, cmp.Or(req.Source, string(v.Caller.Principal)), req.Id)
@@ -100,6 +101,31 @@ func (s Scope) Records(v *command.Reading, req *pb.UsageRecordsRequest, before b
 			yield(r)
 		}
 	}
+}
+
+func (s Scope) recordsBefore(r kv.Reader, indexes RecordIndexes, before bill.RecordKey) iter.Seq[bill.Record] {
+	if s.Project == "" {
+		return indexes.ByResource.Scan(r, schema.NodeID(tree.Find(r, s.Resource).Born), before, true)
+	}
+	project := tree.Find(r, s.Project).Born
+	if s.Resource == "" {
+		return indexes.ByProject.Scan(r, schema.NodeID(project), before, true)
+	}
+	resources := resourcesUsedBy(r, project, func(l *bill.Line) bool { return l.ResourcePath == s.Resource })
+	resources = append(resources, tree.Find(r, s.Resource).Born) // a record need not have a line
+	return indexes.ofProjectOn(r, project, resources, before)
+}
+
+// voidedRecords returns the voided records that may have the request's id.
+func (s Scope) voidedRecords(r kv.Reader, req *pb.UsageRecordsRequest, before bill.RecordKey) iter.Seq[bill.Record] {
+	sources, known := sourcesOf(r, tree.Find(r, s.Resource).Born, req.Source)
+	if !known || sources.voidedFrom != 0 || s.Project != "" {
+		return s.recordsBefore(r, VoidedIndexes, before)
+	}
+	found := sources.voidedWithID(r, req.Id)
+	found = slices.DeleteFunc(found, func(one bill.Record) bool { return one.Key.Compare(before) >= 0 })
+	slices.SortFunc(found, newestFirst)
+	return slices.Values(found)
 }
 
 // AllRecords returns the records that the scope may have, in the order of their ends for each node,

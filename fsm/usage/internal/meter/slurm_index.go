@@ -1,11 +1,9 @@
 package meter
 
 import (
-	"slices"
-	"strconv"
+	"cmp"
 	"strings"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -16,7 +14,7 @@ import (
 // The record of a Slurm job has the source slurm/CLUSTER and the id JOBID-SUBMITTIME. From format 4,
 // such records are indexed by user and by job id. Older ones are found by reading their resource's records.
 
-// SlurmSelectorFormat indexes runs by task, array and length, and lets corrections select them by filters.
+// SlurmSelectorFormat indexes runs by task, array, group and start, and lets corrections select them by filters.
 const SlurmSelectorFormat = 5
 
 // SlurmSourcePrefix precedes the cluster's name in the source of a Slurm job's record.
@@ -43,7 +41,7 @@ func (t SlurmTerm) AppendKey(b []byte) []byte {
 	return kv.StringKey(t.Name).AppendKey(kv.AppendBool(kv.AppendUint64Key(b, t.Resource), t.IsUser))
 }
 
-// UserTerm ignores the letter case, as Unix names do.
+// UserTerm finds a user's runs that have no group. It ignores the letter case, as Unix names do.
 func UserTerm(resource uint64, user string) SlurmTerm {
 	return SlurmTerm{resource, true, strings.ToLower(user)}
 }
@@ -55,32 +53,23 @@ func JobTerm(resource uint64, job string) SlurmTerm { return SlurmTerm{resource,
 // the array's id as its raw id, so that task is found without reading the others.
 func ArrayTerm(resource uint64, array string) SlurmTerm { return JobTerm(resource, array+"_") }
 
-// Records are ordered by their end, so a run that overlaps a period can be anywhere after it. Long runs
-// are therefore indexed by a length class, which bounds how far after the period each class is searched.
-
-// LongestRuns has the greatest length of a run in each class. Class 0 is not indexed.
-var LongestRuns = [...]int64{calendar.Day / 4, calendar.Day, 4 * calendar.Day, 16 * calendar.Day, 64 * calendar.Day, schema.MaxTime}
-
-// LengthTerm finds the runs of a length class. No job id contains a hyphen.
-func LengthTerm(resource uint64, class int) SlurmTerm {
-	return JobTerm(resource, "-"+strconv.Itoa(class))
-}
-
 func slurmTerms(r bill.Record, add func(SlurmTerm)) {
 	if !r.Slurm.Indexed {
 		return
 	}
 	resource, job := r.Seen.Resource, SlurmJobOf(r.ID)
-	add(UserTerm(resource, r.Slurm.User))
+	if r.Slurm.Grouped {
+		addGroupTerms(&r, add)
+		addStartTerm(&r, add)
+	} else {
+		add(UserTerm(resource, r.Slurm.User))
+	}
 	add(JobTerm(resource, job))
 	if r.Slurm.Task != "" {
 		add(ArrayTerm(resource, SlurmArrayOf(r.Slurm.Task)))
 		if r.Slurm.Task != job {
 			add(JobTerm(resource, r.Slurm.Task))
 		}
-	}
-	if r.Slurm.Length > 0 {
-		add(LengthTerm(resource, int(r.Slurm.Length)))
 	}
 }
 
@@ -89,16 +78,16 @@ type SlurmResource struct {
 	resource tree.Ref
 	// IndexedFrom is a time from which on the records of all Slurm jobs are indexed, by their end.
 	IndexedFrom int64
-	// LengthsFrom is the same for their length classes, or 0 if no record has one yet.
-	LengthsFrom int64
+	// GroupedFrom is the same for their groups, or 0 if no record has one yet.
+	GroupedFrom int64
 }
 
 func (s *SlurmResource) fields(f kv.Fields) kv.Fields {
 	f = f.With(s.resource.Fields).Int(&s.IndexedFrom)
-	if f.End(s.LengthsFrom == 0) {
+	if f.End(s.GroupedFrom == 0) {
 		return f
 	}
-	return f.Int(&s.LengthsFrom)
+	return f.Int(&s.GroupedFrom)
 }
 
 var (
@@ -123,6 +112,18 @@ var (
 	VoidedIndexes = RecordIndexes{voidedByResource, voidedByProject, voidedBySlurmTerm}
 )
 
+// CompleteFrom returns the times from which on all runs of a resource are indexed, and have a group.
+func (indexes RecordIndexes) CompleteFrom(r kv.Reader, resource uint64) (indexed, grouped int64) {
+	if indexes == CountedIndexes && isBackfilled(r) {
+		return 0, 0
+	}
+	row, found := SlurmResources.Get(r, schema.NodeID(resource))
+	if !found {
+		return schema.MaxTime, schema.MaxTime
+	}
+	return row.IndexedFrom, cmp.Or(row.GroupedFrom, schema.MaxTime)
+}
+
 // markSlurmRun has the record indexed if it is that of a Slurm job. Call it before the record is stored.
 func (batch *Batch) markSlurmRun(s *bill.Series, r *bill.Record) {
 	if batch.tx.Format < 4 || !IsSlurmSource(r.Source) {
@@ -130,8 +131,7 @@ func (batch *Batch) markSlurmRun(s *bill.Series, r *bill.Record) {
 	}
 	r.Slurm.Indexed, r.Slurm.User = true, s.Consumer
 	if batch.tx.Format >= SlurmSelectorFormat {
-		class, _ := slices.BinarySearch(LongestRuns[:], r.Key.End-r.Start)
-		r.Slurm.Length = uint32(class)
+		r.Slurm.Grouped, r.Slurm.Partition = true, s.Instance
 	}
 	if batch.slurmResource == s.Resource {
 		return
@@ -142,25 +142,26 @@ func (batch *Batch) markSlurmRun(s *bill.Series, r *bill.Record) {
 		SlurmResources.Insert(batch.tx.Tx, SlurmResource{resource: resource, IndexedFrom: afterAllRecords(batch.tx, s.Resource)})
 	}
 	if batch.tx.Format >= SlurmSelectorFormat {
-		startIndexingLengths(batch.tx, s.Resource)
+		startGrouping(batch.tx, s.Resource)
 	}
 }
 
-func startIndexingLengths(tx *command.Tx, resource uint64) {
+func startGrouping(tx *command.Tx, resource uint64) {
 	row, _ := SlurmResources.Get(tx, schema.NodeID(resource))
-	if row.LengthsFrom == 0 {
-		row.LengthsFrom = max(afterAllRecords(tx, resource), 1)
+	if row.GroupedFrom == 0 {
+		row.GroupedFrom = max(afterAllRecords(tx, resource), 1)
 		SlurmResources.Put(tx.Tx, row)
 	}
 }
 
 // afterAllRecords returns the first time after the ends of a resource's records, or 0 if it has none.
-func afterAllRecords(r kv.Reader, resource uint64) (after int64) {
-	for _, indexes := range []RecordIndexes{CountedIndexes, VoidedIndexes} {
-		for newest := range indexes.ByResource.Scan(r, schema.NodeID(resource), nil, true) {
-			after = max(after, newest.Key.End+1)
-			break
-		}
+func afterAllRecords(r kv.Reader, resource uint64) int64 {
+	return max(afterNewest(r, CountedIndexes, resource), afterNewest(r, VoidedIndexes, resource))
+}
+
+func afterNewest(r kv.Reader, indexes RecordIndexes, resource uint64) int64 {
+	for newest := range indexes.ByResource.Scan(r, schema.NodeID(resource), nil, true) {
+		return newest.Key.End + 1
 	}
-	return after
+	return 0
 }

@@ -2,7 +2,9 @@ package meter
 
 import (
 	"cmp"
+	"iter"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,7 +54,7 @@ var (
 		func(r bill.Record, add func(schema.NodeID)) { add(schema.NodeID(r.Seen.Resource)) })
 )
 
-// maxSearched is how many records of a resource are searched for an id whose source is not given.
+// maxSearched is how many records of a resource are searched for an id whose source is unknown.
 const maxSearched = 100_000
 
 func mayVoid(_ kv.Reader, req *pb.VoidUsageRequest) ([]command.Need, error) {
@@ -126,6 +128,7 @@ func VoidRecords(tx *command.Tx, list []bill.Record, reason, refundTo string) (*
 		}
 		bill.Records.Delete(tx.Tx, r.Key)
 		r.Void = bill.Voiding{When: tx.Time, By: tx.Caller.Principal, Reason: reason}
+		noteSource(tx, &r)
 		voided.Insert(tx.Tx, r)
 		list[i] = r
 	}
@@ -185,12 +188,9 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 	// Voided records count as matches too: otherwise a repeated request could go on to void the
 	// record that another source sent with the same id.
 	sources := make(map[string]string)
-	for _, index := range [...]*kv.Index[schema.NodeID, bill.Record]{voidedByResource, bill.RecordsByResource} {
-		if index == bill.RecordsByResource && req.Source != "" {
-			break
-		}
+	for _, records := range recordsToSearch(tx, resource, req, missing) {
 		searched := 0
-		for r := range index.Scan(tx, schema.NodeID(resource), nil, true) {
+		for r := range records {
 			searched++
 			if searched > maxSearched {
 				break
@@ -215,6 +215,33 @@ func findToVoid(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest) (list
 	}
 	return list, nil
 }
+
+// recordsToSearch returns lists of the records that may have the missing ids.
+func recordsToSearch(tx *command.Tx, resource uint64, req *pb.VoidUsageRequest, missing map[string]bool) []iter.Seq[bill.Record] {
+	all := []iter.Seq[bill.Record]{voidedByResource.Scan(tx, schema.NodeID(resource), nil, true)}
+	if req.Source == "" {
+		all = append(all, bill.RecordsByResource.Scan(tx, schema.NodeID(resource), nil, true))
+	}
+	if tx.Format < sourcesFormat {
+		return all
+	}
+	sources, known := sourcesOf(tx, resource, req.Source)
+	if !known {
+		return all
+	}
+	var found []bill.Record
+	for _, id := range req.Ids {
+		if missing[id] {
+			found = append(found, sources.voidedWithID(tx, id)...)
+			found = append(found, sources.countedWithID(tx, id)...)
+		}
+	}
+	slices.SortFunc(found, newestFirst)
+	unlisted := voidedByResource.Scan(tx, schema.NodeID(resource), bill.RecordKey{End: sources.voidedFrom}, true)
+	return []iter.Seq[bill.Record]{unlisted, slices.Values(found)}
+}
+
+func newestFirst(a, b bill.Record) int { return b.Key.Compare(a.Key) }
 
 // uncount removes the effect of records that have been deleted.
 func (batch *Batch) uncount(list []bill.Record) error {

@@ -19,7 +19,7 @@ const (
 	MaxResources = 100
 	// MaxMeasures is how many measures a record has.
 	MaxMeasures = 32
-	// MaxFailed is how many failed records are kept of a resource, MaxAllFailed how many of all.
+	// MaxFailed is how many failed records are kept of a resource before format 5, MaxAllFailed how many of all.
 	MaxFailed    = 100_000
 	MaxAllFailed = 1_000_000
 	// MaxName is how long the name of a plan, a metric or a measure is, in bytes.

@@ -107,7 +107,10 @@ func (run *Run) Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.Bil
 func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) (all bool) {
 	all = true
 	work := kv.MeterOf(tx)
-	enough := work.Used() + budget.Step
+	enough := work.Used() + budget.BillingStep
+	if run.Cause != nil && run.Cause.RefundTo.Path != "" { // a later settlement would not know that account
+		enough = work.Used() + budget.Step
+	}
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
 		if tx.Format < item.Format || work.Used() < enough {

@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/meter"
@@ -122,4 +123,11 @@ func checkOneJobFormat4(name string, runs []bill.Record) error {
 		}
 	}
 	return nil
+}
+
+func slurmIndexedFrom(r kv.Reader, resource uint64) int64 {
+	if s, ok := meter.SlurmResources.Get(r, schema.NodeID(resource)); ok {
+		return s.IndexedFrom
+	}
+	return schema.MaxTime
 }

@@ -105,7 +105,7 @@ func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing,
 	if err != nil {
 		return nil, err
 	}
-	l.selector.wholeArrays = true
+	l.selector.wholeArrays, l.selector.isVisible = true, l.shows
 	l.res.FiltersAccepted = req.FromUnixNanos != 0 && system.CurrentFormat(v) >= meter.SlurmSelectorFormat
 	if !req.All && req.User == "" && req.Job == "" {
 		l.res.User, err = ownUnixName(v)
@@ -173,34 +173,22 @@ func (l *jobListing) addQueued(queueOf func(resource uint64) *Queue, after queue
 }
 
 func (l *jobListing) addEnded(before bill.RecordKey) {
-	var streams []recordStream
+	var tables []meter.RecordIndexes
 	if l.wantsState(jobFinished) {
-		streams = l.selector.streams(meter.CountedIndexes)
+		tables = append(tables, meter.CountedIndexes)
 	}
 	if l.wantsState(jobRefunded) {
-		streams = append(streams, l.selector.streams(meter.VoidedIndexes)...)
+		tables = append(tables, meter.VoidedIndexes)
 	}
 	looked := 0
-	for r := range mergeStreams(streams, before) {
+	for r := range l.selector.candidates(tables, before) {
 		if len(l.res.Jobs) == l.most || looked == schema.MaxReadPerPage {
 			l.res.Cursor = schema.EncodeCursor((&jobCursor{record: before}).fields)
 			return
 		}
 		looked, before = looked+1, r.Key
-		if s := l.seriesIfWanted(&r); s != nil {
-			l.res.Jobs = append(l.res.Jobs, l.describeEnded(&r, s))
+		if l.selector.matches(&r) {
+			l.res.Jobs = append(l.res.Jobs, l.describeEnded(&r, l.selector.seriesOf(&r)))
 		}
 	}
-}
-
-// seriesIfWanted returns the series of a record that belongs in the list, or nil.
-func (l *jobListing) seriesIfWanted(r *bill.Record) *bill.Series {
-	if !l.selector.matches(r) {
-		return nil
-	}
-	s := l.selector.seriesOf(r)
-	if !l.shows(tree.Ref{Path: s.ProjectPath, Born: s.Project}, l.selector.resourceOf(r)) {
-		return nil
-	}
-	return s
 }

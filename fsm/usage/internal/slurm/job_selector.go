@@ -74,8 +74,11 @@ type selector struct {
 	jobs []string
 	// wholeArrays says that the id of an array names all its ended tasks.
 	wholeArrays bool
+	// isVisible hides the jobs of some projects and resources, unless it is nil.
+	isVisible func(project tree.Ref, resource *tree.Node) bool
 
-	series map[bill.SeriesID]*bill.Series
+	series   map[bill.SeriesID]*bill.Series
+	projects map[uint64]tree.Ref
 }
 
 // newSelector requires filters that have passed checkFilters.
@@ -87,7 +90,8 @@ func newSelector(r kv.Reader, req filters, jobs []string) (*selector, error) {
 	s := &selector{
 		r: r, project: in.Project, user: req.GetUser(), partition: req.GetPartition(),
 		from: req.GetFromUnixNanos(), until: cmp.Or(req.GetUntilUnixNanos(), schema.MaxTime),
-		jobs: slices.Compact(slices.Sorted(slices.Values(jobs))), series: make(map[bill.SeriesID]*bill.Series),
+		jobs:   slices.Compact(slices.Sorted(slices.Values(jobs))),
+		series: make(map[bill.SeriesID]*bill.Series), projects: make(map[uint64]tree.Ref),
 	}
 	if req.GetCluster() != "" {
 		s.source = meter.SlurmSourcePrefix + strings.ToLower(req.GetCluster())
@@ -131,14 +135,32 @@ func (s *selector) matches(r *bill.Record) bool {
 	switch {
 	case r.Key.End < s.from || r.Start >= s.until:
 		return false
-	case !meter.IsSlurmSource(r.Source) || s.source != "" && r.Source != s.source || s.resourceOf(r) == nil:
-		return false
 	case len(s.jobs) > 0 && !slices.ContainsFunc(s.idsOf(r), s.hasID):
 		return false
 	}
+	return s.matchesLabels(r)
+}
+
+// matchesLabels is matches without the ids and the period.
+func (s *selector) matchesLabels(r *bill.Record) bool {
+	resource := s.resourceOf(r)
+	if resource == nil || !s.matchesSource(r.Source) {
+		return false
+	}
+	if r.Slurm.Grouped { // which saves reading its series
+		return s.matchesUser(r.Slurm.User) && s.matchesPartition(r.Slurm.Partition) && s.matchesOwner(s.projectOf(r.Project), resource)
+	}
 	series := s.seriesOf(r)
 	project := tree.Ref{Path: series.ProjectPath, Born: series.Project}
-	return s.matchesUser(series.Consumer) && s.matchesPartition(series.Instance) && s.matchesProject(project)
+	return s.matchesUser(series.Consumer) && s.matchesPartition(series.Instance) && s.matchesOwner(project, resource)
+}
+
+func (s *selector) matchesSource(source string) bool {
+	return meter.IsSlurmSource(source) && (s.source == "" || source == s.source)
+}
+
+func (s *selector) matchesOwner(project tree.Ref, resource *tree.Node) bool {
+	return s.matchesProject(project) && (s.isVisible == nil || s.isVisible(project, resource))
 }
 
 // matchesQueued reports whether a job in the queue is selected, apart from its project.

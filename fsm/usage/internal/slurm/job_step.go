@@ -2,6 +2,7 @@ package slurm
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"acquired/fsm/command"
@@ -30,11 +31,15 @@ func findRuns(tx *command.Tx, req correctionRequest) (runs []bill.Record, next s
 		return nil, "", err
 	}
 	s.wholeArrays = req.GetWholeArrays()
+	before := bill.RecordKey{End: schema.MaxTime}
+	if req.GetNextStep() != "" {
+		before, _ = schema.DecodeCursor(req.GetNextStep(), (*bill.RecordKey).Fields)
+	}
 	if len(s.jobs) == 0 {
-		return readStep(s, req, append(s.streams(meter.CountedIndexes), s.streams(meter.VoidedIndexes)...))
+		return readStep(s, req, s.candidates([]meter.RecordIndexes{meter.CountedIndexes, meter.VoidedIndexes}, before))
 	}
 	named := findNamedJobs(s)
-	runs, next, err = readStep(s, req, named.streams())
+	runs, next, err = readStep(s, req, mergeStreams(named.streams(), before))
 	if err != nil {
 		return nil, "", err
 	}
@@ -42,26 +47,23 @@ func findRuns(tx *command.Tx, req correctionRequest) (runs []bill.Record, next s
 }
 
 // readStep goes back in time. A moved run gets a later key, so no following step meets it again.
-func readStep(s *selector, req correctionRequest, streams []recordStream) (runs []bill.Record, next string, err error) {
-	before := bill.RecordKey{End: schema.MaxTime}
-	if req.GetNextStep() != "" {
-		before, _ = schema.DecodeCursor(req.GetNextStep(), (*bill.RecordKey).Fields)
-	}
+func readStep(s *selector, req correctionRequest, candidates iter.Seq[bill.Record]) (runs []bill.Record, next string, err error) {
 	room := stepRoom{runs: int(cmp.Or(req.GetStepSize(), maxStepRuns)), bills: make(map[schema.BillKey]bool)}
 	read := 0
-	for r := range mergeStreams(streams, before) {
+	var last bill.RecordKey
+	for r := range candidates {
 		read++
 		selected := !r.Paid && s.matches(&r) && standsForRun(s, &r)
 		// Jobs that are named one by one are all changed at once, whatever their runs and bills.
 		exempt := req.GetStepSize() == 0 && (s.hasID(r.ID) || s.hasID(meter.SlurmJobOf(r.ID)) || s.hasID(r.Slurm.Task))
 		if read > schema.MaxReadPerPage || selected && !exempt && !room.take(&r, s.seriesOf(&r)) {
-			next = schema.EncodeCursor(before.Fields)
+			next = schema.EncodeCursor(last.Fields)
 			break
 		}
 		if selected {
 			runs = append(runs, r)
 		}
-		before = r.Key
+		last = r.Key
 	}
 	if next != "" && req.GetStepSize() == 0 {
 		return nil, "", fault.Exhausted.New("one call corrects at most %d runs on %d bills, and reads at most %d records: "+

@@ -1,7 +1,6 @@
 package slurm
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 
@@ -12,13 +11,6 @@ import (
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
 )
-
-func slurmIndexedFrom(r kv.Reader, resource uint64) int64 {
-	if s, ok := meter.SlurmResources.Get(r, schema.NodeID(resource)); ok {
-		return s.IndexedFrom
-	}
-	return schema.MaxTime
-}
 
 // resourcesWithSlurm returns the resources that have a connector or indexed records.
 func resourcesWithSlurm(r kv.Reader) (found []*tree.Node) {
@@ -39,79 +31,6 @@ func streamOf(r kv.Reader, index *kv.Index[schema.NodeID, bill.Record], born uin
 	}
 }
 
-// maxMergedProjects is how many projects a selector reads one by one. For more, it reads their resources.
-const maxMergedProjects = 200
-
-// streams returns all records that can match, from the index that has the fewest others.
-func (s *selector) streams(indexes meter.RecordIndexes) (streams []recordStream) {
-	if len(s.jobs) > 0 {
-		for _, resource := range s.resources {
-			streams = append(streams, unindexedStream(s.r, indexes, resource.Born).ending(s.from, schema.MaxTime))
-			for _, job := range s.jobs {
-				streams = append(streams, s.jobStreams(indexes, resource.Born, job)...)
-			}
-		}
-		return streams
-	}
-	// Beyond the border, only long runs can overlap the period, and all of them have a length class.
-	border := s.latestEnd(0)
-	for _, resource := range s.resources {
-		indexed, _ := meter.SlurmResources.Get(s.r, schema.NodeID(resource.Born))
-		border = max(border, cmp.Or(indexed.LengthsFrom, schema.MaxTime))
-	}
-	for _, stream := range s.ownerStreams(indexes) {
-		streams = append(streams, stream.ending(s.from, border))
-	}
-	for _, resource := range s.resources {
-		for class := 1; class < len(meter.LongestRuns); class++ {
-			long := termStream(s.r, indexes, meter.LengthTerm(resource.Born, class))
-			streams = append(streams, long.ending(border, s.latestEnd(class)))
-		}
-	}
-	return streams
-}
-
-// latestEnd returns a time before which all runs of a length class have ended that overlap the period.
-func (s *selector) latestEnd(class int) int64 {
-	return s.until + min(meter.LongestRuns[class], schema.MaxTime-s.until)
-}
-
-func (s *selector) jobStreams(indexes meter.RecordIndexes, resource uint64, job string) (streams []recordStream) {
-	for _, term := range s.termsOf(resource, job) {
-		streams = append(streams, termStream(s.r, indexes, term).ending(s.from, schema.MaxTime))
-	}
-	return streams
-}
-
-// ownerStreams returns the records of the user, or else of the project, or else of the resources.
-func (s *selector) ownerStreams(indexes meter.RecordIndexes) (streams []recordStream) {
-	if s.user == "" && s.project != "" {
-		streams = s.projectStreams(indexes)
-		if streams != nil {
-			return streams
-		}
-	}
-	for _, resource := range s.resources {
-		if s.user == "" {
-			streams = append(streams, streamOf(s.r, indexes.ByResource, resource.Born))
-		} else {
-			streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.Born, s.user)), unindexedStream(s.r, indexes, resource.Born))
-		}
-	}
-	return streams
-}
-
-// projectStreams returns nil if the project has too many subprojects.
-func (s *selector) projectStreams(indexes meter.RecordIndexes) (streams []recordStream) {
-	for n := range tree.Subtree(s.r, s.project, "") {
-		if len(streams) == maxMergedProjects {
-			return nil
-		}
-		streams = append(streams, streamOf(s.r, indexes.ByProject, n.Born))
-	}
-	return streams
-}
-
 func termStream(r kv.Reader, indexes meter.RecordIndexes, term meter.SlurmTerm) recordStream {
 	return func(before bill.RecordKey) iter.Seq[bill.Record] {
 		return indexes.BySlurmTerm.Scan(r, term, before, true)
@@ -120,7 +39,8 @@ func termStream(r kv.Reader, indexes meter.RecordIndexes, term meter.SlurmTerm) 
 
 // unindexedStream has the records of a resource that may predate the index of terms.
 func unindexedStream(r kv.Reader, indexes meter.RecordIndexes, resource uint64) recordStream {
-	return streamOf(r, indexes.ByResource, resource).ending(0, slurmIndexedFrom(r, resource))
+	indexedFrom, _ := indexes.CompleteFrom(r, resource)
+	return streamOf(r, indexes.ByResource, resource).ending(0, indexedFrom)
 }
 
 // ending keeps the records that end at or after from, and before until.
@@ -163,18 +83,15 @@ func (b *streamBuffer) fill(before bill.RecordKey) {
 // mergeStreams returns the records of all streams before a key, each once and the newest first.
 func mergeStreams(streams []recordStream, before bill.RecordKey) iter.Seq[bill.Record] {
 	return func(yield func(bill.Record) bool) {
-		var buffers []*streamBuffer
+		var buffers []*streamBuffer // sorted by their next record
 		for _, stream := range streams {
 			b := &streamBuffer{stream: stream}
 			b.fill(before)
-			buffers = append(buffers, b)
+			buffers = insertBuffer(buffers, b)
 		}
-		for {
-			buffers = slices.DeleteFunc(buffers, func(b *streamBuffer) bool { return len(b.records) == 0 })
-			if len(buffers) == 0 {
-				return
-			}
-			newest := slices.MaxFunc(buffers, func(a, b *streamBuffer) int { return a.records[0].Key.Compare(b.records[0].Key) })
+		for len(buffers) > 0 {
+			last := len(buffers) - 1
+			newest := buffers[last]
 			next := newest.records[0]
 			if next.Key != before && !yield(next) {
 				return
@@ -184,6 +101,18 @@ func mergeStreams(streams []recordStream, before bill.RecordKey) iter.Seq[bill.R
 			if len(newest.records) == 0 {
 				newest.fill(next.Key)
 			}
+			buffers = insertBuffer(buffers[:last], newest)
 		}
 	}
+}
+
+// insertBuffer drops a buffer whose stream has ended.
+func insertBuffer(sorted []*streamBuffer, b *streamBuffer) []*streamBuffer {
+	if len(b.records) == 0 {
+		return sorted
+	}
+	at, _ := slices.BinarySearchFunc(sorted, b.records[0].Key, func(other *streamBuffer, key bill.RecordKey) int {
+		return other.records[0].Key.Compare(key)
+	})
+	return slices.Insert(sorted, at, b)
 }

@@ -1,0 +1,17 @@
+package schema
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+)
+
+// ShortStepFormat makes all background work on bills and records share one budget.BillingStep per log entry.
+const ShortStepFormat = 5
+
+// StepDone reports whether such work should be left to the next log entry.
+func StepDone(tx *command.Tx) bool {
+	if tx.Format < ShortStepFormat {
+		return tx.StepDone()
+	}
+	return kv.MeterOf(tx).BillingStepDone()
+}

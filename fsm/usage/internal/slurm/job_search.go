@@ -1,0 +1,170 @@
+package slurm
+
+import (
+	"iter"
+
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// This file chooses the indexes in which a selector looks for ended jobs.
+
+const (
+	// maxMergedProjects is how many projects a selector reads one by one. For more, it reads their resources.
+	maxMergedProjects = 200
+	// maxMergedGroups is the same for the groups of a resource.
+	maxMergedGroups = 5000
+	// maxMisses is how many records of other groups a search reads before it turns to the groups that match.
+	maxMisses = 300
+)
+
+// candidates returns all records before a key that can match, the newest first. It begins with all records
+// of the project or the resources, which is the cheapest way if many of them match.
+func (s *selector) candidates(tables []meter.RecordIndexes, before bill.RecordKey) iter.Seq[bill.Record] {
+	if len(s.jobs) > 0 {
+		return mergeStreams(s.namedStreams(tables), before)
+	}
+	if s.user != "" {
+		return mergeStreams(s.periodStreams(tables, s.groupStreams), before)
+	}
+	return func(yield func(bill.Record) bool) {
+		misses := 0
+		for r := range mergeStreams(s.periodStreams(tables, s.ownerStreams), before) {
+			if !yield(r) {
+				return
+			}
+			if r.Key.End < s.endOfShortRuns() && !s.matchesLabels(&r) { // long runs are read either way
+				misses++
+			}
+			if misses == maxMisses {
+				mergeStreams(s.periodStreams(tables, s.groupStreams), r.Key)(yield)
+				return
+			}
+		}
+	}
+}
+
+func (s *selector) namedStreams(tables []meter.RecordIndexes) (streams []recordStream) {
+	for _, indexes := range tables {
+		for _, resource := range s.resources {
+			streams = append(streams, unindexedStream(s.r, indexes, resource.Born).ending(s.from, schema.MaxTime))
+			for _, job := range s.jobs {
+				streams = append(streams, s.jobStreams(indexes, resource.Born, job)...)
+			}
+		}
+	}
+	return streams
+}
+
+func (s *selector) jobStreams(indexes meter.RecordIndexes, resource uint64, job string) (streams []recordStream) {
+	for _, term := range s.termsOf(resource, job) {
+		streams = append(streams, termStream(s.r, indexes, term).ending(s.from, schema.MaxTime))
+	}
+	return streams
+}
+
+// periodStreams cuts streams off soon after the period, and adds the long runs that ended later.
+func (s *selector) periodStreams(tables []meter.RecordIndexes, streamsOf func(meter.RecordIndexes) []recordStream) (streams []recordStream) {
+	for _, indexes := range tables {
+		border := max(s.endOfShortRuns(), s.groupedFrom(indexes))
+		for _, stream := range streamsOf(indexes) {
+			streams = append(streams, stream.ending(s.from, border))
+		}
+		if border == schema.MaxTime {
+			continue
+		}
+		for _, resource := range s.resources {
+			for _, term := range meter.LongRunTerms(resource.Born, s.until) {
+				streams = append(streams, termStream(s.r, indexes, term).ending(border, schema.MaxTime))
+			}
+		}
+	}
+	return streams
+}
+
+// endOfShortRuns returns a time before which all short runs that overlap the period have ended.
+func (s *selector) endOfShortRuns() int64 {
+	return s.until + min(meter.LongestShortRun, schema.MaxTime-s.until)
+}
+
+// groupedFrom returns the time from which on the runs of all resources have a group.
+func (s *selector) groupedFrom(indexes meter.RecordIndexes) (from int64) {
+	for _, resource := range s.resources {
+		_, grouped := indexes.CompleteFrom(s.r, resource.Born)
+		from = max(from, grouped)
+	}
+	return from
+}
+
+// groupStreams returns the records of the groups that match, and those that have no group.
+func (s *selector) groupStreams(indexes meter.RecordIndexes) (streams []recordStream) {
+	for _, resource := range s.resources {
+		read := 0
+		for group := range indexes.SlurmGroups(s.r, resource.Born, s.user, s.partition) {
+			read++
+			if read > maxMergedGroups {
+				return s.ownerStreams(indexes)
+			}
+			if s.matchesSource(group.Source) && s.matchesOwner(s.projectOf(group.Project), resource) {
+				streams = append(streams, termStream(s.r, indexes, group.Term))
+			}
+		}
+	}
+	return append(streams, s.ungroupedStreams(indexes)...)
+}
+
+// ungroupedStreams returns the records from before format 5.
+func (s *selector) ungroupedStreams(indexes meter.RecordIndexes) (streams []recordStream) {
+	if s.user != "" {
+		for _, resource := range s.resources {
+			streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.Born, s.user)), unindexedStream(s.r, indexes, resource.Born))
+		}
+		return streams
+	}
+	until := s.groupedFrom(indexes)
+	for _, stream := range s.ownerStreams(indexes) {
+		streams = append(streams, stream.ending(0, until))
+	}
+	return streams
+}
+
+// ownerStreams returns the records of the project, or else of the resources.
+func (s *selector) ownerStreams(indexes meter.RecordIndexes) (streams []recordStream) {
+	if s.user == "" && s.project != "" { // a user's jobs include those of removed subprojects
+		streams = s.projectStreams(indexes)
+		if streams != nil {
+			return streams
+		}
+	}
+	for _, resource := range s.resources {
+		streams = append(streams, streamOf(s.r, indexes.ByResource, resource.Born))
+	}
+	return streams
+}
+
+// projectStreams returns nil if the project has too many subprojects.
+func (s *selector) projectStreams(indexes meter.RecordIndexes) (streams []recordStream) {
+	for n := range tree.Subtree(s.r, s.project, "") {
+		if len(streams) == maxMergedProjects {
+			return nil
+		}
+		streams = append(streams, streamOf(s.r, indexes.ByProject, n.Born))
+	}
+	return streams
+}
+
+// projectOf finds the path of a project, which may have been removed, in one of its series.
+func (s *selector) projectOf(born uint64) tree.Ref {
+	project, known := s.projects[born]
+	if known {
+		return project
+	}
+	for series := range bill.SeriesByProject.Scan(s.r, schema.NodeID(born), nil, false) {
+		project = tree.Ref{Path: series.ProjectPath, Born: born}
+		break
+	}
+	s.projects[born] = project
+	return project
+}
