@@ -1,7 +1,6 @@
 package item
 
 import (
-	"iter"
 	"math/big"
 	"slices"
 
@@ -169,9 +168,4 @@ func (h Header) IsFree() bool { return len(h.Funds) > 0 && !h.WasCharged() }
 func (h *Header) OnlyTariff() (only plan.Tariff, ok bool) {
 	shared, _ := h.sharedTariff()
 	return shared.Tariff, shared.Asset != ""
-}
-
-// HeadersBetween returns the headers of the bills from one key until before another.
-func HeadersBetween(r kv.Reader, from, until schema.BillKey) iter.Seq[Header] {
-	return headers.Between(r, from, until)
 }

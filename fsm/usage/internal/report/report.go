@@ -3,12 +3,10 @@ package report
 import (
 	"cmp"
 	"encoding/base64"
-	"math/big"
 	"slices"
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -171,6 +169,7 @@ func (b *builder) addRequested(req *pb.UsageReportRequest) error {
 type builder struct {
 	*sumReader
 	window
+	tariffCache
 	// by says which columns the report has.
 	by [10]bool
 	// isByPerson changes what the consumer's column has.
@@ -186,12 +185,9 @@ type builder struct {
 	timelines  map[schema.ProjectPlanKey]funds.Timeline
 	// day and period are those of what is added, if the report has them.
 	day, period string
-	// last is the gauge of which all months were added.
-	last bill.LineKey
-	// A report by department puts department in the column of the project. Its shortcut may take a
-	// quantity that corrects nothing, to price it later.
-	department string
-	shortcut   func(s *bill.Series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) (taken bool)
+	dayNames    map[int64]string
+	// departments is nil unless the report has them in the column of the project.
+	departments map[uint64]string
 }
 
 func newBuilder(v *command.Reading, by []string) *builder {
@@ -200,7 +196,8 @@ func newBuilder(v *command.Reading, by []string) *builder {
 		isByPerson: slices.Contains(by, byPerson), told: acl.NamesFor(v, &v.Caller, v.Time),
 		rates: make(map[rateKey]*rate), lineRates: make(map[lineOfBill][]*rate),
 		assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
-		timelines: make(map[schema.ProjectPlanKey]funds.Timeline),
+		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), dayNames: make(map[int64]string),
+		tariffCache: tariffCache{readSpans: make(map[schema.Span]bool), billTariffs: make(map[schema.BillKey]plan.Tariff)},
 	}
 	for i, name := range columns {
 		b.by[i] = slices.Contains(by, name)
@@ -209,53 +206,11 @@ func newBuilder(v *command.Reading, by []string) *builder {
 	return b
 }
 
-// addLine adds a line, or all those of a gauge, which need not have a row for each month.
-func (b *builder) addLine(l *bill.Line, from, until int64) {
-	s := seriesOfLine(l)
-	versions := b.versions(s)
-	if _, m := versions.Revision(l.Key.Metric, l.Key.Revision); m.Function != plan.Gauge {
-		if from <= l.Key.Month && l.Key.Month < until {
-			b.enter(s, versions, l.Key.Metric, l.Key.MonthWindow(), bill.AdjustedQuantity(b.v, &l.Key, m, l.At(b.v.Time, l.Key.MonthWindow())), l.Key.Late)
-		}
-		return
-	}
-	k := bill.LineKey{ProjectPlanKey: l.Key.ProjectPlanKey, Metric: l.Key.Metric}
-	if k == b.last {
-		return
-	}
-	b.last = k
-	for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
-		for _, w := range versions.Windows(k.Metric, month) {
-			of := bill.GaugeLine(b.v, k, w)
-			if n := of.At(b.v.Time, w); n.Sign() != 0 {
-				b.enter(s, versions, k.Metric, w, n, 0)
-			}
-		}
-	}
+// addLine adds a line that is no gauge.
+func (b *builder) addLine(l *bill.Line) {
+	s, w := seriesOfLine(l), l.Key.MonthWindow()
+	quantity := bill.AdjustedQuantity(b.v, &l.Key, b.metricOf(&l.Key), l.At(b.v.Time, w))
+	b.enter(s, b.versions(s), l.Key.Metric, w, quantity, l.Key.Late)
 }
 
 func (b *builder) versions(s *bill.Series) plan.Versions { return b.versionsOf(s.PlanKey()) }
-
-// add adds what a series has in some months.
-func (b *builder) add(s *bill.Series, from, until int64) {
-	versions := b.versions(s)
-	for t := range bill.Totals.From(b.v, bill.TotalKey{Series: s.ID, Month: from}) {
-		if t.Key.Series != s.ID || t.Key.Month >= until {
-			break
-		}
-		_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
-		b.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision}, meter.CountedQuantity(b.v, s, &t, m, b.v.Time), t.Key.Late)
-	}
-	for _, m := range versions[len(versions)-1].Metrics {
-		if m.Function != plan.Gauge {
-			continue
-		}
-		for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
-			for _, w := range versions.Windows(m.Name, month) {
-				if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: m.Name, From: min(w.To, b.v.Time)}, w.From); n.Sign() != 0 {
-					b.enter(s, versions, m.Name, w, n, 0)
-				}
-			}
-		}
-	}
-}

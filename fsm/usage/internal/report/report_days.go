@@ -21,8 +21,8 @@ func (r *monthsReport) addUnsummedDays() error {
 	if r.needsRecords && !schema.IsKept(r.v, r.from, r.v.Time) {
 		return fault.Invalid.New("the records of %s were deleted: a report of it has no days", schema.MonthName(r.from))
 	}
-	known, err := r.seriesOf(r.unsummedSeries, r.reads, func(s *bill.Series, versions plan.Versions, name string) {
-		r.addGaugeDays(s, versions, name, r.from, r.until)
+	known, err := r.seriesOf(r.unsummedSeries, r.reads, func(s *bill.Series, _ plan.Versions, name string) {
+		r.addGaugeDays(s, name, r.from, r.until)
 	})
 	if err != nil || !r.needsRecords {
 		return err
@@ -95,18 +95,6 @@ func visitRecords(all iter.Seq[bill.Record], add func(*bill.Record)) error {
 		add(&r)
 	}
 	return nil
-}
-
-func (b *builder) addGaugeDays(s *bill.Series, versions plan.Versions, name string, from, until int64) {
-	for day := from; day < min(until, b.v.Time); day += calendar.Day {
-		b.day = schema.DayName(day)
-		month, _ := calendar.Month(day)
-		for _, w := range versions.Windows(name, month) {
-			if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: name, From: min(w.To, day+calendar.Day, b.v.Time)}, max(w.From, day)); n.Sign() != 0 {
-				b.enter(s, versions, name, w, n, 0)
-			}
-		}
-	}
 }
 
 // dailyBuilder goes through the records of a report by day.

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"math"
 	"math/big"
 
 	"acquired/fsm/acl"
@@ -13,9 +12,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/meter"
-	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
-	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -40,27 +37,9 @@ func maySeeDepartments(_ kv.Reader, req *pb.UsageByDepartmentRequest) ([]command
 
 // departmentReport has the same figures as a report, with the department in place of the project, and
 // adds what was paid without metering.
-// It has all projects of a centre, so it adds up the quantities that have the same price before it
-// prices them, and reads of most bills only the breakdown.
 type departmentReport struct {
 	*builder
 	from, until int64
-	pooled      schema.Tally[pricePool]
-
-	// of is the project whose lines are being added, and tariffs has those of its bills that have only one.
-	// It is nil until it is needed.
-	of      uint64
-	tariffs map[schema.BillKey]plan.Tariff
-}
-
-// pricePool identifies the quantities of one row that have the same price.
-type pricePool struct {
-	department string
-	month      int64
-	schema.Paths
-	plan   *plan.Version
-	metric *plan.Metric
-	plan.Tariff
 }
 
 func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*pb.UsageReportResponse, error) {
@@ -69,12 +48,11 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 		return nil, err
 	}
 	d := &departmentReport{builder: newBuilder(v, []string{"month", "resource"}), from: from, until: until}
-	reads := acl.HistoryFor(v)
-	for next, more := (bill.LineKey{Month: schema.MaxTime}), true; more; {
-		next, more = d.addFrom(next, reads)
+	d.departments = make(map[uint64]string)
+	if err := d.addMonths(meter.Scope{}, from, until, false); err != nil {
+		return nil, err
 	}
-	d.pricePools()
-	d.addPaidClaims(reads)
+	d.addPaidClaims(acl.HistoryFor(v))
 	if len(d.order) > maxDepartmentRows {
 		return nil, fault.Exhausted.New("the report has %d rows, and the limit is %d: ask for fewer months", len(d.order), maxDepartmentRows)
 	}
@@ -85,65 +63,13 @@ func reportDepartments(v *command.Reading, req *pb.UsageByDepartmentRequest) (*p
 	return res, nil
 }
 
-// addFrom adds lines from a key on, until it meets some that are not wanted. It returns the key after those.
-func (d *departmentReport) addFrom(first bill.LineKey, reads *acl.History) (next bill.LineKey, more bool) {
-	var readable schema.ProjectPlanKey
-	for l := range bill.Lines.From(d.v, first) {
-		next = bill.LineKey{ProjectPlanKey: l.Key.ProjectPlanKey, Metric: l.Key.Metric + "\x01", Month: math.MaxInt64, Revision: math.MaxUint32}
-		if l.Key.ProjectPlanKey != readable && !l.IsReadable(reads, l.Key.ProjectPlanKey) {
-			return next, true
-		}
-		readable = l.Key.ProjectPlanKey
-		d.turnTo(tree.Ref{Path: l.ProjectPath, Born: l.Key.Project})
-		versions := d.versions(&bill.Series{SeriesNames: bill.SeriesNames{Resource: l.Key.Resource, Plan: l.Key.Plan}})
-		switch _, m := versions.Revision(l.Key.Metric, l.Key.Revision); {
-		case m.Function == plan.Gauge:
-			d.addLine(&l, d.from, d.until)
-		case l.Key.Month >= d.until: // the newest line is first
-			next.Metric, next.Month = l.Key.Metric, d.until-1
-			return next, true
-		case l.Key.Month < d.from:
-			return next, true
-		default:
-			d.addLine(&l, d.from, d.until)
-		}
-	}
-	return next, false
-}
-
-// turnTo prepares for the lines of a project.
-func (d *departmentReport) turnTo(of tree.Ref) {
-	if of.Born == d.of {
-		return
-	}
-	d.of, d.department, d.shortcut = of.Born, project.DepartmentOf(d.v, of), d.pool
-	d.tariffs = nil
-	clear(d.months)
-	clear(d.timelines)
-	clear(d.lineRates)
-}
-
-// pool takes a quantity of a bill with one tariff, to be priced later.
-func (d *departmentReport) pool(s *bill.Series, version *plan.Version, m *plan.Metric, month int64, n *big.Int) bool {
-	only, ok := d.versions(s).OnlyTariff(m)
+func (b *builder) departmentOf(s *bill.Series) string {
+	name, ok := b.departments[s.Project]
 	if !ok {
-		if d.tariffs == nil {
-			d.tariffs = settle.OnlyTariffs(d.v, schema.FirstBillKey(d.of, d.from), schema.FirstBillKey(d.of, d.until))
-		}
-		only, ok = d.tariffs[schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}]
+		name = project.DepartmentOf(b.v, tree.Ref{Path: s.ProjectPath, Born: s.Project})
+		b.departments[s.Project] = name
 	}
-	if ok {
-		d.pooled.Add(pricePool{d.department, month, schema.Paths{ResourcePath: s.ResourcePath}, version, m, only}, n)
-	}
-	return ok
-}
-
-func (d *departmentReport) pricePools() {
-	for _, p := range d.pooled.Keys {
-		r := row{asset: p.Asset}
-		r.of[0], r.of[2], r.of[3] = schema.MonthName(p.month), p.department, string(p.ResourcePath)
-		d.sumsOf(&r).add(d.rateOf(p.plan, p.metric, p.Tariff), d.pooled.Sums[p])
-	}
+	return name
 }
 
 // addPaidClaims adds the claims that a named account paid, in the month of the payment as statements do.

@@ -26,6 +26,8 @@ type grid struct {
 	gridKey
 	cells     []cell
 	positions map[cellKey]int
+	// recent has the position that was last used for each day of a month, which saves most look-ups.
+	recent [32]int32
 }
 
 // cellKey has 0 for a column that the report lacks.
@@ -75,6 +77,10 @@ func (all *grids) positionOf(c daily.Consumer) uint32 {
 }
 
 func (all *grids) cellAt(g *grid, key cellKey) *cell {
+	recent := &g.recent[uint(key.day)%uint(len(g.recent))]
+	if len(g.cells) > 0 && g.cells[*recent].cellKey == key {
+		return &g.cells[*recent]
+	}
 	position, ok := g.positions[key]
 	if !ok {
 		position = len(g.cells)
@@ -82,6 +88,7 @@ func (all *grids) cellAt(g *grid, key cellKey) *cell {
 		g.cells = append(g.cells, cell{cellKey: key})
 		all.cellCount++
 	}
+	*recent = int32(position)
 	return &g.cells[position]
 }
 

@@ -36,12 +36,11 @@ type monthsReport struct {
 
 	parts     []*part
 	partByKey map[schema.BillKey]*part
-	dayNames  map[int64]string
+	// lastGauge is the gauge of which all months were added.
+	lastGauge bill.LineKey
 
 	sumScope
 	grids
-	// sharedTariffs are those of the span whose sums are being added.
-	sharedTariffs map[schema.ProjectPlanKey]plan.Tariff
 
 	// unsummed has the resources for which series must be read. If needsRecords is set, a report by day also
 	// reads their records from recordsFrom on.
@@ -53,8 +52,7 @@ type monthsReport struct {
 func (b *builder) addMonths(in meter.Scope, from, until int64, count bool) error {
 	r := &monthsReport{
 		builder: b, in: in, reads: acl.HistoryFor(b.v), from: from, until: until, count: count, recordsFrom: from,
-		partByKey: make(map[schema.BillKey]*part), dayNames: make(map[int64]string),
-		grids: newGrids(), sharedTariffs: make(map[schema.ProjectPlanKey]plan.Tariff),
+		partByKey: make(map[schema.BillKey]*part), grids: newGrids(),
 	}
 	b.usesSums = b.hasSums && !(b.isByPlace() && b.by[consumerColumn])
 	if b.usesSums {
@@ -102,11 +100,14 @@ func (r *monthsReport) readLines(scan lineScan) {
 }
 
 func (r *monthsReport) readGauge(s *bill.Series, l *bill.Line) {
-	if r.hasLineColumns() {
-		r.addLine(l, r.from, r.until)
-		return
+	gauge := bill.LineKey{ProjectPlanKey: l.Key.ProjectPlanKey, Metric: l.Key.Metric}
+	switch {
+	case !r.hasLineColumns():
+		r.needSeries(s.Resource)
+	case gauge != r.lastGauge:
+		r.lastGauge = gauge
+		r.addGaugeLines(s, l.Key.Metric, r.from, r.until)
 	}
-	r.needSeries(s.Resource)
 }
 
 // partFor returns the part that has a plan's usage of a month.
@@ -139,21 +140,20 @@ func (r *monthsReport) prefixAt(s *bill.Series, at int64) (prefix rowPrefix) {
 	return prefix
 }
 
-func (r *monthsReport) dayName(at int64) string {
-	name, ok := r.dayNames[at]
+func (b *builder) dayName(at int64) string {
+	name, ok := b.dayNames[at]
 	if !ok {
 		name = schema.DayName(at)
-		r.dayNames[at] = name
+		b.dayNames[at] = name
 	}
 	return name
 }
 
 func (r *monthsReport) addPart(p *part) {
-	r.findOnlyTariffs(p)
 	for i := range p.lines {
 		l := &p.lines[i]
 		if r.hasLineColumns() {
-			r.addLine(l, r.from, r.until)
+			r.addLine(l)
 			continue
 		}
 		r.needSeries(l.Key.Resource)
@@ -187,15 +187,49 @@ func (r *monthsReport) unsummedSeries(yield func(bill.Series) bool) {
 
 func (r *monthsReport) addUnsummedSeries() error {
 	looked := 0
+	// The first series of each project and plan waits until it is known whether there are others.
+	var firsts []*bill.Series
+	counts := make(map[schema.ProjectPlanKey]int)
 	for s := range r.unsummedSeries {
 		looked++
 		if looked > maxSeries {
 			return fault.Exhausted.New("a report by space, consumer or instance looks at %d series: ask about a project or a resource below", maxSeries)
 		}
 		_, isUnsummed := slices.BinarySearch(r.unsummed, s.Resource)
-		if isUnsummed && s.IsReadable(r.reads, s.PlanKey()) {
-			r.add(&s, r.from, r.until)
+		if !isUnsummed || !s.IsReadable(r.reads, s.PlanKey()) {
+			continue
 		}
+		counts[s.PlanKey()]++
+		if counts[s.PlanKey()] == 1 {
+			firsts = append(firsts, &s)
+			continue
+		}
+		r.addSeries(&s, false)
+	}
+	for _, s := range firsts {
+		r.addSeries(s, counts[s.PlanKey()] == 1)
 	}
 	return nil
+}
+
+// addSeries adds the totals and gauges of a series. If it is the only one of its project and plan, the lines
+// of the months that are over save reading its points.
+func (r *monthsReport) addSeries(s *bill.Series, isOnly bool) {
+	versions := r.versions(s)
+	for t := range bill.Totals.From(r.v, bill.TotalKey{Series: s.ID, Month: r.from}) {
+		if t.Key.Series != s.ID || t.Key.Month >= r.until {
+			break
+		}
+		_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
+		r.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision}, meter.CountedQuantity(r.v, s, &t, m, r.v.Time), t.Key.Late)
+	}
+	thisMonth, _ := calendar.Month(r.v.Time)
+	for _, name := range versions.Gauges() {
+		pointsFrom := r.from
+		if isOnly && r.from < thisMonth {
+			pointsFrom = min(thisMonth, r.until)
+			r.addGaugeLines(s, name, r.from, pointsFrom)
+		}
+		r.addGaugePoints(s, name, r.windowsOf(s, name, pointsFrom, r.until))
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"math/big"
 
 	"acquired/fsm/calendar"
-	"acquired/fsm/system"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
@@ -20,12 +19,6 @@ type pricedShare struct {
 
 // enter adds a quantity, unless the daily sums had it. late is the closed month that it corrects, or 0.
 func (b *builder) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
-	if b.shortcut != nil && late == 0 && n.Sign() != 0 {
-		version, priced := bill.PricedMetric(b.v, versions, s.Project, name, w.Revision, w.Month)
-		if b.shortcut(s, version, priced, w.Month, n) {
-			return
-		}
-	}
 	_, m := versions.Revision(name, w.Revision)
 	if !b.isSummed(schema.BillKey{Month: w.Month, ProjectPlanKey: s.PlanKey()}, m) {
 		b.addQuantity(s, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}, n, m.Function == plan.Sum)
@@ -47,7 +40,9 @@ func (b *builder) addQuantity(s *bill.Series, month int64, line bill.LineID, n *
 
 func (b *builder) rowOf(s *bill.Series, month int64, line bill.LineID, asset string) row {
 	r := row{asset: asset, correction: line.Late != 0}
-	r.of[projectColumn] = b.department
+	if b.departments != nil {
+		r.of[projectColumn] = b.departmentOf(s)
+	}
 	for i, value := range [...]string{
 		dayColumn: b.day, string(s.ProjectPath), string(s.ResourcePath), s.Plan, s.Space, s.Consumer, s.Instance, line.Metric, b.period,
 	} {
@@ -59,7 +54,7 @@ func (b *builder) rowOf(s *bill.Series, month int64, line bill.LineID, asset str
 		r.of[consumerColumn] = asReported(s.Consumer)
 	}
 	if b.by[monthColumn] {
-		r.of[monthColumn] = schema.MonthName(month)
+		r.of[monthColumn] = b.dayName(month)[:len("2006-01")]
 	}
 	return r
 }
@@ -71,6 +66,9 @@ type lineOfBill struct {
 
 // ratesOf returns a rate for each tariff of a line.
 func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate {
+	if only := b.onlyRate(s, month, line); only != nil {
+		return []*rate{only}
+	}
 	key := lineOfBill{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, line}
 	rates, ok := b.lineRates[key]
 	if ok {
@@ -89,36 +87,11 @@ func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate
 	return rates
 }
 
-// findOnlyTariffs notes the rates of a part's sums that are billed in one tariff. This is the usual case,
-// and saves ratesOf from evaluating each bill.
-func (b *builder) findOnlyTariffs(p *part) {
-	if len(p.lines) == 0 || system.CurrentFormat(b.v) < 4 || settle.IsConverting(b.v) {
-		return
-	}
-	tariffs := settle.OnlyTariffs(b.v, schema.FirstBillKey(p.project, p.from), schema.FirstBillKey(p.project, p.until))
-	for i := range p.lines {
-		key := &p.lines[i].Key
-		if key.Paid || key.Late != 0 || p.lines[i].Quantity.Sign() == 0 {
-			continue
-		}
-		versions := b.versionsOf(key.ProjectPlanKey)
-		version, m := bill.PricedMetric(b.v, versions, p.project, key.Metric, key.Revision, key.Month)
-		only, ok := tariffs[billOfLine(key)]
-		if plan.IsUncharged(key.Plan) {
-			only, ok = versions.OnlyTariff(m)
-		}
-		if ok && m.Function == plan.Sum {
-			line := bill.LineID{Metric: key.Metric, Revision: key.Revision}
-			b.lineRates[lineOfBill{billOfLine(key), line}] = []*rate{b.rateOf(version, m, only)}
-		}
-	}
-}
-
 // tariffs returns how a line is charged in a month, or could be. If the bill has it in several tariffs,
 // each of its series and days is divided in the same proportion.
 func (b *builder) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill.LineID) []pricedShare {
 	whole := big.NewRat(1, 1)
-	if system.CurrentFormat(b.v) < 4 {
+	if b.format < 4 {
 		return []pricedShare{{plan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
 	}
 	billed := b.billed(s, month)

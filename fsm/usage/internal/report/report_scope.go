@@ -19,8 +19,6 @@ const maxSpans = 16
 type sumScope struct {
 	// projects and resources have the Borns of the nodes that the request names and of those below, in order.
 	projects, resources []uint64
-	// spans cover the projects, and have no month.
-	spans []schema.Span
 	// readable has a series without labels for each plan in the scope that the caller may Read.
 	readable map[schema.ProjectPlanKey]*bill.Series
 }

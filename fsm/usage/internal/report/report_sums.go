@@ -7,7 +7,6 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
-	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -33,10 +32,6 @@ func (r *monthsReport) addSums() {
 func (r *monthsReport) addSpan(span schema.Span) {
 	for key := range daily.IncompleteBills(r.v, span) {
 		r.incomplete[key] = true
-	}
-	clear(r.sharedTariffs)
-	for shared := range item.SharedTariffs(r.v, span) {
-		r.sharedTariffs[shared.Bill.ProjectPlanKey] = shared.Tariff
 	}
 	read := daily.ByPlace
 	if r.by[consumerColumn] {
@@ -99,7 +94,7 @@ func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []tar
 	skipsZero := group.Late != 0 && !r.by[dayColumn] && len(versions.Gauges()) > 0
 	for i, m := range daily.Metrics(&versions[group.Version-1]) {
 		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: group.Late}
-		for _, rate := range r.ratesOfGroup(s, group, line) {
+		for _, rate := range r.ratesOf(s, group.Month, line) {
 			template := r.rowOf(s, group.Month, line, rate.asset)
 			isCounted := slices.ContainsFunc(targets, func(t target) bool { return t.grid.template == template })
 			g := r.gridFor(gridKey{template, rate, group.Resource, r.count && !isCounted})
@@ -110,44 +105,11 @@ func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []tar
 }
 
 func (r *monthsReport) mayBeOnPage(s *bill.Series, group *daily.Group) bool {
-	if group.Late != 0 || r.after == nil && r.window.last == nil { // late usage has days of other months
+	if group.Late != 0 || r.after == nil && r.last == nil { // late usage has days of other months
 		return true
 	}
 	_, end := calendar.Month(group.Month)
 	return r.overlaps(r.prefixAt(s, group.Month), r.prefixAt(s, end-1))
-}
-
-// ratesOfGroup is ratesOf, but does not evaluate a bill that has one tariff.
-func (r *monthsReport) ratesOfGroup(s *bill.Series, group *daily.Group, line bill.LineID) []*rate {
-	versions := r.versions(s)
-	version, m := bill.PricedMetric(r.v, versions, s.Project, line.Metric, line.Revision, group.Month)
-	tariff, isKnown := r.sharedTariffs[group.ProjectPlanKey]
-	switch {
-	case plan.IsUncharged(group.Plan):
-		tariff, isKnown = versions.OnlyTariff(m)
-	case isKnown && tariff.Asset == "":
-		tariff.Asset, isKnown = assetOfFreeUsage(versions)
-	}
-	if !isKnown || group.Paid || group.Late != 0 {
-		return r.ratesOf(s, group.Month, line)
-	}
-	return []*rate{r.rateOf(version, m, tariff)}
-}
-
-// assetOfFreeUsage returns the asset in which a bill shows free usage, unless that depends on its lines.
-func assetOfFreeUsage(versions plan.Versions) (string, bool) {
-	var assets []string
-	for i := range versions {
-		for _, m := range versions[i].Metrics {
-			first := ""
-			if len(m.Prices) > 0 {
-				first = m.Prices[0].Asset
-			}
-			assets = append(assets, first)
-		}
-	}
-	assets = slices.Compact(assets)
-	return assets[0], len(assets) == 1
 }
 
 // addVoided adds rows with a quantity of 0 for usage whose records have all been voided or moved.

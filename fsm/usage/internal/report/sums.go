@@ -13,7 +13,8 @@ import (
 
 // sumReader reads plans and daily sums for one query.
 type sumReader struct {
-	v *command.Reading
+	v      *command.Reading
+	format uint32
 	// hasSums is false until the upgrade has added all records to the sums.
 	hasSums bool
 	plans   map[schema.ProjectPlanKey]plan.Versions
@@ -21,8 +22,9 @@ type sumReader struct {
 }
 
 func newSumReader(v *command.Reading) *sumReader {
+	format := system.CurrentFormat(v)
 	return &sumReader{
-		v: v, hasSums: system.CurrentFormat(v) >= daily.Format && !daily.IsBackfilling(v),
+		v: v, format: format, hasSums: format >= daily.Format && !daily.IsBackfilling(v),
 		plans: make(map[schema.ProjectPlanKey]plan.Versions), names: daily.NewNames(v),
 	}
 }

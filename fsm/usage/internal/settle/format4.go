@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/format4"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -59,11 +60,10 @@ func hasMoneyToMoveFormat4(tx *command.Tx, b *bill.Bill) bool {
 	return len(reading.Debts()) > 0 || reading.OwesRefund()
 }
 
-func onlyTariffsFormat4(r kv.Reader, from, until schema.BillKey) map[schema.BillKey]plan.Tariff {
-	tariffs := make(map[schema.BillKey]plan.Tariff)
-	for old := range format4.Breakdowns.Between(r, from, until) {
+func sharedTariffsFormat4(r kv.Reader, project uint64, month int64) (tariffs []item.SharedTariff) {
+	for old := range format4.Breakdowns.Between(r, schema.FirstBillKey(project, month), schema.FirstBillKey(project, month+1)) {
 		if only, ok := old.OnlyTariff(); ok {
-			tariffs[old.Key] = only
+			tariffs = append(tariffs, item.SharedTariff{Bill: old.Key, Tariff: only})
 		}
 	}
 	return tariffs

@@ -3,6 +3,7 @@ package settle
 import (
 	"iter"
 	"math/big"
+	"slices"
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -75,16 +76,11 @@ func AllPayments(v *command.Reading) iter.Seq[bill.Payment] {
 	}
 }
 
-// OnlyTariffs returns the tariff of each bill between two keys whose usage is all charged in the same one.
-func OnlyTariffs(r kv.Reader, from, until schema.BillKey) map[schema.BillKey]plan.Tariff {
+// SharedTariffs returns the bills of a span whose usage is all in one tariff. Before format 5, the span must
+// have one project.
+func SharedTariffs(r kv.Reader, span schema.Span) iter.Seq[item.SharedTariff] {
 	if system.CurrentFormat(r) < item.Format {
-		return onlyTariffsFormat4(r, from, until)
+		return slices.Values(sharedTariffsFormat4(r, span.First, span.Month))
 	}
-	tariffs := make(map[schema.BillKey]plan.Tariff)
-	for h := range item.HeadersBetween(r, from, until) {
-		if only, ok := h.OnlyTariff(); ok {
-			tariffs[h.Key] = only
-		}
-	}
-	return tariffs
+	return item.SharedTariffs(r, span)
 }

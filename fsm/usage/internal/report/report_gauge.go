@@ -1,0 +1,87 @@
+package report
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+)
+
+// windowsOf returns the windows of a gauge in the months that have begun, newest first like lines and points.
+func (b *builder) windowsOf(s *bill.Series, name string, from, until int64) (windows []plan.Window) {
+	versions := b.versions(s)
+	for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
+		windows = append(windows, versions.Windows(name, month)...)
+	}
+	slices.Reverse(windows)
+	return windows
+}
+
+// addGaugeLines adds what a whole project has of a gauge. It is bill.GaugeLine for many windows, with one scan.
+func (b *builder) addGaugeLines(s *bill.Series, name string, from, until int64) {
+	windows := b.windowsOf(s, name, from, until)
+	for l := range bill.Lines.From(b.v, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: name, Month: until - 1}) {
+		if len(windows) == 0 || l.Key.ProjectPlanKey != s.PlanKey() || l.Key.Metric != name {
+			return
+		}
+		for len(windows) > 0 && !isNewer(&l.Key, windows[0]) {
+			w := windows[0]
+			windows = windows[1:]
+			own := l
+			if l.Key != (bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: name, Month: w.Month, Revision: w.Revision}) {
+				own = bill.Line{Quantity: new(big.Int), Rate: l.Rate, Until: w.From} // what ran before runs on
+			}
+			b.enterGauge(s, name, w, own.At(b.v.Time, w))
+		}
+	}
+}
+
+func isNewer(line *bill.LineKey, w plan.Window) bool {
+	return line.Month > w.Month || line.Month == w.Month && line.Revision > w.Revision
+}
+
+// addGaugePoints adds what one series has of a gauge in some windows, newest first.
+func (b *builder) addGaugePoints(s *bill.Series, name string, windows []plan.Window) {
+	if len(windows) == 0 {
+		return
+	}
+	until := min(windows[0].To, b.v.Time)
+	sum := new(big.Int)
+	for p := range bill.PointsUntil(b.v, bill.PointKey{Series: s.ID, Metric: name, From: until}) {
+		for p.Key.From <= windows[0].From {
+			w := windows[0]
+			b.enterGauge(s, name, w, sum.Add(sum, bill.LevelOver(p.Level, w.From, min(until, w.To))))
+			sum, windows = new(big.Int), windows[1:]
+			if len(windows) == 0 {
+				return
+			}
+		}
+		sum.Add(sum, bill.LevelOver(p.Level, p.Key.From, min(until, windows[0].To)))
+		until = p.Key.From
+	}
+	b.enterGauge(s, name, windows[0], sum)
+}
+
+func (b *builder) addGaugeDays(s *bill.Series, name string, from, until int64) {
+	var days []plan.Window
+	for _, w := range b.windowsOf(s, name, from, until) {
+		for end := min(w.To, b.v.Time); end > w.From; {
+			start := max(w.From, calendar.NextDay(end-1)-calendar.Day)
+			days = append(days, plan.Window{Month: w.Month, Revision: w.Revision, From: start, To: end})
+			end = start
+		}
+	}
+	b.addGaugePoints(s, name, days)
+}
+
+func (b *builder) enterGauge(s *bill.Series, name string, w plan.Window, n *big.Int) {
+	if n.Sign() == 0 {
+		return
+	}
+	if b.by[dayColumn] {
+		b.day = b.dayName(w.From)
+	}
+	b.enter(s, b.versions(s), name, w, n, 0)
+}

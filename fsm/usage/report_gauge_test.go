@@ -1,0 +1,70 @@
+package usage_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+)
+
+// TestGaugeReportsAgainstModel adds up levels hour by hour. Some histories have one instance, and some have
+// months without a record.
+func TestGaugeReportsAgainstModel(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(6) {
+		e, draw := funded(t), rand.New(rand.NewPCG(seed, 3))
+		now := instant("2026-03-20T00:00:00Z")
+		from, until := instant("2026-04-01T00:00:00Z"), instant("2026-09-01T00:00:00Z")
+		levels := make([]int, 1+seed%3)
+		want := map[string]map[string]int{"month": {}, "day": {}, "instance": {}}
+		e.at(now.Format(time.RFC3339))
+		for step := range 12 {
+			changed := draw.IntN(len(levels))
+			levels[changed] = draw.IntN(4)
+			fsmtest.Must(e.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+				Id: fmt.Sprint(step), Project: physics, Resource: vm, Plan: "basic", Instance: fmt.Sprint(changed), EndUnixNanos: now.UnixNano(),
+				Measures: []*pb.UsageMeasure{{Name: "gib", Quantity: fmt.Sprint(levels[changed])}},
+			}}})
+			if step%4 == 3 {
+				e.put(vmPlan(fmt.Sprint("0.0", step)))
+			}
+			for range []int{5, 24, 100, 1500}[draw.IntN(4)] {
+				for instance, level := range levels {
+					if level != 0 && !now.Before(from) && now.Before(until) {
+						want["month"][now.Format("2006-01")] += level
+						want["day"][now.Format(time.DateOnly)] += level
+						want["instance"][fmt.Sprint(instance)] += level
+					}
+				}
+				now = now.Add(time.Hour)
+			}
+			e.at(now.Add(time.Duration(e.EntryNanos)).Format(time.RFC3339Nano)) // at stops one entry early
+			for by, hours := range want {
+				e.wantQuantities(&pb.UsageReportRequest{By: []string{by}, FromUnixNanos: from.UnixNano(), UntilUnixNanos: until.UnixNano()}, hours)
+			}
+		}
+	}
+}
+
+func (e *estate) wantQuantities(req *pb.UsageReportRequest, quantities map[string]int) {
+	e.t.Helper()
+	var got, want []string
+	for name, quantity := range quantities {
+		want = append(want, fmt.Sprint(name, " ", quantity))
+	}
+	slices.Sort(want)
+	rows, err := e.report(e.Operator, req)
+	for _, r := range rows {
+		got = append(got, r.Month+r.Day+r.Instance+" "+r.Quantity)
+	}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		e.t.Fatalf("%v: %v (-want +got):\n%s", req, err, diff)
+	}
+}
