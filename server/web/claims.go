@@ -19,6 +19,15 @@ type quota struct {
 	OfProject bool
 }
 
+// Use is the larger of the claims and the reported size, because a service may do both for the same space.
+func (q quota) Use() uint64 { return max(q.Used, q.Reported.GetSize()) }
+
+// Exceeded reports whether the reported size is above the total.
+func (q quota) Exceeded() bool {
+	total, err := strconv.ParseUint(q.Total, 10, 64)
+	return err == nil && q.Reported.GetSize() > total
+}
+
 // fetchQuotas lists the quotas that req selects, if the user may see them.
 func fetchQuotas(v *visit, req *pb.LimitsRequest) (list[quota], error) {
 	return fetchOptionalList(v, "quotas_cursor", rows, func(cursor string, limit uint32) (quotas []quota, _ string, _ error) {

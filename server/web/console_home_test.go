@@ -248,5 +248,15 @@ func TestQuotasHaveUnits(t *testing.T) {
 		member := logIn(t, cluster, "/user/member")
 		member.get("/projects/p").says(t, "1.5 GiB for each member 1 GiB 64 GiB", "storage 0 B 20 TiB")
 		member.get("/claims/").says(t, "1 GiB of ram/fast")
+
+		must(api.Usage.PutPlan(t.Context(), &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+			Resource: "/resource/ram/fast", Name: "sizes", WithoutPrice: "free", Metrics: []*pb.UsageMetric{{Name: "gib", Function: "gauge"}},
+		}}))
+		must(api.Usage.Submit(t.Context(), &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+			Id: "1", Project: "/project/p", Resource: "/resource/ram/fast", Plan: "sizes", Instance: "vm",
+			EndUnixNanos: time.Now().UnixNano(), Measures: []*pb.UsageMeasure{{Name: "gib", Quantity: "65"}},
+		}}}))
+		today := time.Now().UTC().Format("2 Jan 2006")
+		member.get("/projects/p").says(t, "65 GiB over quota 65 GiB reported on "+today+" 1 GiB claimed 64 GiB", "storage 0 B 20 TiB")
 	})
 }

@@ -3,6 +3,7 @@ package claim
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -249,13 +250,20 @@ func (u *units) printRoom(w io.Writer, answer proto.Message) {
 
 func printLimits(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.LimitsResponse)
-	cli.Row(w, "PROJECT", "RESOURCE", "FOR", "USED", "TOTAL", "EACH PROJECT", "EACH PRINCIPAL", "LARGEST")
+	header := []string{"PROJECT", "RESOURCE", "FOR", "USED", "TOTAL", "EACH PROJECT", "EACH PRINCIPAL", "LARGEST"}
+	if slices.ContainsFunc(list.Limits, func(l *pb.ClaimLimit) bool { return l.Reported != nil }) {
+		header = append(header, "REPORTED")
+	}
+	row := func(cells ...string) { cli.Row(w, cells[:len(header)]...) }
+	row(header...)
 	for _, l := range list.Limits {
 		of := unit.Unit(l.Unit)
-		cli.Row(w, l.Project, l.Resource, "-", formatUse(of, l.Used),
-			formatLimit(of, l.Total), formatLimit(of, l.EachProject), formatLimit(of, l.EachPrincipal), formatLimit(of, l.Largest))
+		// A service may both claim and report the same space, so the two are not added.
+		use := max(l.Used, l.Reported.GetSize())
+		row(l.Project, l.Resource, "-", formatUse(of, use),
+			formatLimit(of, l.Total), formatLimit(of, l.EachProject), formatLimit(of, l.EachPrincipal), formatLimit(of, l.Largest), formatReported(l))
 		for _, p := range l.Principals {
-			cli.Row(w, l.Project, l.Resource, p.Principal, formatUse(of, p.Used), formatLimit(of, p.Total), "-", "-", "-")
+			row(l.Project, l.Resource, p.Principal, formatUse(of, p.Used), formatLimit(of, p.Total), "-", "-", "-", "-")
 		}
 	}
 	cli.RowCursor(w, list.Cursor)

@@ -22,6 +22,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		changeCommand(g),
 		cli.Noun("field", "Define the fields that projects have, such as the department", cli.Commands(g, fieldVerbs)...),
 		importCommand(g),
+		exportVerb.Command(g),
 		cli.Noun("role", "Grant, revoke and list roles in a project", cli.Commands(g, roleVerbs)...),
 		payerCommand(g),
 		cli.Noun("cap", "Limit what each member of a project can spend", cli.Commands(g, capVerbs)...),
