@@ -30,3 +30,10 @@ func identityProviders(ts *testscript.TestScript, _ bool, _ []string) {
 	ts.Setenv("OPENID_URL", openID.Start("openid.sh", ts.Getenv("WEB")+"/login/sso/callback").Getenv("ISSUER"))
 	ts.Setenv("SAML_URL", estate.New(script).Start("saml.sh", ts.Getenv("WEB")).Getenv("SAML_METADATA"))
 }
+
+// startSlapd is the script command that starts an LDAP server, and points OpenLDAP's programs at it.
+func startSlapd(ts *testscript.TestScript, _ bool, _ []string) {
+	script := ts.Value(scriptTest{}).(testing.TB)
+	estate.Need(script, "slapd", "ldapmodify", "python3")
+	ts.Setenv("LDAPURI", estate.New(script).Start("slapd.sh").Getenv("LDAPURI"))
+}

@@ -67,6 +67,7 @@ func TestDocumentScripts(t *testing.T) {
 			"status":     exitStatus,
 			"eventually": eventually,
 			"providers":  identityProviders,
+			"slapd":      startSlapd,
 			"voters":     voters,
 			"trusting":   trusting,
 			"answers":    answers,
