@@ -109,6 +109,22 @@ func TestEachRoleHasItsMenu(t *testing.T) {
 	})
 }
 
+func TestUseByPersonListsTheLargestShares(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startMeteredCentre(t)
+		c.grant("/project/p", "10000", -70, 300)
+		for i := range 103 {
+			c.use("/project/p", fmt.Sprintf("guest%03d", i), 0, 1+i)
+		}
+		manager := logIn(t, c.Cluster, "/user/manager")
+		shown := manager.get("/projects/p")
+		shown.says(t, "guest102", "guest003", "!guest002", "lists another 3")
+		link := regexp.MustCompile(`The <a href="([^"]+)">statement`).FindStringSubmatch(shown.html)
+		manager.get(html.UnescapeString(link[1])).says(t, "guest000")
+	})
+}
+
 func TestAProjectThatRunsOutSaysSo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -19,6 +19,8 @@ const (
 	chartMonths, chartDays = 12, 31
 	// maxPersonMonths is the longest period of the use by person.
 	maxPersonMonths = 36
+	// maxPersonShares is how many people it lists. The statement has all.
+	maxPersonShares = 100
 )
 
 func monthStart(t time.Time) time.Time {
@@ -36,6 +38,9 @@ type breakdown struct {
 	Since string
 	// Shares has the largest first.
 	Shares []share
+	// Omitted counts the smallest shares, which only the page at the address All lists.
+	Omitted int
+	All     string
 }
 
 type share struct {
@@ -96,6 +101,9 @@ func (v *visit) breakdowns(s *standing) (people, resources []breakdown, _ error)
 		}
 		ofPeople, ofResources := newBreakdown(a.Asset, byPerson), newBreakdown(a.Asset, byResource)
 		ofPeople.Shares = slices.DeleteFunc(ofPeople.Shares, func(s share) bool { return s.Name == "" && s.Percent == 0 }) // left by rounding
+		ofPeople.Omitted = max(0, len(ofPeople.Shares)-maxPersonShares)
+		ofPeople.Shares = ofPeople.Shares[:len(ofPeople.Shares)-ofPeople.Omitted]
+		ofPeople.All = address("/statements"+strings.TrimPrefix(s.Path, "/project"), "month", since.Format(monthLayout), "to", now.UTC().Format(monthLayout))
 		ofPeople.Since, ofResources.Since = since.Format("Jan 2006"), since.Format("Jan 2006")
 		people, resources = append(people, ofPeople), append(resources, ofResources)
 	}
