@@ -179,3 +179,46 @@ func TestImportedHistoryFindsUsersWhoAreCreatedLater(t *testing.T) {
 	want("after a move", afterReuse)
 	e.verify()
 }
+
+func TestReportFollowsTheTariffsOfEachBill(t *testing.T) {
+	t.Parallel()
+	e := withSlurm(newEstate(t))
+	classes := hpcPlan("1")
+	classes.Name, classes.Metrics[0].ClassPrices = "classes", []*pb.ClassPrice{{Class: "external", Asset: "USD", Amount: "3"}}
+	e.put(classes)
+	const unfunded = "/project/unfunded"
+	e.project(unfunded)
+	for i, step := range []struct{ project, class, want string }{
+		{physics, "standard", "1"},
+		{chemistry, "external", "4"},
+		{unfunded, "external", "7"},
+		{physics, "external", "10"},
+	} {
+		fsmtest.Must(e.Operator, usage.SetClass, &pb.SetClassRequest{Project: step.project, Class: step.class})
+		e.wait(1)
+		r := e.run(i+1, "bo", step.project, 1)
+		r.Plan = classes.Name
+		fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{r}})
+		rows := ask(e, e.Operator, usage.Report, &pb.UsageReportRequest{By: []string{"person"}}).Rows
+		wantText(t, fmt.Sprint("the amount after step ", i), rows[0].Amount, step.want)
+	}
+	e.verify()
+}
+
+func TestFreeJobWithAnUnpricedMetricCountsOnce(t *testing.T) {
+	t.Parallel()
+	e := withSlurm(newEstate(t))
+	gpus := hpcPlan("1")
+	gpus.Name = "gpus"
+	gpus.Metrics = append(gpus.Metrics, &pb.UsageMetric{Name: "accelerators", Function: "sum"})
+	e.put(gpus)
+	const unfunded = "/project/unfunded"
+	e.project(unfunded)
+	for used, want := range []string{" 0 0\n 5 1\n", "  2\n"} {
+		r := e.run(used+1, "bo", unfunded, 5)
+		r.Plan = gpus.Name
+		r.Measures = append(r.Measures, &pb.UsageMeasure{Name: "accelerators", Quantity: fmt.Sprint(used)})
+		fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{r}})
+		wantText(t, "the rows", e.countsBy(e.Operator, &pb.UsageReportRequest{}), want)
+	}
+}

@@ -40,6 +40,7 @@ const (
 	spaceColumn    = 5
 	consumerColumn = 6
 	instanceColumn = 7
+	metricColumn   = 8
 )
 
 // row says which row something belongs to. Columns that the report does not have are empty.
@@ -181,7 +182,7 @@ type builder struct {
 	rates      map[rateKey]*rate
 	lineRates  map[lineOfBill][]*rate
 	assets     map[schema.BillKey]string
-	months     map[schema.BillKey]billedMonth
+	charges    map[schema.BillKey][]bill.Charge
 	timelines  map[schema.ProjectPlanKey]funds.Timeline
 	// day and period are those of what is added, if the report has them.
 	day, period string
@@ -195,9 +196,9 @@ func newBuilder(v *command.Reading, by []string) *builder {
 		sumReader: newSumReader(v), window: window{rows: make(map[row]*sums)}, incomplete: make(map[schema.BillKey]bool),
 		isByPerson: slices.Contains(by, byPerson), told: acl.NamesFor(v, &v.Caller, v.Time),
 		rates: make(map[rateKey]*rate), lineRates: make(map[lineOfBill][]*rate),
-		assets: make(map[schema.BillKey]string), months: make(map[schema.BillKey]billedMonth),
+		assets: make(map[schema.BillKey]string), charges: make(map[schema.BillKey][]bill.Charge),
 		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), dayNames: make(map[int64]string),
-		tariffCache: tariffCache{readSpans: make(map[schema.Span]bool), billTariffs: make(map[schema.BillKey]plan.Tariff)},
+		tariffCache: newTariffCache(v),
 	}
 	for i, name := range columns {
 		b.by[i] = slices.Contains(by, name)

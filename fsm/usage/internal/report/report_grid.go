@@ -4,7 +4,9 @@ import (
 	"math/big"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // Many stored sums belong to one row of a report. Grids add them up by numbers, so that names are looked up
@@ -13,10 +15,12 @@ import (
 // maxCells bounds the memory of a report's grids. They are emptied when they reach it.
 const maxCells = 50_000
 
+// gridKey determines a grid's template, and is faster to look up. The rate implies a metric and an asset.
 type gridKey struct {
-	template row
-	rate     *rate
-	resource uint64
+	// bill has a month and a project only if the report has their columns.
+	bill   schema.BillKey
+	rate   *rate
+	isLate bool
 	// counts is set for only one of the metrics in a row, so that a record counts once.
 	counts bool
 }
@@ -24,6 +28,7 @@ type gridKey struct {
 // grid has the quantities at one rate, for rows that differ only in day, consumer and place.
 type grid struct {
 	gridKey
+	template  row
 	cells     []cell
 	positions map[cellKey]int
 	// recent has the position that was last used for each day of a month, which saves most look-ups.
@@ -56,12 +61,19 @@ func newGrids() grids {
 	return grids{gridByKey: make(map[gridKey]*grid), consumerPositions: make(map[daily.Consumer]uint32)}
 }
 
-func (all *grids) gridFor(key gridKey) *grid {
-	g := all.gridByKey[key]
+func (r *monthsReport) gridFor(s *bill.Series, month int64, line bill.LineID, at *rate, counts bool) *grid {
+	key := gridKey{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, at, line.Late != 0, counts}
+	if !r.by[monthColumn] {
+		key.bill.Month = 0
+	}
+	if !r.by[projectColumn] && r.departments == nil {
+		key.bill.Project = 0
+	}
+	g := r.gridByKey[key]
 	if g == nil {
-		g = &grid{gridKey: key, positions: make(map[cellKey]int)}
-		all.gridByKey[key] = g
-		all.gridList = append(all.gridList, g)
+		g = &grid{gridKey: key, template: r.rowOf(s, month, line, at.asset), positions: make(map[cellKey]int)}
+		r.gridByKey[key] = g
+		r.gridList = append(r.gridList, g)
 	}
 	return g
 }
@@ -118,6 +130,7 @@ func (r *monthsReport) flushGrids() {
 	for i, c := range r.consumerList {
 		names[i] = r.nameOf(c)
 	}
+	r.expect(len(names))
 	quantity := new(big.Int)
 	for _, g := range r.gridList {
 		for _, c := range g.cells {
@@ -146,7 +159,7 @@ func (r *monthsReport) rowOfCell(g *grid, key cellKey, consumerNames []string) r
 	if !r.isByPlace() {
 		return named
 	}
-	places, _ := daily.Places(r.v, g.resource)
+	places, _ := daily.Places(r.v, g.bill.Resource)
 	if r.by[spaceColumn] {
 		named.of[spaceColumn] = places[key.owner].Space
 	}

@@ -66,10 +66,10 @@ type lineOfBill struct {
 
 // ratesOf returns a rate for each tariff of a line.
 func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate {
-	if only := b.onlyRate(s, month, line); only != nil {
-		return []*rate{only}
-	}
 	key := lineOfBill{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, line}
+	if only := b.onlyRate(s, key); only != nil {
+		return only
+	}
 	rates, ok := b.lineRates[key]
 	if ok {
 		return rates
@@ -94,10 +94,9 @@ func (b *builder) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill
 	if b.format < 4 {
 		return []pricedShare{{plan.Tariff{Asset: b.assetFormat3(s, m, month)}, whole}}
 	}
-	billed := b.billed(s, month)
 	var shares []pricedShare
 	total := new(big.Rat)
-	for _, c := range billed.charges {
+	for _, c := range b.chargesOf(s, month) {
 		if c.LineID == line && c.Quantity.Sign() != 0 {
 			quantity := new(big.Rat).SetInt(c.Quantity)
 			shares = append(shares, pricedShare{c.Tariff, quantity})
@@ -105,11 +104,7 @@ func (b *builder) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill
 		}
 	}
 	if total.Sign() == 0 {
-		usual := billed.usual
-		if usual.Asset == "" && len(m.Prices) > 0 {
-			usual.Asset = m.Prices[0].Asset
-		}
-		return []pricedShare{{usual, whole}}
+		return []pricedShare{{b.usualTariff(s, m, month), whole}}
 	}
 	for _, share := range shares {
 		share.fraction.Quo(share.fraction, total)
@@ -117,30 +112,30 @@ func (b *builder) tariffs(s *bill.Series, m *plan.Metric, month int64, line bill
 	return shares
 }
 
-// billedMonth is what a report needs of a bill. usual is the tariff of usage that is not on it, such as jobs.
-type billedMonth struct {
-	charges []bill.Charge
-	usual   plan.Tariff
+func (b *builder) chargesOf(s *bill.Series, month int64) []bill.Charge {
+	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
+	charges, ok := b.charges[key]
+	if ok || plan.IsUncharged(s.Plan) {
+		return charges
+	}
+	if of, ok := bill.Table.Get(b.v, key); ok {
+		charges = settle.Summarize(b.v, &of).Charges
+	}
+	b.charges[key] = charges
+	return charges
 }
 
-func (b *builder) billed(s *bill.Series, month int64) billedMonth {
-	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
-	found, ok := b.months[key]
-	if ok {
-		return found
-	}
-	if !plan.IsUncharged(s.Plan) {
-		if of, ok := bill.Table.Get(b.v, key); ok {
-			found.charges = settle.Summarize(b.v, &of).Charges
-		}
-	}
+// usualTariff returns the tariff of usage that is not on a bill, such as jobs or a quantity of 0.
+func (b *builder) usualTariff(s *bill.Series, m *plan.Metric, month int64) (usual plan.Tariff) {
 	if schema.IsSameNode(b.v, s.ProjectPath, s.Project) {
 		_, end := calendar.Month(month)
 		valid := b.timelineOf(s).At(min(b.v.Time, end-1))
-		found.usual = plan.Tariff{Asset: valid.Asset, Class: valid.Class}
+		usual = plan.Tariff{Asset: valid.Asset, Class: valid.Class}
 	}
-	b.months[key] = found
-	return found
+	if usual.Asset == "" && len(m.Prices) > 0 {
+		usual.Asset = m.Prices[0].Asset
+	}
+	return usual
 }
 
 func (b *builder) timelineOf(s *bill.Series) funds.Timeline {

@@ -2,7 +2,6 @@ package report
 
 import (
 	"math/big"
-	"slices"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
@@ -76,6 +75,8 @@ func (b *builder) usesSumsOf(key schema.BillKey) bool {
 // target says where one of the quantities of a stored row is added.
 type target struct {
 	metric int
+	line   bill.LineID
+	rate   *rate
 	grid   *grid
 	// skipsZero is for a gauge's late record. Its sums have no row if they are 0, except in a report by day.
 	skipsZero bool
@@ -95,13 +96,29 @@ func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []tar
 	for i, m := range daily.Metrics(&versions[group.Version-1]) {
 		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: group.Late}
 		for _, rate := range r.ratesOf(s, group.Month, line) {
-			template := r.rowOf(s, group.Month, line, rate.asset)
-			isCounted := slices.ContainsFunc(targets, func(t target) bool { return t.grid.template == template })
-			g := r.gridFor(gridKey{template, rate, group.Resource, r.count && !isCounted})
-			targets = append(targets, target{i, g, skipsZero})
+			targets = append(targets, target{metric: i, line: line, rate: rate, skipsZero: skipsZero})
 		}
 	}
+	for i := range targets {
+		t := &targets[i]
+		t.grid = r.gridFor(s, group.Month, t.line, t.rate, r.count && r.countsRecords(targets, i))
+	}
 	return targets
+}
+
+// countsRecords reports whether the ith target of a group counts its records. They count once for each
+// asset, and in a row without an asset only if they have no other.
+func (r *monthsReport) countsRecords(targets []target, i int) bool {
+	own := &targets[i]
+	for j, other := range targets {
+		if r.by[metricColumn] && other.metric != own.metric {
+			continue
+		}
+		if j < i && other.rate.asset == own.rate.asset || own.rate.asset == "" && other.rate.asset != "" {
+			return false
+		}
+	}
+	return true
 }
 
 func (r *monthsReport) mayBeOnPage(s *bill.Series, group *daily.Group) bool {

@@ -3,6 +3,7 @@ package report
 import (
 	"slices"
 
+	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
@@ -18,26 +19,90 @@ type tariffCache struct {
 	spans       []schema.Span
 	readSpans   map[schema.Span]bool
 	billTariffs map[schema.BillKey]plan.Tariff
+	// prices has no projects in its keys, unless a price correction has reached only some of them.
+	prices      map[lineOfBill]*linePrices
+	isRepricing bool
 }
 
-// onlyRate returns the rate of a line that is not late, or nil if its bill must be evaluated.
-func (b *builder) onlyRate(s *bill.Series, month int64, line bill.LineID) *rate {
-	if b.format < 4 || line.Late != 0 {
+func newTariffCache(r kv.Reader) tariffCache {
+	c := tariffCache{
+		readSpans: make(map[schema.Span]bool), billTariffs: make(map[schema.BillKey]plan.Tariff),
+		prices: make(map[lineOfBill]*linePrices),
+	}
+	for range bill.Repricings.All(r) {
+		c.isRepricing = true
+	}
+	return c
+}
+
+// linePrices are those of a metric in one month.
+type linePrices struct {
+	version *plan.Version
+	metric  *plan.Metric
+	// only has one rate if the plan allows no other, or else none.
+	only      []*rate
+	onlyAsset string
+}
+
+func (b *builder) pricesOf(key lineOfBill) *linePrices {
+	if !b.isRepricing {
+		key.bill.Project = 0
+	}
+	p := b.prices[key]
+	if p != nil {
+		return p
+	}
+	p = new(linePrices)
+	versions := b.versionsOf(key.bill.ProjectPlanKey)
+	p.version, p.metric = bill.PricedMetric(b.v, versions, key.bill.Project, key.Metric, key.Revision, key.bill.Month)
+	if tariff, ok := versions.OnlyTariff(p.metric); ok {
+		p.only = []*rate{b.rateOf(p.version, p.metric, tariff)}
+	}
+	p.onlyAsset = onlyAssetOf(versions)
+	b.prices[key] = p
+	return p
+}
+
+// onlyRate returns the one rate of a line, or nil if its bill must be evaluated.
+func (b *builder) onlyRate(s *bill.Series, key lineOfBill) []*rate {
+	if b.format < 4 || key.Late != 0 {
 		return nil
 	}
-	versions := b.versions(s)
-	version, m := bill.PricedMetric(b.v, versions, s.Project, line.Metric, line.Revision, month)
-	tariff, isKnown := versions.OnlyTariff(m)
-	if !isKnown {
-		tariff, isKnown = b.tariffOfBill(schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()})
+	p := b.pricesOf(key)
+	if p.only != nil {
+		return p.only
 	}
-	if isKnown && tariff.Asset == "" {
-		tariff.Asset, isKnown = assetOfFreeUsage(versions)
+	tariff, isKnown := b.tariffOfBill(key.bill)
+	switch {
+	case !isKnown:
+	case tariff.Asset == "":
+		tariff.Asset, isKnown = b.assetOfFreeLine(s, key, p)
+	case tariff.Asset != p.onlyAsset: // if the line is 0, its asset is the usual one
+		isKnown = tariff.Asset == b.usualTariff(s, p.metric, key.bill.Month).Asset
 	}
 	if !isKnown {
 		return nil
 	}
-	return b.rateOf(version, m, tariff)
+	return []*rate{b.rateOf(p.version, p.metric, tariff)}
+}
+
+// assetOfFreeLine reports false if the bill must be evaluated, which shows free usage in the asset of its
+// first line with a price.
+func (b *builder) assetOfFreeLine(s *bill.Series, key lineOfBill, p *linePrices) (string, bool) {
+	isPricedSum := func(m plan.Metric) bool { return m.Function == plan.Sum && len(m.Prices) > 0 }
+	switch {
+	case p.onlyAsset == "":
+		return "", false
+	case len(p.metric.Prices) > 0:
+		return p.onlyAsset, true
+	case p.metric.Function != plan.Sum || !slices.ContainsFunc(p.version.Metrics, isPricedSum):
+		return "", false
+	}
+	l := bill.Lines.Ref(b.v, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: key.Metric, Month: key.bill.Month, Revision: key.Revision})
+	if l == nil || l.Quantity.Sign() == 0 {
+		return b.usualTariff(s, p.metric, key.bill.Month).Asset, true
+	}
+	return p.onlyAsset, true
 }
 
 func (b *builder) tariffOfBill(key schema.BillKey) (plan.Tariff, bool) {
@@ -59,18 +124,15 @@ func (b *builder) readTariffs(span schema.Span) {
 	}
 }
 
-// assetOfFreeUsage returns the asset in which a bill shows free usage, unless that depends on its lines.
-func assetOfFreeUsage(versions plan.Versions) (string, bool) {
-	var assets []string
-	for i := range versions {
-		for _, m := range versions[i].Metrics {
-			first := ""
-			if len(m.Prices) > 0 {
-				first = m.Prices[0].Asset
-			}
-			assets = append(assets, first)
-		}
+// onlyAssetOf returns the asset of a plan that has never had another, or else "".
+func onlyAssetOf(versions plan.Versions) string {
+	if len(versions[0].Revenue) == 0 {
+		return ""
 	}
-	assets = slices.Compact(assets)
-	return assets[0], len(assets) == 1
+	asset := versions[0].Revenue[0].Asset
+	hasOther := func(version plan.Version) bool { return len(version.Revenue) != 1 || version.Revenue[0].Asset != asset }
+	if slices.ContainsFunc(versions, hasOther) {
+		return ""
+	}
+	return asset
 }

@@ -21,6 +21,13 @@ type window struct {
 	hasEarlier bool
 }
 
+// expect makes room for some rows in an empty window.
+func (w *window) expect(rows int) {
+	if len(w.rows) == 0 {
+		w.rows = make(map[row]*sums, min(rows, w.size))
+	}
+}
+
 // sumsOf returns the sums of a row, or nil if it cannot be on the page.
 func (w *window) sumsOf(r *row) *sums {
 	if w.after != nil && r.compare(w.after) <= 0 {

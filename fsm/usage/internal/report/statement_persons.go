@@ -22,7 +22,11 @@ func (u *consumerUse) of(key schema.BillKey, metric string, revision uint32) *sc
 	line := lineOfBill{key, bill.LineID{Metric: metric, Revision: revision}}
 	tally := u.byLine[line]
 	if tally == nil {
-		tally = new(schema.Tally[string])
+		expected := 0 // most months have about as many consumers as the last
+		if len(u.lines) > 0 {
+			expected = len(u.byLine[u.lines[len(u.lines)-1]].Keys)
+		}
+		tally = &schema.Tally[string]{Keys: make([]string, 0, expected), Sums: make(map[string]*big.Int, expected)}
 		u.byLine[line] = tally
 		u.lines = append(u.lines, line)
 	}
@@ -127,16 +131,18 @@ func (s *statement) divideLine(line bill.LineID, rows []billRow, used *schema.Ta
 	if whole.Sign() == 0 {
 		return
 	}
-	share := new(big.Int)
+	var product, share, remainder big.Int
 	for _, row := range rows {
 		_, amount := row.own(line)
 		byPerson := &s.asset(row.Asset).byPerson
+		divided := new(big.Int)
 		for _, consumer := range used.Keys {
-			share.Mul(amount, used.Sums[consumer])
-			share.Quo(share, whole)
-			byPerson.Add(s.told.In(consumer), share)
-			byPerson.Add("", share.Neg(share))
+			product.Mul(amount, used.Sums[consumer])
+			share.QuoRem(&product, whole, &remainder)
+			byPerson.Add(s.told.In(consumer), &share)
+			divided.Add(divided, &share)
 		}
+		byPerson.Add("", divided.Neg(divided))
 	}
 }
 

@@ -13,10 +13,12 @@ func (t *Tally[K]) Add(key K, amount *big.Int) {
 	if t.Sums == nil {
 		t.Sums = make(map[K]*big.Int)
 	}
-	if t.Sums[key] == nil {
-		t.Keys, t.Sums[key] = append(t.Keys, key), new(big.Int)
+	sum := t.Sums[key]
+	if sum == nil {
+		sum = new(big.Int)
+		t.Keys, t.Sums[key] = append(t.Keys, key), sum
 	}
-	t.Sums[key].Add(t.Sums[key], amount)
+	sum.Add(sum, amount)
 }
 
 // Total adds up the sums of some keys.
