@@ -86,6 +86,14 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			freeze{"usd-a"},
 			void{ID: "voided"},
 		},
+		"an owed refund pays nothing for another payer with the same account": {
+			use{ID: "voided", Project: team, Resource: calls, Quantity: 35},
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited, End: march + 9*day},
+			setPayer{Project: team, Accounts: []string{"usd-b"}, Budget: unlimited, Start: march},
+			freeze{"usd-b"},
+			use{ID: "due", Project: team, Resource: calls, Quantity: 30},
+			void{ID: "voided"},
+		},
 		"an owed refund frees no budget": refundOwedWithinBudget,
 		"an unpaid share does not take the days that a backdated grant has paid": {
 			grant{ID: "first", Project: lab, Asset: "USD", Amount: 20738, Start: march, End: may},

@@ -144,14 +144,14 @@ func (b *Bill) isProjectRemoved() bool {
 	return !schema.IsSameNode(b.r, b.Row.ProjectPath, b.Key.Project)
 }
 
-// fill keeps back the converted refunds of accounts with shares. Format 4 could leave such an account with
-// both a refund and a debt, and the upgrade must change neither.
+// fill keeps back the converted refunds. Format 4 could leave an account with both a refund and a debt,
+// and the upgrade must change neither.
 func (s *settlement) fill() (result fill.Bill, left fill.Money) {
 	in := s.forFill()
 	in.Released = in.Released.CopyFor(s.Sources)
 	for _, owed := range s.Refunds {
-		hasShare := func(of fill.Source) bool { return len(of.Shares) > 0 && slices.Contains(of.Accounts, owed.Account) }
-		if owed.IsConverted && slices.ContainsFunc(s.Sources, hasShare) {
+		if owed.IsConverted {
+			delete(s.money.Owed, owed.Account)
 			in.Released[owed.Account] = schema.Sub(in.Released[owed.Account], owed.Amount)
 		}
 	}
