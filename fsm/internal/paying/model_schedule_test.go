@@ -132,6 +132,7 @@ func (m *model) settleProject(p *group) {
 	for before := -1; before != m.changes; {
 		before = m.changes
 		m.settle(bills...)
+		bills = m.pendingBills(p)
 	}
 }
 

@@ -58,6 +58,30 @@ func TestAConvertedRefundFreesItsBudgetOncePaid(t *testing.T) {
 	}
 }
 
+func TestOneSettlementPaysTheDebtThatNegativeUsageReopens(t *testing.T) {
+	t.Parallel()
+	steps, failure := play(4, func(r *run) {
+		r.takeAll([]step{
+			wait{31 * day},
+			wait{12*day + 7},
+			drain{Account: "usd-b"},
+			setPayer{Project: team, Accounts: []string{"usd-b", "usd-a"}, Shares: []cents{25, 75}, Budget: unlimited, Start: april},
+			use{ID: "later", Project: team, Resource: calls, Quantity: 1, Peak: 17},
+			use{ID: "earlier", Project: team, Resource: calls, Ago: 9 * day, Quantity: 19},
+			writeOff{Bill: billName{team, calls, april}},
+			upgrade{},
+			wait{20 * day},
+			wait{20 * day},
+			grant{ID: "backdated", Project: team, Asset: "USD", Amount: 4077, Start: april + 12*day, End: may + 40*day},
+			use{ID: "positive", Project: team, Resource: calls, Ago: 7, Quantity: 32},
+			use{ID: "negative", Project: team, Resource: calls, Ago: 30 * day, Quantity: -36},
+		})
+	})
+	if failure != "" {
+		t.Errorf("\n%s%s", describe(steps), failure)
+	}
+}
+
 func TestUpgradesThatOnceFailed(t *testing.T) {
 	t.Parallel()
 	for name, history := range map[string][]step{

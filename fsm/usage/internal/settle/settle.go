@@ -26,6 +26,8 @@ type Run struct {
 	// open are the bills that still have a debt or owe a refund, and changed says that any payment has changed.
 	open    []schema.BillKey
 	changed bool
+	// hadNegative says that a bill may have passed its credit to others, which can reopen them.
+	hadNegative bool
 }
 
 // All is [Run.All] for a command that is not a correction.
@@ -61,6 +63,12 @@ func (run *Run) All(tx *command.Tx, of tree.Ref) (settled, due uint64, err error
 			break
 		}
 		keys = run.open
+		if run.hadNegative {
+			keys, err = findUnsettled(tx, of, wasOverlooked)
+			if err != nil {
+				return 0, 0, err
+			}
+		}
 	}
 	return settled, due, nil
 }
@@ -150,6 +158,7 @@ func (run *Run) One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 		b.Schedule(tx, tx.Time) // only a scheduled bill begins to be charged: see chargeOnceFunded
 	}
 	items := Open(tx, b)
+	run.hadNegative = run.hadNegative || items.IsNegative()
 	run.Refusal = cmp.Or(run.Refusal, Items(tx, items, run.Cause))
 	run.changed = run.changed || items.HasChanged
 	unpaid = len(items.Debts()) > 0
