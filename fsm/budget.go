@@ -139,8 +139,10 @@ func longestList(req proto.Message) (name string, length int) {
 func askUnlessCancelled(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	counted := *v
 	counted.View = v.CountingWork()
-	endSession := counted.BeginSession()
-	defer endSession()
+	if !d.Exhaustive { // those can run for minutes
+		endSession := counted.BeginSession()
+		defer endSession()
+	}
 	finished := kv.MeterOf(counted.View).UnlessCancelled(v.Cancelled, func() { res, err = askWithinBudget(&counted, d, req) })
 	if !finished {
 		return nil, fault.Unserved(fault.Definite, "%s was stopped: the call was cancelled or timed out", d.Name)
