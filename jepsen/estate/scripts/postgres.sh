@@ -11,6 +11,6 @@ if [ "$(id -u)" = 0 ]; then # it refuses to run as root
 fi
 $as_owner "$bin/initdb" -D data -U bench -A trust --no-locale --no-sync >/dev/null
 start postgres $as_owner "$bin/postgres" -D data -k "$D/data" -p "$P" -c listen_addresses= \
-	-c shared_buffers=2GB -c work_mem=256MB -c maintenance_work_mem=1GB -c random_page_cost=1.1 -c jit=off
+	-c shared_buffers=2GB -c work_mem=256MB -c maintenance_work_mem=1GB -c random_page_cost=1.1
 await "$bin/pg_isready" -h "$D/data" -p "$P" -U bench -d postgres
 echo "export PGHOST=$D/data PGPORT=$P PGUSER=bench PGDATABASE=postgres LC_ALL=C" >"$D/env"

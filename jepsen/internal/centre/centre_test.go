@@ -68,7 +68,7 @@ func TestLargeCentre(t *testing.T) {
 // TestSmallCentre does each task once, and checks the reports against the generated jobs.
 func TestSmallCentre(t *testing.T) {
 	program(t) // skips a short run
-	small := centre.Large(1000)
+	small := centre.Large(3000)
 	small.Users, small.Projects, small.Days = 24, 5, 63
 	s := startSite(t, loadOrGenerate(t, t.TempDir(), small))
 	for _, g := range groupingsOf(small) {

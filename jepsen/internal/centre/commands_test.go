@@ -121,6 +121,9 @@ func (b *benchmark) measureCommands(t *testing.T) {
 		{admin, "", adminCommands},
 		{connector, "", []string{"project export -o json"}},
 	} {
+		if b.skips(list.role) {
+			continue
+		}
 		b.reportQueues(t)
 		for _, line := range list.lines {
 			line = strings.ReplaceAll(line, "PROJECT", list.project)

@@ -14,45 +14,45 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// corrections run in this order, as the admin. Each group has a name, by which it can run without the others.
+// corrections run in this order. Each group has a name, by which it can run without the others.
 var corrections = []struct {
 	name  string
+	role  role
 	lines []string
 }{
-	{"cap", []string{
-		"project cap set BUSY 90000000 --start YEAR-01",
-		"project cap set WIDE 900000 --start YEAR-15",
-	}},
-	{"grant", []string{
+	{"cap", manager, []string{"project cap set BUSY 90000000 --start YEAR-01"}},
+	{"cap", wideManager, []string{"project cap set WIDE 900000 --start YEAR-15"}},
+	{"grant", admin, []string{
 		"allocation grant BUSY 90000000 --from POOL --start MONTH-05 --end +2d --renews none",
 		"usage reassign BUSY --resource HPC --month MONTH --apply --reason late",
 		"allocation grant WIDE 90000000 --from POOL --start MONTH-05 --end +2d --renews none",
 		"usage reassign WIDE --resource HPC --month MONTH --apply --reason late",
 	}},
-	{"job", []string{
+	{"job", admin, []string{
 		"slurm move JOB --to LAB",
 		"slurm refund JOB --reason fault",
 	}},
-	{"array", []string{
+	{"array", admin, []string{
 		"slurm move ARRAY --whole-arrays --to LAB",
 		"slurm refund ARRAY --whole-arrays --reason fault",
 	}},
-	{"outage", []string{"slurm refund --from MONTH-20T08:00:00Z --until MONTH-21T08:00:00Z --reason outage"}},
-	{"credit", []string{"usage credit BUSY 1 --resource HPC --month MONTH --reason goodwill"}},
-	{"price", []string{
+	{"outage", admin, []string{"slurm refund --from MONTH-20T08:00:00Z --until MONTH-21T08:00:00Z --reason outage"}},
+	{"credit", admin, []string{"usage credit BUSY 1 --resource HPC --month MONTH --reason goodwill"}},
+	{"price", admin, []string{
 		"price correct HPC basic --metric billing --price 0.9 --month MONTH --to THISMONTH --apply --reason typo",
 	}},
-	{"import", []string{
+	{"import", admin, []string{
 		"usage import DIR/sacct.txt --format sacct --resource HPC --plan basic --history --charge",
 		"usage imports undo HPC IMPORT --reason wrong",
 	}},
-	{"month", []string{
-		"project create /project/unfunded --manager /user/admin",
-		"slurm move --project BUSY --from MONTH-01 --until THISMONTH-01 --to /project/unfunded",
-		"usage write-off /project/unfunded --resource HPC --month MONTH --reason ended",
-		"usage write-off /project/unfunded --resource HPC --month MONTH --reason renewed --undo",
-		"allocation grant /project/unfunded 90000000 --from POOL --start MONTH-01 --end +30d",
-		"slurm refund --project /project/unfunded --from MONTH-01 --until THISMONTH-01 --reason fault",
+	{"month", admin, []string{
+		"project create /project/poor --manager /user/admin",
+		"allocation grant /project/poor 0.01 --from POOL --start MONTH-01 --end +20d",
+		"slurm move --project BUSY --from MONTH-01 --until THISMONTH-01 --to /project/poor",
+		"usage write-off /project/poor --resource HPC --month MONTH --reason ended",
+		"usage write-off /project/poor --resource HPC --month MONTH --reason renewed --undo",
+		"allocation grant /project/poor 90000000 --from POOL --start MONTH-01 --end +30d",
+		"slurm refund --project /project/poor --from MONTH-01 --until THISMONTH-01 --reason fault",
 	}},
 }
 
@@ -64,7 +64,7 @@ func (b *benchmark) measureCorrections(t *testing.T) {
 			if strings.Contains(line, "IMPORT") {
 				line = strings.ReplaceAll(line, "IMPORT", s.importName(t))
 			}
-			b.measureBesideWriter(t, group.name+": "+line, admin, line)
+			b.measureBesideWriter(t, group.name+": "+line, group.role, line)
 		}
 	}
 }
@@ -98,6 +98,10 @@ func (b *benchmark) measureBesideWriter(t *testing.T, name string, r role, line 
 		return
 	}
 	s := b.full()
+	if !b.timed {
+		s.mustRun(t, r, line)
+		return
+	}
 	if *profilesFlag != "" {
 		defer s.startProfile(t, name)()
 	}
@@ -115,17 +119,19 @@ func (b *benchmark) measureBesideWriter(t *testing.T, name string, r role, line 
 		return
 	}
 	b.printFigure(wait > maxWriteWait, "%7.1f ms longest wait (most CPU in a wait %6.1f) in %5.1f s | %s",
-		milliseconds(wait), milliseconds(cpu), time.Since(began).Seconds(), name)
+		milliseconds(wait), milliseconds(cpu), (time.Since(began) - quietTime).Seconds(), name)
 }
+
+// quietTime is more than two of the rounds in which the leader looks for work that is due.
+const quietTime = 1200 * time.Millisecond
 
 // keepWriting makes transfers until the command has finished, and so have the steps that it left to the
 // node: the log then has no other entries. On a busy machine, the node's CPU time says more than the wait.
 func (s *site) keepWriting(t *testing.T, running context.Context) (longestWait, mostCPU time.Duration) {
-	const quietWrites = 10
 	pace := time.NewTicker(5 * time.Millisecond)
 	defer pace.Stop()
 	var lastIndex uint64
-	for quiet := 0; quiet < quietWrites; quiet++ {
+	for lastBusy := time.Now(); time.Since(lastBusy) < quietTime; {
 		<-pace.C
 		transfer := &pb.Transfer{Id: rand.Text(), Debit: centre.Pool, Credit: centre.Revenue, Amount: "0.01"}
 		began, cpuBefore := time.Now(), s.cpuTime()
@@ -134,7 +140,7 @@ func (s *site) keepWriting(t *testing.T, running context.Context) (longestWait, 
 		longestWait = max(longestWait, time.Since(began))
 		mostCPU = max(mostCPU, s.cpuTime()-cpuBefore)
 		if running.Err() == nil || res.Index != lastIndex+1 {
-			quiet = 0
+			lastBusy = time.Now()
 		}
 		lastIndex = res.Index
 	}

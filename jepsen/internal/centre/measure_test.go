@@ -29,6 +29,9 @@ type benchmark struct {
 
 func (b *benchmark) full() *site { return b.sites[0] }
 
+// skips reports whether a role's tasks are left out, because they differ from another's only in size.
+func (b *benchmark) skips(r role) bool { return !b.timed && (r == wideMember || r == wideManager) }
+
 // printFigure prints a line of the results.
 func (b *benchmark) printFigure(missed bool, format string, args ...any) {
 	if !b.timed {

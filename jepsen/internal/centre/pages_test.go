@@ -19,6 +19,9 @@ type page map[*site]*url.URL
 // measurePages follows the links and search forms of the console as each role, and measures one page of each kind.
 func (b *benchmark) measurePages(t *testing.T) {
 	for _, r := range []role{member, manager, wideManager, auditor, admin} {
+		if b.skips(r) {
+			continue
+		}
 		b.reportQueues(t)
 		first := make(page)
 		for _, s := range b.sites {
@@ -108,13 +111,15 @@ func (s *site) fetch(r role, address *url.URL) (string, error) {
 	}
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
+	isRefused := res.StatusCode == http.StatusForbidden || res.StatusCode == http.StatusNotFound
+	namesOthers := address.Query().Has("path") || address.Query().Has("principal")
 	switch {
 	case err != nil:
 		return "", err
 	case res.Request.URL.Path == "/login":
 		return "", errors.New("not logged in")
-	case res.StatusCode == http.StatusForbidden, res.StatusCode == http.StatusNotFound && address.Query().Has("path"):
-		// The example in a form can be a project that the role may not see.
+	case isRefused && namesOthers:
+		// The example in a form can be a project or a user that the role may not see.
 	case res.StatusCode != http.StatusOK:
 		_, message, _ := strings.Cut(string(body), "</h1>")
 		return "", fmt.Errorf("%s: %.300s", res.Status, strings.Join(strings.Fields(message), " "))

@@ -34,7 +34,11 @@ func (b *benchmark) compareWithPostgres(t *testing.T) {
 		if !b.selected.MatchString(g.name) {
 			continue
 		}
-		want, theirs := groupInPostgres(t, postgres, g)
+		want, theirs := groupInPostgres(t, postgres, g, "set jit = on")
+		_, withoutJIT := groupInPostgres(t, postgres, g, "set jit = off")
+		if withoutJIT.median() < theirs.median() {
+			theirs = withoutJIT
+		}
 		var ours samples
 		for range comparisonRuns {
 			began := time.Now()
@@ -60,10 +64,10 @@ func jobsAsCSV(c centre.Centre) io.Reader {
 }
 
 // groupInPostgres repeats a query in one session, and returns its answer and the times that psql measured.
-func groupInPostgres(t *testing.T, postgres *estate.Server, g grouping) (sums, samples) {
+func groupInPostgres(t *testing.T, postgres *estate.Server, g grouping, setting string) (sums, samples) {
 	query := fmt.Sprintf("select %s, count(*), sum(billing) / %d from job where ended >= '%s' and ended < '%s' group by 1 order by 1",
 		g.sql, centre.BillingPerUnit, g.from.Format(time.DateOnly), g.until.Format(time.DateOnly))
-	statements := []string{`\timing on`}
+	statements := []string{setting, `\timing on`}
 	for range comparisonRuns {
 		statements = append(statements, query)
 	}
