@@ -57,7 +57,7 @@ func newShelf(name string, kind kv.Kind) *shelf {
 	records := kv.NewTable(&schema, name, (*record).fields,
 		func(r record) number { return r.id }, kind)
 	if kind == 0 {
-		records.Filtered()
+		records.Filtered().Queue()
 	}
 	if strings.HasSuffix(name, "/cells") {
 		records.InCells()

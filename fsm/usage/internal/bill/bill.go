@@ -74,7 +74,7 @@ func (d Scheduled) AppendKey(b []byte) []byte {
 }
 
 // SettlementQueue has the pending settlements, earliest first.
-var SettlementQueue = kv.NewTable(&schema.Tables, "usage/due", (*Scheduled).fields, func(d Scheduled) Scheduled { return d }, 0)
+var SettlementQueue = kv.NewTable(&schema.Tables, "usage/due", (*Scheduled).fields, func(d Scheduled) Scheduled { return d }, 0).Queue()
 
 // Schedule writes the bill, and when it is settled next.
 func (b *Bill) Schedule(tx *command.Tx, next int64) {

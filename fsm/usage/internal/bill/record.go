@@ -171,7 +171,7 @@ func (m *SlurmMark) fields(f kv.Fields) kv.Fields {
 var (
 	// Records has the counted records until their retention ends, ordered by the end of their usage.
 	Records = kv.NewTable(&schema.Tables, "usage/record", (*Record).Fields,
-		func(r Record) RecordKey { return r.Key }, 0)
+		func(r Record) RecordKey { return r.Key }, 0).Queue()
 
 	// RecordsSeen finds a record by its resource, source and id.
 	RecordsSeen = kv.NewUnique(&schema.Tables, Records, "usage/record_seen", func(r Record) SeenKey { return r.Seen }).Filtered()

@@ -42,7 +42,7 @@ func (k contentKey) AppendKey(b []byte) []byte {
 // Voided records are kept as long as counted ones. Sending one again changes nothing, but its id is
 // free for a corrected record.
 var (
-	voided = kv.NewTable(&schema.Tables, "usage/voided", (*bill.Record).Fields, func(r bill.Record) bill.RecordKey { return r.Key }, 0)
+	voided = kv.NewTable(&schema.Tables, "usage/voided", (*bill.Record).Fields, func(r bill.Record) bill.RecordKey { return r.Key }, 0).Queue()
 
 	VoidedByContent = kv.NewUnique(&schema.Tables, voided, "usage/voided_by_content",
 		func(r bill.Record) contentKey { return contentKey{r.Seen, r.ContentHash} }).Filtered()
