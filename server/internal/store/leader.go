@@ -11,7 +11,6 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/command"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/clock"
@@ -111,7 +110,7 @@ const stepPause = 50 * time.Millisecond
 func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
 	for {
 		var step <-chan time.Time
-		if s.hasBillingBacklog() {
+		if s.hasBacklog() {
 			step = time.After(stepPause)
 		}
 		select {
@@ -128,11 +127,11 @@ func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
 // shortStepFormat makes the steps of billing so short that one in each round is too few.
 const shortStepFormat = 5
 
-// hasBillingBacklog reports whether the last log entry has left work on bills or records to the next.
-func (s *Store) hasBillingBacklog() bool {
+// hasBacklog reports whether the last log entry has left background work to the next.
+func (s *Store) hasBacklog() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
-	at, ok := usage.Due(view, view.Time)
+	at, ok := fsm.Due(view)
 	return ok && at <= view.Time+1 && system.CurrentFormat(view) >= shortStepFormat
 }
 
