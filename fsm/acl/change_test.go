@@ -751,7 +751,12 @@ func TestLimitsOfChanges(t *testing.T) {
 			changes = append(changes, annotated(p, write(i)))
 		}
 		must(t, alice, changes...)
-		refused(t, m, alice, fault.Exhausted, all(annotated(p, write(tree.MaxAnnotations))))
+		oneMore := annotated(p, write(tree.MaxAnnotations))
+		if tag == "applied-role" { // package identity tests their higher limit
+			must(t, alice, oneMore)
+		} else {
+			refused(t, m, alice, fault.Exhausted, all(oneMore))
+		}
 		must(t, alice, at(1, p, func() *pb.Annotation { a := write(0); a.Unique = 1; return a }()))
 	}
 }

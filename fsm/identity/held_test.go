@@ -167,9 +167,9 @@ func TestARoleIsOnANodeOnce(t *testing.T) {
 	})
 }
 
-func TestRolesOfANodeAreBounded(t *testing.T) {
+func TestRolesOfANodeAreBoundedInFormat4(t *testing.T) {
 	t.Parallel()
-	m := newPrincipals(t)
+	m := newPrincipalsAt(t, 4)
 	changes := make([]*pb.Change, 0, 2*tree.MaxAnnotations)
 	for i := range tree.MaxAnnotations {
 		role := fmt.Sprintf("/role/n%d", i)

@@ -164,7 +164,7 @@ func laneRequests(w *world) {
 // Shares that have used the same are served by name, so these come before the colleague's.
 func shareLaneRequests(w *world) {
 	take := w.joinBusyQueue()
-	projects := w.createProjects(w.most(200)) // a principal has at most 256 roles
+	projects := w.createProjects(w.most(200)) // a principal has at most 256 roles in format 4
 	for _, p := range projects {
 		prepare(w, member, job.SetShare, &pb.SetShareRequest{Project: p, Weight: 1})
 		prepare(w, member, project.AddMember, &pb.AddMemberRequest{Project: p, Principal: mia})

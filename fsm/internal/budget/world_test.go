@@ -260,7 +260,7 @@ func (w *world) createAll(prefix string, n int) []string {
 // createProjects creates n projects in physics.
 func (w *world) createProjects(n int) []string {
 	paths := numbered(physics+"/p", n)
-	managers := w.createAll("/user/managers/m", 1+n/100) // a principal has at most 256 roles
+	managers := w.createAll("/user/managers/m", 1+n/100) // a principal has at most 256 roles in format 4
 	for i, p := range paths {
 		prepare(w, operator, project.Create, &pb.CreateProjectRequest{Path: p, Manager: managers[i/100]})
 	}
