@@ -108,14 +108,15 @@ const stepPause = 50 * time.Millisecond
 
 // awaitRound continues background work until the leader's next round. It returns false if ctx ends first.
 func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
+	isWritable := true
 	for {
 		var step <-chan time.Time
-		if s.hasBacklog() {
+		if isWritable && s.hasBacklog() {
 			step = time.After(stepPause)
 		}
 		select {
 		case <-step:
-			s.tick(ctx)
+			isWritable = s.ProposeSystem(system.Tick.Name, &statev1.TickRequest{}) == nil // the next round logs a failure
 		case <-round:
 			return true
 		case <-ctx.Done():
