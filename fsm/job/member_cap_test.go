@@ -260,3 +260,28 @@ func TestBadCapsAreRefused(t *testing.T) {
 	_, err = fsmtest.Ask(c.marie, usage.MemberCaps, &pb.MemberCapsRequest{Project: lab, Member: nils})
 	expectRefusal(t, err, fault.Denied, "caps of other members")
 }
+
+func TestABackdatedCapFindsJobsAmongManySlurmJobs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a limit")
+	}
+	t.Parallel()
+	c := newCourse(t)
+	began := c.Position().Time
+	var id string
+	for day := range 6 {
+		id = c.submit(c.marie, labJob(1))
+		run := c.one.run(id)
+		c.Wait(30 * minute)
+		c.one.mustComplete(run, 1_800_000, 0)
+		req := &pb.AllowRequest{}
+		for i := range 900 {
+			req.Records = append(req.Records, slurmRecord(fmt.Sprint(1000*day+i), "nils", c.Position().Time, 1))
+		}
+		c.allow(req)
+		c.tick(24 * hour)
+	}
+	fsmtest.Must(c.Operator, job.Refund, &pb.RefundJobRequest{Id: id, Amount: "0.50", Reason: "outage"})
+	fsmtest.Must(c.paul, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "100", StartUnixNanos: began - 24*hour})
+	c.expectCaps(c.paul, marie+" 100.00 11.50 0.00 88.50", nils+" 100.00 54.00 0.00 46.00", paul+" unlimited 0.00 0.00 unlimited")
+}

@@ -84,20 +84,51 @@ func recountBusyProject(tx *command.Tx, caps *funds.ProjectCaps, project path.Pa
 func findPaidRecords(tx *command.Tx, caps *funds.ProjectCaps) (paid []bill.Record, _ error) {
 	month, _ := calendar.Month(caps.Start)
 	resources := resourcesUsedBy(tx, caps.Project, func(l *bill.Line) bool { return l.Key.Paid && l.Key.Month >= month })
-	for r := range CountedIndexes.ofProjectOn(tx, caps.Project, resources, bill.RecordKey{End: schema.MaxTime}) {
-		if r.Key.End < caps.Start {
-			break
-		}
-		if r.Paid {
-			paid = append(paid, r)
+	if len(resources) == 0 {
+		return nil, nil
+	}
+	for _, period := range periodsWithPaid(tx, caps) {
+		for r := range CountedIndexes.ofProjectOn(tx, caps.Project, resources, bill.RecordKey{End: period.Last + 1}) {
+			if r.Key.End < max(period.First, caps.Start) || len(paid) > maxRecounted {
+				break
+			}
+			if r.Paid {
+				paid = append(paid, r)
+			}
 		}
 		if len(paid) > maxRecounted {
-			return nil, fault.Exhausted.New("the project has more than %d records that were paid in advance since %s, which is the most that can be counted afterwards: choose a later start",
+			return nil, fault.Exhausted.New("the project has more than %d records that were paid without a bill since %s, which is the most that can be counted afterwards: choose a later start",
 				maxRecounted, calendar.Format(caps.Start))
 		}
 	}
 	slices.Reverse(paid)
 	return paid, nil
+}
+
+// periodsWithPaid returns the periods in which such records can have ended, the newest first.
+func periodsWithPaid(tx *command.Tx, caps *funds.ProjectCaps) (periods []schema.TimeRange) {
+	always := []schema.TimeRange{{First: caps.Start, Last: schema.MaxTime - 1}}
+	if !isBackfilled(tx) {
+		return always
+	}
+	var days []int64
+	month, _ := calendar.Month(caps.Start)
+	for row := range daily.OfProject(tx, caps.Project, month, schema.MaxTime) {
+		switch {
+		case !row.Key.Paid:
+		case row.Key.Late != 0: // its days are those on which the records arrived
+			return always
+		default:
+			for day := range row.PackedDays() {
+				days = append(days, day)
+			}
+		}
+	}
+	slices.Sort(days)
+	for _, day := range slices.Backward(slices.Compact(days)) {
+		periods = append(periods, schema.TimeRange{First: day, Last: day + calendar.Day - 1})
+	}
+	return periods
 }
 
 // startCapPeriod resets what the members have used, and counts the prepaid terms and some records.
