@@ -177,10 +177,10 @@ func TestCorrectionsOf400ProjectsTakeShortSteps(t *testing.T) {
 	correct(fsmtest.Command(e.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{
 		Resource: hpc, Name: "basic", Metric: "billing", Price: "2", FromUnixNanos: midnight("03-01"), Reason: "a typo",
 	}), "92000.00")
-	correct(fsmtest.Command(e.Operator, usage.UndoImport, &pb.UndoImportRequest{Resource: hpc, Name: "march", Limit: 200, Reason: "wrong"}), "92400.00")
+	correct(fsmtest.Command(e.Operator, usage.UndoImport, &pb.UndoImportRequest{Resource: hpc, Name: "march", Limit: 30, Reason: "wrong"}), "92060.00")
 	correct(fsmtest.Command(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{
 		FromUnixNanos: 1, UntilUnixNanos: marchHour(1), StepSize: 500, Reason: "an outage",
-	}), "92460.00")
+	}), "92120.00")
 	e.at("2028-06-01T00:00:00Z")
 	e.finishInShortSteps()
 	e.wantOnePage(e.Operator, &pb.SlurmJobsRequest{All: true}, "")

@@ -22,11 +22,20 @@ var listImports = cli.Verb{
 	Hint:    cli.HintVisible,
 }
 
-// undoneInAStep keeps the wait of other writes short, even if each record is on another bill.
-const undoneInAStep = 200
+// Other writes wait for each step of an undo, so it should change few bills and records.
+const (
+	billsInAStep   = 30
+	recordsInAStep = 400
+)
+
+// nextStepSize returns how many records are likely to be on billsInAStep bills, judging by the last step.
+func nextStepSize(records uint32, bills int) uint32 {
+	fitting := records * billsInAStep / uint32(max(bills, 1))
+	return max(min(fitting, 2*records, recordsInAStep), 1)
+}
 
 func importsCommand(g *cli.Globals) *cobra.Command {
-	req := &pb.UndoImportRequest{Limit: undoneInAStep}
+	req := &pb.UndoImportRequest{Limit: billsInAStep}
 	undo := cli.Verb{
 		Method: pb.Usage_UndoImport_FullMethodName,
 		Use:    "undo RESOURCE NAME --reason TEXT",
@@ -69,6 +78,7 @@ func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest
 		if total.add(res); !res.More {
 			return total, nil
 		}
+		req.Limit = nextStepSize(req.Limit, len(res.Changes))
 	}
 }
 

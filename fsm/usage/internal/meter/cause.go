@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/posting"
@@ -80,7 +81,7 @@ func (batch *Batch) correctedOn(key schema.BillKey) (found []bill.Record) {
 // does so within an hour. It returns a fault if a refund could not move.
 func (batch *Batch) SettleChanged() error {
 	run := settle.Run{Cause: batch.cause}
-	isSettled := len(batch.Bills) <= bill.MaxSettled && run.Many(batch.tx, batch.Bills)
+	isSettled := len(batch.Bills) <= bill.MaxSettled && run.Many(batch.tx, batch.Bills, budget.Step)
 	if !isSettled && batch.cause != nil && batch.cause.RefundTo.Path != "" {
 		return fault.Exhausted.New("the correction changes %d bills, which is more than one call with --refund-to can settle: correct fewer records at a time",
 			len(batch.Bills))

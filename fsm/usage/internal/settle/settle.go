@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
@@ -112,13 +111,10 @@ func (run *Run) Each(tx *command.Tx, keys []schema.BillKey) (unpaid []schema.Bil
 
 // Many is Each for the bills of many projects, whose items may be too many for one command. After a step of
 // work, it leaves the others to the next log entries, and returns false.
-func (run *Run) Many(tx *command.Tx, keys []schema.BillKey) (all bool) {
+func (run *Run) Many(tx *command.Tx, keys []schema.BillKey, step int64) (all bool) {
 	all = true
 	work := kv.MeterOf(tx)
-	enough := work.Used() + budget.BillingStep
-	if run.Cause != nil && run.Cause.RefundTo.Path != "" { // a later settlement would not know that account
-		enough = work.Used() + budget.Step
-	}
+	enough := work.Used() + step
 	for _, key := range keys {
 		b, _ := bill.Table.Get(tx, key)
 		if tx.Format < item.Format || work.Used() < enough {

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -183,7 +184,7 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 		results = append(results, result)
 	}
 	batch.BookCorrections()
-	new(settle.Run).Many(tx, batch.Bills)
+	new(settle.Run).Many(tx, batch.Bills, budget.BillingStep)
 	return results
 }
 
