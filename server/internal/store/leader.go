@@ -132,7 +132,7 @@ const shortStepFormat = 5
 func (s *Store) hasBacklog() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
-	at, ok := fsm.Due(view)
+	at, ok := s.due.of(view)
 	return ok && at <= view.Time+1 && system.CurrentFormat(view) >= shortStepFormat
 }
 
@@ -168,12 +168,28 @@ func (s *Store) stepDownForClock(ctx context.Context) {
 	}
 }
 
+// dueCache remembers fsm.Due for one log index. Finding the head of a queue skips all its deleted rows that
+// have not been compacted, which an idle node should not repeat in every round.
+type dueCache struct {
+	index uint64
+	at    int64
+	ok    bool
+}
+
+func (c *dueCache) of(view *command.Reading) (at int64, ok bool) {
+	if c.index != view.Index {
+		c.index = view.Index
+		c.at, c.ok = fsm.Due(view)
+	}
+	return c.at, c.ok
+}
+
 // isTickDue reports whether something waits for the log time to move on, or it is old.
 func (s *Store) isTickDue() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
 	now := s.clock.Now()
-	at, ok := fsm.Due(view)
+	at, ok := s.due.of(view)
 	return ok && at <= now.UnixNano() || now.Sub(time.Unix(0, view.Time)) >= clock.MaxIdle
 }
 

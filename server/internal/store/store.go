@@ -77,6 +77,7 @@ type Store struct {
 	leftOnce   sync.Once
 	clock      *clock.Clock
 	yielded    time.Time // when this node last stepped down because of its clock; used by lead only
+	due        dueCache  // used by lead only
 }
 
 // New returns a store that has opened nothing yet. Start it with Open, StartGossip, ServeRaft and Join,
