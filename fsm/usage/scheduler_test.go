@@ -160,7 +160,10 @@ func TestTheOnlyClusterNeedsNoName(t *testing.T) {
 	req.Cluster, req.Mode = "hpc", "enforce"
 	req.Aliases = []*pb.ProjectAliases{{Project: physics, Names: []string{"named"}}}
 	fsmtest.Must(e.Operator, usage.Allow, req)
+	backup := e.Save()
 	fsmtest.Must(e.Operator, usage.SaveAssociations, &pb.SaveAssociationsRequest{Resource: hpc, Connector: "a", Disconnect: true})
+	e.wantAccounts("named:none z1:none")
+	e.Restore(backup)
 	e.wantAccounts("named:none z1:none")
 	wantText(t, "after a release", fsmtest.Must(e.Operator, usage.EnforceProject, enforce).Cluster, "hpc")
 

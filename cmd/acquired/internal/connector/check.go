@@ -83,7 +83,7 @@ func Check(ctx context.Context, membersOnly bool, readOriginals OriginalsReader)
 	r.Limits = limits.describe(membersOnly)
 	if limits.originalsErr != nil {
 		r.add("warning", "cannot ask acquired whether a connector has set some of the billing limits: "+limits.originalsErr.Error(),
-			"if a connector has run here, grant and clear none of them before you have repeated the check with an administrator's context")
+			"if a connector has run here, repeat the check with an administrator's context before you grant or clear any of them")
 	}
 	for _, p := range partitions {
 		r.checkWeights(p, limits.dependOnWeights)

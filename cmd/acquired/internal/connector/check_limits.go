@@ -26,7 +26,7 @@ const (
 	outcomeNotImported = "is not imported, and stays in force beside the project's funds; if it is a balance, grant what is left before you enforce the project"
 	outcomeOverrides   = "is not imported, and stays in force instead of the project's funds, until you clear it"
 	outcomeStays       = "stays in force, unchanged"
-	outcomeConnector   = "is set by the connector, from a project's funds or a member's cap; it is no balance, so neither grant nor clear it"
+	outcomeConnector   = "is set by the connector, from a project's funds or a member's cap; it is not a balance, so do not grant or clear it"
 	outcomeSaved       = "is saved while the connector sets that limit, and comes back with slurm enforce --off or slurm release"
 )
 

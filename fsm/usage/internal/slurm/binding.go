@@ -266,8 +266,12 @@ func setConnectorMode(tx *command.Tx, c *funds.Connector, req *pb.AllowRequest) 
 // connectorMode returns the mode of the connector that last called for a cluster, or "none".
 func connectorMode(r kv.Reader, cluster string) string {
 	last := funds.Connector{Mode: "none"}
-	for _, resource := range resourcesOf(r, cluster) {
-		c, ok := funds.Connectors.Get(r, schema.NodeID(resource.Born))
+	for bound := range boundClusters.All(r) {
+		// A restore keeps a release, but brings back the record of the connector.
+		if bound.resource.Find(r) == nil || bound.name != cluster || bound.released {
+			continue
+		}
+		c, ok := funds.Connectors.Get(r, schema.NodeID(bound.resource.Born))
 		if ok && c.Name != "" && c.Seen >= last.Seen {
 			last = c
 		}
