@@ -13,10 +13,16 @@ import (
 // quota is a limit on claims, with its usage.
 type quota struct {
 	*pb.ClaimLimit
-	// Max is the total as a number, or 0 if it is unlimited.
-	Max uint64
 	// OfProject reports that the list is that of one project.
 	OfProject bool
+	// IsDefault reports that the total is the default of a project above.
+	IsDefault bool
+}
+
+// Max is the total as a number, or 0 if it is unlimited or unset.
+func (q quota) Max() uint64 {
+	total, _ := strconv.ParseUint(q.Total, 10, 64)
+	return total
 }
 
 // Use is the larger of the claims and the reported size, because a service may do both for the same space.
@@ -34,11 +40,40 @@ func fetchQuotas(v *visit, req *pb.LimitsRequest) (list[quota], error) {
 		req.Cursor, req.Limit = cursor, limit
 		res, err := v.claim.Limits(v.Context(), req)
 		for _, l := range res.GetLimits() {
-			total, _ := strconv.ParseUint(l.Total, 10, 64) // 0 for "unlimited" and ""
-			quotas = append(quotas, quota{l, total, req.Project != ""})
+			quotas = append(quotas, quota{ClaimLimit: l, OfProject: req.Project != ""})
 		}
 		return quotas, res.GetCursor(), err
 	})
+}
+
+// fetchProjectQuotas lists a project's own quotas, and its defaults that have a reported size.
+func fetchProjectQuotas(v *visit, project string) (list[quota], error) {
+	quotas, err := fetchQuotas(v, &pb.LimitsRequest{Project: project})
+	// Only the whole list tells a default from the project's own total.
+	if err != nil || quotas.Next != "" || v.URL.Query().Has("quotas_cursor") {
+		return quotas, err
+	}
+	// The page must also work for users who may not export the project.
+	export, _ := v.claim.ExportProjects(v.Context(), &pb.ExportProjectsRequest{Under: project})
+	if len(export.GetProjects()) == 0 {
+		return quotas, nil
+	}
+	for _, q := range export.Projects[0].Quotas {
+		if q.Reported == nil {
+			continue
+		}
+		i := slices.IndexFunc(quotas.Items, func(own quota) bool { return own.Resource == q.Resource })
+		switch {
+		case i < 0:
+			limit := &pb.ClaimLimit{Project: project, Resource: q.Resource, Unit: q.Unit, Total: q.Total, Used: q.Used, Reported: q.Reported}
+			quotas.Items = append(quotas.Items, quota{ClaimLimit: limit, OfProject: true, IsDefault: true})
+			quotas.Empty = false
+		case quotas.Items[i].Total == "":
+			quotas.Items[i].Total = q.Total
+			quotas.Items[i].IsDefault = true
+		}
+	}
+	return quotas, nil
 }
 
 // claimsPage lists the claims on Resource, or the user's own if that is empty.

@@ -273,6 +273,12 @@ func TestQuotasHaveUnits(t *testing.T) {
 			EndUnixNanos: time.Now().UnixNano(), Measures: []*pb.UsageMeasure{{Name: "gib", Quantity: "65"}},
 		}}}))
 		today := time.Now().UTC().Format("2 Jan 2006")
-		member.get("/projects/p").says(t, "65 GiB over quota 65 GiB reported on "+today+" 1 GiB claimed 64 GiB", "storage 0 B 20 TiB")
+		member.get("/projects/p").says(t, "65 GiB over quota 65 GiB reported on "+today+" 1 GiB claimed 64 GiB", "storage 0 B 20 TiB", "!by default")
+
+		must(api.Claim.SetLimit(t.Context(), &pb.SetLimitRequest{Project: "/project", Resource: "/resource/ram/fast", EachProject: "32768"}))
+		for _, eachPrincipal := range []string{"1536", "none"} {
+			must(api.Claim.SetLimit(t.Context(), &pb.SetLimitRequest{Project: "/project/p", Resource: "/resource/ram/fast", Total: "none", EachPrincipal: eachPrincipal}))
+			member.get("/projects/p").says(t, "65 GiB over quota", "claimed 32 GiB by default")
+		}
 	})
 }

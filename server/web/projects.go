@@ -84,7 +84,7 @@ func project(v *visit, path string) (err error) {
 	if page.Subprojects, err = fetchList(v, "subprojects_cursor", rows, v.projectsIn(&pb.ProjectsRequest{Under: path})); err != nil {
 		return err
 	}
-	if page.Quotas, err = fetchQuotas(v, &pb.LimitsRequest{Project: path}); err != nil {
+	if page.Quotas, err = fetchProjectQuotas(v, path); err != nil {
 		return err
 	}
 	if err := page.addCharges(v); isTooLarge(err) {

@@ -25,7 +25,7 @@ func Command(g *cli.Globals) *cobra.Command {
 	listClaims, _ := withUnits(g, list, &pb.ClaimsRequest{}, (*units).printClaims)
 	listResources, _ := withUnits(g, resources, &pb.ResourcesRequest{}, (*units).printResources)
 	listFitting, _ := withUnits(g, fitting, &pb.FittingRequest{}, (*units).printFitting)
-	noun.AddCommand(listClaims, listResources, listFitting)
+	noun.AddCommand(listClaims, listResources, listFitting, listQuotasCommand(g))
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	cli.Hide(noun, "limit", "limits", "put-resource", "resources", "remove-resource")
 	return noun

@@ -20,7 +20,7 @@ import (
 
 // QuotaCommand is "quota".
 func QuotaCommand(g *cli.Globals) *cobra.Command {
-	list := cli.Rename(verbNamed("limits").Command(g), "claim limits", "quota list")
+	list := cli.Rename(listQuotasCommand(g), "claim limits", "quota list")
 	list.Aliases = []string{"show"}
 	return cli.Noun("quota", "Limit how much of a resource a project can hold", setQuotaCommand(g), list, removeQuotaCommand(g))
 }

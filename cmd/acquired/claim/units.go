@@ -3,7 +3,6 @@ package claim
 import (
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -100,29 +99,6 @@ func formatUse(of unit.Unit, n uint64) string {
 		return cli.Number(n)
 	}
 	return of.Round(n)
-}
-
-// formatReported returns the day of a quota's reported size, with anything unusual about it.
-func formatReported(l *pb.ClaimLimit) string {
-	if l.Reported == nil {
-		return "-"
-	}
-	var notes []string
-	if l.Reported.TimeUnixNanos != 0 {
-		notes = append(notes, time.Unix(0, l.Reported.TimeUnixNanos).UTC().Format(time.DateOnly))
-	}
-	if l.Used != 0 {
-		of := unit.Unit(l.Unit)
-		notes = append(notes, of.Round(l.Reported.Size)+" reported", of.Round(l.Used)+" claimed")
-	}
-	total, err := strconv.ParseUint(l.Total, 10, 64)
-	if err == nil && l.Reported.Size > total {
-		notes = append(notes, "over quota")
-	}
-	if l.Reported.Incomplete {
-		notes = append(notes, "incomplete")
-	}
-	return strings.Join(notes, ", ")
 }
 
 // formatItems writes items as parseItems reads them, each as one word.

@@ -3,7 +3,6 @@ package claim
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/fsm/claim"
-	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -163,14 +161,6 @@ var resources = cli.Verb{
 }
 
 var verbs = []cli.Verb{{
-	Method:  pb.Claim_Limits_FullMethodName,
-	Use:     "limits [PROJECT]",
-	Short:   "List the quotas of a project or resource, with current use",
-	Example: "  acquired claim limits /project/physics",
-	Flags:   map[string]string{"resource": "only quotas for this resource"},
-	Print:   printLimits,
-	Hint:    cli.HintVisible,
-}, {
 	Method:  pb.Claim_RemoveResource_FullMethodName,
 	Use:     "remove-resource PATH",
 	Short:   "Remove an unclaimed resource and its quotas",
@@ -246,27 +236,6 @@ func (u *units) printRoom(w io.Writer, answer proto.Message) {
 		cli.Row(w, "max", u.format(b.Resource, b.Max))
 		cli.Row(w, "used", u.format(b.Resource, b.Used))
 	}
-}
-
-func printLimits(w io.Writer, answer proto.Message) {
-	list := answer.(*pb.LimitsResponse)
-	header := []string{"PROJECT", "RESOURCE", "FOR", "USED", "TOTAL", "EACH PROJECT", "EACH PRINCIPAL", "LARGEST"}
-	if slices.ContainsFunc(list.Limits, func(l *pb.ClaimLimit) bool { return l.Reported != nil }) {
-		header = append(header, "REPORTED")
-	}
-	row := func(cells ...string) { cli.Row(w, cells[:len(header)]...) }
-	row(header...)
-	for _, l := range list.Limits {
-		of := unit.Unit(l.Unit)
-		// A service may both claim and report the same space, so the two are not added.
-		use := max(l.Used, l.Reported.GetSize())
-		row(l.Project, l.Resource, "-", formatUse(of, use),
-			formatLimit(of, l.Total), formatLimit(of, l.EachProject), formatLimit(of, l.EachPrincipal), formatLimit(of, l.Largest), formatReported(l))
-		for _, p := range l.Principals {
-			row(l.Project, l.Resource, p.Principal, formatUse(of, p.Used), formatLimit(of, p.Total), "-", "-", "-", "-")
-		}
-	}
-	cli.RowCursor(w, list.Cursor)
 }
 
 func (u *units) printResources(w io.Writer, answer proto.Message) {

@@ -1,0 +1,132 @@
+package claim
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/unit"
+	pb "acquired/proto/acquired/v1"
+)
+
+// quotaRow is a row of the table of quotas.
+type quotaRow struct {
+	*pb.ClaimLimit
+	// isDefault means that the total is the --each-project quota of a project above.
+	isDefault bool
+}
+
+func listQuotasCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.LimitsRequest{}
+	verb := cli.Verb{
+		Method:  pb.Claim_Limits_FullMethodName,
+		Use:     "limits [PROJECT]",
+		Short:   "List the quotas of a project or resource, with current use",
+		Example: "  acquired claim limits /project/physics",
+		Flags:   map[string]string{"resource": "only quotas for this resource"},
+		Hint:    cli.HintVisible,
+	}
+	cmd, _ := withUnits(g, verb, req, func(u *units, w io.Writer, answer proto.Message) {
+		list := answer.(*pb.LimitsResponse)
+		rows := cli.Described(list.Limits, func(l *pb.ClaimLimit) quotaRow { return quotaRow{ClaimLimit: l} })
+		// Only the whole list tells a default from a project's own total.
+		if list.Cursor == "" && !u.cmd.Flags().Changed("cursor") {
+			rows = addDefaults(rows, measuredQuotas(u.cmd.Context(), g, req))
+		}
+		printQuotas(w, rows)
+		cli.RowCursor(w, list.Cursor)
+	})
+	return cmd
+}
+
+// measuredQuotas returns the totals and defaults that have a reported size. It returns none if the export
+// fails, because the list must also work for callers who may not export, and with older nodes.
+func measuredQuotas(ctx context.Context, g *cli.Globals, req *pb.LimitsRequest) (measured []*pb.ClaimLimit) {
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	export, _ := c.Claim.ExportProjects(ctx, &pb.ExportProjectsRequest{Under: req.Project, Resource: req.Resource})
+	matches := func(wanted, p string) bool { return wanted == "" || wanted == p }
+	for _, p := range export.GetProjects() {
+		for _, q := range p.Quotas {
+			if q.Reported != nil && matches(req.Project, p.Path) && matches(req.Resource, q.Resource) {
+				measured = append(measured, &pb.ClaimLimit{Project: p.Path, Resource: q.Resource, Unit: q.Unit, Total: q.Total, Used: q.Used, Reported: q.Reported})
+			}
+		}
+	}
+	return measured
+}
+
+// addDefaults adds the measured quotas for which the rows have no total.
+func addDefaults(rows []quotaRow, measured []*pb.ClaimLimit) []quotaRow {
+	positions := make(map[[2]string]int)
+	for i, row := range rows {
+		positions[[2]string{row.Project, row.Resource}] = i
+	}
+	for _, l := range measured {
+		i, listed := positions[[2]string{l.Project, l.Resource}]
+		switch {
+		case !listed:
+			rows = append(rows, quotaRow{ClaimLimit: l, isDefault: true})
+		case rows[i].Total == "":
+			rows[i].Total = l.Total
+			rows[i].isDefault = true
+		}
+	}
+	return rows
+}
+
+func printQuotas(w io.Writer, quotas []quotaRow) {
+	header := []string{"PROJECT", "RESOURCE", "FOR", "USED", "TOTAL", "EACH PROJECT", "EACH PRINCIPAL", "LARGEST"}
+	if slices.ContainsFunc(quotas, func(l quotaRow) bool { return l.Reported != nil }) {
+		header = append(header, "REPORTED")
+	}
+	row := func(cells ...string) { cli.Row(w, cells[:len(header)]...) }
+	row(header...)
+	for _, l := range quotas {
+		of := unit.Unit(l.Unit)
+		total := formatLimit(of, l.Total)
+		if l.isDefault {
+			total += " (default)"
+		}
+		// A service may both claim and report the same space, so the two are not added.
+		use := max(l.Used, l.Reported.GetSize())
+		row(l.Project, l.Resource, "-", formatUse(of, use),
+			total, formatLimit(of, l.EachProject), formatLimit(of, l.EachPrincipal), formatLimit(of, l.Largest), formatReported(l.ClaimLimit))
+		for _, p := range l.Principals {
+			row(l.Project, l.Resource, p.Principal, formatUse(of, p.Used), formatLimit(of, p.Total), "-", "-", "-", "-")
+		}
+	}
+}
+
+// formatReported returns the day of a quota's reported size, with anything unusual about it.
+func formatReported(l *pb.ClaimLimit) string {
+	if l.Reported == nil {
+		return "-"
+	}
+	var notes []string
+	if l.Reported.TimeUnixNanos != 0 {
+		notes = append(notes, time.Unix(0, l.Reported.TimeUnixNanos).UTC().Format(time.DateOnly))
+	}
+	if l.Used != 0 {
+		of := unit.Unit(l.Unit)
+		notes = append(notes, of.Round(l.Reported.Size)+" reported", of.Round(l.Used)+" claimed")
+	}
+	total, err := strconv.ParseUint(l.Total, 10, 64)
+	if err == nil && l.Reported.Size > total {
+		notes = append(notes, "over quota")
+	}
+	if l.Reported.Incomplete {
+		notes = append(notes, "incomplete")
+	}
+	return strings.Join(notes, ", ")
+}
