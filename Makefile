@@ -196,8 +196,8 @@ generated: generate ## fail if the committed generated files are not up to date
 	git diff --exit-code -- proto docs/reference client/python
 	@! git ls-files --others --exclude-standard -- proto docs/reference client/python | grep .
 
-python: ## lint, type-check and build the Python client, with flake8, mypy and setuptools
-	@if command -v flake8 >/dev/null && command -v mypy >/dev/null; then cd client/python && flake8 && mypy; \
+python: ## lint and type-check the Python client and examples, and build the client, with flake8, mypy and setuptools
+	@if command -v flake8 >/dev/null && command -v mypy >/dev/null; then cd client/python && flake8 . ../../docs/examples && mypy; \
 	else echo "SKIP the checks of client/python: flake8 or mypy is not installed"; fi
 	@if /usr/bin/python3 -c 'import build, setuptools, wheel' 2>/dev/null; then dir=$$(mktemp -d) && cp -r client/python/. $$dir && \
 		/usr/bin/python3 -m build --no-isolation $$dir >/dev/null && ls $$dir/dist && rm -r $$dir; \

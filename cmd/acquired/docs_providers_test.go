@@ -35,5 +35,8 @@ func identityProviders(ts *testscript.TestScript, _ bool, _ []string) {
 func startSlapd(ts *testscript.TestScript, _ bool, _ []string) {
 	script := ts.Value(scriptTest{}).(testing.TB)
 	estate.Need(script, "slapd", "ldapmodify", "python3")
-	ts.Setenv("LDAPURI", estate.New(script).Start("slapd.sh").Getenv("LDAPURI"))
+	slapd := estate.New(script).Start("slapd.sh")
+	for _, name := range []string{"LDAPURI", "LDAPTLS_CACERT"} {
+		ts.Setenv(name, slapd.Getenv(name))
+	}
 }
