@@ -141,6 +141,9 @@ func report(v *command.Reading, req *pb.UsageReportRequest) (*pb.UsageReportResp
 
 func (b *builder) addRequested(req *pb.UsageReportRequest) error {
 	if (req.Count || b.isByPerson) && !b.hasSums {
+		if b.format >= daily.Format {
+			return fault.Conflict.New("the upgrade to format %d is still adding up the existing usage: a report by person or with counts is available when it has finished", daily.Format)
+		}
 		return fault.Conflict.New("a report by person or with counts requires format %d: run acquired cluster upgrade, and wait until it has added up the existing usage", daily.Format)
 	}
 	in, _ := meter.ParseScope(req.Project, req.Resource)

@@ -32,15 +32,21 @@ func pageKey(v *command.Reading, req *pb.UsageReportRequest, cursor string) stri
 // takeRows returns what the previous page has left, if that is enough for a page of a size.
 func takeRows(v *command.Reading, req *pb.UsageReportRequest, size int) (sortedRows, bool) {
 	kept, ok := v.Take(pageKey(v, req, req.Cursor)).(sortedRows)
-	return kept, ok && (!kept.isCut || len(kept.rows) > size)
+	return kept, ok && kept.hasPage(size)
 }
+
+func (s sortedRows) hasPage(size int) bool { return !s.isCut || len(s.rows) > size }
 
 // page returns the first rows, and keeps the others.
 func (s sortedRows) page(v *command.Reading, req *pb.UsageReportRequest, size int) *pb.UsageReportResponse {
 	res := describeRows(v, s.rows[:min(size, len(s.rows))])
-	if len(s.rows) > size {
-		res.Cursor = s.rows[size-1].cursor()
-		v.Keep(pageKey(v, req, res.Cursor), sortedRows{s.rows[size:], s.isCut})
+	if len(s.rows) <= size {
+		return res
+	}
+	res.Cursor = s.rows[size-1].cursor()
+	rest := sortedRows{s.rows[size:], s.isCut}
+	if rest.hasPage(size) {
+		v.Keep(pageKey(v, req, res.Cursor), rest)
 	}
 	return res
 }

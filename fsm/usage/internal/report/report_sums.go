@@ -78,7 +78,7 @@ type target struct {
 	line   bill.LineID
 	rate   *rate
 	grid   *grid
-	// skipsZero is for a gauge's late record. Its sums have no row if they are 0, except in a report by day.
+	// skipsZero is for a gauge's late record. Its sums have no row if they are 0, except by day or with counts.
 	skipsZero bool
 }
 
@@ -92,7 +92,7 @@ func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []tar
 		return targets
 	}
 	versions := r.versions(s)
-	skipsZero := group.Late != 0 && !r.by[dayColumn] && len(versions.Gauges()) > 0
+	skipsZero := group.Late != 0 && !r.by[dayColumn] && !r.count && len(versions.Gauges()) > 0
 	for i, m := range daily.Metrics(&versions[group.Version-1]) {
 		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: group.Late}
 		for _, rate := range r.ratesOf(s, group.Month, line) {
