@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// runsInAStep keeps the wait of other writes short.
-	runsInAStep = 300
 	// printedRuns is how many runs a table names. JSON has all.
 	printedRuns = 20
 	// checkedIDs is for how many ids the queue is searched after a correction.
@@ -100,7 +98,7 @@ func exceeds(err error, limit string) bool {
 // inSteps returns the sum of all steps.
 func (x *correction) inSteps(ctx context.Context, c *client.Client) (*pb.CorrectSlurmJobsResponse, error) {
 	total := &pb.CorrectSlurmJobsResponse{}
-	*x.stepSize = runsInAStep
+	*x.stepSize = billchange.FirstStepSize
 	for {
 		step := &pb.CorrectSlurmJobsResponse{}
 		err := c.Invoke(ctx, x.verb.Method, x.req, step)
@@ -120,6 +118,7 @@ func (x *correction) inSteps(ctx context.Context, c *client.Client) (*pb.Correct
 			return total, nil
 		}
 		*x.nextStep = step.NextStep
+		*x.stepSize = billchange.NextStepSize(*x.stepSize, len(step.Changes))
 	}
 }
 

@@ -22,20 +22,8 @@ var listImports = cli.Verb{
 	Hint:    cli.HintVisible,
 }
 
-// Other writes wait for each step of an undo, so it should change few bills and records.
-const (
-	billsInAStep   = 30
-	recordsInAStep = 400
-)
-
-// nextStepSize returns how many records are likely to be on billsInAStep bills, judging by the last step.
-func nextStepSize(records uint32, bills int) uint32 {
-	fitting := records * billsInAStep / uint32(max(bills, 1))
-	return max(min(fitting, 2*records, recordsInAStep), 1)
-}
-
 func importsCommand(g *cli.Globals) *cobra.Command {
-	req := &pb.UndoImportRequest{Limit: billsInAStep}
+	req := &pb.UndoImportRequest{Limit: billchange.FirstStepSize}
 	undo := cli.Verb{
 		Method: pb.Usage_UndoImport_FullMethodName,
 		Use:    "undo RESOURCE NAME --reason TEXT",
@@ -78,7 +66,7 @@ func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest
 		if total.add(res); !res.More {
 			return total, nil
 		}
-		req.Limit = nextStepSize(req.Limit, len(res.Changes))
+		req.Limit = billchange.NextStepSize(req.Limit, len(res.Changes))
 	}
 }
 
