@@ -30,7 +30,7 @@ func (b *benchmark) measureOperations(t *testing.T) {
 	}
 	b.measureElapsed("restart after SIGKILL", func() { restart(s.node.Kill) })
 	b.measureElapsed("restart after SIGTERM", func() { restart(s.node.Stop) })
-	b.measureElapsed("background work after a restart", s.waitUntilIdle)
+	b.measureElapsed("verification in the background", s.waitUntilIdle)
 	b.measureElapsed("restore", func() { s.mustRun(t, operator, "cluster snapshot restore --yes", s.backupFile()) })
 }
 

@@ -120,6 +120,8 @@ func (s *site) fetch(r role, address *url.URL) (string, error) {
 		return "", errors.New("not logged in")
 	case isRefused && namesOthers:
 		// The example in a form can be a project or a user that the role may not see.
+	case isRefused && r != auditor && strings.HasPrefix(address.Path, "/accounts/"):
+		// The tree links to every account.
 	case res.StatusCode != http.StatusOK:
 		_, message, _ := strings.Cut(string(body), "</h1>")
 		return "", fmt.Errorf("%s: %.300s", res.Status, strings.Join(strings.Fields(message), " "))
