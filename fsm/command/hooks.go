@@ -45,6 +45,9 @@ type Hooks struct {
 	// SetDefaults stores the settings in which a new cluster differs from an upgraded one. It is called
 	// when a cluster goes from format 1, in which every log begins, straight to format 5 or later.
 	SetDefaults func(tx *Tx)
+	// KeepFormat3 stores the settings with which existing records behave as before, where format 4 has
+	// other defaults. It is called when a cluster goes from format 3 straight to format 5 or later.
+	KeepFormat3 func(tx *Tx)
 	// PayClaim is called when a ledger step has paid or refunded a claim.
 	PayClaim func(tx *Tx, p ClaimPayment)
 	// HasChargesDue reports whether the domain's expiry may still have to charge for the time up to a

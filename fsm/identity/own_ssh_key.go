@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"acquired/fsm/command"
@@ -35,9 +36,10 @@ func MayAddOwnSSHKey(tx *command.Tx, line string, expires int64) error {
 		return fault.Denied.New("%s has ssh keys from a directory, so %s requires a login with a password, single sign-on or a certificate", p, action).With("path", string(p))
 	}
 	// Only a sync notices that a user has left. A provider just stops logging them in.
-	if policy.ManagedBy != "" && !policy.Synced && policy.KeyLifetime == 0 {
+	source := cmp.Or(policy.ManagedBy, policy.PasswordsKeptBy)
+	if source != "" && !policy.Synced && policy.KeyLifetime == 0 {
 		return fault.Denied.New("%s logs in through the identity source %s, which an ssh key would bypass: ask an admin to add the key, or to give the source a --key-lifetime",
-			p, policy.ManagedBy).With("path", string(p))
+			p, source).With("path", string(p))
 	}
 	if err := MayAddSSHKey(tx, p, expires); err != nil {
 		return err

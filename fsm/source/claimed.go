@@ -9,14 +9,22 @@ import (
 )
 
 // UnverifiedContact reports whether a principal's display name and its e-mail address came from a provider
-// that may have let the user choose them. OpenID sources take only verified addresses, but SAML has no
-// way to say that one is.
+// that may have let the user choose them. SAML has no way to say that an address is verified.
 func UnverifiedContact(r kv.Reader, p path.Path, displayName, email string) (name, address bool) {
 	for _, l := range linksOf(r, tree.Find(r, p)) {
 		name = name || l.kind != LDAP && slices.Contains(l.texts, annotation{tagDisplayName, displayName})
-		address = address || l.kind == SAML && slices.Contains(l.texts, annotation{tagEmail, email})
+		unverified := l.kind == SAML || l.unverifiedEmail
+		address = address || unverified && slices.Contains(l.texts, annotation{tagEmail, email})
 	}
 	return name, address
+}
+
+// OnlyReceivesMail reports whether an OpenID provider gave a principal the address without calling it
+// verified. Such an address must identify nobody, here or in an application.
+func OnlyReceivesMail(r kv.Reader, p path.Path, email string) bool {
+	return slices.ContainsFunc(linksOf(r, tree.Find(r, p)), func(l link) bool {
+		return l.unverifiedEmail && slices.Contains(l.texts, annotation{tagEmail, email})
+	})
 }
 
 // mappedBy returns a source of the principal that maps a group to the target, or "".

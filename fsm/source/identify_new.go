@@ -172,7 +172,7 @@ func (m *matcher) useOf(n *tree.Node) string {
 		switch {
 		case text.Tag == tree.TagSSHKey && !slices.Contains(given, annotation{text.Tag, text.Text}):
 			return inUse
-		case text.Tag == tagEmail && m.user.Email != "" && !strings.EqualFold(text.Text, m.user.Email):
+		case text.Tag == tagEmail && m.user.Email != "" && !m.user.UnverifiedEmail && !strings.EqualFold(text.Text, m.user.Email):
 			return "has another e-mail address"
 		}
 	}

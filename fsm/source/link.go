@@ -17,7 +17,7 @@ import (
 )
 
 // Hooks delete the links of a removed principal, and tell other domains what a source gave.
-var Hooks = command.Hooks{Remove: dropLinks, GrantedBy: grantedBy, MappedBy: mappedBy, LoginPolicy: loginPolicy}
+var Hooks = command.Hooks{Remove: dropLinks, GrantedBy: grantedBy, MappedBy: mappedBy, LoginPolicy: loginPolicy, KeepFormat3: keepFormat3}
 
 // link ties a principal to an account at a source. It lists what the source gave the principal,
 // because the source takes away nothing else.
@@ -31,6 +31,8 @@ type link struct {
 	grants     []tree.Ref
 	texts      []annotation
 	known      recognition
+	// unverifiedEmail is set if an OpenID provider gave the address in texts without calling it verified.
+	unverifiedEmail bool
 }
 
 // linkKey holds the source's directory and kind rather than its name, so that links outlast the
@@ -53,10 +55,18 @@ func (l *link) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&l.directory).Text(&l.kind, &l.id, &l.source).With(l.principal.Fields).Int(&l.disabledAt)
 	f = kv.List(f, &l.grants, 2*tree.MaxAppliedRoles, (*tree.Ref).Fields)
 	f = kv.List(f, &l.texts, 2*tree.MaxAnnotations, (*annotation).fields)
-	if f.End(l.known.isZero()) {
+	if f.End(l.known.isZero() && !l.unverifiedEmail) {
 		return f
 	}
-	return f.With(l.known.fields)
+	f = f.With(l.known.fields)
+	if f.End(len(l.known.earlier) == 0 && !l.unverifiedEmail) {
+		return f
+	}
+	f = f.With(l.known.earlierFields)
+	if f.End(!l.unverifiedEmail) {
+		return f
+	}
+	return f.Bool(&l.unverifiedEmail)
 }
 
 var (

@@ -53,10 +53,10 @@ type recognition struct {
 
 func (c *recognition) fields(f kv.Fields) kv.Fields {
 	f = f.Uint8((*uint8)(&c.origin)).Texts(&c.aliases, maxIdentifiers).Texts(&c.reassignable, maxIdentifiers)
-	f = f.Text(&c.name).Texts(&c.values, MaxLinkValues).Int(&c.loggedIn)
-	if f.End(len(c.earlier) == 0) {
-		return f
-	}
+	return f.Text(&c.name).Texts(&c.values, MaxLinkValues).Int(&c.loggedIn)
+}
+
+func (c *recognition) earlierFields(f kv.Fields) kv.Fields {
 	return f.Texts(&c.earlier, maxIdentifiers).Uint8((*uint8)(&c.earlierOrigin))
 }
 

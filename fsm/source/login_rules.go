@@ -42,6 +42,11 @@ func (l *loginRules) addTo(c *pb.SourceConfig) {
 	c.RequiredGroups, c.RequiredClaims = l.requiredGroups, l.requiredClaims
 }
 
+// hasRequirements reports whether a login must meet conditions that a local password would bypass.
+func hasRequirements(c *pb.SourceConfig) bool {
+	return c.RequireTwoFactor || len(c.RequiredClaims)+len(c.RequiredGroups) > 0
+}
+
 func checkLoginRules(c *pb.SourceConfig) error {
 	switch n := max(len(c.RequiredGroups), len(c.RequiredClaims)); {
 	case n > maxListed:
@@ -52,7 +57,7 @@ func checkLoginRules(c *pb.SourceConfig) error {
 		return fault.Invalid.New("--require-two-factor does not apply to an LDAP source with --no-passwords: set it on the source that users log in through")
 	case c.Kind == LDAP && !c.NoPasswords && c.LocalPasswords:
 		return fault.Invalid.New("--local-passwords requires --no-passwords for an LDAP source: otherwise the directory checks every password")
-	case c.LocalPasswords && (c.RequireTwoFactor || len(c.RequiredClaims)+len(c.RequiredGroups) > 0):
+	case c.LocalPasswords && hasRequirements(c):
 		return fault.Invalid.New("--local-passwords cannot be combined with --require-two-factor, --require-group or --require-claim: a local password would bypass them")
 	}
 	for _, text := range slices.Concat(c.RequiredGroups, c.RequiredClaims) {
@@ -121,6 +126,9 @@ func (s *Source) restrict(policy *command.LoginPolicy) {
 	}
 	if policy.ManagedBy == "" && !rules.localPasswords {
 		policy.ManagedBy = s.Name
+	}
+	if s.inherited.passwords {
+		policy.PasswordsKeptBy = s.Name
 	}
 	lifetime := int64(rules.keyLifetimeSeconds) * 1e9
 	if lifetime != 0 && (policy.KeyLifetime == 0 || lifetime < policy.KeyLifetime) {

@@ -89,7 +89,7 @@ func (s *Source) Reconcile(tx *command.Tx, user *statev1.SourceUser) Outcome {
 		r.setGrants()
 	}
 	r.link.source = s.Name
-	if !linked || stored.source != s.Name || stored.disabledAt != r.link.disabledAt ||
+	if !linked || stored.source != s.Name || stored.disabledAt != r.link.disabledAt || stored.unverifiedEmail != r.link.unverifiedEmail ||
 		!slices.Equal(stored.grants, r.link.grants) || !slices.Equal(stored.texts, r.link.texts) {
 		links.Put(tx.Tx, r.link)
 	}
@@ -223,6 +223,9 @@ func (r *reconciler) setTexts() {
 		}
 	}
 	r.link.texts = kept
+	if slices.Contains(kept, annotation{tagEmail, r.user.Email}) {
+		r.link.unverifiedEmail = r.user.UnverifiedEmail
+	}
 }
 
 func (r *reconciler) removeText(tag string, unique uint64) bool {

@@ -47,5 +47,6 @@ func restoreSource(tx *command.Tx, r *command.Restore, saved Source) (kept bool)
 		sources.Put(tx.Tx, current)
 		return false
 	}
+	inheritOnRestore(tx, r, saved)
 	return true
 }

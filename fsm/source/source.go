@@ -75,6 +75,7 @@ type Source struct {
 	syncSettings
 	linkRules  linkRules
 	loginRules loginRules
+	inherited  inherited
 }
 
 func (s *Source) fields(f kv.Fields) kv.Fields {
@@ -82,10 +83,15 @@ func (s *Source) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&s.url, &s.userName, &s.ca, &s.bindDN, &s.base, &s.userFilter, &s.groupFilter, &s.title, &s.contact, &s.groups, &s.client, &s.signedBy)
 	f = f.Texts(&s.members, maxListed).Texts(&s.roles, maxListed).Texts(&s.scopes, maxListed).Texts(&s.providers, maxListed)
 	f = f.Uint32(&s.intervalSeconds).Bool(&s.create)
-	if f.End(s.syncSettings.empty() && s.loginRules.isZero() && s.linkRules.isZero()) {
+	inheritsNothing := s.inherited == inherited{}
+	if f.End(s.syncSettings.empty() && s.loginRules.isZero() && s.linkRules.isZero() && inheritsNothing) {
 		return f
 	}
-	return f.With(s.syncSettings.fields, s.loginRules.fields, s.linkRules.fields)
+	f = f.With(s.syncSettings.fields, s.loginRules.fields, s.linkRules.fields)
+	if f.End(inheritsNothing) {
+		return f
+	}
+	return f.With(s.inherited.fields)
 }
 
 var sources = kv.NewTable(&Schema, "source/source", (*Source).fields, func(s Source) kv.StringKey { return kv.StringKey(s.Name) }, kv.Resident)
@@ -137,6 +143,9 @@ func mayRecord(r kv.Reader, req *statev1.RecordSourceRequest) ([]command.Need, e
 	if err := checkConfig(req.Source); err != nil {
 		return nil, err
 	}
+	if req.EndLocalPasswords && req.Source.LocalPasswords {
+		return nil, fault.Invalid.New("--end-local-passwords cannot be combined with --local-passwords")
+	}
 	return mayManage(r, req)
 }
 
@@ -179,8 +188,9 @@ func record(tx *command.Tx, req *statev1.RecordSourceRequest) (*pb.PutSourceResp
 	if by != "" {
 		s.by = tree.RefTo(tx, by)
 	}
+	s.inheritOnPut(tx, req)
 	sources.Put(tx.Tx, s)
-	return &pb.PutSourceResponse{Index: tx.Index}, nil
+	return &pb.PutSourceResponse{Index: tx.Index, KeptLocalPasswords: s.inherited.passwords}, nil
 }
 
 func checkBesideOthers(r kv.Reader, c *pb.SourceConfig, into path.Path) error {

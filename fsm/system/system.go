@@ -105,6 +105,13 @@ func raiseFormat(tx *command.Tx, req *statev1.RaiseFormatRequest) (*statev1.Rais
 			}
 		}
 	}
+	if now == 3 && req.Format >= defaultsFormat {
+		for _, hooks := range tx.Hooks {
+			if hooks.KeepFormat3 != nil {
+				hooks.KeepFormat3(tx)
+			}
+		}
+	}
 	return &statev1.RaiseFormatResponse{}, nil
 }
 

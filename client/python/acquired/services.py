@@ -6078,6 +6078,7 @@ class SourceService(Service):
         *,
         source: t.Optional[m.SourceConfig] = None,
         secret: str = "",
+        end_local_passwords: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.PutSourceResponse:
@@ -6086,10 +6087,14 @@ class SourceService(Service):
 
         secret: The bind password or the client secret. Empty keeps the stored one, if the URL, the CA and
         the bind DN or client are unchanged.
+
+        end_local_passwords: A provider from before format 4 keeps its users' local passwords, even if
+        local_passwords is not set. This ends them. Requires format 5.
         """
         return self._call(m.PutSourceResponse, "source/put", {
             "source": source,
             "secret": secret,
+            "end_local_passwords": end_local_passwords,
         }, timeout, idempotency_key)
 
     def remove(

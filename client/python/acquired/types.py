@@ -6465,6 +6465,10 @@ class PutSourceRequest:
     """The bind password or the client secret. Empty keeps the stored one, if the URL, the CA and the bind
     DN or client are unchanged.
     """
+    end_local_passwords: bool = False
+    """A provider from before format 4 keeps its users' local passwords, even if local_passwords is not set.
+    This ends them. Requires format 5.
+    """
 
 
 @dc.dataclass
@@ -6472,6 +6476,8 @@ class PutSourceResponse:
     index: int = 0
     register: str = ""
     """What to register with the provider: the redirect URI for OpenID, our metadata for SAML."""
+    kept_local_passwords: bool = False
+    """Local passwords still work, although the request did not ask for them: see end_local_passwords."""
 
 
 @dc.dataclass

@@ -79,10 +79,14 @@ and the bind DN or client stay the same.`,
 			if err != nil {
 				return err
 			}
+			req.EndLocalPasswords = f.rules.endLocalPasswords
 			return g.Ask(cmd, func(ctx context.Context, cluster *client.Client) (cli.Shape, error) {
 				answer, err := cluster.Source.Put(client.WithRequestID(ctx, request.Resolve()), req)
 				if err != nil {
 					return nil, request.Explain(err)
+				}
+				if answer.KeptLocalPasswords {
+					fmt.Fprintln(cmd.ErrOrStderr(), "warning: the source's users keep their local passwords, as before the upgrade; choose --local-passwords or --end-local-passwords")
 				}
 				next := map[string]string{
 					"ldap":   "Preview its first sync with: acquired identity source sync " + c.Name + " --dry-run",

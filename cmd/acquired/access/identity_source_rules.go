@@ -11,13 +11,17 @@ import (
 )
 
 // loginRuleFlags are the flags of source put that set the requirements for logging in.
-type loginRuleFlags struct{ keyLifetime time.Duration }
+type loginRuleFlags struct {
+	keyLifetime       time.Duration
+	endLocalPasswords bool
+}
 
 func (f *loginRuleFlags) register(flags *pflag.FlagSet, c *pb.SourceConfig) {
 	flags.BoolVar(&c.RequireTwoFactor, "require-two-factor", false, "require a second factor: a TOTP code for LDAP, or the provider's assertion that it checked one")
 	flags.StringArrayVar(&c.RequiredGroups, "require-group", nil, "admit only the users of this group; may be repeated to admit several groups")
 	flags.StringArrayVar(&c.RequiredClaims, "require-claim", nil, "OpenID, SAML: NAME=VALUE: admit only users with this claim or attribute; may be repeated")
 	flags.BoolVar(&c.LocalPasswords, "local-passwords", false, "let the source's users also have a password in acquired")
+	flags.BoolVar(&f.endLocalPasswords, "end-local-passwords", false, "refuse the local passwords that a provider has kept since format 3")
 	cli.DurationVar(flags, &f.keyLifetime, "key-lifetime", 0, "longest lifetime of the keys and certificates that users create for themselves (default: no limit)")
 }
 

@@ -166,7 +166,7 @@ func (f *finder) identified(w wanted) (identified, claiming []user) {
 	id := strings.ToLower(w.id)
 	for _, u := range f.byLogin[id] {
 		// A login that looks like an address does not show that its user has that address.
-		if w.address() != "" && !strings.EqualFold(u.email, id) && source.ChoseLogin(f.v, u.path) {
+		if w.address() != "" && !f.hasAddress(u, id) && source.ChoseLogin(f.v, u.path) {
 			claiming = append(claiming, u)
 		} else {
 			identified = append(identified, u)
@@ -196,6 +196,10 @@ func (f *finder) identified(w wanted) (identified, claiming []user) {
 		return labelled, nil
 	}
 	return identified, claiming
+}
+
+func (f *finder) hasAddress(u user, address string) bool {
+	return strings.EqualFold(u.email, address) && !source.OnlyReceivesMail(f.v, u.path, u.email)
 }
 
 func (f *finder) choseName(u user) bool {

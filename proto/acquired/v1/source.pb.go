@@ -397,9 +397,12 @@ type PutSourceRequest struct {
 	Source *SourceConfig          `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	// The bind password or the client secret. Empty keeps the stored one, if the URL, the CA and the
 	// bind DN or client are unchanged.
-	Secret        string `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Secret string `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	// A provider from before format 4 keeps its users' local passwords, even if local_passwords is not
+	// set. This ends them. Requires format 5.
+	EndLocalPasswords bool `protobuf:"varint,3,opt,name=end_local_passwords,json=endLocalPasswords,proto3" json:"end_local_passwords,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *PutSourceRequest) Reset() {
@@ -446,13 +449,22 @@ func (x *PutSourceRequest) GetSecret() string {
 	return ""
 }
 
+func (x *PutSourceRequest) GetEndLocalPasswords() bool {
+	if x != nil {
+		return x.EndLocalPasswords
+	}
+	return false
+}
+
 type PutSourceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// What to register with the provider: the redirect URI for OpenID, our metadata for SAML.
-	Register      string `protobuf:"bytes,2,opt,name=register,proto3" json:"register,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Register string `protobuf:"bytes,2,opt,name=register,proto3" json:"register,omitempty"`
+	// Local passwords still work, although the request did not ask for them: see end_local_passwords.
+	KeptLocalPasswords bool `protobuf:"varint,3,opt,name=kept_local_passwords,json=keptLocalPasswords,proto3" json:"kept_local_passwords,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *PutSourceResponse) Reset() {
@@ -497,6 +509,13 @@ func (x *PutSourceResponse) GetRegister() string {
 		return x.Register
 	}
 	return ""
+}
+
+func (x *PutSourceResponse) GetKeptLocalPasswords() bool {
+	if x != nil {
+		return x.KeptLocalPasswords
+	}
+	return false
 }
 
 type RemoveSourceRequest struct {
@@ -1887,13 +1906,15 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\x0frequired_groups\x18Q \x03(\tB\x04\x80\xa6&\x01R\x0erequiredGroups\x12-\n" +
 	"\x0frequired_claims\x18R \x03(\tB\x04\x80\xa6&\x01R\x0erequiredClaims\x12-\n" +
 	"\x0flocal_passwords\x18S \x01(\bB\x04\x80\xa6&\x01R\x0elocalPasswords\x126\n" +
-	"\x14key_lifetime_seconds\x18T \x01(\rB\x04\x80\xa6&\x01R\x12keyLifetimeSeconds\"b\n" +
+	"\x14key_lifetime_seconds\x18T \x01(\rB\x04\x80\xa6&\x01R\x12keyLifetimeSeconds\"\x92\x01\n" +
 	"\x10PutSourceRequest\x121\n" +
 	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12\x1b\n" +
-	"\x06secret\x18\x02 \x01(\tB\x03\x80\x01\x01R\x06secret\"K\n" +
+	"\x06secret\x18\x02 \x01(\tB\x03\x80\x01\x01R\x06secret\x12.\n" +
+	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\"\x83\x01\n" +
 	"\x11PutSourceResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12 \n" +
-	"\bregister\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\bregister\")\n" +
+	"\bregister\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\bregister\x126\n" +
+	"\x14kept_local_passwords\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\x12keptLocalPasswords\")\n" +
 	"\x13RemoveSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\",\n" +
 	"\x14RemoveSourceResponse\x12\x14\n" +

@@ -42,6 +42,9 @@ type User struct {
 	LinkValues []string
 	// UntrustedName means that the provider has no authority over the name.
 	UntrustedName bool
+	// UnverifiedEmail is an address that an OpenID provider sent without email_verified. UnverifiedName is
+	// the name that it would give an account that has no better one.
+	UnverifiedEmail, UnverifiedName string
 	// DN is set for an LDAP entry.
 	DN string
 	// The rest is set only for an LDAP entry. Groups has the names of its Memberships.

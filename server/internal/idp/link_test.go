@@ -15,6 +15,10 @@ func TestAddressCountsOnlyIfVerified(t *testing.T) {
 		if err != nil || (user.Email != "") != want || (user.Name != "") != want || (len(user.LinkValues) > 0) != want {
 			t.Errorf("email_verified %q: got %+v, %v; want the address to count: %t", verified, user, err, want)
 		}
+		unstated := len(verified) == 0 || verified[0] == ""
+		if (user.UnverifiedEmail != "") != unstated || (user.UnverifiedName != "") != unstated {
+			t.Errorf("email_verified %q: got %+v; want an unverified address and name: %t", verified, user, unstated)
+		}
 	}
 }
 

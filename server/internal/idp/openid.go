@@ -226,14 +226,25 @@ func (o *OpenID) User(claims Attributes) (user User, err error) {
 	}
 	user = User{ID: o.config.Url + " " + claims.first("sub"), DisplayName: claims.first("name"), Groups: claims[groups]}
 	user.LinkValues = o.linkValues(claims)
-	if claims.first("email_verified") == "true" {
+	switch claims.first("email_verified") {
+	case "true":
 		user.Email = claims.first("email")
+	case "": // the claim is optional
+		user.UnverifiedEmail = claims.first("email")
 	}
 	if o.config.UserName == "" {
 		user.Name = usableName(user.ID, claims.first("preferred_username"), user.Email, claims.first("upn"))
+		isNameless := user.Name == usableName(user.ID)
+		if isNameless && pathSegment.MatchString(user.UnverifiedEmail) {
+			user.UnverifiedName = user.UnverifiedEmail
+		}
 		return user, nil
 	}
 	if strings.Contains(o.config.UserName, "{email}") && claims.first("email") != user.Email {
+		name, err := claims.expand(o.config.UserName)
+		if err == nil && user.UnverifiedEmail != "" {
+			user.UnverifiedName = name
+		}
 		return user, nil // without a name, only a linked account logs in
 	}
 	user.Name, err = claims.expand(o.config.UserName)

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
+	"acquired/fsm/source"
 	"acquired/fsm/tree"
 )
 
@@ -64,7 +65,9 @@ func userClaims(v *command.Reading, now int64, g *identity.Grant, c *identity.Cl
 	if name != "" && slices.Contains(g.Scopes, scopeProfile) {
 		claims["name"] = name
 	}
-	if notify.CheckEmail(email) == nil && slices.Contains(g.Scopes, scopeEmail) {
+	// Many applications find their account of a user by this claim.
+	identifies := notify.CheckEmail(email) == nil && !source.OnlyReceivesMail(v, g.Principal.Path, email)
+	if identifies && slices.Contains(g.Scopes, scopeEmail) {
 		claims["email"] = email
 	}
 	if slices.Contains(g.Scopes, scopeGroups) {

@@ -134,7 +134,7 @@ func (a *API) Put(ctx context.Context, req *pb.PutSourceRequest) (*pb.PutSourceR
 	if err := a.authorize(ctx); err != nil {
 		return nil, err
 	}
-	record := &statev1.RecordSourceRequest{Source: req.Source}
+	record := &statev1.RecordSourceRequest{Source: req.Source, EndLocalPasswords: req.EndLocalPasswords}
 	secret, err := a.preparePut(record, req.Secret)
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (a *API) Put(ctx context.Context, req *pb.PutSourceRequest) (*pb.PutSourceR
 	if federation != nil {
 		a.keepMetadata(c, res.Index, federation)
 	}
-	return &pb.PutSourceResponse{Index: res.Index, Register: register}, nil
+	return &pb.PutSourceResponse{Index: res.Index, Register: register, KeptLocalPasswords: res.KeptLocalPasswords}, nil
 }
 
 // preparePut validates the settings, and seals the secret into the record. It returns the secret to use.

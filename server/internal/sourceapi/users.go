@@ -79,10 +79,12 @@ func (p *planner) convert(user idp.User) *statev1.SourceUser {
 		}
 		return strings.Join(strings.Fields(strings.ToValidUTF8(value, "?")), " ")
 	}
+	user = p.useUnverifiedEmail(user)
 	want := &statev1.SourceUser{
 		Id: strings.ToValidUTF8(user.ID, "\x00"), Name: strings.ToValidUTF8(user.Name, "?"), Locked: user.Locked, UntrustedName: user.UntrustedName,
 		Email: text("e-mail address", user.Email), DisplayName: text("display name", user.DisplayName),
 	}
+	want.UnverifiedEmail = user.UnverifiedEmail != "" && p.tx.Format >= unverifiedEmailFormat
 	p.addIdentifiers(want, user)
 	if err := notify.CheckEmail(want.Email); err != nil && want.Email != "" {
 		p.skip(user.Name, "%v", err)

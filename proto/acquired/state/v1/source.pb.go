@@ -26,11 +26,12 @@ const (
 
 // RecordSourceRequest is PutSourceRequest with its secret sealed.
 type RecordSourceRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Source        *v1.SourceConfig       `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
-	SealedSecret  []byte                 `protobuf:"bytes,2,opt,name=sealed_secret,json=sealedSecret,proto3" json:"sealed_secret,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Source            *v1.SourceConfig       `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	SealedSecret      []byte                 `protobuf:"bytes,2,opt,name=sealed_secret,json=sealedSecret,proto3" json:"sealed_secret,omitempty"`
+	EndLocalPasswords bool                   `protobuf:"varint,3,opt,name=end_local_passwords,json=endLocalPasswords,proto3" json:"end_local_passwords,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *RecordSourceRequest) Reset() {
@@ -77,6 +78,13 @@ func (x *RecordSourceRequest) GetSealedSecret() []byte {
 	return nil
 }
 
+func (x *RecordSourceRequest) GetEndLocalPasswords() bool {
+	if x != nil {
+		return x.EndLocalPasswords
+	}
+	return false
+}
+
 // SourceUser is the state that a source wants for one of its accounts.
 type SourceUser struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -102,6 +110,8 @@ type SourceUser struct {
 	Grants []string `protobuf:"bytes,8,rep,name=grants,proto3" json:"grants,omitempty"`
 	// The provider has no authority over the name, so it cannot claim an existing principal.
 	UntrustedName bool `protobuf:"varint,9,opt,name=untrusted_name,json=untrustedName,proto3" json:"untrusted_name,omitempty"`
+	// The provider does not say that it has verified the address, so it only receives mail.
+	UnverifiedEmail bool `protobuf:"varint,10,opt,name=unverified_email,json=unverifiedEmail,proto3" json:"unverified_email,omitempty"`
 	// The account is locked because its end date has passed.
 	Expired bool `protobuf:"varint,60,opt,name=expired,proto3" json:"expired,omitempty"`
 	// The name of the account on Unix systems. Empty changes nothing.
@@ -236,6 +246,13 @@ func (x *SourceUser) GetGrants() []string {
 func (x *SourceUser) GetUntrustedName() bool {
 	if x != nil {
 		return x.UntrustedName
+	}
+	return false
+}
+
+func (x *SourceUser) GetUnverifiedEmail() bool {
+	if x != nil {
+		return x.UnverifiedEmail
 	}
 	return false
 }
@@ -779,10 +796,11 @@ var File_acquired_state_v1_source_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_source_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/state/v1/source.proto\x12\x11acquired.state.v1\x1a\x18acquired/v1/source.proto\"m\n" +
+	"\x1eacquired/state/v1/source.proto\x12\x11acquired.state.v1\x1a\x18acquired/v1/source.proto\"\x9d\x01\n" +
 	"\x13RecordSourceRequest\x121\n" +
 	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12#\n" +
-	"\rsealed_secret\x18\x02 \x01(\fR\fsealedSecret\"\xa7\x04\n" +
+	"\rsealed_secret\x18\x02 \x01(\fR\fsealedSecret\x12.\n" +
+	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\"\xd2\x04\n" +
 	"\n" +
 	"SourceUser\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -799,7 +817,9 @@ const file_acquired_state_v1_source_proto_rawDesc = "" +
 	"\tlogged_in\x18, \x01(\bR\bloggedIn\x12\x19\n" +
 	"\bssh_keys\x18\a \x03(\tR\asshKeys\x12\x16\n" +
 	"\x06grants\x18\b \x03(\tR\x06grants\x12%\n" +
-	"\x0euntrusted_name\x18\t \x01(\bR\runtrustedName\x12\x18\n" +
+	"\x0euntrusted_name\x18\t \x01(\bR\runtrustedName\x12)\n" +
+	"\x10unverified_email\x18\n" +
+	" \x01(\bR\x0funverifiedEmail\x12\x18\n" +
 	"\aexpired\x18< \x01(\bR\aexpired\x12\x1b\n" +
 	"\tunix_name\x18= \x01(\tR\bunixName\x12\x1c\n" +
 	"\twithdrawn\x18> \x03(\tR\twithdrawn\"F\n" +

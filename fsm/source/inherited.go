@@ -1,0 +1,71 @@
+package source
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+)
+
+// inheritFormat is the first format in which a provider of format 3 keeps its behaviour.
+const inheritFormat = 5
+
+// inherited is what a provider keeps from format 3, which had no settings for it. It survives a put,
+// because a script of that time cannot ask for it.
+type inherited struct {
+	// passwords means that local passwords are allowed because no admin has decided on them yet.
+	passwords bool
+	// addressNames means that an address can name a new user without being verified.
+	addressNames bool
+}
+
+func (i *inherited) fields(f kv.Fields) kv.Fields { return f.Bool(&i.passwords).Bool(&i.addressNames) }
+
+// NamesByUnverifiedAddress reports whether a new user can be named after an address that the provider
+// does not call verified.
+func (s *Source) NamesByUnverifiedAddress(format uint32) bool {
+	return format < 4 || s.inherited.addressNames
+}
+
+func keepFormat3(tx *command.Tx) {
+	for _, s := range All(tx) {
+		inheritFromFormat3(tx, s)
+	}
+}
+
+func inheritFromFormat3(tx *command.Tx, s Source) {
+	if s.Kind == LDAP { // a directory has always checked all passwords of its users
+		return
+	}
+	s.loginRules.localPasswords = true
+	s.inherited = inherited{passwords: true, addressNames: s.Kind == OpenID}
+	sources.Put(tx.Tx, s)
+}
+
+// inheritOnRestore treats a backup of format 3 like an upgrade, but revives no passwords that the
+// cluster has ended.
+func inheritOnRestore(tx *command.Tx, r *command.Restore, saved Source) {
+	if tx.Format < inheritFormat || system.CurrentFormat(r.Backup) != 3 {
+		return
+	}
+	current, exists := sources.Get(r.Cluster, kv.StringKey(saved.Name))
+	if exists && !current.loginRules.localPasswords {
+		return
+	}
+	inheritFromFormat3(tx, saved)
+}
+
+// inheritOnPut passes on what the stored source of the same name has inherited.
+func (s *Source) inheritOnPut(tx *command.Tx, req *statev1.RecordSourceRequest) {
+	if tx.Format < inheritFormat {
+		return
+	}
+	stored, _ := sources.Get(tx, kv.StringKey(s.Name))
+	s.inherited = stored.inherited
+	if req.EndLocalPasswords || req.Source.LocalPasswords || hasRequirements(req.Source) {
+		s.inherited.passwords = false
+	}
+	if s.inherited.passwords {
+		s.loginRules.localPasswords = true
+	}
+}
