@@ -34,10 +34,12 @@ func putCommand(g *cli.Globals) *cobra.Command {
 slash stands for its contents, and a single file takes PATH as its name unless that is a folder
 or ends with a slash. LOCAL - is the standard input, which is buffered in a temporary file.
 
-A file that exists gets a new version, unless its size and time, or its content, are the same.
-Executable bits and symbolic links are stored; a link is followed only if it is the only LOCAL or
-ends with a slash. What cannot be uploaded, such as a dangling link, is skipped and listed, and the
-exit status is then 1. If the command is interrupted, run it again: it sends only what is missing.`,
+A file that exists gets a new version, unless it is unchanged. Executable bits and symbolic links
+are stored. A link is followed only if it is the only LOCAL or ends with a slash.
+
+What is not uploaded, such as a dangling link or a file outside the upload that a link leads to, is
+listed, and the exit status is then 1. If the command is interrupted, run it again: it sends only
+what is missing.`,
 		Example: `  acquired drive put plot.png /drive/physics/run7/
   acquired drive put results/ /drive/physics/run7/results --delete --dry-run`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,6 +66,8 @@ exit status is then 1. If the command is interrupted, run it again: it sends onl
 	flags.BoolVar(&f.DryRun, "dry-run", false, "list the changes, and make none")
 	flags.BoolVar(&f.Checksum, "checksum", false, "compare the content of all files, even if their size and time are the same")
 	flags.BoolVar(&f.FollowLinks, "follow-links", false, "upload what symbolic links lead to, even outside the directory")
+	flags.BoolVar(&f.KeepLinks, "keep-links", false, "succeed even if a symbolic link leads to a file that is not uploaded")
+	cmd.MarkFlagsMutuallyExclusive("follow-links", "keep-links")
 	cmd.MarkFlagsMutuallyExclusive("new", "if-version")
 	cli.Check(cmd, func(*cobra.Command, []string) error {
 		for _, pattern := range f.Exclude {

@@ -17,6 +17,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/sys/unix"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -34,6 +35,16 @@ type entry struct {
 func (e *entry) isDir() bool        { return e.problem == nil && e.info.IsDir() }
 func (e *entry) isLink() bool       { return e.info.Mode()&fs.ModeSymlink != 0 }
 func (e *entry) isExecutable() bool { return e.info.Mode().IsRegular() && e.info.Mode()&0o100 != 0 }
+
+// mayBeRewrittenSince reports whether a file may have got new content with an old modification time, as
+// from "cp -p" or a reproducible build. Programs cannot set the time of the inode's last change.
+func (e *entry) mayBeRewrittenSince(unixNanos int64) bool {
+	var stat unix.Stat_t
+	if err := unix.Stat(e.source, &stat); err != nil {
+		return true
+	}
+	return stat.Ctim != stat.Mtim && stat.Ctim.Nano() > unixNanos
+}
 
 // key orders entries like a listing, in which the name of a folder ends with a slash.
 func (e *entry) key() string {

@@ -70,7 +70,7 @@ func (h *history) changeLocal() {
 		n.Executable = !n.Executable
 	case n.Kind == "file" && change < 4:
 		n.Modified = h.clock
-	case n.Kind == "file" && change < 6: // only --checksum notices
+	case n.Kind == "file" && change < 6: // the size and the time stay
 		n.Content = strings.Repeat("?", len(n.Content))
 	case change < 3, change == 6:
 		n = node{Kind: "directory"}
@@ -160,12 +160,8 @@ func (h *history) applyPut(top string, config Config) (want expected) {
 		}
 		wanted[key] = true
 		old := h.stored[key]
-		looksSame := n.Kind == old.Kind && len(n.Content) == len(old.Content) && n.Modified == old.Modified && n.Executable == old.Executable
 		switch {
 		case n.Kind == "directory":
-		case n.Kind == "file" && looksSame && !config.Checksum:
-			want.Unchanged++
-			n = old
 		case n.Kind == old.Kind && n.Content == old.Content:
 			want.Unchanged++
 		default:

@@ -29,6 +29,8 @@ type Config struct {
 	Exclude []string
 	// FollowLinks uploads what symbolic links lead to, instead of the links.
 	FollowLinks bool
+	// KeepLinks accepts a link to a file that is not uploaded. Otherwise that file counts as skipped.
+	KeepLinks bool
 	// Checksum reads the files whose size and time are unchanged, too.
 	Checksum bool
 	// Delete moves what the directories do not have to the trash, after the uploads.

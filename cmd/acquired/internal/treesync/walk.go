@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -174,30 +173,15 @@ func (w *walk) enterInnerDrive(at string) bool {
 	return i >= 0
 }
 
-// leadsOut reports whether a link's target is not being uploaded. For a link that is a root itself, that
-// depends on the other roots.
-func (w *walk) leadsOut(link entry) bool {
-	target := realPath(link.source)
-	isInside := func(top string) bool {
-		return top != "" && strings.HasPrefix(target+"/", strings.TrimSuffix(top, "/")+"/")
-	}
-	if w.realRoot != "" {
-		return !isInside(w.realRoot)
-	}
-	return !slices.ContainsFunc(w.Roots, func(root Root) bool {
-		info, err := os.Lstat(root.Source)
-		return err == nil && info.Mode()&fs.ModeSymlink == 0 && isInside(realPath(root.Source))
-	})
-}
-
 func (w *walk) visitFile(e entry, at string, stored *pb.DriveFile) error {
 	u := drive.Upload{Source: e.source, Path: at, Symlink: e.isLink(), New: w.New, IfVersion: w.IfVersion}
 	if e.isLink() && w.leadsOut(e) {
 		if stored != nil && !stored.Symlink { // an upload that followed the link may have stored the only lasting copy
 			return w.skipUpload(u, errors.New("this symbolic link leads out of the directory, and would replace a stored file: use --follow-links, or remove that file"))
 		}
-		target, _ := os.Readlink(e.source)
-		w.warn(e.source, "only the symbolic link is stored: its target "+target+" leads out of the directory")
+		if err := w.reportLinkOut(e); err != nil {
+			return err
+		}
 	}
 	switch {
 	case w.New && stored != nil:
@@ -226,5 +210,8 @@ func (w *walk) isUnchanged(e entry, stored *pb.DriveFile) bool {
 		sum, err := e.sha256()
 		return err == nil && sum == stored.Sha256
 	}
-	return !w.Checksum && stored.ModifiedUnixNanos == e.info.ModTime().UnixNano() && stored.Executable == e.isExecutable()
+	if w.Checksum || e.mayBeRewrittenSince(stored.CreatedUnixNanos) {
+		return false
+	}
+	return stored.ModifiedUnixNanos == e.info.ModTime().UnixNano() && stored.Executable == e.isExecutable()
 }

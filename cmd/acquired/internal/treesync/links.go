@@ -1,0 +1,42 @@
+package treesync
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+)
+
+// leadsOut reports whether a link's target is not being uploaded. For a link that is a root itself, that
+// depends on the other roots.
+func (w *walk) leadsOut(link entry) bool {
+	target := realPath(link.source)
+	if w.realRoot != "" {
+		return !w.includes(w.realRoot, target)
+	}
+	return !slices.ContainsFunc(w.Roots, func(root Root) bool {
+		info, err := os.Lstat(root.Source)
+		return err == nil && info.Mode()&fs.ModeSymlink == 0 && w.includes(realPath(root.Source), target)
+	})
+}
+
+// includes reports whether an upload of top includes target. Both are real paths.
+func (c *Config) includes(top, target string) bool {
+	below, isInside := strings.CutPrefix(target+"/", strings.TrimSuffix(top, "/")+"/")
+	names := strings.FieldsFunc(below, func(r rune) bool { return r == '/' })
+	return top != "" && isInside && !slices.ContainsFunc(names, c.excludes)
+}
+
+// reportLinkOut notes a link that is stored without its target. A file's content counts as skipped, so
+// that a script does not take it for archived. The link is not followed, because anybody who may write to
+// the directory can have put it there, and the drive has other readers than the file.
+func (w *walk) reportLinkOut(link entry) error {
+	target, _ := os.Readlink(link.source)
+	w.warn(link.source, "only the symbolic link is stored: its target "+target+" leads out of the directory")
+	info, err := os.Stat(link.source)
+	if w.KeepLinks || err == nil && !info.Mode().IsRegular() {
+		return nil
+	}
+	return w.skip(link.source, fmt.Errorf("the content of %s is not stored: choose --follow-links or --keep-links", target))
+}

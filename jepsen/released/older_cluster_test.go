@@ -1,0 +1,141 @@
+package released
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"acquired/jepsen/cluster"
+)
+
+// startRelease starts a node of a release with its starter tree. It returns the release's command line
+// and today's.
+func startRelease(t *testing.T, format int) (old, today terminal) {
+	t.Helper()
+	program := programOf(t, releases(t)[format-1])
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Program: program, Configure: shareFiles})
+	old = terminal{cluster: c, program: program}
+	old.must(t, "acquired acl load universe.yaml")
+	return old, terminal{cluster: c, program: cluster.Binary(t)}
+}
+
+// restart runs the node with the terminal's program.
+func (x terminal) restart() {
+	node := x.cluster.Node("node1")
+	node.Stop()
+	x.start(node)
+}
+
+func (x terminal) wantAnswer(t *testing.T, command, pattern string) {
+	t.Helper()
+	got := x.run(t, command)
+	if !regexp.MustCompile(pattern).MatchString(got) {
+		t.Errorf("%s: got\n%.2000s\nwant %s", command, got, pattern)
+	}
+}
+
+// wantUpgradeNotes compares the topics of upgrade --check, and returns the commands of each.
+func (x terminal) wantUpgradeNotes(t *testing.T, want ...string) map[string][]string {
+	t.Helper()
+	var checked struct {
+		Notes []struct {
+			Topic    string
+			Commands []string
+		}
+	}
+	answer := x.run(t, "acquired cluster upgrade --check -o json")
+	if err := json.Unmarshal([]byte(answer), &checked); err != nil {
+		t.Fatalf("%v: %s", err, answer)
+	}
+	var got []string
+	commands := make(map[string][]string)
+	for _, note := range checked.Notes {
+		got = append(got, note.Topic)
+		commands[note.Topic] = note.Commands
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("topics (-want +got):\n%s", diff)
+	}
+	return commands
+}
+
+func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
+	t.Parallel()
+	old, today := startRelease(t, 3)
+	for _, command := range []string{
+		"project create /project/a --manager /user/admin",
+		"project create /project/unfunded --manager /user/admin",
+		"drive store put main --folder",
+		"drive create /drive/a/data",
+		"drive mkdir /drive/a/data/inbox",
+		"drive link /drive/a/data/inbox",
+	} {
+		old.must(t, "acquired "+command)
+	}
+	today.wantUpgradeNotes(t, "auditor", "retention")
+
+	for _, command := range []string{
+		"drive link /drive/a/data/inbox --write",
+		"job create-queue /queue/short",
+		"slurm init /resource/hpc --core-weight 1",
+		"allocation grant /project/a 10 --from /account/centre/pool/hpc --end +30d",
+		"allocation grant /project/a 10 --from /account/centre/pool/hpc --end +60d",
+	} {
+		old.must(t, "acquired "+command)
+	}
+	const record = `{"id":"1","project":"/project/unfunded","resource":"/resource/hpc","plan":"basic","instance":"i","end":%s,"measures":{"billing":3600}}`
+	old.must(t, "printf '"+record+"' $(date +%s) | acquired usage submit -")
+	topics := []string{"bills", "drive-links", "auditor", "broker", "slurm", "renewals", "retention"}
+	today.wantUpgradeNotes(t, topics...)
+	today.restart()
+	commands := today.wantUpgradeNotes(t, topics...)
+	if format := today.format(t); format != 3 {
+		t.Fatalf("the check left the cluster at format %d, want 3", format)
+	}
+
+	today.must(t, "acquired cluster upgrade")
+	delete(commands, "slurm") // it needs a Slurm
+	for _, topic := range topics {
+		for _, command := range commands[topic] {
+			today.must(t, command)
+		}
+	}
+	today.wantUpgradeNotes(t)
+}
+
+// TestALongBatchOfUsageIsCounted sends more than the budget of format 4. Today's command line splits it
+// there, and that of format 3, which cannot, succeeds after the upgrade.
+func TestALongBatchOfUsageIsCounted(t *testing.T) {
+	t.Parallel()
+	_, today := startRelease(t, 4)
+	script, err := filepath.Abs("testdata/gauges.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	today.must(t, "sh '"+script+"'")
+	for _, command := range []string{
+		"project create /project/a --manager /user/admin",
+		"claim put-resource /resource/vm",
+		"usage plan put plan.yaml",
+		"acl create /role/cloud",
+		"acl clause /resource/vm --op Meter --to /role/cloud",
+		"identity create /workload/cloud --role /role/cloud --role /role/itsec",
+		"identity vouch /workload/cloud --context-file cloud.context",
+	} {
+		today.must(t, "acquired "+command)
+	}
+	meter := today
+	meter.env = []string{"ACQUIRED_CONTEXT=./cloud.context"}
+	const counted = `(?s)^counted +999\nduplicate +0\n.*line 900, 900: failed: no-project.*status 1`
+	meter.wantAnswer(t, "acquired usage submit records.jsonl", counted)
+	meter.wantAnswer(t, "sh import.sh", "Read 1000 lines: 1000 counted, 0 duplicate")
+	today.wantAnswer(t, "acquired ledger audit --principal /workload/cloud -o json", "usage.submit reads and writes too much")
+
+	today.restart()
+	today.must(t, "acquired cluster upgrade")
+	meter.program = programOf(t, releases(t)[2])
+	meter.wantAnswer(t, `sed 's/"source":"s"/"source":"t"/; s/"instance":"i/&x/' records.jsonl | acquired usage submit -`, counted)
+}
