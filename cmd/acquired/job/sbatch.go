@@ -34,6 +34,7 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 	if asked.Time != 0 {
 		set("time", asked.Time.String())
 	}
+	usedBeforeSize := len(used)
 	if gpus := asked.GPUs(); gpus != 0 {
 		set("gpus", cli.Number(gpus))
 	}
@@ -47,6 +48,7 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 	if memory := asked.MemoryMiB((size.CoreThousandths+999)/1000, uint64(size.Gpus)); memory != 0 {
 		set("memory", cli.Number(memory)+"M")
 	}
+	f.sizedByScript = len(used) > usedBeforeSize
 	if !f.hasDependencies() { // as in Slurm, those of the command line replace all of the script's
 		for _, c := range conditions {
 			if jobs := asked.After[c.when]; len(jobs) > 0 {

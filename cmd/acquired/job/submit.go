@@ -34,6 +34,8 @@ type specFlags struct {
 	after [len(conditions)][]string
 	// namedByScript says that the name comes from an #SBATCH line.
 	namedByScript bool
+	// sizedByScript says the same of the cores, memory or GPUs.
+	sizedByScript bool
 	ignoreSbatch  bool
 }
 
@@ -235,6 +237,9 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 			if res.Jobs[0].Existing {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: nothing new will run, because the name %q is taken by the same job; "+
 					"to run it again, choose another name or use: acquired job retry %s\n", spec.Name, id)
+			}
+			if f.sizedByScript {
+				warnIfTooLarge(ctx, c, spec, id, cmd.ErrOrStderr())
 			}
 			if !wait {
 				return answer, nil
