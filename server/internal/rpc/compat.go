@@ -3,10 +3,12 @@ package rpc
 import (
 	"context"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/call"
 	"acquired/server/internal/compat"
 )
 
@@ -42,4 +44,25 @@ func (s *Server) translateResponse(ctx context.Context, req, res proto.Message) 
 		return res, err
 	}
 	return compat.Export(res.(*pb.ExportResponse), format)
+}
+
+// serveUnary is forwardOrServe with the errors that older clients expect. Only the node that a client has
+// called sees its headers, so the leader leaves a forwarded call's answer as it is.
+func (s *Server) serveUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	res, err := s.forwardOrServe(ctx, req, info, handle)
+	if err != nil || info.FullMethod != pb.Source_Sync_FullMethodName || call.Of(ctx).Forwarded {
+		return res, err
+	}
+	encoded, err := proto.Marshal(res.(proto.Message)) // a follower has not decoded the leader's answer
+	if err != nil {
+		return nil, err
+	}
+	synced := new(pb.SyncSourceResponse)
+	if err := proto.Unmarshal(encoded, synced); err != nil {
+		return nil, err
+	}
+	if err := compat.SyncError(ctx, synced); err != nil {
+		return nil, err
+	}
+	return res, nil
 }

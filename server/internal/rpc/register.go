@@ -111,7 +111,7 @@ func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.Method
 // unaryAsStream is the stream of a method with one request and one answer.
 func (s *Server) unaryAsStream(m grpc.MethodDesc) grpc.StreamDesc {
 	return grpc.StreamDesc{StreamName: m.MethodName, Handler: func(implementation any, stream grpc.ServerStream) error {
-		res, err := m.Handler(implementation, stream.Context(), stream.RecvMsg, s.forwardOrServe)
+		res, err := m.Handler(implementation, stream.Context(), stream.RecvMsg, s.serveUnary)
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,25 @@
+package compat
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/grpc/metadata"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// SyncError returns the error that the Go client and the command line of format 3 expect of a sync that
+// requires --force. They do not know the response's failure, and would report success.
+func SyncError(ctx context.Context, res *pb.SyncSourceResponse) error {
+	if res.NeedsForce == "" || res.Failure == "" {
+		return nil
+	}
+	header, _ := metadata.FromIncomingContext(ctx)
+	isGoClient := slices.Contains(header["user-agent"], releasedUserAgent) && len(header["acquired-request-id"]) > 0
+	if !isGoClient || len(header[headerFormat]) > 0 {
+		return nil
+	}
+	return fault.Conflict.New("%s", res.Failure)
+}
