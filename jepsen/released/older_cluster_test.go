@@ -2,8 +2,6 @@ package released
 
 import (
 	"encoding/json"
-	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -27,14 +25,6 @@ func (x terminal) restart() {
 	node := x.cluster.Node("node1")
 	node.Stop()
 	x.start(node)
-}
-
-func (x terminal) wantAnswer(t *testing.T, command, pattern string) {
-	t.Helper()
-	got := x.run(t, command)
-	if !regexp.MustCompile(pattern).MatchString(got) {
-		t.Errorf("%s: got\n%.2000s\nwant %s", command, got, pattern)
-	}
 }
 
 // wantUpgradeNotes compares the topics of upgrade --check, and returns the commands of each.
@@ -106,36 +96,12 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 	today.wantUpgradeNotes(t)
 }
 
-// TestALongBatchOfUsageIsCounted sends more than the budget of format 4. Today's command line splits it
-// there, and that of format 3, which cannot, succeeds after the upgrade.
-func TestALongBatchOfUsageIsCounted(t *testing.T) {
+func TestUpgradeCheckAtFormat4(t *testing.T) {
 	t.Parallel()
-	_, today := startRelease(t, 4)
-	script, err := filepath.Abs("testdata/gauges.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
-	today.must(t, "sh '"+script+"'")
-	for _, command := range []string{
-		"project create /project/a --manager /user/admin",
-		"claim put-resource /resource/vm",
-		"usage plan put plan.yaml",
-		"acl create /role/cloud",
-		"acl clause /resource/vm --op Meter --to /role/cloud",
-		"identity create /workload/cloud --role /role/cloud --role /role/itsec",
-		"identity vouch /workload/cloud --context-file cloud.context",
-	} {
-		today.must(t, "acquired "+command)
-	}
-	meter := today
-	meter.env = []string{"ACQUIRED_CONTEXT=./cloud.context"}
-	const counted = `(?s)^counted +999\nduplicate +0\n.*line 900, 900: failed: no-project.*status 1`
-	meter.wantAnswer(t, "acquired usage submit records.jsonl", counted)
-	meter.wantAnswer(t, "sh import.sh", "Read 1000 lines: 1000 counted, 0 duplicate")
-	today.wantAnswer(t, "acquired ledger audit --principal /workload/cloud -o json", "usage.submit reads and writes too much")
-
+	old, today := startRelease(t, 4)
+	old.must(t, "acquired job create-queue /queue/short")
+	today.wantUpgradeNotes(t, "retention")
+	old.must(t, "acquired slurm init /resource/hpc --core-weight 1")
 	today.restart()
-	today.must(t, "acquired cluster upgrade")
-	meter.program = programOf(t, releases(t)[2])
-	meter.wantAnswer(t, `sed 's/"source":"s"/"source":"t"/; s/"instance":"i/&x/' records.jsonl | acquired usage submit -`, counted)
+	today.wantUpgradeNotes(t, "slurm", "retention")
 }

@@ -18,7 +18,8 @@ import (
 )
 
 func upgradeCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var check bool
+	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Enable the features of a new release, once all nodes run it",
 		Long: `upgrade raises the format of the cluster, which enables the features of a new release.
@@ -26,12 +27,22 @@ It fails, and names the nodes, if any node is down or runs an older release. Aft
 upgrade, older releases cannot run in the cluster.
 
 If the access tree has no auditor role, or was created before projects existed, upgrade
-prints the commands that add what it lacks. It never changes permissions itself.`,
+prints the commands that add what it lacks. It never changes permissions itself.
+
+--check changes nothing. It lists what this cluster needs before and after the upgrade,
+with the command for each.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return upgrade(ctx, c) })
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				if check {
+					return checkUpgrade(ctx, c)
+				}
+				return upgrade(ctx, c)
+			})
 		},
 	}
+	cmd.Flags().BoolVar(&check, "check", false, "list what the upgrade means for this cluster, and change nothing")
+	return cmd
 }
 
 // format4KeepDays is the default retention of usage records in a cluster from before format 5.

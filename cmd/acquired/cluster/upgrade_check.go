@@ -1,0 +1,153 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/system"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// When an operator should act on an upgradeNote.
+const (
+	beforeUpgrade = "before"
+	afterUpgrade  = "after"
+)
+
+// upgradeNote is something that an upgrade means for one cluster.
+type upgradeNote struct {
+	Topic    string   `json:"topic"`
+	When     string   `json:"when"`
+	Text     string   `json:"text"`
+	Commands []string `json:"commands"`
+}
+
+// upgradeCheck finds out whether a note applies.
+type upgradeCheck struct {
+	topic, when, text string
+	// formats are those of the clusters that it concerns. Empty is all.
+	formats []uint32
+	// commands returns nothing if the note does not apply.
+	commands func(context.Context, *client.Client) ([]string, error)
+}
+
+var upgradeChecks = []upgradeCheck{
+	{
+		topic: "nodes", when: beforeUpgrade, commands: unreadyNodeSteps,
+		text: "A node is unhealthy or low on disk space, or the nodes run different releases. To see which",
+	},
+	{
+		topic: "bills", when: beforeUpgrade, formats: []uint32{2, 3}, commands: billWithoutPayerSteps,
+		text: "Nobody pays for some of this month's usage. It becomes due if its project has ever had funds. Review it",
+	},
+	{
+		topic: "account-links", when: beforeUpgrade, formats: []uint32{3}, commands: linkByNameSteps,
+		text: "Some accounts may have been linked to a user by name alone. They keep working, so review them",
+	},
+	{
+		topic: "drive-links", when: beforeUpgrade, formats: []uint32{3}, commands: writableLinkSteps,
+		text: "Links with --write will also allow renaming files and moving them to the trash. Review them",
+	},
+	{
+		topic: "projects", when: afterUpgrade, commands: projectSteps,
+		text: "The access tree is not ready for projects. To use them",
+	},
+	{
+		topic: "auditor", when: afterUpgrade, commands: auditorSteps,
+		text: "The access tree has no role for auditors. To add one",
+	},
+	{
+		topic: "shared-users", when: afterUpgrade, formats: []uint32{3}, commands: sharedDirectorySteps,
+		text: "A provider shares its users with another source, and a name will no longer link it to a user who is in use. " +
+			"Put it again with --link CLAIM. To see its settings",
+	},
+	{
+		topic: "workers", when: afterUpgrade, formats: []uint32{2, 3}, commands: workerSteps,
+		text: "Older workers neither learn of new nodes nor renew their certificates. Upgrade these",
+	},
+	{
+		topic: "broker", when: afterUpgrade, formats: []uint32{3}, commands: brokerSteps,
+		text: "A queue without a forwarder will no longer get jobs with --max-cost. If these should",
+	},
+	{
+		topic: "slurm", when: afterUpgrade, formats: []uint32{3, 4}, commands: connectorSteps,
+		text: "Upgrade the Slurm connector. Before you restart it, see on its host what it would change",
+	},
+	{
+		topic: "renewals", when: afterUpgrade, formats: []uint32{3, 4}, commands: renewalSteps,
+		text: "A project has several allocations, and a remainder will go only to a renewal. Check which were linked as renewals",
+	},
+	{
+		topic: "retention", when: afterUpgrade, formats: []uint32{2, 3, 4}, commands: retentionSteps,
+		text: "Usage records are deleted 100 days after their month closes. To keep them for two years, as new clusters do",
+	},
+}
+
+// checkedUpgrade is the result of upgrade --check.
+type checkedUpgrade struct {
+	Format    uint32        `json:"format"`
+	NewFormat uint32        `json:"new_format"`
+	Notes     []upgradeNote `json:"notes" csv:"rows"`
+}
+
+func (u checkedUpgrade) Table(w io.Writer) {
+	isUpgraded := u.Format >= u.NewFormat
+	if isUpgraded {
+		fmt.Fprintf(w, "The cluster is at format %d, and needs no upgrade.\n", u.Format)
+	} else {
+		fmt.Fprintf(w, "The cluster is at format %d.\n", u.Format)
+	}
+	u.printNotes(w, beforeUpgrade)
+	if !isUpgraded {
+		fmt.Fprintf(w, "\nOnce all nodes run this release, take a backup and raise the format to %d:\n", u.NewFormat)
+		fmt.Fprintln(w, "  acquired cluster snapshot save before-upgrade.tar\n  acquired cluster upgrade")
+	}
+	u.printNotes(w, afterUpgrade)
+}
+
+func (u checkedUpgrade) printNotes(w io.Writer, when string) {
+	for _, note := range u.Notes {
+		if note.When != when {
+			continue
+		}
+		fmt.Fprintf(w, "\n%s:\n", note.Text)
+		for _, command := range note.Commands {
+			fmt.Fprintf(w, "  %s\n", cli.Printable(command))
+		}
+	}
+}
+
+// checkUpgrade uses only calls that the release of the cluster's format has, so it also works before the
+// rolling restart.
+func checkUpgrade(ctx context.Context, c *client.Client) (checkedUpgrade, error) {
+	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+	if err != nil {
+		return checkedUpgrade{}, err
+	}
+	if !me.Operator {
+		return checkedUpgrade{}, fault.Denied.New("upgrade --check requires an operator, because it would miss what %s may not see", me.Principal)
+	}
+	status, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
+	if err != nil {
+		return checkedUpgrade{}, err
+	}
+	result := checkedUpgrade{Format: status.Format, NewFormat: max(status.Format, system.Format), Notes: []upgradeNote{}}
+	for _, check := range upgradeChecks {
+		if len(check.formats) > 0 && !slices.Contains(check.formats, status.Format) {
+			continue
+		}
+		commands, err := check.commands(ctx, c)
+		if err != nil {
+			return checkedUpgrade{}, fault.In("check "+check.topic, err)
+		}
+		if len(commands) > 0 {
+			result.Notes = append(result.Notes, upgradeNote{check.topic, check.when, check.text, commands})
+		}
+	}
+	return result, nil
+}

@@ -1,0 +1,193 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/connector"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// This file finds the commands of each upgradeCheck.
+
+// listAll returns all pages of a list. A cluster that lacks the list's directory has an empty one.
+func listAll[T any](page func(cursor string, limit uint32) ([]T, string, error)) ([]T, error) {
+	all, _, err := cli.Gather(&cli.ListFlags{}, page)
+	if errors.Is(err, fault.NotFound) {
+		return nil, nil
+	}
+	return all, err
+}
+
+// defaultMinFree is the disk space below which a voter stops writes. Older nodes do not report theirs.
+const defaultMinFree = 1 << 30
+
+func unreadyNodeSteps(ctx context.Context, c *client.Client) ([]string, error) {
+	status, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	members := slices.DeleteFunc(status.Nodes, func(n *pb.NodeStatus) bool { return n.Suffrage == "none" })
+	for i, described := range describeNodes(members) {
+		node := examineNode(ctx, c, described)
+		isLow := node.DiskSize > 0 && node.DiskFree < cmp.Or(node.DiskMinFree, defaultMinFree)
+		if isLow || !members[i].Healthy || members[i].Version != members[0].Version {
+			return []string{"acquired cluster doctor"}, nil
+		}
+	}
+	return nil, nil
+}
+
+func billWithoutPayerSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+	bills, err := listAll(func(cursor string, limit uint32) ([]*pb.UsageBill, string, error) {
+		res, err := c.Usage.Bills(ctx, &pb.UsageBillsRequest{Cursor: cursor, Limit: limit})
+		return res.GetBills(), res.GetCursor(), err
+	})
+	for _, bill := range bills {
+		if bill.Payer == "" {
+			steps = append(steps, "acquired usage bills "+bill.Project)
+		}
+	}
+	slices.Sort(steps)
+	return slices.Compact(steps), err
+}
+
+// linkByNameSteps names each source with users, because format 3 does not record how it linked them.
+func linkByNameSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+	res, err := c.Source.List(ctx, &pb.SourcesRequest{})
+	for _, s := range res.GetSources() {
+		if s.Users > 0 {
+			steps = append(steps, "acquired identity source links "+s.Source.Name+" --by-name")
+		}
+	}
+	return steps, err
+}
+
+func sharedDirectorySteps(ctx context.Context, c *client.Client) ([]string, error) {
+	res, err := c.Source.List(ctx, &pb.SourcesRequest{})
+	taken := make(map[string]bool)
+	for _, s := range res.GetSources() {
+		if taken[s.Source.Into] {
+			return []string{"acquired identity source list -o yaml"}, nil
+		}
+		taken[s.Source.Into] = true
+	}
+	return nil, err
+}
+
+func writableLinkSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+	drives, err := listAll(func(cursor string, limit uint32) ([]*pb.DriveInfo, string, error) {
+		res, err := c.Drive.Drives(ctx, &pb.DrivesRequest{Cursor: cursor, Limit: limit})
+		return res.GetDrives(), res.GetCursor(), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, drive := range drives {
+		shares, err := listAll(func(cursor string, limit uint32) ([]*pb.DriveShare, string, error) {
+			res, err := c.Drive.Shares(ctx, &pb.DriveSharesRequest{Path: drive.Path, Cursor: cursor, Limit: limit})
+			return res.GetShares(), res.GetCursor(), err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(shares, isWritableLink) {
+			steps = append(steps, "acquired drive shares "+drive.Path)
+		}
+	}
+	return steps, nil
+}
+
+func isWritableLink(s *pb.DriveShare) bool {
+	return s.Link && slices.Contains(s.Permissions, "Read") && slices.Contains(s.Permissions, "Write")
+}
+
+func listQueues(ctx context.Context, c *client.Client) ([]*pb.QueueDescription, error) {
+	return listAll(func(cursor string, limit uint32) ([]*pb.QueueDescription, string, error) {
+		res, err := c.Job.Queues(ctx, &pb.QueuesRequest{Cursor: cursor, Limit: limit})
+		return res.GetQueues(), res.GetCursor(), err
+	})
+}
+
+func workerSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+	queues, err := listQueues(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	for _, queue := range queues {
+		res, err := c.Job.Workers(ctx, &pb.WorkersRequest{Queue: queue.Path, Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		if len(res.Workers) > 0 {
+			steps = append(steps, "acquired worker list "+queue.Path)
+		}
+	}
+	return steps, nil
+}
+
+func brokerSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+	queues, err := listQueues(ctx, c)
+	for _, queue := range queues {
+		if !queue.Audit {
+			steps = append(steps, "acquired job change-queue "+queue.Path+" --brokered")
+		}
+	}
+	return steps, err
+}
+
+func connectorSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+	resources, err := listAll(func(cursor string, limit uint32) ([]*pb.ClaimResource, string, error) {
+		res, err := c.Claim.Resources(ctx, &pb.ResourcesRequest{Cursor: cursor, Limit: limit})
+		return res.GetResources(), res.GetCursor(), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, resource := range resources {
+		plans, err := listAll(func(cursor string, limit uint32) ([]*pb.UsagePlan, string, error) {
+			res, err := c.Usage.Plans(ctx, &pb.PlansRequest{Resource: resource.Path, Cursor: cursor, Limit: limit})
+			return res.GetPlans(), res.GetCursor(), err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(plans, isSlurmPlan) {
+			steps = append(steps, "acquired slurm plan "+resource.Path)
+		}
+	}
+	return steps, nil
+}
+
+func isSlurmPlan(plan *pb.UsagePlan) bool {
+	return slices.ContainsFunc(plan.Metrics, func(m *pb.UsageMetric) bool { return m.Name == connector.Measure })
+}
+
+func renewalSteps(ctx context.Context, c *client.Client) ([]string, error) {
+	allocations, err := listAll(func(cursor string, limit uint32) ([]*pb.ProjectAllocation, string, error) {
+		res, err := c.Allocation.List(ctx, &pb.ListAllocationsRequest{Cursor: cursor, Limit: limit})
+		return res.GetAllocations(), res.GetCursor(), err
+	})
+	funded := make(map[string]bool)
+	for _, allocation := range allocations {
+		if funded[allocation.Project] {
+			return []string{"acquired allocation list"}, nil
+		}
+		funded[allocation.Project] = true
+	}
+	return nil, err
+}
+
+func retentionSteps(ctx context.Context, c *client.Client) ([]string, error) {
+	terms, err := c.Usage.Terms(ctx, &pb.UsageTermsRequest{})
+	if err != nil || terms.KeepDays != format4KeepDays {
+		return nil, err
+	}
+	return []string{fmt.Sprintf("acquired usage set-terms --slack-days %d --keep-days 730", terms.SlackDays)}, nil
+}
