@@ -47,7 +47,7 @@ func decideWithinBudget(tx *command.Tx, d *command.Definition, req proto.Message
 			meter.Charge(len(result.Body) / bytesPerMessageUnit)
 		})
 	}
-	limit := int64(budget.Command)
+	limit := ordinaryBudget(tx.Format, req)
 	switch {
 	case tx.Caller.Principal == command.System:
 		limit = budget.Unlimited
@@ -56,7 +56,7 @@ func decideWithinBudget(tx *command.Tx, d *command.Definition, req proto.Message
 	}
 	finished := try(limit)
 	// Few commands get here, so the others are spared the check.
-	if !finished && limit == budget.Command && administersRoot(tx, &tx.Caller, tx.Time) {
+	if !finished && limit < budget.AdminCommand && administersRoot(tx, &tx.Caller, tx.Time) {
 		limit = budget.AdminCommand
 		finished = try(limit)
 	}

@@ -224,7 +224,7 @@ func debtRequests(w *world) {
 func gaugeRequests(w *world) {
 	w.putPlans()
 	projects := w.createProjects(w.most(200))
-	gauges := []string{"cores", "memory", "disk", "gpus", "addresses", "licenses"}
+	gauges := []string{"cores", "memory", "disk", "gpus", "addresses", "licenses", "volumes", "snapshots"}
 	prepare(w, member, usage.PutPlan, plan("machines", each(gauges, func(name string) *pb.UsageMetric {
 		return &pb.UsageMetric{Name: name, Function: "gauge", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "0.5"}}}
 	})...))
@@ -246,9 +246,9 @@ func gaugeRequests(w *world) {
 			}
 		}
 	}
-	checkCounted(fits(w, "machines with six gauges start", member, usage.Submit, &pb.SubmitUsageRequest{Records: records("2")}))
-	checkCounted(fits(w, "machines with six gauges grow", member, usage.Submit, &pb.SubmitUsageRequest{Records: records("4")}))
-	checkCounted(fits(w, "machines with six gauges stop", member, usage.Import, &pb.ImportUsageRequest{Records: records("0"), Charge: true}))
+	checkCounted(fits(w, "machines with eight gauges start", member, usage.Submit, &pb.SubmitUsageRequest{Records: records("2")}))
+	checkCounted(fits(w, "machines with eight gauges grow", member, usage.Submit, &pb.SubmitUsageRequest{Records: records("4")}))
+	checkCounted(fits(w, "machines with eight gauges stop", member, usage.Import, &pb.ImportUsageRequest{Records: records("0"), Charge: true}))
 	if findings := mustAsk(w, usage.Verify, &pb.VerifyUsageRequest{}).Findings; len(findings) > 0 {
 		w.t.Error(findings[0])
 	}

@@ -1,0 +1,43 @@
+package fsm
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+)
+
+const (
+	// gaugeBatchFormat is the first format in which a full batch of records with eight gauges fits. Formats 1
+	// to 3 had no budget, so their meters send such batches and cannot split them.
+	gaugeBatchFormat = 5
+	maxBatchMeasures = 8 * usage.MaxRecords
+	workPerMeasure   = 300
+)
+
+// ordinaryBudget returns the budget of a caller who is neither an operator nor an admin of the root.
+func ordinaryBudget(format uint32, req proto.Message) int64 {
+	if format < gaugeBatchFormat {
+		return budget.Command
+	}
+	switch req := req.(type) {
+	case *pb.SubmitUsageRequest:
+		return budgetOfRecords(req.Records)
+	case *pb.ImportUsageRequest:
+		return budgetOfRecords(req.Records)
+	}
+	return budget.Command
+}
+
+// budgetOfRecords need not look at the caller: the rules require Meter or Admin on a record's resource.
+func budgetOfRecords(records []*pb.UsageRecord) int64 {
+	var measures int64
+	for _, record := range records {
+		measures += int64(len(record.GetMeasures()))
+	}
+	if measures > maxBatchMeasures { // more gauges would only be refused later
+		return budget.Command
+	}
+	return max(budget.Command, measures*workPerMeasure)
+}
