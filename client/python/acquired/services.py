@@ -5288,7 +5288,7 @@ class ProjectService(Service):
         """AddMembers adds and invites many people, all or none. Those who are members already are no error:
         their end date only ever moves to a later one. Permissions are as for AddMember.
 
-        members: 1 to 1000.
+        members: 1 to 2000, or to 1000 before format 5.
 
         quiet: Sends no welcome mail. Invitations are still sent.
         """
@@ -7403,9 +7403,9 @@ class UsageService(Service):
         the one that begins at from.
 
         by: Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space or
-        instance, or have a max or an interval. A max counts on the day on which it grew. "person" can
-        replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
+        "metric" or "period" (see at_unix_nanos). Days need the month's records if they have a max or an
+        interval, and may need them by space or instance. A max counts on the day on which it grew. "person"
+        can replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
 
         limit: At most 1000; 0 is 100.
 
@@ -7415,8 +7415,7 @@ class UsageService(Service):
         the "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
         as far as they can still be reported. A max is then the greatest of the period.
 
-        count: Also counts the records of each row. It cannot be combined with "space", "instance" or
-        "period".
+        count: Also counts the records of each row. It cannot be combined with "period".
         """
         return self._call(m.UsageReportResponse, "usage/report", {
             "project": project,
@@ -7449,9 +7448,9 @@ class UsageService(Service):
         the one that begins at from.
 
         by: Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-        "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space or
-        instance, or have a max or an interval. A max counts on the day on which it grew. "person" can
-        replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
+        "metric" or "period" (see at_unix_nanos). Days need the month's records if they have a max or an
+        interval, and may need them by space or instance. A max counts on the day on which it grew. "person"
+        can replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
 
         limit: At most 1000; 0 is 100.
 
@@ -7459,8 +7458,7 @@ class UsageService(Service):
         the "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
         as far as they can still be reported. A max is then the greatest of the period.
 
-        count: Also counts the records of each row. It cannot be combined with "space", "instance" or
-        "period".
+        count: Also counts the records of each row. It cannot be combined with "period".
         """
         return self._pages(m.UsageRow, "rows", "usage/report", {
             "project": project,

@@ -6059,7 +6059,7 @@ class LevelsResponse:
 class AddMembersRequest:
     project: str = ""
     members: t.List[NewMember] = dc.field(default_factory=builtins.list)
-    """1 to 1000."""
+    """1 to 2000, or to 1000 before format 5."""
     quiet: bool = False
     """Sends no welcome mail. Invitations are still sent."""
 
@@ -6902,9 +6902,9 @@ class UsageReportRequest:
     until_unix_nanos: int = 0
     by: t.List[str] = dc.field(default_factory=builtins.list)
     """Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-    "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by space or
-    instance, or have a max or an interval. A max counts on the day on which it grew. "person" can
-    replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
+    "metric" or "period" (see at_unix_nanos). Days need the month's records if they have a max or an
+    interval, and may need them by space or instance. A max counts on the day on which it grew. "person"
+    can replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
     """
     limit: int = 0
     """At most 1000; 0 is 100."""
@@ -6916,7 +6916,7 @@ class UsageReportRequest:
     they can still be reported. A max is then the greatest of the period.
     """
     count: bool = False
-    """Also counts the records of each row. It cannot be combined with "space", "instance" or "period"."""
+    """Also counts the records of each row. It cannot be combined with "period"."""
 
 
 @dc.dataclass

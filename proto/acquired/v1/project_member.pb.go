@@ -24,7 +24,7 @@ const (
 type AddMembersRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// 1 to 1000.
+	// 1 to 2000, or to 1000 before format 5.
 	Members []*NewMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	// Sends no welcome mail. Invitations are still sent.
 	Quiet         bool `protobuf:"varint,3,opt,name=quiet,proto3" json:"quiet,omitempty"`

@@ -1361,8 +1361,8 @@ type UsageReportRequest struct {
 	FromUnixNanos  int64 `protobuf:"varint,3,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64 `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	// Groups rows by "month", "day", "project", "resource", "plan", "space", "consumer", "instance",
-	// "metric" or "period" (see at_unix_nanos). Days need the month's records if they are also by
-	// space or instance, or have a max or an interval. A max counts on the day on which it grew.
+	// "metric" or "period" (see at_unix_nanos). Days need the month's records if they have a max or an
+	// interval, and may need them by space or instance. A max counts on the day on which it grew.
 	// "person" can replace "consumer": a row's consumer is then the present path of the principal whose usage it is.
 	By []string `protobuf:"bytes,5,rep,name=by,proto3" json:"by,omitempty"`
 	// At most 1000; 0 is 100.
@@ -1373,7 +1373,7 @@ type UsageReportRequest struct {
 	// "second", "minute", "hour", "day" and "month" of the time, and "day-1" and "month-1" before them,
 	// as far as they can still be reported. A max is then the greatest of the period.
 	AtUnixNanos int64 `protobuf:"varint,8,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
-	// Also counts the records of each row. It cannot be combined with "space", "instance" or "period".
+	// Also counts the records of each row. It cannot be combined with "period".
 	Count         bool `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

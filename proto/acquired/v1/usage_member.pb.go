@@ -809,7 +809,7 @@ var File_acquired_v1_usage_member_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_member_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/v1/usage_member.proto\x12\vacquired.v1\"z\n" +
+	"\x1eacquired/v1/usage_member.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"z\n" +
 	"\x10UnixNamesRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12\x14\n" +
@@ -851,15 +851,15 @@ const file_acquired_v1_usage_member_proto_rawDesc = "" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xdb\x01\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xe1\x01\n" +
 	"\x12MemberCapsResponse\x120\n" +
 	"\amembers\x18\x01 \x03(\v2\x16.acquired.v1.MemberCapR\amembers\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1f\n" +
 	"\vdefault_cap\x18\x03 \x01(\tR\n" +
 	"defaultCap\x12\x14\n" +
 	"\x05asset\x18\x04 \x01(\tR\x05asset\x12(\n" +
-	"\x10start_unix_nanos\x18\x05 \x01(\x03R\x0estartUnixNanos\x12\x1a\n" +
-	"\bcounting\x18\x06 \x01(\bR\bcounting\"\xa3\x01\n" +
+	"\x10start_unix_nanos\x18\x05 \x01(\x03R\x0estartUnixNanos\x12 \n" +
+	"\bcounting\x18\x06 \x01(\bB\x04\x80\xa6&\x01R\bcounting\"\xa3\x01\n" +
 	"\tMemberCap\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x10\n" +
 	"\x03cap\x18\x02 \x01(\tR\x03cap\x12\x12\n" +
@@ -911,6 +911,7 @@ func file_acquired_v1_usage_member_proto_init() {
 	if File_acquired_v1_usage_member_proto != nil {
 		return
 	}
+	file_acquired_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
