@@ -20,7 +20,8 @@ type Writer struct {
 	buffered map[rowID]*changedRow
 	order    []*changedRow
 	// labels caches their table while rows are buffered.
-	labels map[string]*label
+	labels  map[string]*label
+	scratch big.Int
 }
 
 type rowID struct {
@@ -32,6 +33,8 @@ type changedRow struct {
 	Row
 	table    *kv.Table[Key, Row]
 	isStored bool
+	// isCopied says that the sums are no longer shared with the stored row.
+	isCopied bool
 }
 
 // Buffer delays the writes until Flush, so that each row is read and written once. No change of the
@@ -61,7 +64,7 @@ func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *b
 	if len(ofPlace.days) == 0 {
 		storeUsedPlan(tx, s)
 	}
-	c := changeOf(version, r)
+	c := changeOf(version, r, &w.scratch)
 	w.change(tx, row, c)
 	w.change(tx, ofPlace, c)
 	if s.IsOfQueue() && !r.Paid {
@@ -71,7 +74,7 @@ func (w *Writer) Add(tx *command.Tx, s *bill.Series, version *plan.Version, r *b
 
 // Subtract takes a record that was added out of the sums.
 func (w *Writer) Subtract(tx *command.Tx, s *bill.Series, version *plan.Version, r *bill.Record) {
-	c := changeOf(version, r)
+	c := changeOf(version, r, &w.scratch)
 	c.subtract = true
 	isEmptied := false
 	for _, id := range rowsOf(tx, s, r) {
@@ -92,7 +95,12 @@ func rowsOf(r kv.Reader, s *bill.Series, record *bill.Record) [2]rowID {
 }
 
 func (w *Writer) change(tx *command.Tx, row *changedRow, c change) {
+	if row.isCopied {
+		row.applyInPlace(c)
+		return
+	}
 	row.apply(c)
+	row.isCopied = w.buffered != nil
 	if w.buffered == nil {
 		row.store(tx)
 	}
@@ -144,7 +152,7 @@ func groupOf(s *bill.Series, r *bill.Record) Group {
 }
 
 // changeOf returns the change that adds a record.
-func changeOf(version *plan.Version, r *bill.Record) change {
+func changeOf(version *plan.Version, r *bill.Record, scratch *big.Int) change {
 	quantities := make([]*big.Int, 0, len(version.Metrics))
 	for i := range version.Metrics {
 		if version.Metrics[i].Function == plan.Sum {
@@ -155,11 +163,22 @@ func changeOf(version *plan.Version, r *bill.Record) change {
 	if r.Month != 0 {
 		at = r.Counted
 	}
-	return change{day: at / calendar.Day, quantities: quantities}
+	return change{day: at / calendar.Day, quantities: quantities, scratch: scratch}
 }
 
 // apply changes the sums of the month and of one day.
 func (row *Row) apply(c change) {
 	row.Total = row.Total.appendChanged(make([]byte, 0, 32), c)
 	row.days = row.days.changed(c.day, c)
+}
+
+// applyInPlace is apply for a row whose sums are not shared.
+func (row *Row) applyInPlace(c change) {
+	if !row.Total.changeInPlace(c) {
+		row.Total = row.Total.appendChanged(nil, c)
+	}
+	_, sum, _ := row.days.split(c.day)
+	if !sum.changeInPlace(c) {
+		row.days = row.days.changed(c.day, c)
+	}
 }

@@ -21,6 +21,8 @@ type change struct {
 	day        int64
 	quantities []*big.Int
 	subtract   bool
+	// scratch is memory for the arithmetic.
+	scratch *big.Int
 }
 
 // appendChanged appends the sum as it is after a change.
@@ -36,17 +38,27 @@ func (sum PackedSum) appendChanged(b []byte, c change) PackedSum {
 	}
 	b = binary.AppendUvarint(b, records)
 	rest := sum[size:]
-	var n big.Int
+	n := c.scratch
 	for _, quantity := range c.quantities {
-		rest = readQuantity(&n, rest)
+		rest = readQuantity(n, rest)
 		if c.subtract {
-			n.Sub(&n, quantity)
+			n.Sub(n, quantity)
 		} else {
-			n.Add(&n, quantity)
+			n.Add(n, quantity)
 		}
-		b = appendQuantity(b, &n)
+		b = appendQuantity(b, n)
 	}
 	return b
+}
+
+// changeInPlace reports false, and changes nothing, if the sum would get another length.
+func (sum PackedSum) changeInPlace(c change) bool {
+	changed := sum.appendChanged(make([]byte, 0, 64), c)
+	if len(changed) != len(sum) {
+		return false
+	}
+	copy(sum, changed)
+	return true
 }
 
 // Quantity sets n to the quantity of the metric at a position in Metrics, and returns n.

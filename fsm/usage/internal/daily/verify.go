@@ -3,6 +3,7 @@ package daily
 import (
 	"bytes"
 	"cmp"
+	"math/big"
 
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
@@ -24,7 +25,7 @@ func (v *Verifier) Add(r kv.Reader, s *bill.Series, version *plan.Version, recor
 	}
 	for _, id := range rowsOf(r, s, record) {
 		row := v.rows[id]
-		row.apply(changeOf(version, record))
+		row.apply(changeOf(version, record, new(big.Int)))
 		v.rows[id] = row
 	}
 }
