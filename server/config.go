@@ -63,6 +63,9 @@ type Config struct {
 	// Standby makes the node join as a member that never votes. It is not one of the InitialNodes,
 	// and only looks for the cluster among them.
 	Standby bool
+	// Settings are reported by Doctor, so that administrators can compare and copy them. They must
+	// contain no secrets. Nil is none.
+	Settings map[string]string
 
 	// Log gets one line for each call and each change of the node; nil discards.
 	Log *slog.Logger

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
@@ -19,7 +21,10 @@ func (s *clusterService) Doctor(ctx context.Context, _ *pb.DoctorRequest) (*pb.D
 	res.CertificateExpires = n.config.Credentials.Expires().Unix()
 	if expires, ok := n.webCertificateExpiry(); ok {
 		res.HttpsCertificateExpires = expires.Unix()
+		res.HttpsCertificateSha256 = fmt.Sprintf("%x", sha256.Sum256(n.webCertificate.Load().Certificate[0]))
 	}
+	res.Settings = n.config.Settings
+	res.SealingKeys = n.config.KeyEncryptionKey.IDs()
 	return res, nil
 }
 

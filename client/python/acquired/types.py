@@ -1611,6 +1611,14 @@ class DoctorResponse:
     """Why the node cannot decrypt the cluster's secrets; empty if it can."""
     https_certificate_expires: int = 0
     """When the HTTPS certificate expires, in seconds since 1970; 0 if there is none."""
+    settings: t.Dict[str, str] = dc.field(default_factory=builtins.dict)
+    """The running node's values of the settings that a cluster shares, as JSON by their keys in agent.yaml.
+    They contain no secrets. Empty if its release does not report them.
+    """
+    sealing_keys: t.List[str] = dc.field(default_factory=builtins.list)
+    """The ids of its sealing keys. It encrypts with the first."""
+    https_certificate_sha256: str = ""
+    """The SHA-256 of its HTTPS certificate, in hex; empty if there is none."""
     low_disk_voters: t.List[str] = dc.field(default_factory=builtins.list)
     """The voters that are low on disk space. While there is one, writes that add data are refused."""
     disk_min_free: int = 0

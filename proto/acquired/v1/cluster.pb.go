@@ -1977,6 +1977,13 @@ type DoctorResponse struct {
 	Keys string `protobuf:"bytes,12,opt,name=keys,proto3" json:"keys,omitempty"`
 	// When the HTTPS certificate expires, in seconds since 1970; 0 if there is none.
 	HttpsCertificateExpires int64 `protobuf:"varint,13,opt,name=https_certificate_expires,json=httpsCertificateExpires,proto3" json:"https_certificate_expires,omitempty"`
+	// The running node's values of the settings that a cluster shares, as JSON by their keys in
+	// agent.yaml. They contain no secrets. Empty if its release does not report them.
+	Settings map[string]string `protobuf:"bytes,20,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The ids of its sealing keys. It encrypts with the first.
+	SealingKeys []string `protobuf:"bytes,21,rep,name=sealing_keys,json=sealingKeys,proto3" json:"sealing_keys,omitempty"`
+	// The SHA-256 of its HTTPS certificate, in hex; empty if there is none.
+	HttpsCertificateSha256 string `protobuf:"bytes,22,opt,name=https_certificate_sha256,json=httpsCertificateSha256,proto3" json:"https_certificate_sha256,omitempty"`
 	// The voters that are low on disk space. While there is one, writes that add data are refused.
 	LowDiskVoters []string `protobuf:"bytes,30,rep,name=low_disk_voters,json=lowDiskVoters,proto3" json:"low_disk_voters,omitempty"`
 	// The free space below which this node is low on disk space, in bytes.
@@ -2104,6 +2111,27 @@ func (x *DoctorResponse) GetHttpsCertificateExpires() int64 {
 		return x.HttpsCertificateExpires
 	}
 	return 0
+}
+
+func (x *DoctorResponse) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *DoctorResponse) GetSealingKeys() []string {
+	if x != nil {
+		return x.SealingKeys
+	}
+	return nil
+}
+
+func (x *DoctorResponse) GetHttpsCertificateSha256() string {
+	if x != nil {
+		return x.HttpsCertificateSha256
+	}
+	return ""
 }
 
 func (x *DoctorResponse) GetLowDiskVoters() []string {
@@ -2347,7 +2375,7 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x05count\x18\x02 \x01(\x04H\x00R\x05count\x88\x01\x01\x12\x16\n" +
 	"\x06remedy\x18\x03 \x01(\tR\x06remedyB\b\n" +
 	"\x06_count\"\x0f\n" +
-	"\rDoctorRequest\"\x8d\x04\n" +
+	"\rDoctorRequest\"\xee\x05\n" +
 	"\x0eDoctorResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1d\n" +
@@ -2364,9 +2392,15 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	" \x01(\x04R\x14logWriteMicroseconds\x12/\n" +
 	"\x13certificate_expires\x18\v \x01(\x03R\x12certificateExpires\x12\x12\n" +
 	"\x04keys\x18\f \x01(\tR\x04keys\x12:\n" +
-	"\x19https_certificate_expires\x18\r \x01(\x03R\x17httpsCertificateExpires\x12&\n" +
+	"\x19https_certificate_expires\x18\r \x01(\x03R\x17httpsCertificateExpires\x12E\n" +
+	"\bsettings\x18\x14 \x03(\v2).acquired.v1.DoctorResponse.SettingsEntryR\bsettings\x12!\n" +
+	"\fsealing_keys\x18\x15 \x03(\tR\vsealingKeys\x128\n" +
+	"\x18https_certificate_sha256\x18\x16 \x01(\tR\x16httpsCertificateSha256\x12&\n" +
 	"\x0flow_disk_voters\x18\x1e \x03(\tR\rlowDiskVoters\x12\"\n" +
-	"\rdisk_min_free\x18\x1f \x01(\x04R\vdiskMinFree\"7\n" +
+	"\rdisk_min_free\x18\x1f \x01(\x04R\vdiskMinFree\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +
 	"\fDebugRequest\x12'\n" +
 	"\x0fprofile_seconds\x18\x01 \x01(\rR\x0eprofileSeconds\"3\n" +
 	"\tDebugPart\x12\x12\n" +
@@ -2404,7 +2438,7 @@ func file_acquired_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_cluster_proto_rawDescData
 }
 
-var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*StatusRequest)(nil),           // 0: acquired.v1.StatusRequest
 	(*StatusResponse)(nil),          // 1: acquired.v1.StatusResponse
@@ -2444,6 +2478,7 @@ var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*DoctorResponse)(nil),          // 35: acquired.v1.DoctorResponse
 	(*DebugRequest)(nil),            // 36: acquired.v1.DebugRequest
 	(*DebugPart)(nil),               // 37: acquired.v1.DebugPart
+	nil,                             // 38: acquired.v1.DoctorResponse.SettingsEntry
 }
 var file_acquired_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.StatusResponse.nodes:type_name -> acquired.v1.NodeStatus
@@ -2456,45 +2491,46 @@ var file_acquired_v1_cluster_proto_depIdxs = []int32{
 	28, // 7: acquired.v1.PausedResponse.paused:type_name -> acquired.v1.PausedPart
 	33, // 8: acquired.v1.ReplaceRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
 	33, // 9: acquired.v1.PreviewRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
-	0,  // 10: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
-	3,  // 11: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
-	5,  // 12: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
-	8,  // 13: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
-	10, // 14: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
-	12, // 15: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
-	14, // 16: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
-	16, // 17: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
-	18, // 18: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
-	19, // 19: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
-	22, // 20: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
-	24, // 21: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
-	26, // 22: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
-	34, // 23: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
-	36, // 24: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
-	29, // 25: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
-	31, // 26: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
-	1,  // 27: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
-	4,  // 28: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
-	6,  // 29: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
-	9,  // 30: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
-	11, // 31: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
-	13, // 32: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
-	15, // 33: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
-	17, // 34: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
-	19, // 35: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
-	20, // 36: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
-	23, // 37: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
-	25, // 38: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
-	27, // 39: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
-	35, // 40: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
-	37, // 41: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
-	30, // 42: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
-	32, // 43: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
-	27, // [27:44] is the sub-list for method output_type
-	10, // [10:27] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	38, // 10: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
+	0,  // 11: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
+	3,  // 12: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
+	5,  // 13: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
+	8,  // 14: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
+	10, // 15: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
+	12, // 16: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
+	14, // 17: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
+	16, // 18: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
+	18, // 19: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
+	19, // 20: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
+	22, // 21: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
+	24, // 22: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
+	26, // 23: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
+	34, // 24: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
+	36, // 25: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
+	29, // 26: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
+	31, // 27: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
+	1,  // 28: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
+	4,  // 29: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
+	6,  // 30: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
+	9,  // 31: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
+	11, // 32: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
+	13, // 33: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
+	15, // 34: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
+	17, // 35: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
+	19, // 36: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
+	20, // 37: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
+	23, // 38: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
+	25, // 39: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
+	27, // 40: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
+	35, // 41: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
+	37, // 42: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
+	30, // 43: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
+	32, // 44: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
+	28, // [28:45] is the sub-list for method output_type
+	11, // [11:28] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_cluster_proto_init() }
@@ -2511,7 +2547,7 @@ func file_acquired_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_cluster_proto_rawDesc), len(file_acquired_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   38,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
