@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -161,15 +162,12 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 	if err != nil {
 		return server.Config{}, err
 	}
-	files := c.Files.Folder
-	if files != "" {
-		files = c.Path(files)
-	}
+	c.Files.Folder = c.filesFolder()
 	return server.Config{
 		Node:             c.Node,
 		Cluster:          c.Cluster,
 		DataDir:          c.Path(c.Data),
-		FilesFolder:      files,
+		FilesFolder:      c.Files.Folder,
 		DemoProject:      c.dev,
 		History:          c.history,
 		Listen:           c.Listen,
@@ -183,6 +181,7 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 		Hasher:           password.NewHasher(),
 		InitialNodes:     c.InitialNodes,
 		Standby:          c.Standby,
+		Settings:         c.sharedSettings(),
 		Limits: server.Limits{
 			SnapshotEntries: c.Limits.SnapshotEntries,
 			SnapshotBytes:   c.Limits.SnapshotBytes,
@@ -196,6 +195,14 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 			os.Exit(cli.StatusFatal)
 		},
 	}, nil
+}
+
+// filesFolder returns the absolute path of files.folder, if that is set.
+func (c AgentConfig) filesFolder() string {
+	if c.Files.Folder == "" {
+		return ""
+	}
+	return filepath.Clean(c.Path(c.Files.Folder))
 }
 
 func (c AgentConfig) credentials() (*pki.Credentials, error) {

@@ -16,36 +16,36 @@ import (
 )
 
 // AgentConfig is agent.yaml. An unknown key is an error; relative paths start
-// at the folder of the file.
+// at the folder of the file. Every key needs a scope tag: see scopeNode.
 type AgentConfig struct {
 	// Node is the node's id, and Cluster its cluster's; the certificate has both.
-	Node    string `yaml:"node"`
-	Cluster string `yaml:"cluster"`
+	Node    string `yaml:"node" scope:"node"`
+	Cluster string `yaml:"cluster" scope:"node"`
 	// Data is the folder of the node's log and state. It is made if need be.
-	Data string `yaml:"data"`
+	Data string `yaml:"data" scope:"node"`
 	// Listen is the host:port of gRPC and raft.
-	Listen string `yaml:"listen"`
+	Listen string `yaml:"listen" scope:"node"`
 	// Advertise is where others reach it; empty is Listen.
-	Advertise string `yaml:"advertise"`
+	Advertise string `yaml:"advertise" scope:"node"`
 	// HTTP is the host:port of health and metrics; empty is none.
-	HTTP   string       `yaml:"http"`
+	HTTP   string       `yaml:"http" scope:"listener"`
 	Gossip gossipConfig `yaml:"gossip"`
 	TLS    tlsConfig    `yaml:"tls"`
 	// AuthenticateMonitoring requires a credential for health checks and metrics on every port.
-	AuthenticateMonitoring bool `yaml:"authenticate_monitoring,omitempty"`
+	AuthenticateMonitoring bool `yaml:"authenticate_monitoring,omitempty" scope:"cluster"`
 	// SSH is the host:port of logins with ssh; empty is none.
-	SSH string `yaml:"ssh"`
+	SSH string `yaml:"ssh" scope:"listener"`
 	// HTTPS is where the node serves the API as JSON, and pages.
 	HTTPS httpsConfig `yaml:"https,omitempty"`
 	// Files configures folder stores.
 	Files filesConfig `yaml:"files,omitempty"`
 	// SealingKey is the file of the key that wraps the key which seals secrets in
 	// the log, the same on all nodes.
-	SealingKey string `yaml:"sealing_key"`
+	SealingKey string `yaml:"sealing_key" scope:"file"`
 	// InitialNodes are who forms the cluster; empty is a node that joins one.
-	InitialNodes []string `yaml:"initial_nodes"`
+	InitialNodes []string `yaml:"initial_nodes" scope:"node"`
 	// Standby makes the node join as a member that never votes.
-	Standby bool         `yaml:"standby,omitempty"`
+	Standby bool         `yaml:"standby,omitempty" scope:"node"`
 	Log     logConfig    `yaml:"log"`
 	Limits  limitsConfig `yaml:"limits,omitempty"`
 	// Tracing sends traces of calls.
@@ -64,50 +64,50 @@ type AgentConfig struct {
 
 type filesConfig struct {
 	// Folder holds the directories of folder stores. Empty is files in the data directory.
-	Folder string `yaml:"folder,omitempty"`
+	Folder string `yaml:"folder,omitempty" scope:"cluster"`
 }
 
 type httpsConfig struct {
 	// Listen is the host:port of the pages and of the API over HTTPS. If it is empty, there are none.
-	Listen string `yaml:"listen"`
+	Listen string `yaml:"listen" scope:"listener"`
 	// URL is the address at which browsers reach the node; empty is no pages.
-	URL string `yaml:"url,omitempty"`
+	URL string `yaml:"url,omitempty" scope:"cluster"`
 	// Files is a separate host name for links and signed URLs. It defaults to the URL's host.
-	Files string `yaml:"files,omitempty"`
+	Files string `yaml:"files,omitempty" scope:"cluster"`
 	// LocalConsole serves the console at http://localhost:PORT for as long as URL is empty, Listen is
 	// a loopback address and there is no proxy.
-	LocalConsole bool `yaml:"local_console,omitempty"`
+	LocalConsole bool `yaml:"local_console,omitempty" scope:"cluster"`
 	// Certificate and Key are the files of what browsers see.
-	Certificate string `yaml:"certificate,omitempty"`
-	Key         string `yaml:"key,omitempty"`
+	Certificate string `yaml:"certificate,omitempty" scope:"file"`
+	Key         string `yaml:"key,omitempty" scope:"file"`
 	// TrustedProxies are the addresses and CIDR ranges of proxies that may report a client's address.
-	TrustedProxies []string `yaml:"trusted_proxies,omitempty"`
+	TrustedProxies []string `yaml:"trusted_proxies,omitempty" scope:"cluster"`
 	// ProxyProtocol requires a PROXY protocol header from them.
-	ProxyProtocol bool `yaml:"proxy_protocol,omitempty"`
+	ProxyProtocol bool `yaml:"proxy_protocol,omitempty" scope:"cluster"`
 	// AllowedOrigins are the web sites whose pages may call the REST API.
-	AllowedOrigins []string `yaml:"allowed_origins,omitempty"`
+	AllowedOrigins []string `yaml:"allowed_origins,omitempty" scope:"cluster"`
 }
 
 type gossipConfig struct {
 	// Listen is a host:port, both TCP and UDP.
-	Listen string `yaml:"listen"`
+	Listen string `yaml:"listen" scope:"node"`
 	// Join are the gossip addresses of other nodes; the node's own may be among them.
-	Join []string `yaml:"join"`
+	Join []string `yaml:"join" scope:"node"`
 	// Key is the file of the key that gossip is encrypted with, the same on all nodes.
-	Key string `yaml:"key"`
+	Key string `yaml:"key" scope:"file"`
 }
 
 type tlsConfig struct {
-	CA          string `yaml:"ca"`
-	Certificate string `yaml:"certificate"`
-	Key         string `yaml:"key"`
+	CA          string `yaml:"ca" scope:"file"`
+	Certificate string `yaml:"certificate" scope:"node"`
+	Key         string `yaml:"key" scope:"node"`
 }
 
 type logConfig struct {
 	// Level is debug, info, warn or error; empty is info.
-	Level string `yaml:"level"`
+	Level string `yaml:"level" scope:"cluster"`
 	// Format is text or json; empty is text.
-	Format string `yaml:"format"`
+	Format string `yaml:"format" scope:"cluster"`
 }
 
 // limitsConfig says how much of the log stays on disk. A longer one lets a node
@@ -115,13 +115,13 @@ type logConfig struct {
 type limitsConfig struct {
 	// The log is cut after so many entries or bytes since it was cut last; 0 is
 	// 16384 entries, 134217728 bytes.
-	SnapshotEntries uint64 `yaml:"snapshot_entries,omitempty"`
-	SnapshotBytes   uint64 `yaml:"snapshot_bytes,omitempty"`
+	SnapshotEntries uint64 `yaml:"snapshot_entries,omitempty" scope:"cluster"`
+	SnapshotBytes   uint64 `yaml:"snapshot_bytes,omitempty" scope:"cluster"`
 	// TrailingEntries stay behind a cut; 0 is 10240.
-	TrailingEntries uint64 `yaml:"trailing_entries,omitempty"`
+	TrailingEntries uint64 `yaml:"trailing_entries,omitempty" scope:"cluster"`
 	// MinFreeBytes is the free disk space below which writes that add data are refused; 0 is a
 	// quarter of the disk, from 128 MiB to 1 GiB.
-	MinFreeBytes uint64 `yaml:"min_free_bytes,omitempty"`
+	MinFreeBytes uint64 `yaml:"min_free_bytes,omitempty" scope:"cluster"`
 }
 
 // readAgentConfig reads the file. What getenv has goes before it; nil has nothing.

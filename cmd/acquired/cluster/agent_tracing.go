@@ -18,9 +18,9 @@ import (
 type tracingConfig struct {
 	// Endpoint takes OTLP over gRPC: http://host:port, or https:// with TLS. Empty is no
 	// tracing.
-	Endpoint string `yaml:"endpoint,omitempty"`
+	Endpoint string `yaml:"endpoint,omitempty" scope:"cluster"`
 	// OneIn is of how many calls one is traced; 0 is 1.
-	OneIn uint64 `yaml:"one_in,omitempty"`
+	OneIn uint64 `yaml:"one_in,omitempty" scope:"cluster"`
 }
 
 func (c tracingConfig) validate() error {

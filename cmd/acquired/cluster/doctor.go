@@ -52,11 +52,15 @@ type clusterDoctor struct {
 	Leader   string         `json:"leader"`
 	Findings []finding      `json:"findings"`
 	Nodes    []examinedNode `json:"nodes"`
+	// Warnings are differences between the nodes, with the check settings or keys. They may be
+	// intended, so they do not change the exit status.
+	Warnings []finding `json:"warnings,omitempty" csv:"-"`
 }
 
 // examinedNode is what a node said of itself.
 type examinedNode struct {
 	NodeStatus
+	profile profile
 	// Error is why it said nothing; then the rest is empty.
 	Error string `json:"error,omitempty"`
 	// ClockAhead is against the clock of this machine, and may be wrong by ClockDoubt.
@@ -80,11 +84,16 @@ type examinedNode struct {
 }
 
 func (d clusterDoctor) Table(w io.Writer) {
-	if len(d.Findings) == 0 {
+	all := slices.Clone(d.Findings)
+	for _, warning := range d.Warnings {
+		warning.Problem = "warning: " + warning.Problem
+		all = append(all, warning)
+	}
+	if len(all) == 0 {
 		fmt.Fprintf(w, "cluster %s: %d nodes%s, nothing found\n", d.Cluster, len(d.Nodes), d.standbys())
 		return
 	}
-	for i, f := range d.Findings {
+	for i, f := range all {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
@@ -114,7 +123,10 @@ func doctorCommand(g *cli.Globals) *cobra.Command {
 		Short: "Diagnose problems with the nodes, and suggest fixes",
 		Long: `doctor checks each node's clock, certificate, disk, release, keys, state and connections to the other
 nodes. It also names whatever is paused or read-only after a restore. It exits with status 1 if it finds
-a problem.`,
+a problem.
+
+It also warns of each node whose settings or keys differ from the others. Warnings do not change the
+exit status.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found clusterDoctor
@@ -144,6 +156,7 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 		asked.Go(func() { d.Nodes[i] = examineNode(ctx, c, node) })
 	}
 	asked.Wait()
+	d.Warnings = diagnoseSettings(d.Nodes)
 	d.Findings = append(diagnose(d.Leader, d.Nodes, time.Now()), findPaused(ctx, c, d.Leader)...)
 	return d, nil
 }
@@ -183,6 +196,7 @@ func examineNode(ctx context.Context, c *client.Client, status NodeStatus) exami
 		return e
 	}
 	e.ClockDoubt = time.Since(sent) / 2
+	e.profile = profileOf(status, answer)
 	e.ClockAhead = time.Unix(0, answer.UnixNanos).Sub(sent.Add(e.ClockDoubt))
 	e.Version, e.NotReady, e.Silent, e.Keys = answer.Version, answer.NotReady, answer.Silent, answer.Keys
 	e.DiskFree, e.DiskSize, e.StateBytes, e.LogBytes = answer.DiskFree, answer.DiskSize, answer.StateBytes, answer.LogBytes

@@ -109,15 +109,11 @@ type membership struct {
 	standby bool
 }
 
-// writeNode makes the folder of one node: its certificate, the shared keys and agent.yaml.
-func writeNode(folder string, at nodeAddresses, authority *pki.Authority, keys clusterKeys, as membership, log logConfig) error {
-	pair, err := authority.IssueNode(at.id, time.Now())
-	if err != nil {
-		return err
-	}
-	config, err := AgentConfig{
+// standardConfig returns the agent.yaml that a node starts from.
+func standardConfig(cluster string, at nodeAddresses, as membership, log logConfig) AgentConfig {
+	return AgentConfig{
 		Node:         at.id,
-		Cluster:      authority.Cluster(),
+		Cluster:      cluster,
 		Data:         "data",
 		Listen:       at.listen,
 		HTTP:         at.http,
@@ -129,18 +125,26 @@ func writeNode(folder string, at nodeAddresses, authority *pki.Authority, keys c
 		InitialNodes: as.initial,
 		Standby:      as.standby,
 		Log:          log,
-	}.encode()
+	}
+}
+
+// writeNode makes the folder of one node: its certificate, the shared files and agent.yaml.
+func writeNode(folder string, c AgentConfig, authority *pki.Authority, shared []namedFile) error {
+	pair, err := authority.IssueNode(c.Node, time.Now())
 	if err != nil {
 		return err
 	}
-	return writeFolder(folder, []namedFile{
+	config, err := c.encode()
+	if err != nil {
+		return err
+	}
+	own := []namedFile{
 		{"ca.crt", authority.CertificatePEM()},
 		{"node.crt", pair.CertificatePEM},
 		{"node.key", pair.KeyPEM},
-		{"gossip.key", keys.gossip},
-		{"sealing.key", keys.sealing},
 		{"agent.yaml", config},
-	})
+	}
+	return writeFolder(folder, append(own, shared...))
 }
 
 func writeAuthority(folder string, authority *pki.Authority) error {

@@ -16,7 +16,6 @@ import (
 // clusterFolder is what the nodes of a folder of cluster init have in common.
 type clusterFolder struct {
 	Authority *pki.Authority
-	keys      clusterKeys
 	Nodes     []AgentConfig
 	gossip    []string
 	// hosts are those of the nodes, nextPorts the first free port of each, and basePort
@@ -88,21 +87,18 @@ func (f *clusterFolder) addConfig(path string) error {
 	f.nextPorts[host] = max(f.nextPorts[host], number+PortStep)
 	f.Nodes = append(f.Nodes, c)
 	f.gossip = append(f.gossip, net.JoinHostPort(host, gossipPort))
-	if f.keys.gossip != nil {
-		return nil
-	}
-	if f.keys.gossip, err = cli.ReadSecret(c.Path(c.Gossip.Key)); err != nil {
-		return err
-	}
-	f.keys.sealing, err = cli.ReadSecret(c.Path(c.SealingKey))
-	return err
+	return nil
 }
 
-// addNode makes the folder of a node that joins.
-func (f *clusterFolder) addNode(folder string, at nodeAddresses, standby bool) error {
+// addNode makes the folder of a node that joins, with the settings and keys of the members.
+func (f *clusterFolder) addNode(folder string, at nodeAddresses, standby bool, members []profile) (joinedNode, error) {
+	as := membership{gossip: append(slices.Clone(f.gossip), at.gossip), standby: standby}
 	log := logConfig{Level: "info", Format: "text"}
-	return cli.MakeFolder(folder, func(folder string) error {
-		as := membership{gossip: append(slices.Clone(f.gossip), at.gossip), standby: standby}
-		return writeNode(folder, at, f.Authority, f.keys, as, log)
-	})
+	node := newNode{config: standardConfig(f.Authority.Cluster(), at, as, log), folder: f, members: members}
+	copied, err := node.inherit()
+	if err != nil {
+		return joinedNode{}, err
+	}
+	err = cli.MakeFolder(folder, func(folder string) error { return writeNode(folder, node.config, f.Authority, node.files) })
+	return joinedNode{ID: at.id, Config: filepath.Join(folder, "agent.yaml"), copied: copied, warnings: node.warnings}, err
 }

@@ -87,7 +87,9 @@ func (p clusterPlan) fill(folder string, authority *pki.Authority, keys clusterK
 		return err
 	}
 	for _, node := range nodes {
-		if err := writeNode(filepath.Join(folder, node.id), node, authority, keys, membership{gossip: gossips, initial: ids}, p.log); err != nil {
+		config := standardConfig(authority.Cluster(), node, membership{gossip: gossips, initial: ids}, p.log)
+		shared := []namedFile{{config.Gossip.Key, keys.gossip}, {config.SealingKey, keys.sealing}}
+		if err := writeNode(filepath.Join(folder, node.id), config, authority, shared); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,11 +41,18 @@ type joinedNode struct {
 	Config string `json:"config"`
 	// Admitted is set when the node had been removed and may come back.
 	Admitted bool `json:"admitted"`
+
+	// copied are the keys of the settings that it got from the cluster.
+	copied   []string
+	warnings []string
 }
 
 func (j joinedNode) Table(w io.Writer) {
 	if j.Admitted {
 		fmt.Fprintf(w, "Readmitted %s\n", j.ID)
+	}
+	if len(j.copied) > 0 {
+		fmt.Fprintf(w, "Copied the cluster's settings: %s\n", strings.Join(j.copied, ", "))
 	}
 	if j.Config != "" {
 		fmt.Fprintf(w, "Start the node, and it joins automatically:\n\n  acquired agent --config %s\n", j.Config)
@@ -59,6 +67,9 @@ func joinCommand(g *cli.Globals) *cobra.Command {
 		Long: `join creates a new node's certificate, keys and configuration in DIR, the directory from cluster init.
 If the node was removed earlier and the cluster is reachable, join also readmits it. Without --files,
 it only readmits the node.
+
+The new node gets the settings of the running members, and the key files in DIR that they use. join warns
+of anything that it cannot copy or check.
 
 With --standby, the node keeps a copy of the state and serves reads, but never votes or leads. Put it
 at another site, and you can rebuild the cluster from it when all other nodes are lost.`,
@@ -126,9 +137,17 @@ func joinFiles(g *cli.Globals, cmd *cobra.Command, flags joinFlags) error {
 			return err
 		}
 	}
-	node := filepath.Join(flags.files, flags.id)
-	if err := folder.addNode(node, addressesOf(flags.id, flags.host, flags.basePort), flags.standby); err != nil {
+	members, err := askMembers(cmd.Context(), c)
+	if err != nil {
 		return err
+	}
+	node := filepath.Join(flags.files, flags.id)
+	joined, err := folder.addNode(node, addressesOf(flags.id, flags.host, flags.basePort), flags.standby, members)
+	if err != nil {
+		return err
+	}
+	for _, warning := range joined.warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 	}
 	if c == nil {
 		fmt.Fprintf(cmd.ErrOrStderr(), "the cluster did not answer: if %s was removed before, run acquired cluster join %s when it does\n",
@@ -139,7 +158,8 @@ func joinFiles(g *cli.Globals, cmd *cobra.Command, flags joinFlags) error {
 			return cli.WithHint(err, "the files were created; admit the node with acquired cluster join %s", flags.id)
 		}
 	}
-	return g.Output.Show(cmd.OutOrStdout(), joinedNode{flags.id, filepath.Join(node, "agent.yaml"), removed})
+	joined.Admitted = removed
+	return g.Output.Show(cmd.OutOrStdout(), joined)
 }
 
 // checkStandbyFormat refuses a cluster whose leader could promote a standby. The node checks that too,

@@ -1,0 +1,146 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// noCertificate is the id of https.certificate on a node that has none.
+const noCertificate = "none"
+
+// A profile has one node's shared settings and the ids of its shared files, by key. A missing key is unknown.
+type profile struct {
+	node    string
+	standby bool
+	// complete is false if the node did not report its settings.
+	complete bool
+	values   map[string]string
+}
+
+// profileOf returns what a running node has reported. The answer may be nil.
+func profileOf(status NodeStatus, answer *pb.DoctorResponse) profile {
+	p := profile{node: status.ID, standby: status.Suffrage == "standby", complete: len(answer.GetSettings()) > 0}
+	p.values = map[string]string{
+		gossipKeySetting:  strings.Join(status.GossipKeys, " "),
+		sealingKeySetting: strings.Join(answer.GetSealingKeys(), " "),
+		authoritySetting:  strings.Join(slices.Sorted(slices.Values(status.Authorities)), " "),
+	}
+	maps.DeleteFunc(p.values, func(_, ids string) bool { return ids == "" })
+	if p.complete {
+		maps.Copy(p.values, answer.Settings)
+		p.values[certificateSetting] = cmp.Or(answer.HttpsCertificateSha256, noCertificate)
+	}
+	return p
+}
+
+// keysOf returns the keys that any profile has, sorted.
+func keysOf(profiles []profile) []string {
+	all := make(map[string]string)
+	for _, p := range profiles {
+		maps.Copy(all, p.values)
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// A variant is a value of a setting, with the nodes that have it.
+type variant struct {
+	value string
+	nodes []string
+}
+
+func (v variant) String() string { return v.value + " on " + strings.Join(v.nodes, ", ") }
+
+// variants are the values of one setting, the most common first.
+type variants []variant
+
+func variantsOf(profiles []profile, key string) variants {
+	var all variants
+	for _, p := range profiles {
+		value, known := p.values[key]
+		if !known {
+			continue
+		}
+		i := slices.IndexFunc(all, func(v variant) bool { return v.value == value })
+		if i < 0 {
+			i = len(all)
+			all = append(all, variant{value: value})
+		}
+		all[i].nodes = append(all[i].nodes, p.node)
+	}
+	slices.SortStableFunc(all, func(a, b variant) int { return len(b.nodes) - len(a.nodes) })
+	return all
+}
+
+func (all variants) String() string {
+	var parts []string
+	for _, v := range all {
+		parts = append(parts, v.String())
+	}
+	return strings.Join(parts, "; ")
+}
+
+// mostCommon returns the variants that tie for first place.
+func (all variants) mostCommon() variants {
+	return slices.DeleteFunc(slices.Clone(all), func(v variant) bool { return len(v.nodes) < len(all[0].nodes) })
+}
+
+// mayNameOneNode reports whether a setting belongs to a public host name, of which each node may have its own.
+func mayNameOneNode(key string) bool {
+	return key == "https.url" || key == "https.files" || key == certificateSetting
+}
+
+// eachHasItsOwn reports whether all nodes have a value, and no two the same. Of only two nodes, one may just be wrong.
+func (all variants) eachHasItsOwn() bool {
+	unset := slices.ContainsFunc(all, func(v variant) bool { return v.value == `""` || v.value == noCertificate })
+	return len(all) > 2 && len(all[0].nodes) == 1 && !unset
+}
+
+// diagnoseSettings names the nodes whose settings or keys differ from those of most others.
+func diagnoseSettings(nodes []examinedNode) []finding {
+	var profiles []profile
+	for _, n := range nodes {
+		if n.Error == "" && n.Suffrage != "none" {
+			profiles = append(profiles, n.profile)
+		}
+	}
+	var found []finding
+	for _, key := range keysOf(profiles) {
+		found = append(found, diagnoseSetting(key, variantsOf(profiles, key))...)
+	}
+	anyComplete := slices.ContainsFunc(profiles, func(p profile) bool { return p.complete })
+	for _, p := range profiles {
+		if anyComplete && !p.complete {
+			found = append(found, finding{p.node, "settings", "its release does not report its settings, so they were not compared",
+				"upgrade the node, and run doctor again"})
+		}
+	}
+	return found
+}
+
+func diagnoseSetting(key string, all variants) []finding {
+	if mayNameOneNode(key) && all.eachHasItsOwn() {
+		return nil
+	}
+	check, advice := "settings", "unless that is intended, correct agent.yaml or the agent's environment, and restart the agent"
+	switch key {
+	case sealingKeySetting:
+		check, advice = "keys", "copy the current file to every node, and restart their agents"
+	case gossipKeySetting, authoritySetting, certificateSetting:
+		check, advice = "keys", "copy the current file to every node; agents reload it when it changes"
+	}
+	if len(all.mostCommon()) > 1 {
+		return []finding{{"", check, fmt.Sprintf("%s differs between the nodes: %s", key, all), advice}}
+	}
+	var found []finding
+	for _, other := range all[1:] {
+		for _, node := range other.nodes {
+			found = append(found, finding{node, check, fmt.Sprintf("its %s differs: %s, but %s", key, other.value, all[0]), advice})
+		}
+	}
+	return found
+}
