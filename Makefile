@@ -90,7 +90,7 @@ clean: ## remove what was built
 
 ### Long test runs
 .PHONY: test-new-seeds test-permissions test-billing test-identity-sources test-raft test-faults test-fault-scenarios test-mutants
-.PHONY: test-centre test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
+.PHONY: test-centre test-centre-upgrade test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
 
 test-new-seeds: ## the tests on CHECKS random histories each, others every time
 	RAPID_CHECKS=$(CHECKS) go test -count 1 -timeout 120m $$(go list ./... | grep -v /jepsen)
@@ -126,6 +126,9 @@ test-mutants: ## check that deliberately broken builds are caught; needs root: M
 
 test-centre: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with hledger; needs root
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/estate/year -args -year
+
+test-centre-upgrade: ## upgrade a centre of the last release across a month's end, with LDAP, OpenID, Slurm and MinIO; needs root and libfaketime
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestUpgrade$$' ./jepsen/estate/year -args -upgrade $(RELEASED)
 
 test-debian-package: ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
 	rm -rf dist/installed

@@ -44,11 +44,34 @@ func NewClock(t testing.TB) (c *Clock, program string) {
 	}
 	c = &Clock{t, filepath.Join(t.TempDir(), "clock")}
 	c.Set(0)
-	program = filepath.Join(filepath.Dir(c.file), "acquired")
-	if err := os.WriteFile(program, fmt.Appendf(nil, "#!/bin/sh\nexec '%s' \"$@\" 9<'%s'\n", binary, c.file), 0o700); err != nil {
-		t.Fatal(err)
+	return c, c.wrap(binary)
+}
+
+// Build is for another version of acquired, whose module is in the directory source. It returns a
+// program that runs that version on the clock. It cannot be used in a parallel test.
+func (c *Clock) Build(source string) (program string) {
+	c.t.Helper()
+	here, err := os.Getwd()
+	if err != nil {
+		c.t.Fatal(err)
 	}
-	return c, program
+	c.t.Chdir(source)
+	defer c.t.Chdir(here)
+	binary, err := clockpatch.Build(c.t.TempDir(), "", 9)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return c.wrap(binary)
+}
+
+// wrap returns a script that runs a binary from clockpatch on the clock.
+func (c *Clock) wrap(binary string) string {
+	c.t.Helper()
+	program := filepath.Join(c.t.TempDir(), "acquired")
+	if err := os.WriteFile(program, fmt.Appendf(nil, "#!/bin/sh\nexec '%s' \"$@\" 9<'%s'\n", binary, c.file), 0o700); err != nil {
+		c.t.Fatal(err)
+	}
+	return program
 }
 
 // Set makes the clock jump: it is so far ahead of the right time from now on. Other

@@ -5,4 +5,6 @@
 // come from generated sacct files, and the twelfth month, which is the present one, has real jobs and S3.
 //
 // Without -year, the events of the past happen in two months, on one node and without Slurm or MinIO.
+//
+// With -upgrade, a centre of the last release is upgraded across the end of a month: see make test-centre-upgrade.
 package year

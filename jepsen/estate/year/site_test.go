@@ -48,21 +48,27 @@ type site struct {
 
 // startSite starts Slurm, MinIO and three nodes only for the whole year.
 func startSite(t *testing.T, at time.Time) *site {
+	if *wholeYear {
+		s := startServices(t, at, estate.StartCentre)
+		s.startCluster(threeNodes...)
+		return s
+	}
+	s := startServices(t, at, estate.StartDirectory)
+	s.startCluster("node1")
+	return s
+}
+
+// startServices returns a site that has no cluster yet.
+func startServices(t *testing.T, at time.Time, start func(testing.TB, *estate.Server) *estate.Centre) *site {
 	ldap := estate.New(t)
 	s := &site{t: t, dir: t.TempDir(), now: at}
 	certificate, key := longLivedCertificate()
 	s.write("ca.pem", certificate)
 	s.write(filepath.Join(ldap.Dir, "tls.crt"), certificate)
 	s.write(filepath.Join(ldap.Dir, "tls.key"), key)
-	nodes := []string{"node1"}
-	if *wholeYear {
-		s.Centre, nodes = estate.StartCentre(t, ldap), threeNodes
-	} else {
-		s.Centre = estate.StartDirectory(t, ldap)
-	}
+	s.Centre = start(t, ldap)
 	s.clock, s.program = cluster.NewClock(t)
 	s.clock.Set(time.Until(at))
-	s.startCluster(nodes...)
 	return s
 }
 

@@ -54,16 +54,28 @@ var completedJob = regexp.MustCompile(`^COMPLETED\|(.*)\|(\d+)\|billing=(\d+)`)
 // complete runs a job, as soon as Slurm accepts it.
 func (s *site) complete(user, account string) slurmJob {
 	s.t.Helper()
+	return s.awaitCompletion(s.awaitSubmission(user, account))
+}
+
+// awaitSubmission submits a job until Slurm accepts it.
+func (s *site) awaitSubmission(user, account string, flags ...string) slurmJob {
+	s.t.Helper()
 	job := slurmJob{account: account}
 	s.await(func() (err error) {
-		job.id, err = s.submit(user, account)
+		job.id, err = s.submit(user, account, flags...)
 		return err
 	})
+	return job
+}
+
+// awaitCompletion returns a submitted job with its end and its cost.
+func (s *site) awaitCompletion(job slurmJob) slurmJob {
+	s.t.Helper()
 	var fields []string
 	s.await(func() error {
 		row := s.run("sacct -XnP -j %s -o State,End,ElapsedRaw,AllocTRES", job.id)
 		if fields = completedJob.FindStringSubmatch(row); fields == nil {
-			return fmt.Errorf("job %s of %s in %s is %q", job.id, user, account, row)
+			return fmt.Errorf("job %s in %s is %q", job.id, job.account, row)
 		}
 		return nil
 	})
