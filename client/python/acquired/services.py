@@ -1550,24 +1550,36 @@ class ClusterService(Service):
         self,
         *,
         take_over: bool = False,
+        discard: t.Sequence[str] = (),
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ResumeResponse:
-        """Resume ends a drill, and can take over the stores that belong to another cluster.
+        """Resume releases the work that waits after a restore, and ends a drill. It can also take over the
+        stores that belong to another cluster.
 
         take_over: Take over the stores that belong to another cluster, which can then only read them.
+
+        discard: The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes
+        the held mail and webhook calls. Requires format 5.
         """
         return self._call(m.ResumeResponse, "cluster/resume", {
             "take_over": take_over,
+            "discard": discard,
         }, timeout, idempotency_key)
 
     def paused(
         self,
         *,
+        list_items: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.PausedResponse:
-        """Paused lists what is paused or read-only. Any node answers, even without a leader."""
-        return self._call(m.PausedResponse, "cluster/paused", {}, timeout)
+        """Paused lists what is paused or read-only. Any node answers, even without a leader.
+
+        list_items: List the work that waits after a restore, also during a drill.
+        """
+        return self._call(m.PausedResponse, "cluster/paused", {
+            "list_items": list_items,
+        }, timeout)
 
     def doctor(
         self,
@@ -8079,6 +8091,7 @@ class UsageService(Service):
         connector: str = "",
         associations: t.Sequence[m.SavedAssociation] = (),
         disconnect: bool = False,
+        holds_jobs: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SaveAssociationsResponse:
@@ -8090,12 +8103,16 @@ class UsageService(Service):
         associations: At most 1000. One that has no settings, and is neither managed nor held, is deleted.
 
         disconnect: Frees the resource for another cluster or connector. No association may be left.
+
+        holds_jobs: The connector has obeyed RosterResponse.hold_jobs_before_unix_nanos. Otherwise, between a
+        restore and Cluster.Resume, a new block is saved with its jobs held, and the call returns conflict.
         """
         return self._call(m.SaveAssociationsResponse, "usage/save-associations", {
             "resource": resource,
             "connector": connector,
             "associations": associations,
             "disconnect": disconnect,
+            "holds_jobs": holds_jobs,
         }, timeout, idempotency_key)
 
     def saved_associations(

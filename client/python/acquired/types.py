@@ -1315,6 +1315,8 @@ class StatusResponse:
     """The newest index the answering node has applied."""
     format: int = 0
     nodes: t.List[NodeStatus] = dc.field(default_factory=builtins.list)
+    awaits_resume: t.List[str] = dc.field(default_factory=builtins.list)
+    """The kinds of work that wait for Resume after a restore: see PausedPart."""
 
 
 @dc.dataclass
@@ -1473,6 +1475,28 @@ class RestoreSnapshotResponse:
     """What is valid in the backup, but was revoked since and stays revoked."""
     came_back: t.List[AccessCount] = dc.field(default_factory=builtins.list)
     """What is valid again, although it was or may have been revoked since the backup."""
+    dropped: t.List[DroppedCount] = dc.field(default_factory=builtins.list)
+    """Counts what was done since the backup: each audited command, and "job.submit" for jobs."""
+    dropped_changes: t.List[DroppedChange] = dc.field(default_factory=builtins.list)
+    """The last 1000 audited changes since the backup, newest first. Revocations among them stay in force."""
+
+
+@dc.dataclass
+class DroppedCount:
+    """DroppedCount counts the changes of one kind that a restore dropped."""
+    command: str = ""
+    """For example "project.add_member"."""
+    count: int = 0
+
+
+@dc.dataclass
+class DroppedChange:
+    """DroppedChange summarizes an audit line that a restore dropped."""
+    unix_nanos: int = 0
+    principal: str = ""
+    what: str = ""
+    """Each ends with "..." if it is longer than 500 bytes."""
+    details: str = ""
 
 
 @dc.dataclass
@@ -1501,6 +1525,10 @@ class BeginDrillResponse:
 class ResumeRequest:
     take_over: bool = False
     """Take over the stores that belong to another cluster, which can then only read them."""
+    discard: t.List[str] = dc.field(default_factory=builtins.list)
+    """The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes the held
+    mail and webhook calls. Requires format 5.
+    """
 
 
 @dc.dataclass
@@ -1512,11 +1540,15 @@ class ResumeResponse:
     """The stores that were taken over."""
     paused: t.List[PausedPart] = dc.field(default_factory=builtins.list)
     """What is still paused or read-only."""
+    released: t.List[str] = dc.field(default_factory=builtins.list)
+    """The kinds of work that waited after a restore, and now go ahead or are given up."""
+    discarded: t.List[str] = dc.field(default_factory=builtins.list)
 
 
 @dc.dataclass
 class PausedRequest:
-    pass
+    list_items: bool = False
+    """List the work that waits after a restore, also during a drill."""
 
 
 @dc.dataclass
@@ -1528,12 +1560,16 @@ class PausedResponse:
 class PausedPart:
     """A PausedPart is something that does not work until an operator acts."""
     kind: str = ""
-    """"drill" or "store"."""
+    """"drill" or "store", or work that waits after a restore: "jobs", "notifications", "objects" or
+    "slurm".
+    """
     name: str = ""
     """The name of the store."""
     problem: str = ""
     advice: str = ""
     """What to do about it, with the command."""
+    items: t.List[str] = dc.field(default_factory=builtins.list)
+    """With list_items, the first 1000 things that wait."""
 
 
 @dc.dataclass
@@ -7222,6 +7258,10 @@ class RosterResponse:
     """The index at which a backup was last restored, or 0. Absent below format 4."""
     mode_accepted: bool = False
     """Whether AllowRequest may have a mode, which requires format 5."""
+    hold_jobs_before_unix_nanos: t.Optional[int] = None
+    """Set between a restore and Cluster.Resume. If a user who is to be blocked has a waiting job that was
+    submitted before this time, the connector cancels nothing, and saves until_resume.
+    """
 
 
 @dc.dataclass
@@ -8549,6 +8589,8 @@ class SavedAssociation:
     """What waits for an administrator's confirmation: "block" for blocking the user and cancelling the
     waiting jobs, "jobs" for cancelling them, or empty.
     """
+    until_resume: t.Optional[bool] = None
+    """The jobs are held because of a restore, so Cluster.Resume confirms them too. Requires format 5."""
 
 
 @dc.dataclass
@@ -8567,6 +8609,10 @@ class SaveAssociationsRequest:
     """At most 1000. One that has no settings, and is neither managed nor held, is deleted."""
     disconnect: bool = False
     """Frees the resource for another cluster or connector. No association may be left."""
+    holds_jobs: bool = False
+    """The connector has obeyed RosterResponse.hold_jobs_before_unix_nanos. Otherwise, between a restore and
+    Cluster.Resume, a new block is saved with its jobs held, and the call returns conflict.
+    """
 
 
 @dc.dataclass

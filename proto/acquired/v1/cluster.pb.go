@@ -66,9 +66,11 @@ type StatusResponse struct {
 	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
 	Term   uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
 	// The newest index the answering node has applied.
-	Index         uint64        `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
-	Format        uint32        `protobuf:"varint,6,opt,name=format,proto3" json:"format,omitempty"`
-	Nodes         []*NodeStatus `protobuf:"bytes,7,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Index  uint64        `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
+	Format uint32        `protobuf:"varint,6,opt,name=format,proto3" json:"format,omitempty"`
+	Nodes  []*NodeStatus `protobuf:"bytes,7,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// The kinds of work that wait for Resume after a restore: see PausedPart.
+	AwaitsResume  []string `protobuf:"bytes,60,rep,name=awaits_resume,json=awaitsResume,proto3" json:"awaits_resume,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -148,6 +150,13 @@ func (x *StatusResponse) GetFormat() uint32 {
 func (x *StatusResponse) GetNodes() []*NodeStatus {
 	if x != nil {
 		return x.Nodes
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetAwaitsResume() []string {
+	if x != nil {
+		return x.AwaitsResume
 	}
 	return nil
 }
@@ -1102,9 +1111,13 @@ type RestoreSnapshotResponse struct {
 	// What is valid in the backup, but was revoked since and stays revoked.
 	StillRevoked []*AccessCount `protobuf:"bytes,6,rep,name=still_revoked,json=stillRevoked,proto3" json:"still_revoked,omitempty"`
 	// What is valid again, although it was or may have been revoked since the backup.
-	CameBack      []*AccessCount `protobuf:"bytes,7,rep,name=came_back,json=cameBack,proto3" json:"came_back,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CameBack []*AccessCount `protobuf:"bytes,7,rep,name=came_back,json=cameBack,proto3" json:"came_back,omitempty"`
+	// Counts what was done since the backup: each audited command, and "job.submit" for jobs.
+	Dropped []*DroppedCount `protobuf:"bytes,60,rep,name=dropped,proto3" json:"dropped,omitempty"`
+	// The last 1000 audited changes since the backup, newest first. Revocations among them stay in force.
+	DroppedChanges []*DroppedChange `protobuf:"bytes,61,rep,name=dropped_changes,json=droppedChanges,proto3" json:"dropped_changes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RestoreSnapshotResponse) Reset() {
@@ -1193,6 +1206,144 @@ func (x *RestoreSnapshotResponse) GetCameBack() []*AccessCount {
 	return nil
 }
 
+func (x *RestoreSnapshotResponse) GetDropped() []*DroppedCount {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+func (x *RestoreSnapshotResponse) GetDroppedChanges() []*DroppedChange {
+	if x != nil {
+		return x.DroppedChanges
+	}
+	return nil
+}
+
+// DroppedCount counts the changes of one kind that a restore dropped.
+type DroppedCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For example "project.add_member".
+	Command       string `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
+	Count         uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DroppedCount) Reset() {
+	*x = DroppedCount{}
+	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DroppedCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DroppedCount) ProtoMessage() {}
+
+func (x *DroppedCount) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DroppedCount.ProtoReflect.Descriptor instead.
+func (*DroppedCount) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *DroppedCount) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *DroppedCount) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+// DroppedChange summarizes an audit line that a restore dropped.
+type DroppedChange struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	UnixNanos int64                  `protobuf:"varint,1,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
+	Principal string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
+	// Each ends with "..." if it is longer than 500 bytes.
+	What          string `protobuf:"bytes,3,opt,name=what,proto3" json:"what,omitempty"`
+	Details       string `protobuf:"bytes,4,opt,name=details,proto3" json:"details,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DroppedChange) Reset() {
+	*x = DroppedChange{}
+	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DroppedChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DroppedChange) ProtoMessage() {}
+
+func (x *DroppedChange) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DroppedChange.ProtoReflect.Descriptor instead.
+func (*DroppedChange) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *DroppedChange) GetUnixNanos() int64 {
+	if x != nil {
+		return x.UnixNanos
+	}
+	return 0
+}
+
+func (x *DroppedChange) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *DroppedChange) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *DroppedChange) GetDetails() string {
+	if x != nil {
+		return x.Details
+	}
+	return ""
+}
+
 // AccessCount counts the credentials or permissions of one kind.
 type AccessCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1208,7 +1359,7 @@ type AccessCount struct {
 
 func (x *AccessCount) Reset() {
 	*x = AccessCount{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1220,7 +1371,7 @@ func (x *AccessCount) String() string {
 func (*AccessCount) ProtoMessage() {}
 
 func (x *AccessCount) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1233,7 +1384,7 @@ func (x *AccessCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessCount.ProtoReflect.Descriptor instead.
 func (*AccessCount) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AccessCount) GetKind() string {
@@ -1274,7 +1425,7 @@ type BeginDrillRequest struct {
 
 func (x *BeginDrillRequest) Reset() {
 	*x = BeginDrillRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1437,7 @@ func (x *BeginDrillRequest) String() string {
 func (*BeginDrillRequest) ProtoMessage() {}
 
 func (x *BeginDrillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1450,7 @@ func (x *BeginDrillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDrillRequest.ProtoReflect.Descriptor instead.
 func (*BeginDrillRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BeginDrillRequest) GetForce() bool {
@@ -1318,7 +1469,7 @@ type BeginDrillResponse struct {
 
 func (x *BeginDrillResponse) Reset() {
 	*x = BeginDrillResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1330,7 +1481,7 @@ func (x *BeginDrillResponse) String() string {
 func (*BeginDrillResponse) ProtoMessage() {}
 
 func (x *BeginDrillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1343,7 +1494,7 @@ func (x *BeginDrillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDrillResponse.ProtoReflect.Descriptor instead.
 func (*BeginDrillResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BeginDrillResponse) GetIndex() uint64 {
@@ -1356,14 +1507,17 @@ func (x *BeginDrillResponse) GetIndex() uint64 {
 type ResumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Take over the stores that belong to another cluster, which can then only read them.
-	TakeOver      bool `protobuf:"varint,1,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
+	TakeOver bool `protobuf:"varint,1,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
+	// The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes the
+	// held mail and webhook calls. Requires format 5.
+	Discard       []string `protobuf:"bytes,60,rep,name=discard,proto3" json:"discard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1529,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1542,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ResumeRequest) GetTakeOver() bool {
@@ -1396,6 +1550,13 @@ func (x *ResumeRequest) GetTakeOver() bool {
 		return x.TakeOver
 	}
 	return false
+}
+
+func (x *ResumeRequest) GetDiscard() []string {
+	if x != nil {
+		return x.Discard
+	}
+	return nil
 }
 
 type ResumeResponse struct {
@@ -1406,14 +1567,17 @@ type ResumeResponse struct {
 	// The stores that were taken over.
 	TakenOver []string `protobuf:"bytes,3,rep,name=taken_over,json=takenOver,proto3" json:"taken_over,omitempty"`
 	// What is still paused or read-only.
-	Paused        []*PausedPart `protobuf:"bytes,4,rep,name=paused,proto3" json:"paused,omitempty"`
+	Paused []*PausedPart `protobuf:"bytes,4,rep,name=paused,proto3" json:"paused,omitempty"`
+	// The kinds of work that waited after a restore, and now go ahead or are given up.
+	Released      []string `protobuf:"bytes,60,rep,name=released,proto3" json:"released,omitempty"`
+	Discarded     []string `protobuf:"bytes,61,rep,name=discarded,proto3" json:"discarded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1589,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1602,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResumeResponse) GetIndex() uint64 {
@@ -1469,15 +1633,31 @@ func (x *ResumeResponse) GetPaused() []*PausedPart {
 	return nil
 }
 
+func (x *ResumeResponse) GetReleased() []string {
+	if x != nil {
+		return x.Released
+	}
+	return nil
+}
+
+func (x *ResumeResponse) GetDiscarded() []string {
+	if x != nil {
+		return x.Discarded
+	}
+	return nil
+}
+
 type PausedRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// List the work that waits after a restore, also during a drill.
+	ListItems     bool `protobuf:"varint,60,opt,name=list_items,json=listItems,proto3" json:"list_items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PausedRequest) Reset() {
 	*x = PausedRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1669,7 @@ func (x *PausedRequest) String() string {
 func (*PausedRequest) ProtoMessage() {}
 
 func (x *PausedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1682,14 @@ func (x *PausedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedRequest.ProtoReflect.Descriptor instead.
 func (*PausedRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *PausedRequest) GetListItems() bool {
+	if x != nil {
+		return x.ListItems
+	}
+	return false
 }
 
 type PausedResponse struct {
@@ -1514,7 +1701,7 @@ type PausedResponse struct {
 
 func (x *PausedResponse) Reset() {
 	*x = PausedResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1713,7 @@ func (x *PausedResponse) String() string {
 func (*PausedResponse) ProtoMessage() {}
 
 func (x *PausedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1726,7 @@ func (x *PausedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedResponse.ProtoReflect.Descriptor instead.
 func (*PausedResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PausedResponse) GetPaused() []*PausedPart {
@@ -1552,20 +1739,23 @@ func (x *PausedResponse) GetPaused() []*PausedPart {
 // A PausedPart is something that does not work until an operator acts.
 type PausedPart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "drill" or "store".
+	// "drill" or "store", or work that waits after a restore: "jobs", "notifications", "objects" or
+	// "slurm".
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of the store.
 	Name    string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
 	// What to do about it, with the command.
-	Advice        string `protobuf:"bytes,4,opt,name=advice,proto3" json:"advice,omitempty"`
+	Advice string `protobuf:"bytes,4,opt,name=advice,proto3" json:"advice,omitempty"`
+	// With list_items, the first 1000 things that wait.
+	Items         []string `protobuf:"bytes,60,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PausedPart) Reset() {
 	*x = PausedPart{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1767,7 @@ func (x *PausedPart) String() string {
 func (*PausedPart) ProtoMessage() {}
 
 func (x *PausedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1780,7 @@ func (x *PausedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedPart.ProtoReflect.Descriptor instead.
 func (*PausedPart) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PausedPart) GetKind() string {
@@ -1621,6 +1811,13 @@ func (x *PausedPart) GetAdvice() string {
 	return ""
 }
 
+func (x *PausedPart) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
 type ReplaceRootKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Discard secrets that cannot be decrypted. This revokes credentials, and removes external
@@ -1635,7 +1832,7 @@ type ReplaceRootKeyRequest struct {
 
 func (x *ReplaceRootKeyRequest) Reset() {
 	*x = ReplaceRootKeyRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1647,7 +1844,7 @@ func (x *ReplaceRootKeyRequest) String() string {
 func (*ReplaceRootKeyRequest) ProtoMessage() {}
 
 func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1660,7 +1857,7 @@ func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReplaceRootKeyRequest) GetForgetSecrets() bool {
@@ -1693,7 +1890,7 @@ type ReplaceRootKeyResponse struct {
 
 func (x *ReplaceRootKeyResponse) Reset() {
 	*x = ReplaceRootKeyResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1902,7 @@ func (x *ReplaceRootKeyResponse) String() string {
 func (*ReplaceRootKeyResponse) ProtoMessage() {}
 
 func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1915,7 @@ func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ReplaceRootKeyResponse) GetIndex() uint64 {
@@ -1767,7 +1964,7 @@ type PreviewRootKeyRequest struct {
 
 func (x *PreviewRootKeyRequest) Reset() {
 	*x = PreviewRootKeyRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1779,7 +1976,7 @@ func (x *PreviewRootKeyRequest) String() string {
 func (*PreviewRootKeyRequest) ProtoMessage() {}
 
 func (x *PreviewRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1792,7 +1989,7 @@ func (x *PreviewRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*PreviewRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PreviewRootKeyRequest) GetForgetSecrets() bool {
@@ -1818,7 +2015,7 @@ type PreviewRootKeyResponse struct {
 
 func (x *PreviewRootKeyResponse) Reset() {
 	*x = PreviewRootKeyResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1830,7 +2027,7 @@ func (x *PreviewRootKeyResponse) String() string {
 func (*PreviewRootKeyResponse) ProtoMessage() {}
 
 func (x *PreviewRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1843,7 +2040,7 @@ func (x *PreviewRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*PreviewRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PreviewRootKeyResponse) GetRevoked() []*RevokedSecrets {
@@ -1868,7 +2065,7 @@ type RevokedSecrets struct {
 
 func (x *RevokedSecrets) Reset() {
 	*x = RevokedSecrets{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +2077,7 @@ func (x *RevokedSecrets) String() string {
 func (*RevokedSecrets) ProtoMessage() {}
 
 func (x *RevokedSecrets) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +2090,7 @@ func (x *RevokedSecrets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedSecrets.ProtoReflect.Descriptor instead.
 func (*RevokedSecrets) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RevokedSecrets) GetKind() string {
@@ -1925,7 +2122,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +2134,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +2147,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 type DoctorResponse struct {
@@ -1994,7 +2191,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2203,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2216,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DoctorResponse) GetNode() string {
@@ -2158,7 +2355,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2170,7 +2367,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2183,7 +2380,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DebugRequest) GetProfileSeconds() uint32 {
@@ -2205,7 +2402,7 @@ type DebugPart struct {
 
 func (x *DebugPart) Reset() {
 	*x = DebugPart{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2217,7 +2414,7 @@ func (x *DebugPart) String() string {
 func (*DebugPart) ProtoMessage() {}
 
 func (x *DebugPart) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2230,7 +2427,7 @@ func (x *DebugPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugPart.ProtoReflect.Descriptor instead.
 func (*DebugPart) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DebugPart) GetFile() string {
@@ -2252,7 +2449,7 @@ var File_acquired_v1_cluster_proto protoreflect.FileDescriptor
 const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x19acquired/v1/cluster.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x0f\n" +
-	"\rStatusRequest\"\xcc\x01\n" +
+	"\rStatusRequest\"\xf7\x01\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2261,7 +2458,8 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06format\x18\x06 \x01(\rR\x06format\x12-\n" +
-	"\x05nodes\x18\a \x03(\v2\x17.acquired.v1.NodeStatusR\x05nodes\"\xf4\x03\n" +
+	"\x05nodes\x18\a \x03(\v2\x17.acquired.v1.NodeStatusR\x05nodes\x12)\n" +
+	"\rawaits_resume\x18< \x03(\tB\x04\x80\xa6&\x01R\fawaitsResume\"\xf4\x03\n" +
 	"\n" +
 	"NodeStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
@@ -2317,7 +2515,7 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1f\n" +
 	"\vsealing_key\x18\x02 \x01(\fR\n" +
 	"sealingKey\x12%\n" +
-	"\x0eforget_secrets\x18\x03 \x01(\bR\rforgetSecrets\"\x81\x03\n" +
+	"\x0eforget_secrets\x18\x03 \x01(\bR\rforgetSecrets\"\x87\x04\n" +
 	"\x17RestoreSnapshotResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\tR\x04hash\x12-\n" +
@@ -2327,7 +2525,18 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\arebuild\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\arebuild\x124\n" +
 	"\x13dropped_audit_lines\x18\x05 \x01(\x04B\x04\x80\xa6&\x01R\x11droppedAuditLines\x12C\n" +
 	"\rstill_revoked\x18\x06 \x03(\v2\x18.acquired.v1.AccessCountB\x04\x80\xa6&\x01R\fstillRevoked\x12;\n" +
-	"\tcame_back\x18\a \x03(\v2\x18.acquired.v1.AccessCountB\x04\x80\xa6&\x01R\bcameBack\"o\n" +
+	"\tcame_back\x18\a \x03(\v2\x18.acquired.v1.AccessCountB\x04\x80\xa6&\x01R\bcameBack\x129\n" +
+	"\adropped\x18< \x03(\v2\x19.acquired.v1.DroppedCountB\x04\x80\xa6&\x01R\adropped\x12I\n" +
+	"\x0fdropped_changes\x18= \x03(\v2\x1a.acquired.v1.DroppedChangeB\x04\x80\xa6&\x01R\x0edroppedChanges\">\n" +
+	"\fDroppedCount\x12\x18\n" +
+	"\acommand\x18\x01 \x01(\tR\acommand\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"z\n" +
+	"\rDroppedChange\x12\x1d\n" +
+	"\n" +
+	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x12\x1c\n" +
+	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x12\n" +
+	"\x04what\x18\x03 \x01(\tR\x04what\x12\x18\n" +
+	"\adetails\x18\x04 \x01(\tR\adetails\"o\n" +
 	"\vAccessCount\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x18\n" +
@@ -2336,25 +2545,31 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x11BeginDrillRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\"*\n" +
 	"\x12BeginDrillResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\",\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"F\n" +
 	"\rResumeRequest\x12\x1b\n" +
-	"\ttake_over\x18\x01 \x01(\bR\btakeOver\"\x97\x01\n" +
+	"\ttake_over\x18\x01 \x01(\bR\btakeOver\x12\x18\n" +
+	"\adiscard\x18< \x03(\tR\adiscard\"\xdd\x01\n" +
 	"\x0eResumeResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1f\n" +
 	"\vended_drill\x18\x02 \x01(\bR\n" +
 	"endedDrill\x12\x1d\n" +
 	"\n" +
 	"taken_over\x18\x03 \x03(\tR\ttakenOver\x12/\n" +
-	"\x06paused\x18\x04 \x03(\v2\x17.acquired.v1.PausedPartR\x06paused\"\x0f\n" +
-	"\rPausedRequest\"A\n" +
+	"\x06paused\x18\x04 \x03(\v2\x17.acquired.v1.PausedPartR\x06paused\x12 \n" +
+	"\breleased\x18< \x03(\tB\x04\x80\xa6&\x01R\breleased\x12\"\n" +
+	"\tdiscarded\x18= \x03(\tB\x04\x80\xa6&\x01R\tdiscarded\".\n" +
+	"\rPausedRequest\x12\x1d\n" +
+	"\n" +
+	"list_items\x18< \x01(\bR\tlistItems\"A\n" +
 	"\x0ePausedResponse\x12/\n" +
-	"\x06paused\x18\x01 \x03(\v2\x17.acquired.v1.PausedPartR\x06paused\"l\n" +
+	"\x06paused\x18\x01 \x03(\v2\x17.acquired.v1.PausedPartR\x06paused\"\x88\x01\n" +
 	"\n" +
 	"PausedPart\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\x04name\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\x04name\x12\x18\n" +
 	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x16\n" +
-	"\x06advice\x18\x04 \x01(\tR\x06advice\"f\n" +
+	"\x06advice\x18\x04 \x01(\tR\x06advice\x12\x1a\n" +
+	"\x05items\x18< \x03(\tB\x04\x80\xa6&\x01R\x05items\"f\n" +
 	"\x15ReplaceRootKeyRequest\x12%\n" +
 	"\x0eforget_secrets\x18\x01 \x01(\bR\rforgetSecrets\x12&\n" +
 	"\x0fend_access_keys\x18\x02 \x01(\bR\rendAccessKeys\"\xd6\x01\n" +
@@ -2438,7 +2653,7 @@ func file_acquired_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_cluster_proto_rawDescData
 }
 
-var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*StatusRequest)(nil),           // 0: acquired.v1.StatusRequest
 	(*StatusResponse)(nil),          // 1: acquired.v1.StatusResponse
@@ -2461,76 +2676,80 @@ var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*SaveSnapshotRequest)(nil),     // 18: acquired.v1.SaveSnapshotRequest
 	(*SnapshotChunk)(nil),           // 19: acquired.v1.SnapshotChunk
 	(*RestoreSnapshotResponse)(nil), // 20: acquired.v1.RestoreSnapshotResponse
-	(*AccessCount)(nil),             // 21: acquired.v1.AccessCount
-	(*BeginDrillRequest)(nil),       // 22: acquired.v1.BeginDrillRequest
-	(*BeginDrillResponse)(nil),      // 23: acquired.v1.BeginDrillResponse
-	(*ResumeRequest)(nil),           // 24: acquired.v1.ResumeRequest
-	(*ResumeResponse)(nil),          // 25: acquired.v1.ResumeResponse
-	(*PausedRequest)(nil),           // 26: acquired.v1.PausedRequest
-	(*PausedResponse)(nil),          // 27: acquired.v1.PausedResponse
-	(*PausedPart)(nil),              // 28: acquired.v1.PausedPart
-	(*ReplaceRootKeyRequest)(nil),   // 29: acquired.v1.ReplaceRootKeyRequest
-	(*ReplaceRootKeyResponse)(nil),  // 30: acquired.v1.ReplaceRootKeyResponse
-	(*PreviewRootKeyRequest)(nil),   // 31: acquired.v1.PreviewRootKeyRequest
-	(*PreviewRootKeyResponse)(nil),  // 32: acquired.v1.PreviewRootKeyResponse
-	(*RevokedSecrets)(nil),          // 33: acquired.v1.RevokedSecrets
-	(*DoctorRequest)(nil),           // 34: acquired.v1.DoctorRequest
-	(*DoctorResponse)(nil),          // 35: acquired.v1.DoctorResponse
-	(*DebugRequest)(nil),            // 36: acquired.v1.DebugRequest
-	(*DebugPart)(nil),               // 37: acquired.v1.DebugPart
-	nil,                             // 38: acquired.v1.DoctorResponse.SettingsEntry
+	(*DroppedCount)(nil),            // 21: acquired.v1.DroppedCount
+	(*DroppedChange)(nil),           // 22: acquired.v1.DroppedChange
+	(*AccessCount)(nil),             // 23: acquired.v1.AccessCount
+	(*BeginDrillRequest)(nil),       // 24: acquired.v1.BeginDrillRequest
+	(*BeginDrillResponse)(nil),      // 25: acquired.v1.BeginDrillResponse
+	(*ResumeRequest)(nil),           // 26: acquired.v1.ResumeRequest
+	(*ResumeResponse)(nil),          // 27: acquired.v1.ResumeResponse
+	(*PausedRequest)(nil),           // 28: acquired.v1.PausedRequest
+	(*PausedResponse)(nil),          // 29: acquired.v1.PausedResponse
+	(*PausedPart)(nil),              // 30: acquired.v1.PausedPart
+	(*ReplaceRootKeyRequest)(nil),   // 31: acquired.v1.ReplaceRootKeyRequest
+	(*ReplaceRootKeyResponse)(nil),  // 32: acquired.v1.ReplaceRootKeyResponse
+	(*PreviewRootKeyRequest)(nil),   // 33: acquired.v1.PreviewRootKeyRequest
+	(*PreviewRootKeyResponse)(nil),  // 34: acquired.v1.PreviewRootKeyResponse
+	(*RevokedSecrets)(nil),          // 35: acquired.v1.RevokedSecrets
+	(*DoctorRequest)(nil),           // 36: acquired.v1.DoctorRequest
+	(*DoctorResponse)(nil),          // 37: acquired.v1.DoctorResponse
+	(*DebugRequest)(nil),            // 38: acquired.v1.DebugRequest
+	(*DebugPart)(nil),               // 39: acquired.v1.DebugPart
+	nil,                             // 40: acquired.v1.DoctorResponse.SettingsEntry
 }
 var file_acquired_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.StatusResponse.nodes:type_name -> acquired.v1.NodeStatus
 	2,  // 1: acquired.v1.MembersResponse.nodes:type_name -> acquired.v1.NodeStatus
 	7,  // 2: acquired.v1.HashResponse.nodes:type_name -> acquired.v1.NodeHash
-	28, // 3: acquired.v1.RestoreSnapshotResponse.paused:type_name -> acquired.v1.PausedPart
-	21, // 4: acquired.v1.RestoreSnapshotResponse.still_revoked:type_name -> acquired.v1.AccessCount
-	21, // 5: acquired.v1.RestoreSnapshotResponse.came_back:type_name -> acquired.v1.AccessCount
-	28, // 6: acquired.v1.ResumeResponse.paused:type_name -> acquired.v1.PausedPart
-	28, // 7: acquired.v1.PausedResponse.paused:type_name -> acquired.v1.PausedPart
-	33, // 8: acquired.v1.ReplaceRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
-	33, // 9: acquired.v1.PreviewRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
-	38, // 10: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
-	0,  // 11: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
-	3,  // 12: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
-	5,  // 13: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
-	8,  // 14: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
-	10, // 15: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
-	12, // 16: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
-	14, // 17: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
-	16, // 18: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
-	18, // 19: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
-	19, // 20: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
-	22, // 21: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
-	24, // 22: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
-	26, // 23: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
-	34, // 24: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
-	36, // 25: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
-	29, // 26: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
-	31, // 27: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
-	1,  // 28: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
-	4,  // 29: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
-	6,  // 30: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
-	9,  // 31: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
-	11, // 32: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
-	13, // 33: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
-	15, // 34: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
-	17, // 35: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
-	19, // 36: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
-	20, // 37: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
-	23, // 38: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
-	25, // 39: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
-	27, // 40: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
-	35, // 41: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
-	37, // 42: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
-	30, // 43: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
-	32, // 44: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
-	28, // [28:45] is the sub-list for method output_type
-	11, // [11:28] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	30, // 3: acquired.v1.RestoreSnapshotResponse.paused:type_name -> acquired.v1.PausedPart
+	23, // 4: acquired.v1.RestoreSnapshotResponse.still_revoked:type_name -> acquired.v1.AccessCount
+	23, // 5: acquired.v1.RestoreSnapshotResponse.came_back:type_name -> acquired.v1.AccessCount
+	21, // 6: acquired.v1.RestoreSnapshotResponse.dropped:type_name -> acquired.v1.DroppedCount
+	22, // 7: acquired.v1.RestoreSnapshotResponse.dropped_changes:type_name -> acquired.v1.DroppedChange
+	30, // 8: acquired.v1.ResumeResponse.paused:type_name -> acquired.v1.PausedPart
+	30, // 9: acquired.v1.PausedResponse.paused:type_name -> acquired.v1.PausedPart
+	35, // 10: acquired.v1.ReplaceRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
+	35, // 11: acquired.v1.PreviewRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
+	40, // 12: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
+	0,  // 13: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
+	3,  // 14: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
+	5,  // 15: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
+	8,  // 16: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
+	10, // 17: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
+	12, // 18: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
+	14, // 19: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
+	16, // 20: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
+	18, // 21: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
+	19, // 22: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
+	24, // 23: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
+	26, // 24: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
+	28, // 25: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
+	36, // 26: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
+	38, // 27: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
+	31, // 28: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
+	33, // 29: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
+	1,  // 30: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
+	4,  // 31: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
+	6,  // 32: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
+	9,  // 33: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
+	11, // 34: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
+	13, // 35: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
+	15, // 36: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
+	17, // 37: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
+	19, // 38: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
+	20, // 39: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
+	25, // 40: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
+	27, // 41: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
+	29, // 42: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
+	37, // 43: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
+	39, // 44: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
+	32, // 45: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
+	34, // 46: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
+	30, // [30:47] is the sub-list for method output_type
+	13, // [13:30] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_cluster_proto_init() }
@@ -2540,14 +2759,14 @@ func file_acquired_v1_cluster_proto_init() {
 	}
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
-	file_acquired_v1_cluster_proto_msgTypes[33].OneofWrappers = []any{}
+	file_acquired_v1_cluster_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_cluster_proto_rawDesc), len(file_acquired_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -70,7 +70,8 @@ type ClusterClient interface {
 	// notifications, hands out no jobs or keys, syncs no directories and only reads its stores. A
 	// restore does not end a drill, so call this before RestoreSnapshot to rehearse a restore.
 	BeginDrill(ctx context.Context, in *BeginDrillRequest, opts ...grpc.CallOption) (*BeginDrillResponse, error)
-	// Resume ends a drill, and can take over the stores that belong to another cluster.
+	// Resume releases the work that waits after a restore, and ends a drill. It can also take over the
+	// stores that belong to another cluster.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
 	// Paused lists what is paused or read-only. Any node answers, even without a leader.
 	Paused(ctx context.Context, in *PausedRequest, opts ...grpc.CallOption) (*PausedResponse, error)
@@ -317,7 +318,8 @@ type ClusterServer interface {
 	// notifications, hands out no jobs or keys, syncs no directories and only reads its stores. A
 	// restore does not end a drill, so call this before RestoreSnapshot to rehearse a restore.
 	BeginDrill(context.Context, *BeginDrillRequest) (*BeginDrillResponse, error)
-	// Resume ends a drill, and can take over the stores that belong to another cluster.
+	// Resume releases the work that waits after a restore, and ends a drill. It can also take over the
+	// stores that belong to another cluster.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)
 	// Paused lists what is paused or read-only. Any node answers, even without a leader.
 	Paused(context.Context, *PausedRequest) (*PausedResponse, error)

@@ -513,9 +513,12 @@ type RosterResponse struct {
 	// The index at which a backup was last restored, or 0. Absent below format 4.
 	Restored *uint64 `protobuf:"varint,5,opt,name=restored,proto3,oneof" json:"restored,omitempty"`
 	// Whether AllowRequest may have a mode, which requires format 5.
-	ModeAccepted  bool `protobuf:"varint,20,opt,name=mode_accepted,json=modeAccepted,proto3" json:"mode_accepted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ModeAccepted bool `protobuf:"varint,20,opt,name=mode_accepted,json=modeAccepted,proto3" json:"mode_accepted,omitempty"`
+	// Set between a restore and Cluster.Resume. If a user who is to be blocked has a waiting job that
+	// was submitted before this time, the connector cancels nothing, and saves until_resume.
+	HoldJobsBeforeUnixNanos *int64 `protobuf:"varint,60,opt,name=hold_jobs_before_unix_nanos,json=holdJobsBeforeUnixNanos,proto3,oneof" json:"hold_jobs_before_unix_nanos,omitempty"`
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *RosterResponse) Reset() {
@@ -588,6 +591,13 @@ func (x *RosterResponse) GetModeAccepted() bool {
 		return x.ModeAccepted
 	}
 	return false
+}
+
+func (x *RosterResponse) GetHoldJobsBeforeUnixNanos() int64 {
+	if x != nil && x.HoldJobsBeforeUnixNanos != nil {
+		return *x.HoldJobsBeforeUnixNanos
+	}
+	return 0
 }
 
 type RosterProject struct {
@@ -1425,15 +1435,17 @@ const file_acquired_v1_usage_allowance_proto_rawDesc = "" +
 	"\x03tag\x18\x04 \x01(\tR\x03tag\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06cursor\x18\x06 \x01(\tR\x06cursor\x12\x18\n" +
-	"\acluster\x18\a \x01(\tR\acluster\"\x8d\x02\n" +
+	"\acluster\x18\a \x01(\tR\acluster\"\xf0\x02\n" +
 	"\x0eRosterResponse\x126\n" +
 	"\bprojects\x18\x01 \x03(\v2\x1a.acquired.v1.RosterProjectR\bprojects\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1c\n" +
 	"\tconnector\x18\x03 \x01(\tR\tconnector\x12:\n" +
 	"\bposition\x18\x04 \x01(\v2\x1e.acquired.v1.ConnectorPositionR\bposition\x12\x1f\n" +
 	"\brestored\x18\x05 \x01(\x04H\x00R\brestored\x88\x01\x01\x12#\n" +
-	"\rmode_accepted\x18\x14 \x01(\bR\fmodeAcceptedB\v\n" +
-	"\t_restored\"\xb6\x03\n" +
+	"\rmode_accepted\x18\x14 \x01(\bR\fmodeAccepted\x12A\n" +
+	"\x1bhold_jobs_before_unix_nanos\x18< \x01(\x03H\x01R\x17holdJobsBeforeUnixNanos\x88\x01\x01B\v\n" +
+	"\t_restoredB\x1e\n" +
+	"\x1c_hold_jobs_before_unix_nanos\"\xb6\x03\n" +
 	"\rRosterProject\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x18\n" +

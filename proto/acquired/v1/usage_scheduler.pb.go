@@ -572,7 +572,9 @@ type SavedAssociation struct {
 	Managed bool `protobuf:"varint,5,opt,name=managed,proto3" json:"managed,omitempty"`
 	// What waits for an administrator's confirmation: "block" for blocking the user and cancelling the
 	// waiting jobs, "jobs" for cancelling them, or empty.
-	Held          string `protobuf:"bytes,6,opt,name=held,proto3" json:"held,omitempty"`
+	Held string `protobuf:"bytes,6,opt,name=held,proto3" json:"held,omitempty"`
+	// The jobs are held because of a restore, so Cluster.Resume confirms them too. Requires format 5.
+	UntilResume   *bool `protobuf:"varint,60,opt,name=until_resume,json=untilResume,proto3,oneof" json:"until_resume,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -649,6 +651,13 @@ func (x *SavedAssociation) GetHeld() string {
 	return ""
 }
 
+func (x *SavedAssociation) GetUntilResume() bool {
+	if x != nil && x.UntilResume != nil {
+		return *x.UntilResume
+	}
+	return false
+}
+
 type SavedSetting struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As sacctmgr writes them, each at most 255 bytes. The value -1 means no limit.
@@ -710,7 +719,10 @@ type SaveAssociationsRequest struct {
 	// At most 1000. One that has no settings, and is neither managed nor held, is deleted.
 	Associations []*SavedAssociation `protobuf:"bytes,3,rep,name=associations,proto3" json:"associations,omitempty"`
 	// Frees the resource for another cluster or connector. No association may be left.
-	Disconnect    bool `protobuf:"varint,4,opt,name=disconnect,proto3" json:"disconnect,omitempty"`
+	Disconnect bool `protobuf:"varint,4,opt,name=disconnect,proto3" json:"disconnect,omitempty"`
+	// The connector has obeyed RosterResponse.hold_jobs_before_unix_nanos. Otherwise, between a restore
+	// and Cluster.Resume, a new block is saved with its jobs held, and the call returns conflict.
+	HoldsJobs     bool `protobuf:"varint,60,opt,name=holds_jobs,json=holdsJobs,proto3" json:"holds_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -769,6 +781,13 @@ func (x *SaveAssociationsRequest) GetAssociations() []*SavedAssociation {
 func (x *SaveAssociationsRequest) GetDisconnect() bool {
 	if x != nil {
 		return x.Disconnect
+	}
+	return false
+}
+
+func (x *SaveAssociationsRequest) GetHoldsJobs() bool {
+	if x != nil {
+		return x.HoldsJobs
 	}
 	return false
 }
@@ -1113,24 +1132,28 @@ const file_acquired_v1_usage_scheduler_proto_rawDesc = "" +
 	"\x0fformer_accounts\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\x0eformerAccounts\x12\x1e\n" +
 	"\acluster\x18\a \x01(\tB\x04\x80\xa6&\x01R\acluster\x12\"\n" +
 	"\tresources\x18\b \x03(\tB\x04\x80\xa6&\x01R\tresources\x12+\n" +
-	"\x0econnector_mode\x18\t \x01(\tB\x04\x80\xa6&\x01R\rconnectorMode\"\xc3\x01\n" +
+	"\x0econnector_mode\x18\t \x01(\tB\x04\x80\xa6&\x01R\rconnectorMode\"\xfc\x01\n" +
 	"\x10SavedAssociation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x1c\n" +
 	"\tpartition\x18\x03 \x01(\tR\tpartition\x125\n" +
 	"\bsettings\x18\x04 \x03(\v2\x19.acquired.v1.SavedSettingR\bsettings\x12\x18\n" +
 	"\amanaged\x18\x05 \x01(\bR\amanaged\x12\x12\n" +
-	"\x04held\x18\x06 \x01(\tR\x04held\"8\n" +
+	"\x04held\x18\x06 \x01(\tR\x04held\x12&\n" +
+	"\funtil_resume\x18< \x01(\bH\x00R\vuntilResume\x88\x01\x01B\x0f\n" +
+	"\r_until_resume\"8\n" +
 	"\fSavedSetting\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xb6\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xd5\x01\n" +
 	"\x17SaveAssociationsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x1c\n" +
 	"\tconnector\x18\x02 \x01(\tR\tconnector\x12A\n" +
 	"\fassociations\x18\x03 \x03(\v2\x1d.acquired.v1.SavedAssociationR\fassociations\x12\x1e\n" +
 	"\n" +
 	"disconnect\x18\x04 \x01(\bR\n" +
-	"disconnect\"0\n" +
+	"disconnect\x12\x1d\n" +
+	"\n" +
+	"holds_jobs\x18< \x01(\bR\tholdsJobs\"0\n" +
 	"\x18SaveAssociationsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"~\n" +
 	"\x18SavedAssociationsRequest\x12\x1a\n" +
@@ -1200,6 +1223,7 @@ func file_acquired_v1_usage_scheduler_proto_init() {
 		return
 	}
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_usage_scheduler_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
