@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/history"
+	"acquired/fsm/internal/pause"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/proto/fault"
@@ -92,6 +93,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 		audit.End(tx, nil)
 		tx.Configuring = false
 		system.RecordRestore(tx, r.Record)
+		pause.Begin(tx, r)
 		tx.CountWork()
 		expire(tx) // log time has moved on, and no query may see what has lapsed since the backup
 		history.AfterRestore(tx, r)

@@ -34,7 +34,11 @@ func (s *clusterService) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.S
 	if err := s.mayObserve(ctx); err != nil {
 		return nil, err
 	}
-	return s.node.store.Status(ctx), nil
+	res := s.node.store.Status(ctx)
+	view := s.node.store.View(command.Caller{})
+	defer view.Close()
+	res.AwaitsResume = system.HeldKinds(view)
+	return res, nil
 }
 
 func (s *clusterService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {

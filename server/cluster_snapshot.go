@@ -109,8 +109,9 @@ func (s *clusterService) RestoreSnapshot(stream grpc.ClientStreamingServer[pb.Sn
 		return err
 	}
 	return stream.SendAndClose(&pb.RestoreSnapshotResponse{
-		Index: index, Hash: hash, RemovedIssuers: restored.RemovedIssuers, Paused: s.node.pausedParts(ctx),
+		Index: index, Hash: hash, RemovedIssuers: restored.RemovedIssuers, Paused: s.node.pausedParts(ctx, false),
 		Rebuild: restored.Rebuild, DroppedAuditLines: restored.DroppedAuditLines, StillRevoked: restored.StillRevoked, CameBack: restored.CameBack,
+		Dropped: restored.Dropped, DroppedChanges: restored.DroppedChanges,
 	})
 }
 

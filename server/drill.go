@@ -116,9 +116,9 @@ func (s *clusterService) Resume(ctx context.Context, req *pb.ResumeRequest) (*pb
 	if err != nil {
 		return nil, err
 	}
-	res := &pb.ResumeResponse{Index: resumed.Index, EndedDrill: resumed.EndedDrill}
+	res := &pb.ResumeResponse{Index: resumed.Index, EndedDrill: resumed.EndedDrill, Released: resumed.Released, Discarded: resumed.Discarded}
 	if !req.TakeOver {
-		res.Paused = n.pausedParts(ctx)
+		res.Paused = n.pausedParts(ctx, false)
 		return res, nil
 	}
 	for _, service := range n.services {
@@ -131,17 +131,20 @@ func (s *clusterService) Resume(ctx context.Context, req *pb.ResumeRequest) (*pb
 	return res, nil
 }
 
-func (s *clusterService) Paused(ctx context.Context, _ *pb.PausedRequest) (*pb.PausedResponse, error) {
+func (s *clusterService) Paused(ctx context.Context, req *pb.PausedRequest) (*pb.PausedResponse, error) {
 	if _, err := rpc.Read(ctx, s.node.rpc, system.Administer, &pb.StatusRequest{}); err != nil {
 		return nil, err
 	}
-	return &pb.PausedResponse{Paused: s.node.pausedParts(ctx)}, nil
+	return &pb.PausedResponse{Paused: s.node.pausedParts(ctx, req.ListItems)}, nil
 }
 
 // pausedParts lists what does not work until an operator acts.
-func (n *Node) pausedParts(ctx context.Context) (paused []*pb.PausedPart) {
+func (n *Node) pausedParts(ctx context.Context, listItems bool) (paused []*pb.PausedPart) {
 	v := n.store.View(command.Caller{})
 	began, inDrill := system.Drill(v)
+	if !inDrill || listItems { // a drill holds all of it anyway
+		paused = system.HeldWork(v, listItems)
+	}
 	v.Close()
 	if inDrill {
 		paused = append(paused, &pb.PausedPart{

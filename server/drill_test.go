@@ -234,3 +234,39 @@ func TestDrillByMistake(t *testing.T) {
 		wantPaused("after restoring it as a drill", "drill")
 	})
 }
+
+// TestRestoreHoldsOlderConnector saves a block as a connector of format 4 does before it cancels jobs.
+func TestRestoreHoldsOlderConnector(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const resource, connector = "/resource/hpc", "login/1"
+		ok, ctx := succeeds(t), t.Context()
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1})
+		c := cluster.Operator()
+		cluster.Make(resource)
+		ok(c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+			Resource: resource, Name: "basic", WithoutPrice: "free", Metrics: []*pb.UsageMetric{{Name: "billing", Function: "sum"}},
+		}}))
+		ok(c.Usage.Allow(ctx, &pb.AllowRequest{Resource: resource, Plan: "basic", Measure: "billing", Connector: connector}))
+		ok(restore(ctx, c, "node1", save(t, c, "node1")))
+		wantHeld := func(want string) {
+			t.Helper()
+			res, err := c.Usage.SavedAssociations(ctx, &pb.SavedAssociationsRequest{Resource: resource})
+			if err != nil || len(res.Associations) != 1 || res.Associations[0].Held != want {
+				t.Fatalf("got %v, %v, want one block with held = %q", res, err, want)
+			}
+		}
+
+		block := &pb.SavedAssociation{Account: "physics", User: "ada", Settings: []*pb.SavedSetting{{Name: "MaxSubmitJobs", Value: "-1"}}}
+		req := &pb.SaveAssociationsRequest{Resource: resource, Connector: connector, Associations: []*pb.SavedAssociation{block}}
+		if _, err := c.Usage.SaveAssociations(ctx, req); !errors.Is(err, fault.Conflict) {
+			t.Fatalf("got %v, want a conflict, which ends the round", err)
+		}
+		wantHeld("jobs")
+		block.Held = "jobs"
+		ok(c.Usage.SaveAssociations(ctx, req))
+		ok(c.Cluster.Resume(ctx, &pb.ResumeRequest{}))
+		wait(t, 2*time.Second)
+		wantHeld("")
+	})
+}

@@ -2,12 +2,15 @@ package audit
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
+	pb "acquired/proto/acquired/v1"
 )
 
 // OnRestore counts the cluster's lines that the backup lacks, and notes the restore. The chain
@@ -33,7 +36,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	})
 }
 
-// droppedLines counts the cluster's lines after the last one that is also in the backup.
+// droppedLines counts the cluster's lines after the last one that is also in the backup, and reports them.
 func droppedLines(r *command.Restore) uint64 {
 	saved, _ := Heads.Get(r.Backup, TheHead)
 	var dropped uint64
@@ -45,12 +48,44 @@ func droppedLines(r *command.Restore) uint64 {
 			return dropped
 		}
 		dropped++
+		reportDropped(&r.Report, &line)
 	}
 	// The lines that both share, if any, were archived, and maybe some later ones.
 	if ours, _ := Heads.Get(r.Cluster, TheHead); !r.Record.Rebuild && ours.Lines > saved.Lines {
 		return max(dropped, ours.Lines-saved.Lines)
 	}
 	return dropped
+}
+
+// The report of a restore must fit into one response.
+const (
+	maxReportedChanges = 1000
+	maxReportedText    = 500
+)
+
+// reportDropped tells the operator of a dropped line, unless its command changed nothing.
+func reportDropped(report *command.RestoreReport, line *Line) {
+	if line.Kind != "" || line.Part > 0 || line.Command == system.RecordBackup.Name {
+		return
+	}
+	at := slices.IndexFunc(report.Dropped, func(c *pb.DroppedCount) bool { return c.Command == line.Command })
+	if at < 0 {
+		at = len(report.Dropped)
+		report.Dropped = append(report.Dropped, &pb.DroppedCount{Command: line.Command})
+	}
+	report.Dropped[at].Count++
+	if len(report.DroppedChanges) < maxReportedChanges {
+		report.DroppedChanges = append(report.DroppedChanges, &pb.DroppedChange{
+			UnixNanos: line.Time, Principal: string(line.Principal), What: abridgeForReport(line.What), Details: abridgeForReport(line.Details),
+		})
+	}
+}
+
+func abridgeForReport(text string) string {
+	if len(text) > maxReportedText {
+		text = text[:maxReportedText] + "..."
+	}
+	return strings.ToValidUTF8(text, "")
 }
 
 // DroppedDuring returns the times from the earliest backup to the last restore, among the restores that

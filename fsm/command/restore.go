@@ -90,7 +90,7 @@ func (r *RestoreRecord) Fields(f kv.Fields) kv.Fields {
 	return f.Bool(&r.Rebuild).Uint(&r.DroppedAuditLines).Text(&r.AuditHash)
 }
 
-// RestoreReport is what a restore did to credentials and permissions.
+// RestoreReport is what a restore dropped, and what it did to credentials and permissions.
 type RestoreReport struct {
 	// StillRevoked counts what is valid in the backup, but was revoked since and stays revoked.
 	StillRevoked AccessCounts
@@ -98,6 +98,9 @@ type RestoreReport struct {
 	CameBack AccessCounts
 	// RemovedIssuers are the external issuers whose secrets could not be decrypted.
 	RemovedIssuers []string
+	// Dropped counts the commands since the backup, and DroppedChanges are the last audited ones.
+	Dropped        []*pb.DroppedCount
+	DroppedChanges []*pb.DroppedChange
 }
 
 // An AccessKind is a kind of credential or permission.

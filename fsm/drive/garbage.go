@@ -86,7 +86,9 @@ func listGarbage(v *command.Reading, req *pb.StoreGarbageRequest) (*pb.StoreGarb
 		if sum := sums[o.Tier]; sum != nil {
 			sum.Objects++
 			sum.Bytes += o.Size
-			sum.LastDueUnixNanos = o.DeleteAt
+			if o.DeleteAt < heldDue {
+				sum.LastDueUnixNanos = o.DeleteAt
+			}
 		}
 	}
 	return res, nil

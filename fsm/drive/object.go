@@ -158,7 +158,7 @@ func releaseObject(tx *command.Tx, number uint64, destroy bool) {
 	o := mustObject(tx, number)
 	delay := int64(0)
 	if store, _, _ := bucket.TierNamed(tx, o.Tier); !destroy {
-		delay = store.Grace
+		delay = o.delayAfterRestore(tx, store.Grace)
 	}
 	o.condemn(tx, delay)
 }
@@ -177,7 +177,7 @@ const lateUploads = 3600 * calendar.Second
 func discardIncoming(tx *command.Tx, number uint64, hasParts bool) {
 	o := mustObject(tx, number)
 	store, _, _ := bucket.TierNamed(tx, o.Tier)
-	o.condemn(tx, max(store.Grace, lateUploads+1))
+	o.condemn(tx, o.delayAfterRestore(tx, max(store.Grace, lateUploads+1)))
 	if hasParts {
 		for _, due := range []int64{tx.Time, tx.Time + lateUploads} {
 			garbage.Put(tx.Tx, Garbage{Due: due, Object: number, Tier: o.Tier, Parts: true})

@@ -156,6 +156,9 @@ func advanceArray(tx *command.Tx, q *queue, id command.ID) {
 		return
 	}
 	j, _ := jobs.Get(tx, id)
+	if j.doubtful {
+		return
+	}
 	o := mustOrder(tx, id)
 	indexes, _ := parseIndexes(o.indexes)
 	for ; a.active < indexes.atOnce && a.tasks[ready] < readyTasks; a = mustArray(tx, id) {

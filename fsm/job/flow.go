@@ -43,6 +43,10 @@ func (j *record) queueUp(tx *command.Tx, q *queue, o *order) {
 	if j.state == running { // its run may have begun before format 4
 		j.bindTo(tx, unknownPartner)
 	}
+	if j.doubtful {
+		j.waitForResume(tx, q, o)
+		return
+	}
 	j.become(tx, q, ready)
 	j.reason = ""
 	j.lineUp(tx, o)
@@ -170,6 +174,7 @@ func (j *record) end(tx *command.Tx, q *queue, as outcome, reason string) {
 // finish records the outcome of a job, and pays for it.
 func (j *record) finish(tx *command.Tx, q *queue, as outcome, reason string) {
 	j.become(tx, q, ended)
+	j.doubtful = false
 	j.outcome, j.reason, j.ended = as, reason, tx.Time
 	j.scheduleAfterEnd(tx, q)
 	if j.tab != (command.ID{}) && !j.isArray() {

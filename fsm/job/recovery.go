@@ -48,7 +48,7 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 		left = unlimited
 	}
 	switch {
-	case j.state != ready || len(j.completed) > 0:
+	case j.state != ready && !j.waitsForResume() || len(j.completed) > 0:
 		return nil, fault.Conflict.New("the run of job %s is over, and the job is %s", req.Id, stateNames[j.state]).With("job", req.Id)
 	case o.who.isGone(tx):
 		return nil, fault.Conflict.New("the submitter of job %s was removed", req.Id).With("job", req.Id)
@@ -60,6 +60,7 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 	c.runs++
 	c.put(tx)
 	j.become(tx, &q, running)
+	j.reason = ""
 	if !j.forwarded {
 		j.losses--
 	}

@@ -185,6 +185,8 @@ type record struct {
 	partner string
 	// parked is set while a task waits for funds outside its array's limit.
 	parked bool
+	// doubtful is set while a restore keeps the job from starting: see restore.go.
+	doubtful bool
 }
 
 func (j *record) fields(f kv.Fields) kv.Fields {
@@ -193,7 +195,7 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
 	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
 	f = f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
-	endsAtClass := j.partner == "" && !j.parked
+	endsAtClass := j.partner == "" && !j.parked && !j.doubtful
 	plain := j.array == command.ID{} && !j.forwarded && j.price.class == "" && endsAtClass
 	if f.End(j.output == "" && plain) {
 		return f
@@ -207,7 +209,11 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	if f = f.Text(&j.price.class); f.End(endsAtClass) {
 		return f
 	}
-	return f.Text(&j.partner).Bool(&j.parked)
+	f = f.Text(&j.partner).Bool(&j.parked)
+	if f.End(!j.doubtful) {
+		return f
+	}
+	return f.Bool(&j.doubtful)
 }
 
 // due is when something happens to a job or a tab.

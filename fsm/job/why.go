@@ -56,6 +56,9 @@ func (j *record) why(v *command.Reading, o *order) (reason, text string) {
 }
 
 func (j *record) whyWaiting(v *command.Reading, o *order) (reason, text string) {
+	if j.doubtful {
+		return reasonRestore, "a backup was restored, and it may have run since that was saved: it waits until an operator runs acquired cluster resume"
+	}
 	switch j.reason {
 	case reasonFunds:
 		if !j.mayReserve(v, v.Time) {

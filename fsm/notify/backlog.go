@@ -53,6 +53,9 @@ func listMessages(v *command.Reading, req *pb.NotificationsRequest) (*pb.Notific
 			res.Cursor = strconv.FormatInt(m.position.due, 10) + "." + strconv.FormatUint(m.position.sequence, 10)
 			break
 		}
+		if m.position.due == heldDue && isHolding(v) {
+			m.lastError = "held since a restore, until acquired cluster resume"
+		}
 		res.Messages = append(res.Messages, &pb.Notification{
 			Id: m.ID, UnixNanos: m.Time, Type: string(m.Type), To: string(m.Recipient.Current(v)), Subject: m.Subject,
 			Attempts: m.attempts, Error: m.lastError,

@@ -33,7 +33,11 @@ func (d *Destination) Due(r kv.Reader, now int64, n int) []Message {
 	if d.Pending == 0 || now < d.retryAt {
 		return nil
 	}
-	return first(between(r, position{queue: d.queue}, now), n)
+	from := position{queue: d.queue}
+	if isHolding(r) {
+		from.due = heldDue + 1
+	}
+	return first(between(r, from, now), n)
 }
 
 // Result returns the result of an attempt to send the message, for RecordDeliveries.
@@ -101,7 +105,7 @@ func (d *Destination) record(tx *command.Tx, result *statev1.Delivery) {
 		for i, p := range result.Recipients {
 			to[i] = path.Path(p)
 		}
-		d.enqueueMail(tx, m, to)
+		d.enqueueMail(tx, m, to, tx.Time)
 	default:
 		m.attempts++
 		m.lastError = result.Error

@@ -65,18 +65,27 @@ func wantsDigest(r kv.Reader, p path.Path, now int64) bool {
 	})
 }
 
-// addToDigest adds a routine warning to its recipient's next digest.
-func (d *Destination) addToDigest(tx *command.Tx, m Message) {
+// addToDigest adds a routine warning to its recipient's next digest, or to the one that a restore holds.
+func (d *Destination) addToDigest(tx *command.Tx, m Message, held bool) {
 	if !wantsDigest(tx, m.Recipient.Path, tx.Time) {
 		return
 	}
-	if digest, ok := d.openDigest(tx, m.Recipient); ok {
+	find := d.openDigest
+	if held {
+		find = d.heldDigest
+	}
+	if digest, ok := find(tx, m.Recipient); ok {
 		if len(digest.Digest.warnings) < maxDigest {
 			digest.Digest.warnings = append(slices.Clone(digest.Digest.warnings), warning{m.Event, m.Time, m.aboutBorn})
 		} else {
 			digest.Digest.Omitted++
 		}
 		messages.Put(tx.Tx, digest)
+		return
+	}
+	m.Digest.opened = tx.Index
+	if held {
+		d.enqueueAt(tx, m, heldDue)
 		return
 	}
 	key := suppressionKey(tagDigest + " " + strconv.FormatUint(m.Recipient.Born, 10))
@@ -86,7 +95,6 @@ func (d *Destination) addToDigest(tx *command.Tx, m Message) {
 	}
 	due := max(tx.Time, quiet.until)
 	suppress(tx, suppression{key, due + calendar.Day})
-	m.Digest.opened = tx.Index
 	d.enqueueAt(tx, m, due)
 }
 

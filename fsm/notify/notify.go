@@ -122,11 +122,15 @@ func Emit(tx *command.Tx, e Event) {
 	if tx.Format >= userlimit.Format {
 		m.cause = m.findCause(tx)
 	}
+	due := tx.Time
+	if m.mayBeRepeat(tx) {
+		due = heldDue
+	}
 	for _, d := range wanting {
 		if d.Name == Mail && !e.Type.leaderFindsRecipients() && e.Type != MemberInvited {
-			d.enqueueMail(tx, m, e.To)
+			d.enqueueMail(tx, m, e.To, due)
 		} else {
-			d.enqueue(tx, m)
+			d.enqueueAt(tx, m, due)
 		}
 		destinations.Put(tx.Tx, d)
 	}

@@ -110,10 +110,7 @@ func nextSequence(tx *command.Tx) uint64 { return sequence.Next(tx.Tx) }
 
 // The methods below change the counts of the destination, which the caller must then store.
 
-// enqueue adds a message that is due now. If the queue is full, or its user has too many, the
-// message fails instead.
-func (d *Destination) enqueue(tx *command.Tx, m Message) { d.enqueueAt(tx, m, tx.Time) }
-
+// enqueueAt adds a message. If the queue is full, or its user has too many, the message fails instead.
 func (d *Destination) enqueueAt(tx *command.Tx, m Message, due int64) {
 	if d.Pending >= maxPending {
 		d.fail(tx, m, "the backlog was full")
@@ -127,15 +124,15 @@ func (d *Destination) enqueueAt(tx *command.Tx, m Message, due int64) {
 }
 
 // enqueueMail adds a copy of the message for each recipient who has an e-mail address.
-func (d *Destination) enqueueMail(tx *command.Tx, m Message, to []path.Path) {
+func (d *Destination) enqueueMail(tx *command.Tx, m Message, to []path.Path, due int64) {
 	m.To = nil
 	for i, p := range to {
 		if _, email := ContactOf(tx, p, tx.Time); email != "" && !slices.Contains(to[:i], p) {
 			m.Recipient = tree.RefTo(tx, p)
 			if tx.Format >= 4 && m.Type.isRoutine() {
-				d.addToDigest(tx, m)
+				d.addToDigest(tx, m, due == heldDue)
 			} else {
-				d.enqueue(tx, m)
+				d.enqueueAt(tx, m, due)
 			}
 		}
 	}

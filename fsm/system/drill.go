@@ -1,9 +1,13 @@
 package system
 
 import (
+	"strings"
+
 	"acquired/fsm/command"
+	"acquired/fsm/internal/pause"
 	"acquired/fsm/kv"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // BeginDrill makes the cluster stop acting on anything outside itself. The state only records
@@ -12,14 +16,18 @@ var BeginDrill = command.Essential(command.Since(4, command.Audited(
 	command.Define(&Commands, "cluster.begin_drill", mayAdminister[*pb.BeginDrillRequest], beginDrill),
 	func(*pb.BeginDrillRequest) *command.Note { return clusterNote("begin a drill") })))
 
-// Resume ends a drill, if there is one.
+// Resume ends a drill, if there is one, and releases the work that a restore has held.
 var Resume = command.Essential(command.Since(4, command.Audited(
 	command.Define(&Commands, "cluster.resume", mayAdminister[*pb.ResumeRequest], resume),
 	func(req *pb.ResumeRequest) *command.Note {
+		note := clusterNote("resume")
 		if req.TakeOver {
-			return clusterNote("resume and take over the stores")
+			note.What = "resume and take over the stores"
 		}
-		return clusterNote("resume")
+		if len(req.Discard) > 0 {
+			note.Details = "discard " + fault.Quote(strings.Join(req.Discard, ","))
+		}
+		return note
 	})))
 
 func clusterNote(what string) *command.Note {
@@ -58,8 +66,11 @@ func beginDrill(tx *command.Tx, _ *pb.BeginDrillRequest) (*pb.BeginDrillResponse
 	return &pb.BeginDrillResponse{Index: tx.Index}, nil
 }
 
-func resume(tx *command.Tx, _ *pb.ResumeRequest) (*pb.ResumeResponse, error) {
+func resume(tx *command.Tx, req *pb.ResumeRequest) (*pb.ResumeResponse, error) {
 	res := &pb.ResumeResponse{Index: tx.Index, EndedDrill: InDrill(tx)}
+	if err := pause.Resume(tx, req.Discard, res); err != nil {
+		return nil, err
+	}
 	drills.Delete(tx.Tx, theDrill)
 	return res, nil
 }

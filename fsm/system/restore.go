@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/pause"
 	"acquired/fsm/kv"
+	pb "acquired/proto/acquired/v1"
 )
 
 // maxRestores is how many restores are remembered.
@@ -42,3 +44,9 @@ func RecordRestore(tx *command.Tx, record command.RestoreRecord) {
 		restores.Delete(tx.Tx, kv.Uint64Key(old.Index))
 	}
 }
+
+// HeldKinds returns the kinds of work that wait for Resume after a restore.
+func HeldKinds(r kv.Reader) []string { return pause.WaitingKinds(r) }
+
+// HeldWork describes the work that waits for Resume after a restore. It checks no permissions.
+func HeldWork(r kv.Reader, listItems bool) []*pb.PausedPart { return pause.Describe(r, listItems) }

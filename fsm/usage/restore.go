@@ -3,11 +3,13 @@ package usage
 import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/report"
 	"acquired/fsm/usage/internal/slurm"
+	pb "acquired/proto/acquired/v1"
 )
 
 // A rebuilt cluster skips version numbers of each plan: spareVersions, and one for each minute since the backup
@@ -68,4 +70,10 @@ func keepFinalFiles(tx *command.Tx, r *command.Restore) {
 	files := loadOrStartFiles(tx)
 	allocationOf := func(p *posting.Posting) string { return report.AllocationOf(r.Cluster, p) }
 	files.KeepFiles(tx, r, from, before, allocationOf)
+}
+
+// HoldNewBlocks is for a connector that does not know that a restore holds its cancellations. It returns the
+// request to apply in place of the connector's, or nil if that one is safe.
+func HoldNewBlocks(r kv.Reader, req *pb.SaveAssociationsRequest) *pb.SaveAssociationsRequest {
+	return slurm.HoldNewBlocks(r, req)
 }

@@ -93,6 +93,7 @@ func restoredCluster(t *testing.T, data dataSet) string {
 	s.mustRun(t, operator, "cluster init --nodes 1", unfinished)
 	node := startNode(t, cluster.Open(t, unfinished))
 	s.mustRun(t, operator, "cluster snapshot restore --yes", data.backupFile())
+	s.mustRun(t, operator, "cluster resume")
 	node.Stop()
 	check(t, os.Rename(unfinished, dir))
 	return dir

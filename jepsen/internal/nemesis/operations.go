@@ -149,6 +149,13 @@ func (n *Nemesis) restore(ctx context.Context) (effect, error) {
 	if err != nil {
 		return effect{}, err
 	}
+	err = n.await(ctx, func(context.Context) error {
+		_, err := n.Cluster.Command(ctx, "cluster", "resume", "--timeout", n.Patience.String())
+		return err
+	})
+	if err != nil {
+		return effect{}, err
+	}
 	return effect{proof: fmt.Sprintf("the state of index %d replaced that of %d, at %d", r.Backup, before, r.Index)}, nil
 }
 

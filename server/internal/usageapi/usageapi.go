@@ -30,6 +30,7 @@ func New(server *rpc.Server, authenticator *authn.Authenticator) rpc.Service {
 	guards := map[string]rpc.Guard{usage.Allow.Name: func(ctx context.Context, _ proto.Message) error {
 		return server.RefuseInDrill(ctx, "the connector")
 	}}
+	guards[usage.SaveAssociations.Name] = holdOlderConnector(server)
 	collectors := []prometheus.Collector{
 		m.records,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{

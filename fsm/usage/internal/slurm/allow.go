@@ -23,7 +23,8 @@ import (
 
 var (
 	// Allow counts and pays a connector's records, and resizes allowances.
-	Allow = command.Since(3, command.Routine(command.Define(&schema.Commands, "usage.allow", mayAllow, allow)))
+	Allow = command.Since(3, command.EssentialIf(
+		command.Routine(command.Define(&schema.Commands, "usage.allow", mayAllow, allow)), onlyRenewsLease))
 	// DropAllowances releases the allowances of a resource.
 	DropAllowances = command.Since(3, command.Audited(command.Essential(
 		command.Define(&schema.Commands, "usage.drop_allowances", mayDropAllowances, dropAllowances)),
@@ -34,6 +35,11 @@ var (
 
 // connectorLease is how long a silent connector keeps others out.
 const connectorLease = 120 * calendar.Second
+
+// onlyRenewsLease reports whether a request adds no data. A connector needs the lease to block a user.
+func onlyRenewsLease(req *pb.AllowRequest) bool {
+	return len(req.Records)+len(req.Sizes)+len(req.Aliases)+len(req.Members) == 0
+}
 
 // mayConnect is the rule of a connector's calls.
 func mayConnect(resource, plan, measure string) ([]command.Need, error) {

@@ -61,6 +61,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 	}
 	format := system.CurrentFormat(v)
 	res.ModeAccepted = format >= connectorModeFormat
+	res.HoldJobsBeforeUnixNanos = holdJobsBefore(v, c.Until)
 	if format >= 4 {
 		last, _ := system.LastRestore(v)
 		res.Restored = &last.Index

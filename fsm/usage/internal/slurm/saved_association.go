@@ -60,14 +60,20 @@ type savedAssociation struct {
 	settings []savedSetting
 	managed  bool
 	held     string
+	// untilResume is set if the jobs are held because of a restore.
+	untilResume bool
 }
 
 type savedSetting struct{ name, value string }
 
 func (s *savedAssociation) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.With(s.key.fields).Bool(&s.managed).Text(&s.held), &s.settings, maxSettings, func(one *savedSetting, f kv.Fields) kv.Fields {
+	f = kv.List(f.With(s.key.fields).Bool(&s.managed).Text(&s.held), &s.settings, maxSettings, func(one *savedSetting, f kv.Fields) kv.Fields {
 		return f.Text(&one.name, &one.value)
 	})
+	if f.End(!s.untilResume) {
+		return f
+	}
+	return f.Bool(&s.untilResume)
 }
 
 // savedCount is the number of a resource's saved associations.
@@ -161,7 +167,10 @@ func saveAssociations(tx *command.Tx, req *pb.SaveAssociationsRequest) (*pb.Save
 			s.settings = append(s.settings, savedSetting{setting.Name, setting.Value})
 		}
 		was, _ := savedAssociations.Get(tx, s.key)
-		if s.held != "" && was.held == "" {
+		if s.held == heldJobs && (a.GetUntilResume() || was.untilResume) {
+			s.holdUntilResume(tx)
+		}
+		if s.held != "" && was.held == "" && !s.untilResume {
 			newlyHeld++
 		}
 		if s.managed && !was.managed { // not if the account was unbound during the connector's round
@@ -270,6 +279,9 @@ func appendSaved(v *command.Reading, resource *tree.Node, req *pb.SavedAssociati
 			break
 		}
 		shown := &pb.SavedAssociation{Account: s.key.account, User: s.key.user, Partition: s.key.partition, Managed: s.managed, Held: s.held}
+		if s.untilResume {
+			shown.UntilResume = new(true)
+		}
 		for _, setting := range s.settings {
 			shown.Settings = append(shown.Settings, &pb.SavedSetting{Name: setting.name, Value: setting.value})
 		}
@@ -297,7 +309,7 @@ func confirmHeld(tx *command.Tx, req *pb.ConfirmHeldRequest) (*pb.ConfirmHeldRes
 		held = append(held, s)
 	}
 	for _, s := range held {
-		s.held = ""
+		s.held, s.untilResume = "", false
 		s.store(tx)
 	}
 	res.Confirmed = uint32(len(held))

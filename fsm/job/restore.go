@@ -1,0 +1,145 @@
+package job
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/pause"
+	"acquired/fsm/kv"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A job that is unfinished in a backup is doubtful if it may have run or ended since. Its current run
+// can go on and complete, but it starts no other until the cluster resumes. A doubtful array creates no
+// tasks. Such jobs are never ready, so workers, forwarders and scalers need not know of this.
+
+// reasonRestore is stored: never change it.
+const reasonRestore = "restore"
+
+// allDoubtful is the only key of doubtfulJobs.
+const allDoubtful = number(0)
+
+var doubtfulJobs = kv.NewIndex(&Schema, jobs, "job/doubtful", func(j record, add func(number)) {
+	if j.doubtful {
+		add(allDoubtful)
+	}
+})
+
+func init() {
+	pause.Define(pause.Effect{
+		Kind: "jobs", What: "jobs that may have run or ended since the backup", Action: "run them", CanDiscard: true,
+		Hold: holdDoubtful, Waiting: describeDoubtful, Release: releaseDoubtful,
+	})
+}
+
+func holdDoubtful(tx *command.Tx, r *command.Restore) bool {
+	reportDroppedJobs(r)
+	for _, q := range slices.Collect(queues.All(tx)) {
+		for _, s := range []state{waiting, ready, running} {
+			for saved := range jobsByState.Scan(r.Backup, stateKey{q.number, s}, nil, false) {
+				if saved.isUnchanged(r) {
+					continue
+				}
+				markDoubtful(tx, &q, saved.id)
+				if saved.isTask() {
+					markDoubtful(tx, &q, saved.array)
+				}
+			}
+		}
+		queues.Put(tx.Tx, q)
+	}
+	return true
+}
+
+// isUnchanged reports whether a job of the backup is known not to have started, ended or been cancelled since.
+func (j *record) isUnchanged(r *command.Restore) bool {
+	current, ok := jobs.Get(r.Cluster, j.id)
+	switch {
+	case !ok || !pause.KnowsSince(r):
+		return false
+	case current.doubtful || current.state == ended || current.runs != j.runs:
+		return false
+	case j.isArray():
+		return mustArray(r.Cluster, j.id).pending == mustArray(r.Backup, j.id).pending
+	}
+	currentRun, _ := runs.Get(r.Cluster, j.id)
+	return !currentRun.stopping
+}
+
+func markDoubtful(tx *command.Tx, q *queue, id command.ID) {
+	j, ok := jobs.Get(tx, id)
+	if !ok || j.doubtful || j.state == ended {
+		return
+	}
+	j.doubtful = true
+	if j.state != ready {
+		jobs.Put(tx.Tx, j)
+		return
+	}
+	o := mustOrder(tx, id)
+	j.waitForResume(tx, q, &o)
+}
+
+// reportDroppedJobs counts the jobs that the backup lacks, because submitting one writes no audit line.
+func reportDroppedJobs(r *command.Restore) {
+	dropped := &pb.DroppedCount{Command: Submit.Name}
+	for j := range jobs.From(r.Cluster, command.ID{Index: r.SharedIndex + 1}) {
+		if !j.isTask() && jobs.Ref(r.Backup, j.id) == nil {
+			dropped.Count++
+		}
+	}
+	if dropped.Count > 0 {
+		r.Report.Dropped = append(r.Report.Dropped, dropped)
+	}
+}
+
+// waitForResume is what a doubtful job does instead of becoming ready. The age of the backup does not
+// make it expire, unless its submitter has set the deadline.
+func (j *record) waitForResume(tx *command.Tx, q *queue, o *order) {
+	deadline := o.startBy
+	if o.isTask() {
+		deadline = mustOrder(tx, o.array).startBy
+	}
+	if deadline == 0 && !o.who.isGone(tx) {
+		j.extendDeadline(tx, tx.Time)
+	}
+	j.wait(tx, q, j.startBy, reasonRestore)
+}
+
+func (j *record) waitsForResume() bool { return j.state == waiting && j.reason == reasonRestore }
+
+func describeDoubtful(r kv.Reader) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for j := range doubtfulJobs.Scan(r, allDoubtful, nil, false) {
+			o := mustOrder(r, j.id)
+			if !yield(fmt.Sprintf("%s of %s in %s, %s", j.id.String(), o.who.currentPath(r), o.queue, stateNames[j.state])) {
+				return
+			}
+		}
+	}
+}
+
+func releaseDoubtful(tx *command.Tx, discard bool) (done bool) {
+	page := pause.Take(doubtfulJobs.Scan(tx, allDoubtful, nil, false), pause.Step)
+	for _, listed := range page {
+		j, _ := jobs.Get(tx, listed.id) // its array may have changed it
+		j.doubtful = false
+		jobs.Put(tx.Tx, j)
+		q := mustQueue(tx, j.queue)
+		switch {
+		case discard:
+			j.stop(tx, &q, reasonCancelled)
+		case j.waitsForResume():
+			j.wake(tx, &q)
+		case j.isArray() && j.reason == reasonTasks:
+			advanceArray(tx, &q, j.id)
+		}
+		queues.Put(tx.Tx, q)
+		if tx.StepDone() {
+			return false
+		}
+	}
+	return len(page) < pause.Step
+}

@@ -1,0 +1,146 @@
+package slurm
+
+import (
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/pause"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A restore drops the memberships since the backup. The connector blocks those users, which can be undone,
+// but their waiting jobs are held like changes that need confirmation.
+
+const (
+	heldKind = "slurm"
+	// heldJobs is the value of SavedAssociation.held that blocks a user, but cancels nothing.
+	heldJobs = "jobs"
+	// blockSetting is saved with every block.
+	blockSetting = "MaxSubmitJobs"
+	// allHeld is the only key of heldUntilResume.
+	allHeld = kv.Uint64Key(0)
+)
+
+var heldUntilResume = kv.NewIndex(&schema.Tables, savedAssociations, "usage/association_until_resume", func(s savedAssociation, add func(kv.Uint64Key)) {
+	if s.untilResume {
+		add(allHeld)
+	}
+})
+
+func init() {
+	pause.Define(pause.Effect{
+		Kind: heldKind, What: "cancellations of the waiting Slurm jobs of users who are not members in the backup", Action: "cancel the jobs",
+		Hold: holdCancellations, Waiting: describeCancellations, Release: releaseCancellations,
+	})
+}
+
+func (s *savedAssociation) hasBlock() bool {
+	return slices.ContainsFunc(s.settings, func(one savedSetting) bool { return one.name == blockSetting })
+}
+
+// holdCancellations holds the blocks that may have been lifted since the backup. New blocks are held when
+// the connector saves them.
+func holdCancellations(tx *command.Tx, r *command.Restore) bool {
+	if pause.KnowsSince(r) { // the restore has kept the cluster's blocks
+		return true
+	}
+	for _, s := range slices.Collect(savedAssociations.All(tx)) {
+		if s.hasBlock() && s.held == "" {
+			s.held, s.untilResume = heldJobs, true
+			s.store(tx)
+		}
+	}
+	return true
+}
+
+// holdUntilResume holds nothing if the cluster has resumed during the connector's round.
+func (s *savedAssociation) holdUntilResume(r kv.Reader) {
+	_, s.untilResume = pause.Holding(r, heldKind)
+	if !s.untilResume {
+		s.held = ""
+	}
+}
+
+// holdJobsBefore returns that field of the roster, for a connector that has charged up to a time.
+func holdJobsBefore(r kv.Reader, chargedUntil int64) *int64 {
+	p, holds := pause.Holding(r, heldKind)
+	switch {
+	case !holds:
+		return nil
+	case chargedUntil < p.Time: // dropped members can submit until its first round
+		return new(int64(math.MaxInt64))
+	}
+	return new(p.CaughtUp())
+}
+
+// HoldNewBlocks returns the request that a connector should have sent after a restore, or nil if its own is safe.
+func HoldNewBlocks(r kv.Reader, req *pb.SaveAssociationsRequest) *pb.SaveAssociationsRequest {
+	_, holds := pause.Holding(r, heldKind)
+	if !holds || req.HoldsJobs {
+		return nil
+	}
+	resource, err := schema.FindResource(r, req.Resource)
+	if err != nil {
+		return nil
+	}
+	safe := &pb.SaveAssociationsRequest{Resource: req.Resource, Connector: req.Connector, HoldsJobs: true}
+	for _, a := range req.Associations {
+		was, _ := savedAssociations.Get(r, associationKey{resource.Born, a.Account, a.User, a.Partition})
+		blocks := slices.ContainsFunc(a.Settings, func(s *pb.SavedSetting) bool { return s.Name == blockSetting })
+		if blocks && a.Held == "" && !was.hasBlock() {
+			safe.Associations = append(safe.Associations, &pb.SavedAssociation{
+				Account: a.Account, User: a.User, Partition: a.Partition, Settings: a.Settings, Held: heldJobs, UntilResume: new(true),
+			})
+		}
+	}
+	if len(safe.Associations) == 0 {
+		return nil
+	}
+	return safe
+}
+
+func describeCancellations(r kv.Reader) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		p, _ := pause.Holding(r, heldKind)
+		for c := range funds.Connectors.All(r) {
+			if c.Name == "" || c.Seen >= p.Time {
+				continue
+			}
+			resource := connectedResource(r, c.Resource)
+			if !yield(fmt.Sprintf("%s: unknown until its connector runs; see acquired slurm plan %[1]s", resource)) {
+				return
+			}
+		}
+		for s := range heldUntilResume.Scan(r, allHeld, nil, false) {
+			resource := connectedResource(r, s.key.resource)
+			if !yield(fmt.Sprintf("%s: the jobs of %s in the account %s", resource, s.key.user, s.key.account)) {
+				return
+			}
+		}
+	}
+}
+
+// connectedResource returns the path of a resource, unless its connector has never named its Slurm cluster.
+func connectedResource(r kv.Reader, born uint64) path.Path {
+	bound, ok := boundClusters.Get(r, schema.NodeID(born))
+	if !ok {
+		return "RESOURCE"
+	}
+	return bound.resource.Current(r)
+}
+
+func releaseCancellations(tx *command.Tx, _ bool) (done bool) {
+	page := pause.Take(heldUntilResume.Scan(tx, allHeld, nil, false), pause.Step)
+	for _, s := range page {
+		s.held, s.untilResume = "", false
+		s.store(tx)
+	}
+	return len(page) < pause.Step
+}
