@@ -32,6 +32,7 @@ func TestConnector(t *testing.T) {
 		"16 projects change": projectsChange, "17 backup restored": backupRestored, "18 adopt and release": adoptAndRelease,
 		"19 many leave": manyLeave, "20 names": names, "21 site settings": siteSettings, "22 member cap": memberCap,
 		"23 fair share": fairShare, "24 members only": membersOnly, "25 Slurm 26.05": slurm2605, "26 faculty balance": facultyBalance,
+		"27 member dropped by a restore": memberDropped, "28 low disk": lowDisk,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, shared) }) })
 	}
@@ -519,4 +520,45 @@ func backupRestored(t *testing.T, slurm *estate.Server) {
 		b.wantAllPaid(1)
 	}
 	c.awaitLog("a backup was restored")
+}
+
+func memberDropped(t *testing.T, slurm *estate.Server) {
+	b := newFundedBank(t, slurm, "dropped", 6000)
+	b.do("identity create /user/www-data")
+	backup := filepath.Join(t.TempDir(), "backup.tar")
+	b.do("cluster snapshot save " + backup)
+	b.do("project member add /project/dropped /user/www-data")
+	b.setUp("")
+	job := b.submitAs("www-data", b.name, 1, "true", "--begin=now+1hour")
+	b.do("cluster snapshot restore --yes " + backup)
+	wantContains(t, b.once(""), "stay until acquired cluster resume")
+	b.once("")
+	b.wantRefused("www-data", b.name)
+	wantContains(t, b.state(job), "PENDING")
+	wantContains(t, b.do("cluster resume --dry-run"), resource+": the jobs of www-data in the account dropped")
+	b.do("cluster resume")
+	b.once("")
+	b.awaitState("CANCELLED", job)
+}
+
+func lowDisk(t *testing.T, slurm *estate.Server) {
+	b := newFundedBank(t, slurm, "lowdisk", 6000)
+	restart := func(minFreeBytes int64) {
+		node := b.cluster.Node("node1")
+		node.Stop()
+		node.Configure(func(config map[string]any) { config["limits"] = map[string]any{"min_free_bytes": minFreeBytes} })
+		node.Start()
+		node.WaitReady(time.Minute)
+	}
+	b.setUp("")
+	b.submit(b.name, 1, "sleep 2")
+	b.elapsed(b.name, 1)
+	b.do("project create /project/lowdisk/unnamed --manager /user/games") // the name of its account cannot be stored
+	restart(1 << 60)
+	b.do("identity disable /user/games")
+	wantContains(t, b.fail(b.runLine("--once")), "disk space is low")
+	b.wantRefused("games", b.name)
+	restart(1)
+	b.connect("")
+	b.wantAllPaid(1)
 }

@@ -62,6 +62,8 @@ type round struct {
 	*snapshot
 	// dryRun changes nothing, in Slurm or in the cluster. releasing only puts settings back.
 	dryRun, releasing bool
+	// blocksOnly stores nothing in the cluster but the lease and the saved settings.
+	blocksOnly bool
 	// format3 means that the cluster is not upgraded yet.
 	format3 bool
 	// mode is the most that the round does for any project.
@@ -99,6 +101,9 @@ func (c *connector) step(ctx context.Context) error {
 		begun := time.Now()
 		r := c.newRound()
 		err := r.run(ctx)
+		if isLowDisk(err) {
+			err = errors.Join(err, c.newRound().blockLeavers(ctx))
+		}
 		c.metrics.observe(begun, err)
 		if err != nil || !r.added {
 			return err
@@ -232,7 +237,7 @@ func (r *round) layOut(ctx context.Context, roster *pb.RosterResponse, config sl
 	if r.mode == modeMembers && !config.enforces("limits") {
 		r.layout.problem(limitsNotEnforced)
 	}
-	if !r.dryRun {
+	if !r.dryRun && !r.blocksOnly {
 		if err := r.storeNames(ctx, roster.Projects); err != nil {
 			return err
 		}
@@ -265,7 +270,7 @@ func (r *round) storeNames(ctx context.Context, roster []*pb.RosterProject) erro
 func (r *round) noteHeld(c *changes) {
 	users, jobs := make(map[string]bool), 0
 	for _, change := range c.all() {
-		if change.Held && change.User != "" {
+		if change.Held && !change.untilResume && change.User != "" {
 			users[change.User] = true
 			jobs += len(change.jobs)
 		}

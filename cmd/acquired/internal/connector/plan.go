@@ -28,6 +28,8 @@ type Change struct {
 	// Held means that the change waits for confirmation.
 	Held bool `json:"held"`
 
+	// untilResume means that a restore holds it, so that it needs no confirmation of its own.
+	untilResume bool
 	// set has the arguments for sacctmgr, such as MaxJobs=0.
 	set []string
 	// jobs are those to cancel.

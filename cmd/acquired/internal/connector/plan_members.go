@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // leaver is an association whose user must not start jobs.
@@ -86,6 +87,10 @@ func (r *round) planBlocks(c *changes) {
 			r.saved.setHeld(l.key, hold)
 		}
 		o := r.saved.originals[l.key]
+		if isNew && hold == "" && r.mayBeDroppedMember(l) {
+			r.saved.setHeld(l.key, heldJobs)
+			o.untilResume = true
+		}
 		if len(l.waiting) == 0 && (o.held == heldJobs || o.held == heldBlock && l.isBlocked()) {
 			r.saved.setHeld(l.key, "")
 		}
@@ -103,9 +108,19 @@ func (r *round) planBlocks(c *changes) {
 				cancel.jobs = append(cancel.jobs, j.id)
 			}
 			cancel.Detail, cancel.Held = count(l.tasks(), "waiting job")+": "+strings.Join(cancel.jobs, ","), o.held != ""
+			if o.untilResume {
+				cancel.untilResume = true
+				r.layout.problem("a backup was restored, so the waiting jobs of %s stay until acquired cluster resume: to keep them, add the member again first", l.key)
+			}
 			c.cancels = append(c.cancels, cancel)
 		}
 	}
+}
+
+// mayBeDroppedMember reports whether a leaver may have submitted jobs under a membership that a restore dropped.
+func (r *round) mayBeDroppedMember(l *leaver) bool {
+	before := time.Unix(0, r.firstPage.GetHoldJobsBeforeUnixNanos()).Unix()
+	return slices.ContainsFunc(l.waiting, func(j *job) bool { return j.submit < before })
 }
 
 func (r *round) whyBlocked(account string) string {

@@ -26,6 +26,8 @@ type original struct {
 	settings map[string]string
 	managed  bool
 	held     string
+	// untilResume means that the jobs are held because of a restore.
+	untilResume bool
 }
 
 func (o *original) has(setting string) bool { return o != nil && o.settings[setting] != "" }
@@ -54,7 +56,7 @@ func readSaved(ctx context.Context, c *client.Client, req *pb.SavedAssociationsR
 		}
 		s.cluster, s.connector, s.plan = page.Cluster, page.Connector, page.Plan
 		for _, a := range page.Associations {
-			o := &original{settings: make(map[string]string), managed: a.Managed, held: a.Held}
+			o := &original{settings: make(map[string]string), managed: a.Managed, held: a.Held, untilResume: a.GetUntilResume()}
 			for _, setting := range a.Settings {
 				o.settings[setting.Name] = setting.Value
 			}
@@ -109,6 +111,7 @@ func (s *savedSettings) setManaged(account string, managed bool) {
 func (s *savedSettings) setHeld(key associationKey, held string) {
 	if o := s.originals[key]; o != nil && o.held != held {
 		s.edit(key).held = held
+		o.untilResume = false
 	}
 }
 
@@ -117,6 +120,9 @@ func (s *savedSettings) takeUnsaved() (list []*pb.SavedAssociation) {
 	for _, key := range slices.SortedFunc(maps.Keys(s.unsaved), compareKeys) {
 		o := s.originals[key]
 		a := &pb.SavedAssociation{Account: key.account, User: key.user, Partition: key.partition, Managed: o.managed, Held: o.held}
+		if o.untilResume {
+			a.UntilResume = new(true)
+		}
 		for _, name := range slices.Sorted(maps.Keys(o.settings)) {
 			a.Settings = append(a.Settings, &pb.SavedSetting{Name: name, Value: o.settings[name]})
 		}
@@ -136,6 +142,7 @@ func (r *round) save(ctx context.Context) error {
 	}
 	for batch := range slices.Chunk(r.saved.takeUnsaved(), 1000) {
 		req := &pb.SaveAssociationsRequest{Resource: r.Resource, Connector: r.name, Associations: batch}
+		req.HoldsJobs = r.firstPage.GetHoldJobsBeforeUnixNanos() != 0
 		if _, err := r.client.Usage.SaveAssociations(ctx, req); err != nil {
 			return err
 		}
