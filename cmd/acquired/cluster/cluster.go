@@ -53,6 +53,8 @@ type Status struct {
 	Index  uint64       `json:"index"`
 	Format uint32       `json:"format"`
 	Nodes  []NodeStatus `json:"nodes" csv:"rows"`
+	// AwaitsResume has the kinds of work that wait for "cluster resume" after a restore.
+	AwaitsResume []string `json:"awaits_resume,omitempty"`
 }
 
 // NodeStatus is a node as it describes itself, or as others see it.
@@ -122,6 +124,9 @@ func (s Status) Table(w io.Writer) {
 		s.Cluster, leader, s.Term, s.Index, s.Format, s.Node)
 	nodeTable(w, s.Leader, s.Nodes)
 	clockLines(w, s.Nodes)
+	if len(s.AwaitsResume) > 0 {
+		fmt.Fprintf(w, "\nHeld since a restore: %s. See acquired cluster resume --dry-run\n", strings.Join(s.AwaitsResume, ", "))
+	}
 }
 
 func statusCommand(g *cli.Globals) *cobra.Command {
@@ -137,7 +142,7 @@ func statusCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				return Status{s.ClusterId, s.Node, s.Leader, s.Term, s.Index, s.Format, describeNodes(s.Nodes)}, nil
+				return Status{s.ClusterId, s.Node, s.Leader, s.Term, s.Index, s.Format, describeNodes(s.Nodes), s.AwaitsResume}, nil
 			})
 			if errors.Is(err, fault.Unavailable) {
 				return cli.WithHint(err, "start an agent, or see which nodes are asked: acquired context show")

@@ -28,7 +28,8 @@ func snapshotRestoreCommand(g *cli.Globals) *cobra.Command {
 		Example: `  acquired cluster snapshot restore backup.tar`,
 		Long: `restore verifies a snapshot and then replaces the state of the whole cluster with it. Everything
 written since the snapshot is lost. The cluster keeps its members, keys and revocations, and users log
-in as before.
+in as before. It lists what it dropped. Work that cannot be undone, such as running jobs that may have
+ended, waits for acquired cluster resume.
 
 A snapshot from another cluster may contain access keys, or external issuers with a shared secret. To
 restore it, give that cluster's sealing.key with --sealing-key, or drop them with --forget-secrets.

@@ -2,6 +2,9 @@ package cluster
 
 import (
 	"io"
+	"slices"
+	"strings"
+	"time"
 
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
@@ -12,6 +15,7 @@ func printRestoreReport(w io.Writer, res *pb.RestoreSnapshotResponse) {
 	if res.DroppedAuditLines > 0 {
 		cli.Row(w, "dropped audit lines", cli.Number(res.DroppedAuditLines))
 	}
+	printDropped(w, res)
 	if len(res.StillRevoked) > 0 {
 		cli.Row(w)
 		cli.Row(w, "Revoked or replaced since the backup, and still so:")
@@ -31,6 +35,24 @@ func printRestoreReport(w io.Writer, res *pb.RestoreSnapshotResponse) {
 	cli.Row(w, "  KIND", "COUNT", "LIST", "REVOKE")
 	for _, one := range res.CameBack {
 		cli.Row(w, "  "+one.Kind, cli.Number(one.Count), commandLine(one.List), commandLine(one.Revoke))
+	}
+}
+
+func printDropped(w io.Writer, res *pb.RestoreSnapshotResponse) {
+	if len(res.DroppedChanges) > 0 {
+		cli.Row(w)
+		cli.Row(w, "Dropped, except for revocations (the last "+cli.Count(len(res.DroppedChanges), "audited change")+"):")
+	}
+	for _, c := range slices.Backward(res.DroppedChanges) {
+		at := time.Unix(0, c.UnixNanos).UTC().Format(time.RFC3339)
+		cli.Row(w, "  "+at, cli.Printable(c.Principal), cli.Printable(strings.TrimSpace(c.What+" "+c.Details)))
+	}
+	if len(res.Dropped) > 0 {
+		cli.Row(w)
+		cli.Row(w, "Dropped in all, by command:")
+	}
+	for _, one := range res.Dropped {
+		cli.Row(w, "  "+one.Command, cli.Number(one.Count))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -16,19 +17,27 @@ import (
 )
 
 func resumeCommand(g *cli.Globals) *cobra.Command {
-	var yes bool
+	var yes, dryRun bool
 	req := &pb.ResumeRequest{}
 	cmd := &cobra.Command{
 		Use:   "resume",
-		Short: "End a drill, and take over the stores after a rebuild",
-		Long: `resume ends a drill. The cluster then sends its queued notifications, hands out jobs and syncs
+		Short: "Release the work that waits after a restore, or end a drill",
+		Long: `After a restore, work that cannot be undone waits for resume: running jobs that may have ended, sending
+notifications again, cancelling Slurm jobs and deleting stored objects. --dry-run lists it.
+
+resume also ends a drill. The cluster then sends its queued notifications, hands out jobs and syncs
 directories, so never resume a copy of a cluster that is still running.
 
 A rebuilt cluster can only read the stores of the cluster that saved the snapshot. --take-over makes
 them writable here, and read-only there. It exits with status 1 if any store stays read-only.`,
-		Example: "  acquired cluster resume --take-over",
-		Args:    cli.Arguments(0, 0, "no arguments"),
+		Example: `  acquired cluster resume --dry-run
+  acquired cluster resume --discard notifications
+  acquired cluster resume --take-over`,
+		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if dryRun {
+				return g.Ask(cmd, listPaused)
+			}
 			var res *pb.ResumeResponse
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
 				if !yes {
@@ -47,7 +56,19 @@ them writable here, and read-only there. It exits with status 1 if any store sta
 	}
 	cmd.Flags().BoolVar(&req.TakeOver, "take-over", false, "take over the stores that belong to another cluster")
 	cmd.Flags().BoolVar(&yes, "yes", false, "end a drill without asking for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list what waits, and change nothing")
+	cmd.Flags().StringSliceVar(&req.Discard, "discard", nil, "give up held work of this `KIND`: jobs are cancelled, and notifications deleted")
 	return cmd
+}
+
+func listPaused(ctx context.Context, c *client.Client) (cli.Shape, error) {
+	res, err := c.Cluster.Paused(client.WithRead(ctx, client.Latest), &pb.PausedRequest{ListItems: true})
+	return cli.Answer{Message: res.ProtoReflect(), Print: func(w io.Writer, _ proto.Message) {
+		if len(res.Paused) == 0 {
+			cli.Row(w, "Nothing is paused or read-only")
+		}
+		printPaused(w, res.Paused)
+	}}, err
 }
 
 // confirmEndOfDrill asks the person at the terminal, if the cluster is in a drill.
@@ -72,6 +93,12 @@ func printResumed(w io.Writer, answer proto.Message) {
 	if res.EndedDrill {
 		cli.Row(w, "Ended the drill")
 	}
+	if len(res.Released) > 0 {
+		cli.Row(w, "Released what the restore held: "+strings.Join(res.Released, ", "))
+	}
+	if len(res.Discarded) > 0 {
+		cli.Row(w, "Discarded what the restore held: "+strings.Join(res.Discarded, ", "))
+	}
 	for _, store := range res.TakenOver {
 		cli.Row(w, "Took over store "+store)
 	}
@@ -84,5 +111,8 @@ func printResumed(w io.Writer, answer proto.Message) {
 func printPaused(w io.Writer, paused []*pb.PausedPart) {
 	for _, p := range paused {
 		fmt.Fprintf(w, "\n%s\n  %s\n", p.Problem, p.Advice)
+		for _, item := range p.Items {
+			fmt.Fprintf(w, "    %s\n", cli.Printable(item))
+		}
 	}
 }
