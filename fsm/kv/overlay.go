@@ -8,5 +8,13 @@ import "slices"
 // The view must stay open for as long.
 func (v *View) Overlay() *Tx {
 	base := v.v
-	return &Tx{base: base, scans: new(scans), roots: slices.Clone(base.roots), workspace: newWorkspace(len(base.roots)), work: v.work}
+	return &Tx{view: v, base: base, scans: new(scans), roots: slices.Clone(base.roots), workspace: newWorkspace(len(base.roots)), work: v.work}
+}
+
+// snapshot lets an overlay read through the session of its view.
+func (tx *Tx) snapshot() Snapshot {
+	if tx.view != nil {
+		return tx.view.stored()
+	}
+	return tx.base.snapshot
 }

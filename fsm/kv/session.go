@@ -1,5 +1,7 @@
 package kv
 
+import "iter"
+
 // sessionOpener is a Snapshot that is faster for a short series of reads by one goroutine.
 type sessionOpener interface{ Session() Snapshot }
 
@@ -26,6 +28,43 @@ func (v *View) stored() Snapshot {
 	if !ok || !v.inSession {
 		return v.v.snapshot
 	}
-	v.session = opener.Session()
+	v.session = &session{Snapshot: opener.Session()}
 	return v.session
+}
+
+// session remembers its latest reads. A query that goes through all projects reads the plan and the funds
+// of each several times in a row.
+type session struct {
+	Snapshot
+	values     map[string]found
+	valueBytes int
+	scans      scans
+}
+
+// At maxSessionBytes, a session forgets its values, or its scans.
+const maxSessionBytes = 128 << 10
+
+func (s *session) Get(key []byte) (value []byte, exists bool) {
+	known, ok := s.values[string(key)]
+	if ok {
+		return known.value, known.exists
+	}
+	if s.values == nil {
+		s.values = make(map[string]found)
+	}
+	if s.valueBytes > maxSessionBytes {
+		clear(s.values)
+		s.valueBytes = 0
+	}
+	value, exists = s.Snapshot.Get(key)
+	s.values[string(key)] = found{value, exists}
+	s.valueBytes += pairBytes + len(key) + len(value)
+	return value, exists
+}
+
+func (s *session) Scan(from, to []byte, backward bool) iter.Seq2[[]byte, []byte] {
+	if s.scans.bytes > maxSessionBytes {
+		s.scans = scans{}
+	}
+	return s.scans.scan(s.Snapshot, nil, scanRange{string(from), string(to), backward})
 }
