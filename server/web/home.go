@@ -122,9 +122,11 @@ func (p *homePage) addProjects(v *visit) error {
 		}
 		if card.Detailed = card.Manages && (rank(project) == 0 || !p.Oversees) && detailed < maxDetailedProjects; card.Detailed {
 			detailed++
-			if card.People, _, err = v.breakdowns(&card.standing); err != nil && !isTooLarge(err) {
+			current, err := v.currentChargesOf(&card.standing)
+			if err != nil && !isTooLarge(err) {
 				return err
 			}
+			card.People, _ = v.breakdowns(current)
 		}
 		p.Projects = append(p.Projects, card)
 	}

@@ -98,11 +98,13 @@ func project(v *visit, path string) (err error) {
 	return v.show("project", page.Title, "acquired project show "+path, page)
 }
 
-func (p *projectPage) addCharges(v *visit) (err error) {
-	if p.ByPerson, p.ByResource, err = v.breakdowns(&p.standing); err != nil {
+func (p *projectPage) addCharges(v *visit) error {
+	current, err := v.currentChargesOf(&p.standing)
+	if err != nil {
 		return err
 	}
-	p.Charts, err = chartsOf(v, p.Path)
+	p.ByPerson, p.ByResource = v.breakdowns(current)
+	p.Charts, err = chartsOf(v, current)
 	return err
 }
 

@@ -75,15 +75,27 @@ func addTo(totals map[string]*total, name, amount string) {
 	totals[name] = cmp.Or(totals[name], &total{}).add(amount)
 }
 
-// breakdowns divides a project's charges since the start of its allocations, by person and by resource.
-func (v *visit) breakdowns(s *standing) (people, resources []breakdown, _ error) {
-	now := time.Now()
+// currentCharges are those of a project since the start of its allocations.
+type currentCharges struct {
+	*pb.UsageStatementResponse
+	project    string
+	since, now time.Time
+}
+
+func (v *visit) currentChargesOf(s *standing) (currentCharges, error) {
+	now := time.Now().UTC()
 	since := s.since(now)
 	res, err := v.charges(s.Path, since, now)
 	if isHidden(err) || isInvalid(err) { // the cluster's clock may still be in the last month
-		return nil, nil, nil
+		err = nil
 	}
-	for _, a := range res.GetAssets() {
+	return currentCharges{res, s.Path, since, now}, err
+}
+
+// breakdowns divides charges by person and by resource.
+func (v *visit) breakdowns(current currentCharges) (people, resources []breakdown) {
+	since := current.since
+	for _, a := range current.GetAssets() {
 		if len(a.ByResource) == 0 {
 			continue
 		}
@@ -103,11 +115,11 @@ func (v *visit) breakdowns(s *standing) (people, resources []breakdown, _ error)
 		ofPeople.Shares = slices.DeleteFunc(ofPeople.Shares, func(s share) bool { return s.Name == "" && s.Percent == 0 }) // left by rounding
 		ofPeople.Omitted = max(0, len(ofPeople.Shares)-maxPersonShares)
 		ofPeople.Shares = ofPeople.Shares[:len(ofPeople.Shares)-ofPeople.Omitted]
-		ofPeople.All = address("/statements"+strings.TrimPrefix(s.Path, "/project"), "month", since.Format(monthLayout), "to", now.UTC().Format(monthLayout))
+		ofPeople.All = address("/statements"+strings.TrimPrefix(current.project, "/project"), "month", since.Format(monthLayout), "to", current.now.Format(monthLayout))
 		ofPeople.Since, ofResources.Since = since.Format("Jan 2006"), since.Format("Jan 2006")
 		people, resources = append(people, ofPeople), append(resources, ofResources)
 	}
-	return people, resources, err
+	return people, resources
 }
 
 // usersByLogin maps the Unix names that Slurm reports to the paths of their users. Any other name maps
@@ -132,31 +144,50 @@ func (v *visit) usersByLogin(names []string) map[string]string {
 }
 
 // chartsOf charts a project's charges by month, and by day until there are two months to compare.
-func chartsOf(v *visit, project string) (charts []columnChart, _ error) {
-	now := time.Now().UTC()
-	first := monthStart(now).AddDate(0, 1-chartMonths, 0)
-	res, err := v.charges(project, first, now)
-	for _, a := range res.GetAssets() {
-		charged := make(map[string]*total)
-		for _, l := range a.Lines {
-			if l.Kind != "write-off" && l.Kind != "payment" && l.Kind != "refund" && l.Kind != "uncharged" {
-				addTo(charged, l.Period, l.Amount)
-			}
+func chartsOf(v *visit, current currentCharges) (charts []columnChart, _ error) {
+	first := monthStart(current.now).AddDate(0, 1-chartMonths, 0)
+	parts := current.GetAssets()
+	if first.Before(current.since) {
+		earlier, err := v.charges(current.project, first, current.since.AddDate(0, -1, 0))
+		if err != nil {
+			return nil, err
 		}
+		parts = slices.Concat(earlier.Assets, parts)
+	}
+	byAsset := make(map[string][]*pb.UsageAssetStatement)
+	for _, part := range parts {
+		byAsset[part.Asset] = append(byAsset[part.Asset], part)
+	}
+	for _, asset := range slices.Sorted(maps.Keys(byAsset)) {
+		charged := chargesByMonth(byAsset[asset], first)
 		if len(charged) > 0 {
-			charts = append(charts, newColumnChart("Charges by month", a.Asset, monthBars(first, charged)))
+			charts = append(charts, newColumnChart("Charges by month", asset, monthBars(first, charged)))
 		}
 		if len(charged) < 2 {
-			bars, err := dailyUsage(v, project, a.Asset, now)
+			bars, err := dailyUsage(v, current.project, asset, current.now)
 			if err != nil {
 				return nil, err
 			}
-			chart := newColumnChart("Usage by day", a.Asset, bars)
-			chart.round(new(total).add(a.Charges).decimals)
+			chart := newColumnChart("Usage by day", asset, bars)
+			chart.round(new(total).add(byAsset[asset][0].Charges).decimals)
 			charts = append(charts, chart)
 		}
 	}
-	return charts, err
+	return charts, nil
+}
+
+func chargesByMonth(parts []*pb.UsageAssetStatement, first time.Time) map[string]*total {
+	firstMonth := first.Format(monthLayout)
+	charged := make(map[string]*total)
+	for _, part := range parts {
+		for _, l := range part.Lines {
+			isCharge := l.Kind != "write-off" && l.Kind != "payment" && l.Kind != "refund" && l.Kind != "uncharged"
+			if isCharge && l.Period >= firstMonth {
+				addTo(charged, l.Period, l.Amount)
+			}
+		}
+	}
+	return charged
 }
 
 // monthBars returns the bars of twelve months, from amounts by the names of months.
