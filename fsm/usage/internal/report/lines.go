@@ -40,6 +40,28 @@ func scansOf(r kv.Reader, in meter.Scope) (scans []lineScan) {
 	return scans
 }
 
+// ofResources skips the lines of other resources.
+func (scan lineScan) ofResources(isWanted map[uint64]bool) lineScan {
+	return func(next bill.LineKey) iter.Seq[bill.Line] {
+		return func(yield func(bill.Line) bool) {
+			for skipped := true; skipped; {
+				skipped = false
+				for l := range scan(next) {
+					skipped = !isWanted[l.Key.Resource]
+					if skipped {
+						next = bill.LineKey{Month: schema.MaxTime}
+						next.Project, next.Resource = l.Key.Project, l.Key.Resource+1
+						break
+					}
+					if !yield(l) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
 // near returns the lines from one month until before another, and skips most others. It always returns the
 // newest line of each metric, because a gauge runs on into months in which it has no line.
 func (scan lineScan) near(from, until int64) iter.Seq[bill.Line] {

@@ -58,10 +58,11 @@ func (b *builder) addMonths(in meter.Scope, from, until int64, count bool) error
 	if b.usesSums {
 		r.addSums()
 	}
-	if !r.mayLackUsage() {
+	scans := r.unsummedLines()
+	if len(scans) == 0 {
 		return nil
 	}
-	for _, scan := range scansOf(b.v, in) {
+	for _, scan := range scans {
 		r.readLines(scan)
 	}
 	slices.SortStableFunc(r.parts, func(p, q *part) int { return slices.Compare(p.first[:], q.first[:]) })

@@ -75,21 +75,31 @@ func (r *monthsReport) mayHaveResource(born uint64) bool {
 	return isBelow || r.in.Resource == "" || r.in.Project != ""
 }
 
-// mayLackUsage reports false if the daily sums are certain to have all usage of the report.
-func (r *monthsReport) mayLackUsage() bool {
+// unsummedLines returns scans of the report's lines. They leave out resources whose usage is certain to be
+// all in the daily sums.
+func (r *monthsReport) unsummedLines() []lineScan {
 	hasFewProjects := len(r.projects) > 0 && len(r.projects) <= maxSpans // their lines are fewer than all plans
 	if !r.usesSums || len(r.incomplete) > 0 || hasFewProjects {
-		return true
+		return scansOf(r.v, r.in)
 	}
+	unsummed := make(map[uint64]bool)
 	for version := range plan.Table.All(r.v) {
 		resource := version.ID.Resource
 		isSummed := len(daily.Metrics(&version)) == len(version.Metrics) && r.hasPlacesOf(resource)
-		if isSummed || !r.mayHaveResource(resource) {
+		if isSummed || unsummed[resource] || !r.mayHaveResource(resource) {
 			continue
 		}
 		for range bill.LinesByResource.Scan(r.v, schema.NodeID(resource), nil, false) {
-			return true
+			unsummed[resource] = true
+			break
 		}
 	}
-	return false
+	if len(unsummed) == 0 {
+		return nil
+	}
+	scans := scansOf(r.v, r.in)
+	for i, scan := range scans {
+		scans[i] = scan.ofResources(unsummed)
+	}
+	return scans
 }
