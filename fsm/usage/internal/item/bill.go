@@ -29,7 +29,7 @@ type Bill struct {
 	Refunded []bill.Payment
 	// HasChanged says that Settle has changed a payment or paid a refund, or that a credit was passed on.
 	HasChanged bool
-	// HasOnlyTotals says that the bill comes from LoadPaid.
+	// HasOnlyTotals says that the bill comes from LoadTotals.
 	HasOnlyTotals bool
 
 	r   kv.Reader
@@ -65,6 +65,12 @@ func Load(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) *Bill 
 		b.Add(it)
 	}
 	b.loadStretches()
+	b.update()
+	return b
+}
+
+// update adds what has accrued since the items were stored, and prices them.
+func (b *Bill) update() {
 	if len(b.Stretches) > 0 || b.hasAccrued() {
 		b.seal()
 	}
@@ -74,7 +80,6 @@ func Load(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) *Bill 
 	if !b.IsClosed {
 		b.recordClosedCharges()
 	}
-	return b
 }
 
 // Add adds a new item. Call Price afterwards.

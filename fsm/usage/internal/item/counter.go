@@ -143,6 +143,7 @@ func (c *Counter) ChangeLevel(line bill.LineID, by *big.Int, from int64) {
 	it.Quantities.Add(line, Accrual(by, from, later[i].From))
 	it.levels.Add(line, by)
 	c.put(it)
+	allTotals.Delete(c.tx.Tx, c.header.Key)
 }
 
 // HasChanged reports whether the command has added a record to an item, or a level that accrues in it now.

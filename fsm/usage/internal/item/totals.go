@@ -6,13 +6,15 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
 // Most bills are paid and never change again. Their totals are stored, so that a statement or a report
 // reads one row of such a bill, and not all its items.
 
-// totals are those of a bill on which nothing is owed either way. They hold until the bill is scheduled again.
+// totals are those of a bill on which nothing is owed either way. They hold until the bill is scheduled
+// again or, if it has only gauges, until an earlier stretch changes.
 type totals struct {
 	key     schema.BillKey
 	charges []bill.Charge
@@ -43,21 +45,47 @@ func (b *Bill) storeTotals(tx *command.Tx) {
 	allTotals.Put(tx.Tx, totals{b.Key, b.Charges, sums})
 }
 
-// LoadPaid returns a bill for reading, with its totals in place of its items and without lines. It returns
-// nil if the bill has something to settle, or may have.
-func LoadPaid(r kv.Reader, row *bill.Bill) *Bill {
-	// The bills of a removed resource leave the schedule without a settlement.
-	if row.Next != 0 || !schema.IsSameNode(r, row.ResourcePath, row.Key.Resource) {
-		return nil
-	}
+// LoadTotals returns a bill for reading, with its totals in place of its paid items. It returns nil if
+// those items may have changed.
+func LoadTotals(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) *Bill {
 	t, ok := allTotals.Get(r, row.Key)
-	if !ok {
+	// The bills of a removed resource leave the schedule without a settlement.
+	if !ok || !schema.IsSameNode(r, row.ResourcePath, row.Key.Resource) {
 		return nil
 	}
-	b := &Bill{Header: HeaderOf(r, row.Key), Row: row, Charges: t.charges, HasOnlyTotals: true, r: r}
-	for _, sum := range t.sums {
-		sum.Cost = sum.Covered()
-		b.Items = append(b.Items, &sum)
+	h := HeaderOf(r, row.Key)
+	if row.Next == 0 {
+		b := &Bill{Header: h, Row: row, Charges: t.charges, HasOnlyTotals: true, r: r}
+		for _, sum := range t.sums {
+			sum.Cost = sum.Covered()
+			b.Items = append(b.Items, &sum)
+		}
+		return b
+	}
+	isAccruing := len(h.Stretches) > 0 && h.Stretches[0].Part == NoPart
+	if !isAccruing || len(t.sums) != 1 || h.HasFreeFunds() {
+		return nil
+	}
+	return New(r, row, versions, now, h).accrueAfter(t)
+}
+
+// accrueAfter gives an empty bill one item for what was paid, and the stretches that have grown since.
+// It returns nil unless the bill has only gauges, and what was paid still costs the same.
+func (b *Bill) accrueAfter(t totals) *Bill {
+	paid := b.Add(Item{Key: Key{Bill: b.Key, Part: NoPart, Kind: Undivided}, Funds: t.sums[0].Funds, Item: t.sums[0].Item})
+	paid.Time = schema.TimeRange{First: b.Key.Month, Last: b.Key.Month}
+	paid.SettledCost = paid.Covered()
+	for _, charge := range t.charges {
+		paid.Quantities.Add(charge.LineID, charge.Quantity)
+	}
+	hasOtherLines := slices.ContainsFunc(b.Lines, func(line bill.LineUsage) bool { return line.Metric.Function != plan.Gauge })
+	if hasOtherLines || b.isClosedByHand(paid) {
+		return nil
+	}
+	b.HasOnlyTotals = true
+	b.update()
+	if !isEqual(paid.Cost, paid.SettledCost) {
+		return nil
 	}
 	return b
 }

@@ -20,7 +20,7 @@ func (b *Bill) Verify() (findings []string) {
 			findings = append(findings, fmt.Sprintf("its line %s has the quantity %s, and its items have %s", line.Key.Metric, line.Quantity, inItems))
 		}
 	}
-	paid := LoadPaid(b.r, b.Row)
+	paid := LoadTotals(b.r, b.Row, b.Versions, b.now)
 	if paid != nil && !haveSameAmounts(paid.Summary(), b.Summary()) {
 		findings = append(findings, "its stored totals differ from those of its items")
 	}

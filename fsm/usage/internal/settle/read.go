@@ -31,11 +31,11 @@ func read(r kv.Reader, format uint32, row *bill.Bill, versions plan.Versions, no
 	if format < item.Format || convert.IsPending(r, row, versions, now) {
 		return format4.Evaluate(r, row, versions, now)
 	}
-	if paid := item.LoadPaid(r, row); paid != nil {
-		return paid
+	b := item.LoadTotals(r, row, versions, now)
+	if b == nil {
+		b = item.Load(r, row, versions, now)
+		b.Trim()
 	}
-	b := item.Load(r, row, versions, now)
-	b.Trim()
 	return b
 }
 

@@ -129,10 +129,14 @@ func (run *Run) Many(tx *command.Tx, keys []schema.BillKey, step int64) (all boo
 
 // wasOverlooked reports whether a bill from before format 4 needs a settlement that is not scheduled.
 func wasOverlooked(tx *command.Tx, b *bill.Bill) bool {
+	lastOpen := schema.ClosesAt(tx, b.Key.Month)
+	if tx.Time > lastOpen && !b.HasOldCredit(tx) {
+		return false
+	}
 	if !item.HasHeader(tx, b.Key) {
 		return wasOverlookedFormat4(tx, b)
 	}
-	h, lastOpen := item.HeaderOf(tx, b.Key), schema.ClosesAt(tx, b.Key.Month)
+	h := item.HeaderOf(tx, b.Key)
 	if h.IsDividing || h.DividedUntil.End != 0 { // format 4 left a bill free from the moment at which it closed
 		lastOpen--
 	}
