@@ -135,6 +135,19 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			wait{8 * day},
 			grant{ID: "above", Project: lab, Asset: "USD", Amount: 333, End: may},
 		},
+		"a backdated grant has paid the share of a frozen account for its own days": {
+			setPayer{Project: lab, Accounts: []string{"usd-a", "usd-c", "usd-b"}, Shares: []cents{33, 33, 34}, Budget: unlimited},
+			freeze{"usd-c"},
+			setLevel{ID: "running", Project: lab, Level: 5},
+			wait{20 * day},
+			grant{ID: "backdated", Project: lab, Asset: "USD", Amount: 200 * dollar, Start: march + 20*day, End: may},
+		},
+		"a backdated payer has an account in common with the earlier one": {
+			setPayer{Project: lab, Accounts: []string{"eur-b", "eur-a"}, Budget: 8375, Start: march},
+			use{ID: "before", Project: lab, Resource: calls, Ago: 2, Quantity: 40},
+			use{ID: "within", Project: lab, Resource: calls, Lasted: 2 * day, Quantity: 9, Peak: 30},
+			setPayer{Project: lab, Accounts: []string{"eur-b"}, Budget: unlimited},
+		},
 		"a free bill that has closed stays free": fundedAtClosing,
 		"rounding by days reopens no period that backdated funds have paid": {
 			setPayer{Project: solo, Accounts: []string{"usd-a"}, End: march + 7*day, Budget: unlimited},

@@ -1,10 +1,10 @@
 package convert
 
 import (
-	"cmp"
 	"math/big"
 	"slices"
 
+	"acquired/fsm/money"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/format4"
@@ -14,12 +14,6 @@ import (
 
 // Format 4 kept what covers a part in the order in which the usage was counted. This file lays it over the
 // part's items in that order, so that a payment or a credit stays with the usage that it was for.
-
-// cover is a credit, a write-off, or the payment of a source.
-type cover struct {
-	kind   bill.CoverageKind
-	source int
-}
 
 // spreading has what covers a part and has no item yet.
 type spreading struct {
@@ -62,6 +56,14 @@ func (d *division) spreadCovers() {
 	}
 }
 
+func (s *spreading) cost() *big.Int {
+	sum := new(big.Int)
+	for _, it := range s.items {
+		sum.Add(sum, it.Cost)
+	}
+	return sum
+}
+
 // findSlots follows the arrival of the records, and otherwise the order of the items.
 func (s *spreading) findSlots(records []format4.RecordCost) {
 	left, last := make(map[*item.Item]*big.Int), make(map[*item.Item]int)
@@ -88,41 +90,95 @@ func (s *spreading) findSlots(records []format4.RecordCost) {
 // recordsByArrival returns nothing before the last step, and if the order does not matter because the
 // whole part is covered in one way.
 func (s *spreading) recordsByArrival(part uint32) []format4.RecordCost {
-	cost := new(big.Int)
-	for _, it := range s.items {
-		cost.Add(cost, it.Cost)
-	}
 	isMixed := slices.ContainsFunc(s.old.Parts[part].Coverages, func(c format4.Coverage) bool { return len(c) > 1 })
-	if s.IsDividing || !isMixed && s.rest.Covered().Cmp(cost) == 0 {
+	if s.IsDividing || !isMixed && s.rest.Covered().Cmp(s.cost()) == 0 {
 		return nil
 	}
 	old := format4.State{Bill: s.Row, Breakdown: s.old, R: s.tx, Versions: s.Versions, Now: s.tx.Time, Lines: s.Lines}
 	return old.CostsByArrival(part)
 }
 
+// spread lays each coverage over its share of the slots. A cover may have changed since format 4, so the
+// entries only give proportions.
 func (s *spreading) spread(part *format4.FundedPart) {
-	// With shares, the coverage of one account shows the order for all.
-	coverage := slices.MaxFunc(part.Coverages, func(a, b format4.Coverage) int { return cmp.Compare(len(a), len(b)) })
-	var covers []cover
 	var listed schema.Tally[cover]
-	for _, entry := range coverage {
-		c := cover{kind: entry.Kind}
-		if entry.Kind == bill.Paid {
-			c.source = s.AddSource(sourceOf(s.tx, s.Key, part, entry.PaidBy))
-		}
-		covers = append(covers, c)
-		listed.Add(c, entry.Amount)
+	for _, entry := range slices.Concat(part.Coverages...) {
+		listed.Add(s.coverOf(part, entry), entry.Amount)
 	}
-	for i, c := range covers {
-		amount := coverage[i].Amount
-		if c.kind <= bill.Credited {
-			s.place(c, schema.MulDiv(s.unplaced(c), amount, listed.Total(c)))
-			listed.Add(c, schema.Sub(nil, amount))
-		} else if len(part.Coverages) == 1 { // a write-off that was undone leaves its days due
+	hasDebt := s.rest.Covered().Cmp(s.cost()) < 0
+	var left []slot
+	for j, slots := range divideSlots(s.slots, schema.WeightsOf(part.Funds.Shares)) {
+		s.slots = slots
+		for _, entry := range part.Coverages[j] {
+			c := s.coverOf(part, entry)
+			if c.kind > bill.Credited { // a write-off that was undone
+				s.leaveDue(part, j, entry.Amount)
+				continue
+			}
+			amount := schema.MulDiv(s.unplaced(c), entry.Amount, listed.Total(c))
+			if c.kind == bill.Paid && hasDebt {
+				amount = s.fillSlots(c, amount, s.daysOfLaterPayers(entry.PaidBy))
+			}
 			s.place(c, amount)
+			listed.Add(c, schema.Sub(nil, entry.Amount))
+		}
+		if len(part.Funds.Shares) > 0 {
+			s.leaveDue(part, j, money.Max.Big())
+		}
+		left = append(left, s.slots...)
+	}
+	s.slots = left
+	s.placeRest()
+}
+
+// daysOfLaterPayers accepts the items of the payers that have an account for only some of the part's days.
+// Format 4 counted all of the account's payments for those days first, and so decided which days are due.
+func (s *spreading) daysOfLaterPayers(by bill.PaidBy) func(*item.Item) bool {
+	var payers []int
+	for i, source := range s.Sources {
+		isLeftOut := func(it *item.Item) bool { return it.Cost.Sign() > 0 && !slices.Contains(it.Eligible, i) }
+		hasAccount := source.Kind == fill.Payer && source.Of == by.Of && slices.Contains(source.Accounts, by.Account)
+		if hasAccount && slices.ContainsFunc(s.items, isLeftOut) {
+			payers = append(payers, i)
 		}
 	}
-	s.placeRest()
+	return func(it *item.Item) bool {
+		return slices.ContainsFunc(payers, func(payer int) bool { return slices.Contains(it.Eligible, payer) })
+	}
+}
+
+// divideSlots returns the slots of each share. Like format 4, it rounds their running total.
+func divideSlots(slots []slot, weights schema.Amounts) (byShare [][]slot) {
+	for range weights {
+		byShare = append(byShare, slices.Clone(slots))
+	}
+	total := new(big.Int)
+	for _, one := range slots {
+		total.Add(total, one.room)
+	}
+	rest := weights.Apportion(total)
+	for i, one := range slices.Backward(slots) {
+		total = schema.Sub(total, one.room)
+		var wanted schema.Amounts
+		for j, earlier := range weights.Apportion(total) { // a smaller total can round one share up
+			wanted = append(wanted, schema.AtLeastZero(schema.Sub(rest[j], earlier)))
+		}
+		for j, room := range wanted.Apportion(one.room) {
+			byShare[j][i].room = room
+			rest[j] = schema.Sub(rest[j], room)
+		}
+	}
+	return byShare
+}
+
+// leaveDue skips up to an amount of the slots of a coverage. With shares, its account owes them.
+func (s *spreading) leaveDue(part *format4.FundedPart, account int, amount *big.Int) {
+	if len(part.Funds.Shares) == 0 {
+		s.place(cover{kind: uncovered}, amount)
+		return
+	}
+	owed := cover{bill.Paid, s.ownPayer(part), owedShare, account}
+	s.place(owed, schema.Min(amount, s.unplaced(owed)))
 }
 
 // placeRest places what the coverage did not list. What exceeds the part's cost stays on its first item,
@@ -131,7 +187,7 @@ func (s *spreading) placeRest() {
 	for range 2 { // the second time, days that were left due have room too
 		covers := []cover{{kind: bill.Credited}, {kind: bill.WrittenOff}}
 		for _, p := range s.rest.Payments {
-			covers = append(covers, cover{bill.Paid, p.Source})
+			covers = append(covers, cover{kind: bill.Paid, source: p.Source})
 		}
 		for _, c := range covers {
 			s.place(c, s.unplaced(c))
@@ -147,23 +203,11 @@ func (s *spreading) placeRest() {
 	}
 }
 
-func (s *spreading) unplaced(c cover) *big.Int {
-	switch c.kind {
-	case bill.Credited:
-		return s.rest.Credited
-	case bill.WrittenOff:
-		return s.rest.WrittenOff
-	}
-	p := s.rest.PaymentBy(c.source, 0)
-	return schema.Add(p.Paid.Sum(), p.Owed.Sum())
-}
-
 // place puts an amount on the first slots with room. A payment prefers those that its source may pay.
 func (s *spreading) place(c cover, amount *big.Int) {
 	if c.kind == bill.Paid {
 		mayPay := func(it *item.Item) bool { return slices.Contains(it.Eligible, c.source) }
 		amount = s.fillSlots(c, amount, mayPay)
-		amount = s.replaceOwedShares(c, amount, mayPay)
 	}
 	s.fillSlots(c, amount, func(*item.Item) bool { return true })
 }
@@ -180,64 +224,4 @@ func (s *spreading) fillSlots(c cover, amount *big.Int, accepts func(*item.Item)
 		}
 	}
 	return amount
-}
-
-// replaceOwedShares puts a payment of backdated funds where the unpaid shares of another source have taken
-// its room. These return to the rest. It returns what is left of the amount.
-func (s *spreading) replaceOwedShares(c cover, amount *big.Int, accepts func(*item.Item) bool) *big.Int {
-	for _, it := range s.items {
-		for _, p := range it.Payments {
-			part := schema.Min(amount, p.Owed.Sum())
-			if part.Sign() == 0 || p.Source == c.source || !accepts(it) {
-				continue
-			}
-			kept, rest := it.PaymentBy(p.Source, len(p.Paid)), s.rest.PaymentBy(p.Source, len(p.Paid))
-			for j, share := range p.Owed.Apportion(part) {
-				kept.Owed[j] = schema.Sub(kept.Owed[j], share)
-				rest.Owed[j] = schema.Add(rest.Owed[j], share)
-			}
-			it.SetPayment(kept)
-			s.rest.SetPayment(rest)
-			it.Covers.Add(s.take(c, part))
-			amount = schema.Sub(amount, part)
-		}
-	}
-	return amount
-}
-
-// take removes an amount of a cover from the rest. Each account has paid its earliest days, and owes the others.
-func (s *spreading) take(c cover, amount *big.Int) (taken fill.Covers) {
-	switch c.kind {
-	case bill.Credited:
-		s.rest.Credited, taken.Credited = schema.Sub(s.rest.Credited, amount), amount
-	case bill.WrittenOff:
-		s.rest.WrittenOff, taken.WrittenOff = schema.Sub(s.rest.WrittenOff, amount), amount
-	case bill.Paid:
-		rest := s.rest.PaymentBy(c.source, 0)
-		p := taken.PaymentBy(c.source, len(rest.Paid))
-		for j, part := range s.partsOf(rest, amount) {
-			p.Paid[j] = schema.Min(part, rest.Paid[j])
-			p.Owed[j] = schema.Sub(part, p.Paid[j])
-			rest.Paid[j] = schema.Sub(rest.Paid[j], p.Paid[j])
-			rest.Owed[j] = schema.Sub(rest.Owed[j], p.Owed[j])
-		}
-		s.rest.SetPayment(rest)
-		taken.SetPayment(p)
-	}
-	return taken
-}
-
-// partsOf divides some of a payment among its accounts, in proportion if they share costs and else in turn.
-func (s *spreading) partsOf(p fill.Payment, amount *big.Int) (parts schema.Amounts) {
-	for j := range p.Paid {
-		parts = append(parts, schema.Add(p.Paid[j], p.Owed[j]))
-	}
-	if len(s.Sources[p.Source].Shares) > 0 {
-		return parts.Apportion(amount)
-	}
-	for j := range parts {
-		parts[j] = schema.Min(parts[j], amount)
-		amount = schema.Sub(amount, parts[j])
-	}
-	return parts
 }
