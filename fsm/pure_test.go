@@ -180,7 +180,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/notify", base + "fsm/tree fsm/identity fsm/acl", "other domains emit events, and it knows none of them"},
 	{"fsm/notify/notifytest", "proto/... fsm/...", "it records events in tests"},
 	{"fsm/ledger", base + "fsm/tree fsm/identity fsm/acl fsm/audit", "what a step of an op needs depends on what the steps before it made: the ledger asks acl, and knows of nobody else"},
-	{"fsm/project", base + "fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
+	{"fsm/project", base + "fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
 	{"fsm/claim", base + "fsm/internal/admission fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/usage", domainRule},
 	{"fsm/usage/internal/schema", billing(), billingRule},
 	{"fsm/usage/internal/posting", billing("schema"), billingRule},

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
+	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -46,6 +47,11 @@ func changeClaim(tx *command.Tx, req *pb.ChangeClaimRequest) (*pb.ChangeClaimRes
 		i := slices.IndexFunc(next.items, func(i item) bool { return i.resource == of.born })
 		if i < 0 {
 			return nil, fault.Conflict.New("claim %s has no %s: place another for it", was.id, w.path).With("id", was.id)
+		}
+		if w.n > was.items[i].n {
+			if err := project.CheckNotArchived(tx, was.project); err != nil {
+				return nil, err
+			}
 		}
 		next.items[i].n = w.n
 		if of.sort == noUnits {

@@ -81,7 +81,7 @@ func exportProjects(v *command.Reading, req *pb.ExportProjectsRequest) (*pb.Expo
 			return nil, fault.Denied.New("the export would be incomplete: it requires Read on every project in %s, which /role/itsec has", under).
 				With("path", string(under))
 		}
-		one := &pb.ExportedProject{Path: string(n.Path), Id: strconv.FormatUint(n.Born, 10)}
+		one := &pb.ExportedProject{Path: string(n.Path), Id: strconv.FormatUint(n.Born, 10), Archived: project.IsArchived(v, n.Path)}
 		if err := e.addMembers(one, n.Path); err != nil {
 			return nil, err
 		}

@@ -259,6 +259,9 @@ func (c *claim) place(tx *command.Tx, ids []string) (placed []claim, least limit
 	if len(ids) == 0 {
 		return nil, least, nil
 	}
+	if err := project.CheckNotArchived(tx, c.project); err != nil {
+		return nil, least, err
+	}
 	if err := c.enterOuter(tx, len(ids)); err != nil {
 		return nil, least, err
 	}

@@ -30,6 +30,8 @@ type Hooks struct {
 	CheckFileUse func(r kv.Reader, caller *Caller, now int64, use FileUse) (path.Path, error)
 	// CreateProject gives a new project the domain's part of the request.
 	CreateProject func(tx *Tx, req *pb.CreateProjectRequest) error
+	// UnarchiveProject is called after a project is unarchived.
+	UnarchiveProject func(tx *Tx, p path.Path)
 	// GrantedBy returns the name of the identity source that gave a principal a role or a project's
 	// membership, or "".
 	GrantedBy func(r kv.Reader, principal, target path.Path) string

@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/admission"
+	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
@@ -36,4 +37,15 @@ func (d *drive) admitTerm(tx *command.Tx, funds *usage.Funds) error {
 	}
 	purchase.CountTerm(tx, t.from, t.asset, t.held)
 	return nil
+}
+
+// checkNotArchived refuses to add data to a drive of an archived project. A job that was admitted earlier can
+// still store its results. The refusal names no project, because the caller may only have a link.
+func (p *place) checkNotArchived(r kv.Reader) error {
+	isJobResult := p.via != nil && p.via.ofRun
+	if isJobResult || !project.IsArchived(r, p.drive.project) {
+		return nil
+	}
+	return fault.Denied.New("the drive is read-only, because its project is archived").
+		With("read_only", "archived").With("reason", string(admission.Archived))
 }

@@ -16,6 +16,7 @@ import (
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -160,6 +161,9 @@ func create(tx *command.Tx, req *pb.CreateDriveRequest) (*pb.DriveResponse, erro
 		d.tier = tier.Name
 	}
 	if err := d.createNode(tx, nested); err != nil {
+		return nil, err
+	}
+	if err := project.CheckNotArchived(tx, d.project); err != nil {
 		return nil, err
 	}
 	if d.tier = cmp.Or(req.Tier, d.tier); d.tier == "" {
@@ -323,6 +327,11 @@ func (e *edit) configure(d drive, req *pb.DriveSettings) (*pb.DriveResponse, err
 		}
 	} else if req != nil && req.SizeBytes != nil && *req.SizeBytes != d.size {
 		return nil, fault.Conflict.New("the size of %s is prepaid until %s, and cannot change before then", d.path, calendar.Format(until))
+	}
+	if req.GetSizeBytes() > d.size || req.GetPaidUntilUnixNanos() != 0 {
+		if err := project.CheckNotArchived(e.tx, d.project); err != nil {
+			return nil, err
+		}
 	}
 	d.apply(req)
 	if req.GetPaidUntilUnixNanos() != 0 {

@@ -116,7 +116,7 @@ func (e *edit) put(req *pb.PutFile) (command.ID, error) {
 		return none, err
 	}
 	if to.drive.root != u.drive {
-		if err := e.checkLeaving(u.drive, &to.drive); err != nil {
+		if err := e.checkLeaving(u.drive, &to); err != nil {
 			return none, err
 		}
 	}
@@ -198,7 +198,7 @@ func (e *edit) makeFolders(p *place, names []string) chain {
 func (e *edit) mkdir(text string) error {
 	p, err := e.locate(text, command.Write)
 	if err == nil {
-		err = p.checkFits(e.tx, extent{})
+		err = cmp.Or(p.checkNotArchived(e.tx), p.checkFits(e.tx, extent{}))
 	}
 	if err == nil {
 		e.makeFolders(&p, p.names)
@@ -251,7 +251,7 @@ func (e *edit) relocate(from *place, c chain, to *place) error {
 		return errNotThroughShare("moving a file out of a share")
 	}
 	if from.drive.root != to.drive.root {
-		if err := e.checkLeaving(from.drive.root, &to.drive); err != nil {
+		if err := e.checkLeaving(from.drive.root, to); err != nil {
 			return err
 		}
 		e.leftDrives = append(e.leftDrives, from.drive.root)
@@ -265,7 +265,11 @@ func (e *edit) relocate(from *place, c chain, to *place) error {
 }
 
 // checkLeaving refuses to take data to a drive that is read-only, or requires lower security levels.
-func (e *edit) checkLeaving(from command.ID, to *drive) error {
+func (e *edit) checkLeaving(from command.ID, destination *place) error {
+	if err := destination.checkNotArchived(e.tx); err != nil {
+		return err
+	}
+	to := &destination.drive
 	source, _ := drives.Get(e.tx, from)
 	if !to.levels(e.tx).Reaches(source.levels(e.tx)) {
 		return fault.Denied.New("the data requires the security levels %s, and its destination only %s", source.levels(e.tx), to.levels(e.tx))
@@ -282,7 +286,7 @@ func (e *edit) copy(req *pb.MoveFile) (command.ID, error) {
 	if err != nil {
 		return none, err
 	}
-	if err := e.checkLeaving(from.drive.root, &to.drive); err != nil {
+	if err := e.checkLeaving(from.drive.root, &to); err != nil {
 		return none, err
 	}
 	if from.drive.confidentiality(e.tx) == high {

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -70,7 +71,8 @@ func (d *drive) describe(a *Access) *pb.DriveInfo {
 		return info
 	}
 	s, files := d.settings, mustItem(a.r, d.root).tally
-	info.Tier, info.Levels, info.ReadOnly = d.tier, d.levels(a.r).String(), d.checkPaid(a.r, a.now) != nil
+	info.Archived = project.IsArchived(a.r, d.project)
+	info.Tier, info.Levels, info.ReadOnly = d.tier, d.levels(a.r).String(), info.Archived || d.checkPaid(a.r, a.now) != nil
 	info.Settings = &pb.DriveSettings{
 		SizeBytes: &s.size, Versions: &s.versions, VersionDays: &s.versionDays, TrashDays: &s.trashDays, Relay: &s.relay,
 		PaidUntilUnixNanos: d.billing.term.until, Payer: names.Of(d.billing.term.payer),

@@ -1,6 +1,8 @@
 package drive
 
 import (
+	"cmp"
+
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -25,6 +27,7 @@ func checkFileUse(r kv.Reader, caller *command.Caller, now int64, use command.Fi
 		err = fault.Invalid.New("%s: a job uses paths below /drive, not shares", use.Path)
 	case use.Write:
 		_, err = p.findFolder(r)
+		err = cmp.Or(p.checkNotArchived(r), err)
 	case !use.Later:
 		_, err = p.find(r)
 	}

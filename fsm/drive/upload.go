@@ -178,7 +178,7 @@ func (e *edit) begin(asked *pb.NewUpload, key string) (*pb.BegunUpload, error) {
 			return &pb.BegunUpload{}, nil
 		}
 	}
-	if err := cmp.Or(e.checkPaid(&to.drive), to.drive.checkTier(e.tx, e.now, to.drive.tier)); err != nil {
+	if err := cmp.Or(to.checkNotArchived(e.tx), e.checkPaid(&to.drive), to.drive.checkTier(e.tx, e.now, to.drive.tier)); err != nil {
 		return nil, err
 	}
 	u := Upload{ID: e.tx.NewID(), Tier: to.drive.tier, Size: asked.Size, drive: to.drive.root, Target: asked.Path, by: e.author()}

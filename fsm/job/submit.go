@@ -308,7 +308,7 @@ func named(r kv.Reader, o *order) (was order, ok bool) {
 	return was, false
 }
 
-// mayWorkFor refuses who is no member of the project of the order.
+// mayWorkFor refuses a submitter who is not a member of the order's project, and a project that is archived.
 func (o *order) mayWorkFor(r kv.Reader, now int64) error {
 	if o.project == "" {
 		return nil
@@ -320,7 +320,7 @@ func (o *order) mayWorkFor(r kv.Reader, now int64) error {
 		refusal := fault.Denied.New("%s is no member of %s", o.who.currentPath(r), o.project).With("path", string(o.project))
 		return admission.Membership.Refuse(r, o.project, refusal)
 	}
-	return nil
+	return project.CheckNotArchived(r, o.project)
 }
 
 func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, error) {

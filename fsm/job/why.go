@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
+	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -111,6 +112,8 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 		return "submitter", "its submitter is disabled: enable the submitter, or cancel the job"
 	case !o.who.stands(v):
 		return "revoked", "everything of its submitter was revoked after it was submitted: cancel it, and submit it again"
+	case project.IsArchived(v, o.project):
+		return "archived", "its project is archived: unarchive the project, or cancel the job"
 	case !o.who.maySubmit(v, v.Time, &q, &o.shape):
 		return "right", fmt.Sprintf("%s may not Submit to %s any more, or not Read the data", o.who.currentPath(v), q.path)
 	case runningLimit.Reached(v, o.who.user()):

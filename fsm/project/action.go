@@ -215,7 +215,7 @@ func may(v *command.Reading, req *pb.MayRequest) (*pb.MayResponse, error) {
 			return nil, err
 		}
 	}
-	res := &pb.MayResponse{Enters: one.Enters()}
+	res := &pb.MayResponse{Enters: one.Enters(), Archived: IsArchived(v, p)}
 	for _, name := range req.Actions {
 		if err := parseAction(name); err != nil {
 			return nil, err

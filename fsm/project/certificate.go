@@ -109,6 +109,9 @@ func issueCertificate(tx *command.Tx, req *pb.IssueCertificateRequest) (*pb.Issu
 	if identity.Disabled(tx, principal) {
 		return nil, fault.Conflict.New("%s is disabled", principal).With("path", string(principal))
 	}
+	if err := CheckNotArchived(tx, p); err != nil {
+		return nil, err
+	}
 	forgetCertificates(tx)
 	in, of := tree.Find(tx, p), tree.Find(tx, principal)
 	if n := len(slices.Collect(valid(tx, in, principal, tx.Time))); n >= MaxCertificates {

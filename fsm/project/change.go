@@ -18,7 +18,11 @@ func mayChange(_ kv.Reader, req *pb.ChangeProjectRequest) ([]command.Need, error
 	if err != nil {
 		return nil, err
 	}
-	if req.Title == nil && req.Description == nil && len(req.Fields) == 0 && req.Manager == "" {
+	changesDetails := req.Title != nil || req.Description != nil || len(req.Fields) > 0 || req.Manager != ""
+	if changesDetails && req.Archived != nil {
+		return nil, fault.Invalid.New("archiving or unarchiving %s cannot be combined with another change", req.Path)
+	}
+	if !changesDetails && req.Archived == nil {
 		return nil, fault.Invalid.New("nothing is to change in %s: name a title, a description or a manager", req.Path)
 	}
 	if err := checkTexts(req.GetTitle(), req.GetDescription()); err != nil {
@@ -48,6 +52,9 @@ func change(tx *command.Tx, req *pb.ChangeProjectRequest) (*pb.ChangeProjectResp
 	of, err := find(tx, p)
 	if err != nil {
 		return nil, err
+	}
+	if req.Archived != nil {
+		return &pb.ChangeProjectResponse{Index: tx.Index}, setArchived(tx, p, *req.Archived)
 	}
 	if err := setValues(tx, p, req.Fields); err != nil {
 		return nil, err
@@ -119,6 +126,9 @@ func remove(tx *command.Tx, req *pb.RemoveProjectRequest) (*pb.RemoveProjectResp
 	if tree.HasChildren(tx, p) {
 		return nil, fault.Conflict.New("%s has projects in it: remove them first", p).With("path", string(p))
 	}
+	if err := removeArchival(tx, p); err != nil {
+		return nil, err
+	}
 	if err := tree.CheckRemove(tx, p); err != nil {
 		return nil, err
 	}
@@ -160,7 +170,12 @@ func takeFromAll(tx *command.Tx, role path.Path) error {
 }
 
 func noteChange(req *pb.ChangeProjectRequest) *command.Note {
-	if req.Manager == "" {
+	switch {
+	case req.GetArchived():
+		return note("archive project "+req.Path, req.Path)
+	case req.Archived != nil:
+		return note("unarchive project "+req.Path, req.Path)
+	case req.Manager == "":
 		return note("change project "+req.Path+describeValues(req.Fields), req.Path)
 	}
 	return note("make "+req.Manager+" the manager of "+req.Path+describeValues(req.Fields), req.Path, req.Manager)

@@ -67,6 +67,9 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 	if err != nil {
 		return nil, err
 	}
+	if err := CheckNotArchived(tx, p.Parent()); err != nil {
+		return nil, err
+	}
 	if err := makeNodes(tx, p); err != nil {
 		return nil, err
 	}

@@ -18,6 +18,10 @@ var _ = facts.Watch(projects, func(_ kv.Reader, p *project, s *facts.Set) {
 }).Omit(facts.InLine, "created").
 	Omit(facts.Derived, "members")
 
+var _ = facts.Watch(archivals, func(_ kv.Reader, a *archival, s *facts.Set) {
+	s.Add(facts.At(a.project), "archive mark", "").Text("undo_requires_admin_on", string(a.authority))
+}).Omit(facts.InLine, "at", "by")
+
 var _ = facts.Watch(levelTable, func(_ kv.Reader, l *leveled, s *facts.Set) {
 	s.Add(facts.WithID(l.born), "security levels", "").Text("levels", l.levels.String()).Time("until", l.ends).Text("evidence", l.evidence)
 })

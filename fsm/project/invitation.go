@@ -222,6 +222,9 @@ func recordAcceptance(tx *command.Tx, req *statev1.InvitationId) (*pb.AcceptInvi
 	case n.Born == open.inviter.Born:
 		return nil, fault.Conflict.New("this is your own invitation: pass its link on to %s", open.address)
 	}
+	if err := CheckNotArchived(tx, open.project); err != nil {
+		return nil, err
+	}
 	open.forget(tx)
 	if isMember(tx, principal, open.project) {
 		if m := membershipOf(tx, principal, open.project); open.end == 0 && !m.deputy {

@@ -73,6 +73,9 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 	if err != nil {
 		return nil, err
 	}
+	if err := CheckNotArchived(tx, p); err != nil {
+		return nil, err
+	}
 	res := &pb.AddMembersResponse{Index: tx.Index}
 	// Those with the same end get the same welcome.
 	var ends []int64

@@ -106,6 +106,9 @@ func checkEnd(tx *command.Tx, end int64) error {
 
 // join makes a principal a member until end. The caller stores the project.
 func (p *project) join(tx *command.Tx, principal path.Path, end int64) error {
+	if err := CheckNotArchived(tx, p.path); err != nil {
+		return err
+	}
 	if err := p.admit(tx); err != nil {
 		return err
 	}

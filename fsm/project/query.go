@@ -58,6 +58,7 @@ func described(r kv.Reader, told *acl.Names, p *project) *pb.ProjectDescription 
 		Fields:  FieldsOf(r, tree.RefTo(r, p.path)),
 		Manager: told.Of(first), Members: uint32(countHolders(r, role(p.path, member))),
 	}
+	describeArchival(r, told, p.path, shown)
 	for _, one := range deputies {
 		shown.Deputies = append(shown.Deputies, told.Of(one))
 	}

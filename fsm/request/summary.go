@@ -241,6 +241,13 @@ func phraseFor(m proto.Message) string {
 		if m.Address != "" {
 			return "whoever accepts an invitation sent to {address}"
 		}
+	case *pb.ChangeProjectRequest:
+		if m.GetArchived() {
+			return "archive project {path}"
+		}
+		if m.Archived != nil {
+			return "unarchive project {path}"
+		}
 	case *pb.ChangeMemberRequest:
 		if m.GetDeputy() {
 			return "let {principal} do all that the manager of {project} can"

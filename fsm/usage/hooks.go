@@ -23,7 +23,7 @@ import (
 // Hooks keep a project or a resource from being removed while money is due for it or its usage
 // still accrues. Records, totals and bills stay as history.
 var Hooks = command.Hooks{
-	CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, PayClaim: postClaim,
+	CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, UnarchiveProject: admin.ResumeAllocations, PayClaim: postClaim,
 	SetDefaults: startBilling,
 }
 

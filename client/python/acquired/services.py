@@ -5424,16 +5424,21 @@ class ProjectService(Service):
         description: t.Optional[str] = None,
         manager: str = "",
         fields: t.Sequence[m.ProjectField] = (),
+        archived: t.Optional[bool] = None,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ChangeProjectResponse:
-        """Change updates the title, description or manager. Requires Admin on the project, and View on a new
-        manager.
+        """Change updates the title, description or manager, or archives the project. Requires Admin on the
+        project, and View on a new manager.
 
         manager: The new manager, who becomes a member. The old one stays a member. Empty keeps the current
         manager.
 
         fields: The fields to set or clear. The others stay.
+
+        archived: True archives the project with its subprojects: they start nothing new, and keep their
+        members, funds and history. False undoes that, and requires Admin on the highest path, up to
+        /project, on which the caller who archived it had Admin. It cannot be combined with another change.
         """
         return self._call(m.ChangeProjectResponse, "project/change", {
             "path": path,
@@ -5441,6 +5446,7 @@ class ProjectService(Service):
             "description": description,
             "manager": manager,
             "fields": fields,
+            "archived": archived,
         }, timeout, idempotency_key)
 
     def remove(

@@ -555,6 +555,10 @@ class ProjectAllocation:
     renews: str = ""
     """The allocation that this one renews, and the one that renews it."""
     renewed_by: str = ""
+    archived: bool = False
+    """Its project is archived, so it pays only for work that had started and for stored data. Only List
+    sets it.
+    """
 
 
 @dc.dataclass
@@ -1264,6 +1268,10 @@ class ExportedProject:
     """The paths of the members who are not disabled, but have no Unix name."""
     quotas: t.List[ExportedQuota] = dc.field(default_factory=builtins.list)
     """One for each resource for which the project has a total, or a default from each_project."""
+    archived: bool = False
+    """The project, or one above it, is archived. Its members and quotas are still listed, because its data
+    stays.
+    """
 
 
 @dc.dataclass
@@ -1764,6 +1772,8 @@ class DriveInfo:
     """The space that counts against quotas and is billed."""
     read_only: bool = False
     """Set while unpaid bills make the drive read-only."""
+    archived: bool = False
+    """The drive is read-only because its project is archived."""
 
 
 @dc.dataclass
@@ -5679,6 +5689,12 @@ class ProjectDescription:
     """The fields that have a value. A project without a department has that of the project above it."""
     deputies: t.List[str] = dc.field(default_factory=builtins.list)
     """The members who can do what the manager can."""
+    archived_unix_nanos: int = 0
+    """When the project was archived, or 0."""
+    archived_by: str = ""
+    """Who archived it."""
+    archived_with: str = ""
+    """The archived project above it, if it was not archived itself."""
 
 
 @dc.dataclass
@@ -5742,6 +5758,11 @@ class ChangeProjectRequest:
     """The new manager, who becomes a member. The old one stays a member. Empty keeps the current manager."""
     fields: t.List[ProjectField] = dc.field(default_factory=builtins.list)
     """The fields to set or clear. The others stay."""
+    archived: t.Optional[bool] = None
+    """True archives the project with its subprojects: they start nothing new, and keep their members, funds
+    and history. False undoes that, and requires Admin on the highest path, up to /project, on which the
+    caller who archived it had Admin. It cannot be combined with another change.
+    """
 
 
 @dc.dataclass
@@ -5872,6 +5893,10 @@ class MayResponse:
     """One for each action of the request, in order."""
     enters: bool = False
     """The principal is a member of the project, or has a role that applies to all projects."""
+    archived: bool = False
+    """The project is archived. The answers above ignore that, so that members can still read and clean up:
+    a service that neither claims nor reserves must itself refuse to start anything.
+    """
 
 
 @dc.dataclass
@@ -7286,6 +7311,8 @@ class RosterProject:
     """Why the project must not use the resource, or empty."""
     funded_elsewhere: bool = False
     """The project has funds, and all of them are for other resources."""
+    archived: bool = False
+    """The project is barred because it is archived, which needs no attention."""
 
 
 @dc.dataclass

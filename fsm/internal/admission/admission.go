@@ -21,6 +21,7 @@ type Reason string
 // The reasons, in the order in which they are checked.
 const (
 	Membership Reason = "membership"
+	Archived   Reason = "archived"
 	Levels     Reason = "levels"
 	Cap        Reason = "cap"
 	Frozen     Reason = "frozen"

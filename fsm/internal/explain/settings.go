@@ -71,6 +71,13 @@ func (e *Explainer) changedValues() string {
 func (e *Explainer) changeProject(c *pb.ChangeProjectRequest) string {
 	now := query(e.v, project.Describe, &pb.DescribeProjectRequest{Path: c.Path})
 	e.setProject(c.Path)
+	if c.Archived != nil {
+		verb := "to unarchive "
+		if *c.Archived {
+			verb = "to archive "
+		}
+		return verb + cmp.Or(now.GetTitle(), c.Path)
+	}
 	if now == nil || !e.isOpen() {
 		return ""
 	}

@@ -164,6 +164,7 @@ func TestEveryPaymentInAdvanceIsAdmitted(t *testing.T) {
 		arrange  func(*course)
 	}{
 		{"left", "membership", 0, (*course).leave},
+		{"archived parent", "archived", 0, func(c *course) { c.setArchived(lab, true) }},
 		{"levels of the parent", "levels", 0, func(c *course) {
 			fsmtest.Must(c.Operator, project.SetLevels, &pb.SetLevelsRequest{Path: lab, Levels: "low/low/low"})
 		}},

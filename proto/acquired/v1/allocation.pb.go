@@ -645,8 +645,10 @@ type ProjectAllocation struct {
 	// far, such as "2027-01". Empty if its months times its project's subprojects exceed 5000.
 	UsedByMonth []*UsageSubtotal `protobuf:"bytes,30,rep,name=used_by_month,json=usedByMonth,proto3" json:"used_by_month,omitempty"`
 	// The allocation that this one renews, and the one that renews it.
-	Renews        string `protobuf:"bytes,31,opt,name=renews,proto3" json:"renews,omitempty"`
-	RenewedBy     string `protobuf:"bytes,32,opt,name=renewed_by,json=renewedBy,proto3" json:"renewed_by,omitempty"`
+	Renews    string `protobuf:"bytes,31,opt,name=renews,proto3" json:"renews,omitempty"`
+	RenewedBy string `protobuf:"bytes,32,opt,name=renewed_by,json=renewedBy,proto3" json:"renewed_by,omitempty"`
+	// Its project is archived, so it pays only for work that had started and for stored data. Only List sets it.
+	Archived      bool `protobuf:"varint,33,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -849,6 +851,13 @@ func (x *ProjectAllocation) GetRenewedBy() string {
 	return ""
 }
 
+func (x *ProjectAllocation) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
 var File_acquired_v1_allocation_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_allocation_proto_rawDesc = "" +
@@ -909,7 +918,7 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\bby_month\x18\x06 \x01(\bR\abyMonth\"s\n" +
 	"\x17ListAllocationsResponse\x12@\n" +
 	"\vallocations\x18\x01 \x03(\v2\x1e.acquired.v1.ProjectAllocationR\vallocations\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x93\x06\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xb5\x06\n" +
 	"\x11ProjectAllocation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x14\n" +
@@ -938,7 +947,8 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\rused_by_month\x18\x1e \x03(\v2\x1a.acquired.v1.UsageSubtotalB\x04\x80\xa6&\x01R\vusedByMonth\x12\x1c\n" +
 	"\x06renews\x18\x1f \x01(\tB\x04\x80\xa6&\x01R\x06renews\x12#\n" +
 	"\n" +
-	"renewed_by\x18  \x01(\tB\x04\x80\xa6&\x01R\trenewedBy2\xa4\x03\n" +
+	"renewed_by\x18  \x01(\tB\x04\x80\xa6&\x01R\trenewedBy\x12 \n" +
+	"\barchived\x18! \x01(\bB\x04\x80\xa6&\x01R\barchived2\xa4\x03\n" +
 	"\n" +
 	"Allocation\x12M\n" +
 	"\x05Grant\x12#.acquired.v1.GrantAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +

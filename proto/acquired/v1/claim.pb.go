@@ -2368,7 +2368,9 @@ type ExportedProject struct {
 	// The paths of the members who are not disabled, but have no Unix name.
 	WithoutUnixName []string `protobuf:"bytes,4,rep,name=without_unix_name,json=withoutUnixName,proto3" json:"without_unix_name,omitempty"`
 	// One for each resource for which the project has a total, or a default from each_project.
-	Quotas        []*ExportedQuota `protobuf:"bytes,5,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	Quotas []*ExportedQuota `protobuf:"bytes,5,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	// The project, or one above it, is archived. Its members and quotas are still listed, because its data stays.
+	Archived      bool `protobuf:"varint,6,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2436,6 +2438,13 @@ func (x *ExportedProject) GetQuotas() []*ExportedQuota {
 		return x.Quotas
 	}
 	return nil
+}
+
+func (x *ExportedProject) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
 }
 
 type ExportedQuota struct {
@@ -2711,14 +2720,15 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x05under\x18\x01 \x01(\tR\x05under\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\"R\n" +
 	"\x16ExportProjectsResponse\x128\n" +
-	"\bprojects\x18\x01 \x03(\v2\x1c.acquired.v1.ExportedProjectR\bprojects\"\xb4\x01\n" +
+	"\bprojects\x18\x01 \x03(\v2\x1c.acquired.v1.ExportedProjectR\bprojects\"\xd6\x01\n" +
 	"\x0fExportedProject\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
 	"unix_names\x18\x03 \x03(\tR\tunixNames\x12*\n" +
 	"\x11without_unix_name\x18\x04 \x03(\tR\x0fwithoutUnixName\x122\n" +
-	"\x06quotas\x18\x05 \x03(\v2\x1a.acquired.v1.ExportedQuotaR\x06quotas\"\xed\x01\n" +
+	"\x06quotas\x18\x05 \x03(\v2\x1a.acquired.v1.ExportedQuotaR\x06quotas\x12 \n" +
+	"\barchived\x18\x06 \x01(\bB\x04\x80\xa6&\x01R\barchived\"\xed\x01\n" +
 	"\rExportedQuota\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x14\n" +

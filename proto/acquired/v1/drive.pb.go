@@ -517,7 +517,9 @@ type DriveInfo struct {
 	// The space that counts against quotas and is billed.
 	Claims []*DriveClaim `protobuf:"bytes,11,rep,name=claims,proto3" json:"claims,omitempty"`
 	// Set while unpaid bills make the drive read-only.
-	ReadOnly      bool `protobuf:"varint,12,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	ReadOnly bool `protobuf:"varint,12,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// The drive is read-only because its project is archived.
+	Archived      bool `protobuf:"varint,40,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -632,6 +634,13 @@ func (x *DriveInfo) GetClaims() []*DriveClaim {
 func (x *DriveInfo) GetReadOnly() bool {
 	if x != nil {
 		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *DriveInfo) GetArchived() bool {
+	if x != nil {
+		return x.Archived
 	}
 	return false
 }
@@ -4622,7 +4631,7 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\x05purge\x18\x02 \x01(\bR\x05purge\"S\n" +
 	"\rDriveResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12,\n" +
-	"\x05drive\x18\x02 \x01(\v2\x16.acquired.v1.DriveInfoR\x05drive\"\x8b\x03\n" +
+	"\x05drive\x18\x02 \x01(\v2\x16.acquired.v1.DriveInfoR\x05drive\"\xad\x03\n" +
 	"\tDriveInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x12\n" +
@@ -4638,7 +4647,8 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\fupload_bytes\x18\n" +
 	" \x01(\x04R\vuploadBytes\x12/\n" +
 	"\x06claims\x18\v \x03(\v2\x17.acquired.v1.DriveClaimR\x06claims\x12\x1b\n" +
-	"\tread_only\x18\f \x01(\bR\breadOnly\"@\n" +
+	"\tread_only\x18\f \x01(\bR\breadOnly\x12 \n" +
+	"\barchived\x18( \x01(\bB\x04\x80\xa6&\x01R\barchived\"@\n" +
 	"\n" +
 	"DriveClaim\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +

@@ -470,7 +470,13 @@ type ProjectDescription struct {
 	// The fields that have a value. A project without a department has that of the project above it.
 	Fields []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
 	// The members who can do what the manager can.
-	Deputies      []string `protobuf:"bytes,15,rep,name=deputies,proto3" json:"deputies,omitempty"`
+	Deputies []string `protobuf:"bytes,15,rep,name=deputies,proto3" json:"deputies,omitempty"`
+	// When the project was archived, or 0.
+	ArchivedUnixNanos int64 `protobuf:"varint,21,opt,name=archived_unix_nanos,json=archivedUnixNanos,proto3" json:"archived_unix_nanos,omitempty"`
+	// Who archived it.
+	ArchivedBy string `protobuf:"bytes,22,opt,name=archived_by,json=archivedBy,proto3" json:"archived_by,omitempty"`
+	// The archived project above it, if it was not archived itself.
+	ArchivedWith  string `protobuf:"bytes,23,opt,name=archived_with,json=archivedWith,proto3" json:"archived_with,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -559,6 +565,27 @@ func (x *ProjectDescription) GetDeputies() []string {
 		return x.Deputies
 	}
 	return nil
+}
+
+func (x *ProjectDescription) GetArchivedUnixNanos() int64 {
+	if x != nil {
+		return x.ArchivedUnixNanos
+	}
+	return 0
+}
+
+func (x *ProjectDescription) GetArchivedBy() string {
+	if x != nil {
+		return x.ArchivedBy
+	}
+	return ""
+}
+
+func (x *ProjectDescription) GetArchivedWith() string {
+	if x != nil {
+		return x.ArchivedWith
+	}
+	return ""
 }
 
 type ProjectsRequest struct {
@@ -907,7 +934,11 @@ type ChangeProjectRequest struct {
 	// manager.
 	Manager string `protobuf:"bytes,4,opt,name=manager,proto3" json:"manager,omitempty"`
 	// The fields to set or clear. The others stay.
-	Fields        []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	Fields []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
+	// True archives the project with its subprojects: they start nothing new, and keep their members, funds
+	// and history. False undoes that, and requires Admin on the highest path, up to /project, on which the
+	// caller who archived it had Admin. It cannot be combined with another change.
+	Archived      *bool `protobuf:"varint,21,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -975,6 +1006,13 @@ func (x *ChangeProjectRequest) GetFields() []*ProjectField {
 		return x.Fields
 	}
 	return nil
+}
+
+func (x *ChangeProjectRequest) GetArchived() bool {
+	if x != nil && x.Archived != nil {
+		return *x.Archived
+	}
+	return false
 }
 
 type ChangeProjectResponse struct {
@@ -1869,7 +1907,10 @@ type MayResponse struct {
 	// One for each action of the request, in order.
 	Actions []*ActionAnswer `protobuf:"bytes,1,rep,name=actions,proto3" json:"actions,omitempty"`
 	// The principal is a member of the project, or has a role that applies to all projects.
-	Enters        bool `protobuf:"varint,2,opt,name=enters,proto3" json:"enters,omitempty"`
+	Enters bool `protobuf:"varint,2,opt,name=enters,proto3" json:"enters,omitempty"`
+	// The project is archived. The answers above ignore that, so that members can still read and clean up:
+	// a service that neither claims nor reserves must itself refuse to start anything.
+	Archived      bool `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1914,6 +1955,13 @@ func (x *MayResponse) GetActions() []*ActionAnswer {
 func (x *MayResponse) GetEnters() bool {
 	if x != nil {
 		return x.Enters
+	}
+	return false
+}
+
+func (x *MayResponse) GetArchived() bool {
+	if x != nil {
+		return x.Archived
 	}
 	return false
 }
@@ -2388,7 +2436,7 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"granted_by\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12!\n" +
 	"\tmapped_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\",\n" +
 	"\x16DescribeProjectRequest\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\"\x9d\x02\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\"\xa5\x03\n" +
 	"\x12ProjectDescription\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
@@ -2397,7 +2445,11 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\amembers\x18\x05 \x01(\rR\amembers\x12,\n" +
 	"\x12created_unix_nanos\x18\x06 \x01(\x03R\x10createdUnixNanos\x127\n" +
 	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldB\x04\x80\xa6&\x01R\x06fields\x12 \n" +
-	"\bdeputies\x18\x0f \x03(\tB\x04\x80\xa6&\x01R\bdeputies\"m\n" +
+	"\bdeputies\x18\x0f \x03(\tB\x04\x80\xa6&\x01R\bdeputies\x124\n" +
+	"\x13archived_unix_nanos\x18\x15 \x01(\x03B\x04\x80\xa6&\x01R\x11archivedUnixNanos\x12%\n" +
+	"\varchived_by\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"archivedBy\x12)\n" +
+	"\rarchived_with\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\farchivedWith\"m\n" +
 	"\x0fProjectsRequest\x12\x14\n" +
 	"\x05under\x18\x01 \x01(\tR\x05under\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
@@ -2421,15 +2473,17 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x0eend_unix_nanos\x18\x04 \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanos\x12#\n" +
 	"\n" +
 	"granted_by\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12!\n" +
-	"\tmapped_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\"\xd3\x01\n" +
+	"\tmapped_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\"\x81\x02\n" +
 	"\x14ChangeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x19\n" +
 	"\x05title\x18\x02 \x01(\tH\x00R\x05title\x88\x01\x01\x12%\n" +
 	"\vdescription\x18\x03 \x01(\tH\x01R\vdescription\x88\x01\x01\x12\x18\n" +
 	"\amanager\x18\x04 \x01(\tR\amanager\x121\n" +
-	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fieldsB\b\n" +
+	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\x12\x1f\n" +
+	"\barchived\x18\x15 \x01(\bH\x02R\barchived\x88\x01\x01B\b\n" +
 	"\x06_titleB\x0e\n" +
-	"\f_description\"-\n" +
+	"\f_descriptionB\v\n" +
+	"\t_archived\"-\n" +
 	"\x15ChangeProjectResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"*\n" +
 	"\x14RemoveProjectRequest\x12\x12\n" +
@@ -2479,10 +2533,11 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aactions\x18\x03 \x03(\tR\aactions\x12\x14\n" +
 	"\x05owner\x18\x04 \x01(\tR\x05owner\x12\x1a\n" +
-	"\bresource\x18\x05 \x01(\tR\bresource\"Z\n" +
+	"\bresource\x18\x05 \x01(\tR\bresource\"|\n" +
 	"\vMayResponse\x123\n" +
 	"\aactions\x18\x01 \x03(\v2\x19.acquired.v1.ActionAnswerR\aactions\x12\x16\n" +
-	"\x06enters\x18\x02 \x01(\bR\x06enters\"@\n" +
+	"\x06enters\x18\x02 \x01(\bR\x06enters\x12 \n" +
+	"\barchived\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\barchived\"@\n" +
 	"\fActionAnswer\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x18\n" +
 	"\aallowed\x18\x02 \x01(\bR\aallowed\"\x82\x02\n" +

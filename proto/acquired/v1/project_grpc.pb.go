@@ -84,8 +84,8 @@ type ProjectClient interface {
 	// RemoveMember removes a member and all their project roles. Requires Admin on the project, but
 	// any member except the manager may leave.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
-	// Change updates the title, description or manager. Requires Admin on the project, and View on a
-	// new manager.
+	// Change updates the title, description or manager, or archives the project. Requires Admin on the
+	// project, and View on a new manager.
 	Change(ctx context.Context, in *ChangeProjectRequest, opts ...grpc.CallOption) (*ChangeProjectResponse, error)
 	// Remove removes an empty project, with its roles and its own claims. It is refused while claims
 	// for principals remain, or a clause elsewhere names one of its roles. Requires Admin on the
@@ -483,8 +483,8 @@ type ProjectServer interface {
 	// RemoveMember removes a member and all their project roles. Requires Admin on the project, but
 	// any member except the manager may leave.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
-	// Change updates the title, description or manager. Requires Admin on the project, and View on a
-	// new manager.
+	// Change updates the title, description or manager, or archives the project. Requires Admin on the
+	// project, and View on a new manager.
 	Change(context.Context, *ChangeProjectRequest) (*ChangeProjectResponse, error)
 	// Remove removes an empty project, with its roles and its own claims. It is refused while claims
 	// for principals remain, or a clause elsewhere names one of its roles. Requires Admin on the

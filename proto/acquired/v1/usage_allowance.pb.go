@@ -622,8 +622,10 @@ type RosterProject struct {
 	Barred string `protobuf:"bytes,11,opt,name=barred,proto3" json:"barred,omitempty"`
 	// The project has funds, and all of them are for other resources.
 	FundedElsewhere bool `protobuf:"varint,12,opt,name=funded_elsewhere,json=fundedElsewhere,proto3" json:"funded_elsewhere,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The project is barred because it is archived, which needs no attention.
+	Archived      bool `protobuf:"varint,30,opt,name=archived,proto3" json:"archived,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RosterProject) Reset() {
@@ -736,6 +738,13 @@ func (x *RosterProject) GetBarred() string {
 func (x *RosterProject) GetFundedElsewhere() bool {
 	if x != nil {
 		return x.FundedElsewhere
+	}
+	return false
+}
+
+func (x *RosterProject) GetArchived() bool {
+	if x != nil {
+		return x.Archived
 	}
 	return false
 }
@@ -1445,7 +1454,7 @@ const file_acquired_v1_usage_allowance_proto_rawDesc = "" +
 	"\rmode_accepted\x18\x14 \x01(\bR\fmodeAccepted\x12A\n" +
 	"\x1bhold_jobs_before_unix_nanos\x18< \x01(\x03H\x01R\x17holdJobsBeforeUnixNanos\x88\x01\x01B\v\n" +
 	"\t_restoredB\x1e\n" +
-	"\x1c_hold_jobs_before_unix_nanos\"\xb6\x03\n" +
+	"\x1c_hold_jobs_before_unix_nanos\"\xd8\x03\n" +
 	"\rRosterProject\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x18\n" +
@@ -1461,7 +1470,8 @@ const file_acquired_v1_usage_allowance_proto_rawDesc = "" +
 	"\abinding\x18\n" +
 	" \x01(\v2\x1b.acquired.v1.AccountBindingR\abinding\x12\x16\n" +
 	"\x06barred\x18\v \x01(\tR\x06barred\x12)\n" +
-	"\x10funded_elsewhere\x18\f \x01(\bR\x0ffundedElsewhere\"\x90\x01\n" +
+	"\x10funded_elsewhere\x18\f \x01(\bR\x0ffundedElsewhere\x12 \n" +
+	"\barchived\x18\x1e \x01(\bB\x04\x80\xa6&\x01R\barchived\"\x90\x01\n" +
 	"\fRosterMember\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tunix_name\x18\x02 \x01(\tR\bunixName\x12\x1e\n" +

@@ -93,6 +93,9 @@ func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationRespon
 	if err := cmp.Or(a.CheckPeriod(tx.Time), a.SetScope(tx, req), a.StartRenewals(req.Renew, tx.Time)); err != nil {
 		return nil, err
 	}
+	if err := project.CheckNotArchived(tx, a.Project.Path); err != nil {
+		return nil, err
+	}
 	if err := a.OpenAccount(tx, req.Source); err != nil {
 		return nil, err
 	}
@@ -192,6 +195,11 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 		return nil, err
 	}
 	a.NoteOwners(tx)
+	if req.Add != "" || req.EndUnixNanos > a.LastEnd() {
+		if err := project.CheckNotArchived(tx, a.Project.Path); err != nil {
+			return nil, err
+		}
+	}
 	if tx.Format >= 4 && (req.StartUnixNanos != 0 || req.EndUnixNanos != 0) { // what has run so far keeps its funds
 		updateAllocations(tx, a.Project)
 		*a, _ = funds.FindAllocation(tx, a.ID)

@@ -21,12 +21,15 @@ type Admission struct {
 	Standing project.Person
 }
 
-// CheckAccess refuses a person who is not in the project, and a resource that lacks the project's security
-// levels. It does not reveal whether the project exists.
+// CheckAccess refuses a person who is not in the project, an archived project, and a resource that lacks the
+// project's security levels. It does not reveal whether the project exists.
 func (a *Admission) CheckAccess(tx *command.Tx) error {
 	of := a.Project.Path
 	if a.Project.Born == 0 || !a.admitsPerson(tx) {
 		return admission.Membership.Refuse(tx, of, fault.Denied.New("%s is not a member of %s", a.Person.Path, of))
+	}
+	if err := project.CheckNotArchived(tx, of); err != nil {
+		return err
 	}
 	required, certified := project.Required(tx, of), project.Certified(tx, a.Resource, tx.Time)
 	if !certified.Reaches(required) {

@@ -139,12 +139,13 @@ func (a *Allocation) Transfer(tx *command.Tx, what string, from, to project.Payi
 // and stores it. Every change to an allocation or its account ends with it.
 func (a *Allocation) Update(tx *command.Tx) {
 	next := a.End
+	archived := a.IsArchived(tx)
 	if tx.Time >= a.End {
-		if a.renews() && a.Project.Find(tx) != nil {
+		if a.renews() && a.Project.Find(tx) != nil && !archived {
 			a.renew(tx)
 		}
 		next = a.passRemainder(tx)
-	} else {
+	} else if !archived {
 		a.fetchMissing(tx)
 		in, used := a.Balance(tx, tx.Time)
 		if tx.Time-a.Newer.At >= RateWindow {

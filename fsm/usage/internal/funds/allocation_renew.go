@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/notify"
+	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
@@ -140,7 +141,7 @@ func (a *Allocation) tellOfRenewal(tx *command.Tx, what, reason string) {
 // RenewAllocations grants the next periods of a project's allocations that have ended. Their remainders stay.
 func RenewAllocations(tx *command.Tx, of tree.Ref) {
 	for _, a := range slices.Collect(AllocationsOfProject(tx, of.Born)) {
-		if tx.Time >= a.End && a.renews() && of.Find(tx) != nil {
+		if tx.Time >= a.End && a.renews() && of.Find(tx) != nil && !a.IsArchived(tx) {
 			a.renew(tx)
 		}
 	}
@@ -149,6 +150,8 @@ func RenewAllocations(tx *command.Tx, of tree.Ref) {
 // CheckRenewable refuses a second renewal, such as when a manager and a deputy have both asked.
 func (a *Allocation) CheckRenewable(r kv.Reader, format uint32) error {
 	switch {
+	case a.IsArchived(r):
+		return project.CheckNotArchived(r, a.Project.Path)
 	case a.renews():
 		return fault.Conflict.New("allocation %s renews by itself", a.Name())
 	case !IsOpen(r, a.Source):

@@ -77,7 +77,7 @@ func (state *AllowanceState) quantity(amount money.Amount) uint64 {
 
 // isCurrent reports whether new jobs may rely on a hold.
 func (state *AllowanceState) isCurrent(r kv.Reader, p *Hold) bool {
-	return slices.Contains(state.Funds.accounts(), p.Account) && !ledger.IsFrozen(r, p.Account.Path)
+	return slices.Contains(state.Funds.accounts(), p.Account) && !ledger.IsFrozen(r, p.Account.Path) && !project.IsArchived(r, state.ProjectPath)
 }
 
 // usable returns the current holds, less what exceeds a lowered budget.
@@ -102,7 +102,7 @@ func (state *AllowanceState) usable(r kv.Reader) money.Amount {
 
 // available returns how much more could be reserved, if nothing were due.
 func (state *AllowanceState) available(r kv.Reader) money.Amount {
-	if state.Funds.Asset != state.Asset || !state.payeeIsOpen(r) {
+	if state.Funds.Asset != state.Asset || !state.payeeIsOpen(r) || project.IsArchived(r, state.ProjectPath) {
 		return money.Amount{}
 	}
 	funds := state.Funds
@@ -166,6 +166,8 @@ func (state *AllowanceState) Reason(r kv.Reader) string {
 	switch {
 	case system.CurrentFormat(r) < 4:
 		return state.reasonFormat3(r)
+	case project.IsArchived(r, state.ProjectPath):
+		return "it is archived"
 	case canPay && state.Price == nil:
 		return "the plan does not price these jobs in " + state.Asset
 	case canPay && !state.Due.IsZero() && state.payeeIsOpen(r) && !state.Funds.hasFrozenAccount(r):

@@ -68,6 +68,7 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 		}
 		if reads.Reads(a.Project) || funds.IsOpen(v, a.Source) && readsSource(a.Source.Path) {
 			shown := a.Describe(v, told, v.Time)
+			shown.Archived = a.IsArchived(v)
 			if renewals[a.Project.Born] == nil {
 				renewals[a.Project.Born] = funds.RenewalsOf(v, a.Project.Born)
 			}

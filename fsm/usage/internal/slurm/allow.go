@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
+	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
@@ -217,7 +218,7 @@ func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, si
 	} else if state.Stored {
 		funds.Allowances.Delete(tx.Tx, state.Key)
 	}
-	if beganToWait {
+	if beganToWait && !project.IsArchived(tx, of.Path) {
 		state.NotifyWaiting(tx)
 	}
 	return state.Describe(tx)

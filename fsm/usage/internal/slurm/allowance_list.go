@@ -87,6 +87,10 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 				p.Members = append(p.Members, string(member))
 			}
 		}
+		p.Archived = project.IsArchived(v, n.Path)
+		if p.Archived { // a connector that does not know Barred still blocks those who are not members
+			p.Members, p.HiddenMembers = nil, 0
+		}
 		if system.CurrentFormat(v) >= 4 {
 			p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
 		}

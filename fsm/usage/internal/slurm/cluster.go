@@ -147,6 +147,9 @@ func mayAdministerCluster(r kv.Reader, named string) ([]command.Need, error) {
 
 // whyBarred says why a project must not use a resource, or returns "".
 func whyBarred(r kv.Reader, of, resource path.Path, now int64) string {
+	if project.IsArchived(r, of) {
+		return "it is archived"
+	}
 	required, certified := project.Required(r, of), project.Certified(r, resource, now)
 	if certified.Reaches(required) {
 		return ""
