@@ -252,6 +252,11 @@ func (l *layout) chargedFor(account string) *project {
 	return nil
 }
 
+func (l *layout) isArchived(account string) bool {
+	p := l.owners[account]
+	return p != nil && p.Archived
+}
+
 // isOrphan reports whether the connector managed an account for a project that no longer has it.
 func (l *layout) isOrphan(account string) bool {
 	if l.owners[account] != nil || l.former[account].mode() == modeObserve {

@@ -152,6 +152,25 @@ func TestFormat3BlocksOnlyUsersWhoLoseNothing(t *testing.T) {
 	}
 }
 
+func TestArchivedProjectIsBlockedAtOnceAndKeepsItsJobs(t *testing.T) {
+	for _, mode := range []string{modeEnforce, modeMembers} {
+		s := siteOf("a<top:ada,bo,cy")
+		r := (&connector{Config: Config{Users: "/user", MaxBlocks: 1}}).newRound()
+		r.saved, r.names, r.database, r.snapshot = s.saved, &unixNames{}, &database{accounts: s.accounts}, &snapshot{}
+		r.jobs = []job{{id: "7", key: associationKey{account: "a", user: "bo"}, state: "PENDING", allTasks: 1}}
+		r.layout = newLayout([]*pb.RosterProject{
+			{Path: "/project/a", Aliases: []string{"a"}, Binding: &pb.AccountBinding{Mode: mode}, Barred: "it is archived", Archived: true},
+		}, s)
+		r.findMembers()
+		c := &changes{}
+		r.planBlocks(c)
+		held := slices.ContainsFunc(c.blocks, func(block *Change) bool { return block.Held })
+		if len(c.blocks) != 3 || held || len(c.cancels) > 0 || len(r.layout.problems) > 0 {
+			t.Errorf("%s: got %d blocks (held: %t), %d cancellations and the problems %q, want only 3 blocks", mode, len(c.blocks), held, len(c.cancels), r.layout.problems)
+		}
+	}
+}
+
 func TestAnUnreadableRowIsKeptAsFailed(t *testing.T) {
 	r := &round{connector: &connector{}, database: &database{}, snapshot: &snapshot{}, cluster: "hpc"}
 	record := r.recordOf([]string{"7", "1000", "2000", "1500", "1", "1", "COMPLETED", "physics", "rosa", "main", "normal", "billing=1", "7"})

@@ -134,6 +134,9 @@ func (r *round) findMembers() {
 			continue
 		}
 		p.members, p.undecided = make(map[string]member), make(map[string]bool)
+		if p.Archived {
+			continue
+		}
 		if p.Barred != "" {
 			r.layout.problem("%s must not use this cluster: %s", p.Path, p.Barred)
 			continue

@@ -26,6 +26,9 @@ func (l *leaver) tasks() (n int) {
 func (r *round) findLeavers() (leavers []*leaver, active int) {
 	waiting := make(map[associationKey][]*job)
 	for i := range r.jobs {
+		if r.layout.isArchived(r.jobs[i].key.account) {
+			continue // the block keeps the job waiting, and cancelling it could not be undone
+		}
 		if chain := r.accounts.chain(r.jobs[i].key); r.jobs[i].pending() && len(chain) > 0 {
 			waiting[chain[0].key] = append(waiting[chain[0].key], &r.jobs[i])
 		}
@@ -60,7 +63,7 @@ func (r *round) findLeavers() (leavers []*leaver, active int) {
 func (r *round) holdFor(leavers []*leaver, active int) string {
 	users, tasks := make(map[string]bool), 0
 	for _, l := range leavers {
-		if r.saved.originals[l.key].hasBlock() {
+		if r.saved.originals[l.key].hasBlock() || r.layout.isArchived(l.key.account) {
 			continue
 		}
 		if tasks += l.tasks(); !l.cannotSubmit() {
@@ -83,7 +86,9 @@ func (r *round) planBlocks(c *changes) {
 	for _, l := range leavers {
 		isNew := !r.saved.originals[l.key].hasBlock()
 		r.keepJobLimits(l.association)
-		if isNew {
+		if r.layout.isArchived(l.key.account) { // somebody has decided this already
+			r.saved.setHeld(l.key, "")
+		} else if isNew {
 			r.saved.setHeld(l.key, hold)
 		}
 		o := r.saved.originals[l.key]
@@ -127,6 +132,8 @@ func (r *round) whyBlocked(account string) string {
 	switch p := r.layout.owners[account]; {
 	case p == nil:
 		return "the account has no project"
+	case p.Archived:
+		return p.Path + " is archived"
 	case p.Barred != "":
 		return p.Path + " must not use this cluster"
 	default:
