@@ -33,6 +33,8 @@ type action struct {
 	button string
 	// warning makes the action destructive, and says what it affects.
 	warning string
+	// safer names an action with the same fixed inputs, which the form offers instead.
+	safer string
 	// facts returns the current state of what the action affects.
 	facts func(*visit, values) ([]field, error)
 	// allowed chooses between Save and Request. Nil is Save. The API still decides: if it denies a
@@ -72,6 +74,8 @@ type form struct {
 	Title, Address, Button, Warning, Back string
 	Facts                                 []field
 	Controls                              []control
+	// SaferAddress and SaferButton lead to the safer action, if there is one.
+	SaferAddress, SaferButton string
 	// Once identifies this copy of the form, so that submitting it twice has one effect.
 	Once string
 	// Request reports that submitting asks for approval.
@@ -134,6 +138,13 @@ func newForm(name string, a action, given url.Values) (*form, error) {
 		}
 	}
 	f.Back = a.next(fixed)
+	if a.safer != "" {
+		query := url.Values{}
+		for name, value := range fixed {
+			query.Set(name, value)
+		}
+		f.SaferAddress, f.SaferButton = "/do/"+a.safer+"?"+query.Encode(), actions[a.safer].button
+	}
 	return f, nil
 }
 

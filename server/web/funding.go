@@ -24,6 +24,7 @@ type funding struct {
 	// Ended reports that all of them have ended.
 	Ended          bool
 	UsedUp, Frozen bool
+	Archived       bool
 	// UsedUpFor is " for" and some resources, if the allocation that is used up pays only for them.
 	UsedUpFor string
 	// Owed is what the project cannot pay in the asset, or empty.
@@ -37,6 +38,7 @@ func isUsedUp(a *pb.ProjectAllocation) bool { return isZero(a.Left) && isZero(a.
 // fundingsOf sums the counted ones of a project's allocations by asset. It returns at least one funding.
 func fundingsOf(p *pb.ProjectDescription, all []*pb.ProjectAllocation, counted func(*pb.ProjectAllocation) bool, now time.Time) []*funding {
 	blank := funding{Project: p.Path, Title: p.Title, Manager: p.Manager, Department: fieldOf(p, "department"), Award: fieldOf(p, "award")}
+	blank.Archived = p.ArchivedUnixNanos != 0
 	var sums []*funding
 	for _, a := range all {
 		if !counted(a) {
@@ -99,7 +101,7 @@ func (f *funding) addDates(a *pb.ProjectAllocation, all []*pb.ProjectAllocation,
 		f.Ended, f.End = false, 0
 	}
 	f.End = earliest(f.End, a.EndUnixNanos)
-	if !isInForce(a) {
+	if !isInForce(a) || f.Archived {
 		return
 	}
 	f.Frozen = f.Frozen || a.State == "frozen"

@@ -107,6 +107,9 @@ func (p *homePage) addProjects(v *visit) error {
 		return err
 	}
 	rank := func(p *pb.ProjectDescription) int {
+		if p.ArchivedUnixNanos != 0 {
+			return 2
+		}
 		if p.Manager == v.Me.Principal || slices.Contains(p.Deputies, v.Me.Principal) {
 			return 0
 		}

@@ -10,9 +10,11 @@ import (
 
 // membersPart is the section of a project's page about its people.
 type membersPart struct {
-	Project string
-	Count   uint32
-	Manages bool
+	// Archived reports that the project takes no new members.
+	Archived bool
+	Project  string
+	Count    uint32
+	Manages  bool
 	// Me is the user's path if the user can leave the project.
 	Me          string
 	Members     list[memberRow]

@@ -22,7 +22,7 @@ type projectPage struct {
 	Quotas     list[quota]
 	// Grants reports that the user can allocate to the project, and Staff that they administer or audit the centre.
 	Grants, Staff bool
-	// Asks reports that the user has a part in the project, and so a reason to ask for changes.
+	// Asks reports that the user has a part in a project that is not archived, and so a reason to ask for changes.
 	Asks bool
 	// Source is the account that funded the newest allocation.
 	Source string
@@ -81,6 +81,7 @@ func project(v *visit, path string) (err error) {
 	if page.People, err = v.membersOf(page.ProjectDescription); err != nil {
 		return err
 	}
+	page.People.Archived = page.Archived()
 	if page.Subprojects, err = fetchList(v, "subprojects_cursor", rows, v.projectsIn(&pb.ProjectsRequest{Under: path})); err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (p *projectPage) addActions(v *visit) error {
 	if err != nil {
 		return err
 	}
-	p.Staff, p.Asks = who.Administers || who.Audits, p.Manages || who.works()
+	p.Staff, p.Asks = who.Administers || who.Audits, (p.Manages || who.works()) && !p.Archived()
 	if p.Requests, err = v.unfinishedRequests(); err != nil {
 		return err
 	}

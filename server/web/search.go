@@ -127,7 +127,11 @@ func searchUsers(v *visit, r *results, text string) error {
 func searchProjects(v *visit, r *results, text string) error {
 	_, err := scan(r, searchedProjects, maxItems, v.projectsIn(&pb.ProjectsRequest{}), func(p *pb.ProjectDescription) {
 		if matches(text, p.Path, p.Title) {
-			r.add(hit{Address: pageOf(p.Path), Name: p.Title, Detail: p.Path})
+			found := hit{Address: pageOf(p.Path), Name: p.Title, Detail: p.Path}
+			if p.ArchivedUnixNanos != 0 {
+				found.State = "archived"
+			}
+			r.add(found)
 		}
 	})
 	return err

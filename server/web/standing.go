@@ -75,6 +75,9 @@ func (v *visit) standingOf(p *pb.ProjectDescription) (s standing, err error) {
 		return s, err
 	}
 	s.assess(granted, bills, time.Now())
+	if s.Archived() {
+		return s, nil
+	}
 	if err := s.addSlurm(v); err != nil && !isHidden(err) {
 		return s, err
 	}
@@ -135,6 +138,9 @@ func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBi
 	for _, asset := range slices.Sorted(maps.Keys(debts)) {
 		s.alert("This project owes %s for usage that its funds could not pay.", money(debts[asset].String(), asset))
 	}
+	if s.Archived() { // it needs no funds for new work
+		return
+	}
 	hasPayer := slices.ContainsFunc(s.Payers, func(p *pb.Payer) bool { return p.FromUnixNanos <= now.UnixNano() })
 	funds := fundingsOf(s.ProjectDescription, granted, isInForce, now)
 	for _, f := range funds {
@@ -149,6 +155,9 @@ func (s *standing) assess(granted []*pb.ProjectAllocation, overdue []*pb.UsageBi
 		s.alert("The project has no active allocation: the last one ended on %s.", lastDay(min(s.lastEnd(), now.UnixNano())))
 	}
 }
+
+// Archived reports whether the project, or one above it, is archived.
+func (s standing) Archived() bool { return s.ArchivedUnixNanos != 0 }
 
 // IsSubproject reports whether the project may have funds that its members cannot see.
 func (s standing) IsSubproject() bool { return strings.Count(s.Path, "/") > 2 }
