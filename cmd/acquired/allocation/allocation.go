@@ -187,7 +187,11 @@ func printList(w io.Writer, answer proto.Message) {
 	cli.Row(w, "ID", "PROJECT", "STATE", "START", "END", "GRANTED", "USED", "RESERVED", "LEFT", "ASSET", "RUNS OUT")
 	for _, a := range res.Allocations {
 		runsOut, _, _ := strings.Cut(cli.FormatNanos(a.RunsOutUnixNanos), "T")
-		cli.Row(w, a.Id, a.Project, a.State, formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true),
+		state := a.State
+		if a.Archived && state == "active" {
+			state = "archived"
+		}
+		cli.Row(w, a.Id, a.Project, state, formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true),
 			a.Granted, a.Used, a.Reserved, a.Left, a.Asset, cli.OrDash(runsOut))
 	}
 	for _, a := range res.Allocations {

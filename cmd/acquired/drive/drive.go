@@ -120,7 +120,9 @@ func printDrive(w io.Writer, answer proto.Message) {
 	if s.GetPaidUntilUnixNanos() != 0 {
 		cli.Row(w, "prepaid", fmt.Sprintf("until %s by %s", formatTime(s.PaidUntilUnixNanos), cmp.Or(s.Payer, "its project")))
 	}
-	if d.ReadOnly {
+	if d.Archived {
+		cli.Row(w, "read-only", "its project is archived")
+	} else if d.ReadOnly {
 		cli.Row(w, "read-only", "a storage bill is more than 30 days overdue")
 	}
 }

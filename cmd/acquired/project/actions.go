@@ -158,6 +158,9 @@ there. A service should allow an action only if both are yes.`,
 func printMay(w io.Writer, answer proto.Message) {
 	res := answer.(*pb.MayResponse)
 	cli.Row(w, "enters", cli.YesNo(res.Enters))
+	if res.Archived {
+		cli.Row(w, "archived", "yes")
+	}
 	for _, action := range res.Actions {
 		cli.Row(w, action.Action, cli.YesNo(action.Allowed))
 	}

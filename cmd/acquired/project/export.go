@@ -38,7 +38,11 @@ func printExport(w io.Writer, answer proto.Message) {
 		quotas := cli.Described(p.Quotas, func(q *pb.ExportedQuota) string {
 			return q.Resource + " " + unit.Unit(q.Unit).FormatLimit(q.Effective)
 		})
-		cli.Row(w, p.Path, cli.OrDash(strings.Join(quotas, ", ")), cli.OrDash(strings.Join(p.UnixNames, " ")))
+		name := p.Path
+		if p.Archived {
+			name += " (archived)"
+		}
+		cli.Row(w, name, cli.OrDash(strings.Join(quotas, ", ")), cli.OrDash(strings.Join(p.UnixNames, " ")))
 	}
 }
 

@@ -109,8 +109,16 @@ func changeCommand(g *cli.Globals) *cobra.Command {
 
 // printProject adds a row for each field to the usual table.
 func printProject(w io.Writer, answer proto.Message) {
-	cli.Answer{Message: answer.ProtoReflect()}.Table(w)
-	for _, f := range answer.(*pb.ProjectDescription).Fields {
+	p := answer.(*pb.ProjectDescription)
+	shows := "path title description manager members created_unix_nanos deputies"
+	if isArchived(p) {
+		shows += " archived_unix_nanos archived_by"
+	}
+	if p.ArchivedWith != "" {
+		shows += " archived_with"
+	}
+	cli.Answer{Message: answer.ProtoReflect(), Shows: shows}.Table(w)
+	for _, f := range p.Fields {
 		cli.Row(w, f.Name, cli.Printable(f.Value))
 	}
 }

@@ -20,6 +20,9 @@ func Command(g *cli.Globals) *cobra.Command {
 	noun.AddCommand(
 		createCommand(g),
 		changeCommand(g),
+		archiveVerb.Command(g),
+		unarchiveVerb.Command(g),
+		removeCommand(g),
 		cli.Noun("field", "Define the fields that projects have, such as the department", cli.Commands(g, fieldVerbs)...),
 		importCommand(g),
 		exportVerb.Command(g),
@@ -91,29 +94,21 @@ func warnOfDisabledManager(ctx context.Context, c *client.Client, request, _ pro
 }
 
 var verbs = []cli.Verb{{
-	Method:  pb.Project_Projects_FullMethodName,
-	Use:     "list [PATH]",
-	Args:    "under",
-	Short:   "List the projects that you may View, at and below a path",
-	Example: "  acquired project list --member /user/bo",
-	Flags:   map[string]string{"member": "only projects of which this principal is a member"},
-	Shows:   "project=path manager members title",
-	Hint:    cli.HintVisible,
+	Method:       pb.Project_Projects_FullMethodName,
+	Use:          "list [PATH]",
+	Args:         "under",
+	Short:        "List the projects that you may View, at and below a path",
+	Example:      "  acquired project list --member /user/bo",
+	Flags:        map[string]string{"member": "only projects of which this principal is a member"},
+	Print:        printProjects,
+	WholeSeconds: true,
+	Hint:         cli.HintVisible,
 }, {
 	Method:  pb.Project_Describe_FullMethodName,
 	Use:     "show PATH",
 	Short:   "Show a project",
 	Example: "  acquired project show /project/physics",
 	Print:   printProject,
-	Hint:    cli.HintVisible,
-}, {
-	Method: pb.Project_Remove_FullMethodName,
-	Use:    "rm PATH",
-	Short:  "Remove a project",
-	Says:   "Removed project {path}",
-	Long: `rm removes a project and its roles. It fails if the project has subprojects, claims for users,
-unfinished jobs, unpaid bills or running instances, or if an access rule elsewhere names one of its roles.`,
-	Example: "  acquired project rm /project/physics/lab",
 	Hint:    cli.HintVisible,
 }}
 

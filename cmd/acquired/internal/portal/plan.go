@@ -177,6 +177,8 @@ func (p *planner) planRows(ctx context.Context, rows []row, plan func(context.Co
 			o = Outcome{Result: skipped, Detail: "its status is " + r.cells["status"]}
 		case p.leftOut[projectPath(r)]:
 			o = Outcome{Result: skipped, Detail: "its project is skipped"}
+		case p.isArchived(ctx, projectPath(r)):
+			o = Outcome{Result: skipped, Detail: "its project is archived"}
 		case hasStatus(r, "", "active", "approved", "new", "ok", "renewalrequested"):
 			o, err = plan(ctx, r)
 		default:

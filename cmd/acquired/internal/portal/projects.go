@@ -146,6 +146,20 @@ func (p *planner) find(ctx context.Context, name string) (*project, error) {
 	return found, nil
 }
 
+// isArchived reports whether a project is archived, or would be created in one that is.
+func (p *planner) isArchived(ctx context.Context, name string) bool {
+	for ; strings.HasPrefix(name, "/project/"); name = path.Dir(name) {
+		found, err := p.find(ctx, name)
+		if err != nil {
+			return false // planning reports it for the row
+		}
+		if found != nil {
+			return found.stored.GetArchivedUnixNanos() != 0
+		}
+	}
+	return false
+}
+
 // projectOf returns the project of a member's or an allocation's row, if the caller may change it.
 func (p *planner) projectOf(ctx context.Context, r row) (*project, error) {
 	name, err := pathBelow("/project", "project", r.cells["project"])
