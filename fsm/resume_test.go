@@ -215,6 +215,19 @@ func TestDoubtfulRunCompletesButDoesNotRepeat(t *testing.T) {
 	}
 }
 
+func TestRestoreDoesNotListClusterChangesAsDropped(t *testing.T) {
+	t.Parallel()
+	c := newResumeCentre(t, 4)
+	backup := c.Save()
+	c.Upgrade()
+	fsmtest.Must(c.Operator, system.BeginDrill, &pb.BeginDrillRequest{})
+	fsmtest.Must(c.Operator, job.CreateQueue, &pb.CreateQueueRequest{Path: "/queue/newer"})
+	got := c.Restore(backup)
+	if len(got.DroppedChanges) != 1 || len(got.Dropped) != 1 || got.Dropped[0].Command != job.CreateQueue.Name {
+		t.Errorf("got %v and %v dropped, want only the queue", got.Dropped, got.DroppedChanges)
+	}
+}
+
 func TestRestoreHoldsRepeatedWarning(t *testing.T) {
 	t.Parallel()
 	c := newResumeCentre(t, system.Format)

@@ -63,9 +63,9 @@ const (
 	maxReportedText    = 500
 )
 
-// reportDropped tells the operator of a dropped line, unless its command changed nothing.
+// reportDropped tells the operator of a dropped line, unless its command changed nothing or the restore keeps the change.
 func reportDropped(report *command.RestoreReport, line *Line) {
-	if line.Kind != "" || line.Part > 0 || line.Command == system.RecordBackup.Name {
+	if line.Kind != "" || line.Part > 0 || isAboutCluster(line.Command) {
 		return
 	}
 	at := slices.IndexFunc(report.Dropped, func(c *pb.DroppedCount) bool { return c.Command == line.Command })
@@ -79,6 +79,12 @@ func reportDropped(report *command.RestoreReport, line *Line) {
 			UnixNanos: line.Time, Principal: string(line.Principal), What: abridgeForReport(line.What), Details: abridgeForReport(line.Details),
 		})
 	}
+}
+
+// isAboutCluster reports whether a command concerns members, formats, drills, backups or restores. Nobody
+// needs to repeat it after a restore.
+func isAboutCluster(name string) bool {
+	return strings.HasPrefix(name, "cluster.") || strings.HasPrefix(name, "system.")
 }
 
 func abridgeForReport(text string) string {
