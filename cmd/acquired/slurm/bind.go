@@ -75,7 +75,8 @@ and fair share apply. If it has funds, its jobs are still charged, and can run u
 	Use:    "confirm RESOURCE",
 	Short:  "Let the connector make the changes that it has held back",
 	Long: `confirm approves blocking the users, and cancelling the jobs, that the connector has held back so far.
-See them first with "slurm plan". It requires Admin on the resource.`,
+See them first with "slurm plan". It requires Admin on the resource. Jobs that a restore holds stay until
+"cluster resume".`,
 	Example: "  acquired slurm confirm /resource/hpc",
 	Print: func(w io.Writer, answer proto.Message) {
 		res := answer.(*pb.ConfirmHeldResponse)

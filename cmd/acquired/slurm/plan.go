@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -40,6 +42,7 @@ type planReport connector.Plan
 
 func (p *planReport) Table(w io.Writer) {
 	held := 0
+	var releasedBy []string
 	if len(p.Changes) > 0 {
 		cli.Row(w, "ACTION", "ACCOUNT", "USER", "PARTITION", "DETAIL")
 	}
@@ -48,6 +51,9 @@ func (p *planReport) Table(w io.Writer) {
 		if c.Held {
 			action += " (held)"
 			held++
+			if !slices.Contains(releasedBy, c.ReleasedBy()) {
+				releasedBy = append(releasedBy, c.ReleasedBy())
+			}
 		}
 		cli.Row(w, action, cli.Printable(c.Account), cli.OrDash(cli.Printable(c.User)), cli.OrDash(cli.Printable(c.Partition)), cli.Printable(c.Detail))
 	}
@@ -60,6 +66,7 @@ func (p *planReport) Table(w io.Writer) {
 	case held == 0:
 		fmt.Fprintf(w, "A round would make %s on the cluster %s\n", cli.Count(len(p.Changes), "change"), cluster)
 	default:
-		fmt.Fprintf(w, "A round would make %s on the cluster %s, and hold %d back until acquired slurm confirm\n", cli.Count(len(p.Changes)-held, "change"), cluster, held)
+		fmt.Fprintf(w, "A round would make %s on the cluster %s, and hold %d back until %s\n",
+			cli.Count(len(p.Changes)-held, "change"), cluster, held, strings.Join(releasedBy, " and "))
 	}
 }

@@ -535,6 +535,7 @@ func memberDropped(t *testing.T, slurm *estate.Server) {
 	b.once("")
 	b.wantRefused("www-data", b.name)
 	wantContains(t, b.state(job), "PENDING")
+	wantContains(t, b.do("slurm plan "+resource+" --top dropped-top"), "back until acquired cluster resume")
 	wantContains(t, b.do("cluster resume --dry-run"), resource+": the jobs of www-data in the account dropped")
 	b.do("cluster resume")
 	b.once("")

@@ -171,6 +171,40 @@ func TestArchivedProjectIsBlockedAtOnceAndKeepsItsJobs(t *testing.T) {
 	}
 }
 
+// TestRestoreKeepsJobsBehindAnOlderBlock has a user whose membership a restore has dropped.
+func TestRestoreKeepsJobsBehindAnOlderBlock(t *testing.T) {
+	for _, blockedBy := range []string{"archiving", "confirmation"} {
+		s, bo := siteOf("a<top:ada,bo,cy"), associationKey{account: "a", user: "bo"}
+		cancelsJobs := func(roster *pb.RosterResponse, archived bool) bool {
+			r := (&connector{Config: Config{Users: "/user", MaxBlocks: 1, MaxCancels: 20}}).newRound()
+			r.saved, r.names, r.database, r.snapshot = s.saved, &unixNames{}, &database{accounts: s.accounts}, &snapshot{}
+			r.firstPage = roster
+			r.jobs = []job{{id: "7", key: bo, state: "PENDING", allTasks: 1, submit: 1000}}
+			r.layout = newLayout([]*pb.RosterProject{
+				{Path: "/project/a", Aliases: []string{"a"}, Binding: &pb.AccountBinding{Mode: modeEnforce}, Archived: archived},
+			}, s)
+			r.findMembers()
+			c := &changes{}
+			r.planBlocks(c)
+			return len(cancelCalls(c.cancels)) > 0
+		}
+		restored := &pb.RosterResponse{HoldJobsBeforeUnixNanos: new(int64(2000e9))}
+		if blockedBy == "archiving" {
+			cancelsJobs(&pb.RosterResponse{}, true)
+		} else {
+			cancelsJobs(restored, false)
+			s.saved.setHeld(bo, "")
+		}
+		if cancelsJobs(restored, false) || !s.saved.originals[bo].untilResume {
+			t.Errorf("blocked by %s: got the job released, want it held until the cluster resumes", blockedBy)
+		}
+		s.saved.setHeld(bo, "")
+		if !cancelsJobs(&pb.RosterResponse{}, false) {
+			t.Errorf("blocked by %s: got the job kept after the cluster has resumed, want it cancelled", blockedBy)
+		}
+	}
+}
+
 func TestAnUnreadableRowIsKeptAsFailed(t *testing.T) {
 	r := &round{connector: &connector{}, database: &database{}, snapshot: &snapshot{}, cluster: "hpc"}
 	record := r.recordOf([]string{"7", "1000", "2000", "1500", "1", "1", "COMPLETED", "physics", "rosa", "main", "normal", "billing=1", "7"})

@@ -38,6 +38,14 @@ type Change struct {
 	done func()
 }
 
+// ReleasedBy returns the command that lets a held change go ahead.
+func (c *Change) ReleasedBy() string {
+	if c.untilResume {
+		return "acquired cluster resume"
+	}
+	return "acquired slurm confirm"
+}
+
 func newChange(action string, key associationKey, detail string, set ...string) *Change {
 	return &Change{Action: action, Account: key.account, User: key.user, Partition: key.partition, Detail: detail, set: set}
 }

@@ -92,7 +92,8 @@ func (r *round) planBlocks(c *changes) {
 			r.saved.setHeld(l.key, hold)
 		}
 		o := r.saved.originals[l.key]
-		if isNew && hold == "" && r.mayBeDroppedMember(l) {
+		// An older block can have waiting jobs too: the project was archived, or the block was only now confirmed.
+		if o.held == "" && r.mayBeDroppedMember(l) {
 			r.saved.setHeld(l.key, heldJobs)
 			o.untilResume = true
 		}
