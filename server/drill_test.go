@@ -243,7 +243,7 @@ func TestRestoreHoldsOlderConnector(t *testing.T) {
 		ok, ctx := succeeds(t), t.Context()
 		cluster := servertest.Start(t, servertest.Options{Nodes: 1})
 		c := cluster.Operator()
-		cluster.Make(resource)
+		ok(c.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: resource}))
 		ok(c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 			Resource: resource, Name: "basic", WithoutPrice: "free", Metrics: []*pb.UsageMetric{{Name: "billing", Function: "sum"}},
 		}}))

@@ -87,6 +87,8 @@ func unusedDomains(before, after map[string]float64) (unused []string) {
 		switch {
 		case domain.Schema == &tree.Schema || domain.Schema == &audit.Schema:
 			// They have no commands, and every change of permissions writes to both.
+		case len(commands) == 0 && domain.Expire != nil && after["cluster.resume"] > 0:
+			// The pause after a restore, whose command belongs to the domain system.
 		case len(commands) == 0:
 			unused = append(unused, fmt.Sprintf("fsm.Domains[%d]", i))
 		case !slices.ContainsFunc(commands, func(c *command.Definition) bool { return after[c.Name] > before[c.Name] }):
