@@ -155,8 +155,11 @@ func chartsOf(v *visit, current currentCharges) (charts []columnChart, _ error) 
 		parts = slices.Concat(earlier.Assets, parts)
 	}
 	byAsset := make(map[string][]*pb.UsageAssetStatement)
+	isCharted := func(l *pb.UsageStatementLine) bool { return l.Period >= first.Format(monthLayout) }
 	for _, part := range parts {
-		byAsset[part.Asset] = append(byAsset[part.Asset], part)
+		if slices.ContainsFunc(part.Lines, isCharted) { // the current charges may go back further
+			byAsset[part.Asset] = append(byAsset[part.Asset], part)
+		}
 	}
 	for _, asset := range slices.Sorted(maps.Keys(byAsset)) {
 		charged := chargesByMonth(byAsset[asset], first)
