@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/fsm/claim"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -67,4 +68,26 @@ func (e *estate) wantQuantities(req *pb.UsageReportRequest, quantities map[strin
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		e.t.Fatalf("%v: %v (-want +got):\n%s", req, err, diff)
 	}
+}
+
+func TestReportFindsAGaugeBetweenSummedResources(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t)
+	e.project(chemistry)
+	for i, p := range []*pb.UsagePlan{storePlan("1", "1"), vmPlan("1"), storePlan("1", "1")} {
+		p.Resource = fmt.Sprint("/resource/r", i)
+		p.Metrics = slices.DeleteFunc(p.Metrics, func(m *pb.UsageMetric) bool { return m.Function == "max" })
+		fsmtest.Must(e.Operator, claim.PutResource, &pb.PutResourceRequest{Path: p.Resource})
+		e.put(p)
+	}
+	e.at("2026-03-03T12:00:00Z")
+	for _, of := range []string{" project=" + physics, " project=" + chemistry} {
+		e.wantSubmit("counted, counted", "r0 2026-03-03T01:00:00Z calls=1000"+of, "r2 2026-03-03T01:00:00Z calls=1000"+of)
+		e.wantSubmit("counted, counted", "r1 2026-03-03T01:00:00Z gib=5"+of, "r1 2026-03-03T02:00:00Z gib=0"+of)
+	}
+	var got []string
+	for _, row := range ask(e, e.Operator, usage.Report, &pb.UsageReportRequest{By: []string{"resource"}}).Rows {
+		got = append(got, row.Resource+" "+row.Quantity)
+	}
+	wantText(t, "the report", fmt.Sprint(got), "[/resource/r0 2 /resource/r1 10 /resource/r2 2]")
 }
