@@ -20,6 +20,8 @@ type RestoreOptions struct {
 	Now int64
 	// SameName is set if the backup was saved by a cluster of this name.
 	SameName bool
+	// SavedAt are the addresses of the members of the cluster that saved the backup.
+	SavedAt []string
 	// Resealed are the backup's secrets, encrypted with the cluster's root key.
 	Resealed command.Resealed
 }
@@ -80,6 +82,9 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 		}
 		system.SetOrigin(tx, origin)
 		raiseCounters(tx, r)
+	}
+	if format >= system.SiteFormat {
+		system.RestoreSite(tx, r, options.SavedAt)
 	}
 	if format >= keptChangesFormat {
 		tx.RecordChanges()

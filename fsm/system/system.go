@@ -95,6 +95,9 @@ func raiseFormat(tx *command.Tx, req *statev1.RaiseFormatRequest) (*statev1.Rais
 	if now < 4 && req.Format >= 4 {
 		SetOrigin(tx, OriginAt(tx.Index, tx.Time))
 	}
+	if now < SiteFormat && req.Format >= SiteFormat {
+		createSite(tx, now == 1)
+	}
 	if req.Format >= userlimit.Format {
 		userlimit.Backfill(tx) // a new or small cluster needs no further step
 	}

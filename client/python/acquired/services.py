@@ -1551,6 +1551,7 @@ class ClusterService(Service):
         *,
         take_over: bool = False,
         discard: t.Sequence[str] = (),
+        supersede: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ResumeResponse:
@@ -1561,10 +1562,14 @@ class ClusterService(Service):
 
         discard: The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes
         the held mail and webhook calls. Requires format 5.
+
+        supersede: With take_over, a rebuilt cluster also raises its generation, which stops the nodes of the
+        original. If the original is still serving, that requires supersede too.
         """
         return self._call(m.ResumeResponse, "cluster/resume", {
             "take_over": take_over,
             "discard": discard,
+            "supersede": supersede,
         }, timeout, idempotency_key)
 
     def paused(

@@ -1537,6 +1537,10 @@ class ResumeRequest:
     """The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes the held
     mail and webhook calls. Requires format 5.
     """
+    supersede: bool = False
+    """With take_over, a rebuilt cluster also raises its generation, which stops the nodes of the original.
+    If the original is still serving, that requires supersede too.
+    """
 
 
 @dc.dataclass
@@ -1546,6 +1550,10 @@ class ResumeResponse:
     """The cluster was in a drill."""
     taken_over: t.List[str] = dc.field(default_factory=builtins.list)
     """The stores that were taken over."""
+    generation: int = 0
+    """The new generation, if this call raised it."""
+    generation_warning: str = ""
+    """Why a rebuilt cluster has not raised its generation, and how to do so."""
     paused: t.List[PausedPart] = dc.field(default_factory=builtins.list)
     """What is still paused or read-only."""
     released: t.List[str] = dc.field(default_factory=builtins.list)
@@ -1628,6 +1636,16 @@ class RevokedSecrets:
 
 
 @dc.dataclass
+class ForeignNode:
+    """A ForeignNode belongs to a copy of the cluster, or to the cluster from which this one was rebuilt."""
+    id: str = ""
+    address: str = ""
+    generation: int = 0
+    superseded: bool = False
+    """It has met a newer generation, and stopped serving."""
+
+
+@dc.dataclass
 class DoctorRequest:
     pass
 
@@ -1640,6 +1658,16 @@ class DoctorResponse:
     """The clock of the node when it answered."""
     not_ready: str = ""
     """Why the node is not ready, as reported by readyz; empty if it is ready."""
+    generation: int = 0
+    """The cluster's generation: 0 until a rebuild, and then the time at which the rebuilt cluster took
+    over, in milliseconds since 1970.
+    """
+    superseded_by: int = 0
+    """The newer generation that has stopped this node."""
+    awaits_take_over: bool = False
+    """The cluster was rebuilt, is in no drill, and has not raised its generation yet."""
+    foreign_nodes: t.List[ForeignNode] = dc.field(default_factory=builtins.list)
+    """The nodes of other clusters with the same name and CA that have answered in the last 15 seconds."""
     silent: t.List[str] = dc.field(default_factory=builtins.list)
     """The other members that have not answered it for 3 seconds."""
     disk_free: int = 0

@@ -1510,7 +1510,10 @@ type ResumeRequest struct {
 	TakeOver bool `protobuf:"varint,1,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
 	// The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes the
 	// held mail and webhook calls. Requires format 5.
-	Discard       []string `protobuf:"bytes,60,rep,name=discard,proto3" json:"discard,omitempty"`
+	Discard []string `protobuf:"bytes,60,rep,name=discard,proto3" json:"discard,omitempty"`
+	// With take_over, a rebuilt cluster also raises its generation, which stops the nodes of the
+	// original. If the original is still serving, that requires supersede too.
+	Supersede     bool `protobuf:"varint,70,opt,name=supersede,proto3" json:"supersede,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1559,6 +1562,13 @@ func (x *ResumeRequest) GetDiscard() []string {
 	return nil
 }
 
+func (x *ResumeRequest) GetSupersede() bool {
+	if x != nil {
+		return x.Supersede
+	}
+	return false
+}
+
 type ResumeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -1566,6 +1576,10 @@ type ResumeResponse struct {
 	EndedDrill bool `protobuf:"varint,2,opt,name=ended_drill,json=endedDrill,proto3" json:"ended_drill,omitempty"`
 	// The stores that were taken over.
 	TakenOver []string `protobuf:"bytes,3,rep,name=taken_over,json=takenOver,proto3" json:"taken_over,omitempty"`
+	// The new generation, if this call raised it.
+	Generation uint64 `protobuf:"varint,70,opt,name=generation,proto3" json:"generation,omitempty"`
+	// Why a rebuilt cluster has not raised its generation, and how to do so.
+	GenerationWarning string `protobuf:"bytes,71,opt,name=generation_warning,json=generationWarning,proto3" json:"generation_warning,omitempty"`
 	// What is still paused or read-only.
 	Paused []*PausedPart `protobuf:"bytes,4,rep,name=paused,proto3" json:"paused,omitempty"`
 	// The kinds of work that waited after a restore, and now go ahead or are given up.
@@ -1624,6 +1638,20 @@ func (x *ResumeResponse) GetTakenOver() []string {
 		return x.TakenOver
 	}
 	return nil
+}
+
+func (x *ResumeResponse) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *ResumeResponse) GetGenerationWarning() string {
+	if x != nil {
+		return x.GenerationWarning
+	}
+	return ""
 }
 
 func (x *ResumeResponse) GetPaused() []*PausedPart {
@@ -2114,6 +2142,76 @@ func (x *RevokedSecrets) GetRemedy() string {
 	return ""
 }
 
+// A ForeignNode belongs to a copy of the cluster, or to the cluster from which this one was rebuilt.
+type ForeignNode struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Address    string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Generation uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	// It has met a newer generation, and stopped serving.
+	Superseded    bool `protobuf:"varint,4,opt,name=superseded,proto3" json:"superseded,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForeignNode) Reset() {
+	*x = ForeignNode{}
+	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForeignNode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForeignNode) ProtoMessage() {}
+
+func (x *ForeignNode) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForeignNode.ProtoReflect.Descriptor instead.
+func (*ForeignNode) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *ForeignNode) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ForeignNode) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *ForeignNode) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *ForeignNode) GetSuperseded() bool {
+	if x != nil {
+		return x.Superseded
+	}
+	return false
+}
+
 type DoctorRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2122,7 +2220,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2232,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2245,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 type DoctorResponse struct {
@@ -2158,6 +2256,15 @@ type DoctorResponse struct {
 	UnixNanos int64 `protobuf:"varint,3,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
 	// Why the node is not ready, as reported by readyz; empty if it is ready.
 	NotReady string `protobuf:"bytes,4,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
+	// The cluster's generation: 0 until a rebuild, and then the time at which the rebuilt cluster took
+	// over, in milliseconds since 1970.
+	Generation uint64 `protobuf:"varint,60,opt,name=generation,proto3" json:"generation,omitempty"`
+	// The newer generation that has stopped this node.
+	SupersededBy uint64 `protobuf:"varint,61,opt,name=superseded_by,json=supersededBy,proto3" json:"superseded_by,omitempty"`
+	// The cluster was rebuilt, is in no drill, and has not raised its generation yet.
+	AwaitsTakeOver bool `protobuf:"varint,62,opt,name=awaits_take_over,json=awaitsTakeOver,proto3" json:"awaits_take_over,omitempty"`
+	// The nodes of other clusters with the same name and CA that have answered in the last 15 seconds.
+	ForeignNodes []*ForeignNode `protobuf:"bytes,63,rep,name=foreign_nodes,json=foreignNodes,proto3" json:"foreign_nodes,omitempty"`
 	// The other members that have not answered it for 3 seconds.
 	Silent []string `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`
 	// For the data directory, in bytes: free disk space, and the sizes of the disk, the state and the
@@ -2191,7 +2298,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2203,7 +2310,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2323,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DoctorResponse) GetNode() string {
@@ -2245,6 +2352,34 @@ func (x *DoctorResponse) GetNotReady() string {
 		return x.NotReady
 	}
 	return ""
+}
+
+func (x *DoctorResponse) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *DoctorResponse) GetSupersededBy() uint64 {
+	if x != nil {
+		return x.SupersededBy
+	}
+	return 0
+}
+
+func (x *DoctorResponse) GetAwaitsTakeOver() bool {
+	if x != nil {
+		return x.AwaitsTakeOver
+	}
+	return false
+}
+
+func (x *DoctorResponse) GetForeignNodes() []*ForeignNode {
+	if x != nil {
+		return x.ForeignNodes
+	}
+	return nil
 }
 
 func (x *DoctorResponse) GetSilent() []string {
@@ -2355,7 +2490,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +2502,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +2515,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DebugRequest) GetProfileSeconds() uint32 {
@@ -2402,7 +2537,7 @@ type DebugPart struct {
 
 func (x *DebugPart) Reset() {
 	*x = DebugPart{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2549,7 @@ func (x *DebugPart) String() string {
 func (*DebugPart) ProtoMessage() {}
 
 func (x *DebugPart) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2562,7 @@ func (x *DebugPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugPart.ProtoReflect.Descriptor instead.
 func (*DebugPart) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DebugPart) GetFile() string {
@@ -2545,16 +2680,21 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x11BeginDrillRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\"*\n" +
 	"\x12BeginDrillResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"F\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"d\n" +
 	"\rResumeRequest\x12\x1b\n" +
 	"\ttake_over\x18\x01 \x01(\bR\btakeOver\x12\x18\n" +
-	"\adiscard\x18< \x03(\tR\adiscard\"\xdd\x01\n" +
+	"\adiscard\x18< \x03(\tR\adiscard\x12\x1c\n" +
+	"\tsupersede\x18F \x01(\bR\tsupersede\"\xb8\x02\n" +
 	"\x0eResumeResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1f\n" +
 	"\vended_drill\x18\x02 \x01(\bR\n" +
 	"endedDrill\x12\x1d\n" +
 	"\n" +
-	"taken_over\x18\x03 \x03(\tR\ttakenOver\x12/\n" +
+	"taken_over\x18\x03 \x03(\tR\ttakenOver\x12$\n" +
+	"\n" +
+	"generation\x18F \x01(\x04B\x04\x80\xa6&\x01R\n" +
+	"generation\x123\n" +
+	"\x12generation_warning\x18G \x01(\tB\x04\x80\xa6&\x01R\x11generationWarning\x12/\n" +
 	"\x06paused\x18\x04 \x03(\v2\x17.acquired.v1.PausedPartR\x06paused\x12 \n" +
 	"\breleased\x18< \x03(\tB\x04\x80\xa6&\x01R\breleased\x12\"\n" +
 	"\tdiscarded\x18= \x03(\tB\x04\x80\xa6&\x01R\tdiscarded\".\n" +
@@ -2589,14 +2729,29 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x19\n" +
 	"\x05count\x18\x02 \x01(\x04H\x00R\x05count\x88\x01\x01\x12\x16\n" +
 	"\x06remedy\x18\x03 \x01(\tR\x06remedyB\b\n" +
-	"\x06_count\"\x0f\n" +
-	"\rDoctorRequest\"\xee\x05\n" +
+	"\x06_count\"w\n" +
+	"\vForeignNode\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\x12\x1e\n" +
+	"\n" +
+	"superseded\x18\x04 \x01(\bR\n" +
+	"superseded\"\x0f\n" +
+	"\rDoctorRequest\"\xb4\a\n" +
 	"\x0eDoctorResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x03 \x01(\x03R\tunixNanos\x12\x1b\n" +
-	"\tnot_ready\x18\x04 \x01(\tR\bnotReady\x12\x16\n" +
+	"\tnot_ready\x18\x04 \x01(\tR\bnotReady\x12$\n" +
+	"\n" +
+	"generation\x18< \x01(\x04B\x04\x80\xa6&\x01R\n" +
+	"generation\x12)\n" +
+	"\rsuperseded_by\x18= \x01(\x04B\x04\x80\xa6&\x01R\fsupersededBy\x12.\n" +
+	"\x10awaits_take_over\x18> \x01(\bB\x04\x80\xa6&\x01R\x0eawaitsTakeOver\x12C\n" +
+	"\rforeign_nodes\x18? \x03(\v2\x18.acquired.v1.ForeignNodeB\x04\x80\xa6&\x01R\fforeignNodes\x12\x16\n" +
 	"\x06silent\x18\x05 \x03(\tR\x06silent\x12\x1b\n" +
 	"\tdisk_free\x18\x06 \x01(\x04R\bdiskFree\x12\x1b\n" +
 	"\tdisk_size\x18\a \x01(\x04R\bdiskSize\x12\x1f\n" +
@@ -2653,7 +2808,7 @@ func file_acquired_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_cluster_proto_rawDescData
 }
 
-var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*StatusRequest)(nil),           // 0: acquired.v1.StatusRequest
 	(*StatusResponse)(nil),          // 1: acquired.v1.StatusResponse
@@ -2691,11 +2846,12 @@ var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*PreviewRootKeyRequest)(nil),   // 33: acquired.v1.PreviewRootKeyRequest
 	(*PreviewRootKeyResponse)(nil),  // 34: acquired.v1.PreviewRootKeyResponse
 	(*RevokedSecrets)(nil),          // 35: acquired.v1.RevokedSecrets
-	(*DoctorRequest)(nil),           // 36: acquired.v1.DoctorRequest
-	(*DoctorResponse)(nil),          // 37: acquired.v1.DoctorResponse
-	(*DebugRequest)(nil),            // 38: acquired.v1.DebugRequest
-	(*DebugPart)(nil),               // 39: acquired.v1.DebugPart
-	nil,                             // 40: acquired.v1.DoctorResponse.SettingsEntry
+	(*ForeignNode)(nil),             // 36: acquired.v1.ForeignNode
+	(*DoctorRequest)(nil),           // 37: acquired.v1.DoctorRequest
+	(*DoctorResponse)(nil),          // 38: acquired.v1.DoctorResponse
+	(*DebugRequest)(nil),            // 39: acquired.v1.DebugRequest
+	(*DebugPart)(nil),               // 40: acquired.v1.DebugPart
+	nil,                             // 41: acquired.v1.DoctorResponse.SettingsEntry
 }
 var file_acquired_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.StatusResponse.nodes:type_name -> acquired.v1.NodeStatus
@@ -2710,46 +2866,47 @@ var file_acquired_v1_cluster_proto_depIdxs = []int32{
 	30, // 9: acquired.v1.PausedResponse.paused:type_name -> acquired.v1.PausedPart
 	35, // 10: acquired.v1.ReplaceRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
 	35, // 11: acquired.v1.PreviewRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
-	40, // 12: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
-	0,  // 13: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
-	3,  // 14: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
-	5,  // 15: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
-	8,  // 16: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
-	10, // 17: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
-	12, // 18: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
-	14, // 19: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
-	16, // 20: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
-	18, // 21: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
-	19, // 22: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
-	24, // 23: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
-	26, // 24: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
-	28, // 25: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
-	36, // 26: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
-	38, // 27: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
-	31, // 28: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
-	33, // 29: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
-	1,  // 30: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
-	4,  // 31: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
-	6,  // 32: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
-	9,  // 33: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
-	11, // 34: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
-	13, // 35: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
-	15, // 36: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
-	17, // 37: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
-	19, // 38: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
-	20, // 39: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
-	25, // 40: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
-	27, // 41: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
-	29, // 42: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
-	37, // 43: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
-	39, // 44: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
-	32, // 45: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
-	34, // 46: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
-	30, // [30:47] is the sub-list for method output_type
-	13, // [13:30] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	36, // 12: acquired.v1.DoctorResponse.foreign_nodes:type_name -> acquired.v1.ForeignNode
+	41, // 13: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
+	0,  // 14: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
+	3,  // 15: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
+	5,  // 16: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
+	8,  // 17: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
+	10, // 18: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
+	12, // 19: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
+	14, // 20: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
+	16, // 21: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
+	18, // 22: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
+	19, // 23: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
+	24, // 24: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
+	26, // 25: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
+	28, // 26: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
+	37, // 27: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
+	39, // 28: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
+	31, // 29: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
+	33, // 30: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
+	1,  // 31: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
+	4,  // 32: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
+	6,  // 33: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
+	9,  // 34: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
+	11, // 35: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
+	13, // 36: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
+	15, // 37: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
+	17, // 38: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
+	19, // 39: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
+	20, // 40: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
+	25, // 41: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
+	27, // 42: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
+	29, // 43: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
+	38, // 44: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
+	40, // 45: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
+	32, // 46: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
+	34, // 47: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
+	31, // [31:48] is the sub-list for method output_type
+	14, // [14:31] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_cluster_proto_init() }
@@ -2766,7 +2923,7 @@ func file_acquired_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_cluster_proto_rawDesc), len(file_acquired_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -755,6 +755,97 @@ func (*SetStandbyResponse) Descriptor() ([]byte, []int) {
 	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
+// RaiseGenerationRequest makes a rebuilt cluster the successor of the one that saved its backup.
+type RaiseGenerationRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Who asked for it.
+	Principal string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The highest generation that other nodes have reported.
+	HighestSeen   uint64 `protobuf:"varint,2,opt,name=highest_seen,json=highestSeen,proto3" json:"highest_seen,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaiseGenerationRequest) Reset() {
+	*x = RaiseGenerationRequest{}
+	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseGenerationRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseGenerationRequest) ProtoMessage() {}
+
+func (x *RaiseGenerationRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseGenerationRequest.ProtoReflect.Descriptor instead.
+func (*RaiseGenerationRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RaiseGenerationRequest) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *RaiseGenerationRequest) GetHighestSeen() uint64 {
+	if x != nil {
+		return x.HighestSeen
+	}
+	return 0
+}
+
+type RaiseGenerationResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaiseGenerationResponse) Reset() {
+	*x = RaiseGenerationResponse{}
+	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseGenerationResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseGenerationResponse) ProtoMessage() {}
+
+func (x *RaiseGenerationResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseGenerationResponse.ProtoReflect.Descriptor instead.
+func (*RaiseGenerationResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{13}
+}
+
 // RecordBackupRequest tells the audit log that a node is about to send a backup.
 type RecordBackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -768,7 +859,7 @@ type RecordBackupRequest struct {
 
 func (x *RecordBackupRequest) Reset() {
 	*x = RecordBackupRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -780,7 +871,7 @@ func (x *RecordBackupRequest) String() string {
 func (*RecordBackupRequest) ProtoMessage() {}
 
 func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -793,7 +884,7 @@ func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
 func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RecordBackupRequest) GetPrincipal() string {
@@ -825,7 +916,7 @@ type RecordBackupResponse struct {
 
 func (x *RecordBackupResponse) Reset() {
 	*x = RecordBackupResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +928,7 @@ func (x *RecordBackupResponse) String() string {
 func (*RecordBackupResponse) ProtoMessage() {}
 
 func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +941,7 @@ func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
 func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 // RecordUpgradeRequest tells the audit log who has raised the cluster's format.
@@ -865,7 +956,7 @@ type RecordUpgradeRequest struct {
 
 func (x *RecordUpgradeRequest) Reset() {
 	*x = RecordUpgradeRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +968,7 @@ func (x *RecordUpgradeRequest) String() string {
 func (*RecordUpgradeRequest) ProtoMessage() {}
 
 func (x *RecordUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +981,7 @@ func (x *RecordUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*RecordUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RecordUpgradeRequest) GetPrincipal() string {
@@ -922,7 +1013,7 @@ type RecordUpgradeResponse struct {
 
 func (x *RecordUpgradeResponse) Reset() {
 	*x = RecordUpgradeResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -934,7 +1025,7 @@ func (x *RecordUpgradeResponse) String() string {
 func (*RecordUpgradeResponse) ProtoMessage() {}
 
 func (x *RecordUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -947,7 +1038,7 @@ func (x *RecordUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*RecordUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 // RecordRenewalRequest extends the validity of the certificate that authenticated the caller.
@@ -962,7 +1053,7 @@ type RecordRenewalRequest struct {
 
 func (x *RecordRenewalRequest) Reset() {
 	*x = RecordRenewalRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1065,7 @@ func (x *RecordRenewalRequest) String() string {
 func (*RecordRenewalRequest) ProtoMessage() {}
 
 func (x *RecordRenewalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1078,7 @@ func (x *RecordRenewalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRenewalRequest.ProtoReflect.Descriptor instead.
 func (*RecordRenewalRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RecordRenewalRequest) GetSerial() string {
@@ -1012,7 +1103,7 @@ type RecordRenewalResponse struct {
 
 func (x *RecordRenewalResponse) Reset() {
 	*x = RecordRenewalResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1024,7 +1115,7 @@ func (x *RecordRenewalResponse) String() string {
 func (*RecordRenewalResponse) ProtoMessage() {}
 
 func (x *RecordRenewalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1037,7 +1128,7 @@ func (x *RecordRenewalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRenewalResponse.ProtoReflect.Descriptor instead.
 func (*RecordRenewalResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 // PutRootKeyRequest keeps the cluster's root key, wrapped by a key that is in no
@@ -1054,7 +1145,7 @@ type PutRootKeyRequest struct {
 
 func (x *PutRootKeyRequest) Reset() {
 	*x = PutRootKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1157,7 @@ func (x *PutRootKeyRequest) String() string {
 func (*PutRootKeyRequest) ProtoMessage() {}
 
 func (x *PutRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1170,7 @@ func (x *PutRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutRootKeyRequest) GetId() string {
@@ -1111,7 +1202,7 @@ type PutRootKeyResponse struct {
 
 func (x *PutRootKeyResponse) Reset() {
 	*x = PutRootKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1214,7 @@ func (x *PutRootKeyResponse) String() string {
 func (*PutRootKeyResponse) ProtoMessage() {}
 
 func (x *PutRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1227,7 @@ func (x *PutRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 // PutSigningKeyRequest adds a key that signs credentials.
@@ -1157,7 +1248,7 @@ type PutSigningKeyRequest struct {
 
 func (x *PutSigningKeyRequest) Reset() {
 	*x = PutSigningKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1169,7 +1260,7 @@ func (x *PutSigningKeyRequest) String() string {
 func (*PutSigningKeyRequest) ProtoMessage() {}
 
 func (x *PutSigningKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[20]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1182,7 +1273,7 @@ func (x *PutSigningKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSigningKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutSigningKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PutSigningKeyRequest) GetId() string {
@@ -1235,7 +1326,7 @@ type PutSigningKeyResponse struct {
 
 func (x *PutSigningKeyResponse) Reset() {
 	*x = PutSigningKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1247,7 +1338,7 @@ func (x *PutSigningKeyResponse) String() string {
 func (*PutSigningKeyResponse) ProtoMessage() {}
 
 func (x *PutSigningKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[21]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1260,7 +1351,7 @@ func (x *PutSigningKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSigningKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutSigningKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{23}
 }
 
 // PutDocumentKeyRequest adds a key that signs documents from then on.
@@ -1277,7 +1368,7 @@ type PutDocumentKeyRequest struct {
 
 func (x *PutDocumentKeyRequest) Reset() {
 	*x = PutDocumentKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1380,7 @@ func (x *PutDocumentKeyRequest) String() string {
 func (*PutDocumentKeyRequest) ProtoMessage() {}
 
 func (x *PutDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[22]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1393,7 @@ func (x *PutDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{22}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutDocumentKeyRequest) GetVerifier() string {
@@ -1334,7 +1425,7 @@ type PutDocumentKeyResponse struct {
 
 func (x *PutDocumentKeyResponse) Reset() {
 	*x = PutDocumentKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1437,7 @@ func (x *PutDocumentKeyResponse) String() string {
 func (*PutDocumentKeyResponse) ProtoMessage() {}
 
 func (x *PutDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[23]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1450,7 @@ func (x *PutDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{23}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{25}
 }
 
 // RecordIssuerRequest is PutIssuerRequest as a node checked it: a secret is
@@ -1377,7 +1468,7 @@ type RecordIssuerRequest struct {
 
 func (x *RecordIssuerRequest) Reset() {
 	*x = RecordIssuerRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1480,7 @@ func (x *RecordIssuerRequest) String() string {
 func (*RecordIssuerRequest) ProtoMessage() {}
 
 func (x *RecordIssuerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[24]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1493,7 @@ func (x *RecordIssuerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordIssuerRequest.ProtoReflect.Descriptor instead.
 func (*RecordIssuerRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{24}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RecordIssuerRequest) GetIssuer() *v1.Issuer {
@@ -1450,7 +1541,7 @@ type ReplaceRootKeyRequest struct {
 
 func (x *ReplaceRootKeyRequest) Reset() {
 	*x = ReplaceRootKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +1553,7 @@ func (x *ReplaceRootKeyRequest) String() string {
 func (*ReplaceRootKeyRequest) ProtoMessage() {}
 
 func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[25]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +1566,7 @@ func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{25}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReplaceRootKeyRequest) GetRootKey() *PutRootKeyRequest {
@@ -1542,7 +1633,7 @@ type ReplaceRootKeyResponse struct {
 
 func (x *ReplaceRootKeyResponse) Reset() {
 	*x = ReplaceRootKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1645,7 @@ func (x *ReplaceRootKeyResponse) String() string {
 func (*ReplaceRootKeyResponse) ProtoMessage() {}
 
 func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[26]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1658,7 @@ func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{26}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{28}
 }
 
 // PutSeedRequest keeps the random bytes from which the secrets of access keys follow.
@@ -1584,7 +1675,7 @@ type PutSeedRequest struct {
 
 func (x *PutSeedRequest) Reset() {
 	*x = PutSeedRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1596,7 +1687,7 @@ func (x *PutSeedRequest) String() string {
 func (*PutSeedRequest) ProtoMessage() {}
 
 func (x *PutSeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[27]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1609,7 +1700,7 @@ func (x *PutSeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSeedRequest.ProtoReflect.Descriptor instead.
 func (*PutSeedRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{27}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PutSeedRequest) GetId() uint64 {
@@ -1641,7 +1732,7 @@ type PutSeedResponse struct {
 
 func (x *PutSeedResponse) Reset() {
 	*x = PutSeedResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1744,7 @@ func (x *PutSeedResponse) String() string {
 func (*PutSeedResponse) ProtoMessage() {}
 
 func (x *PutSeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[28]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1757,7 @@ func (x *PutSeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSeedResponse.ProtoReflect.Descriptor instead.
 func (*PutSeedResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{28}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{30}
 }
 
 type SealedSecret struct {
@@ -1679,7 +1770,7 @@ type SealedSecret struct {
 
 func (x *SealedSecret) Reset() {
 	*x = SealedSecret{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1782,7 @@ func (x *SealedSecret) String() string {
 func (*SealedSecret) ProtoMessage() {}
 
 func (x *SealedSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[29]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1795,7 @@ func (x *SealedSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSecret.ProtoReflect.Descriptor instead.
 func (*SealedSecret) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{29}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SealedSecret) GetOwner() string {
@@ -1734,7 +1825,7 @@ type SealDocumentKeyRequest struct {
 
 func (x *SealDocumentKeyRequest) Reset() {
 	*x = SealDocumentKeyRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1837,7 @@ func (x *SealDocumentKeyRequest) String() string {
 func (*SealDocumentKeyRequest) ProtoMessage() {}
 
 func (x *SealDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[30]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1850,7 @@ func (x *SealDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*SealDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{30}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SealDocumentKeyRequest) GetVerifier() string {
@@ -1791,7 +1882,7 @@ type SealDocumentKeyResponse struct {
 
 func (x *SealDocumentKeyResponse) Reset() {
 	*x = SealDocumentKeyResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1803,7 +1894,7 @@ func (x *SealDocumentKeyResponse) String() string {
 func (*SealDocumentKeyResponse) ProtoMessage() {}
 
 func (x *SealDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[31]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1816,7 +1907,7 @@ func (x *SealDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*SealDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{31}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{33}
 }
 
 // RecordPasswordRequest is SetPasswordRequest as a node checked it.
@@ -1833,7 +1924,7 @@ type RecordPasswordRequest struct {
 
 func (x *RecordPasswordRequest) Reset() {
 	*x = RecordPasswordRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +1936,7 @@ func (x *RecordPasswordRequest) String() string {
 func (*RecordPasswordRequest) ProtoMessage() {}
 
 func (x *RecordPasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[32]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +1949,7 @@ func (x *RecordPasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPasswordRequest.ProtoReflect.Descriptor instead.
 func (*RecordPasswordRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{32}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RecordPasswordRequest) GetPrincipal() string {
@@ -1897,7 +1988,7 @@ type RecordCodesRequest struct {
 
 func (x *RecordCodesRequest) Reset() {
 	*x = RecordCodesRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1909,7 +2000,7 @@ func (x *RecordCodesRequest) String() string {
 func (*RecordCodesRequest) ProtoMessage() {}
 
 func (x *RecordCodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[33]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1922,7 +2013,7 @@ func (x *RecordCodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCodesRequest.ProtoReflect.Descriptor instead.
 func (*RecordCodesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{33}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RecordCodesRequest) GetPrincipal() string {
@@ -1972,7 +2063,7 @@ type TakeCodeRequest struct {
 
 func (x *TakeCodeRequest) Reset() {
 	*x = TakeCodeRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2075,7 @@ func (x *TakeCodeRequest) String() string {
 func (*TakeCodeRequest) ProtoMessage() {}
 
 func (x *TakeCodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[34]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2088,7 @@ func (x *TakeCodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeCodeRequest.ProtoReflect.Descriptor instead.
 func (*TakeCodeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{34}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *TakeCodeRequest) GetPrincipal() string {
@@ -2057,7 +2148,7 @@ type TakeCodeResponse struct {
 
 func (x *TakeCodeResponse) Reset() {
 	*x = TakeCodeResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2160,7 @@ func (x *TakeCodeResponse) String() string {
 func (*TakeCodeResponse) ProtoMessage() {}
 
 func (x *TakeCodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[35]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2173,7 @@ func (x *TakeCodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeCodeResponse.ProtoReflect.Descriptor instead.
 func (*TakeCodeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{35}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{37}
 }
 
 // RecordLoginRequest is the outcome of a password check.
@@ -2102,7 +2193,7 @@ type RecordLoginRequest struct {
 
 func (x *RecordLoginRequest) Reset() {
 	*x = RecordLoginRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2205,7 @@ func (x *RecordLoginRequest) String() string {
 func (*RecordLoginRequest) ProtoMessage() {}
 
 func (x *RecordLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[36]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2218,7 @@ func (x *RecordLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordLoginRequest.ProtoReflect.Descriptor instead.
 func (*RecordLoginRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{36}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RecordLoginRequest) GetPrincipal() string {
@@ -2166,7 +2257,7 @@ type RecordLoginResponse struct {
 
 func (x *RecordLoginResponse) Reset() {
 	*x = RecordLoginResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2269,7 @@ func (x *RecordLoginResponse) String() string {
 func (*RecordLoginResponse) ProtoMessage() {}
 
 func (x *RecordLoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[37]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2282,7 @@ func (x *RecordLoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordLoginResponse.ProtoReflect.Descriptor instead.
 func (*RecordLoginResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{37}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{39}
 }
 
 // RecordAskedLoginRequest keeps that somebody asks for a login.
@@ -2211,7 +2302,7 @@ type RecordAskedLoginRequest struct {
 
 func (x *RecordAskedLoginRequest) Reset() {
 	*x = RecordAskedLoginRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2314,7 @@ func (x *RecordAskedLoginRequest) String() string {
 func (*RecordAskedLoginRequest) ProtoMessage() {}
 
 func (x *RecordAskedLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[38]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2327,7 @@ func (x *RecordAskedLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAskedLoginRequest.ProtoReflect.Descriptor instead.
 func (*RecordAskedLoginRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{38}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RecordAskedLoginRequest) GetCode() string {
@@ -2289,7 +2380,7 @@ type RecordAskedLoginResponse struct {
 
 func (x *RecordAskedLoginResponse) Reset() {
 	*x = RecordAskedLoginResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2392,7 @@ func (x *RecordAskedLoginResponse) String() string {
 func (*RecordAskedLoginResponse) ProtoMessage() {}
 
 func (x *RecordAskedLoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[39]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2405,7 @@ func (x *RecordAskedLoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAskedLoginResponse.ProtoReflect.Descriptor instead.
 func (*RecordAskedLoginResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{39}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{41}
 }
 
 // RenewLeasesRequest says which workers are there.
@@ -2330,7 +2421,7 @@ type RenewLeasesRequest struct {
 
 func (x *RenewLeasesRequest) Reset() {
 	*x = RenewLeasesRequest{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2342,7 +2433,7 @@ func (x *RenewLeasesRequest) String() string {
 func (*RenewLeasesRequest) ProtoMessage() {}
 
 func (x *RenewLeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[40]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2355,7 +2446,7 @@ func (x *RenewLeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeasesRequest.ProtoReflect.Descriptor instead.
 func (*RenewLeasesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{40}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RenewLeasesRequest) GetElapsedNanos() uint64 {
@@ -2383,7 +2474,7 @@ type WorkerBeat struct {
 
 func (x *WorkerBeat) Reset() {
 	*x = WorkerBeat{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[41]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2395,7 +2486,7 @@ func (x *WorkerBeat) String() string {
 func (*WorkerBeat) ProtoMessage() {}
 
 func (x *WorkerBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[41]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2408,7 +2499,7 @@ func (x *WorkerBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerBeat.ProtoReflect.Descriptor instead.
 func (*WorkerBeat) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{41}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *WorkerBeat) GetWorker() uint64 {
@@ -2433,7 +2524,7 @@ type RenewLeasesResponse struct {
 
 func (x *RenewLeasesResponse) Reset() {
 	*x = RenewLeasesResponse{}
-	mi := &file_acquired_state_v1_log_proto_msgTypes[42]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2445,7 +2536,7 @@ func (x *RenewLeasesResponse) String() string {
 func (*RenewLeasesResponse) ProtoMessage() {}
 
 func (x *RenewLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_log_proto_msgTypes[42]
+	mi := &file_acquired_state_v1_log_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2458,7 +2549,7 @@ func (x *RenewLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeasesResponse.ProtoReflect.Descriptor instead.
 func (*RenewLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{42}
+	return file_acquired_state_v1_log_proto_rawDescGZIP(), []int{44}
 }
 
 var File_acquired_state_v1_log_proto protoreflect.FileDescriptor
@@ -2514,7 +2605,11 @@ const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"\x11SetStandbyRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\astandby\x18\x02 \x01(\bR\astandby\"\x14\n" +
-	"\x12SetStandbyResponse\"a\n" +
+	"\x12SetStandbyResponse\"Y\n" +
+	"\x16RaiseGenerationRequest\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12!\n" +
+	"\fhighest_seen\x18\x02 \x01(\x04R\vhighestSeen\"\x19\n" +
+	"\x17RaiseGenerationResponse\"a\n" +
 	"\x13RecordBackupRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
@@ -2632,7 +2727,7 @@ func file_acquired_state_v1_log_proto_rawDescGZIP() []byte {
 	return file_acquired_state_v1_log_proto_rawDescData
 }
 
-var file_acquired_state_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_acquired_state_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_acquired_state_v1_log_proto_goTypes = []any{
 	(*Entry)(nil),                    // 0: acquired.state.v1.Entry
 	(*Command)(nil),                  // 1: acquired.state.v1.Command
@@ -2646,49 +2741,51 @@ var file_acquired_state_v1_log_proto_goTypes = []any{
 	(*RaiseFormatResponse)(nil),      // 9: acquired.state.v1.RaiseFormatResponse
 	(*SetStandbyRequest)(nil),        // 10: acquired.state.v1.SetStandbyRequest
 	(*SetStandbyResponse)(nil),       // 11: acquired.state.v1.SetStandbyResponse
-	(*RecordBackupRequest)(nil),      // 12: acquired.state.v1.RecordBackupRequest
-	(*RecordBackupResponse)(nil),     // 13: acquired.state.v1.RecordBackupResponse
-	(*RecordUpgradeRequest)(nil),     // 14: acquired.state.v1.RecordUpgradeRequest
-	(*RecordUpgradeResponse)(nil),    // 15: acquired.state.v1.RecordUpgradeResponse
-	(*RecordRenewalRequest)(nil),     // 16: acquired.state.v1.RecordRenewalRequest
-	(*RecordRenewalResponse)(nil),    // 17: acquired.state.v1.RecordRenewalResponse
-	(*PutRootKeyRequest)(nil),        // 18: acquired.state.v1.PutRootKeyRequest
-	(*PutRootKeyResponse)(nil),       // 19: acquired.state.v1.PutRootKeyResponse
-	(*PutSigningKeyRequest)(nil),     // 20: acquired.state.v1.PutSigningKeyRequest
-	(*PutSigningKeyResponse)(nil),    // 21: acquired.state.v1.PutSigningKeyResponse
-	(*PutDocumentKeyRequest)(nil),    // 22: acquired.state.v1.PutDocumentKeyRequest
-	(*PutDocumentKeyResponse)(nil),   // 23: acquired.state.v1.PutDocumentKeyResponse
-	(*RecordIssuerRequest)(nil),      // 24: acquired.state.v1.RecordIssuerRequest
-	(*ReplaceRootKeyRequest)(nil),    // 25: acquired.state.v1.ReplaceRootKeyRequest
-	(*ReplaceRootKeyResponse)(nil),   // 26: acquired.state.v1.ReplaceRootKeyResponse
-	(*PutSeedRequest)(nil),           // 27: acquired.state.v1.PutSeedRequest
-	(*PutSeedResponse)(nil),          // 28: acquired.state.v1.PutSeedResponse
-	(*SealedSecret)(nil),             // 29: acquired.state.v1.SealedSecret
-	(*SealDocumentKeyRequest)(nil),   // 30: acquired.state.v1.SealDocumentKeyRequest
-	(*SealDocumentKeyResponse)(nil),  // 31: acquired.state.v1.SealDocumentKeyResponse
-	(*RecordPasswordRequest)(nil),    // 32: acquired.state.v1.RecordPasswordRequest
-	(*RecordCodesRequest)(nil),       // 33: acquired.state.v1.RecordCodesRequest
-	(*TakeCodeRequest)(nil),          // 34: acquired.state.v1.TakeCodeRequest
-	(*TakeCodeResponse)(nil),         // 35: acquired.state.v1.TakeCodeResponse
-	(*RecordLoginRequest)(nil),       // 36: acquired.state.v1.RecordLoginRequest
-	(*RecordLoginResponse)(nil),      // 37: acquired.state.v1.RecordLoginResponse
-	(*RecordAskedLoginRequest)(nil),  // 38: acquired.state.v1.RecordAskedLoginRequest
-	(*RecordAskedLoginResponse)(nil), // 39: acquired.state.v1.RecordAskedLoginResponse
-	(*RenewLeasesRequest)(nil),       // 40: acquired.state.v1.RenewLeasesRequest
-	(*WorkerBeat)(nil),               // 41: acquired.state.v1.WorkerBeat
-	(*RenewLeasesResponse)(nil),      // 42: acquired.state.v1.RenewLeasesResponse
-	(*v1.Issuer)(nil),                // 43: acquired.v1.Issuer
+	(*RaiseGenerationRequest)(nil),   // 12: acquired.state.v1.RaiseGenerationRequest
+	(*RaiseGenerationResponse)(nil),  // 13: acquired.state.v1.RaiseGenerationResponse
+	(*RecordBackupRequest)(nil),      // 14: acquired.state.v1.RecordBackupRequest
+	(*RecordBackupResponse)(nil),     // 15: acquired.state.v1.RecordBackupResponse
+	(*RecordUpgradeRequest)(nil),     // 16: acquired.state.v1.RecordUpgradeRequest
+	(*RecordUpgradeResponse)(nil),    // 17: acquired.state.v1.RecordUpgradeResponse
+	(*RecordRenewalRequest)(nil),     // 18: acquired.state.v1.RecordRenewalRequest
+	(*RecordRenewalResponse)(nil),    // 19: acquired.state.v1.RecordRenewalResponse
+	(*PutRootKeyRequest)(nil),        // 20: acquired.state.v1.PutRootKeyRequest
+	(*PutRootKeyResponse)(nil),       // 21: acquired.state.v1.PutRootKeyResponse
+	(*PutSigningKeyRequest)(nil),     // 22: acquired.state.v1.PutSigningKeyRequest
+	(*PutSigningKeyResponse)(nil),    // 23: acquired.state.v1.PutSigningKeyResponse
+	(*PutDocumentKeyRequest)(nil),    // 24: acquired.state.v1.PutDocumentKeyRequest
+	(*PutDocumentKeyResponse)(nil),   // 25: acquired.state.v1.PutDocumentKeyResponse
+	(*RecordIssuerRequest)(nil),      // 26: acquired.state.v1.RecordIssuerRequest
+	(*ReplaceRootKeyRequest)(nil),    // 27: acquired.state.v1.ReplaceRootKeyRequest
+	(*ReplaceRootKeyResponse)(nil),   // 28: acquired.state.v1.ReplaceRootKeyResponse
+	(*PutSeedRequest)(nil),           // 29: acquired.state.v1.PutSeedRequest
+	(*PutSeedResponse)(nil),          // 30: acquired.state.v1.PutSeedResponse
+	(*SealedSecret)(nil),             // 31: acquired.state.v1.SealedSecret
+	(*SealDocumentKeyRequest)(nil),   // 32: acquired.state.v1.SealDocumentKeyRequest
+	(*SealDocumentKeyResponse)(nil),  // 33: acquired.state.v1.SealDocumentKeyResponse
+	(*RecordPasswordRequest)(nil),    // 34: acquired.state.v1.RecordPasswordRequest
+	(*RecordCodesRequest)(nil),       // 35: acquired.state.v1.RecordCodesRequest
+	(*TakeCodeRequest)(nil),          // 36: acquired.state.v1.TakeCodeRequest
+	(*TakeCodeResponse)(nil),         // 37: acquired.state.v1.TakeCodeResponse
+	(*RecordLoginRequest)(nil),       // 38: acquired.state.v1.RecordLoginRequest
+	(*RecordLoginResponse)(nil),      // 39: acquired.state.v1.RecordLoginResponse
+	(*RecordAskedLoginRequest)(nil),  // 40: acquired.state.v1.RecordAskedLoginRequest
+	(*RecordAskedLoginResponse)(nil), // 41: acquired.state.v1.RecordAskedLoginResponse
+	(*RenewLeasesRequest)(nil),       // 42: acquired.state.v1.RenewLeasesRequest
+	(*WorkerBeat)(nil),               // 43: acquired.state.v1.WorkerBeat
+	(*RenewLeasesResponse)(nil),      // 44: acquired.state.v1.RenewLeasesResponse
+	(*v1.Issuer)(nil),                // 45: acquired.v1.Issuer
 }
 var file_acquired_state_v1_log_proto_depIdxs = []int32{
 	1,  // 0: acquired.state.v1.Entry.commands:type_name -> acquired.state.v1.Command
 	2,  // 1: acquired.state.v1.Command.caller:type_name -> acquired.state.v1.Caller
 	3,  // 2: acquired.state.v1.Caller.actors:type_name -> acquired.state.v1.Actor
 	5,  // 3: acquired.state.v1.Fault.details:type_name -> acquired.state.v1.Detail
-	43, // 4: acquired.state.v1.RecordIssuerRequest.issuer:type_name -> acquired.v1.Issuer
-	18, // 5: acquired.state.v1.ReplaceRootKeyRequest.root_key:type_name -> acquired.state.v1.PutRootKeyRequest
-	29, // 6: acquired.state.v1.ReplaceRootKeyRequest.signing_keys:type_name -> acquired.state.v1.SealedSecret
-	29, // 7: acquired.state.v1.ReplaceRootKeyRequest.issuers:type_name -> acquired.state.v1.SealedSecret
-	41, // 8: acquired.state.v1.RenewLeasesRequest.beats:type_name -> acquired.state.v1.WorkerBeat
+	45, // 4: acquired.state.v1.RecordIssuerRequest.issuer:type_name -> acquired.v1.Issuer
+	20, // 5: acquired.state.v1.ReplaceRootKeyRequest.root_key:type_name -> acquired.state.v1.PutRootKeyRequest
+	31, // 6: acquired.state.v1.ReplaceRootKeyRequest.signing_keys:type_name -> acquired.state.v1.SealedSecret
+	31, // 7: acquired.state.v1.ReplaceRootKeyRequest.issuers:type_name -> acquired.state.v1.SealedSecret
+	43, // 8: acquired.state.v1.RenewLeasesRequest.beats:type_name -> acquired.state.v1.WorkerBeat
 	9,  // [9:9] is the sub-list for method output_type
 	9,  // [9:9] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -2707,7 +2804,7 @@ func file_acquired_state_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_state_v1_log_proto_rawDesc), len(file_acquired_state_v1_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

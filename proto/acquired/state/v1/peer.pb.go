@@ -23,7 +23,9 @@ const (
 )
 
 type HelloRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The caller's site. Absent from releases before format 5.
+	Site          *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -58,6 +60,120 @@ func (*HelloRequest) Descriptor() ([]byte, []int) {
 	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{0}
 }
 
+func (x *HelloRequest) GetSite() *Site {
+	if x != nil {
+		return x.Site
+	}
+	return nil
+}
+
+// A Site is one Raft cluster among those that share a name and a CA: the original, or a rebuilt one.
+type Site struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Zero below format 5, and while the node has no state.
+	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// It never had a format from 2 to 4.
+	FormedWithId bool `protobuf:"varint,2,opt,name=formed_with_id,json=formedWithId,proto3" json:"formed_with_id,omitempty"`
+	// It has a format from 2 to 4.
+	PredatesIds bool   `protobuf:"varint,3,opt,name=predates_ids,json=predatesIds,proto3" json:"predates_ids,omitempty"`
+	Generation  uint64 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	// It raised the generation itself, as opposed to finding it in a backup.
+	TookOver bool `protobuf:"varint,5,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`
+	Drill    bool `protobuf:"varint,6,opt,name=drill,proto3" json:"drill,omitempty"`
+	// The gRPC addresses of its members, if it took over.
+	Addresses []string `protobuf:"bytes,7,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// The site that has superseded it.
+	Successor     *Site `protobuf:"bytes,8,opt,name=successor,proto3" json:"successor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Site) Reset() {
+	*x = Site{}
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Site) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Site) ProtoMessage() {}
+
+func (x *Site) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Site.ProtoReflect.Descriptor instead.
+func (*Site) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Site) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Site) GetFormedWithId() bool {
+	if x != nil {
+		return x.FormedWithId
+	}
+	return false
+}
+
+func (x *Site) GetPredatesIds() bool {
+	if x != nil {
+		return x.PredatesIds
+	}
+	return false
+}
+
+func (x *Site) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *Site) GetTookOver() bool {
+	if x != nil {
+		return x.TookOver
+	}
+	return false
+}
+
+func (x *Site) GetDrill() bool {
+	if x != nil {
+		return x.Drill
+	}
+	return false
+}
+
+func (x *Site) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *Site) GetSuccessor() *Site {
+	if x != nil {
+		return x.Successor
+	}
+	return nil
+}
+
 type HelloResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -90,6 +206,8 @@ type HelloResponse struct {
 	// Its state comes from a restore that the cluster did not complete. It needs a
 	// snapshot of the current term.
 	NeedsSnapshot bool `protobuf:"varint,24,opt,name=needs_snapshot,json=needsSnapshot,proto3" json:"needs_snapshot,omitempty"`
+	// Absent from releases before format 5.
+	Site *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
 	// How old its state may be. Absent when it has none to serve, and from releases
 	// that do not know.
 	AgeMilliseconds *uint64 `protobuf:"varint,21,opt,name=age_milliseconds,json=ageMilliseconds,proto3,oneof" json:"age_milliseconds,omitempty"`
@@ -109,7 +227,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -121,7 +239,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -134,7 +252,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *HelloResponse) GetId() string {
@@ -249,6 +367,13 @@ func (x *HelloResponse) GetNeedsSnapshot() bool {
 	return false
 }
 
+func (x *HelloResponse) GetSite() *Site {
+	if x != nil {
+		return x.Site
+	}
+	return nil
+}
+
 func (x *HelloResponse) GetAgeMilliseconds() uint64 {
 	if x != nil && x.AgeMilliseconds != nil {
 		return *x.AgeMilliseconds
@@ -301,7 +426,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -313,7 +438,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -326,7 +451,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ReadIndexRequest) GetTerm() uint64 {
@@ -347,7 +472,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -359,7 +484,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -372,7 +497,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -397,7 +522,7 @@ type ConfirmTermRequest struct {
 
 func (x *ConfirmTermRequest) Reset() {
 	*x = ConfirmTermRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -409,7 +534,7 @@ func (x *ConfirmTermRequest) String() string {
 func (*ConfirmTermRequest) ProtoMessage() {}
 
 func (x *ConfirmTermRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -422,7 +547,7 @@ func (x *ConfirmTermRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmTermRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmTermRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 type ConfirmTermResponse struct {
@@ -434,7 +559,7 @@ type ConfirmTermResponse struct {
 
 func (x *ConfirmTermResponse) Reset() {
 	*x = ConfirmTermResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +571,7 @@ func (x *ConfirmTermResponse) String() string {
 func (*ConfirmTermResponse) ProtoMessage() {}
 
 func (x *ConfirmTermResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +584,7 @@ func (x *ConfirmTermResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmTermResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmTermResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ConfirmTermResponse) GetTerm() uint64 {
@@ -478,7 +603,7 @@ type HashAtRequest struct {
 
 func (x *HashAtRequest) Reset() {
 	*x = HashAtRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +615,7 @@ func (x *HashAtRequest) String() string {
 func (*HashAtRequest) ProtoMessage() {}
 
 func (x *HashAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +628,7 @@ func (x *HashAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashAtRequest.ProtoReflect.Descriptor instead.
 func (*HashAtRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *HashAtRequest) GetIndex() uint64 {
@@ -523,7 +648,7 @@ type HashAtResponse struct {
 
 func (x *HashAtResponse) Reset() {
 	*x = HashAtResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -535,7 +660,7 @@ func (x *HashAtResponse) String() string {
 func (*HashAtResponse) ProtoMessage() {}
 
 func (x *HashAtResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -548,7 +673,7 @@ func (x *HashAtResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashAtResponse.ProtoReflect.Descriptor instead.
 func (*HashAtResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *HashAtResponse) GetIndex() uint64 {
@@ -579,7 +704,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +716,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +729,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinRequest) GetAddress() string {
@@ -636,7 +761,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -648,7 +773,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -661,7 +786,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 type PeerLeaveRequest struct {
@@ -672,7 +797,7 @@ type PeerLeaveRequest struct {
 
 func (x *PeerLeaveRequest) Reset() {
 	*x = PeerLeaveRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -684,7 +809,7 @@ func (x *PeerLeaveRequest) String() string {
 func (*PeerLeaveRequest) ProtoMessage() {}
 
 func (x *PeerLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -697,7 +822,7 @@ func (x *PeerLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerLeaveRequest.ProtoReflect.Descriptor instead.
 func (*PeerLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 type PeerLeaveResponse struct {
@@ -708,7 +833,7 @@ type PeerLeaveResponse struct {
 
 func (x *PeerLeaveResponse) Reset() {
 	*x = PeerLeaveResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +845,7 @@ func (x *PeerLeaveResponse) String() string {
 func (*PeerLeaveResponse) ProtoMessage() {}
 
 func (x *PeerLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +858,7 @@ func (x *PeerLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerLeaveResponse.ProtoReflect.Descriptor instead.
 func (*PeerLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 type SealingKeysRequest struct {
@@ -744,7 +869,7 @@ type SealingKeysRequest struct {
 
 func (x *SealingKeysRequest) Reset() {
 	*x = SealingKeysRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -756,7 +881,7 @@ func (x *SealingKeysRequest) String() string {
 func (*SealingKeysRequest) ProtoMessage() {}
 
 func (x *SealingKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -769,7 +894,7 @@ func (x *SealingKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealingKeysRequest.ProtoReflect.Descriptor instead.
 func (*SealingKeysRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 type SealingKeysResponse struct {
@@ -782,7 +907,7 @@ type SealingKeysResponse struct {
 
 func (x *SealingKeysResponse) Reset() {
 	*x = SealingKeysResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +919,7 @@ func (x *SealingKeysResponse) String() string {
 func (*SealingKeysResponse) ProtoMessage() {}
 
 func (x *SealingKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +932,7 @@ func (x *SealingKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealingKeysResponse.ProtoReflect.Descriptor instead.
 func (*SealingKeysResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SealingKeysResponse) GetIds() []string {
@@ -825,7 +950,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +962,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +975,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 type ClockResponse struct {
@@ -865,7 +990,7 @@ type ClockResponse struct {
 
 func (x *ClockResponse) Reset() {
 	*x = ClockResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +1002,7 @@ func (x *ClockResponse) String() string {
 func (*ClockResponse) ProtoMessage() {}
 
 func (x *ClockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +1015,7 @@ func (x *ClockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockResponse.ProtoReflect.Descriptor instead.
 func (*ClockResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClockResponse) GetUnixNanos() int64 {
@@ -918,7 +1043,7 @@ type RecordRequest struct {
 
 func (x *RecordRequest) Reset() {
 	*x = RecordRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -930,7 +1055,7 @@ func (x *RecordRequest) String() string {
 func (*RecordRequest) ProtoMessage() {}
 
 func (x *RecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -943,7 +1068,7 @@ func (x *RecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRequest.ProtoReflect.Descriptor instead.
 func (*RecordRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RecordRequest) GetCommand() string {
@@ -968,7 +1093,7 @@ type RecordResponse struct {
 
 func (x *RecordResponse) Reset() {
 	*x = RecordResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -980,7 +1105,7 @@ func (x *RecordResponse) String() string {
 func (*RecordResponse) ProtoMessage() {}
 
 func (x *RecordResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -993,7 +1118,7 @@ func (x *RecordResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordResponse.ProtoReflect.Descriptor instead.
 func (*RecordResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 type ForwardRequest struct {
@@ -1006,7 +1131,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1018,7 +1143,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1031,7 +1156,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ForwardRequest) GetCommands() []*Command {
@@ -1045,8 +1170,20 @@ var File_acquired_state_v1_peer_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1cacquired/state/v1/peer.proto\x12\x11acquired.state.v1\x1a\x1bacquired/state/v1/log.proto\x1a\x17acquired/v1/batch.proto\"\x0e\n" +
-	"\fHelloRequest\"\xae\x05\n" +
+	"\x1cacquired/state/v1/peer.proto\x12\x11acquired.state.v1\x1a\x1bacquired/state/v1/log.proto\x1a\x17acquired/v1/batch.proto\";\n" +
+	"\fHelloRequest\x12+\n" +
+	"\x04site\x18< \x01(\v2\x17.acquired.state.v1.SiteR\x04site\"\x87\x02\n" +
+	"\x04Site\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12$\n" +
+	"\x0eformed_with_id\x18\x02 \x01(\bR\fformedWithId\x12!\n" +
+	"\fpredates_ids\x18\x03 \x01(\bR\vpredatesIds\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x04 \x01(\x04R\n" +
+	"generation\x12\x1b\n" +
+	"\ttook_over\x18\x05 \x01(\bR\btookOver\x12\x14\n" +
+	"\x05drill\x18\x06 \x01(\bR\x05drill\x12\x1c\n" +
+	"\taddresses\x18\a \x03(\tR\taddresses\x125\n" +
+	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\xdb\x05\n" +
 	"\rHelloResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -1066,7 +1203,8 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\vgossip_keys\x18\x14 \x03(\tR\n" +
 	"gossipKeys\x12 \n" +
 	"\vauthorities\x18\x17 \x03(\tR\vauthorities\x12%\n" +
-	"\x0eneeds_snapshot\x18\x18 \x01(\bR\rneedsSnapshot\x12.\n" +
+	"\x0eneeds_snapshot\x18\x18 \x01(\bR\rneedsSnapshot\x12+\n" +
+	"\x04site\x18< \x01(\v2\x17.acquired.state.v1.SiteR\x04site\x12.\n" +
 	"\x10age_milliseconds\x18\x15 \x01(\x04H\x00R\x0fageMilliseconds\x88\x01\x01\x12\x16\n" +
 	"\x06behind\x18\x16 \x01(\bR\x06behind\x12\x18\n" +
 	"\astandby\x18( \x01(\bR\astandby\x12%\n" +
@@ -1132,57 +1270,61 @@ func file_acquired_state_v1_peer_proto_rawDescGZIP() []byte {
 	return file_acquired_state_v1_peer_proto_rawDescData
 }
 
-var file_acquired_state_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_acquired_state_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_acquired_state_v1_peer_proto_goTypes = []any{
 	(*HelloRequest)(nil),        // 0: acquired.state.v1.HelloRequest
-	(*HelloResponse)(nil),       // 1: acquired.state.v1.HelloResponse
-	(*ReadIndexRequest)(nil),    // 2: acquired.state.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),   // 3: acquired.state.v1.ReadIndexResponse
-	(*ConfirmTermRequest)(nil),  // 4: acquired.state.v1.ConfirmTermRequest
-	(*ConfirmTermResponse)(nil), // 5: acquired.state.v1.ConfirmTermResponse
-	(*HashAtRequest)(nil),       // 6: acquired.state.v1.HashAtRequest
-	(*HashAtResponse)(nil),      // 7: acquired.state.v1.HashAtResponse
-	(*JoinRequest)(nil),         // 8: acquired.state.v1.JoinRequest
-	(*JoinResponse)(nil),        // 9: acquired.state.v1.JoinResponse
-	(*PeerLeaveRequest)(nil),    // 10: acquired.state.v1.PeerLeaveRequest
-	(*PeerLeaveResponse)(nil),   // 11: acquired.state.v1.PeerLeaveResponse
-	(*SealingKeysRequest)(nil),  // 12: acquired.state.v1.SealingKeysRequest
-	(*SealingKeysResponse)(nil), // 13: acquired.state.v1.SealingKeysResponse
-	(*ClockRequest)(nil),        // 14: acquired.state.v1.ClockRequest
-	(*ClockResponse)(nil),       // 15: acquired.state.v1.ClockResponse
-	(*RecordRequest)(nil),       // 16: acquired.state.v1.RecordRequest
-	(*RecordResponse)(nil),      // 17: acquired.state.v1.RecordResponse
-	(*ForwardRequest)(nil),      // 18: acquired.state.v1.ForwardRequest
-	(*Command)(nil),             // 19: acquired.state.v1.Command
-	(*v1.BatchResponse)(nil),    // 20: acquired.v1.BatchResponse
+	(*Site)(nil),                // 1: acquired.state.v1.Site
+	(*HelloResponse)(nil),       // 2: acquired.state.v1.HelloResponse
+	(*ReadIndexRequest)(nil),    // 3: acquired.state.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),   // 4: acquired.state.v1.ReadIndexResponse
+	(*ConfirmTermRequest)(nil),  // 5: acquired.state.v1.ConfirmTermRequest
+	(*ConfirmTermResponse)(nil), // 6: acquired.state.v1.ConfirmTermResponse
+	(*HashAtRequest)(nil),       // 7: acquired.state.v1.HashAtRequest
+	(*HashAtResponse)(nil),      // 8: acquired.state.v1.HashAtResponse
+	(*JoinRequest)(nil),         // 9: acquired.state.v1.JoinRequest
+	(*JoinResponse)(nil),        // 10: acquired.state.v1.JoinResponse
+	(*PeerLeaveRequest)(nil),    // 11: acquired.state.v1.PeerLeaveRequest
+	(*PeerLeaveResponse)(nil),   // 12: acquired.state.v1.PeerLeaveResponse
+	(*SealingKeysRequest)(nil),  // 13: acquired.state.v1.SealingKeysRequest
+	(*SealingKeysResponse)(nil), // 14: acquired.state.v1.SealingKeysResponse
+	(*ClockRequest)(nil),        // 15: acquired.state.v1.ClockRequest
+	(*ClockResponse)(nil),       // 16: acquired.state.v1.ClockResponse
+	(*RecordRequest)(nil),       // 17: acquired.state.v1.RecordRequest
+	(*RecordResponse)(nil),      // 18: acquired.state.v1.RecordResponse
+	(*ForwardRequest)(nil),      // 19: acquired.state.v1.ForwardRequest
+	(*Command)(nil),             // 20: acquired.state.v1.Command
+	(*v1.BatchResponse)(nil),    // 21: acquired.v1.BatchResponse
 }
 var file_acquired_state_v1_peer_proto_depIdxs = []int32{
-	19, // 0: acquired.state.v1.ForwardRequest.commands:type_name -> acquired.state.v1.Command
-	0,  // 1: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
-	2,  // 2: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
-	4,  // 3: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
-	6,  // 4: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
-	8,  // 5: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
-	10, // 6: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
-	12, // 7: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
-	14, // 8: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
-	16, // 9: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
-	18, // 10: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
-	1,  // 11: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
-	3,  // 12: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
-	5,  // 13: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
-	7,  // 14: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
-	9,  // 15: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
-	11, // 16: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
-	13, // 17: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
-	15, // 18: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
-	17, // 19: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
-	20, // 20: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
-	11, // [11:21] is the sub-list for method output_type
-	1,  // [1:11] is the sub-list for method input_type
-	1,  // [1:1] is the sub-list for extension type_name
-	1,  // [1:1] is the sub-list for extension extendee
-	0,  // [0:1] is the sub-list for field type_name
+	1,  // 0: acquired.state.v1.HelloRequest.site:type_name -> acquired.state.v1.Site
+	1,  // 1: acquired.state.v1.Site.successor:type_name -> acquired.state.v1.Site
+	1,  // 2: acquired.state.v1.HelloResponse.site:type_name -> acquired.state.v1.Site
+	20, // 3: acquired.state.v1.ForwardRequest.commands:type_name -> acquired.state.v1.Command
+	0,  // 4: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
+	3,  // 5: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
+	5,  // 6: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
+	7,  // 7: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
+	9,  // 8: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
+	11, // 9: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
+	13, // 10: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
+	15, // 11: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
+	17, // 12: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
+	19, // 13: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
+	2,  // 14: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
+	4,  // 15: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
+	6,  // 16: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
+	8,  // 17: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
+	10, // 18: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
+	12, // 19: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
+	14, // 20: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
+	16, // 21: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
+	18, // 22: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
+	21, // 23: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
+	14, // [14:24] is the sub-list for method output_type
+	4,  // [4:14] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acquired_state_v1_peer_proto_init() }
@@ -1191,14 +1333,14 @@ func file_acquired_state_v1_peer_proto_init() {
 		return
 	}
 	file_acquired_state_v1_log_proto_init()
-	file_acquired_state_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
+	file_acquired_state_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_state_v1_peer_proto_rawDesc), len(file_acquired_state_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
