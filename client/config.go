@@ -30,7 +30,7 @@ type Config struct {
 	Addresses []string
 	// FixedAddresses keeps the client from learning the members. It still follows the leader.
 	FixedAddresses bool
-	// MembersDir is a directory in which the client keeps the members for the next process with the
+	// MembersDir is a directory in which the client keeps the members and the generation for the next process with the
 	// same Cluster and Addresses. Empty keeps them in memory only. LoadContext sets it.
 	MembersDir string
 	// Cluster is the id of the cluster. Required: nodes must prove that they

@@ -23,6 +23,7 @@ const (
 	headerIndex         = "acquired-index"
 	headerLeader        = "acquired-leader"
 	headerMembers       = "acquired-members"
+	headerGeneration    = "acquired-generation"
 )
 
 // knownFormat is the newest cluster format whose terms this client knows. A newer cluster answers

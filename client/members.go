@@ -87,7 +87,7 @@ func (t *memberTracker) save(known *nodes) {
 // learnMembers takes the members from the header with which a node answered the question.
 func (c *Client) learnMembers(from *node, header metadata.MD) {
 	values := header.Get(headerMembers)
-	if len(values) == 0 {
+	if len(values) == 0 || generationOf(header) < c.generation.newest.Load() {
 		return
 	}
 	c.members.asked.Store(time.Now().UnixNano())

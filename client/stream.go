@@ -63,14 +63,31 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 	}
 	options = append(slices.Clip(options), grpc.Header(&header), grpc.OnFinish(ended))
 	authorized, asked := c.members.ask(authorized)
+	authorized, _ = c.generation.require(authorized, m, nil)
+	authorized, cancel := context.WithCancel(authorized)
 	opened, err := n.connFor(ctx).NewStream(authorized, description, m.Name, options...)
 	if err != nil {
+		cancel()
 		finish()
 		return nil, conclude(fault.FromGRPC(err), false, 0)
 	}
-	s := &stream{ClientStream: opened, caller: ctx, read: m.Read}
-	if asked {
-		s.onHeader = func(header metadata.MD) { c.learnMembers(n, header) }
+	s := &stream{ClientStream: opened, caller: ctx, read: m.Read, single: !description.ServerStreams, cancel: cancel}
+	s.onHeader = func(header metadata.MD) {
+		c.generation.see(generationOf(header))
+		if asked {
+			c.learnMembers(n, header)
+		}
+	}
+	s.checkHeader = func(header metadata.MD) error {
+		if isPartOfRebuild(m, nil) {
+			return nil
+		}
+		// Another call may have found a newer generation since the stream was opened.
+		err := checkGeneration(n, header, c.generation.newest.Load())
+		if err != nil {
+			c.nodes.failed(n, err)
+		}
+		return err
 	}
 	return s, nil
 }
@@ -83,6 +100,12 @@ type stream struct {
 	read   bool
 	// onHeader, unless it is nil, gets the header when the first message has arrived.
 	onHeader func(metadata.MD)
+	// checkHeader decides for each message whether the stream may go on.
+	checkHeader func(metadata.MD) error
+	header      metadata.MD
+	// single is set if the stream ends with its first answer.
+	single bool
+	cancel context.CancelFunc
 }
 
 func (s *stream) Header() (metadata.MD, error) {
@@ -95,9 +118,15 @@ func (s *stream) SendMsg(message any) error { return s.fault(s.ClientStream.Send
 func (s *stream) RecvMsg(message any) error {
 	err := s.ClientStream.RecvMsg(message)
 	if err == nil && s.onHeader != nil {
-		header, _ := s.ClientStream.Header()
-		s.onHeader(header)
+		s.header, _ = s.ClientStream.Header()
+		s.onHeader(s.header)
 		s.onHeader = nil
+	}
+	if err == nil {
+		err = s.checkHeader(s.header)
+	}
+	if err != nil || s.single {
+		s.cancel()
 	}
 	return s.fault(err)
 }

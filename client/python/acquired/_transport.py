@@ -57,6 +57,8 @@ class _Connection(http.client.HTTPConnection):
         # Whether all of the last request was sent, and whether its response has an index.
         self.sent = False
         self.indexed = False
+        # The generation of the cluster that sent the last response.
+        self.generation = 0
         self._tls = tls if url.scheme == "https" else None
         default_port = 443 if self._tls else 80
         super().__init__(url.hostname or "", url.port or default_port, blocksize=1 << 16)
@@ -93,6 +95,7 @@ class _Connection(http.client.HTTPConnection):
             # A node that refuses an upload answers before it has read all of it.
         response = self.getresponse()
         self.indexed = response.headers.get("Acquired-Index", "0") != "0"
+        self.generation = int(response.headers.get("Acquired-Generation") or 0)
         if 200 <= response.status < 300:
             return response
         try:
@@ -155,6 +158,7 @@ class Transport:
         self._lock = threading.Lock()
         self._idle: list[_Connection] = []
         self._seen = 0
+        self._generation = 0
         _transports.add(self)
 
     def reset_after_fork(self) -> None:
@@ -232,12 +236,29 @@ class Transport:
             sent["Acquired-Seen"] = str(self._seen)
         if self._nodes.should_ask(connection.url):
             sent["Acquired-Members"] = "https"
-        response = connection.exchange(method, path, body, sent, timeout)
+        required = self._generation
+        if required:
+            sent["Acquired-Generation"] = str(required)
+        try:
+            response = connection.exchange(method, path, body, sent, timeout)
+        except Fault as fault:
+            if connection.indexed or fault.kind == "unauthenticated":
+                self._check_generation(connection, required)
+            raise
+        self._check_generation(connection, required)
         with self._lock:
             if "Acquired-Members" in sent and "Acquired-Members" in response.headers:
                 self._nodes.learn(connection.url, response.headers["Acquired-Members"])
             self._seen = max(self._seen, int(response.headers.get("Acquired-Index") or 0))
         return response
+
+    def _check_generation(self, connection: _Connection, required: int) -> None:
+        """Keeps the newest generation, and rejects the answer of a replaced node whose release is too old to refuse."""
+        if connection.generation < required:
+            message = "%s has generation %d, and this client has seen the newer generation %d"
+            raise Fault("unavailable", message % (connection.host, connection.generation, required), {"stale": connection.host})
+        with self._lock:
+            self._generation = max(self._generation, connection.generation)
 
     def _retry(self, attempt: Callable[[_Connection, float], T], outcome: _Outcome, timeout: float | None, keep: bool) -> T:
         deadline = time.monotonic() + (self.timeout if timeout is None else timeout)

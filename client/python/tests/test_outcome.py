@@ -34,6 +34,8 @@ def scripted(*answers: tuple[str, Mapping[str, str], int]) -> Iterator[str]:
                 return
             self.send_response(503 if kind in ("unavailable", "proxy") else 400)
             self.send_header("Acquired-Index", str(index))
+            self.send_header("Acquired-Generation", details.get("generation", "0"))
+            details = {**details, "required": self.headers.get("Acquired-Generation", "")}
             self.end_headers()
             if kind != "proxy":
                 self.wfile.write(json.dumps({"title": kind, "detail": kind, "details": details}).encode())
@@ -61,6 +63,14 @@ class OutcomeTest(unittest.TestCase):
                 with acquired.Client(url, token="token", timeout=120) as cluster, self.assertRaisesRegex(acquired.Fault, want):
                     cluster._transport._nodes._learned = [urllib.parse.urlsplit(member)]  # members are only learned over TLS
                     cluster.call("acl/check")
+
+    def test_an_older_generation_is_never_believed(self) -> None:
+        rebuilt = ("insufficient", {"generation": "5"}, 7)
+        with scripted(rebuilt, ("exists", {}, 3), rebuilt) as url, acquired.Client(url, token="token", timeout=120) as cluster:
+            for required in ("", "5"):
+                with self.assertRaisesRegex(acquired.Fault, "insufficient") as raised:
+                    cluster.call("ledger/transfer")
+                self.assertEqual(raised.exception.details["required"], required)
 
     def test_doubt_outlasts_refusals_that_know_nothing_of_it(self) -> None:
         low_disk = ("unavailable", {"outcome": "definite", "low_disk": "node1"}, 0)

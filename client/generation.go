@@ -1,0 +1,142 @@
+package client
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"google.golang.org/grpc/metadata"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/api"
+	"acquired/proto/fault"
+)
+
+// A rebuilt cluster has a newer generation than the one that it replaces. A client sends the newest that
+// it has seen with its calls, and nodes of an older one refuse them.
+
+// generationTracker remembers the newest generation, across processes if it has a directory.
+type generationTracker struct {
+	newest atomic.Uint64
+	// dir has an empty file that is named after the generation. Unlike the content of one file, that
+	// cannot be set back by a concurrent process.
+	dir string
+	log *slog.Logger
+	mu  sync.Mutex // serializes changes
+}
+
+func newGenerationTracker(config Config) *generationTracker {
+	t := &generationTracker{log: config.log()}
+	if config.MembersDir == "" {
+		return t
+	}
+	// A copy of the cluster at other addresses, or a new cluster at the same ones, has its own directory.
+	key := append([]string{config.Cluster, string(config.CA)}, slices.Sorted(slices.Values(config.Addresses))...)
+	sum := sha256.Sum256([]byte(strings.Join(key, "\n")))
+	t.dir = filepath.Join(config.MembersDir, hex.EncodeToString(sum[:16])+".generation")
+	for _, generation := range t.listSaved() {
+		t.newest.Store(max(t.newest.Load(), generation))
+	}
+	return t
+}
+
+func (t *generationTracker) listSaved() (generations []uint64) {
+	entries, _ := os.ReadDir(t.dir) // there is none before a rebuild
+	for _, entry := range entries {
+		generation, err := strconv.ParseUint(entry.Name(), 10, 64)
+		if err == nil {
+			generations = append(generations, generation)
+		}
+	}
+	return generations
+}
+
+func (t *generationTracker) fileOf(generation uint64) string {
+	return filepath.Join(t.dir, strconv.FormatUint(generation, 10))
+}
+
+// see keeps the generation if it is the newest.
+func (t *generationTracker) see(generation uint64) {
+	if generation <= t.newest.Load() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.newest.Store(max(t.newest.Load(), generation))
+	if t.dir == "" {
+		return
+	}
+	if err := t.save(t.newest.Load()); err != nil {
+		t.log.Warn("cannot save the generation of the cluster, so a restart may return to a replaced cluster: "+
+			"set ACQUIRED_HOME to a writable directory", "error", err)
+	}
+}
+
+func (t *generationTracker) save(generation uint64) error {
+	if err := os.MkdirAll(t.dir, 0o700); err != nil {
+		return err
+	}
+	if err := os.WriteFile(t.fileOf(generation), nil, 0o600); err != nil {
+		return err
+	}
+	for _, older := range t.listSaved() {
+		if older < generation {
+			_ = os.Remove(t.fileOf(older)) // another process may have removed it
+		}
+	}
+	return nil
+}
+
+// require adds the newest generation to a call, and returns it. It returns 0 if any will do.
+func (t *generationTracker) require(ctx context.Context, m api.Call, request any) (context.Context, uint64) {
+	newest := t.newest.Load()
+	if newest == 0 || isPartOfRebuild(m, request) {
+		return ctx, 0
+	}
+	return metadata.AppendToOutgoingContext(ctx, headerGeneration, strconv.FormatUint(newest, 10)), newest
+}
+
+// isPartOfRebuild reports whether an operator needs the call in a new cluster that has yet to take over.
+func isPartOfRebuild(m api.Call, request any) bool {
+	switch m.Name {
+	case pb.Cluster_Status_FullMethodName, pb.Cluster_Members_FullMethodName, pb.Cluster_Doctor_FullMethodName,
+		pb.Cluster_BeginDrill_FullMethodName, pb.Cluster_RestoreSnapshot_FullMethodName, pb.Cluster_Admit_FullMethodName,
+		pb.Cluster_Paused_FullMethodName, pb.Cluster_Resume_FullMethodName:
+		return true
+	}
+	return request == any(dialRequest)
+}
+
+// dialRequest is the request with which Dial checks that a node answers.
+var dialRequest = &pb.InspectRequest{}
+
+// generationOf returns the generation in the header of an answer, or 0.
+func generationOf(header metadata.MD) uint64 {
+	values := header.Get(headerGeneration)
+	if len(values) == 0 {
+		return 0
+	}
+	generation, err := strconv.ParseUint(values[0], 10, 64)
+	if err != nil {
+		return 0
+	}
+	return generation
+}
+
+// checkGeneration rejects the answer of a replaced node whose release is too old to refuse the call.
+func checkGeneration(from *node, header metadata.MD, required uint64) error {
+	generation := generationOf(header)
+	if generation >= required {
+		return nil
+	}
+	refusal := fault.Unserved(fault.Unknown, "%s has generation %d, and this client has seen the newer generation %d", from.address, generation, required)
+	return refusal.With(detailStale, from.address)
+}
