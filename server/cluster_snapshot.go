@@ -15,6 +15,7 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/archive"
 	"acquired/server/engine"
 	"acquired/server/internal/call"
 	"acquired/server/internal/rpc"
@@ -98,11 +99,12 @@ func (s *clusterService) RestoreSnapshot(stream grpc.ClientStreamingServer[pb.Sn
 		s.node.keyring.MaintainKeys(ctx) // later, writes are paused
 		return nil
 	}
-	index, hash, err := s.node.store.Restore(ctx, receive, func(state *engine.Pebble, savedBy string, now time.Time) (err error) {
+	index, hash, err := s.node.store.Restore(ctx, receive, func(state *engine.Pebble, saved archive.Manifest, now time.Time) (err error) {
 		if err := s.node.prepareDrill(ctx, state); err != nil {
 			return err
 		}
-		restored, err = s.node.keyring.Inherit(ctx, state, savedBy, now, options)
+		options.SavedAt = saved.Addresses
+		restored, err = s.node.keyring.Inherit(ctx, state, saved.Cluster, now, options)
 		return err
 	})
 	if err != nil {

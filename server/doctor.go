@@ -17,6 +17,7 @@ func (s *clusterService) Doctor(ctx context.Context, _ *pb.DoctorRequest) (*pb.D
 	}
 	n := s.node
 	res := n.store.Diagnose()
+	n.store.DiagnoseSite(res)
 	res.Node, res.Version, res.NotReady, res.Keys = n.config.Node, n.version, n.notReady(), n.keyTrouble()
 	res.CertificateExpires = n.config.Credentials.Expires().Unix()
 	if expires, ok := n.webCertificateExpiry(); ok {

@@ -111,12 +111,18 @@ func (n *Node) prepareDrill(ctx context.Context, backup kv.Engine) error {
 
 // Resume ends the drill first, because taking a store over writes to it.
 func (s *clusterService) Resume(ctx context.Context, req *pb.ResumeRequest) (*pb.ResumeResponse, error) {
+	if req.Supersede && !req.TakeOver {
+		return nil, fault.Invalid.New("supersede requires take_over")
+	}
 	n := s.node
 	resumed, err := rpc.Propose(ctx, n.rpc, system.Resume, req)
 	if err != nil {
 		return nil, err
 	}
 	res := &pb.ResumeResponse{Index: resumed.Index, EndedDrill: resumed.EndedDrill, Released: resumed.Released, Discarded: resumed.Discarded}
+	if err := n.raiseGeneration(ctx, req, res); err != nil {
+		return nil, err
+	}
 	if !req.TakeOver {
 		res.Paused = n.pausedParts(ctx, false)
 		return res, nil

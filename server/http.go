@@ -36,7 +36,7 @@ func (n *Node) startHTTP(ctx context.Context) error {
 	}
 	mux.Handle("GET /metrics", metrics)
 	n.http = &http.Server{
-		Handler: mux, ErrorLog: httpLog(n.log), MaxHeaderBytes: 16 << 10,
+		Handler: n.requireCurrent(mux), ErrorLog: httpLog(n.log), MaxHeaderBytes: 16 << 10,
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute,
 	}
 	n.httpAddress = listener.Addr().String()
@@ -79,6 +79,8 @@ func (n *Node) notReady() string {
 	switch {
 	case n.stopping.Load():
 		return "the node is stopping"
+	case n.store.CheckCurrent() != nil:
+		return n.store.CheckCurrent().Error()
 	case !n.store.IsMember():
 		return "the node is not part of a cluster yet"
 	case n.store.DiskStalled():

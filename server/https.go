@@ -158,7 +158,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		return err
 	}
 	n.https = &http.Server{
-		Handler: proxies.Handler(separateFiles(files, mux)), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
+		Handler: proxies.Handler(n.requireCurrent(separateFiles(files, mux))), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
 		// ReadTimeout also covers the TLS handshake, which is slow when many clients connect at once.
 		ReadTimeout: httpsReadTimeout, WriteTimeout: httpsWriteTimeout, IdleTimeout: time.Minute,
 		HTTP2: &http.HTTP2Config{

@@ -25,8 +25,8 @@ func (c *HTTPSConfig) crossOrigin() (func(http.Handler) http.Handler, error) {
 	return cors.New(cors.Options{
 		AllowedOrigins: c.AllowedOrigins,
 		AllowedMethods: []string{http.MethodGet, http.MethodHead, http.MethodPost},
-		AllowedHeaders: []string{"Authorization", "Content-Type", "Idempotency-Key", "Acquired-Read", "Acquired-Request-Fingerprint", "Acquired-Request-Id", "Acquired-Seen", "Acquired-Timeout"},
-		ExposedHeaders: []string{"Acquired-Index", "Acquired-Request-Id", "Link", "Retry-After"},
+		AllowedHeaders: []string{"Authorization", "Content-Type", "Idempotency-Key", "Acquired-Generation", "Acquired-Read", "Acquired-Request-Fingerprint", "Acquired-Request-Id", "Acquired-Seen", "Acquired-Timeout"},
+		ExposedHeaders: []string{"Acquired-Generation", "Acquired-Index", "Acquired-Request-Id", "Link", "Retry-After"},
 		MaxAge:         600,
 	}).Handler, nil
 }

@@ -43,6 +43,8 @@ type Manifest struct {
 	// Cluster and Node say where the state comes from.
 	Cluster string `json:"cluster"`
 	Node    string `json:"node"`
+	// Addresses are the gRPC addresses of the members, at which a rebuilt cluster looks for them.
+	Addresses []string `json:"addresses,omitempty"`
 	// Index and Term are those of the last log entry in the state.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`

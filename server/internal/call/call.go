@@ -27,6 +27,8 @@ const (
 	// HeaderMembers in a call is "grpc" or "https", and asks for those addresses of the members. The
 	// answer lists them with commas. Over gRPC, a second value lists the standbys.
 	HeaderMembers = "acquired-members"
+	// HeaderGeneration is the newest generation that a client has seen, and in an answer that of the node.
+	HeaderGeneration = "acquired-generation"
 	// HeaderCaller carries the caller of a forwarded call. It is believed only
 	// from a node.
 	HeaderCaller = "acquired-caller-bin"
@@ -127,6 +129,13 @@ func Truncate(s string) string { return s[:min(len(s), 80)] }
 // SetIndex sends the response's index to the caller. Only the first index of a call is sent.
 func SetIndex(ctx context.Context, index uint64) {
 	_ = grpc.SetHeader(ctx, metadata.Pairs(HeaderIndex, strconv.FormatUint(index, 10)))
+}
+
+// SetGeneration sends the cluster's generation to the caller, unless it is 0.
+func SetGeneration(ctx context.Context, generation uint64) {
+	if generation > 0 {
+		_ = grpc.SetHeader(ctx, metadata.Pairs(HeaderGeneration, strconv.FormatUint(generation, 10)))
+	}
 }
 
 // Source returns the caller's network address, without the port.

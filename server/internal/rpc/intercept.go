@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -38,6 +39,8 @@ type method struct {
 	readOnly bool
 	// outside: it may act outside the cluster, so a drill refuses it.
 	outside bool
+	// reconciles: it only reads the cluster, so a superseded node serves it to operators.
+	reconciles bool
 }
 
 // harmlessReads are the reads with a handler of their own that a read-only token may call. Others,
@@ -71,6 +74,7 @@ func describe(service string, m grpc.MethodInfo, authenticateHealth bool, inside
 	d.foreign, d.unhurried = !ours && !d.peer, c.Unhurried
 	d.readOnly = d.foreign || c.Read && !c.Alone || slices.Contains(harmlessReads, c.Name)
 	d.outside = c.Alone && !slices.Contains(inside, c.Name)
+	d.reconciles = c.Read && !d.outside
 	return d
 }
 
@@ -93,7 +97,16 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 	defer leave()
 	ctx, c, err = s.enter(ctx, m, begin)
 	if err != nil {
+		// A replaced cluster knows none of its successor's credentials. Their holders must try another node.
+		return cmp.Or(s.checkGeneration(ctx, m, nil), err)
+	}
+	if err := s.checkGeneration(ctx, m, c); err != nil {
 		return err
+	}
+	if info.IsServerStream && s.store.CheckCurrent() == nil {
+		var release func()
+		ctx, release = s.endWhenSuperseded(ctx)
+		defer release()
 	}
 	authenticated := &authenticatedStream{ServerStream: stream, ctx: ctx, info: info, limit: call.MaxMessage}
 	defer authenticated.releaseRequest()

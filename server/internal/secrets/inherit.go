@@ -22,6 +22,8 @@ type RestoreOptions struct {
 	SealingKey seal.KEK
 	// ForgetSecrets removes the issuers and access keys whose secrets cannot be opened.
 	ForgetSecrets bool
+	// SavedAt is passed on to fsm.Restore.
+	SavedAt []string
 }
 
 // Inherit turns the state of a backup, saved by the named cluster, into a state of this cluster: it
@@ -36,7 +38,7 @@ func (k *Keyring) Inherit(ctx context.Context, backup *engine.Pebble, savedBy st
 	}
 	caller := call.Of(ctx).Caller
 	restored, err = fsm.Restore(backup, cluster.View, fsm.RestoreOptions{
-		By: caller, Now: now.UnixNano(), SameName: savedBy == k.config.Cluster, Resealed: command.Resealed(sealed),
+		By: caller, Now: now.UnixNano(), SameName: savedBy == k.config.Cluster, Resealed: command.Resealed(sealed), SavedAt: options.SavedAt,
 	})
 	if err != nil {
 		return restored, err

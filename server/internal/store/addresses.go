@@ -23,7 +23,14 @@ func (s *Store) MemberURLs() (members, standbys []string) {
 }
 
 // LastKnownMembers returns the gRPC addresses of the members, even if the node is out of touch or has left.
+// A superseded node returns those of its successor.
 func (s *Store) LastKnownMembers() []string {
+	if successor := s.site.record.Load().Successor; successor != nil {
+		return successor.Addresses
+	}
+	if s.isCopy() {
+		return nil
+	}
 	members, _ := s.listMembers(s.grpcAddress)
 	return members
 }
@@ -35,7 +42,7 @@ func (s *Store) grpcAddress(id string) string {
 
 // listCurrentMembers lists nobody if the node is out of touch with the cluster, as its list may be old.
 func (s *Store) listCurrentMembers(addressOf func(id string) string) (members, standbys []string) {
-	if s.LeaderID() == "" || s.StaleReason() != "" {
+	if s.LeaderID() == "" || s.StaleReason() != "" || s.isCopy() {
 		return nil, nil
 	}
 	return s.listMembers(addressOf)

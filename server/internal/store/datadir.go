@@ -18,6 +18,7 @@ import (
 //
 //	lock         held while a process uses the directory
 //	node.json    whose it is
+//	site.json    its generation, and whether it is superseded: see siteRecord
 //	log/         the log, the term and the vote
 //	raft.db      the same, as format 1 has it
 //	state/       see stateDir

@@ -228,6 +228,9 @@ func (s *Store) StaleReason() string {
 // canServe refuses a read that another node answers sooner: any without a state,
 // and on a node that is far behind those that would wait for it.
 func (s *Store) canServe(ctx context.Context, c *call.Info) error {
+	if err := s.CheckCurrentForRead(c); err != nil {
+		return err
+	}
 	s.awaitConfirmation(ctx)
 	if _, ok := s.age(); ok && (c.Consistency == call.ReadAny || c.Consistency == call.ReadSeen && c.Seen <= s.machine.Position().Index) {
 		return nil
@@ -240,5 +243,5 @@ func (s *Store) canServe(ctx context.Context, c *call.Info) error {
 
 // reportHealth sets the gRPC health status. Without a leader, every node still answers reads.
 func (s *Store) reportHealth() {
-	s.config.Hooks.Health(s.serving.Err() == nil && s.StaleReason() == "")
+	s.config.Hooks.Health(s.serving.Err() == nil && s.CheckCurrent() == nil && s.StaleReason() == "")
 }

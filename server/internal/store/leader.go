@@ -279,7 +279,7 @@ func (s *Store) watchMembership() {
 		case <-s.life.Done():
 			return
 		}
-		if s.LeaderID() != "" {
+		if s.LeaderID() != "" || s.CheckCurrent() != nil {
 			continue
 		}
 		for _, answer := range s.peers.helloAll(s.life, s.knownNodes()) {

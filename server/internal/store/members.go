@@ -41,8 +41,14 @@ func (s *Store) members() (ids []string) {
 // CheckPeerIsMember returns nil if a node may make the call: on its own behalf, or in the name
 // of the caller whose call it forwards.
 func (s *Store) CheckPeerIsMember(ctx context.Context, c *call.Info) error {
-	switch method, _ := grpc.Method(ctx); method {
-	case statev1.Peer_Hello_FullMethodName, statev1.Peer_Join_FullMethodName:
+	method, _ := grpc.Method(ctx)
+	if method == statev1.Peer_Hello_FullMethodName {
+		return nil
+	}
+	if err := s.checkCallerSite(ctx, c.Node); err != nil {
+		return err
+	}
+	if method == statev1.Peer_Join_FullMethodName {
 		return nil
 	}
 	members := s.members()

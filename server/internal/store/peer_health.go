@@ -48,6 +48,8 @@ func (s *Store) watchMembers() {
 		if s.life.Err() != nil {
 			return
 		}
+		s.rememberMembers(ids, answers)
+		s.saveSite()
 		for _, answer := range answers {
 			if answer.NeedsSnapshot {
 				s.forceSnapshotTransfer()

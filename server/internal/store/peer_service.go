@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"acquired/fsm/command"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
@@ -19,7 +18,8 @@ type peerService struct {
 	store *Store
 }
 
-func (p *peerService) Hello(context.Context, *statev1.HelloRequest) (*statev1.HelloResponse, error) {
+func (p *peerService) Hello(ctx context.Context, req *statev1.HelloRequest) (*statev1.HelloResponse, error) {
+	p.store.meetSite(call.Of(ctx).Node, req.Site)
 	return p.store.hello(), nil
 }
 
@@ -31,6 +31,7 @@ func (s *Store) hello() *statev1.HelloResponse {
 		AgeMilliseconds: s.ageMilliseconds(), Behind: s.StaleReason() != "", NeedsSnapshot: s.needsSnapshot(),
 		Standby: s.config.Standby, ClusterFormat: s.machine.Position().Format, HttpsUrl: s.config.HTTPSURL(),
 	}
+	res.Site = s.describeSite()
 	res.DiskLow = s.space.low.Load()
 	own := s.config.Credentials
 	res.CertificateExpiresUnix, res.Authorities, res.GossipKeys = own.Expires().Unix(), own.Authorities(), s.gossipKeys()
@@ -77,16 +78,16 @@ func (p *peerService) Join(ctx context.Context, req *statev1.JoinRequest) (*stat
 	if s.machine.Position().Term != r.CurrentTerm() { // it may not know yet who was taken out
 		return nil, fault.Unserved(fault.Definite, "the leader has only just been elected")
 	}
-	view := s.machine.View(command.Caller{})
-	removed := system.Removed(view, id)
-	view.Close()
-	if removed {
+	if s.wasRemoved(id) {
 		return nil, fault.Denied.New("node %s was taken out of the cluster; `acquired cluster join %s` lets it come back", id, id)
 	}
 	s.membership.Lock()
 	defer s.membership.Unlock()
 	configuration := r.GetConfiguration().Configuration()
 	member, suffrage := memberOf(configuration, id)
+	if !member && !req.Empty && callerSite(ctx) == 0 && s.refreshSite().Site.FormedWithID {
+		return nil, foreignError(id) // its log is from before this cluster was formed
+	}
 	if member && suffrage == raft.Voter && req.Empty {
 		if err := s.awaitConfigChange(r.RemoveServer(raft.ServerID(id), 0, membershipTimeout)); err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -53,6 +54,7 @@ func (p *peers) conn(id string) (*grpc.ClientConn, error) {
 			MinConnectTimeout: 2 * time.Second,
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(call.MaxMessage), grpc.MaxCallSendMsgSize(call.MaxMessage)),
+		grpc.WithPerRPCCredentials(siteHeader{p.store.site}),
 		p.store.config.PeerDialOption,
 	)
 	if err != nil {
@@ -70,13 +72,37 @@ func (p *peers) peer(id string) (statev1.PeerClient, error) {
 	return statev1.NewPeerClient(conn), nil
 }
 
-// hello asks a node who it is and how far it has come.
+// hello asks a node who it is and how far it has come. It fails for a node that is superseded, or
+// belongs to another site.
 func (p *peers) hello(ctx context.Context, id string) (*statev1.HelloResponse, error) {
 	client, err := p.peer(id)
 	if err != nil {
 		return nil, err
 	}
-	return client.Hello(ctx, &statev1.HelloRequest{})
+	answer, err := client.Hello(ctx, &statev1.HelloRequest{Site: p.store.describeSite()})
+	if err != nil {
+		return nil, err
+	}
+	isForeign := p.store.noteAnswer(id, answer)
+	if isForeign || answer.Site.GetSuccessor() != nil {
+		address, _ := p.store.AddressOf(id)
+		if address != answer.Address {
+			p.disconnect(id)
+		}
+		return nil, foreignError(id)
+	}
+	return answer, nil
+}
+
+// disconnect makes the next call look up the node's address again.
+func (p *peers) disconnect(id string) {
+	p.mu.Lock()
+	conn := p.conns[id]
+	delete(p.conns, id)
+	p.mu.Unlock()
+	if conn != nil {
+		conn.Close()
+	}
 }
 
 // helloTimeout is how long a node may take to say how it is.
@@ -141,6 +167,9 @@ func (s *Store) AddressOf(id string) (string, bool) {
 	}
 	if s.gossip != nil {
 		if address, ok := s.gossip.Address(id); ok {
+			if s.site.isForeignAddress(address) { // another site has a node with this id
+				address = cmp.Or(s.site.record.Load().Members[id], address)
+			}
 			return address, true
 		}
 	}
@@ -164,10 +193,12 @@ func (s *Store) Addresses() (addresses []string) {
 func (s *Store) dial(ctx context.Context, id string) (net.Conn, error) {
 	address, ok := s.AddressOf(id)
 	if !ok {
-		return nil, fmt.Errorf("nobody knows where node %s is", id)
+		return nil, unknownAddress(id)
 	}
 	return s.config.DialFunc(ctx, address)
 }
+
+func unknownAddress(id string) error { return fmt.Errorf("nobody knows where node %s is", id) }
 
 // ReconnectPeers makes later calls to other nodes use the current certificate.
 func (s *Store) ReconnectPeers() { s.peers.renew() }

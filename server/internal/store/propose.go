@@ -56,6 +56,9 @@ func (p *peerService) Record(_ context.Context, req *statev1.RecordRequest) (*st
 // Propose puts an entry into the log, with the time, waits until it is applied here,
 // and returns the results of its commands.
 func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
+	if err := s.CheckCurrent(); err != nil {
+		return nil, err
+	}
 	r := s.raft.Load()
 	if r == nil || r.State() != raft.Leader {
 		return nil, s.NotLeader()
@@ -87,6 +90,9 @@ func (s *Store) appendEntry(r *raft.Raft, entry *statev1.Entry) ([]fsm.Result, e
 	future := r.Apply(data, enqueueTimeout)
 	if err := future.Error(); err != nil {
 		return nil, s.applyError(err)
+	}
+	if err := s.CheckCurrent(); err != nil { // the caller must repeat the write at the successor
+		return nil, fault.Unserved(fault.Unknown, "%v", err)
 	}
 	results, _ := future.Response().([]fsm.Result)
 	return results, nil

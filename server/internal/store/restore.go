@@ -33,9 +33,9 @@ type backup struct {
 	index     uint64 // of the restored state
 }
 
-// An AdaptFunc changes the state of a backup, saved by the named cluster, before any node serves it.
+// An AdaptFunc changes the state of a backup before any node serves it.
 // Writes are paused meanwhile, so it cannot propose anything.
-type AdaptFunc func(state *engine.Pebble, savedBy string, now time.Time) error
+type AdaptFunc func(state *engine.Pebble, saved archive.Manifest, now time.Time) error
 
 // Restore replaces the state of the cluster with the archive that receive writes. It returns the new
 // index and state hash. The archive is stored and verified in full before anything changes.
@@ -162,7 +162,7 @@ func (b *backup) inherit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = b.adapt(e, b.manifest.Cluster, b.store.clock.Now()); err == nil {
+	if err = b.adapt(e, b.manifest, b.store.clock.Now()); err == nil {
 		err = b.updateManifest(ctx, e)
 	}
 	e.Flush()

@@ -221,7 +221,7 @@ func (s *Store) checkpoint(dir string) (manifest archive.Manifest, err error) {
 		e.Flush() // so that the pause is short
 		s.machine.Pause(func(at fsm.Position) {
 			manifest = archive.Manifest{
-				Cluster: s.config.Cluster, Node: s.config.Node, Version: s.config.Version,
+				Cluster: s.config.Cluster, Node: s.config.Node, Version: s.config.Version, Addresses: s.siteAddresses(),
 				Index: at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
 				UnixNanos: time.Now().UnixNano(),
 			}

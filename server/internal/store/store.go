@@ -71,6 +71,7 @@ type Store struct {
 	gossip     *gossip.Gossip // nil when there is none
 	peers      *peers
 	peerHealth peerHealth
+	site       *siteState
 	space      diskSpace
 	membership sync.Mutex // serializes changes of the configuration
 	writes     writeGate
@@ -87,6 +88,7 @@ func New(config Config, node call.Lifetime) *Store {
 		config: config, log: node.Log, serving: node.Serving, life: node.Life, running: node.Running,
 		clock: clock.New(config.Clock), replacing: make(chan struct{}, 1), hungUp: make(chan struct{}, 1),
 	}
+	s.site = newSiteState()
 	s.transfers.turn = make(chan struct{}, 1)
 	s.applied.index = func() uint64 { return s.machine.Index() }
 	s.retention.limits = config.Limits
@@ -105,6 +107,9 @@ func (s *Store) Open() error {
 	if err := s.openCommitMark(); err != nil {
 		return fmt.Errorf("standby: %w", err)
 	}
+	if err := s.openSite(); err != nil {
+		return err
+	}
 	if err := s.openAge(); err != nil {
 		return err
 	}
@@ -116,7 +121,7 @@ func (s *Store) Open() error {
 // ServeRaft accepts Raft connections. refused is called for connections from non-members.
 func (s *Store) ServeRaft(listener net.Listener, refused func(net.Addr, error)) {
 	s.refused = refused
-	s.raftConns = newRaftConns(&raftStream{Listener: listener, node: s.config.Node, dial: s.dial, creds: s.config.Credentials, hear: s.requireMember})
+	s.raftConns = newRaftConns(&raftStream{Listener: listener, node: s.config.Node, dial: s.dialRaft, creds: s.config.Credentials, hear: s.requireMember})
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s.raftConns,
 		MaxPool: 3,
@@ -143,6 +148,12 @@ func (s *Store) Join() error {
 	s.running.Go(s.watchDisk)
 	s.running.Go(s.scrub)
 	s.running.Go(s.readKeys)
+	s.askFormerMembers()
+	s.running.Go(s.searchSites)
+	if s.CheckCurrent() != nil {
+		s.retireWhenSuperseded()
+		return nil
+	}
 	// The votes that a node gave are with its log. A state alone is not a member.
 	switch at := s.machine.Position().Index; {
 	case s.phase() != phaseFresh:
@@ -203,7 +214,7 @@ func openMachine(e *engine.Pebble) (m *fsm.Machine, err error) {
 // StartGossip announces the address at which other nodes reach this one.
 func (s *Store) StartGossip(ctx context.Context, address string) (err error) {
 	s.address = address
-	if s.config.Gossip == nil {
+	if s.config.Gossip == nil || s.CheckCurrent() != nil {
 		return nil
 	}
 	g := s.config.Gossip
@@ -252,6 +263,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	s.running.Go(s.compactLoop)
 	s.running.Go(s.watchWrites)
 	s.running.Go(s.watchLeader)
+	s.running.Go(s.retireWhenSuperseded)
 	return nil
 }
 

@@ -1,0 +1,72 @@
+package store
+
+import (
+	"context"
+	"log/slog"
+	"strconv"
+
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/call"
+)
+
+// Generation returns that of this node's cluster. A follower can take a heartbeat to learn of a new one.
+func (s *Store) Generation() uint64 { return s.site.record.Load().Site.Generation }
+
+// CheckGeneration refuses a client that has seen a newer generation, as its header says. That proves
+// nothing, so it affects no other call.
+func (s *Store) CheckGeneration(header []string) error {
+	if len(header) == 0 {
+		return nil
+	}
+	seen, err := strconv.ParseUint(header[0], 10, 64)
+	if err != nil {
+		return fault.Invalid.New("header %s is %q: it must be a generation", call.HeaderGeneration, call.Truncate(header[0]))
+	}
+	if seen <= s.Generation() || seen <= s.refreshSite().Site.Generation {
+		return nil
+	}
+	refusal := fault.Unserved(fault.Definite, "node %s has generation %d, and this client has seen the newer generation %d: see docs/runbooks/old-site-comes-back.md",
+		s.config.Node, s.Generation(), seen)
+	return refusal.With("stale", s.config.Node)
+}
+
+// AwaitsTakeOver reports whether the cluster was rebuilt, is in no drill, and has not raised its generation.
+func (s *Store) AwaitsTakeOver() bool {
+	record := s.refreshSite()
+	return record.Site.AwaitsTakeOver && !record.Drill
+}
+
+// RaiseGeneration makes this site supersede all others. If another one is serving, this may be a
+// rehearsal: without force, it then changes nothing, and returns the address of a node of that site.
+func (s *Store) RaiseGeneration(ctx context.Context, force bool) (serving string, err error) {
+	req := &statev1.RaiseGenerationRequest{Principal: string(call.Of(ctx).Caller.Principal)}
+	answering := make(map[uint64]int) // by site
+	for _, answer := range s.greetAll(ctx, s.searchAddresses(), searchTimeout) {
+		site := siteOf(answer)
+		req.HighestSeen = max(req.HighestSeen, site.Generation, site.Successor.GetGeneration())
+		if site.Successor != nil || site.Drill {
+			continue
+		}
+		if !answer.Standby {
+			answering[site.Id]++
+		}
+		if answer.Leader != "" || answering[site.Id] > 1 { // several voters may be holding an election
+			serving = answer.Address
+		}
+	}
+	if ctx.Err() != nil {
+		return "", fault.Unserved(fault.Definite, "the call ended during the search for the original cluster, which takes up to %s", searchTimeout)
+	}
+	if serving != "" && !force {
+		return serving, nil
+	}
+	if err := s.ProposeSystem(system.RaiseGeneration.Name, req); err != nil {
+		return "", err
+	}
+	s.saveSite()
+	s.log.LogAttrs(ctx, slog.LevelInfo, "generation raised", slog.Uint64("generation", s.Generation()))
+	s.greetAll(ctx, s.searchAddresses(), helloTimeout)
+	return "", nil
+}

@@ -1,0 +1,222 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"google.golang.org/grpc/metadata"
+
+	"acquired/fsm/command"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// A rebuilt cluster has the name and CA of the original, and perhaps its node ids, so certificates do
+// not tell the two sites apart. This file does. site_search.go looks for other sites, and superseded.go
+// stops a node that has met a newer one. See docs/adr/0050-generations.md.
+
+// siteFile holds a siteRecord. After a crash, the state may be too old to say which site it belongs to.
+const siteFile = "site.json"
+
+// siteRecord is what a node knows of its site. A published record is never changed.
+type siteRecord struct {
+	Site        system.Site
+	PredatesIDs bool
+	Drill       bool
+	// Members are the addresses at which the other members last answered, by id.
+	Members map[string]string
+	// Successor is nil unless the node is superseded.
+	Successor *successor
+}
+
+// siteState is what a node knows of its own site and of others.
+type siteState struct {
+	record atomic.Pointer[siteRecord]
+	// current ends when the node is superseded.
+	current context.Context
+	end     context.CancelFunc
+
+	mu      sync.Mutex             // serializes changes of record, and guards foreign
+	foreign map[string]foreignNode // by address
+
+	saving sync.Mutex
+	saved  siteRecord
+}
+
+func newSiteState() *siteState {
+	state := &siteState{foreign: make(map[string]foreignNode)}
+	state.record.Store(&siteRecord{})
+	state.current, state.end = context.WithCancel(context.Background())
+	return state
+}
+
+// update publishes a changed copy of the record, and returns it.
+func (state *siteState) update(change func(*siteRecord)) *siteRecord {
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	record := *state.record.Load()
+	change(&record)
+	state.record.Store(&record)
+	return &record
+}
+
+// openSite reads the record that saveSite wrote, if there is one.
+func (s *Store) openSite() error {
+	content, err := os.ReadFile(s.data.in(siteFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var record siteRecord
+	if err := json.Unmarshal(content, &record); err != nil {
+		return fault.Conflict.New("data directory %s: %s is damaged: %v", s.data.path, siteFile, err)
+	}
+	s.site.saved = record
+	s.site.record.Store(&record)
+	if record.Successor != nil {
+		s.site.end()
+	}
+	return nil
+}
+
+// saveSite writes the record if it has changed. After a failure, the next call tries again.
+func (s *Store) saveSite() {
+	s.site.saving.Lock()
+	defer s.site.saving.Unlock()
+	record := *s.refreshSite()
+	if reflect.DeepEqual(record, s.site.saved) {
+		return
+	}
+	content, err := json.Marshal(record)
+	if err == nil {
+		err = writeFile(s.data.in(siteFile), content)
+	}
+	if err != nil {
+		s.log.LogAttrs(s.life, slog.LevelWarn, "the generation was not saved", slog.Any("error", err))
+		return
+	}
+	s.site.saved = record
+}
+
+// refreshSite brings the record up to date with the state, unless a crash has set the state back.
+func (s *Store) refreshSite() *siteRecord {
+	return s.site.update(func(record *siteRecord) {
+		view := s.machine.View(command.Caller{})
+		defer view.Close()
+		site := system.SiteOf(view)
+		switch {
+		case site.ID != 0 && site.Generation >= record.Site.Generation:
+			record.Site, record.PredatesIDs, record.Drill = site, false, system.InDrill(view)
+		case record.Site.ID == 0 && predatesIDs(system.CurrentFormat(view)):
+			record.PredatesIDs = true
+		}
+	})
+}
+
+// predatesIDs is false for format 1, at which every new cluster begins.
+func predatesIDs(format uint32) bool { return 1 < format && format < system.SiteFormat }
+
+// describeSite returns what this node tells others of its site.
+func (s *Store) describeSite() *statev1.Site {
+	record := s.refreshSite()
+	site := &statev1.Site{
+		Id: record.Site.ID, FormedWithId: record.Site.FormedWithID, PredatesIds: record.PredatesIDs,
+		Generation: record.Site.Generation, TookOver: record.Site.TookOver, Drill: record.Drill,
+	}
+	if site.TookOver {
+		site.Addresses = s.siteAddresses()
+	}
+	if record.Successor != nil {
+		site.Successor = record.Successor.describe()
+	}
+	return site
+}
+
+// siteOf returns the site of a node that has answered, which may run an older release.
+func siteOf(answer *statev1.HelloResponse) *statev1.Site {
+	if answer.Site != nil {
+		return answer.Site
+	}
+	return &statev1.Site{PredatesIds: predatesIDs(answer.ClusterFormat)}
+}
+
+// isForeign reports whether the other site is certainly not this one, however far either node lags.
+func (r *siteRecord) isForeign(other *statev1.Site) bool {
+	if r.Site.ID != 0 && other.GetId() != 0 {
+		return r.Site.ID != other.Id
+	}
+	return r.Site.FormedWithID && other.GetPredatesIds() || r.PredatesIDs && other.GetFormedWithId()
+}
+
+// rememberMembers keeps the addresses of the other members, which gossip forgets at a restart.
+func (s *Store) rememberMembers(ids []string, answers map[string]*statev1.HelloResponse) {
+	if len(s.members()) == 0 { // Raft has not read its configuration yet
+		return
+	}
+	s.site.update(func(record *siteRecord) {
+		members := make(map[string]string)
+		for _, id := range ids {
+			switch {
+			case answers[id] != nil:
+				members[id] = answers[id].Address
+			case record.Members[id] != "":
+				members[id] = record.Members[id]
+			}
+		}
+		record.Members = members
+	})
+}
+
+// siteAddresses returns the addresses of this node and of the members that have ever answered it.
+func (s *Store) siteAddresses() []string {
+	others := slices.Sorted(maps.Values(s.site.record.Load().Members))
+	return append(others, s.address)
+}
+
+// headerSite carries the caller's site id in calls between nodes.
+const headerSite = "acquired-site"
+
+// siteHeader is a credentials.PerRPCCredentials that adds headerSite.
+type siteHeader struct{ site *siteState }
+
+func (siteHeader) RequireTransportSecurity() bool { return true }
+
+func (h siteHeader) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{headerSite: strconv.FormatUint(h.site.record.Load().Site.ID, 10)}, nil
+}
+
+// callerSite returns the site id of the node that calls, or 0.
+func callerSite(ctx context.Context) uint64 {
+	values := metadata.ValueFromIncomingContext(ctx, headerSite)
+	if len(values) == 0 {
+		return 0
+	}
+	id, _ := strconv.ParseUint(values[0], 10, 64)
+	return id
+}
+
+// checkCallerSite refuses a node of another site, and every node once this one is superseded.
+func (s *Store) checkCallerSite(ctx context.Context, node string) error {
+	own, theirs := s.site.record.Load().Site.ID, callerSite(ctx)
+	if own != 0 && theirs != 0 && own != theirs {
+		return foreignError(node)
+	}
+	return s.CheckCurrent()
+}
+
+func foreignError(node string) error {
+	return fault.Unserved(fault.Definite, "node %s has the data of another cluster with the same name: see `acquired cluster doctor`", node)
+}
