@@ -40,7 +40,7 @@ type finding struct {
 	// Node is empty for what concerns the cluster.
 	Node string `json:"node,omitempty"`
 	// Check is a word for programs: answer, leader, state, reach, clock, certificate,
-	// disk, keys, version, vote, drill or store.
+	// disk, keys, version, vote, generation, drill or store.
 	Check   string `json:"check"`
 	Problem string `json:"problem"`
 	Advice  string `json:"advice"`
@@ -60,6 +60,7 @@ type clusterDoctor struct {
 // examinedNode is what a node said of itself.
 type examinedNode struct {
 	NodeStatus
+	nodeGenerations
 	profile profile
 	// Error is why it said nothing; then the rest is empty.
 	Error string `json:"error,omitempty"`
@@ -158,6 +159,7 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 	asked.Wait()
 	d.Warnings = diagnoseSettings(d.Nodes)
 	d.Findings = append(diagnose(d.Leader, d.Nodes, time.Now()), findPaused(ctx, c, d.Leader)...)
+	d.Findings = withGenerationFindings(d.Findings, d.Nodes, status.Node)
 	return d, nil
 }
 
@@ -201,6 +203,7 @@ func examineNode(ctx context.Context, c *client.Client, status NodeStatus) exami
 	e.Version, e.NotReady, e.Silent, e.Keys = answer.Version, answer.NotReady, answer.Silent, answer.Keys
 	e.DiskFree, e.DiskSize, e.StateBytes, e.LogBytes = answer.DiskFree, answer.DiskSize, answer.StateBytes, answer.LogBytes
 	e.StopsWrites, e.DiskMinFree = slices.Contains(answer.LowDiskVoters, answer.Node), answer.DiskMinFree
+	e.nodeGenerations = generationsOf(answer)
 	e.LogWrite = time.Duration(answer.LogWriteMicroseconds) * time.Microsecond
 	e.CertificateExpires = time.Unix(answer.CertificateExpires, 0).UTC()
 	if answer.HttpsCertificateExpires != 0 {

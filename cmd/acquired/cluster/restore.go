@@ -75,6 +75,9 @@ keys, syncs no directories and only reads the stores, until you run acquired clu
 				if err != nil {
 					return nil, err
 				}
+				if answer.Rebuild && !drill && s.Cluster == with.Cluster {
+					fmt.Fprintln(cmd.ErrOrStderr(), "If this cluster replaces a lost one, keep the old nodes from serving again: acquired cluster resume --take-over")
+				}
 				return cli.Answer{Message: answer.ProtoReflect(), Print: func(w io.Writer, m proto.Message) {
 					printWithIssuers("Restored the cluster from "+args[0], "index hash")(w, m)
 					printRestoreReport(w, answer)

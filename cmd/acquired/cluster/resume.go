@@ -29,7 +29,10 @@ resume also ends a drill. The cluster then sends its queued notifications, hands
 directories, so never resume a copy of a cluster that is still running.
 
 A rebuilt cluster can only read the stores of the cluster that saved the snapshot. --take-over makes
-them writable here, and read-only there. It exits with status 1 if any store stays read-only.`,
+them writable here, and read-only there. It exits with status 1 if any store stays read-only.
+
+--take-over also raises a rebuilt cluster's generation, which stops the original's nodes for good once
+the two can reach each other. If the original is serving right now, that requires --supersede.`,
 		Example: `  acquired cluster resume --dry-run
   acquired cluster resume --discard notifications
   acquired cluster resume --take-over`,
@@ -37,6 +40,9 @@ them writable here, and read-only there. It exits with status 1 if any store sta
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dryRun {
 				return g.Ask(cmd, listPaused)
+			}
+			if req.Supersede && !req.TakeOver {
+				return cli.Usage("--supersede requires --take-over")
 			}
 			var res *pb.ResumeResponse
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
@@ -48,6 +54,9 @@ them writable here, and read-only there. It exits with status 1 if any store sta
 				res, err = c.Cluster.Resume(ctx, req)
 				return cli.Answer{Message: res.ProtoReflect(), Print: printResumed}, err
 			})
+			if warning := res.GetGenerationWarning(); warning != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
+			}
 			if err == nil && req.TakeOver && len(res.Paused) > 0 {
 				return fault.Conflict.New("could not take over %s", cli.Count(len(res.Paused), "store"))
 			}
@@ -55,6 +64,7 @@ them writable here, and read-only there. It exits with status 1 if any store sta
 		},
 	}
 	cmd.Flags().BoolVar(&req.TakeOver, "take-over", false, "take over the stores that belong to another cluster")
+	cmd.Flags().BoolVar(&req.Supersede, "supersede", false, "with --take-over, stop the original cluster even if it is serving")
 	cmd.Flags().BoolVar(&yes, "yes", false, "end a drill without asking for confirmation")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list what waits, and change nothing")
 	cmd.Flags().StringSliceVar(&req.Discard, "discard", nil, "give up held work of this `KIND`: jobs are cancelled, and notifications deleted")
@@ -98,6 +108,9 @@ func printResumed(w io.Writer, answer proto.Message) {
 	}
 	if len(res.Discarded) > 0 {
 		cli.Row(w, "Discarded what the restore held: "+strings.Join(res.Discarded, ", "))
+	}
+	if res.Generation > 0 {
+		cli.Row(w, "Took over as "+describeGeneration(res.Generation))
 	}
 	for _, store := range res.TakenOver {
 		cli.Row(w, "Took over store "+store)

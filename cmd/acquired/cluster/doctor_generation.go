@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+const oldSiteRunbook = "see docs/runbooks/old-site-comes-back.md"
+
+// nodeGenerations is what a node knows of its cluster's generation, and of others.
+type nodeGenerations struct {
+	Generation     uint64        `json:"generation,omitempty"`
+	SupersededBy   uint64        `json:"superseded_by,omitempty"`
+	AwaitsTakeOver bool          `json:"awaits_take_over,omitempty"`
+	ForeignNodes   []foreignNode `json:"foreign_nodes,omitempty"`
+}
+
+// foreignNode belongs to another cluster with the same name and CA.
+type foreignNode struct {
+	ID         string `json:"id"`
+	Address    string `json:"address"`
+	Generation uint64 `json:"generation"`
+	Superseded bool   `json:"superseded"`
+}
+
+func generationsOf(answer *pb.DoctorResponse) nodeGenerations {
+	g := nodeGenerations{Generation: answer.Generation, SupersededBy: answer.SupersededBy, AwaitsTakeOver: answer.AwaitsTakeOver}
+	for _, n := range answer.ForeignNodes {
+		g.ForeignNodes = append(g.ForeignNodes, foreignNode{n.Id, n.Address, n.Generation, n.Superseded})
+	}
+	return g
+}
+
+func describeGeneration(generation uint64) string {
+	if generation == 0 {
+		return "generation 0"
+	}
+	return fmt.Sprintf("generation %d (%s)", generation, time.UnixMilli(int64(generation)).UTC().Format(time.RFC3339))
+}
+
+// withGenerationFindings puts the findings about generations before the others. If the node that listed
+// the members is superseded, it drops the others, whose advice is to bring that cluster back.
+func withGenerationFindings(others []finding, nodes []examinedNode, listedBy string) []finding {
+	found := []finding{}
+	reported := make(map[string]bool) // by address
+	for _, n := range nodes {
+		if n.SupersededBy == 0 {
+			continue
+		}
+		found = append(found, supersededFinding(n.ID, n.Address, n.Generation, n.SupersededBy))
+		reported[n.Address] = true
+		if n.ID == listedBy {
+			others = nil
+		}
+	}
+	awaitsTakeOver := false
+	for _, n := range nodes {
+		if n.SupersededBy != 0 || n.Suffrage == "none" {
+			continue
+		}
+		awaitsTakeOver = awaitsTakeOver || n.AwaitsTakeOver && n.Healthy
+		for _, foreign := range n.ForeignNodes {
+			if !reported[foreign.Address] {
+				found = append(found, foreignFinding(foreign, n.Generation))
+			}
+			reported[foreign.Address] = true
+		}
+	}
+	if awaitsTakeOver {
+		found = append(found, finding{"", "generation", "it was rebuilt and has not taken over, so nothing stops the original cluster from serving too",
+			"only if it is to replace the original: acquired cluster resume --take-over"})
+	}
+	return append(found, others...)
+}
+
+func supersededFinding(id, address string, own, newer uint64) finding {
+	problem := fmt.Sprintf("the node at %s is superseded and has stopped serving: it has %s, and the rebuilt cluster has %s",
+		address, describeGeneration(own), describeGeneration(newer))
+	return finding{id, "generation", problem, "save its data, and then stop its agent; " + oldSiteRunbook}
+}
+
+func foreignFinding(n foreignNode, own uint64) finding {
+	if n.Superseded {
+		return supersededFinding(n.ID, n.Address, n.Generation, own)
+	}
+	problem := fmt.Sprintf("the node at %s belongs to a second cluster with this name, which may accept writes: it has %s, and the other has %s",
+		n.Address, describeGeneration(n.Generation), describeGeneration(own))
+	return finding{n.ID, "generation", problem, "stop the agents of the cluster that must not serve; " + oldSiteRunbook}
+}
