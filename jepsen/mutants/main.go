@@ -131,8 +131,9 @@ type runner struct {
 func (r runner) String() string { return "runner: " + r.faults }
 
 func (r runner) catch(overlay string, try int) (string, error) {
+	standby := "-standby=" + strconv.FormatBool(strings.Contains(r.faults, "rebuild"))
 	output, _ := exec.Command("go", "run", "./jepsen/run", "-overlay", overlay, "-faults", r.faults, "-time", r.duration.String(),
-		"-seed", strconv.Itoa(try), "-rate", "150", "-standby=false", "-dir", filepath.Join(filepath.Dir(overlay), "results")).CombinedOutput()
+		"-seed", strconv.Itoa(try), "-rate", "150", standby, "-dir", filepath.Join(filepath.Dir(overlay), "results")).CombinedOutput()
 	if _, reasons, invalid := strings.Cut(string(output), "\nINVALID\n"); invalid {
 		return firstLine(reasons), nil
 	}

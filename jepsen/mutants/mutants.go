@@ -235,6 +235,12 @@ var mutants = []mutant{
 		":",
 	}}, test{"fsm/drive", "TestLocksAgainstAList", ""}},
 
+	// Rebuilds.
+	{"generation-unchecked", []edit{{store + "superseded.go",
+		"return other.Generation > max(r.Site.Generation, r.Site.Began)",
+		"return false",
+	}}, once("kill,rebuild")},
+
 	// History, audit and requests.
 	{"period-ignores-changes", []edit{{"fsm/internal/history/segment.go",
 		"if !more {",

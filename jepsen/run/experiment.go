@@ -95,7 +95,13 @@ func disturb(ctx context.Context, o *options, cluster *testbed.Cluster, recorder
 	if err := n.Load.Audit(audit); err != nil {
 		return nemesis.Broken{Err: err}
 	}
-	return n.Audit(ctx)
+	if err := n.Audit(ctx); err != nil {
+		return err
+	}
+	if o.rebuilds() {
+		return n.RunRebuild(ctx)
+	}
+	return nil
 }
 
 // withFailure adds the error that ended a run early to its verdict.

@@ -98,6 +98,10 @@ func (o *options) upgrades() bool {
 	return slices.ContainsFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.Upgrade })
 }
 
+func (o *options) rebuilds() bool {
+	return slices.ContainsFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.Rebuild })
+}
+
 func parseFlags() (o *options, err error) {
 	o = new(options)
 	flag.DurationVar(&o.duration, "time", 5*time.Minute, "how long to inject faults; each is injected at least once")
@@ -130,11 +134,14 @@ func parseFlags() (o *options, err error) {
 	if o.faults, err = choose("fault", *faults, nemesis.All(), func(f nemesis.Fault) string { return f.Name }); err != nil {
 		return nil, err
 	}
+	if o.rebuilds() && len(o.faults) == 1 {
+		return nil, errors.New("the fault rebuild comes after the workloads, which need another one: try kill,rebuild")
+	}
 	if !o.standby {
 		asked := len(o.faults)
-		o.faults = slices.DeleteFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.WithStandby })
+		o.faults = slices.DeleteFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.WithStandby || f.Name == nemesis.Rebuild })
 		if *faults != "all" && len(o.faults) < asked {
-			return nil, fmt.Errorf("the fault %s requires -standby", nemesis.WithStandby)
+			return nil, fmt.Errorf("the faults %s and %s require -standby", nemesis.WithStandby, nemesis.Rebuild)
 		}
 	}
 	if o.upgrades() {

@@ -69,6 +69,7 @@ func All() []Fault {
 		{"leave", (*Nemesis).leave, needsQuorum},
 		{"wipe", (*Nemesis).wipe, needsQuorum},
 		{"restore", (*Nemesis).restore, exclusive},
+		{Rebuild, nil, exclusive}, // see RunRebuild
 	}
 }
 
@@ -104,6 +105,7 @@ func (n *Nemesis) Run(ctx context.Context, faults []Fault, duration time.Duratio
 	// The plan has its own generator, so that a seed gives the same rounds whatever the timing.
 	plan := rand.New(rand.NewPCG(n.Seed, 2))
 	n.random = rand.New(rand.NewPCG(n.Seed, 3))
+	faults = slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return f.Name == Rebuild })
 	// The upgrade comes first: the previous release has known faults, which the others would find.
 	if i := slices.IndexFunc(faults, func(f Fault) bool { return f.Name == Upgrade }); i >= 0 {
 		if err := n.round(ctx, faults[i:i+1], 0); err != nil {

@@ -184,6 +184,33 @@ func (c *Cluster) addNode(number int, logDir string) (err error) {
 // configure moves the data to the node's disk, and keeps the log so short that a node that was away
 // for seconds needs a snapshot.
 func (n *Node) configure() error {
+	return n.editConfig(func(config map[string]any) {
+		config["data"] = n.Disk.path("data")
+		if n.cluster.sharedFiles {
+			config["files"] = map[string]string{"folder": n.cluster.Path("files")}
+			config["https"] = map[string]string{"listen": hostAddress(n.Number) + ":7404"}
+		}
+		config["limits"] = map[string]int{"snapshot_bytes": 32 << 10, "trailing_entries": 32}
+	})
+}
+
+// StartAsNewCluster restarts a standby without its data, as the only voter of an empty cluster.
+func (n *Node) StartAsNewCluster() error {
+	n.Kill()
+	if err := n.Disk.Wipe(); err != nil {
+		return err
+	}
+	err := n.editConfig(func(config map[string]any) {
+		delete(config, "standby")
+		config["initial_nodes"] = []string{n.ID}
+	})
+	if err != nil {
+		return err
+	}
+	return n.Start()
+}
+
+func (n *Node) editConfig(edit func(map[string]any)) error {
 	b, err := os.ReadFile(n.config)
 	if err != nil {
 		return err
@@ -192,12 +219,7 @@ func (n *Node) configure() error {
 	if err := yaml.Unmarshal(b, &config); err != nil {
 		return err
 	}
-	config["data"] = n.Disk.path("data")
-	if n.cluster.sharedFiles {
-		config["files"] = map[string]string{"folder": n.cluster.Path("files")}
-		config["https"] = map[string]string{"listen": hostAddress(n.Number) + ":7404"}
-	}
-	config["limits"] = map[string]int{"snapshot_bytes": 32 << 10, "trailing_entries": 32}
+	edit(config)
 	if b, err = yaml.Marshal(config); err != nil {
 		return err
 	}
