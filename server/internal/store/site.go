@@ -88,6 +88,7 @@ func (s *Store) openSite() error {
 	s.site.record.Store(&record)
 	if record.Successor != nil {
 		s.site.end()
+		_ = s.applyWholeLog() // before anyone reads; retireWhenSuperseded logs an error
 	}
 	return nil
 }
