@@ -92,7 +92,7 @@ func (s *Store) appendEntry(r *raft.Raft, entry *statev1.Entry) ([]fsm.Result, e
 		return nil, s.applyError(err)
 	}
 	if err := s.CheckCurrent(); err != nil { // the caller must repeat the write at the successor
-		return nil, fault.Unserved(fault.Unknown, "%v", err)
+		return nil, fault.Unserved(fault.Unknown, "the write is not acknowledged: %v", err)
 	}
 	results, _ := future.Response().([]fsm.Result)
 	return results, nil
