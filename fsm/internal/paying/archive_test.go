@@ -168,6 +168,26 @@ func TestRenewalsWaitWhileArchived(t *testing.T) {
 	}
 }
 
+func TestArchivedProjectCannotExtendOnePeriod(t *testing.T) {
+	c := newCourse(t)
+	june := may.nextMonth()
+	id := fsmtest.Must(c.Operator, usage.GrantAllocation, grantTo(team, "month", june.nextMonth())).Allocation.Id
+	setEnd := func(end hours, renew string) error {
+		return try(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: id, EndUnixNanos: end.nanos(), Renew: renew})
+	}
+	c.setArchived(lab, true)
+	if err := setEnd(june, ""); err != nil {
+		t.Errorf("ending the renewals earlier: %v", err)
+	}
+	if err := setEnd(may, "none"); !errors.Is(err, fault.Conflict) {
+		t.Errorf("a longer period without renewals: got %v, want a conflict", err)
+	}
+	c.goTo(april + day)
+	if err := setEnd(may, ""); !errors.Is(err, fault.Conflict) {
+		t.Errorf("reviving the period that has ended: got %v, want a conflict", err)
+	}
+}
+
 func TestReminderWaitsWhileArchived(t *testing.T) {
 	c := newCourse(t)
 	notifytest.Record(c.Machine)

@@ -189,13 +189,22 @@ func noteChange(req *pb.ChangeAllocationRequest) *command.Note {
 	return &command.Note{What: what + describeRenews(req.Renews)}
 }
 
+// isExtension reports whether a change makes an allocation last longer. The new end is that of its renewals
+// while they continue, and otherwise that of this period.
+func isExtension(a *funds.Allocation, req *pb.ChangeAllocationRequest, now int64) bool {
+	if now >= a.End || req.Renew == funds.RenewNone {
+		return req.EndUnixNanos > a.End
+	}
+	return req.EndUnixNanos > a.LastEnd()
+}
+
 func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.AllocationResponse, error) {
 	a, err := findToChange(tx, req.Allocation, req.Project)
 	if err != nil {
 		return nil, err
 	}
 	a.NoteOwners(tx)
-	if req.Add != "" || req.EndUnixNanos > a.LastEnd() {
+	if req.Add != "" || isExtension(a, req, tx.Time) {
 		if err := project.CheckNotArchived(tx, a.Project.Path); err != nil {
 			return nil, err
 		}
