@@ -60,7 +60,7 @@ func rowsOf(s Shape) [][]string {
 	}
 	list, example := listIn(reflect.Indirect(reflect.ValueOf(s)))
 	if !list.IsValid() {
-		fields := fieldsOf("", reflect.ValueOf(s))
+		fields := withAddedColumnsLast(fieldsOf("", reflect.ValueOf(s)))
 		return [][]string{Described(fields, nameOf), Described(fields, valueOf)}
 	}
 	rows := [][]string{Described(fieldsOf("", example), nameOf)}
@@ -68,6 +68,17 @@ func rowsOf(s Shape) [][]string {
 		rows = append(rows, Described(fieldsOf("", list.Index(i)), valueOf))
 	}
 	return rows
+}
+
+// addedColumns are nested fields that are newer than a released column which follows them in JSON.
+var addedColumns = []string{"allocation.renews", "allocation.renewed_by", "allocation.archived"}
+
+// withAddedColumnsLast keeps the released columns in their positions.
+func withAddedColumnsLast(fields []named) []named {
+	slices.SortStableFunc(fields, func(a, b named) int {
+		return slices.Index(addedColumns, a.name) - slices.Index(addedColumns, b.name)
+	})
+	return fields
 }
 
 func nameOf(f named) string  { return f.name }
