@@ -23,8 +23,8 @@ var removeVerb = cli.Verb{
 	Long: `rm removes a project and its roles. It fails if the project has subprojects, claims for users,
 unfinished jobs, unpaid bills or running instances, or if an access rule elsewhere names one of its roles.
 
-Unlike "project archive", it cannot be undone. At a terminal, it asks first if the project has members or
-funds, unless you give --yes or choose an output format for scripts, such as -o json.`,
+Unlike "project archive", it cannot be undone. Typed at a terminal, it asks first if the project has members
+or funds. It does not ask in a script, with --yes, or with an output format such as -o json.`,
 	Example: "  acquired project rm /project/physics/lab",
 	Hint:    cli.HintVisible,
 }
@@ -34,7 +34,7 @@ func removeCommand(g *cli.Globals) *cobra.Command {
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	remove := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		isInteractive := cli.IsTerminal(cmd.InOrStdin()) && g.Output == cli.FormatTable
+		isInteractive := cli.IsTerminal(cmd.InOrStdin()) && g.Output == cli.FormatTable && !isRunByScript("project rm")
 		if *yes || !isInteractive || cli.IsAsking(cmd.Context()) {
 			return remove(cmd, args)
 		}
