@@ -58,11 +58,17 @@ func importChanges(x *pb.ExportedAuditLine) (changes []Change, ok bool) {
 
 // Follows reports whether an exported line is intact, and comes after the line with a hexadecimal hash.
 func Follows(x *pb.ExportedAuditLine, hash string) bool {
-	exported := x.Line
 	before, err := hex.DecodeString(hash)
-	if err != nil || exported == nil {
+	if err != nil || x.Line == nil {
 		return false
 	}
+	l, ok := importLine(x)
+	return ok && hex.EncodeToString([]byte(l.Chained(string(before)))) == x.Line.Hash
+}
+
+// importLine is the inverse of Export, but leaves out the line's own hash.
+func importLine(x *pb.ExportedAuditLine) (Line, bool) {
+	exported := x.Line
 	digest, err := hex.DecodeString(exported.EntriesHash)
 	changes, ok := importChanges(x)
 	l := Line{
@@ -72,7 +78,7 @@ func Follows(x *pb.ExportedAuditLine, hash string) bool {
 		Kind: exported.Refusal, Message: exported.Message, Accounts: convert[path.Path](exported.Accounts),
 		Entries: exported.Entries, Digest: string(digest), AccountIDs: x.AccountIds, Changes: changes, Part: exported.Part,
 	}
-	return err == nil && ok && hex.EncodeToString([]byte(l.Chained(string(before)))) == exported.Hash
+	return l, err == nil && ok
 }
 
 func convert[To, From ~string](all []From) (converted []To) {

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -34,10 +35,16 @@ type archived struct {
 	journal string
 	// assets describes the assets that they created.
 	assets []string
+	// fileHash is the last line's hash in the archive's files, if that differs: see audit.Rechain.
+	fileHash string
 }
 
 func (a *archived) fields(f kv.Fields) kv.Fields {
-	return f.Uint(&a.lines, &a.index).Int(&a.time).Text(&a.hash, &a.journal).Texts(&a.assets, MaxAssets)
+	f = f.Uint(&a.lines, &a.index).Int(&a.time).Text(&a.hash, &a.journal).Texts(&a.assets, MaxAssets)
+	if f.End(a.fileHash == "") {
+		return f
+	}
+	return f.Text(&a.fileHash)
 }
 
 var archives = kv.NewTable(&Schema, "ledger/audit_archived", (*archived).fields,
@@ -52,12 +59,16 @@ func archivedOf(r kv.Reader) archived {
 func (a *archived) covers(index uint64) bool { return a.lines > 0 && index <= a.index }
 
 func (a *archived) position() *pb.AuditPosition {
-	return &pb.AuditPosition{Lines: a.lines, Hash: hex.EncodeToString([]byte(a.hash))}
+	return &pb.AuditPosition{Lines: a.lines, Hash: hex.EncodeToString([]byte(cmp.Or(a.fileHash, a.hash)))}
 }
 
-// summary goes into the audit line of the drop, so that the chain covers both hashes.
+// summary goes into the audit line of the drop, so that the chain covers these hashes.
 func (a *archived) summary() string {
-	return fmt.Sprintf("last hash %x, journal hash %x", a.hash, a.journal)
+	text := fmt.Sprintf("last hash %x, journal hash %x", a.hash, a.journal)
+	if a.fileHash != "" {
+		text += fmt.Sprintf(", last hash in the archive %x", a.fileHash)
+	}
+	return text
 }
 
 // chainEntry extends a hash chain by the record of a journal entry.
@@ -113,11 +124,41 @@ func mayExportAudit(_ kv.Reader, req *pb.ExportAuditRequest) ([]command.Need, er
 func exportAudit(v *command.Reading, req *pb.ExportAuditRequest) (*pb.ExportAuditResponse, error) {
 	done := archivedOf(v)
 	batch, more := oldestBatch(v, req.UntilUnixNanos)
-	res := &pb.ExportAuditResponse{After: done.position(), More: more}
-	for i := range batch {
-		res.Lines = append(res.Lines, batch[i].Export())
-	}
+	res := done.export(batch)
+	res.More = more
 	return res, nil
+}
+
+// rechainFormat is the first format in which the command line of format 3 can archive newer lines.
+const rechainFormat = 5
+
+// export returns the next lines as they continue the archive's files.
+func (a *archived) export(lines []audit.Line) *pb.ExportAuditResponse {
+	res := &pb.ExportAuditResponse{After: a.position()}
+	for i := range lines {
+		res.Lines = append(res.Lines, lines[i].Export())
+	}
+	if a.fileHash != "" {
+		audit.Rechain(res, rechainFormat)
+	}
+	return res
+}
+
+// exportEndsWith reports whether the next lines end with a hash, as some client has received them.
+func (a *archived) exportEndsWith(format uint32, lines []audit.Line, hash []byte) bool {
+	last := len(lines) - 1
+	if a.fileHash == "" && lines[last].Hash == string(hash) {
+		return true
+	}
+	if format < rechainFormat {
+		return false
+	}
+	batch := a.export(lines)
+	if batch.Lines[last].Line.Hash == hex.EncodeToString(hash) {
+		return true
+	}
+	audit.Rechain(batch, 3)
+	return batch.Lines[last].Line.Hash == hex.EncodeToString(hash)
 }
 
 func mayDropAudit(_ kv.Reader, req *pb.DropAuditRequest) ([]command.Need, error) {
@@ -148,7 +189,8 @@ func dropAudit(tx *command.Tx, req *pb.DropAuditRequest) (*pb.DropAuditResponse,
 		return nil, fault.Conflict.New("line %d is beyond the oldest batch of the audit log, which ends with line %d", through, done.lines+uint64(len(batch)))
 	}
 	last := &batch[count-1]
-	if hash, _ := hex.DecodeString(req.Through.Hash); string(hash) != last.Hash {
+	hash, _ := hex.DecodeString(req.Through.Hash)
+	if !done.exportEndsWith(tx.Format, batch[:count], hash) {
 		return nil, fault.Conflict.New("line %d of the audit log has another hash: export it again", through)
 	}
 	if last.ID.Index == tx.Index || count < uint64(len(batch)) && !mayEndBefore(tx, last, &batch[count]) {
@@ -160,6 +202,9 @@ func dropAudit(tx *command.Tx, req *pb.DropAuditRequest) (*pb.DropAuditResponse,
 	}
 	for _, l := range batch[:count] {
 		audit.Lines.Delete(tx.Tx, l.ID)
+	}
+	if string(hash) != last.Hash {
+		done.fileHash = string(hash)
 	}
 	archives.Put(tx.Tx, done)
 	note := describeDrop(req)

@@ -35,6 +35,10 @@ func (s *Server) translateRequest(req proto.Message) (proto.Message, error) {
 
 // translateResponse returns the response to a query in the terms that its client knows.
 func (s *Server) translateResponse(ctx context.Context, req, res proto.Message) (proto.Message, error) {
+	batch, isAudit := res.(*pb.ExportAuditResponse)
+	if isAudit && s.store.Position().Format >= compat.AuditFormat {
+		compat.ExportAudit(ctx, batch)
+	}
 	export, ok := req.(*pb.ExportRequest)
 	if !ok || s.store.Position().Format < compatFormat {
 		return res, nil

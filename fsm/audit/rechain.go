@@ -1,0 +1,57 @@
+package audit
+
+import (
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// logHashLabel cannot occur in the details of the log, which have no line breaks.
+const logHashLabel = "\nlog_hash "
+
+// Rechain makes the lines of a batch that the cluster has exported follow batch.After, for a client that
+// knows a format. Clients before format 4 can neither store nor hash the newer fields, so they get them as
+// text in the details. A line whose hash changes gets its hash in the log there too.
+//
+// A drop is checked against the result, so changing it requires a new format.
+func Rechain(batch *pb.ExportAuditResponse, clientFormat uint32) {
+	start, _ := hex.DecodeString(batch.After.Hash)
+	before := string(start)
+	for i, exported := range batch.Lines {
+		l, _ := importLine(exported)
+		if clientFormat < 4 && l.hasFormat4Fields() {
+			l.Details += l.format4Text()
+			l.AccountIDs, l.Changes, l.Part = nil, nil, 0
+		}
+		keepsHash := hex.EncodeToString([]byte(l.Chained(before))) == exported.Line.Hash
+		if !keepsHash && !strings.Contains(l.Details, logHashLabel) {
+			l.Details += logHashLabel + exported.Line.Hash
+		}
+		l.Hash = l.Chained(before)
+		batch.Lines[i] = l.Export()
+		before = l.Hash
+	}
+}
+
+// format4Text has all the values of the fields that format 4 added.
+func (l *Line) format4Text() string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "\npart %d account_ids %d", l.Part, l.AccountIDs)
+	for _, c := range l.Changes {
+		fmt.Fprintf(&text, "\n%s %s %s of %s id %d audience %d", c.Action, quote(c.Kind), quote(c.Name), quote(string(c.Node.Path)), c.Node.Born, c.Audience)
+		for _, field := range c.Fields {
+			fmt.Fprintf(&text, "\n %s %s -> %s", quote(field.Name), quote(field.Before), quote(field.After))
+		}
+		for _, ref := range c.Related {
+			fmt.Fprintf(&text, "\n related %s id %d", quote(string(ref.Path)), ref.Born)
+		}
+	}
+	return text.String()
+}
+
+var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+
+// quote does not depend on Go's version of Unicode, as strconv.Quote does.
+func quote(s string) string { return `"` + escapes.Replace(s) + `"` }
