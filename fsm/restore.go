@@ -94,6 +94,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 			d.Restore(tx, r)
 		}
 	}
+	keepFormat3OnRestore(tx, r)
 	if format >= 4 {
 		audit.End(tx, nil)
 		tx.Configuring = false

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -181,4 +182,28 @@ func TestLent(t *testing.T) {
 	l.wantLent(curator, "new", "long")
 	l.want("", l.place(l.Operator, "/data/sky", "lab", "sky", "moved/"))
 	l.want(fault.Conflict, l.lend(ines, "for the old prefix", 15*minute))
+}
+
+func TestKeysOfFormat3KeepTheirScope(t *testing.T) {
+	for _, format := range []uint32{3, 4} {
+		l := lab{fsmtest.New(t), t}
+		fsmtest.Must(l.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
+		l.Leaf("/data/sky")
+		l.want("", l.put(&pb.StoreSettings{Name: "lab"}))
+		placeAndWant := func(when string, want bool) {
+			l.want("", l.place(l.Operator, "/data/sky", "lab", "sky", "survey/"))
+			l.View(func(v *command.Reading) {
+				v.Caller = command.Caller{Principal: "/user/operator", Operator: true, Method: command.ByCertificate, Issued: v.Time}
+				access, err := bucket.Authorize(v, "/data/sky", []command.Operation{command.Read}, v.Time+minute)
+				if err != nil || access.CurrentOnly != want {
+					t.Errorf("format %d, %s: got %+v and %v, want CurrentOnly %v", format, when, access, err, want)
+				}
+			})
+		}
+		placeAndWant("before the upgrade", false)
+		l.Upgrade()
+		placeAndWant("after the upgrade", format == 3)
+		fsmtest.Must(l.Operator, bucket.Unplace, &pb.UnplaceDatasetRequest{Path: "/data/sky"})
+		placeAndWant("after unplace", false)
+	}
 }

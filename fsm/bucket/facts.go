@@ -16,7 +16,8 @@ var _ = facts.Watch(stores, func(_ kv.Reader, store *Store, s *facts.Set) {
 	Omit("found out by probing the store", "BlockCopies", "DirectUploads", "LendsKeys", "MD5Only", "Warnings")
 
 var _ = facts.Watch(placements, func(_ kv.Reader, p *Placement, s *facts.Set) {
-	s.Add(facts.Node(p.dataset), "placement", "").Text("store", p.Store).Text("bucket", p.Bucket).Text("prefix", p.Prefix)
+	s.Add(facts.Node(p.dataset), "placement", "").Text("store", p.Store).Text("bucket", p.Bucket).Text("prefix", p.Prefix).
+		Flag("current_versions_only", p.CurrentOnly)
 })
 
 var (

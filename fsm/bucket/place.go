@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"slices"
 	"strings"
 
 	"acquired/fsm/acl"
@@ -16,10 +17,26 @@ import (
 type Placement struct {
 	dataset               tree.Ref
 	Store, Bucket, Prefix string
+	// CurrentOnly keeps keys from covering older versions and tags, as when the dataset was placed.
+	CurrentOnly bool
 }
 
 func (p *Placement) fields(f kv.Fields) kv.Fields {
-	return f.With(p.dataset.Fields).Text(&p.Store, &p.Bucket, &p.Prefix)
+	f = f.With(p.dataset.Fields).Text(&p.Store, &p.Bucket, &p.Prefix)
+	if f.End(!p.CurrentOnly) {
+		return f
+	}
+	return f.Bool(&p.CurrentOnly)
+}
+
+// currentOnlyFormat is the first format in which a placement of format 3 keeps the scope of its keys.
+const currentOnlyFormat = 5
+
+func markFormat3Placements(tx *command.Tx) {
+	for _, p := range slices.Collect(placements.All(tx)) {
+		p.CurrentOnly = true
+		placements.Put(tx.Tx, p)
+	}
 }
 
 // locationKey sorts a prefix directly before those that it contains.
@@ -139,6 +156,10 @@ func place(tx *command.Tx, req *pb.PlaceDatasetRequest) (*pb.PlaceDatasetRespons
 	case s.Folder:
 		return nil, fault.Conflict.New("store %s is a folder, and datasets require an S3 store", s.Name)
 	}
+	var previous Placement
+	if tx.Format >= currentOnlyFormat { // a script that repeats the command must not widen the keys
+		previous, _ = placementOf(tx, p)
+	}
 	removePlacement(tx, p)
 	if err := checkOutsideDrives(Stores(tx), &s, req.Bucket, req.Prefix); err != nil {
 		return nil, err
@@ -146,7 +167,7 @@ func place(tx *command.Tx, req *pb.PlaceDatasetRequest) (*pb.PlaceDatasetRespons
 	if err := checkOutsideDatasets(tx, &s, req.Bucket, req.Prefix); err != nil {
 		return nil, err
 	}
-	placements.Put(tx.Tx, Placement{tree.RefTo(tx, p), s.Name, req.Bucket, req.Prefix})
+	placements.Put(tx.Tx, Placement{tree.RefTo(tx, p), s.Name, req.Bucket, req.Prefix, previous.CurrentOnly})
 	return &pb.PlaceDatasetResponse{Index: tx.Index}, nil
 }
 

@@ -393,7 +393,10 @@ func remove(tx *command.Tx, req *pb.RemoveDriveRequest) (*pb.DriveWriteResponse,
 
 // Hooks keep a project with drives and a tier with objects from being removed, and a project from
 // taking the name of a drive. Shares refer to principals and roles by identity, so they need none.
-var Hooks = command.Hooks{CheckRemove: checkRemove, CreateProject: checkProjectName, TierInUse: tierInUse, CheckFileUse: checkFileUse, Holds: listHolds, HasChargesDue: hasChargesDue}
+var Hooks = command.Hooks{
+	CheckRemove: checkRemove, CreateProject: checkProjectName, TierInUse: tierInUse, CheckFileUse: checkFileUse,
+	Holds: listHolds, HasChargesDue: hasChargesDue, KeepFormat3: markFormat3Links,
+}
 
 func checkRemove(tx *command.Tx, p path.Path) error {
 	if tree.IsProject(p) && tree.Find(tx, directoryOf(p)) != nil {

@@ -34,7 +34,7 @@ var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
 		backers = append(backers, string(b.who.Path))
 	}
 	o.List("with", with).Flag("link", len(with) == 0).Flag("read", sh.read).Flag("write", sh.write).List("by", backers)
-	o.Time("expires", sh.expires).Number("max_upload_bytes", sh.maxUpload)
+	o.Time("expires", sh.expires).Number("max_upload_bytes", sh.maxUpload).Flag("from_format_3", sh.fromFormat3)
 	if sh.version != none {
 		o.Text("version", sh.version.String())
 	}

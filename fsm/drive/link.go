@@ -2,6 +2,7 @@ package drive
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"acquired/fsm/command"
@@ -20,6 +21,21 @@ type Link struct {
 	File string
 	// Read and Write are what the link passes on, if its backers have these permissions.
 	Read, Write bool
+	// FromFormat3 marks a link whose holders can upload at most, because that is all its creator gave them.
+	// Their scripts also expect the HTTP responses of that format.
+	FromFormat3 bool
+}
+
+// markedLinkFormat is the first format in which links of format 3 are marked.
+const markedLinkFormat = 5
+
+func markFormat3Links(tx *command.Tx) {
+	for _, s := range slices.Collect(shares.All(tx)) {
+		if s.isLink() {
+			s.fromFormat3 = true
+			shares.Put(tx.Tx, s)
+		}
+	}
 }
 
 // linkAuthor, followed by the id of a link, stands for its holders where a principal is recorded.
@@ -29,7 +45,7 @@ const linkAuthor = "link#"
 func (l Link) Root() string { return sharePrefix + l.ID.String() }
 
 func linkOf(r kv.Reader, s *share) Link {
-	l := Link{ID: s.id, Secret: s.secret, Read: s.read, Write: s.write}
+	l := Link{ID: s.id, Secret: s.secret, Read: s.read, Write: s.write, FromFormat3: s.fromFormat3}
 	if c := chainOf(r, mustItem(r, s.item)); !c.last().folder {
 		l.File = baseName(c.relative())
 	}
@@ -126,6 +142,9 @@ func linkOp(tx *command.Tx, req *statev1.LinkOpRequest) (*statev1.DriveDone, err
 	}
 	if _, err := e.locate(sharePrefix+req.Share, command.Read, command.Write); err != nil {
 		return nil, err
+	}
+	if tx.Format >= markedLinkFormat && shares.Ref(tx, e.link).fromFormat3 {
+		return nil, fault.Denied.New("this link allows only downloads and uploads: ask for a new link to rename, delete or lock files")
 	}
 	for _, step := range steps {
 		if err := checkLinkStep(step); err != nil {

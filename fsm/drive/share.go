@@ -33,6 +33,8 @@ type share struct {
 	secret int64
 	// maxUpload limits the bytes that are added through a link, and uploaded counts them. 0 is no limit.
 	maxUpload, uploaded uint64
+	// fromFormat3 marks a link from before links could be mounted: see Link.FromFormat3.
+	fromFormat3 bool
 	// ofRun is set for the share of a job's run, which has no backers and is never stored.
 	ofRun bool
 }
@@ -41,10 +43,14 @@ func (s *share) fields(f kv.Fields) kv.Fields {
 	f = f.With(s.id.Fields, s.drive.Fields, s.item.Fields, s.version.Fields).Bool(&s.read).Bool(&s.write)
 	f = kv.List(kv.List(f, &s.with, maxGrantees, (*tree.Ref).Fields), &s.backers, maxBackers, (*backer).fields)
 	f = f.Int(&s.created, &s.expires, &s.secret)
-	if f.End(s.maxUpload == 0) {
+	if f.End(s.maxUpload == 0 && !s.fromFormat3) {
 		return f
 	}
-	return f.Uint(&s.maxUpload, &s.uploaded)
+	f = f.Uint(&s.maxUpload, &s.uploaded)
+	if f.End(!s.fromFormat3) {
+		return f
+	}
+	return f.Bool(&s.fromFormat3)
 }
 
 // backer is a principal that lends its permissions to a share. Revoking its credentials ends that,

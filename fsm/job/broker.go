@@ -79,7 +79,7 @@ func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string)
 			continue
 		}
 		certified++
-		if !anyQueue && !q.isServed(r, now, o) {
+		if !anyQueue && q.brokered != offeredAlways && !q.isServed(r, now, o) {
 			continue
 		}
 		served++

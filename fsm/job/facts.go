@@ -11,6 +11,7 @@ var _ = facts.Watch(queues, func(_ kv.Reader, q *queue, s *facts.Set) {
 	o := s.Add(facts.Node{Path: q.path, Born: q.number}, "queue", "").Text("resource", string(q.resource)).Text("plan", q.plan)
 	o.Seconds("max_time", q.maxTime).Seconds("keep", q.keep).Flag("free_failures", q.freeFailures).Flag("paused", q.paused).Flag("audit", q.audit)
 	o.Flag("offered_to_broker", q.brokered == offered).Flag("withheld_from_broker", q.brokered == withheld)
+	o.Flag("always_offered_to_broker", q.brokered == offeredAlways)
 }).Omit(facts.Traffic, "jobs")
 
 var _ = facts.Watch(drains, func(_ kv.Reader, d *drain, s *facts.Set) {

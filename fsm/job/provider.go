@@ -1,6 +1,9 @@
 package job
 
 import (
+	"slices"
+
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/project"
 )
@@ -13,7 +16,19 @@ const (
 	offeredIfForwarded offering = iota
 	offered
 	withheld
+	// offeredAlways is for the queues of format 3. They get jobs even without a worker, because the
+	// scalers of that format do not announce themselves.
+	offeredAlways
 )
+
+func offerFormat3Queues(tx *command.Tx) {
+	for _, q := range slices.Collect(queues.All(tx)) {
+		if !q.audit {
+			q.brokered = offeredAlways
+			queues.Put(tx.Tx, q)
+		}
+	}
+}
 
 func offeringOf(brokered bool) offering {
 	if brokered {
@@ -26,12 +41,12 @@ func (o offering) describe() *bool {
 	if o == offeredIfForwarded {
 		return nil
 	}
-	return new(o == offered)
+	return new(o != withheld)
 }
 
 func (q *queue) isOffered(r kv.Reader) bool {
 	if q.brokered != offeredIfForwarded {
-		return q.brokered == offered
+		return q.brokered != withheld
 	}
 	for w := range workersByQueue.Scan(r, q.path, nil, false) {
 		return w.forwards

@@ -3,6 +3,7 @@ package blob
 import (
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -51,6 +52,11 @@ func (c *S3Config) sessionPolicy(may Permissions, withKMS bool) string {
 		objects.Action = append(objects.Action, "s3:DeleteObject", "s3:DeleteObjectVersion")
 	}
 	statements = append(statements, objects)
+	if may.CurrentOnly {
+		for i := range statements {
+			statements[i].Action = slices.DeleteFunc(statements[i].Action, coversVersionsOrTags)
+		}
+	}
 	if withKMS && (may.Read || may.Write) {
 		statements = append(statements, kms)
 	}
@@ -62,4 +68,8 @@ func (c *S3Config) sessionPolicy(may Permissions, withKMS bool) string {
 		Statement []statement
 	}{"2012-10-17", statements})
 	return strings.TrimSpace(policy.String())
+}
+
+func coversVersionsOrTags(action string) bool {
+	return strings.Contains(action, "Version") || strings.Contains(action, "Tagging")
 }

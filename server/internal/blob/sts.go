@@ -29,7 +29,11 @@ const MinKeyLifetime = 15 * time.Minute
 const maxClockSkew = 5 * time.Minute
 
 // Permissions say what a temporary key may do under the prefix.
-type Permissions struct{ Read, Write, Delete bool }
+type Permissions struct {
+	Read, Write, Delete bool
+	// CurrentOnly leaves out older versions and tags.
+	CurrentOnly bool
+}
 
 // TemporaryKey is a credential from STS.
 type TemporaryKey struct{ AccessKeyID, SecretKey, SessionToken string }

@@ -82,7 +82,7 @@ func TestTheMessageOfSTSReachesTheUser(t *testing.T) {
 func TestTheLongestSessionPolicyFits(t *testing.T) {
 	const limitOfSTS = 2048
 	c := S3Config{RoleARN: "arn:aws-us-gov:iam::111122223333:role/lend", Bucket: strings.Repeat("b", 63), Prefix: strings.Repeat("&", 255) + "/"}
-	if policy := c.sessionPolicy(Permissions{true, true, true}, true); len(policy) > limitOfSTS {
+	if policy := c.sessionPolicy(Permissions{Read: true, Write: true, Delete: true}, true); len(policy) > limitOfSTS {
 		t.Errorf("the policy has %d bytes, and STS accepts %d", len(policy), limitOfSTS)
 	}
 }
@@ -113,5 +113,20 @@ func TestSessionPolicyUsesKMSOnlyThroughS3(t *testing.T) {
 		if !slices.Equal(kms, test.kms) {
 			t.Errorf("%s with %+v: got the KMS actions %q, want %q", test.role, test.may, kms, test.kms)
 		}
+	}
+}
+
+func TestSessionPolicyForCurrentObjects(t *testing.T) {
+	c := S3Config{Bucket: "sky"}
+	text := c.sessionPolicy(Permissions{Read: true, Write: true, Delete: true, CurrentOnly: true}, false)
+	var policy struct{ Statement []statement }
+	wantKind(t, "decode", json.Unmarshal([]byte(text), &policy), "")
+	var got []string
+	for _, s := range policy.Statement {
+		got = append(got, s.Action...)
+	}
+	want := []string{"s3:ListBucket", "s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload", "s3:ListMultipartUploadParts", "s3:DeleteObject"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -53,6 +54,9 @@ func (a *api) open(ctx context.Context, name string, operations []command.Operat
 	access, err := bucket.Authorize(v, name, operations, start+int64(lifetime))
 	if err != nil {
 		return nil, err
+	}
+	if system.CurrentFormat(v) < 4 { // the upgrade marks the placement itself
+		access.CurrentOnly = true
 	}
 	record, _ := bucket.StoreNamed(v, access.Store)
 	opened, err := a.stores.Open(v, record)
@@ -128,7 +132,7 @@ func (d *dataset) borrow(ctx context.Context) (blob.TemporaryKey, error) {
 	defer cancel()
 	key, err := d.client.Lend(ctx, session, blob.Permissions{
 		Read: slices.Contains(d.operations, command.Read), Write: slices.Contains(d.operations, command.Write),
-		Delete: slices.Contains(d.operations, command.Admin),
+		Delete: slices.Contains(d.operations, command.Admin), CurrentOnly: d.CurrentOnly,
 	}, max(d.lifetime, blob.MinKeyLifetime))
 	return key, filestore.Down(d.Store, err)
 }

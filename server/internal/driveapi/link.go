@@ -73,7 +73,13 @@ func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
 	if l.File == "" {
 		target += "/" + below
 	}
-	if mountable := l.File == "" && l.Read; mountable && (dav.IsMethod(r.Method) || r.Method == http.MethodPut && l.Write) {
+	if l.FromFormat3 && isWget(r) && !strings.Contains(r.Header.Get("Accept"), "text/html") {
+		r = r.Clone(r.Context())
+		r.Header.Set("Accept", "application/json")
+	}
+	mountable := l.File == "" && l.Read
+	putsAsWebDAV := l.Write && !l.FromFormat3
+	if mountable && (dav.IsMethod(r.Method) || r.Method == http.MethodPut && putsAsWebDAV) {
 		dav.Mount{
 			Prefix: linkPrefix + token, Root: l.Root(), Files: linkFiles{a, l}, ContentType: contentTypeOf,
 			ReadOnly: !l.Write, LenientPut: true, FailedPuts: &a.failedPuts,
