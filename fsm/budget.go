@@ -11,8 +11,10 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/budget"
+	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
 
@@ -60,11 +62,27 @@ func decideWithinBudget(tx *command.Tx, d *command.Definition, req proto.Message
 		limit = budget.AdminCommand
 		finished = try(limit)
 	}
+	if !finished && tx.Format >= userlimit.WorkFormat {
+		raised := configuredBudget(tx)
+		if raised > limit {
+			limit = raised
+			finished = try(limit)
+		}
+	}
 	if !finished {
 		result = refuseOverBudget(tx, d, req, limit)
 	}
 	result.Work = meter.Used() - before
 	return result
+}
+
+// configuredBudget returns the caller's per-user limit of work.
+func configuredBudget(tx *command.Tx) int64 {
+	var limit uint64
+	kv.MeterOf(tx).Uncounted(func() {
+		limit, _ = userlimit.Work.For(tx, userlimit.User(tree.RefTo(tx, tx.Caller.Principal)))
+	})
+	return int64(limit)
 }
 
 // costOfFields returns the price of the list elements and nested messages in an encoded message, which

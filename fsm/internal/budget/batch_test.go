@@ -1,12 +1,17 @@
 package budget_test
 
 import (
+	"errors"
 	"testing"
 
+	"acquired/fsm/acl"
+	"acquired/fsm/internal/userlimit/manage"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/usage"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 func TestTheBudgetOfAFullBatchOfGauges(t *testing.T) {
@@ -36,6 +41,50 @@ func TestTheBudgetOfAFullBatchOfGauges(t *testing.T) {
 		t.Logf("%+v: %d units", test, result.Work)
 		if test.refused && !isOverBudget(result.Err) || !test.refused && result.Err != nil {
 			t.Errorf("%+v: got %v", test, result.Err)
+		}
+	}
+}
+
+func TestAClusterOfFormat3KeepsAcceptingLargeRequests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the requests are large")
+	}
+	t.Parallel()
+	w := newWorldAt(t, kv.NewMemory(), 3)
+	w.full = true
+	prepare(w, cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: system.Format})
+	w.putPlans()
+	names := numbered("g", usage.MaxMeasures)
+	prepare(w, member, usage.PutPlan, plan("machines", each(names, func(name string) *pb.UsageMetric {
+		return &pb.UsageMetric{Name: name, Function: "gauge", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "0.5"}}}
+	})...))
+	records := w.usageRecords("vm", "machines", w.createProjects(500), names...)
+	result := w.send("", member, usage.Submit.Name, &pb.SubmitUsageRequest{Records: records})
+	t.Logf("%d units", result.Work)
+	if result.Err != nil {
+		t.Errorf("a full batch with the most gauges: %v", result.Err)
+	}
+
+	prepare(w, operator, manage.Set, &pb.SetUserLimitRequest{Name: "work", RestoreDefault: true})
+	nodes := changes(each(numbered("/data/n", 10_000), create)...)
+	if err := w.send("", member, acl.Change.Name, nodes).Err; !isOverBudget(err) {
+		t.Errorf("after a reset: got %v, want it over the budget", err)
+	}
+	prepare(w, operator, manage.Set, &pb.SetUserLimitRequest{Name: "work", Principal: mia, Limit: new(uint64(10_000_000))})
+	if err := w.send("", member, acl.Change.Name, nodes).Err; err != nil {
+		t.Errorf("with a limit of her own: %v", err)
+	}
+}
+
+func TestTheLimitOfWorkIsChecked(t *testing.T) {
+	for _, test := range []struct {
+		format uint32
+		limit  uint64
+	}{{4, 2_000_000}, {system.Format, 1_599_999}, {system.Format, 100_000_001}} {
+		w := newWorldAt(t, kv.NewMemory(), test.format)
+		err := w.send("", operator, manage.Set.Name, &pb.SetUserLimitRequest{Name: "work", Limit: &test.limit}).Err
+		if !errors.Is(err, fault.Invalid) {
+			t.Errorf("%+v: got %v, want invalid", test, err)
 		}
 	}
 }

@@ -79,6 +79,9 @@ func All() []*Limit { return slices.Clone(limits) }
 
 // Find returns the limit with the name, or nil.
 func Find(name string) *Limit {
+	if name == Work.Name {
+		return Work
+	}
 	if at, ok := slices.BinarySearchFunc(limits, name, compareName); ok {
 		return limits[at]
 	}

@@ -45,10 +45,18 @@ func list(v *command.Reading, req *pb.ListUserLimitsRequest) (*pb.ListUserLimits
 		res.Limits = append(listGeneral(v), listExceptions(v)...)
 		return res, nil
 	}
-	for _, l := range userlimit.All() {
+	for _, l := range limitsAt(v) {
 		res.Limits = append(res.Limits, statusOf(v, l, userlimit.User(tree.RefTo(v, principal))))
 	}
 	return res, nil
+}
+
+// limitsAt returns the limits that the cluster's format has.
+func limitsAt(r kv.Reader) []*userlimit.Limit {
+	if system.CurrentFormat(r) < userlimit.WorkFormat {
+		return userlimit.All()
+	}
+	return append(userlimit.All(), userlimit.Work)
 }
 
 func mayView(v *command.Reading, p path.Path) bool {
@@ -77,7 +85,7 @@ func statusOf(r kv.Reader, l *userlimit.Limit, u userlimit.User) *pb.UserLimitSt
 
 // listGeneral returns the limits for everyone, each with the heaviest user to whom it applies.
 func listGeneral(v *command.Reading) (statuses []*pb.UserLimitStatus) {
-	limits := userlimit.All()
+	limits := limitsAt(v)
 	for _, l := range limits {
 		statuses = append(statuses, statusOf(v, l, userlimit.User{}))
 	}

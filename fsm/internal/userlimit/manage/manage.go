@@ -43,10 +43,10 @@ func Expire(tx *command.Tx) (all bool) {
 	return true
 }
 
-func maySet(_ kv.Reader, req *pb.SetUserLimitRequest) ([]command.Need, error) {
+func maySet(r kv.Reader, req *pb.SetUserLimitRequest) ([]command.Need, error) {
 	l := userlimit.Find(req.Name)
 	switch {
-	case l == nil:
+	case l == nil, l == userlimit.Work && system.CurrentFormat(r) < userlimit.WorkFormat:
 		var names []string
 		for _, l := range userlimit.All() {
 			names = append(names, l.Name)
@@ -56,6 +56,8 @@ func maySet(_ kv.Reader, req *pb.SetUserLimitRequest) ([]command.Need, error) {
 		return nil, fault.Invalid.New("give either a value for %s, or restore its default", l.Name)
 	case l.Max != 0 && req.GetLimit() > l.Max:
 		return nil, fault.Invalid.New("per-user limit %s can be at most %d", l.Name, l.Max)
+	case l == userlimit.Work && req.Limit != nil && *req.Limit < l.Default:
+		return nil, fault.Invalid.New("per-user limit %s must be at least %d", l.Name, l.Default)
 	}
 	needs := []command.Need{{Operation: command.Admin, Path: path.Root}}
 	if req.Principal == "" {
