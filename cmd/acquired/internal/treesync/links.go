@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -35,8 +36,23 @@ func (w *walk) reportLinkOut(link entry) error {
 	target, _ := os.Readlink(link.source)
 	w.warn(link.source, "only the symbolic link is stored: its target "+target+" leads out of the directory")
 	info, err := os.Stat(link.source)
-	if w.KeepLinks || err == nil && !info.Mode().IsRegular() {
+	if w.KeepLinks || err == nil && !info.Mode().IsRegular() || leadsToInstalledSoftware(link.source) {
 		return nil
 	}
 	return w.skip(link.source, fmt.Errorf("the content of %s is not stored: choose --follow-links or --keep-links", target))
+}
+
+// softwareDirectories belong to the system's packages, and hold nobody's data.
+var softwareDirectories = []string{"/bin/", "/sbin/", "/lib/", "/lib64/", "/usr/bin/", "/usr/sbin/", "/usr/lib/", "/usr/lib64/", "/usr/local/bin/"}
+
+// leadsToInstalledSoftware reports whether a link's target is a program or library of the system, or the
+// interpreter of a Python virtual environment. Such a link is what the user wants to keep.
+func leadsToInstalledSoftware(link string) bool {
+	target := realPath(link)
+	if slices.ContainsFunc(softwareDirectories, func(directory string) bool { return strings.HasPrefix(target, directory) }) {
+		return true
+	}
+	directory, _ := filepath.Split(link)
+	_, err := os.Stat(directory + "../pyvenv.cfg")
+	return err == nil && filepath.Base(realPath(directory)) == "bin" && target == realPath(directory+"python")
 }

@@ -54,3 +54,18 @@ func TestSizeAndTimeAreTrustedUntilTheInodeChanges(t *testing.T) {
 	stored.CreatedUnixNanos = time.Now().Add(-time.Hour).UnixNano()
 	equal(t, "written after the upload", w.isUnchanged(inspect(name, false), stored), false)
 }
+
+func TestLinksToInstalledSoftwareOnlyCauseWarnings(t *testing.T) {
+	onSite(t, func(s *site) {
+		top, apps := s.directory("pyvenv.cfg"), s.directory("python3.13", "data")
+		check(os.Mkdir(top+"/bin", 0o700))
+		check(os.Symlink(apps+"/python3.13", top+"/bin/python3"))
+		check(os.Symlink("python3", top+"/bin/python"))
+		check(os.Symlink(apps+"/data", top+"/bin/data"))
+		check(os.Symlink("/bin/sh", top+"/shell"))
+
+		result := s.put(top, run7, Config{})
+		equal(s.t, "skipped", pathsOf(result.Skipped, top), []string{"bin/data"})
+		equal(s.t, "warnings", pathsOf(result.Warnings, top), []string{"bin/data", "bin/python", "bin/python3", "shell"})
+	})
+}
