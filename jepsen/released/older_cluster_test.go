@@ -59,16 +59,13 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 		"project create /project/a --manager /user/admin",
 		"project create /project/unfunded --manager /user/admin",
 		"drive store put main --folder",
-		"drive create /drive/a/data",
-		"drive mkdir /drive/a/data/inbox",
-		"drive link /drive/a/data/inbox",
 	} {
 		old.must(t, "acquired "+command)
 	}
-	today.wantUpgradeNotes(t, "auditor", "retention")
+	today.wantUpgradeNotes(t, "auditor", "work", "retention")
 
 	for _, command := range []string{
-		"drive link /drive/a/data/inbox --write",
+		"drive create /drive/a/data",
 		"job create-queue /queue/short",
 		"slurm init /resource/hpc --core-weight 1",
 		"allocation grant /project/a 10 --from /account/centre/pool/hpc --end +30d",
@@ -78,7 +75,7 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 	}
 	const record = `{"id":"1","project":"/project/unfunded","resource":"/resource/hpc","plan":"basic","instance":"i","end":%s,"measures":{"billing":3600}}`
 	old.must(t, "printf '"+record+"' $(date +%s) | acquired usage submit -")
-	topics := []string{"bills", "drive-links", "auditor", "broker", "slurm", "renewals", "retention"}
+	topics := []string{"bills", "uploads", "job-scripts", "focus", "auditor", "work", "slurm", "renewals", "retention"}
 	today.wantUpgradeNotes(t, topics...)
 	today.restart()
 	commands := today.wantUpgradeNotes(t, topics...)

@@ -50,8 +50,17 @@ var upgradeChecks = []upgradeCheck{
 		text: "Some accounts may have been linked to a user by name alone. They keep working, so review them",
 	},
 	{
-		topic: "drive-links", when: beforeUpgrade, formats: []uint32{3}, commands: writableLinkSteps,
-		text: "Links with --write will also allow renaming files and moving them to the trash. Review them",
+		topic: "uploads", when: beforeUpgrade, formats: []uint32{3}, commands: uploadScriptSteps,
+		text: "The new drive put stores symbolic links as links, and fails if that leaves data out. " +
+			"Scripts that want the content need --follow-links",
+	},
+	{
+		topic: "job-scripts", when: beforeUpgrade, formats: []uint32{2, 3}, commands: jobScriptSteps,
+		text: "The new job logs -f exits with the job's status, and job submit applies #SBATCH lines unless it has --ignore-sbatch",
+	},
+	{
+		topic: "focus", when: afterUpgrade, formats: []uint32{3}, commands: costExportSteps,
+		text: "The FOCUS export has new columns among the others, so programs must read them by name",
 	},
 	{
 		topic: "projects", when: afterUpgrade, commands: projectSteps,
@@ -71,8 +80,8 @@ var upgradeChecks = []upgradeCheck{
 		text: "Older workers neither learn of new nodes nor renew their certificates. Upgrade these",
 	},
 	{
-		topic: "broker", when: afterUpgrade, formats: []uint32{3}, commands: brokerSteps,
-		text: "A queue without a forwarder will no longer get jobs with --max-cost. If these should",
+		topic: "work", when: afterUpgrade, formats: []uint32{3}, commands: workLimitSteps,
+		text: "Large requests keep working, but one can delay all writes for seconds. Once your clients are upgraded, limit them as new clusters do",
 	},
 	{
 		topic: "slurm", when: afterUpgrade, formats: []uint32{3, 4}, commands: connectorSteps,

@@ -58,6 +58,17 @@ func billWithoutPayerSteps(ctx context.Context, c *client.Client) (steps []strin
 	return slices.Compact(steps), err
 }
 
+func costExportSteps(ctx context.Context, c *client.Client) ([]string, error) {
+	res, err := c.Usage.Bills(ctx, &pb.UsageBillsRequest{Limit: 1})
+	if err != nil && !errors.Is(err, fault.NotFound) {
+		return nil, err
+	}
+	if len(res.GetBills()) == 0 {
+		return nil, nil
+	}
+	return []string{"acquired usage export --help"}, nil
+}
+
 // linkByNameSteps names each source with users, because format 3 does not record how it linked them.
 func linkByNameSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
 	res, err := c.Source.List(ctx, &pb.SourcesRequest{})
@@ -81,31 +92,15 @@ func sharedDirectorySteps(ctx context.Context, c *client.Client) ([]string, erro
 	return nil, err
 }
 
-func writableLinkSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+func uploadScriptSteps(ctx context.Context, c *client.Client) ([]string, error) {
 	drives, err := listAll(func(cursor string, limit uint32) ([]*pb.DriveInfo, string, error) {
 		res, err := c.Drive.Drives(ctx, &pb.DrivesRequest{Cursor: cursor, Limit: limit})
 		return res.GetDrives(), res.GetCursor(), err
 	})
-	if err != nil {
+	if err != nil || len(drives) == 0 {
 		return nil, err
 	}
-	for _, drive := range drives {
-		shares, err := listAll(func(cursor string, limit uint32) ([]*pb.DriveShare, string, error) {
-			res, err := c.Drive.Shares(ctx, &pb.DriveSharesRequest{Path: drive.Path, Cursor: cursor, Limit: limit})
-			return res.GetShares(), res.GetCursor(), err
-		})
-		if err != nil {
-			return nil, err
-		}
-		if slices.ContainsFunc(shares, isWritableLink) {
-			steps = append(steps, "acquired drive shares "+drive.Path)
-		}
-	}
-	return steps, nil
-}
-
-func isWritableLink(s *pb.DriveShare) bool {
-	return s.Link && slices.Contains(s.Permissions, "Read") && slices.Contains(s.Permissions, "Write")
+	return []string{"acquired drive put --help"}, nil
 }
 
 func listQueues(ctx context.Context, c *client.Client) ([]*pb.QueueDescription, error) {
@@ -132,14 +127,16 @@ func workerSteps(ctx context.Context, c *client.Client) (steps []string, err err
 	return steps, nil
 }
 
-func brokerSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
+func jobScriptSteps(ctx context.Context, c *client.Client) ([]string, error) {
 	queues, err := listQueues(ctx, c)
-	for _, queue := range queues {
-		if !queue.Audit {
-			steps = append(steps, "acquired job change-queue "+queue.Path+" --brokered")
-		}
+	if err != nil || len(queues) == 0 {
+		return nil, err
 	}
-	return steps, err
+	return []string{"acquired job submit --help"}, nil
+}
+
+func workLimitSteps(context.Context, *client.Client) ([]string, error) {
+	return []string{"acquired user-limit reset work"}, nil
 }
 
 func connectorSteps(ctx context.Context, c *client.Client) (steps []string, err error) {
