@@ -91,6 +91,7 @@ clean: ## remove what was built
 ### Long test runs
 .PHONY: test-new-seeds test-permissions test-billing test-identity-sources test-raft test-faults test-fault-scenarios test-mutants
 .PHONY: test-centre test-centre-upgrade test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
+.PHONY: test-released-verbs
 
 test-new-seeds: ## the tests on CHECKS random histories each, others every time
 	RAPID_CHECKS=$(CHECKS) go test -count 1 -timeout 120m $$(go list ./... | grep -v /jepsen)
@@ -144,6 +145,9 @@ test-active-directory: ## sync and log in against Samba as Active Directory; nee
 
 test-s3-stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage and Ceph, which must be installed
 	ACQUIRED_STORES='minio seaweedfs garage ceph' ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -p 1 -timeout 60m ./server/internal/blob ./jepsen/estate/buckets ./jepsen/estate/drive
+
+test-released-verbs: ## every verb of every released command line against today's server; needs root and the programs in .ci/run
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -run '^TestEveryVerb$$' -timeout 30m -v ./jepsen/released -args -every-verb
 
 test-job-results: ## 200 jobs whose worker is killed, store stopped or quota filled at a random point, from SEED
 	ACQUIRED_SEED=$(SEED) go test -count 1 -run '^TestResultsSurviveFaults$$' -timeout 120m -v ./jepsen/compute -args -result-jobs 200

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -34,6 +35,8 @@ type Options struct {
 	Configure func(map[string]any)
 	// Program makes the cluster and runs its nodes; empty is the program of today.
 	Program string
+	// InitProgram runs cluster init; empty is Program.
+	InitProgram string
 }
 
 // Cluster is made by Start.
@@ -56,7 +59,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	if o.Program == "" {
 		o.Program = Binary(t)
 	}
-	run(t, o.Program, "", "cluster", "init", c.Dir, "--nodes", strconv.Itoa(o.Nodes), "--base-port", strconv.Itoa(c.BasePort))
+	run(t, cmp.Or(o.InitProgram, o.Program), "", "cluster", "init", c.Dir, "--nodes", strconv.Itoa(o.Nodes), "--base-port", strconv.Itoa(c.BasePort))
 	for i := range o.Nodes {
 		n := c.Add("node" + strconv.Itoa(i+1))
 		n.Program = o.Program

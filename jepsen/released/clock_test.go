@@ -26,8 +26,8 @@ func programAt(t *testing.T, now time.Time) string {
 	return withClock(t, clocked, now)
 }
 
-// releaseAt is programAt for the program of a release. It cannot be used in a parallel test.
-func releaseAt(t *testing.T, release string, now time.Time) string {
+// clockedRelease builds the program of a release for withClock. It cannot be used in a parallel test.
+func clockedRelease(t *testing.T, release string) string {
 	t.Helper()
 	here, err := os.Getwd()
 	if err != nil {
@@ -39,7 +39,7 @@ func releaseAt(t *testing.T, release string, now time.Time) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return withClock(t, clocked, now)
+	return clocked
 }
 
 // withClock returns a script that runs a program of testbed.Build with its clock set to now.

@@ -25,7 +25,7 @@ func TestRecord(t *testing.T) {
 	}
 	release := filepath.Join("testdata", *record)
 	program := programOf(t, release)
-	earlier := releaseAt(t, release, inMonthBefore(time.Now()))
+	earlier := withClock(t, clockedRelease(t, release), inMonthBefore(time.Now()))
 	c := cluster.Start(t, cluster.Options{Nodes: 1, Program: earlier, Configure: shareFiles})
 	node := c.Node("node1")
 	copyFiles(t, release, c.Dir)

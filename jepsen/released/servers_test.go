@@ -31,6 +31,12 @@ func startServers(t *testing.T) (env []string, stop func()) {
 	estate.Need(t, "slapd", "minio", "mailpit")
 	ldap, store, mail := estate.New(t), estate.New(t), estate.New(t)
 	ldap.Port, store.Port, mail.Port = ldapPort, s3Port, smtpPort
+	return runServers(t, ldap, store, mail)
+}
+
+// runServers is startServers at any ports.
+func runServers(t *testing.T, ldap, store, mail *estate.Server) (env []string, stop func()) {
+	t.Helper()
 	ldap.Start("slapd.sh", "3")
 	store.Start("store.sh", "minio")
 	mail.Start("mailpit.sh")
@@ -38,11 +44,11 @@ func startServers(t *testing.T) (env []string, stop func()) {
 		t.Fatal(err)
 	}
 	env = []string{
-		fmt.Sprint("LDAP=ldaps://127.0.0.1:", ldapsPort),
+		fmt.Sprint("LDAP=ldaps://127.0.0.1:", ldap.Port+1),
 		"LDAP_CA=" + ldap.Getenv("LDAPTLS_CACERT"),
 		"S3=" + store.Getenv("S3"),
 		"S3_KEY=" + store.Getenv("AWS_ACCESS_KEY_ID") + ":" + store.Getenv("AWS_SECRET_ACCESS_KEY"),
-		fmt.Sprint("SMTP=127.0.0.1:", smtpPort),
+		fmt.Sprint("SMTP=127.0.0.1:", mail.Port),
 		fmt.Sprint("WEBHOOK=http://127.0.0.1:", webhookPort),
 	}
 	return env, func() {
