@@ -95,13 +95,18 @@ func (t *generationTracker) save(generation uint64) error {
 	return nil
 }
 
-// require adds the newest generation to a call, and returns it. It returns 0 if any will do.
+// require adds the newest generation to a call, and returns it. It returns 0 if the node decides whether
+// an older one will do.
 func (t *generationTracker) require(ctx context.Context, m api.Call, request any) (context.Context, uint64) {
 	newest := t.newest.Load()
-	if newest == 0 || isPartOfRebuild(m, request) {
+	if newest == 0 {
 		return ctx, 0
 	}
-	return metadata.AppendToOutgoingContext(ctx, headerGeneration, strconv.FormatUint(newest, 10)), newest
+	ctx = metadata.AppendToOutgoingContext(ctx, headerGeneration, strconv.FormatUint(newest, 10))
+	if isPartOfRebuild(m, request) {
+		return ctx, 0
+	}
+	return ctx, newest
 }
 
 // isPartOfRebuild reports whether an operator needs the call in a new cluster that has yet to take over.

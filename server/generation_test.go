@@ -271,10 +271,21 @@ func TestGenerationKeepsAClientFromGoingBack(t *testing.T) {
 		s.StopNode("site2")
 		s.StartNode("node1")
 		s.wantServing("node1", "unaware")
-		for name, c := range map[string]*client.Client{"running": running, "restarted": s.DialConfig(config)} {
-			if err := s.pay(c, name); !errors.Is(err, fault.Unavailable) {
-				t.Errorf("the %s client: got %v, want the old site unavailable", name, err)
+		ctx := t.Context()
+		old := pb.NewClusterClient(running.Node(servertest.Address("node1")))
+		refusals := map[string]error{"a payment": s.pay(running, "running")}
+		_, refusals["a restarted client"] = client.Dial(ctx, config)
+		_, refusals["status"] = old.Status(ctx, &pb.StatusRequest{})
+		_, refusals["a join"] = old.Admit(ctx, &pb.AdmitRequest{Id: "node4"})
+		_, refusals["a take-over"] = old.Resume(ctx, &pb.ResumeRequest{TakeOver: true})
+		_, refusals["a restore"] = restore(ctx, running, "node1", s.backup)
+		for what, err := range refusals {
+			if !errors.Is(err, fault.Unavailable) {
+				t.Errorf("%s: got %v, want the old site unavailable", what, err)
 			}
+		}
+		if _, err := old.Doctor(ctx, &pb.DoctorRequest{}); err != nil {
+			t.Errorf("doctor at the old site: %v", err)
 		}
 		if got := credits(t, s.Dial(), client.Latest, "/account/a"); got != "1.00" {
 			t.Errorf("the old site has %s, want 1.00", got)

@@ -5,8 +5,17 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/call"
 )
+
+// rebuildCalls are those that an operator needs in a new cluster that has yet to take over. A client
+// connects with Inspect.
+var rebuildCalls = []string{
+	pb.Cluster_Status_FullMethodName, pb.Cluster_Members_FullMethodName, pb.Cluster_BeginDrill_FullMethodName,
+	pb.Cluster_RestoreSnapshot_FullMethodName, pb.Cluster_Admit_FullMethodName, pb.Cluster_Paused_FullMethodName,
+	pb.Cluster_Resume_FullMethodName, pb.Identity_Inspect_FullMethodName,
+}
 
 // checkGeneration refuses a client's call if the node is superseded, or the client has seen a newer
 // generation. c is nil for a call that is open to all.
@@ -24,9 +33,20 @@ func (s *Server) checkGeneration(ctx context.Context, m method, c *call.Info) er
 		}
 		return superseded
 	}
-	err := s.store.CheckGeneration(metadata.ValueFromIncomingContext(ctx, call.HeaderGeneration))
+	err := s.checkSeenGeneration(ctx, m)
 	call.SetGeneration(ctx, s.store.Generation())
 	return err
+}
+
+func (s *Server) checkSeenGeneration(ctx context.Context, m method) error {
+	header := metadata.ValueFromIncomingContext(ctx, call.HeaderGeneration)
+	switch {
+	case m.diagnoses:
+		return nil
+	case m.rebuilds:
+		return s.store.CheckGenerationForRebuild(header)
+	}
+	return s.store.CheckGeneration(header)
 }
 
 // endWhenSuperseded returns the context for a stream that must not outlast the node's generation.

@@ -41,6 +41,10 @@ type method struct {
 	outside bool
 	// reconciles: it only reads the cluster, so a superseded node serves it to operators.
 	reconciles bool
+	// rebuilds: it is one of rebuildCalls.
+	rebuilds bool
+	// diagnoses: it reports the node's generation, whichever the client has seen.
+	diagnoses bool
 }
 
 // harmlessReads are the reads with a handler of their own that a read-only token may call. Others,
@@ -75,6 +79,8 @@ func describe(service string, m grpc.MethodInfo, authenticateHealth bool, inside
 	d.readOnly = d.foreign || c.Read && !c.Alone || slices.Contains(harmlessReads, c.Name)
 	d.outside = c.Alone && !slices.Contains(inside, c.Name)
 	d.reconciles = c.Read && !d.outside
+	d.rebuilds = slices.Contains(rebuildCalls, c.Name)
+	d.diagnoses = c.Name == pb.Cluster_Doctor_FullMethodName
 	return d
 }
 

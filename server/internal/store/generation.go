@@ -17,6 +17,23 @@ func (s *Store) Generation() uint64 { return s.site.record.Load().Site.Generatio
 // CheckGeneration refuses a client that has seen a newer generation, as its header says. That proves
 // nothing, so it affects no other call.
 func (s *Store) CheckGeneration(header []string) error {
+	return s.checkGeneration(header, s.Generation())
+}
+
+// CheckGenerationForRebuild is CheckGeneration, except in a cluster that began after the client's
+// generation. That one is no old site, but may be about to take over.
+func (s *Store) CheckGenerationForRebuild(header []string) error {
+	if len(header) == 0 || s.CheckCurrent() != nil { // a superseded node only shows itself to operators
+		return nil
+	}
+	if s.machine.Position().Index == 0 { // the cluster is still forming
+		return nil
+	}
+	return s.checkGeneration(header, s.refreshSite().Site.Began)
+}
+
+// checkGeneration refuses a generation that is above both accepted and the cluster's own.
+func (s *Store) checkGeneration(header []string, accepted uint64) error {
 	if len(header) == 0 {
 		return nil
 	}
@@ -24,7 +41,7 @@ func (s *Store) CheckGeneration(header []string) error {
 	if err != nil {
 		return fault.Invalid.New("header %s is %q: it must be a generation", call.HeaderGeneration, call.Truncate(header[0]))
 	}
-	if seen <= s.Generation() || seen <= s.refreshSite().Site.Generation {
+	if seen <= accepted || seen <= s.refreshSite().Site.Generation {
 		return nil
 	}
 	refusal := fault.Unserved(fault.Definite, "node %s has generation %d, and this client has seen the newer generation %d: see docs/runbooks/old-site-comes-back.md",
