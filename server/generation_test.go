@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/crypto/ssh"
 	"google.golang.org/grpc/metadata"
 
 	"acquired/client"
@@ -35,6 +37,7 @@ func testSites(t *testing.T, nodes int, test func(*testing.T, *sites)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := servertest.Start(t, servertest.Options{Nodes: nodes, Configure: func(c *server.Config) {
+			c.SSHListen = c.Node + ":22"
 			if strings.HasPrefix(c.Node, "site") {
 				c.InitialNodes = []string{c.Node}
 			}
@@ -301,6 +304,48 @@ func TestGenerationKeepsAClientFromGoingBack(t *testing.T) {
 		s.takeOver(operator, false)
 		if err := s.pay(running, "again"); err != nil {
 			t.Errorf("after the second rebuild: %v", err)
+		}
+	})
+}
+
+// loginWithSSH returns the error of an ssh session at node1.
+func (s *sites) loginWithSSH(principal string, key ssh.Signer) error {
+	s.t.Helper()
+	address := s.Node("node1").SSHAddress()
+	conn, err := s.Config().Dialer(s.t.Context(), address)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer conn.Close()
+	config := &ssh.ClientConfig{User: principal, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)}, HostKeyCallback: ssh.InsecureIgnoreHostKey()}
+	secured, channels, requests, err := ssh.NewClientConn(conn, address, config)
+	if err != nil {
+		return err
+	}
+	session, err := ssh.NewClient(secured, channels, requests).NewSession()
+	if err != nil {
+		return err
+	}
+	if err := session.Shell(); err != nil {
+		return err
+	}
+	return session.Wait()
+}
+
+func TestGenerationEndsSSHLogins(t *testing.T) {
+	testSites(t, 1, func(t *testing.T, s *sites) {
+		key, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Principal("/user/alice")
+		authorize(t, s.Cluster, "/user/alice", key.PublicKey())
+		if err := s.loginWithSSH("/user/alice", key); err != nil {
+			t.Fatalf("before the rebuild: %v", err)
+		}
+		s.takeOver(s.rebuild("site2", s.backup), true)
+		if err := s.loginWithSSH("/user/alice", key); err == nil {
+			t.Error("a superseded node issued a credential")
 		}
 	})
 }
