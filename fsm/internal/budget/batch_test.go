@@ -2,6 +2,7 @@ package budget_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"acquired/fsm/acl"
@@ -86,5 +87,22 @@ func TestTheLimitOfWorkIsChecked(t *testing.T) {
 		if !errors.Is(err, fault.Invalid) {
 			t.Errorf("%+v: got %v, want invalid", test, err)
 		}
+	}
+}
+
+func TestWorkIsAnUnknownLimitUntilFormat5(t *testing.T) {
+	w := newWorldAt(t, kv.NewMemory(), 4)
+	work := &pb.SetUserLimitRequest{Name: "work", RestoreDefault: true}
+	misspelled := &pb.SetUserLimitRequest{Name: "wrok", RestoreDefault: true}
+	got := w.send("", operator, manage.Set.Name, work).Work
+	want := w.send("", operator, manage.Set.Name, misspelled).Work
+	if got != want {
+		t.Errorf("the refusal took %d units, want %d as for any unknown limit", got, want)
+	}
+
+	prepare(w, cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: system.Format})
+	err := w.send("", operator, manage.Set.Name, misspelled).Err
+	if err == nil || !strings.HasSuffix(err.Error(), ", work") {
+		t.Errorf("got %v, want work among the limits", err)
 	}
 }

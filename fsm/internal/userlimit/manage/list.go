@@ -53,7 +53,9 @@ func list(v *command.Reading, req *pb.ListUserLimitsRequest) (*pb.ListUserLimits
 
 // limitsAt returns the limits that the cluster's format has.
 func limitsAt(r kv.Reader) []*userlimit.Limit {
-	if system.CurrentFormat(r) < userlimit.WorkFormat {
+	var format uint32
+	kv.MeterOf(r).Uncounted(func() { format = system.CurrentFormat(r) }) // format 4 did not read it
+	if format < userlimit.WorkFormat {
 		return userlimit.All()
 	}
 	return append(userlimit.All(), userlimit.Work)

@@ -45,10 +45,11 @@ func Expire(tx *command.Tx) (all bool) {
 
 func maySet(r kv.Reader, req *pb.SetUserLimitRequest) ([]command.Need, error) {
 	l := userlimit.Find(req.Name)
+	limits := limitsAt(r)
 	switch {
-	case l == nil, l == userlimit.Work && system.CurrentFormat(r) < userlimit.WorkFormat:
+	case !slices.Contains(limits, l):
 		var names []string
-		for _, l := range userlimit.All() {
+		for _, l := range limits {
 			names = append(names, l.Name)
 		}
 		return nil, fault.Invalid.New("no per-user limit is named %s: use one of %s", fault.Quote(req.Name), strings.Join(names, ", "))
