@@ -41,6 +41,7 @@ func TestFormat3KeepsItsBehaviour(t *testing.T) {
 	}
 	wantAsBefore()
 	today.restart()
+	wantAsBefore()
 	today.must(t, "acquired cluster upgrade")
 	wantAsBefore()
 	today.must(t, "acquired cluster snapshot restore format3.tar --yes")
