@@ -65,7 +65,11 @@ func TestCommandLinesShareAnAuditArchive(t *testing.T) {
 		today.must(t, "acquired user-limit set jobs --to "+value)
 		hash := today.run(t, `acquired audit --limit 0 -o json | sed -n 's/.*"hash": "\(.*\)".*/\1/p' | tail -n 1`)
 		archiver.must(t, archive)
-		today.must(t, `zcat archive/* | grep -E '(-> ..|"after": *")`+value+"' | grep "+strings.TrimSpace(hash))
+		change := `"after": *"` + value
+		if archiver.program == format3.program {
+			change = " -> .." + value
+		}
+		today.must(t, "zcat archive/* | grep '"+change+"' | grep "+strings.TrimSpace(hash))
 		for _, verifier := range []terminal{archiver, format4, today} {
 			verifier.must(t, "acquired audit verify archive")
 		}
