@@ -60,6 +60,8 @@ type call struct {
 	over  bool
 	body  []byte
 	err   error // until the call is over, the Unavailable fault of the last attempt
+
+	superseded error // the last refusal by an older generation
 }
 
 // do sends the message, in a batch, and waits for its answer until ctx ends. ctx
@@ -252,6 +254,9 @@ func (c *call) note(body []byte, index uint64, err error) error {
 		return nil
 	}
 	c.open = c.open || c.batch.queue.writes && isOpen(err)
-	c.err = err
+	if isSuperseded(err) {
+		c.superseded = err
+	}
+	c.err = mentionSuperseded(err, c.superseded)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -144,4 +145,20 @@ func checkGeneration(from *node, header metadata.MD, required uint64) error {
 	}
 	refusal := fault.Unserved(fault.Unknown, "%s has generation %d, and this client has seen the newer generation %d", from.address, generation, required)
 	return refusal.With(detailStale, from.address)
+}
+
+// isSuperseded reports whether a node refused a call because there is a newer generation.
+func isSuperseded(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details["superseded_by"] != ""
+}
+
+// mentionSuperseded adds an earlier refusal, if there was one, to the fault of the last attempt. It explains
+// why the client does not use nodes that are running.
+func mentionSuperseded(last, refusal error) error {
+	f, ok := errors.AsType[*fault.Fault](last)
+	if !ok || refusal == nil || isSuperseded(last) {
+		return last
+	}
+	return &fault.Fault{Kind: f.Kind, Message: f.Message + "; before that: " + refusal.Error(), Details: f.Details}
 }

@@ -283,8 +283,8 @@ func TestGenerationKeepsAClientFromGoingBack(t *testing.T) {
 		_, refusals["a take-over"] = old.Resume(ctx, &pb.ResumeRequest{TakeOver: true})
 		_, refusals["a restore"] = restore(ctx, running, "node1", s.backup)
 		for what, err := range refusals {
-			if !errors.Is(err, fault.Unavailable) {
-				t.Errorf("%s: got %v, want the old site unavailable", what, err)
+			if !errors.Is(err, fault.Unavailable) || !strings.Contains(err.Error(), "newer generation") {
+				t.Errorf("%s: got %v, want it refused for the old site's generation", what, err)
 			}
 		}
 		if _, err := old.Doctor(ctx, &pb.DoctorRequest{}); err != nil {

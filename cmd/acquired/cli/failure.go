@@ -111,6 +111,9 @@ func FailureOf(err error) Failure {
 
 // HintOf gives what the user may do about the error, or "".
 func HintOf(err error) string {
+	if isSuperseded(err) { // a command's own hint would be to start an agent
+		return "the cluster was rebuilt: check that its new nodes run, and that their addresses are in: acquired context show"
+	}
 	if hinted, ok := errors.AsType[*hintedError](err); ok {
 		return hinted.hint
 	}
@@ -131,6 +134,12 @@ func HintOf(err error) string {
 		return "see the node's log for details"
 	}
 	return ""
+}
+
+// isSuperseded reports whether nothing was done because the node has an older generation.
+func isSuperseded(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details["superseded_by"] != "" && fault.OutcomeOf(err) == fault.Definite
 }
 
 // isOutsideOutage reports whether a node could not reach an identity source or a file store.

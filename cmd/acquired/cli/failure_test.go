@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -79,5 +80,14 @@ func TestRequestHint(t *testing.T) {
 	}
 	if err := request.Explain(nil); err != nil {
 		t.Errorf("no error: got %v, want nil", err)
+	}
+}
+
+func TestHintOfASupersededNode(t *testing.T) {
+	t.Parallel()
+	refusal := fault.Unserved(fault.Definite, "node1 is superseded").With("superseded_by", "7")
+	hint := HintOf(WithHint(refusal, "start an agent"))
+	if !strings.Contains(hint, "rebuilt") {
+		t.Errorf("got the hint %q, want one about the rebuild", hint)
 	}
 }

@@ -46,7 +46,7 @@ func (s *Store) checkGeneration(header []string, accepted uint64) error {
 	}
 	refusal := fault.Unserved(fault.Definite, "node %s has generation %d, and this client has seen the newer generation %d: see docs/runbooks/old-site-comes-back.md",
 		s.config.Node, s.Generation(), seen)
-	return refusal.With("stale", s.config.Node)
+	return refusal.With("stale", s.config.Node).With("superseded_by", strconv.FormatUint(seen, 10))
 }
 
 // AwaitsTakeOver reports whether the cluster was rebuilt, is in no drill, and has not raised its generation.
