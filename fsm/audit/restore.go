@@ -48,6 +48,10 @@ func droppedLines(r *command.Restore) uint64 {
 			return dropped
 		}
 		dropped++
+		// An empty cluster creates a document key by itself, which is nobody's lost work.
+		if r.Record.Rebuild && line.Command == "ledger.put_document_key" {
+			continue
+		}
 		reportDropped(&r.Report, &line)
 	}
 	// The lines that both share, if any, were archived, and maybe some later ones.

@@ -82,12 +82,19 @@ func markDoubtful(tx *command.Tx, q *queue, id command.ID) {
 	j.waitForResume(tx, q, &o)
 }
 
-// reportDroppedJobs counts the jobs that the backup lacks, because submitting one writes no audit line.
+// reportDroppedJobs counts the jobs that the backup lacks. The audit log has counted only the submissions
+// that opened or raised a hold, so the larger count applies.
 func reportDroppedJobs(r *command.Restore) {
 	dropped := &pb.DroppedCount{Command: Submit.Name}
 	for j := range jobs.From(r.Cluster, command.ID{Index: r.SharedIndex + 1}) {
 		if !j.isTask() && jobs.Ref(r.Backup, j.id) == nil {
 			dropped.Count++
+		}
+	}
+	for _, audited := range r.Report.Dropped {
+		if audited.Command == dropped.Command {
+			audited.Count = max(audited.Count, dropped.Count)
+			return
 		}
 	}
 	if dropped.Count > 0 {
