@@ -3,7 +3,6 @@ package cluster
 import (
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"acquired/cmd/acquired/cli"
@@ -45,7 +44,11 @@ func printDropped(w io.Writer, res *pb.RestoreSnapshotResponse) {
 	}
 	for _, c := range slices.Backward(res.DroppedChanges) {
 		at := time.Unix(0, c.UnixNanos).UTC().Format(time.RFC3339)
-		cli.Row(w, "  "+at, cli.Printable(c.Principal), cli.Printable(strings.TrimSpace(c.What+" "+c.Details)))
+		change := c.What
+		if c.Details != "" {
+			change += " (" + c.Details + ")"
+		}
+		cli.Row(w, "  "+at, cli.Printable(c.Principal), cli.Printable(change))
 	}
 	if len(res.Dropped) > 0 {
 		cli.Row(w)
@@ -53,6 +56,9 @@ func printDropped(w io.Writer, res *pb.RestoreSnapshotResponse) {
 	}
 	for _, one := range res.Dropped {
 		cli.Row(w, "  "+one.Command, cli.Number(one.Count))
+	}
+	if len(res.Dropped) > 0 {
+		cli.Row(w, "Usage records and changes to files are dropped too, but not listed. To recover uploads: acquired drive salvage")
 	}
 }
 
