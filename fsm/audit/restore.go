@@ -80,9 +80,21 @@ func reportDropped(report *command.RestoreReport, line *Line) {
 	report.Dropped[at].Count++
 	if len(report.DroppedChanges) < maxReportedChanges {
 		report.DroppedChanges = append(report.DroppedChanges, &pb.DroppedChange{
-			UnixNanos: line.Time, Principal: string(line.Principal), What: abridgeForReport(line.What), Details: abridgeForReport(line.Details),
+			UnixNanos: line.Time, Principal: string(line.Principal), What: abridgeForReport(line.What), Details: abridgeForReport(detailsOf(line)),
 		})
 	}
+}
+
+// detailsOf falls back on a line's changes, because "change the tree" does not say what to repeat.
+func detailsOf(line *Line) string {
+	if line.Details != "" {
+		return line.Details
+	}
+	var sentences []string
+	for _, change := range line.Changes {
+		sentences = append(sentences, Sentence(change.Message(func(name string) string { return name })))
+	}
+	return strings.Join(sentences, "; ")
 }
 
 // isAboutCluster reports whether a command concerns members, formats, drills, backups or restores. Nobody
