@@ -128,7 +128,7 @@ test-mutants: ## check that deliberately broken builds are caught; needs root: M
 test-centre: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with hledger; needs root
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/estate/year -args -year
 
-test-centre-upgrade: ## upgrade a centre of the last release across a month's end, with LDAP, OpenID, Slurm and MinIO; needs root and libfaketime
+test-centre-upgrade: playwright ## upgrade a centre of the last release across a month's end, with LDAP, OpenID, Slurm and MinIO; needs root and libfaketime
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestUpgrade$$' ./jepsen/estate/year -args -upgrade $(RELEASED)
 
 test-debian-package: ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
