@@ -301,7 +301,7 @@ func damage(t *testing.T, good []byte) map[string][]byte {
 		"more than a snapshot":       append(bytes.Clone(good), 0),
 		"other bytes":                bytes.Repeat([]byte("x"), 1<<20),
 		"whole, of another hash": changed(func(_ string, m *archive.Manifest) {
-			m.Hash = "00" + m.Hash[2:]
+			m.Hash = m.Hash[32:] + m.Hash[:32]
 		}),
 		"whole, of another index": changed(func(_ string, m *archive.Manifest) { m.Index++ }),
 		"whole, with another record": changed(func(dir string, m *archive.Manifest) {
