@@ -16,6 +16,9 @@ type pace int
 const (
 	// hurried attempts end at their limit.
 	hurried pace = iota
+	// careful attempts begin with the longest limit. Hashing a password can keep a busy node silent, and
+	// a second attempt would count a wrong password twice, or find a two-factor code used.
+	careful
 	// patient attempts outlast their limit while the node serves other reads. A long query would take just
 	// as long at the next node.
 	patient
@@ -27,6 +30,8 @@ func paceOf(m api.Call) pace {
 	switch {
 	case m.Unhurried:
 		return unhurried
+	case m.Name == pb.Identity_LoginPassword_FullMethodName:
+		return careful
 	case m.Read && !m.Brief && !m.Open && !m.Alone:
 		return patient
 	}
