@@ -194,7 +194,7 @@ race: export RAPID_CHECKS = 25
 # By default, each test binary sleeps for a second at its end.
 race: export GORACE = atexit_sleep_ms=10
 race: compiled tools ## all tests, with the race detector where there are goroutines; names those that skip
-	bin/gotestsum --format pkgname --format-hide-empty-pkg --raw-command -- sh .ci/all-tests $(SEED) $(RACE)
+	bin/gotestsum --format pkgname-and-test-fails --format-hide-empty-pkg --raw-command -- sh .ci/all-tests $(SEED) $(RACE)
 
 format: ## fail if a file is not formatted
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these"; exit 1; }
