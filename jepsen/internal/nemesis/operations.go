@@ -144,14 +144,10 @@ func (n *Nemesis) restore(ctx context.Context) (effect, error) {
 			return err
 		})
 		n.Recorder.Update(func(h *history.History) { h.Restores = append(h.Restores, r) })
-		return err
-	})
-	if err != nil {
-		return effect{}, err
-	}
-	err = n.await(ctx, func(context.Context) error {
-		_, err := n.Cluster.Command(ctx, "cluster", "resume", "--timeout", n.Patience.String())
-		return err
+		if err != nil {
+			return err
+		}
+		return n.await(ctx, func(context.Context) error { return n.patientCommand(ctx, "cluster", "resume") })
 	})
 	if err != nil {
 		return effect{}, err

@@ -63,20 +63,26 @@ type jobsModel struct {
 	// running and ended have the token of each job's newest run.
 	running, ended map[string]uint64
 	lastToken      uint64
+	// restored is set from a restore until the next write, which follows cluster resume. Ready jobs may wait meanwhile.
+	restored bool
 }
 
 func (m *jobsModel) Clone() history.Model {
-	return &jobsModel{maps.Clone(m.ready), maps.Clone(m.running), maps.Clone(m.ended), m.lastToken}
+	return &jobsModel{maps.Clone(m.ready), maps.Clone(m.running), maps.Clone(m.ended), m.lastToken, m.restored}
 }
 
 // Restore implements history.Survivor: fencing tokens keep growing.
 func (m *jobsModel) Restore(backup history.Model) history.Model {
 	restored := backup.Clone().(*jobsModel)
 	restored.lastToken = m.lastToken
+	restored.restored = true
 	return restored
 }
 
 func (m *jobsModel) Step(op *history.Op) error {
+	if op.Write() {
+		m.restored = false
+	}
 	switch req := op.Request.(type) {
 	case *pb.SubmitJobsRequest:
 		submitted := response[pb.SubmitJobsResponse](op).GetJobs()
@@ -106,6 +112,9 @@ func (m *jobsModel) Step(op *history.Op) error {
 		var got [3]int
 		for _, q := range response[pb.QueuesResponse](op).GetQueues() {
 			got = [3]int{int(q.Ready), int(q.Running), int(q.Ended)}
+			if m.restored {
+				got[0] += int(q.Waiting)
+			}
 		}
 		return expect(op, "ready, running and ended", got, [3]int{len(m.ready), len(m.running), len(m.ended)})
 	}
