@@ -50,7 +50,7 @@ func newGenerationTracker(config Config) *generationTracker {
 }
 
 func (t *generationTracker) listSaved() (generations []uint64) {
-	entries, _ := os.ReadDir(t.dir) // there is none before a rebuild
+	entries, _ := os.ReadDir(t.dir) // the directory does not exist before a rebuild
 	for _, entry := range entries {
 		generation, err := strconv.ParseUint(entry.Name(), 10, 64)
 		if err == nil {
@@ -123,19 +123,6 @@ func isPartOfRebuild(m api.Call, request any) bool {
 
 // dialRequest is the request with which Dial checks that a node answers.
 var dialRequest = &pb.InspectRequest{}
-
-// generationOf returns the generation in the header of an answer, or 0.
-func generationOf(header metadata.MD) uint64 {
-	values := header.Get(headerGeneration)
-	if len(values) == 0 {
-		return 0
-	}
-	generation, err := strconv.ParseUint(values[0], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return generation
-}
 
 // checkGeneration rejects the answer of a replaced node whose release is too old to refuse the call.
 func checkGeneration(from *node, header metadata.MD, required uint64) error {

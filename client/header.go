@@ -177,15 +177,20 @@ func (c *Client) see(index uint64) {
 	}
 }
 
-// indexOf gives the index in the header of an answer; 0 is none.
-func indexOf(header metadata.MD) uint64 {
-	values := header.Get(headerIndex)
+// indexOf returns the index in the header of an answer, or 0.
+func indexOf(header metadata.MD) uint64 { return numberOf(header, headerIndex) }
+
+// generationOf returns the generation in the header of an answer, or 0.
+func generationOf(header metadata.MD) uint64 { return numberOf(header, headerGeneration) }
+
+func numberOf(header metadata.MD, key string) uint64 {
+	values := header.Get(key)
 	if len(values) == 0 {
 		return 0
 	}
-	index, err := strconv.ParseUint(values[0], 10, 64)
+	number, err := strconv.ParseUint(values[0], 10, 64)
 	if err != nil {
 		return 0
 	}
-	return index
+	return number
 }
