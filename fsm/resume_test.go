@@ -211,7 +211,7 @@ func TestDoubtfulRunCompletesButDoesNotRepeat(t *testing.T) {
 	fsmtest.Must(c.Operator, job.Complete, &pb.CompleteJobRequest{Id: taken[0].Id, Token: taken[0].Token})
 	c.resume()
 	if got := c.runReadyJobs(); !slices.Equal(got, []string{taken[1].Id}) {
-		t.Errorf("got the runs %v, want only that of %s", got, taken[1].Id)
+		t.Errorf("got the runs %v, want only the run of %s", got, taken[1].Id)
 	}
 }
 

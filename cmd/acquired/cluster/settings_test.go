@@ -134,7 +134,7 @@ func TestEverySettingHasAScope(t *testing.T) {
 	}
 }
 
-// changeSetting gives a setting a valid value that is not the standard one.
+// changeSetting sets a valid value other than the default.
 func changeSetting(s setting) {
 	texts := map[string]string{"log.level": "warn", "log.format": "json", "files.folder": "/srv/files"}
 	switch {

@@ -71,7 +71,7 @@ func lossesOf(ctx context.Context, g *cli.Globals, name string) (losses []string
 		return nil, err
 	}
 	if p.Members > 1 {
-		losses = append(losses, fmt.Sprintf("%d memberships, including that of the manager %s", p.Members, p.Manager))
+		losses = append(losses, fmt.Sprintf("%d memberships, including the manager's (%s)", p.Members, p.Manager))
 	}
 	hasHistory := isArchived(p)
 	for page, err := range client.Pages(ctx, c.Allocation.List, &pb.ListAllocationsRequest{Project: p.Path, Limit: 1000}) {

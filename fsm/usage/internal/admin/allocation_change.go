@@ -189,8 +189,8 @@ func noteChange(req *pb.ChangeAllocationRequest) *command.Note {
 	return &command.Note{What: what + describeRenews(req.Renews)}
 }
 
-// isExtension reports whether a change makes an allocation last longer. The new end is that of its renewals
-// while they continue, and otherwise that of this period.
+// isExtension reports whether a change makes an allocation last longer. The new end applies to its renewals
+// while they continue, and otherwise to this period.
 func isExtension(a *funds.Allocation, req *pb.ChangeAllocationRequest, now int64) bool {
 	if now >= a.End || req.Renew == funds.RenewNone {
 		return req.EndUnixNanos > a.End

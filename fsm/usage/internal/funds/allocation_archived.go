@@ -31,7 +31,7 @@ func PrepareToResume(tx *command.Tx, of uint64) (missed bool) {
 	return missed
 }
 
-// skipTo makes the next period the one that ends after now. If there is none, it ends the renewals.
+// skipTo makes the next period the one that ends after now. If no period does, it ends the renewals.
 func (r *Renewal) skipTo(now int64) {
 	if r.Until <= now {
 		*r = Renewal{}
