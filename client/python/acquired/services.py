@@ -452,6 +452,7 @@ class AllocationService(Service):
         renew: str = "",
         only_extend: bool = False,
         renews: str = "",
+        description: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AllocationResponse:
@@ -475,6 +476,8 @@ class AllocationService(Service):
 
         renews: Sets the allocation that this one renews. "none" makes it a separate award. What is left of
         money that was carried over goes back.
+
+        description: Replaces the description. Up to 255 bytes.
         """
         return self._call(m.AllocationResponse, "allocation/change", {
             "allocation": allocation,
@@ -487,6 +490,7 @@ class AllocationService(Service):
             "renew": renew,
             "only_extend": only_extend,
             "renews": renews,
+            "description": description,
         }, timeout, idempotency_key)
 
     def renew(

@@ -456,6 +456,8 @@ class ChangeAllocationRequest:
     """Sets the allocation that this one renews. "none" makes it a separate award. What is left of money
     that was carried over goes back.
     """
+    description: str = ""
+    """Replaces the description. Up to 255 bytes."""
 
 
 @dc.dataclass

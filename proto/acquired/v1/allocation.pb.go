@@ -172,7 +172,9 @@ type ChangeAllocationRequest struct {
 	OnlyExtend bool `protobuf:"varint,15,opt,name=only_extend,json=onlyExtend,proto3" json:"only_extend,omitempty"`
 	// Sets the allocation that this one renews. "none" makes it a separate award. What is left of
 	// money that was carried over goes back.
-	Renews        string `protobuf:"bytes,16,opt,name=renews,proto3" json:"renews,omitempty"`
+	Renews string `protobuf:"bytes,16,opt,name=renews,proto3" json:"renews,omitempty"`
+	// Replaces the description. Up to 255 bytes.
+	Description   string `protobuf:"bytes,17,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -273,6 +275,13 @@ func (x *ChangeAllocationRequest) GetOnlyExtend() bool {
 func (x *ChangeAllocationRequest) GetRenews() string {
 	if x != nil {
 		return x.Renews
+	}
+	return ""
+}
+
+func (x *ChangeAllocationRequest) GetDescription() string {
+	if x != nil {
+		return x.Description
 	}
 	return ""
 }
@@ -874,7 +883,7 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\vdescription\x18\b \x01(\tR\vdescription\x12\x14\n" +
 	"\x05renew\x18\t \x01(\tR\x05renew\x12\x16\n" +
 	"\x06renews\x18\n" +
-	" \x01(\tR\x06renews\"\xb3\x02\n" +
+	" \x01(\tR\x06renews\"\xd5\x02\n" +
 	"\x17ChangeAllocationRequest\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x01 \x01(\tR\n" +
@@ -888,7 +897,8 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\x05renew\x18\b \x01(\tR\x05renew\x12\x1f\n" +
 	"\vonly_extend\x18\x0f \x01(\bR\n" +
 	"onlyExtend\x12\x16\n" +
-	"\x06renews\x18\x10 \x01(\tR\x06renews\"\xba\x01\n" +
+	"\x06renews\x18\x10 \x01(\tR\x06renews\x12 \n" +
+	"\vdescription\x18\x11 \x01(\tR\vdescription\"\xba\x01\n" +
 	"\x16RenewAllocationRequest\x12\x1e\n" +
 	"\n" +
 	"allocation\x18\x01 \x01(\tR\n" +
