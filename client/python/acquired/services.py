@@ -5909,7 +5909,8 @@ class ProjectService(Service):
 class RequestService(Service):
     """Request lets a user ask for approval of a command that they may not run, or not alone. The cluster
     stores the command until someone with the required permissions approves it, and then runs it as the
-    approver. Only the asker and possible approvers can see a request.
+    approver. The asker, possible approvers and auditors can see a request. Once it is closed, so can
+    those who manage, administer or audit its project.
     """
 
     def make(
@@ -6046,8 +6047,8 @@ class RequestService(Service):
         id: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.AskedCommand:
-        """Describe returns a request that the caller made or could approve. Requests are kept for 90 days after
-        they close.
+        """Describe returns a request that the caller may see. An approved or denied request is kept for as long
+        as the history of permissions, and any other for 90 days after it closes.
         """
         return self._call(m.AskedCommand, "request/describe", {
             "id": id,
@@ -6059,6 +6060,8 @@ class RequestService(Service):
         mine: bool = False,
         cursor: str = "",
         limit: int = 0,
+        closed: bool = False,
+        project: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.RequestsResponse:
         """Requests lists the requests of the caller and the open ones that the caller could approve, the oldest
@@ -6069,11 +6072,17 @@ class RequestService(Service):
         cursor: The cursor of the previous page.
 
         limit: At most 1000; 0 means 100.
+
+        closed: Lists the closed requests that the caller may read instead, the newest first.
+
+        project: Only the requests about this project.
         """
         return self._call(m.RequestsResponse, "request/requests", {
             "mine": mine,
             "cursor": cursor,
             "limit": limit,
+            "closed": closed,
+            "project": project,
         }, timeout)
 
     def iter_requests(
@@ -6081,6 +6090,8 @@ class RequestService(Service):
         *,
         mine: bool = False,
         limit: int = 0,
+        closed: bool = False,
+        project: str = "",
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.AskedCommand]:
         """Yields the requests of all pages of requests().
@@ -6088,10 +6099,16 @@ class RequestService(Service):
         mine: Only the caller's requests, including closed ones.
 
         limit: At most 1000; 0 means 100.
+
+        closed: Lists the closed requests that the caller may read instead, the newest first.
+
+        project: Only the requests about this project.
         """
         return self._pages(m.AskedCommand, "requests", "request/requests", {
             "mine": mine,
             "limit": limit,
+            "closed": closed,
+            "project": project,
         }, timeout)
 
 

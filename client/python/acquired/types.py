@@ -2458,6 +2458,10 @@ class RoleGrant:
     granted: t.Optional[ChangeOrigin] = None
     changed: t.Optional[ChangeOrigin] = None
     """The last change of its start or expiry, if there was one."""
+    invited_by: str = ""
+    """For a role in a project: whose invitation the member accepted."""
+    deputy: bool = False
+    """The principal held the manager's role as a deputy."""
 
 
 @dc.dataclass
@@ -5665,6 +5669,8 @@ class CreateProjectRequest:
 @dc.dataclass
 class CreateProjectResponse:
     index: int = 0
+    limited_to_unix_nanos: int = 0
+    """The caller's own end date, if a membership got it because the request gave none."""
 
 
 @dc.dataclass
@@ -5680,6 +5686,8 @@ class AddMemberRequest:
 @dc.dataclass
 class AddMemberResponse:
     index: int = 0
+    limited_to_unix_nanos: int = 0
+    """The caller's own end date, if a membership got it because the request gave none."""
 
 
 @dc.dataclass
@@ -5777,6 +5785,10 @@ class ProjectMember:
     granted_by: str = ""
     """As in RemoveMemberResponse. Only the member and those with Admin on the project see these."""
     mapped_by: str = ""
+    disabled: bool = False
+    """The member cannot log in, for example after leaving the organisation."""
+    invited_by: str = ""
+    """Whose invitation the member accepted."""
 
 
 @dc.dataclass
@@ -6184,6 +6196,8 @@ class AddMembersResponse:
     """Members for whom nothing changed."""
     not_mailed: bool = False
     """The invitations were not mailed, because no mail server sends them. Pass on their links yourself."""
+    limited_to_unix_nanos: int = 0
+    """The caller's own end date, if a membership got it because the request gave none."""
 
 
 @dc.dataclass
@@ -6199,6 +6213,8 @@ class ChangeMemberRequest:
 @dc.dataclass
 class ChangeMemberResponse:
     index: int = 0
+    limited_to_unix_nanos: int = 0
+    """The caller's own end date, if a membership got it because the request gave none."""
 
 
 @dc.dataclass
@@ -6340,6 +6356,10 @@ class RequestsRequest:
     """The cursor of the previous page."""
     limit: int = 0
     """At most 1000; 0 means 100."""
+    closed: bool = False
+    """Lists the closed requests that the caller may read instead, the newest first."""
+    project: str = ""
+    """Only the requests about this project."""
 
 
 @dc.dataclass
@@ -6397,6 +6417,8 @@ class AskedCommand:
     """Questions and answers, the oldest first."""
     awaits_answer: bool = False
     """The request is open, and its last comment is a question to the asker."""
+    closed_unix_nanos: int = 0
+    """When the request was decided or withdrawn, or expired."""
 
 
 @dc.dataclass
@@ -6555,6 +6577,8 @@ class SourceConfig:
     """The source's users may also have a password in acquired."""
     key_lifetime_seconds: int = 0
     """The longest lifetime of the keys and certificates that users create for themselves; 0 is no limit."""
+    no_guests: bool = False
+    """OpenID and SAML: an invitation to a project does not create an account. Requires format 5."""
 
 
 @dc.dataclass

@@ -497,7 +497,11 @@ type RoleGrant struct {
 	EndUnixNanos   int64         `protobuf:"varint,4,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	Granted        *ChangeOrigin `protobuf:"bytes,5,opt,name=granted,proto3" json:"granted,omitempty"`
 	// The last change of its start or expiry, if there was one.
-	Changed       *ChangeOrigin `protobuf:"bytes,6,opt,name=changed,proto3" json:"changed,omitempty"`
+	Changed *ChangeOrigin `protobuf:"bytes,6,opt,name=changed,proto3" json:"changed,omitempty"`
+	// For a role in a project: whose invitation the member accepted.
+	InvitedBy string `protobuf:"bytes,7,opt,name=invited_by,json=invitedBy,proto3" json:"invited_by,omitempty"`
+	// The principal held the manager's role as a deputy.
+	Deputy        bool `protobuf:"varint,8,opt,name=deputy,proto3" json:"deputy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -572,6 +576,20 @@ func (x *RoleGrant) GetChanged() *ChangeOrigin {
 		return x.Changed
 	}
 	return nil
+}
+
+func (x *RoleGrant) GetInvitedBy() string {
+	if x != nil {
+		return x.InvitedBy
+	}
+	return ""
+}
+
+func (x *RoleGrant) GetDeputy() bool {
+	if x != nil {
+		return x.Deputy
+	}
+	return false
 }
 
 type PastWhoCanRequest struct {
@@ -1679,7 +1697,7 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\vexplanation\x18\x02 \x01(\v2\x1c.acquired.v1.ExplainResponseR\vexplanation\x12@\n" +
 	"\x0eclause_origins\x18\x03 \x03(\v2\x19.acquired.v1.ChangeOriginR\rclauseOrigins\x12.\n" +
 	"\x06grants\x18\x04 \x03(\v2\x16.acquired.v1.RoleGrantR\x06grants\x12 \n" +
-	"\bdisabled\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\x8a\x02\n" +
+	"\bdisabled\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\xcd\x02\n" +
 	"\tRoleGrant\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1d\n" +
 	"\n" +
@@ -1687,7 +1705,10 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\x10start_unix_nanos\x18\x03 \x01(\x03B\x04\x80\xa6&\x01R\x0estartUnixNanos\x12*\n" +
 	"\x0eend_unix_nanos\x18\x04 \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanos\x123\n" +
 	"\agranted\x18\x05 \x01(\v2\x19.acquired.v1.ChangeOriginR\agranted\x129\n" +
-	"\achanged\x18\x06 \x01(\v2\x19.acquired.v1.ChangeOriginB\x04\x80\xa6&\x01R\achanged\"\xbd\x01\n" +
+	"\achanged\x18\x06 \x01(\v2\x19.acquired.v1.ChangeOriginB\x04\x80\xa6&\x01R\achanged\x12#\n" +
+	"\n" +
+	"invited_by\x18\a \x01(\tB\x04\x80\xa6&\x01R\tinvitedBy\x12\x1c\n" +
+	"\x06deputy\x18\b \x01(\bB\x04\x80\xa6&\x01R\x06deputy\"\xbd\x01\n" +
 	"\x11PastWhoCanRequest\x12\x1c\n" +
 	"\toperation\x18\x01 \x01(\tR\toperation\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x122\n" +

@@ -141,10 +141,12 @@ func (x *CreateProjectRequest) GetQuiet() bool {
 }
 
 type CreateProjectResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The caller's own end date, if a membership got it because the request gave none.
+	LimitedToUnixNanos int64 `protobuf:"varint,2,opt,name=limited_to_unix_nanos,json=limitedToUnixNanos,proto3" json:"limited_to_unix_nanos,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *CreateProjectResponse) Reset() {
@@ -180,6 +182,13 @@ func (*CreateProjectResponse) Descriptor() ([]byte, []int) {
 func (x *CreateProjectResponse) GetIndex() uint64 {
 	if x != nil {
 		return x.Index
+	}
+	return 0
+}
+
+func (x *CreateProjectResponse) GetLimitedToUnixNanos() int64 {
+	if x != nil {
+		return x.LimitedToUnixNanos
 	}
 	return 0
 }
@@ -255,10 +264,12 @@ func (x *AddMemberRequest) GetQuiet() bool {
 }
 
 type AddMemberResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The caller's own end date, if a membership got it because the request gave none.
+	LimitedToUnixNanos int64 `protobuf:"varint,2,opt,name=limited_to_unix_nanos,json=limitedToUnixNanos,proto3" json:"limited_to_unix_nanos,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *AddMemberResponse) Reset() {
@@ -294,6 +305,13 @@ func (*AddMemberResponse) Descriptor() ([]byte, []int) {
 func (x *AddMemberResponse) GetIndex() uint64 {
 	if x != nil {
 		return x.Index
+	}
+	return 0
+}
+
+func (x *AddMemberResponse) GetLimitedToUnixNanos() int64 {
+	if x != nil {
+		return x.LimitedToUnixNanos
 	}
 	return 0
 }
@@ -847,8 +865,12 @@ type ProjectMember struct {
 	// The first instant at which the membership no longer holds; 0 is never.
 	EndUnixNanos int64 `protobuf:"varint,4,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// As in RemoveMemberResponse. Only the member and those with Admin on the project see these.
-	GrantedBy     string `protobuf:"bytes,5,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
-	MappedBy      string `protobuf:"bytes,6,opt,name=mapped_by,json=mappedBy,proto3" json:"mapped_by,omitempty"`
+	GrantedBy string `protobuf:"bytes,5,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
+	MappedBy  string `protobuf:"bytes,6,opt,name=mapped_by,json=mappedBy,proto3" json:"mapped_by,omitempty"`
+	// The member cannot log in, for example after leaving the organisation.
+	Disabled bool `protobuf:"varint,7,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// Whose invitation the member accepted.
+	InvitedBy     string `protobuf:"bytes,8,opt,name=invited_by,json=invitedBy,proto3" json:"invited_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -921,6 +943,20 @@ func (x *ProjectMember) GetGrantedBy() string {
 func (x *ProjectMember) GetMappedBy() string {
 	if x != nil {
 		return x.MappedBy
+	}
+	return ""
+}
+
+func (x *ProjectMember) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
+}
+
+func (x *ProjectMember) GetInvitedBy() string {
+	if x != nil {
+		return x.InvitedBy
 	}
 	return ""
 }
@@ -2417,16 +2453,18 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"allocation\x18\x0f \x01(\v2#.acquired.v1.GrantAllocationRequestR\n" +
 	"allocation\x121\n" +
 	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\x12\x14\n" +
-	"\x05quiet\x18\x10 \x01(\bR\x05quiet\"-\n" +
+	"\x05quiet\x18\x10 \x01(\bR\x05quiet\"f\n" +
 	"\x15CreateProjectResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\x86\x01\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x127\n" +
+	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\"\x86\x01\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12$\n" +
 	"\x0eend_unix_nanos\x18\x03 \x01(\x03R\fendUnixNanos\x12\x14\n" +
-	"\x05quiet\x18\x04 \x01(\bR\x05quiet\")\n" +
+	"\x05quiet\x18\x04 \x01(\bR\x05quiet\"b\n" +
 	"\x11AddMemberResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"M\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x127\n" +
+	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\"M\n" +
 	"\x13RemoveMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\"t\n" +
@@ -2465,7 +2503,7 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x06member\x18\x04 \x01(\tR\x06member\"f\n" +
 	"\x16ProjectMembersResponse\x124\n" +
 	"\amembers\x18\x01 \x03(\v2\x1a.acquired.v1.ProjectMemberR\amembers\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xe0\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xa7\x02\n" +
 	"\rProjectMember\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05roles\x18\x02 \x03(\tR\x05roles\x12'\n" +
@@ -2473,7 +2511,10 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\x0eend_unix_nanos\x18\x04 \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanos\x12#\n" +
 	"\n" +
 	"granted_by\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12!\n" +
-	"\tmapped_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\"\x81\x02\n" +
+	"\tmapped_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\x12 \n" +
+	"\bdisabled\x18\a \x01(\bB\x04\x80\xa6&\x01R\bdisabled\x12#\n" +
+	"\n" +
+	"invited_by\x18\b \x01(\tB\x04\x80\xa6&\x01R\tinvitedBy\"\x81\x02\n" +
 	"\x14ChangeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x19\n" +
 	"\x05title\x18\x02 \x01(\tH\x00R\x05title\x88\x01\x01\x12%\n" +

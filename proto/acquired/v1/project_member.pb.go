@@ -156,9 +156,11 @@ type AddMembersResponse struct {
 	// Members for whom nothing changed.
 	Unchanged uint32 `protobuf:"varint,5,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	// The invitations were not mailed, because no mail server sends them. Pass on their links yourself.
-	NotMailed     bool `protobuf:"varint,6,opt,name=not_mailed,json=notMailed,proto3" json:"not_mailed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	NotMailed bool `protobuf:"varint,6,opt,name=not_mailed,json=notMailed,proto3" json:"not_mailed,omitempty"`
+	// The caller's own end date, if a membership got it because the request gave none.
+	LimitedToUnixNanos int64 `protobuf:"varint,7,opt,name=limited_to_unix_nanos,json=limitedToUnixNanos,proto3" json:"limited_to_unix_nanos,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *AddMembersResponse) Reset() {
@@ -233,6 +235,13 @@ func (x *AddMembersResponse) GetNotMailed() bool {
 	return false
 }
 
+func (x *AddMembersResponse) GetLimitedToUnixNanos() int64 {
+	if x != nil {
+		return x.LimitedToUnixNanos
+	}
+	return 0
+}
+
 type ChangeMemberRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Project   string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
@@ -304,10 +313,12 @@ func (x *ChangeMemberRequest) GetDeputy() bool {
 }
 
 type ChangeMemberResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The caller's own end date, if a membership got it because the request gave none.
+	LimitedToUnixNanos int64 `protobuf:"varint,2,opt,name=limited_to_unix_nanos,json=limitedToUnixNanos,proto3" json:"limited_to_unix_nanos,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ChangeMemberResponse) Reset() {
@@ -343,6 +354,13 @@ func (*ChangeMemberResponse) Descriptor() ([]byte, []int) {
 func (x *ChangeMemberResponse) GetIndex() uint64 {
 	if x != nil {
 		return x.Index
+	}
+	return 0
+}
+
+func (x *ChangeMemberResponse) GetLimitedToUnixNanos() int64 {
+	if x != nil {
+		return x.LimitedToUnixNanos
 	}
 	return 0
 }
@@ -893,7 +911,7 @@ const file_acquired_v1_project_member_proto_rawDesc = "" +
 	"\tNewMember\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12$\n" +
-	"\x0eend_unix_nanos\x18\x03 \x01(\x03R\fendUnixNanos\"\xb3\x01\n" +
+	"\x0eend_unix_nanos\x18\x03 \x01(\x03R\fendUnixNanos\"\xec\x01\n" +
 	"\x12AddMembersResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x14\n" +
 	"\x05added\x18\x02 \x01(\rR\x05added\x12\x18\n" +
@@ -901,16 +919,18 @@ const file_acquired_v1_project_member_proto_rawDesc = "" +
 	"\bextended\x18\x04 \x01(\rR\bextended\x12\x1c\n" +
 	"\tunchanged\x18\x05 \x01(\rR\tunchanged\x12\x1d\n" +
 	"\n" +
-	"not_mailed\x18\x06 \x01(\bR\tnotMailed\"\xb3\x01\n" +
+	"not_mailed\x18\x06 \x01(\bR\tnotMailed\x127\n" +
+	"\x15limited_to_unix_nanos\x18\a \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\"\xb3\x01\n" +
 	"\x13ChangeMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12)\n" +
 	"\x0eend_unix_nanos\x18\x03 \x01(\x03H\x00R\fendUnixNanos\x88\x01\x01\x12\x1b\n" +
 	"\x06deputy\x18\x04 \x01(\bH\x01R\x06deputy\x88\x01\x01B\x11\n" +
 	"\x0f_end_unix_nanosB\t\n" +
-	"\a_deputy\",\n" +
+	"\a_deputy\"e\n" +
 	"\x14ChangeMemberResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\".\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x127\n" +
+	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\".\n" +
 	"\x12InvitationsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\"P\n" +
 	"\x13InvitationsResponse\x129\n" +

@@ -506,7 +506,11 @@ type RequestsRequest struct {
 	// The cursor of the previous page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// At most 1000; 0 means 100.
-	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Lists the closed requests that the caller may read instead, the newest first.
+	Closed bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	// Only the requests about this project.
+	Project       string `protobuf:"bytes,5,opt,name=project,proto3" json:"project,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -560,6 +564,20 @@ func (x *RequestsRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *RequestsRequest) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+func (x *RequestsRequest) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
 }
 
 type RequestsResponse struct {
@@ -661,9 +679,11 @@ type AskedCommand struct {
 	// Questions and answers, the oldest first.
 	Comments []*RequestComment `protobuf:"bytes,24,rep,name=comments,proto3" json:"comments,omitempty"`
 	// The request is open, and its last comment is a question to the asker.
-	AwaitsAnswer  bool `protobuf:"varint,25,opt,name=awaits_answer,json=awaitsAnswer,proto3" json:"awaits_answer,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AwaitsAnswer bool `protobuf:"varint,25,opt,name=awaits_answer,json=awaitsAnswer,proto3" json:"awaits_answer,omitempty"`
+	// When the request was decided or withdrawn, or expired.
+	ClosedUnixNanos int64 `protobuf:"varint,30,opt,name=closed_unix_nanos,json=closedUnixNanos,proto3" json:"closed_unix_nanos,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AskedCommand) Reset() {
@@ -869,6 +889,13 @@ func (x *AskedCommand) GetAwaitsAnswer() bool {
 		return x.AwaitsAnswer
 	}
 	return false
+}
+
+func (x *AskedCommand) GetClosedUnixNanos() int64 {
+	if x != nil {
+		return x.ClosedUnixNanos
+	}
+	return 0
 }
 
 // RequestedChange is one value, in words, before and after approval.
@@ -1415,14 +1442,16 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\x17WithdrawRequestResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"(\n" +
 	"\x16DescribeRequestRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"S\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x85\x01\n" +
 	"\x0fRequestsRequest\x12\x12\n" +
 	"\x04mine\x18\x01 \x01(\bR\x04mine\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"a\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\x12\x18\n" +
+	"\aproject\x18\x05 \x01(\tR\aproject\"a\n" +
 	"\x10RequestsResponse\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.acquired.v1.AskedCommandR\brequests\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x9a\a\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xcc\a\n" +
 	"\fAskedCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -1450,7 +1479,8 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\x0fapproved_amount\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\x0eapprovedAmount\x12;\n" +
 	"\x17approved_end_unix_nanos\x18\x17 \x01(\x03B\x04\x80\xa6&\x01R\x14approvedEndUnixNanos\x12=\n" +
 	"\bcomments\x18\x18 \x03(\v2\x1b.acquired.v1.RequestCommentB\x04\x80\xa6&\x01R\bcomments\x12)\n" +
-	"\rawaits_answer\x18\x19 \x01(\bB\x04\x80\xa6&\x01R\fawaitsAnswer\"S\n" +
+	"\rawaits_answer\x18\x19 \x01(\bB\x04\x80\xa6&\x01R\fawaitsAnswer\x120\n" +
+	"\x11closed_unix_nanos\x18\x1e \x01(\x03B\x04\x80\xa6&\x01R\x0fclosedUnixNanos\"S\n" +
 	"\x0fRequestedChange\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +

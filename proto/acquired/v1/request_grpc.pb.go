@@ -36,7 +36,8 @@ const (
 //
 // Request lets a user ask for approval of a command that they may not run, or not alone. The
 // cluster stores the command until someone with the required permissions approves it, and then runs
-// it as the approver. Only the asker and possible approvers can see a request.
+// it as the approver. The asker, possible approvers and auditors can see a request. Once it is closed,
+// so can those who manage, administer or audit its project.
 type RequestClient interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
 	// administration cannot be requested. From format 4, the command is tried first, and refused if
@@ -56,8 +57,8 @@ type RequestClient interface {
 	SetPolicy(ctx context.Context, in *SetRequestPolicyRequest, opts ...grpc.CallOption) (*SetRequestPolicyResponse, error)
 	// Policy returns those rules, and the pools that the caller may View. Requires no permission.
 	Policy(ctx context.Context, in *RequestPolicyRequest, opts ...grpc.CallOption) (*RequestPolicy, error)
-	// Describe returns a request that the caller made or could approve. Requests are kept for 90 days
-	// after they close.
+	// Describe returns a request that the caller may see. An approved or denied request is kept for as
+	// long as the history of permissions, and any other for 90 days after it closes.
 	Describe(ctx context.Context, in *DescribeRequestRequest, opts ...grpc.CallOption) (*AskedCommand, error)
 	// Requests lists the requests of the caller and the open ones that the caller could approve,
 	// the oldest first.
@@ -168,7 +169,8 @@ func (c *requestClient) Requests(ctx context.Context, in *RequestsRequest, opts 
 //
 // Request lets a user ask for approval of a command that they may not run, or not alone. The
 // cluster stores the command until someone with the required permissions approves it, and then runs
-// it as the approver. Only the asker and possible approvers can see a request.
+// it as the approver. The asker, possible approvers and auditors can see a request. Once it is closed,
+// so can those who manage, administer or audit its project.
 type RequestServer interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
 	// administration cannot be requested. From format 4, the command is tried first, and refused if
@@ -188,8 +190,8 @@ type RequestServer interface {
 	SetPolicy(context.Context, *SetRequestPolicyRequest) (*SetRequestPolicyResponse, error)
 	// Policy returns those rules, and the pools that the caller may View. Requires no permission.
 	Policy(context.Context, *RequestPolicyRequest) (*RequestPolicy, error)
-	// Describe returns a request that the caller made or could approve. Requests are kept for 90 days
-	// after they close.
+	// Describe returns a request that the caller may see. An approved or denied request is kept for as
+	// long as the history of permissions, and any other for 90 days after it closes.
 	Describe(context.Context, *DescribeRequestRequest) (*AskedCommand, error)
 	// Requests lists the requests of the caller and the open ones that the caller could approve,
 	// the oldest first.

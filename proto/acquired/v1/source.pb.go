@@ -99,8 +99,10 @@ type SourceConfig struct {
 	LocalPasswords bool `protobuf:"varint,83,opt,name=local_passwords,json=localPasswords,proto3" json:"local_passwords,omitempty"`
 	// The longest lifetime of the keys and certificates that users create for themselves; 0 is no limit.
 	KeyLifetimeSeconds uint32 `protobuf:"varint,84,opt,name=key_lifetime_seconds,json=keyLifetimeSeconds,proto3" json:"key_lifetime_seconds,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// OpenID and SAML: an invitation to a project does not create an account. Requires format 5.
+	NoGuests      bool `protobuf:"varint,85,opt,name=no_guests,json=noGuests,proto3" json:"no_guests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SourceConfig) Reset() {
@@ -390,6 +392,13 @@ func (x *SourceConfig) GetKeyLifetimeSeconds() uint32 {
 		return x.KeyLifetimeSeconds
 	}
 	return 0
+}
+
+func (x *SourceConfig) GetNoGuests() bool {
+	if x != nil {
+		return x.NoGuests
+	}
+	return false
 }
 
 type PutSourceRequest struct {
@@ -1864,7 +1873,7 @@ var File_acquired_v1_source_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_source_proto_rawDesc = "" +
 	"\n" +
-	"\x18acquired/v1/source.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x8e\n" +
+	"\x18acquired/v1/source.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xb1\n" +
 	"\n" +
 	"\fSourceConfig\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1906,7 +1915,8 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\x0frequired_groups\x18Q \x03(\tB\x04\x80\xa6&\x01R\x0erequiredGroups\x12-\n" +
 	"\x0frequired_claims\x18R \x03(\tB\x04\x80\xa6&\x01R\x0erequiredClaims\x12-\n" +
 	"\x0flocal_passwords\x18S \x01(\bB\x04\x80\xa6&\x01R\x0elocalPasswords\x126\n" +
-	"\x14key_lifetime_seconds\x18T \x01(\rB\x04\x80\xa6&\x01R\x12keyLifetimeSeconds\"\x92\x01\n" +
+	"\x14key_lifetime_seconds\x18T \x01(\rB\x04\x80\xa6&\x01R\x12keyLifetimeSeconds\x12!\n" +
+	"\tno_guests\x18U \x01(\bB\x04\x80\xa6&\x01R\bnoGuests\"\x92\x01\n" +
 	"\x10PutSourceRequest\x121\n" +
 	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12\x1b\n" +
 	"\x06secret\x18\x02 \x01(\tB\x03\x80\x01\x01R\x06secret\x12.\n" +

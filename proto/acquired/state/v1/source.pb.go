@@ -563,7 +563,9 @@ type AcceptSourceLoginRequest struct {
 	ExpiresUnixNanos int64       `protobuf:"varint,4,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	User             *SourceUser `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`
 	// The network address of the browser.
-	Address       string `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"`
+	Address string `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"`
+	// The id of the invitation whose code the browser showed, if any.
+	Invitation    string `protobuf:"bytes,7,opt,name=invitation,proto3" json:"invitation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -636,6 +638,13 @@ func (x *AcceptSourceLoginRequest) GetUser() *SourceUser {
 func (x *AcceptSourceLoginRequest) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *AcceptSourceLoginRequest) GetInvitation() string {
+	if x != nil {
+		return x.Invitation
 	}
 	return ""
 }
@@ -841,14 +850,17 @@ const file_acquired_state_v1_source_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x126\n" +
 	"\bproblems\x18\x04 \x03(\v2\x1a.acquired.v1.SourceProblemR\bproblems\x12#\n" +
-	"\rproblem_count\x18\x05 \x01(\rR\fproblemCount\"\xd7\x01\n" +
+	"\rproblem_count\x18\x05 \x01(\rR\fproblemCount\"\xf7\x01\n" +
 	"\x18AcceptSourceLoginRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12,\n" +
 	"\x12expires_unix_nanos\x18\x04 \x01(\x03R\x10expiresUnixNanos\x121\n" +
 	"\x04user\x18\x05 \x01(\v2\x1d.acquired.state.v1.SourceUserR\x04user\x12\x18\n" +
-	"\aaddress\x18\x06 \x01(\tR\aaddress\"d\n" +
+	"\aaddress\x18\x06 \x01(\tR\aaddress\x12\x1e\n" +
+	"\n" +
+	"invitation\x18\a \x01(\tR\n" +
+	"invitation\"d\n" +
 	"\x18RefuseSourceLoginRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
