@@ -5,11 +5,15 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
-// The calls with which operators inspect the queues and retry failed messages.
+// The calls with which operators inspect the queues and retry failed messages. Administrators can list
+// the destinations too.
 var (
 	Destinations = command.DefineQuery(&Commands, "notify.destinations", command.Public, listDestinations)
 	Messages     = command.DefineQuery(&Commands, "notify.messages", command.Public, listMessages)
@@ -18,17 +22,28 @@ var (
 )
 
 func listDestinations(v *command.Reading, _ *pb.DestinationsRequest) (*pb.DestinationsResponse, error) {
-	if err := CheckOperator(&v.Caller); err != nil {
-		return nil, err
+	if !v.Caller.Operator && !acl.MayOne(v, &v.Caller, v.Time, command.Admin)(path.Root) {
+		return nil, fault.Denied.New("only operators and administrators of / may list notification destinations")
 	}
 	res := &pb.DestinationsResponse{}
 	for d := range destinations.All(v) {
+		if !v.Caller.Operator && d.Name != Mail {
+			d.hideURL()
+		}
 		res.Destinations = append(res.Destinations, &pb.NotificationDestination{
 			Name: d.Name, Address: d.Address, From: d.From, Events: d.Events, Error: d.Error, RetryUnixNanos: d.retryAt,
 			Pending: d.Pending, Failed: d.Failed, Delivered: d.Delivered, Dropped: d.Dropped,
 		})
 	}
 	return res, nil
+}
+
+// hideURL removes what can hold a webhook's token: the rest of its URL, and an error that may quote it.
+func (d *Destination) hideURL() {
+	d.Address = hostOf(d.Address)
+	if d.Error != "" {
+		d.Error = "the last delivery failed: an operator can see why with acquired notify status"
+	}
 }
 
 func listMessages(v *command.Reading, req *pb.NotificationsRequest) (*pb.NotificationsResponse, error) {

@@ -103,6 +103,7 @@ READS = {
     "notify/destinations",
     "notify/messages",
     "notify/contact",
+    "notify/centre",
     "oauth/clients",
     "oauth/consents",
     "people/find",

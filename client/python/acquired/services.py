@@ -412,8 +412,9 @@ class AllocationService(Service):
         end_unix_nanos: The first instant at which the allocation is no longer valid. It must be in the
         future.
 
-        resources: Up to 64 resources that it pays for, with all below them; empty is all. It only pays for
-        plans that have a revenue account in its asset.
+        resources: Up to 64 resources that it pays for, with all below them. The default is those in the
+        source's metadata "pool-resources", or else all. It only pays for plans that have a revenue account
+        in its asset.
 
         at_end: What happens to the remainder: "return" to the source (the default), or "carry-over" to the
         allocation that renews it, if that has the same source and resources.
@@ -4792,7 +4793,7 @@ class LedgerService(Service):
 
 class NotifyService(Service):
     """Notify sends mail and webhooks about requests, budgets, allocations, bills and jobs. A destination is
-    the mail server, named "mail", or a webhook. Only operators may use the calls about them.
+    the mail server, named "mail", or a webhook. Only operators may change them or list their messages.
     """
 
     def put_mail_server(
@@ -4899,7 +4900,9 @@ class NotifyService(Service):
         *,
         timeout: t.Optional[float] = None,
     ) -> m.DestinationsResponse:
-        """Destinations lists the destinations with their backlog and last error."""
+        """Destinations lists the destinations with their backlog and last error. Requires Admin on "/". Only
+        operators see the URL and the error text of a webhook, which can hold a token.
+        """
         return self._call(m.DestinationsResponse, "notify/destinations", {}, timeout)
 
     def messages(
@@ -5003,6 +5006,33 @@ class NotifyService(Service):
         return self._call(m.ContactResponse, "notify/contact", {
             "principal": principal,
         }, timeout)
+
+    def set_centre(
+        self,
+        *,
+        name: t.Optional[str] = None,
+        help_address: t.Optional[str] = None,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.SetCentreResponse:
+        """SetCentre sets the name and the help address that the console and mail show. Requires Admin on "/".
+
+        name: One line of at most 100 bytes, such as "Northfield Research Computing".
+
+        help_address: Where users get help: an e-mail address, or an http or https URL, of at most 254 bytes.
+        """
+        return self._call(m.SetCentreResponse, "notify/set-centre", {
+            "name": name,
+            "help_address": help_address,
+        }, timeout, idempotency_key)
+
+    def centre(
+        self,
+        *,
+        timeout: t.Optional[float] = None,
+    ) -> m.CentreResponse:
+        """Centre returns them. Requires no permission, and the login page shows them to everybody."""
+        return self._call(m.CentreResponse, "notify/centre", {}, timeout)
 
 
 class OauthService(Service):

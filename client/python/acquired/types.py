@@ -412,8 +412,9 @@ class GrantAllocationRequest:
     end_unix_nanos: int = 0
     """The first instant at which the allocation is no longer valid. It must be in the future."""
     resources: t.List[str] = dc.field(default_factory=builtins.list)
-    """Up to 64 resources that it pays for, with all below them; empty is all. It only pays for plans that
-    have a revenue account in its asset.
+    """Up to 64 resources that it pays for, with all below them. The default is those in the source's
+    metadata "pool-resources", or else all. It only pays for plans that have a revenue account in its
+    asset.
     """
     at_end: str = ""
     """What happens to the remainder: "return" to the source (the default), or "carry-over" to the
@@ -5418,6 +5419,32 @@ class ContactResponse:
 
 
 @dc.dataclass
+class SetCentreRequest:
+    """SetCentreRequest keeps a field that is not set, and removes an empty one."""
+    name: t.Optional[str] = None
+    """One line of at most 100 bytes, such as "Northfield Research Computing"."""
+    help_address: t.Optional[str] = None
+    """Where users get help: an e-mail address, or an http or https URL, of at most 254 bytes."""
+
+
+@dc.dataclass
+class SetCentreResponse:
+    index: int = 0
+
+
+@dc.dataclass
+class CentreRequest:
+    pass
+
+
+@dc.dataclass
+class CentreResponse:
+    name: str = ""
+    """Each is empty until it is set."""
+    help_address: str = ""
+
+
+@dc.dataclass
 class ClientSettings:
     id: str = ""
     """The path of the workload, which is the client_id."""
@@ -6492,6 +6519,8 @@ class RequestPolicy:
 class RequestPool:
     account: str = ""
     asset: str = ""
+    resources: t.List[str] = dc.field(default_factory=builtins.list)
+    """The resources that its allocations pay for, unless a grant names others. Empty is all."""
 
 
 @dc.dataclass

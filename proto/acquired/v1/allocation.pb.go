@@ -32,8 +32,8 @@ type GrantAllocationRequest struct {
 	StartUnixNanos int64 `protobuf:"varint,4,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	// The first instant at which the allocation is no longer valid. It must be in the future.
 	EndUnixNanos int64 `protobuf:"varint,5,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
-	// Up to 64 resources that it pays for, with all below them; empty is all. It only pays for plans
-	// that have a revenue account in its asset.
+	// Up to 64 resources that it pays for, with all below them. The default is those in the source's
+	// metadata "pool-resources", or else all. It only pays for plans that have a revenue account in its asset.
 	Resources []string `protobuf:"bytes,6,rep,name=resources,proto3" json:"resources,omitempty"`
 	// What happens to the remainder: "return" to the source (the default), or "carry-over" to the
 	// allocation that renews it, if that has the same source and resources.

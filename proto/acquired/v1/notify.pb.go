@@ -1244,6 +1244,194 @@ func (x *ContactResponse) GetNoDigest() bool {
 	return false
 }
 
+// SetCentreRequest keeps a field that is not set, and removes an empty one.
+type SetCentreRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One line of at most 100 bytes, such as "Northfield Research Computing".
+	Name *string `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	// Where users get help: an e-mail address, or an http or https URL, of at most 254 bytes.
+	HelpAddress   *string `protobuf:"bytes,2,opt,name=help_address,json=helpAddress,proto3,oneof" json:"help_address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetCentreRequest) Reset() {
+	*x = SetCentreRequest{}
+	mi := &file_acquired_v1_notify_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetCentreRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetCentreRequest) ProtoMessage() {}
+
+func (x *SetCentreRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_notify_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetCentreRequest.ProtoReflect.Descriptor instead.
+func (*SetCentreRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_notify_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *SetCentreRequest) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *SetCentreRequest) GetHelpAddress() string {
+	if x != nil && x.HelpAddress != nil {
+		return *x.HelpAddress
+	}
+	return ""
+}
+
+type SetCentreResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetCentreResponse) Reset() {
+	*x = SetCentreResponse{}
+	mi := &file_acquired_v1_notify_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetCentreResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetCentreResponse) ProtoMessage() {}
+
+func (x *SetCentreResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_notify_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetCentreResponse.ProtoReflect.Descriptor instead.
+func (*SetCentreResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_notify_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *SetCentreResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+type CentreRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CentreRequest) Reset() {
+	*x = CentreRequest{}
+	mi := &file_acquired_v1_notify_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CentreRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CentreRequest) ProtoMessage() {}
+
+func (x *CentreRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_notify_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CentreRequest.ProtoReflect.Descriptor instead.
+func (*CentreRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_notify_proto_rawDescGZIP(), []int{22}
+}
+
+type CentreResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Each is empty until it is set.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	HelpAddress   string `protobuf:"bytes,2,opt,name=help_address,json=helpAddress,proto3" json:"help_address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CentreResponse) Reset() {
+	*x = CentreResponse{}
+	mi := &file_acquired_v1_notify_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CentreResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CentreResponse) ProtoMessage() {}
+
+func (x *CentreResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_notify_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CentreResponse.ProtoReflect.Descriptor instead.
+func (*CentreResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_notify_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *CentreResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CentreResponse) GetHelpAddress() string {
+	if x != nil {
+		return x.HelpAddress
+	}
+	return ""
+}
+
 var File_acquired_v1_notify_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_notify_proto_rawDesc = "" +
@@ -1332,7 +1520,18 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05email\x18\x03 \x01(\tR\x05email\x12!\n" +
-	"\tno_digest\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\bnoDigest2\xb5\x06\n" +
+	"\tno_digest\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\bnoDigest\"m\n" +
+	"\x10SetCentreRequest\x12\x17\n" +
+	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12&\n" +
+	"\fhelp_address\x18\x02 \x01(\tH\x01R\vhelpAddress\x88\x01\x01B\a\n" +
+	"\x05_nameB\x0f\n" +
+	"\r_help_address\")\n" +
+	"\x11SetCentreResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x0f\n" +
+	"\rCentreRequest\"G\n" +
+	"\x0eCentreResponse\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
+	"\fhelp_address\x18\x02 \x01(\tR\vhelpAddress2\xc9\a\n" +
 	"\x06Notify\x12y\n" +
 	"\rPutMailServer\x12!.acquired.v1.PutMailServerRequest\x1a\".acquired.v1.PutMailServerResponse\"!\xfa\xa5&\x1d\b\x01\x1a\x19notify.record_mail_server\x12U\n" +
 	"\n" +
@@ -1344,7 +1543,9 @@ const file_acquired_v1_notify_proto_rawDesc = "" +
 	"\x05Retry\x12&.acquired.v1.RetryNotificationsRequest\x1a'.acquired.v1.RetryNotificationsResponse\x12M\n" +
 	"\n" +
 	"SetContact\x12\x1e.acquired.v1.SetContactRequest\x1a\x1f.acquired.v1.SetContactResponse\x12I\n" +
-	"\aContact\x12\x1b.acquired.v1.ContactRequest\x1a\x1c.acquired.v1.ContactResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\aContact\x12\x1b.acquired.v1.ContactRequest\x1a\x1c.acquired.v1.ContactResponse\"\x03\x90\x02\x01\x12J\n" +
+	"\tSetCentre\x12\x1d.acquired.v1.SetCentreRequest\x1a\x1e.acquired.v1.SetCentreResponse\x12F\n" +
+	"\x06Centre\x12\x1a.acquired.v1.CentreRequest\x1a\x1b.acquired.v1.CentreResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_notify_proto_rawDescOnce sync.Once
@@ -1358,7 +1559,7 @@ func file_acquired_v1_notify_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_notify_proto_rawDescData
 }
 
-var file_acquired_v1_notify_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_acquired_v1_notify_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_acquired_v1_notify_proto_goTypes = []any{
 	(*PutMailServerRequest)(nil),       // 0: acquired.v1.PutMailServerRequest
 	(*PutMailServerResponse)(nil),      // 1: acquired.v1.PutMailServerResponse
@@ -1380,6 +1581,10 @@ var file_acquired_v1_notify_proto_goTypes = []any{
 	(*SetContactResponse)(nil),         // 17: acquired.v1.SetContactResponse
 	(*ContactRequest)(nil),             // 18: acquired.v1.ContactRequest
 	(*ContactResponse)(nil),            // 19: acquired.v1.ContactResponse
+	(*SetCentreRequest)(nil),           // 20: acquired.v1.SetCentreRequest
+	(*SetCentreResponse)(nil),          // 21: acquired.v1.SetCentreResponse
+	(*CentreRequest)(nil),              // 22: acquired.v1.CentreRequest
+	(*CentreResponse)(nil),             // 23: acquired.v1.CentreResponse
 }
 var file_acquired_v1_notify_proto_depIdxs = []int32{
 	10, // 0: acquired.v1.DestinationsResponse.destinations:type_name -> acquired.v1.NotificationDestination
@@ -1393,17 +1598,21 @@ var file_acquired_v1_notify_proto_depIdxs = []int32{
 	14, // 8: acquired.v1.Notify.Retry:input_type -> acquired.v1.RetryNotificationsRequest
 	16, // 9: acquired.v1.Notify.SetContact:input_type -> acquired.v1.SetContactRequest
 	18, // 10: acquired.v1.Notify.Contact:input_type -> acquired.v1.ContactRequest
-	1,  // 11: acquired.v1.Notify.PutMailServer:output_type -> acquired.v1.PutMailServerResponse
-	3,  // 12: acquired.v1.Notify.PutWebhook:output_type -> acquired.v1.PutWebhookResponse
-	5,  // 13: acquired.v1.Notify.RemoveDestination:output_type -> acquired.v1.RemoveDestinationResponse
-	7,  // 14: acquired.v1.Notify.SendTest:output_type -> acquired.v1.SendTestResponse
-	9,  // 15: acquired.v1.Notify.Destinations:output_type -> acquired.v1.DestinationsResponse
-	12, // 16: acquired.v1.Notify.Messages:output_type -> acquired.v1.NotificationsResponse
-	15, // 17: acquired.v1.Notify.Retry:output_type -> acquired.v1.RetryNotificationsResponse
-	17, // 18: acquired.v1.Notify.SetContact:output_type -> acquired.v1.SetContactResponse
-	19, // 19: acquired.v1.Notify.Contact:output_type -> acquired.v1.ContactResponse
-	11, // [11:20] is the sub-list for method output_type
-	2,  // [2:11] is the sub-list for method input_type
+	20, // 11: acquired.v1.Notify.SetCentre:input_type -> acquired.v1.SetCentreRequest
+	22, // 12: acquired.v1.Notify.Centre:input_type -> acquired.v1.CentreRequest
+	1,  // 13: acquired.v1.Notify.PutMailServer:output_type -> acquired.v1.PutMailServerResponse
+	3,  // 14: acquired.v1.Notify.PutWebhook:output_type -> acquired.v1.PutWebhookResponse
+	5,  // 15: acquired.v1.Notify.RemoveDestination:output_type -> acquired.v1.RemoveDestinationResponse
+	7,  // 16: acquired.v1.Notify.SendTest:output_type -> acquired.v1.SendTestResponse
+	9,  // 17: acquired.v1.Notify.Destinations:output_type -> acquired.v1.DestinationsResponse
+	12, // 18: acquired.v1.Notify.Messages:output_type -> acquired.v1.NotificationsResponse
+	15, // 19: acquired.v1.Notify.Retry:output_type -> acquired.v1.RetryNotificationsResponse
+	17, // 20: acquired.v1.Notify.SetContact:output_type -> acquired.v1.SetContactResponse
+	19, // 21: acquired.v1.Notify.Contact:output_type -> acquired.v1.ContactResponse
+	21, // 22: acquired.v1.Notify.SetCentre:output_type -> acquired.v1.SetCentreResponse
+	23, // 23: acquired.v1.Notify.Centre:output_type -> acquired.v1.CentreResponse
+	13, // [13:24] is the sub-list for method output_type
+	2,  // [2:13] is the sub-list for method input_type
 	2,  // [2:2] is the sub-list for extension type_name
 	2,  // [2:2] is the sub-list for extension extendee
 	0,  // [0:2] is the sub-list for field type_name
@@ -1416,13 +1625,14 @@ func file_acquired_v1_notify_proto_init() {
 	}
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_notify_proto_msgTypes[16].OneofWrappers = []any{}
+	file_acquired_v1_notify_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_notify_proto_rawDesc), len(file_acquired_v1_notify_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

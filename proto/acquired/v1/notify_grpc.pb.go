@@ -28,6 +28,8 @@ const (
 	Notify_Retry_FullMethodName             = "/acquired.v1.Notify/Retry"
 	Notify_SetContact_FullMethodName        = "/acquired.v1.Notify/SetContact"
 	Notify_Contact_FullMethodName           = "/acquired.v1.Notify/Contact"
+	Notify_SetCentre_FullMethodName         = "/acquired.v1.Notify/SetCentre"
+	Notify_Centre_FullMethodName            = "/acquired.v1.Notify/Centre"
 )
 
 // NotifyClient is the client API for Notify service.
@@ -35,7 +37,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Notify sends mail and webhooks about requests, budgets, allocations, bills and jobs. A destination
-// is the mail server, named "mail", or a webhook. Only operators may use the calls about them.
+// is the mail server, named "mail", or a webhook. Only operators may change them or list their messages.
 type NotifyClient interface {
 	// PutMailServer sets the SMTP server through which all mail is sent.
 	PutMailServer(ctx context.Context, in *PutMailServerRequest, opts ...grpc.CallOption) (*PutMailServerResponse, error)
@@ -45,7 +47,8 @@ type NotifyClient interface {
 	RemoveDestination(ctx context.Context, in *RemoveDestinationRequest, opts ...grpc.CallOption) (*RemoveDestinationResponse, error)
 	// SendTest sends a test message from the leader, and returns the error if that fails.
 	SendTest(ctx context.Context, in *SendTestRequest, opts ...grpc.CallOption) (*SendTestResponse, error)
-	// Destinations lists the destinations with their backlog and last error.
+	// Destinations lists the destinations with their backlog and last error. Requires Admin on "/". Only
+	// operators see the URL and the error text of a webhook, which can hold a token.
 	Destinations(ctx context.Context, in *DestinationsRequest, opts ...grpc.CallOption) (*DestinationsResponse, error)
 	// Messages lists the pending or the failed messages of a destination.
 	Messages(ctx context.Context, in *NotificationsRequest, opts ...grpc.CallOption) (*NotificationsResponse, error)
@@ -57,6 +60,10 @@ type NotifyClient interface {
 	// Contact returns them. It requires that the caller is the principal, has Read or Admin on it,
 	// or is a member or an admin of one of its projects.
 	Contact(ctx context.Context, in *ContactRequest, opts ...grpc.CallOption) (*ContactResponse, error)
+	// SetCentre sets the name and the help address that the console and mail show. Requires Admin on "/".
+	SetCentre(ctx context.Context, in *SetCentreRequest, opts ...grpc.CallOption) (*SetCentreResponse, error)
+	// Centre returns them. Requires no permission, and the login page shows them to everybody.
+	Centre(ctx context.Context, in *CentreRequest, opts ...grpc.CallOption) (*CentreResponse, error)
 }
 
 type notifyClient struct {
@@ -157,12 +164,32 @@ func (c *notifyClient) Contact(ctx context.Context, in *ContactRequest, opts ...
 	return out, nil
 }
 
+func (c *notifyClient) SetCentre(ctx context.Context, in *SetCentreRequest, opts ...grpc.CallOption) (*SetCentreResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetCentreResponse)
+	err := c.cc.Invoke(ctx, Notify_SetCentre_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *notifyClient) Centre(ctx context.Context, in *CentreRequest, opts ...grpc.CallOption) (*CentreResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CentreResponse)
+	err := c.cc.Invoke(ctx, Notify_Centre_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // NotifyServer is the server API for Notify service.
 // All implementations must embed UnimplementedNotifyServer
 // for forward compatibility.
 //
 // Notify sends mail and webhooks about requests, budgets, allocations, bills and jobs. A destination
-// is the mail server, named "mail", or a webhook. Only operators may use the calls about them.
+// is the mail server, named "mail", or a webhook. Only operators may change them or list their messages.
 type NotifyServer interface {
 	// PutMailServer sets the SMTP server through which all mail is sent.
 	PutMailServer(context.Context, *PutMailServerRequest) (*PutMailServerResponse, error)
@@ -172,7 +199,8 @@ type NotifyServer interface {
 	RemoveDestination(context.Context, *RemoveDestinationRequest) (*RemoveDestinationResponse, error)
 	// SendTest sends a test message from the leader, and returns the error if that fails.
 	SendTest(context.Context, *SendTestRequest) (*SendTestResponse, error)
-	// Destinations lists the destinations with their backlog and last error.
+	// Destinations lists the destinations with their backlog and last error. Requires Admin on "/". Only
+	// operators see the URL and the error text of a webhook, which can hold a token.
 	Destinations(context.Context, *DestinationsRequest) (*DestinationsResponse, error)
 	// Messages lists the pending or the failed messages of a destination.
 	Messages(context.Context, *NotificationsRequest) (*NotificationsResponse, error)
@@ -184,6 +212,10 @@ type NotifyServer interface {
 	// Contact returns them. It requires that the caller is the principal, has Read or Admin on it,
 	// or is a member or an admin of one of its projects.
 	Contact(context.Context, *ContactRequest) (*ContactResponse, error)
+	// SetCentre sets the name and the help address that the console and mail show. Requires Admin on "/".
+	SetCentre(context.Context, *SetCentreRequest) (*SetCentreResponse, error)
+	// Centre returns them. Requires no permission, and the login page shows them to everybody.
+	Centre(context.Context, *CentreRequest) (*CentreResponse, error)
 	mustEmbedUnimplementedNotifyServer()
 }
 
@@ -220,6 +252,12 @@ func (UnimplementedNotifyServer) SetContact(context.Context, *SetContactRequest)
 }
 func (UnimplementedNotifyServer) Contact(context.Context, *ContactRequest) (*ContactResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Contact not implemented")
+}
+func (UnimplementedNotifyServer) SetCentre(context.Context, *SetCentreRequest) (*SetCentreResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetCentre not implemented")
+}
+func (UnimplementedNotifyServer) Centre(context.Context, *CentreRequest) (*CentreResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Centre not implemented")
 }
 func (UnimplementedNotifyServer) mustEmbedUnimplementedNotifyServer() {}
 func (UnimplementedNotifyServer) testEmbeddedByValue()                {}
@@ -404,6 +442,42 @@ func _Notify_Contact_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Notify_SetCentre_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetCentreRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NotifyServer).SetCentre(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Notify_SetCentre_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NotifyServer).SetCentre(ctx, req.(*SetCentreRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Notify_Centre_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CentreRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NotifyServer).Centre(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Notify_Centre_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NotifyServer).Centre(ctx, req.(*CentreRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Notify_ServiceDesc is the grpc.ServiceDesc for Notify service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -446,6 +520,14 @@ var Notify_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Contact",
 			Handler:    _Notify_Contact_Handler,
+		},
+		{
+			MethodName: "SetCentre",
+			Handler:    _Notify_SetCentre_Handler,
+		},
+		{
+			MethodName: "Centre",
+			Handler:    _Notify_Centre_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1360,9 +1360,11 @@ func (x *RequestPolicy) GetSupported() bool {
 }
 
 type RequestPool struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	Asset         string                 `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Account string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	Asset   string                 `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
+	// The resources that its allocations pay for, unless a grant names others. Empty is all.
+	Resources     []string `protobuf:"bytes,3,rep,name=resources,proto3" json:"resources,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1409,6 +1411,13 @@ func (x *RequestPool) GetAsset() string {
 		return x.Asset
 	}
 	return ""
+}
+
+func (x *RequestPool) GetResources() []string {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
 }
 
 var File_acquired_v1_request_proto protoreflect.FileDescriptor
@@ -1515,10 +1524,11 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\x05pools\x18\x03 \x01(\tR\x05pools\x122\n" +
 	"\aoffered\x18\x04 \x03(\v2\x18.acquired.v1.RequestPoolR\aoffered\x12/\n" +
 	"\x13allocation_commands\x18\x05 \x03(\tR\x12allocationCommands\x12\x1c\n" +
-	"\tsupported\x18\x06 \x01(\bR\tsupported\"=\n" +
+	"\tsupported\x18\x06 \x01(\bR\tsupported\"a\n" +
 	"\vRequestPool\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x14\n" +
-	"\x05asset\x18\x02 \x01(\tR\x05asset2\xe9\x05\n" +
+	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\"\n" +
+	"\tresources\x18\x03 \x03(\tB\x04\x80\xa6&\x01R\tresources2\xe9\x05\n" +
 	"\aRequest\x12I\n" +
 	"\x04Make\x12\x1f.acquired.v1.MakeRequestRequest\x1a .acquired.v1.MakeRequestResponse\x12R\n" +
 	"\aApprove\x12\".acquired.v1.ApproveRequestRequest\x1a#.acquired.v1.ApproveRequestResponse\x12I\n" +
